@@ -13,7 +13,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/bench/report"
+	"rescind/bench/internal/report"
 )
 
 // readingOrder is that of the page: what matters most comes first. Commands

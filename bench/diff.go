@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"rescind/bench/report"
+	"rescind/bench/internal/report"
 )
 
 // runDiff compares the files of two runs.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/bench/report"
+	"rescind/bench/internal/report"
 )
 
 // TestEveryCommandHasTheCommonFlags: --json and --out, and no argument that is

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/bench/report"
+	"rescind/bench/internal/report"
 )
 
 // TestCommandsFillTheirPages runs each command as small as it gets. The names of

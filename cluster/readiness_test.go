@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/bench/process"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/process"
 )
 
 // usedFolder returns a folder with which a node was ready once.

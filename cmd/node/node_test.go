@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	servers "rescind/bench/process"
+	servers "rescind/internal/process"
 
 	"rescind/internal/parallel"
 )

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/bench/process"
+	"rescind/internal/process"
 )
 
 // atMost is how long a recipe may take to give up, whatever nodes do.

@@ -11,11 +11,11 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/bench/process"
 	"rescind/cluster"
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
 	"rescind/httpapi/forwardauth"
+	"rescind/internal/process"
 	"rescind/token"
 )
 

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/bench/process"
+	"rescind/internal/process"
 )
 
 // TestWebSocketBackends: the examples in other languages end a connection when its token

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/bench/process"
+	"rescind/internal/process"
 )
 
 const adminToken = "an-admin-token-0123456789abcdef"

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	servers "rescind/bench/process"
+	servers "rescind/internal/process"
 )
 
 var testKey = []byte("0123456789abcdef0123456789abcdef")

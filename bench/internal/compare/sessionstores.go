@@ -1,0 +1,282 @@
+package compare
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+
+	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
+
+	"rescind/bench/internal/apitoken"
+	"rescind/cluster"
+	"rescind/token"
+	"rescind/token/issuer"
+	"rescind/token/signing"
+)
+
+var errNoSession = errors.New("the session is not there")
+
+// issuers are ours, one for each node of a cluster in this process.
+type issuers struct {
+	nodes     []*cluster.Node
+	issuers   []*issuer.Issuer
+	verifiers []*token.Verifier
+	next      atomic.Uint64
+}
+
+// startIssuers starts one node, and three.
+func (b *sessionBench) startIssuers(ctx context.Context) error {
+	for _, n := range []int{1, 3} {
+		own := new(issuers)
+		keys, err := signing.Generate()
+		if err != nil {
+			return err
+		}
+		quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
+		for i := range n {
+			cfg := cluster.Config{
+				Name:    fmt.Sprint("n", i),
+				DataDir: filepath.Join(b.dir, fmt.Sprint("ours", n, "-", i)),
+				Logger:  quiet,
+			}
+			if n > 1 {
+				cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0"}
+			}
+			if i > 0 {
+				cfg.Gossip.Join = []string{own.nodes[0].GossipAddr()}
+			}
+			node, err := cluster.Open(ctx, cfg)
+			if err != nil {
+				return err
+			}
+			b.group.Defer(func() { _ = node.Close() })
+			sessions, err := issuer.New(issuer.Config{
+				Issuer: "https://auth.example", Keys: keys, Checker: node, Revoker: node, Logger: quiet,
+			})
+			if err != nil {
+				return err
+			}
+			v, err := token.NewVerifier(
+				ctx,
+				token.VerifierConfig{Issuers: []token.TrustedIssuer{sessions.Trust()}, Checker: node},
+			)
+			if err != nil {
+				return err
+			}
+			b.group.Defer(v.Close)
+			own.nodes = append(own.nodes, node)
+			own.issuers = append(own.issuers, sessions)
+			own.verifiers = append(own.verifiers, v)
+		}
+		b.rivals = append(b.rivals, &sessionRival{
+			key:   fmt.Sprintf("n%d", n),
+			name:  fmt.Sprintf("Rescind, nodes: %d", n),
+			store: own,
+			setup: "token/issuer in this process, both tokens signed by ES256, data on disk and synced, gossip on loopback",
+		})
+	}
+	return nil
+}
+
+func (o *issuers) at() int { return int(o.next.Add(1) % uint64(len(o.nodes))) }
+
+func (o *issuers) login(ctx context.Context, user string) (*userSession, error) {
+	p, err := o.issuers[o.at()].Login(ctx, user, issuer.LoginOptions{})
+	return &userSession{p.SessionID, p.AccessToken, p.RefreshToken}, err
+}
+
+func (o *issuers) refresh(ctx context.Context, s *userSession) error {
+	p, err := o.issuers[o.at()].Refresh(ctx, s.refresh)
+	s.access, s.refresh = p.AccessToken, p.RefreshToken
+	return err
+}
+
+func (o *issuers) logout(ctx context.Context, s *userSession) error {
+	i := o.at()
+	v, err := o.verifiers[i].Verify(s.access)
+	if err != nil {
+		return err
+	}
+	_, err = o.issuers[i].Logout(ctx, v, rescind.AckDefault)
+	return err
+}
+
+// bytes counts records, of which a live session has none.
+func (o *issuers) bytes(context.Context) (float64, error) {
+	records := 0
+	for _, n := range o.nodes[0].Status().Revocations {
+		records += n
+	}
+	return 32 * float64(records), nil
+}
+
+// sessionTable is a table of sessions and one of refresh tokens, by their hash; each operation
+// is one statement. The access token is a JWT here, too.
+type sessionTable struct {
+	pool *pgxpool.Pool
+	sign *apitoken.Pool
+}
+
+const sessionSchema = `CREATE TABLE sessions (id text PRIMARY KEY, sub text NOT NULL, expires_at timestamptz NOT NULL);
+CREATE TABLE refresh_tokens (hash bytea PRIMARY KEY, session text NOT NULL REFERENCES sessions ON DELETE CASCADE, used_at timestamptz);
+CREATE INDEX ON refresh_tokens (session)`
+
+func (b *sessionBench) startSessionTable(ctx context.Context) error {
+	s, err := newPostgres(ctx, b.folder("postgres"))
+	if err != nil {
+		return err
+	}
+	b.group.Defer(s.stop)
+	pool, err := pgxpool.New(ctx, postgresURL(s.addr)+"&pool_max_conns=16")
+	if err != nil {
+		return err
+	}
+	b.group.Defer(pool.Close)
+	if _, err := pool.Exec(ctx, sessionSchema); err != nil {
+		return err
+	}
+	b.rivals = append(b.rivals, &sessionRival{
+		key:   "postgres",
+		name:  "PostgreSQL",
+		store: sessionTable{pool, b.pool},
+		cpu:   []int{s.id()},
+		setup: "a row for each session and refresh token, one statement an operation, an access token signed by ES256; initdb's settings, 16 connections",
+	})
+	return nil
+}
+
+func newOpaque() (token string, hash []byte) {
+	token = rand.Text()
+	return token, hashOf(token)
+}
+
+func hashOf(token string) []byte {
+	sum := sha256.Sum256([]byte(token))
+	return sum[:]
+}
+
+func (p sessionTable) login(ctx context.Context, user string) (*userSession, error) {
+	refresh, hash := newOpaque()
+	s := &userSession{id: rand.Text(), refresh: refresh}
+	_, err := p.pool.Exec(ctx, `WITH s AS (INSERT INTO sessions VALUES ($1, $2, $3) RETURNING id)
+		INSERT INTO refresh_tokens SELECT $4, id FROM s`, s.id, user, time.Now().Add(30*24*time.Hour), hash)
+	if err != nil {
+		return s, err
+	}
+	_, err = p.sign.Sign(s.id)
+	return s, err
+}
+
+func (p sessionTable) refresh(ctx context.Context, s *userSession) error {
+	refresh, hash := newOpaque()
+	done, err := p.pool.Exec(
+		ctx,
+		`WITH used AS (UPDATE refresh_tokens SET used_at = now() WHERE hash = $1 AND used_at IS NULL RETURNING session)
+		INSERT INTO refresh_tokens SELECT $2, session FROM used`,
+		hashOf(s.refresh),
+		hash,
+	)
+	if err != nil {
+		return err
+	}
+	if done.RowsAffected() != 1 {
+		return errNoSession
+	}
+	s.refresh = refresh
+	_, err = p.sign.Sign(s.id)
+	return err
+}
+
+func (p sessionTable) logout(ctx context.Context, s *userSession) error {
+	_, err := p.pool.Exec(ctx, "DELETE FROM sessions WHERE id = $1", s.id)
+	return err
+}
+
+func (p sessionTable) bytes(ctx context.Context) (bytes float64, err error) {
+	const size = "SELECT pg_total_relation_size('sessions') + pg_total_relation_size('refresh_tokens')"
+	err = p.pool.QueryRow(ctx, size).Scan(&bytes)
+	return bytes, err
+}
+
+// sessionKeys is a key for each refresh token and session in Redis, changed by one script.
+type sessionKeys struct {
+	redisKeys
+	sign *apitoken.Pool
+}
+
+func (b *sessionBench) startSessionKeys(ctx context.Context) error {
+	dir, err := b.sessionFolder("redis")
+	if err != nil {
+		return err
+	}
+	s, err := newRedis(ctx, dir)
+	if err != nil {
+		return err
+	}
+	b.group.Defer(s.stop)
+	client := newRedisClient(s.addr)
+	b.group.Defer(func() { _ = client.Close() })
+	b.rivals = append(b.rivals, &sessionRival{
+		key:   "redis",
+		name:  "Redis",
+		store: sessionKeys{redisKeys{client}, b.pool},
+		cpu:   []int{s.id()},
+		setup: "a key for each session and refresh token, a script for the refresh, an access token signed by ES256; the append-only file is synced " +
+			"every second, so a crash forgets logouts",
+	})
+	return nil
+}
+
+const redisSessionLife = 30 * 24 * time.Hour
+
+// rotateScript marks a refresh token as used and puts the next one beside it, while its session
+// is there.
+var rotateScript = redis.NewScript(`local s = redis.call('GET', KEYS[1])
+if not s or s == 'used' or redis.call('EXISTS', 'session:' .. s) == 0 then return 0 end
+redis.call('SET', KEYS[1], 'used', 'KEEPTTL')
+redis.call('SET', KEYS[2], s, 'EX', ARGV[1])
+return 1`)
+
+func (r sessionKeys) login(ctx context.Context, user string) (*userSession, error) {
+	refresh, hash := newOpaque()
+	s := &userSession{id: rand.Text(), refresh: refresh}
+	pipe := r.client.TxPipeline()
+	pipe.Set(ctx, "session:"+s.id, user, redisSessionLife)
+	pipe.Set(ctx, "refresh:"+string(hash), s.id, redisSessionLife)
+	if _, err := pipe.Exec(ctx); err != nil {
+		return s, err
+	}
+	_, err := r.sign.Sign(s.id)
+	return s, err
+}
+
+func (r sessionKeys) refresh(ctx context.Context, s *userSession) error {
+	refresh, hash := newOpaque()
+	keys := []string{"refresh:" + string(hashOf(s.refresh)), "refresh:" + string(hash)}
+	done, err := rotateScript.Run(ctx, r.client, keys, int(redisSessionLife/time.Second)).Int()
+	if err != nil {
+		return err
+	}
+	if done != 1 {
+		return errNoSession
+	}
+	s.refresh = refresh
+	_, err = r.sign.Sign(s.id)
+	return err
+}
+
+func (r sessionKeys) logout(ctx context.Context, s *userSession) error {
+	return r.client.Del(ctx, "session:"+s.id).Err()
+}
+
+func (r sessionKeys) bytes(ctx context.Context) (float64, error) { return r.memory(ctx) }
