@@ -46,7 +46,7 @@ import (
 )
 
 // command measures something. It fills the result, also when it returns an
-// error because a promise was broken, and prints to stdout.
+// error because a promise was broken. It prints nothing but its progress.
 type command struct {
 	run   func(ctx context.Context, args []string, r *report.Result) error
 	about string   // one line
@@ -101,7 +101,7 @@ func main() {
 	}
 }
 
-// measure runs the command and writes the files that its flags name, also where
+// measure runs the command, prints its result and writes the files that its flags name, also where
 // a promise was broken, so that the page shows what happened.
 func (c command) measure(ctx context.Context, name string, args []string) error {
 	r := report.New(name)
@@ -116,6 +116,8 @@ func (c command) measure(ctx context.Context, name string, args []string) error 
 	if len(r.Figures) == 0 {
 		return err
 	}
+	r.Finish()
+	fmt.Print(r.Text())
 	return errors.Join(err, r.Output.Write(r))
 }
 

@@ -1,5 +1,7 @@
 package report
 
+import "fmt"
+
 // Block is one part of a page. Exactly one field is set.
 type Block struct {
 	Heading     string       `json:"heading,omitempty"`
@@ -23,6 +25,9 @@ func (r *Result) Heading(text string) { r.Add(Block{Heading: text}) }
 
 // Note adds a paragraph: what is seen, and what is not shown by it.
 func (r *Result) Note(text string) { r.Add(Block{Note: text}) }
+
+// Notef adds a paragraph, formatted as by fmt.Sprintf.
+func (r *Result) Notef(format string, args ...any) { r.Note(fmt.Sprintf(format, args...)) }
 
 // Table adds a table.
 func (r *Result) Table(t Table) { r.Add(Block{Table: &t}) }

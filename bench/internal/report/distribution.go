@@ -113,3 +113,11 @@ func Median(values []float64) float64 {
 	sorted := slices.Sorted(slices.Values(values))
 	return (sorted[(len(sorted)-1)/2] + sorted[len(sorted)/2]) / 2
 }
+
+// Quantile returns the value below which a share lies, 0 to 1, by nearest rank. It is 0 if there are no values.
+func Quantile[T cmp.Ordered](values []T, share float64) (value T) {
+	if len(values) == 0 {
+		return value
+	}
+	return slices.Sorted(slices.Values(values))[int(share*float64(len(values)-1)+0.5)]
+}

@@ -2,9 +2,12 @@
 // machines and a page for people.
 //
 // A command fills one [Result]: figures, and blocks (headings, notes, tables,
-// plots) in the order in which they are to be read. It prints what it likes
-// meanwhile. Whoever ran it then calls [Output.Write], which honours the flags
-// --json and --out.
+// plots) in the order in which they are to be read. It prints nothing itself.
+// Its caller prints [Result.Text] and calls [Output.Write], which honours the
+// flags --json and --out.
+//
+// Most commands list [Steps] that enter each round by [Result.Sample], run them by
+// [Result.Interleave], divide by [Result.Ratio] and show a [Grid].
 //
 // The JSON holds the blocks as well, data of plots included, so that a page can
 // be made from it later, and one page from several files ([Read], [WriteHTML]).

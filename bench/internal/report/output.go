@@ -21,8 +21,9 @@ func (o *Output) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&o.HTML, "out", "", "write a page to this `file`: report.html")
 }
 
-// Parse reads a command's flags, and those that every command has.
+// Parse reads a command's flags, and those that every command has. Their values become the settings.
 func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
+	r.flags = fs
 	r.Output.Flags(fs)
 	if err := fs.Parse(args); err != nil {
 		return err

@@ -1,5 +1,7 @@
 package report
 
+import "slices"
+
 // Axis names what one axis shows. Its label reads "Label, Unit".
 type Axis struct {
 	Label string `json:"label"`
@@ -52,6 +54,18 @@ type Lines struct {
 	X       Axis   `json:"x"`
 	Y       Axis   `json:"y"`
 	Lines   []Line `json:"lines"`
+}
+
+// Add appends a point to the line of that name, which begins with it if it is new. It returns the line, which
+// may be changed until the next call.
+func (p *Lines) Add(name string, x, y float64) *Line {
+	i := slices.IndexFunc(p.Lines, func(l Line) bool { return l.Name == name })
+	if i < 0 {
+		i, p.Lines = len(p.Lines), append(p.Lines, Line{Name: name, Points: true})
+	}
+	l := &p.Lines[i]
+	l.X, l.Y = append(l.X, x), append(l.Y, y)
+	return l
 }
 
 // Line is a series of points with X ascending.

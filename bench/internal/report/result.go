@@ -1,8 +1,11 @@
 package report
 
 import (
+	"flag"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 )
 
@@ -45,7 +48,9 @@ type Result struct {
 	// Output is where the command's flags send it.
 	Output Output `json:"-"`
 
-	before pressure // when the command began
+	before  pressure      // when the command began
+	flags   *flag.FlagSet // nil before Parse
+	warming bool          // samples are ignored
 }
 
 // Module is something of which the version matters: a module, a database, a
@@ -74,8 +79,29 @@ func New(name string) *Result {
 	return r
 }
 
-// Set enters a figure that was measured once, or that is a count.
-func (r *Result) Set(figure string, value float64) { r.Figures[figure] = value }
+// Set enters a figure that was measured once, or that is a count, and returns it for a table.
+func (r *Result) Set(figure string, value float64) float64 {
+	r.Figures[figure] = value
+	return value
+}
+
+// Sample adds one round to a figure, which is the median of its rounds.
+func (r *Result) Sample(figure string, value float64) {
+	if !r.warming {
+		r.Rounds(figure, append(r.Samples[figure], value))
+	}
+}
+
+// Ratio enters figure a divided by figure b, round by round. It enters nothing unless both have rounds, and
+// leaves out those in which b is 0.
+func (r *Result) Ratio(figure, a, b string, better Better) {
+	for i := range min(len(r.Samples[a]), len(r.Samples[b])) {
+		if divisor := r.Samples[b][i]; divisor != 0 {
+			r.Sample(figure, r.Samples[a][i]/divisor)
+			r.Better[figure] = better
+		}
+	}
+}
 
 // Rounds enters a figure that was measured in several rounds: their median,
 // and the rounds themselves. No rounds enter nothing.
@@ -87,7 +113,7 @@ func (r *Result) Rounds(figure string, values []float64) {
 	r.Figures[figure] = Median(values)
 }
 
-// Settings notes settings of the run, name and value in turn, as
+// Settings notes settings that are not flags, name and value in turn, as
 // encoding/json takes them. Never pass a secret.
 func (r *Result) Settings(pairs ...any) {
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -129,12 +155,25 @@ func (r *Result) Uses(name, version string) {
 // Doubt notes a reason to doubt the figures.
 func (r *Result) Doubt(reason string) { r.Noise = append(r.Noise, reason) }
 
-// Finish notes how long it took and what on the machine may have disturbed it.
+// Finish notes the flags, how long it took, and what on the machine may have disturbed it.
 // The second call does nothing.
 func (r *Result) Finish() {
 	if r.Seconds > 0 {
 		return
 	}
+	if r.flags != nil {
+		r.flags.VisitAll(r.noteFlag) // only now, because --quick changes others
+	}
 	r.Seconds = time.Since(r.Started).Seconds()
 	r.Noise = append(r.Noise, r.disturbances(readPressure())...)
+}
+
+func (r *Result) noteFlag(f *flag.Flag) {
+	var value any = f.Value.String()
+	if n, err := strconv.Atoi(f.Value.String()); err == nil {
+		value = n
+	}
+	if value != "" && f.Name != "json" && f.Name != "out" {
+		r.Setting[strings.ReplaceAll(f.Name, "-", "_")] = value
+	}
 }

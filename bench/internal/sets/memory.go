@@ -57,7 +57,7 @@ func Memory(ctx context.Context, args []string, r *report.Result) error {
 
 // measureMemory prints the heap of a set of n entries, of which nine tenths
 // then lapse.
-func measureMemory(w io.Writer, n int, prefix string, set func(figure string, value float64)) {
+func measureMemory(w io.Writer, n int, prefix string, set func(figure string, value float64) float64) {
 	before := stats.Heap()
 	o := newOurs()
 	for i := range n {

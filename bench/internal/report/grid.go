@@ -1,0 +1,76 @@
+package report
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Label is what people call something, and then what the names of figures call it.
+type Label [2]string
+
+// Grid is a table of figures that have been entered, so that it cannot differ from the JSON. A cell shows the
+// figure named by Prefix and its column, with the row's name in place of "*".
+type Grid struct {
+	Title, Caption string
+	Prefix         string // "compare.*."
+	Rows, Columns  []Label
+	Bars           Axis // with a label, the first column is drawn as well
+	Folded         bool // as in Table
+}
+
+// Row appends a row.
+func (g *Grid) Row(name, key string) { g.Rows = append(g.Rows, Label{name, key}) }
+
+// Grid adds a table of figures. A row that lacks its first figure is left out; other missing figures are dashes.
+// The first column also shows the quartiles of its rounds.
+func (r *Result) Grid(g Grid) {
+	t := Table{Title: g.Title, Caption: g.Caption, Columns: []string{""}, Folded: g.Folded}
+	for _, column := range g.Columns {
+		t.Columns = append(t.Columns, column[0])
+	}
+	bars := Bars{Title: g.Title, Value: g.Bars, Caption: "Half of the rounds lie within the whiskers."}
+	for _, row := range g.Rows {
+		figure := func(column Label) string { return strings.ReplaceAll(g.Prefix+column[1], "*", row[1]) }
+		cells := []string{row[0]}
+		for _, column := range g.Columns {
+			cells = append(cells, r.Number(figure(column)))
+		}
+		if cells[1] == missing {
+			continue
+		}
+		bar := r.Bar(row[0], figure(g.Columns[0]))
+		if bar.High > bar.Low {
+			cells[1] += fmt.Sprintf(" (%s to %s)", Number(bar.Low), Number(bar.High))
+		}
+		t.Rows, bars.Bars = append(t.Rows, cells), append(bars.Bars, bar)
+	}
+	if g.Bars.Label != "" {
+		r.Bars(bars)
+	}
+	r.Table(t)
+}
+
+const missing = "-"
+
+// Number returns a figure as text, or a dash if it was not entered.
+func (r *Result) Number(figure string) string {
+	if v, entered := r.Figures[figure]; entered {
+		return Number(v)
+	}
+	return missing
+}
+
+// Bar returns a figure with the quartiles of its rounds. It stands out if its name begins with Rescind.
+func (r *Result) Bar(name, figure string) Bar {
+	rounds := r.Samples[figure]
+	ours := strings.HasPrefix(strings.ToLower(name), "rescind")
+	return Bar{name, r.Figures[figure], Quantile(rounds, 0.25), Quantile(rounds, 0.75), ours}
+}
+
+// List adds a table of figures that were measured once. The function that it returns enters one, as prefix and
+// figure, and appends its row.
+func (r *Result) List(title, prefix string) func(label, figure string, value float64) {
+	t := &Table{Title: title, Columns: []string{"", "value"}}
+	r.Add(Block{Table: t})
+	return func(label, figure string, value float64) { t.Row(label, r.Set(prefix+figure, value)) }
+}
