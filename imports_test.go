@@ -122,6 +122,7 @@ var mayImport = map[string][]string{
 	"rescind/gossip/transport/embedded": {},
 	"rescind/token/tokenmetrics":        ofIssuers,
 	"rescind/rescindtest":               slices.Concat(ofIssuers, []string{"rescind/filter"}),
+	"rescind/docs":                      {},
 	"rescind/internal/backup":           {"rescind"},
 	"rescind/internal/logout":           {"rescind", "rescind/internal/problem"},
 	"rescind/internal/natslink":         {},

@@ -12,16 +12,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-var updateMetrics = flag.Bool("update-metrics", false, "write the table of docs/metrics.md anew")
+var updateMetrics = flag.Bool("update-metrics", false, "write the table of docs/reference/metrics.md anew")
 
 const (
-	metricsDoc   = "../docs/metrics.md"
+	metricsDoc   = "../docs/reference/metrics.md"
 	metricsTable = "<!-- the table is made by: go test ./httpapi -run TestMetricsAreDocumented -update-metrics -->\n"
 )
 
 var describedAs = regexp.MustCompile(`^Desc\{fqName: "(rescind_\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{(.*)\}\}$`)
 
-// TestMetricsAreDocumented holds the table of docs/metrics.md against what the
+// TestMetricsAreDocumented holds the table of docs/reference/metrics.md against what the
 // node's registry holds, also what it exports only where it is configured.
 func TestMetricsAreDocumented(t *testing.T) {
 	r := newRig(t)
@@ -62,7 +62,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 		return
 	}
 	if string(doc) != want {
-		t.Error("docs/metrics.md does not say what a node exports; run: go test ./httpapi -run TestMetricsAreDocumented -update-metrics")
+		t.Error("docs/reference/metrics.md does not say what a node exports; " +
+			"run: go test ./httpapi -run TestMetricsAreDocumented -update-metrics")
 	}
 }
 

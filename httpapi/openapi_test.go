@@ -3,7 +3,6 @@ package httpapi
 import (
 	"net/http"
 	"net/http/httptest"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -134,26 +133,9 @@ func TestOpenAPI(t *testing.T) {
 	walk(tree)
 }
 
-// TestProblemTypesAreDocumented: docs/interfaces.md explains each, and no other.
+// TestProblemTypesAreDocumented: openapi.json lists each, and no other.
 func TestProblemTypesAreDocumented(t *testing.T) {
-	page, err := os.ReadFile("../docs/interfaces.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(page), "\n## Problem types")
-	section, _, _ = strings.Cut(section, "\n## ")
-	var explained []string
-	for line := range strings.Lines(section) {
-		if rest, ok := strings.CutPrefix(line, "| `"); ok {
-			name, _, _ := strings.Cut(rest, "`")
-			explained = append(explained, "urn:rescind:problem:"+name)
-		}
-	}
 	enum := slices.Sorted(slices.Values(described().Components.Schemas.Problem.Properties.Type.Enum))
-	slices.Sort(explained)
-	if !slices.Equal(enum, explained) {
-		t.Errorf("the page explains\n%v\nthe document has\n%v", explained, enum)
-	}
 	var known []string
 	for _, k := range problem.Kinds() {
 		if k.Name != "" && !slices.Contains(known, k.Type()) {

@@ -144,7 +144,7 @@ func (r *rig) findings() string {
 
 // TestEventTypesAreDocumented, and what each of them ends.
 func TestEventTypesAreDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../docs/interfaces.md")
+	doc, err := os.ReadFile("../docs/reference/security-events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

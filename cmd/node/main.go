@@ -16,14 +16,21 @@ import (
 // version is set by the linker: -ldflags "-X main.version=v1.2.3".
 var version = ""
 
-// Exit codes; they are part of the contract.
+// Exit codes are part of the contract. docs/reference/exit-codes.md is generated from these comments.
 const (
-	exitOK          = 0
-	exitRefused     = 1 // failure; for check: revoked or invalid
-	exitUsage       = 2
+	// The command succeeded. For `check`, the token is valid. For `status --check`, nothing needs attention.
+	exitOK = 0
+	// The command failed or was refused. For `check`, the token is revoked or invalid. For `revoke --file`, at least
+	// one line failed. For `status --check`, there is a warning. For `healthcheck`, the node is not ready.
+	exitRefused = 1
+	// The command line or the settings are wrong, or a file that they name cannot be read.
+	exitUsage = 2
+	// The node cannot be reached, or its answer was cut off.
 	exitUnreachable = 3
-	exitStale       = 4
-	exitUnconfirmed = 5 // revoked, but fewer nodes have confirmed it than were asked for
+	// For `check`, the node cannot know, because it is stale or not ready. For `status --check`, its state is critical.
+	exitStale = 4
+	// The revocation stands and keeps spreading, but fewer nodes confirmed it in time than `--ack` asks for.
+	exitUnconfirmed = 5
 )
 
 // env is what a command may touch of the outside world.

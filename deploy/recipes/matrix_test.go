@@ -146,7 +146,7 @@ func TestMatrix(t *testing.T) {
 	comparePage(t, "# What each proxy answers\n\n"+
 		"By the recipes in [deploy/recipes](../../deploy/recipes), in front of a backend that answers 200 and beside two nodes. This page is written by\n"+
 		"`go test ./deploy/recipes -run TestMatrix -update-matrix`, which asks "+strings.Join(versions, ", ")+". Nodes as processes that are killed under load, and\n"+
-		"logouts and revocations that arrive meanwhile, have tests of their own there. What is not run stands in [interfaces](../interfaces.md#proxies-v1check).\n\n"+
+		"logouts and revocations that arrive meanwhile, have tests of their own there. Some recipes [are not run](interoperability.md#proxies).\n\n"+
 		"Envoy itself can't be had where this is written: for it stands a program that asks as its two ext_authz filters do, without their health checks and timeouts.\n\n"+
 		"| request | "+strings.Join(titles, " | ")+" |\n"+strings.Repeat("|---", len(titles)+1)+"|\n"+strings.Join(rows, "\n")+"\n")
 }

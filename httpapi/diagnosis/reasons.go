@@ -63,7 +63,8 @@ var known = map[cluster.ReasonKind]advice{
 	cluster.ReasonNoParent: {severity: Critical, meaning: "It goes on with what it knows and does not learn what is revoked elsewhere. What is revoked here goes to the members later.",
 		do: "Check cluster.follow, the members' follow.listen, the firewall between them, and that the key is that of the cluster."},
 	cluster.ReasonStrangers: {severity: Warning, meaning: "They are skipped. They take room in the stream.",
-		do: "The log names the subjects. Give the right to publish there to the nodes alone, see the list of permissions in docs/operations.md."},
+		do: "The log names the subjects. Give the right to publish there to the nodes alone; " +
+			"see docs/reference/nats-permissions.md."},
 }
 
 // reasons passes on what the node itself says and no other rule has said.
@@ -78,7 +79,8 @@ func reasons(v View) (found []Problem) {
 		case ok:
 			found = append(found, Problem{string(r.Kind), a.severity, "This node says: " + r.Text + ".", a.meaning, a.do})
 		default:
-			found = append(found, Problem{"reason", Warning, "This node says: " + r.Text + ".", "It answers all the same.", "See the log of this node, and docs/operations.md."})
+			found = append(found, Problem{"reason", Warning, "This node says: " + r.Text + ".", "It answers all the same.",
+				"See the log of this node, and docs/howto/troubleshoot.md."})
 		}
 	}
 	return found

@@ -1,7 +1,7 @@
 // Package metrics shows a node to Prometheus.
 //
 // A metric is one row of a table: its name, what it says, its labels, and where its
-// value comes from. docs/metrics.md is made from these tables.
+// value comes from. docs/reference/metrics.md is made from these tables.
 //
 // It guarantees that names from the network make a bounded number of series, and that what
 // is unknown is +Inf or absent, and never 0.

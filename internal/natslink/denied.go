@@ -21,7 +21,8 @@ type DeniedError struct {
 }
 
 func (e *DeniedError) Error() string {
-	return fmt.Sprintf("the NATS user of this node may not %s to %s; grant it that, see the list of permissions in docs/operations.md", e.Verb, e.Subject)
+	return fmt.Sprintf("the NATS user of this node may not %s to %s; grant it that, "+
+		"see docs/reference/nats-permissions.md", e.Verb, e.Subject)
 }
 
 var deniedRe = regexp.MustCompile(`(?i)permissions violation for (publish|subscription) to "([^"]+)"`)

@@ -53,7 +53,7 @@ func waitsFor(t testing.TB, cfg Config) error {
 	return why
 }
 
-// nodeRights are those that docs/operations.md lists.
+// nodeRights are those that docs/reference/nats-permissions.md lists.
 func nodeRights() *server.Permissions {
 	const stream = "rescind-log-test"
 	return &server.Permissions{

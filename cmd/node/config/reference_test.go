@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -33,16 +34,17 @@ func referencePage() string {
 Each setting is a key in the YAML file, nested below its section, an environment variable and a flag: ` + "`http.addr`" + ` is
 ` + "`--http.addr`" + ` and ` + "`RESCIND_HTTP_ADDR`" + `. A flag beats the environment, which beats the file, which beats the default.
 ` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set.
-` + "`rescind config check`" + ` says all that is wrong with them, and ` + "`rescind config print`" + ` what is in force and where it comes from.
+` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 
 *Reload* says what a running node does about a new value: it applies it, or a restart is required.
 `)
 	section := ""
 	var lists []Setting
-	for _, s := range Settings() {
+	for _, s := range bySection() {
 		if name, _, _ := strings.Cut(s.Key, "."); name != section {
 			section = name
-			fmt.Fprintf(&b, "\n## %s\n\n| setting, variable | default | reload | meaning |\n|---|---|---|---|\n", name)
+			fmt.Fprintf(&b, "\n## %s\n\n", name)
+			b.WriteString("| setting, variable, flag | default | reload | meaning |\n|---|---|---|---|\n")
 		}
 		reload, standard, doc := "restart", "", cell(s.Doc)
 		if s.Live {
@@ -55,7 +57,7 @@ Each setting is a key in the YAML file, nested below its section, an environment
 			lists = append(lists, s)
 			doc += fmt.Sprintf("; [its fields](#%s)", anchor(s.Key))
 		}
-		fmt.Fprintf(&b, "| `%s`<br>`%s` | %s | %s | %s |\n", s.Key, s.Env, standard, reload, doc)
+		fmt.Fprintf(&b, "| `%s`<br>`%s`<br>`--%s` | %s | %s | %s |\n", s.Key, s.Env, s.Key, standard, reload, doc)
 	}
 	for _, s := range lists {
 		fmt.Fprintf(&b, "\n## Entries of `%s`\n\n| field | meaning |\n|---|---|\n", s.Key)
@@ -64,6 +66,16 @@ Each setting is a key in the YAML file, nested below its section, an environment
 		}
 	}
 	return b.String()
+}
+
+// bySection returns the settings with those of each section together.
+func bySection() []Setting {
+	all := Settings()
+	place := func(s Setting) int {
+		section, _, _ := strings.Cut(s.Key, ".")
+		return slices.IndexFunc(all, func(first Setting) bool { return strings.HasPrefix(first.Key, section+".") })
+	}
+	return slices.SortedStableFunc(slices.Values(all), func(a, b Setting) int { return place(a) - place(b) })
 }
 
 // cell escapes what ends a cell of a table.

@@ -41,7 +41,7 @@ issuers: []
 #    jwks-url: https://login.example.com/.well-known/jwks.json
 
 # With a url the nodes issue sessions themselves, for backends in any language
-# (issuer.url; docs/interfaces.md). Clients must reach the nodes by it, and the Secret holds the
+# (issuer.url; docs/howto/issue-sessions.md). Clients must reach the nodes by it, and the Secret holds the
 # signing keys as well: --from-file=issuer.jwks=keys/issuer.jwks. To rotate them, run
 # "rescind keys rotate" on the file and replace the Secret: nodes publish a new key for
 # 15 minutes before it signs, longer than Kubernetes takes to bring it to all pods.

@@ -1,0 +1,93 @@
+package docs_test
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"google.golang.org/grpc/codes"
+
+	"rescind/internal/problem"
+)
+
+// meanings explains each problem type. All other columns of the page come from package problem.
+var meanings = map[string]string{
+	"admin-disabled":         "The node has no administrator configured.",
+	"admin-token-needed":     "The endpoint is for administrators only.",
+	"behind":                 "The revocation that `Rescind-Version` names did not arrive in time.",
+	"body-timeout":           "The body did not arrive in time.",
+	"body-too-large":         "The body exceeds the [limit](limits.md).",
+	"busy":                   "Too many requests are already waiting.",
+	"cannot-know":            "The node is not ready to judge the token, or lacks the issuer's keys.",
+	"client-may-not":         "The client lacks this right in `oauth.clients-file`.",
+	"client-needed":          "The OAuth client did not authenticate.",
+	"closing":                "The node is shutting down. Ask another one.",
+	"consumed":               "The one-time token was used before.",
+	"feed-token-needed":      "The request lacks the token of the [feed](feed.md).",
+	"full":                   "The revocation list or its stream is at its limit.",
+	"insufficient-claims":    "The token is valid, but lacks a required claim.",
+	"insufficient-scope":     "The token is valid, but lacks a required scope.",
+	"internal":               "Something unexpected failed. The node's log says what.",
+	"invalid-field":          "The field or parameter that `field` names is wrong.",
+	"invalid-request":        "The Authorization header is malformed, or strict mode is wanted but not configured.",
+	"invalid-token":          "The token is missing, expired, revoked, forged or meant for somebody else.",
+	"isolated":               "The node reaches no peer, and `revocations.isolated` is `refuse`.",
+	"malformed-body":         "The body is not a JSON object, repeats a member, or is cut off.",
+	"method-not-allowed":     "The path does not take this method. `Allow` lists those that it takes.",
+	"not-acceptable":         "The node cannot answer in the format that `Accept` asks for.",
+	"not-accepted-in-time":   "The node did not finish in time. It is safe to send a revocation again.",
+	"not-found":              "There is nothing at this path.",
+	"not-implemented":        "The request asks for the status list of an earlier time.",
+	"not-ready":              "The node has not loaded and synchronised yet.",
+	"other-issuer":           "The token is valid, but not from the required issuer.",
+	"receiver-token-needed":  "The endpoint is for receivers of security events only.",
+	"stale":                  "The node may be further behind than the settings, the route or the request allow.",
+	"stream-exists":          "The receiver of security events already has a stream.",
+	"superseded":             "The user was logged out after authenticating.",
+	"too-many-requests":      "The caller has exceeded a [rate limit](limits.md#rates).",
+	"unavailable":            "The store does not work. The revocation is enforced but not durable, so send it again.",
+	"unconfirmed":            "The revocation stands, but too few nodes confirmed it. Only embedders send this type.",
+	"undecided":              "The node could not decide whether this is the first use. The token may be consumed.",
+	"unsupported-media-type": "The body has the wrong Content-Type, or is compressed.",
+}
+
+const problemsIntroduction = `
+An error is an RFC 9457 problem. Its type is ` + "`urn:rescind:problem:`" + ` followed by one of the names below.
+Programs should act on the type, because the title and the detail may change.
+
+The OAuth endpoints and back-channel logout send the OAuth error instead, with the status that RFC 6749 prescribes.
+
+| type | status | meaning | Retry-After | OAuth error | gRPC code |
+|---|---|---|---|---|---|
+`
+
+func TestProblemsPage(t *testing.T) {
+	kinds := map[string][]problem.Kind{}
+	for _, k := range problem.Kinds() {
+		if k.Name != "" {
+			kinds[k.Name] = append(kinds[k.Name], k)
+		}
+	}
+	names := slices.Sorted(maps.Keys(kinds))
+	if explained := slices.Sorted(maps.Keys(meanings)); !slices.Equal(names, explained) {
+		t.Fatalf("the problem types are\n%v\nbut this test has meanings for\n%v", names, explained)
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return cmp.Compare(kinds[a][0].Status, kinds[b][0].Status) })
+	var rows strings.Builder
+	for _, name := range names {
+		var status, retry, oauth, grpc []string
+		for _, k := range kinds[name] {
+			status = append(status, fmt.Sprint(k.Status))
+			oauth = append(oauth, code(k.OAuth))
+			grpc = append(grpc, codes.Code(k.GRPC).String())
+			if k.Retry > 0 {
+				retry = append(retry, fmt.Sprintf("%.0f s", k.Retry.Seconds()))
+			}
+		}
+		rows.WriteString(row(code(name), list(status), meanings[name], list(retry), list(oauth), list(grpc)))
+	}
+	checkGenerated(t, "problems.md", "Problem types", problemsIntroduction+rows.String())
+}
