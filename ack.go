@@ -71,8 +71,9 @@ type Receipt struct {
 	Digest Digest
 
 	// IssuedBefore and ExpiresAt are the times in force, after defaults and
-	// after merging with what the node already knew.
-	IssuedBefore, ExpiresAt Millis
+	// after merging with what the node already knew. A zero IssuedBefore covers
+	// tokens whenever they were issued.
+	IssuedBefore, ExpiresAt time.Time
 
 	// Version is opaque and names this revocation's place in the accepting
 	// node's stream. A check elsewhere that presents it waits until that node

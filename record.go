@@ -3,7 +3,6 @@ package rescind
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 )
 
 // Digest stands for a [Key]: 93 bits of a keyed pseudo-random function of
@@ -18,13 +17,6 @@ const (
 	issuerShift = 3
 	issuerMask  = (1<<32 - 1) << issuerShift
 )
-
-// MakeDigest marks 128 pseudo-random bits with their scope. Hi is never 0,
-// which tables use to mean "no entry"; two keys collide for that reason with a
-// probability of 2^-64.
-func MakeDigest(scope Scope, hi, lo uint64) Digest {
-	return Digest{Hi: max(hi, 1), Lo: lo&^scopeMask | uint64(scope)}
-}
 
 // Scope returns the scope that d was made for; of a digest that came from
 // elsewhere it may be invalid.
@@ -55,11 +47,6 @@ func (d Digest) String() string {
 func (d Digest) Append(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, d.Hi)
 	return binary.BigEndian.AppendUint64(b, d.Lo)
-}
-
-// DigestOf reads a digest from the first 16 bytes of b, which must be there.
-func DigestOf(b []byte) Digest {
-	return Digest{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
 }
 
 // Record is a revocation as nodes keep and exchange it.
@@ -98,29 +85,10 @@ func (r Record) Lapsed(now Millis) bool {
 	return r.ExpiresAt < now.Add(-RetentionMargin)
 }
 
-// RecordSize is the length of a record's binary form in bytes.
-const RecordSize = 32
-
 // Append appends the binary form of r to b: the digest and both times,
 // big-endian.
 func (r Record) Append(b []byte) []byte {
 	b = r.Digest.Append(b)
 	b = binary.BigEndian.AppendUint64(b, uint64(r.IssuedBefore))
 	return binary.BigEndian.AppendUint64(b, uint64(r.ExpiresAt))
-}
-
-var errBadRecord = errors.New("record without a digest, of an unknown scope, or with a time before 1970")
-
-// RecordOf reads a record from the first RecordSize bytes of b, which must be
-// there. It refuses an empty digest, an invalid scope and negative times.
-func RecordOf(b []byte) (Record, error) {
-	r := Record{
-		Digest:       DigestOf(b),
-		IssuedBefore: Millis(binary.BigEndian.Uint64(b[16:])),
-		ExpiresAt:    Millis(binary.BigEndian.Uint64(b[24:])),
-	}
-	if r.Digest.Hi == 0 || !r.Digest.Scope().Valid() || r.IssuedBefore < 0 || r.ExpiresAt < 0 {
-		return Record{}, errBadRecord
-	}
-	return r, nil
 }

@@ -9,12 +9,13 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 func recordGen() *rapid.Generator[rescind.Record] {
 	return rapid.Custom(func(t *rapid.T) rescind.Record {
 		return rescind.Record{
-			Digest:       rescind.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"), rapid.Uint64().Draw(t, "hi"), rapid.Uint64().Draw(t, "lo")),
+			Digest:       layout.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"), rapid.Uint64().Draw(t, "hi"), rapid.Uint64().Draw(t, "lo")),
 			IssuedBefore: rescind.Millis(rapid.Int64Min(0).Draw(t, "before")),
 			ExpiresAt:    rescind.Millis(rapid.Int64Min(0).Draw(t, "expires")),
 		}
@@ -44,21 +45,21 @@ func TestRecordSurvivesItsBinaryForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := recordGen().Draw(t, "record")
 		b := r.Append(nil)
-		got, err := rescind.RecordOf(b)
-		if err != nil || got != r || len(b) != rescind.RecordSize {
+		got, err := layout.RecordOf(b)
+		if err != nil || got != r || len(b) != layout.RecordSize {
 			t.Fatalf("%v comes back as %v, %v", r, got, err)
 		}
 	})
 }
 
 func FuzzRecordOf(f *testing.F) {
-	f.Add(rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: 3, ExpiresAt: 4}.Append(nil))
-	f.Add(make([]byte, rescind.RecordSize))
+	f.Add(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: 3, ExpiresAt: 4}.Append(nil))
+	f.Add(make([]byte, layout.RecordSize))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) < rescind.RecordSize {
+		if len(b) < layout.RecordSize {
 			return
 		}
-		if r, err := rescind.RecordOf(b); err == nil && !bytes.Equal(r.Append(nil), b[:rescind.RecordSize]) {
+		if r, err := layout.RecordOf(b); err == nil && !bytes.Equal(r.Append(nil), b[:layout.RecordSize]) {
 			t.Errorf("%x reads as %v", b, r)
 		}
 	})

@@ -121,11 +121,3 @@ func (r Revocation) withdrawal(now time.Time, maxLifetime time.Duration) (issued
 	}
 	return Ever, MillisOf(now.Add(maxLifetime + MaxLeeway + time.Millisecond)), nil
 }
-
-// RoundExpiry rounds an expiry that nobody has stated up to a 720th of the longest
-// lifetime: an hour of 30 days. What is revoked again within that time is then the same
-// record, and costs no other one.
-func RoundExpiry(expires Millis, maxLifetime time.Duration) Millis {
-	step := max(1, Millis(maxLifetime.Milliseconds()/720))
-	return (expires + step - 1) / step * step
-}

@@ -15,15 +15,15 @@ const (
 	ScopeIss      Scope = 6 // iss: everything of this issuer issued before
 )
 
-// NumScopes is one more than the largest Scope: the length of an array that
+// numScopes is one more than the largest Scope: the length of an array that
 // is indexed by scope.
-const NumScopes = 7
+const numScopes = 7
 
-var scopeNames = [NumScopes]string{"", "jti", "sid", "sub", "client_id", "kid", "iss"}
+var scopeNames = [numScopes]string{"", "jti", "sid", "sub", "client_id", "kid", "iss"}
 
 // Scopes lists every scope in the order in which a check looks them up: the
 // most often revoked first.
-func Scopes() [NumScopes - 1]Scope {
+func Scopes() [6]Scope {
 	return [...]Scope{ScopeJTI, ScopeSID, ScopeSub, ScopeClientID, ScopeKID, ScopeIss}
 }
 
@@ -38,7 +38,7 @@ func ParseScope(name string) (Scope, error) {
 }
 
 // Valid reports whether s is one of the declared scopes.
-func (s Scope) Valid() bool { return s > 0 && s < NumScopes }
+func (s Scope) Valid() bool { return s > 0 && s < numScopes }
 
 // String returns the name of the claim, or "scope(n)" for an undeclared scope.
 func (s Scope) String() string {

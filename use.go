@@ -56,12 +56,8 @@ const (
 // Use is when and where a one-time token was used.
 type Use struct {
 	At   Millis
-	Node uint32 // of the node's origin, the lowest 21 bits that NodeOf keeps
+	Node uint32 // the lowest 21 bits of the node's origin
 }
-
-// NodeOf returns the part of a node's origin that a Use keeps. Of 100 nodes,
-// two share it with a probability of 1 in 400.
-func NodeOf(origin uint64) uint32 { return uint32(origin & useNodeMask) }
 
 // IssuedBefore returns u as the IssuedBefore of the used token's record.
 func (u Use) IssuedBefore() Millis {

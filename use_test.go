@@ -1,29 +1,32 @@
-package rescind
+package rescind_test
 
 import (
 	"testing"
 	"time"
+
+	"rescind"
+	"rescind/internal/layout"
 )
 
 // A use covers its token for good, is no time, and two of them differ.
 func TestUseCoversItsToken(t *testing.T) {
-	now := MillisOf(time.Now())
-	digest := MakeDigest(ScopeJTI, 1, 2)
-	use := Use{At: now, Node: NodeOf(0xfedcba9876543210)}
-	r := Record{Digest: digest, IssuedBefore: use.IssuedBefore()}
+	now := rescind.MillisOf(time.Now())
+	digest := layout.MakeDigest(rescind.ScopeJTI, 1, 2)
+	use := rescind.Use{At: now, Node: layout.NodeOf(0xfedcba9876543210)}
+	r := rescind.Record{Digest: digest, IssuedBefore: use.IssuedBefore()}
 	if got, ok := r.Use(); !ok || got != use {
 		t.Errorf("%+v became %+v", use, got)
 	}
-	if !r.Covers(now.Add(MaxLifetimeLimit)) || r.IssuedBefore >= Ever || !r.IssuedBefore.Time().IsZero() {
+	if !r.Covers(now.Add(rescind.MaxLifetimeLimit)) || r.IssuedBefore >= rescind.Ever || !r.IssuedBefore.Time().IsZero() {
 		t.Errorf("%d does not cover its token for good, or passes for a time", r.IssuedBefore)
 	}
-	for _, other := range []Use{{now, use.Node + 1}, {now + 1, use.Node}} {
+	for _, other := range []rescind.Use{{now, use.Node + 1}, {now + 1, use.Node}} {
 		if other.IssuedBefore() == r.IssuedBefore {
 			t.Errorf("%+v and %+v look the same", use, other)
 		}
 	}
-	for _, at := range []Millis{0, -5, Ever, 1 << 42} {
-		extreme := Record{Digest: digest, IssuedBefore: Use{At: at, Node: useNodeMask}.IssuedBefore()}
+	for _, at := range []rescind.Millis{0, -5, rescind.Ever, 1 << 42} {
+		extreme := rescind.Record{Digest: digest, IssuedBefore: rescind.Use{At: at, Node: 1<<21 - 1}.IssuedBefore()}
 		if _, ok := extreme.Use(); !ok {
 			t.Errorf("a clock at %d makes no use", at)
 		}
@@ -31,24 +34,24 @@ func TestUseCoversItsToken(t *testing.T) {
 }
 
 func TestRevocationsAreNoUses(t *testing.T) {
-	for _, before := range []Millis{0, MillisOf(time.Now()), Ever} {
-		if _, ok := (Record{Digest: MakeDigest(ScopeJTI, 1, 2), IssuedBefore: before}).Use(); ok {
+	for _, before := range []rescind.Millis{0, rescind.MillisOf(time.Now()), rescind.Ever} {
+		if _, ok := (rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 2), IssuedBefore: before}).Use(); ok {
 			t.Errorf("%d passes for a use", before)
 		}
 	}
-	if _, ok := (Record{Digest: MakeDigest(ScopeSub, 1, 2), IssuedBefore: Use{At: MillisOf(time.Now())}.IssuedBefore()}).Use(); ok {
+	if _, ok := (rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore()}).Use(); ok {
 		t.Error("a subject can be used")
 	}
 }
 
 func TestModeIsReadAsWritten(t *testing.T) {
-	for _, m := range []Mode{Available, Strict} {
-		if got, err := ParseMode(m.String()); err != nil || got != m {
+	for _, m := range []rescind.Mode{rescind.Available, rescind.Strict} {
+		if got, err := rescind.ParseMode(m.String()); err != nil || got != m {
 			t.Errorf("%v read as %v: %v", m, got, err)
 		}
 	}
-	for _, s := range []string{"", "Strict", "mode(?)"} {
-		if _, err := ParseMode(s); err == nil {
+	for _, s := range []string{"", "rescind.Strict", "mode(?)"} {
+		if _, err := rescind.ParseMode(s); err == nil {
 			t.Errorf("%q is accepted", s)
 		}
 	}

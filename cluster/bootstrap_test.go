@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/layout"
 	"rescind/internal/store"
 )
 
@@ -54,7 +55,7 @@ func fill(b *testing.B, s durable, n int) {
 		batch := store.Batch{Records: make([]rescind.Record, min(n, 10_000))}
 		for i := range batch.Records {
 			batch.Records[i] = rescind.Record{
-				Digest:       rescind.MakeDigest(rescind.ScopeJTI, rng.Uint64(), rng.Uint64()),
+				Digest:       layout.MakeDigest(rescind.ScopeJTI, rng.Uint64(), rng.Uint64()),
 				IssuedBefore: rescind.Ever,
 				ExpiresAt:    now.Add(time.Hour + time.Duration(rng.Int64N(int64(23*time.Hour)))),
 			}

@@ -341,7 +341,7 @@ func TestLogoutEverywhereThenLogin(t *testing.T) {
 		t.Fatal(err)
 	}
 	fresh := old
-	fresh.IssuedAt = receipt.IssuedBefore + 1
+	fresh.IssuedAt = rescind.MillisOf(receipt.IssuedBefore) + 1
 	for i, n := range r.nodes {
 		if v := n.Check(old); v != rescind.Revoked {
 			t.Errorf("node %d says %v of the old token", i, v)

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/internal/acks"
+	"rescind/internal/layout"
 	"rescind/internal/natslogin"
 	"rescind/internal/onetime"
 	"rescind/internal/seldom"
@@ -104,7 +105,7 @@ func (n *Node) useOf(t *rescind.Token, now time.Time) (rescind.Record, rescind.U
 	return rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: use.IssuedBefore(), ExpiresAt: expires}, use, nil
 }
 
-func (n *Node) useNode() uint32 { return rescind.NodeOf(n.store.Identity().Origin) }
+func (n *Node) useNode() uint32 { return layout.NodeOf(n.store.Identity().Origin) }
 
 // usable refuses what is known here to be used or revoked, and everything where
 // this node can't know.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // DoubleUse says that two nodes have accepted the same one-time token, which
@@ -227,7 +228,7 @@ func (n *Node) nameOf(node uint32) string {
 	}
 	if v := n.view.Load(); v != nil {
 		for _, m := range v.members {
-			if rescind.NodeOf(uint64(m.Origin)) == node {
+			if layout.NodeOf(uint64(m.Origin)) == node {
 				return m.Name
 			}
 		}

@@ -96,8 +96,8 @@ func TestVirtualTime(t *testing.T) {
 			t.Errorf("%d looks at the clock a second, in %v", perSecond, n.Status().Uptime)
 		}
 		ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "i", ID: "ada"}}
-		if r, err := n.Revoke(t.Context(), ada, rescind.AckLocal); err != nil || r.IssuedBefore != rescind.MillisOf(now()) {
-			t.Errorf("revoked up to %v: %v", r.IssuedBefore.Time(), err)
+		if r, err := n.Revoke(t.Context(), ada, rescind.AckLocal); err != nil || r.IssuedBefore.UnixMilli() != now().UnixMilli() {
+			t.Errorf("revoked up to %v: %v", r.IssuedBefore, err)
 		}
 	})
 }

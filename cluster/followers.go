@@ -141,18 +141,13 @@ func (n *Node) tellFollowers() follow.Told {
 // forFollowers makes durable what followers revoke and use up.
 type forFollowers struct{ n *Node }
 
-func receiptOf(r rescind.Receipt, err error) *follow.Receipt {
-	code, problem := follow.CodeOf(err)
-	return &follow.Receipt{Code: code, Problem: problem, Receipt: r}
-}
-
 // Write makes a record durable. What its times may be is what Revoke allows.
 func (f forFollowers) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	receipt, err := f.write(ctx, w)
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		f.n.counters.revokeRefused.count(err)
 	}
-	return receiptOf(receipt, err)
+	return follow.ReceiptOf(receipt, err)
 }
 
 func (f forFollowers) write(ctx context.Context, w *follow.Write) (rescind.Receipt, error) {
@@ -178,7 +173,7 @@ const fromFollowers = "followers"
 
 // checkTimes refuses what would live longer than any token, or cover those of tomorrow.
 func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
-	rounded := f.n.cfg.MaxLifetime * 721 / 720 // see rescind.RoundExpiry
+	rounded := f.n.cfg.MaxLifetime * 721 / 720 // see layout.RoundExpiry
 	most := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():
@@ -208,11 +203,9 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 // Use uses up a one-time token, as Node.Consume does.
 func (f forFollowers) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
 	record, err := f.use(ctx, u)
-	// The follower needs the record at once, to refuse the token itself.
-	return receiptOf(
-		rescind.Receipt{Digest: record.Digest, IssuedBefore: record.IssuedBefore, ExpiresAt: record.ExpiresAt},
-		f.n.countUse(err),
-	)
+	receipt := follow.Outcome(f.n.countUse(err))
+	receipt.Record = record // the follower needs it at once, to refuse the token itself
+	return receipt
 }
 
 func (f forFollowers) use(ctx context.Context, u *follow.Use) (record rescind.Record, err error) {

@@ -4,9 +4,9 @@ import (
 	"fmt"
 	"time"
 
-	"rescind"
 	"rescind/gossip"
 	"rescind/gossip/transport"
+	"rescind/internal/layout"
 )
 
 // messageFrame is what a message of records has beside them: the seal, the header,
@@ -44,7 +44,7 @@ func (n *Node) recordsTo(to transport.Node) int {
 	if most == 0 {
 		return 0
 	}
-	return max(1, (most-messageFrame)/rescind.RecordSize)
+	return max(1, (most-messageFrame)/layout.RecordSize)
 }
 
 // stuck says why the transfer of the state does not end, if it gets no answer.
@@ -59,7 +59,7 @@ func (l *loop) stuck() []Reason {
 	}
 	text := fmt.Sprintf("the transfer of the revocations gets no answer: %s has been asked %d times for a part and now for %d records (%d bytes); "+
 		"small messages get through and larger ones do not, as on a path whose MTU is smaller than its ends believe, or where a firewall passes UDP and not TCP",
-		name, t.Unanswered, t.Portion, t.Portion*rescind.RecordSize)
+		name, t.Unanswered, t.Portion, t.Portion*layout.RecordSize)
 	for _, c := range l.node.transports {
 		if s := c.Status(); s.Largest > 0 && s.Largest < transport.MaxMessage {
 			text += fmt.Sprintf("; %s takes messages of at most %d bytes (max_payload of the NATS server)", s.Name, s.Largest)

@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/acks"
+	"rescind/internal/layout"
 	"rescind/internal/timing"
 )
 
@@ -86,7 +87,7 @@ type counters struct {
 	firstByGossip, firstByNATS                                                            atomic.Uint64
 	duplicates, replayed, unsigned                                                        atomic.Uint64
 
-	accepted [rescind.NumScopes]atomic.Uint64 // parts of revoked, by scope
+	accepted [layout.NumScopes]atomic.Uint64 // parts of revoked, by scope
 
 	revokeRefused, consumeDenied refusals
 }
@@ -103,7 +104,7 @@ func (c *counters) first(via string, records int) {
 
 // byScope returns how many revocations were accepted of each scope.
 func (c *counters) byScope() map[rescind.Scope]uint64 {
-	accepted := make(map[rescind.Scope]uint64, rescind.NumScopes)
+	accepted := make(map[rescind.Scope]uint64, layout.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		accepted[scope] = c.accepted[scope].Load()
 	}

@@ -3,11 +3,13 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"rescind/internal/acks"
 	"testing"
 	"time"
 
+	"rescind/internal/acks"
+
 	"rescind"
+	"rescind/internal/layout"
 )
 
 func revocationOf(scope rescind.Scope, issuer, id string) rescind.Revocation {
@@ -140,7 +142,7 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	rev.ExpiresAt = rev.ExpiresAt.Add(time.Hour)
-	if again, err = n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil || again.Version == first.Version || again.ExpiresAt <= first.ExpiresAt {
+	if again, err = n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil || again.Version == first.Version || !again.ExpiresAt.After(first.ExpiresAt) {
 		t.Errorf("%+v after %+v, %v", again, first, err)
 	}
 }
@@ -148,7 +150,7 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 func TestRepeatsAreBounded(t *testing.T) {
 	var r repeats
 	for i := range uint64(2 * maxRepeats) {
-		r.remember(rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, i, i)}, &acks.Waiter{})
+		r.remember(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, i, i)}, &acks.Waiter{})
 	}
 	if len(r.known) != maxRepeats || len(r.latest) != maxRepeats {
 		t.Errorf("%d and %d are remembered", len(r.known), len(r.latest))

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/acks"
+	"rescind/internal/layout"
 	"rescind/internal/watch"
 )
 
@@ -59,7 +60,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 		return rescind.Receipt{}, err
 	}
 	if rev.ExpiresAt.IsZero() {
-		expires = rescind.RoundExpiry(expires, n.cfg.MaxLifetime)
+		expires = layout.RoundExpiry(expires, n.cfg.MaxLifetime)
 	}
 	record := rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
 	return n.keep(ctx, start, rev.Issuer, record, ack)
@@ -97,7 +98,8 @@ func (n *Node) keep(ctx context.Context, start time.Time, issuer string, record 
 	if err != nil {
 		receipt.Reason = n.uncounted(ack)
 	}
-	receipt.Digest, receipt.IssuedBefore, receipt.ExpiresAt = record.Digest, record.IssuedBefore, record.ExpiresAt
+	receipt.Digest = record.Digest
+	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
 	id := n.store.Identity()
 	receipt.Version = watch.Version{
 		Origin: gossip.Origin(id.Origin),

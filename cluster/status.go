@@ -32,16 +32,16 @@ type Status struct {
 	Members   []Member  // the other nodes
 	Room      int       // how many other nodes there is room for
 
-	Revocations map[rescind.Scope]int     // live revocations
-	Total       int                       // their sum
-	Max         int                       // the configured limit
-	MaxBytes    int                       // that of Filter.Bytes; 0: none
-	InForce     [rescind.NumScopes]uint64 // by scope, the revocations that came into force here since the start, accepted here or elsewhere
-	Filter      filter.Stats              // memory, and what the Bloom filter measures of itself
+	Revocations map[rescind.Scope]int        // live revocations
+	Total       int                          // their sum
+	Max         int                          // the configured limit
+	MaxBytes    int                          // that of Filter.Bytes; 0: none
+	InForce     [rescind.ScopeIss + 1]uint64 // by scope, the revocations that came into force here since the start, accepted here or elsewhere
+	Filter      FilterStats                  // memory, and what the Bloom filter measures of itself
 
-	Comparisons gossip.CompareStats // rounds of anti-entropy that this node has begun
+	Comparisons CompareStats // rounds of anti-entropy that this node has begun
 
-	Transports []transport.Status
+	Transports []TransportStatus
 	Counters   Counters
 	Window     Histogram // propagation window of revocations accepted here, one sample per node and revocation
 
@@ -58,6 +58,15 @@ type Status struct {
 	Followers *FollowStats // that follow this node; nil: none may
 	Follows   *Following   // set on a follower; nil on a member
 }
+
+// FilterStats is the memory of the set, and what its Bloom filter measures of itself.
+type FilterStats = filter.Stats
+
+// CompareStats counts the rounds of anti-entropy by their result.
+type CompareStats = gossip.CompareStats
+
+// TransportStatus is the condition of memberlist or of NATS.
+type TransportStatus = transport.Status
 
 // FollowStats is the state of a node's feed at one moment.
 type FollowStats = stream.Stats

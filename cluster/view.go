@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/layout"
 )
 
 // view is what the loop publishes for other goroutines to read.
@@ -256,7 +257,7 @@ func (n *Node) isolated() bool {
 
 // held returns the number of live records by scope.
 func (n *Node) held() map[rescind.Scope]int {
-	held := make(map[rescind.Scope]int, rescind.NumScopes)
+	held := make(map[rescind.Scope]int, layout.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		held[scope] = n.set.Held(scope)
 	}

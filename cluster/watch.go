@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/layout"
 	"rescind/internal/watch"
 )
 
@@ -59,7 +60,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 
 // hub gives events to whoever watches. Its zero value is ready for use.
 type hub struct {
-	inForce [rescind.NumScopes]atomic.Uint64 // revocations that came into force here, by scope
+	inForce [layout.NumScopes]atomic.Uint64 // revocations that came into force here, by scope
 	watch.Hub[Event]
 }
 

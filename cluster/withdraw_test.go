@@ -27,7 +27,7 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 	rev := revocationOf(rescind.ScopeIss, rogue, "")
 	rev.Withdraw = true
 	receipt, err := r.nodes[0].Revoke(rescind.AsAdministrator(t.Context()), rev, rescind.AckAll)
-	if err != nil || receipt.IssuedBefore != rescind.Ever || receipt.ExpiresAt.Time().Before(time.Now().Add(r.nodes[0].cfg.MaxLifetime)) {
+	if err != nil || !receipt.IssuedBefore.IsZero() || receipt.ExpiresAt.Before(time.Now().Add(r.nodes[0].cfg.MaxLifetime)) {
 		t.Fatalf("%+v, %v", receipt, err)
 	}
 	check := func(i int) {

@@ -3,7 +3,7 @@ package filter
 import (
 	"maps"
 
-	"rescind"
+	"rescind/internal/ranges"
 )
 
 // Audit counts the sums of one shard anew from its records and reports whether
@@ -16,7 +16,7 @@ func (s *Set) Audit(turn uint64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	found := sums{}
-	for r := range s.views[shard].Load().within(shard, rescind.Range{To: rescind.End}) {
+	for r := range s.views[shard].Load().within(shard, ranges.Range{To: ranges.End}) {
 		found.add(s.summing, r)
 	}
 	if maps.Equal(found, w.sums) {

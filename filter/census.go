@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // census counts the records.
@@ -18,7 +19,7 @@ type census struct {
 	bytes      atomic.Int64  // of tables and filters
 
 	mu   sync.Mutex // held to change any of this
-	held [rescind.NumScopes]int
+	held [layout.NumScopes]int
 	max  int // of total, for those who must keep to it; 0 is no limit
 
 	maxBytes int // likewise
@@ -42,7 +43,7 @@ func (c *census) add(scope rescind.Scope, by claim) bool {
 
 // remove counts records that have been removed, by scope, and returns how many
 // they are.
-func (c *census) remove(gone [rescind.NumScopes]int) (total int) {
+func (c *census) remove(gone [layout.NumScopes]int) (total int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for scope, n := range gone {

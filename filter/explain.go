@@ -1,13 +1,16 @@
 package filter
 
-import "rescind"
+import (
+	"rescind"
+	"rescind/internal/layout"
+)
 
 // Explain returns what the set holds against each claim of a token whose signature has
 // been verified, in the order of rescind.Scopes. It allocates and waits for writers: it is
 // for people who ask, not for requests. A revocation that arrives between Revoked and
 // Explain shows in the later of them.
 func (s *Set) Explain(t rescind.Token) []rescind.Finding {
-	findings := make([]rescind.Finding, 0, rescind.NumScopes-1)
+	findings := make([]rescind.Finding, 0, layout.NumScopes-1)
 	for _, scope := range rescind.Scopes() {
 		f := rescind.Finding{Scope: scope}
 		if id := t.Value(scope); id != "" {

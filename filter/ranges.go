@@ -8,15 +8,17 @@ import (
 	"slices"
 
 	"rescind"
+	"rescind/internal/layout"
+	"rescind/internal/ranges"
 )
 
 // SumRange returns the sum of the records in g. It costs a look at each shard's
 // sums of the buckets in between; at most two shards, those in which g begins
 // and ends, are read record by record, as far as they lie in g. Each shard is
 // locked on its own, so records that come or go meanwhile may be counted or not.
-func (s *Set) SumRange(g rescind.Range) (total rescind.Sum) {
+func (s *Set) SumRange(g ranges.Range) (total ranges.Sum) {
 	for shard := range uint64(numShards) {
-		s.sumShard(shard, g, func(_ rescind.Bucket, sum rescind.Sum) { total = total.Plus(sum) })
+		s.sumShard(shard, g, func(_ ranges.Bucket, sum ranges.Sum) { total = total.Plus(sum) })
 	}
 	return total
 }
@@ -29,15 +31,15 @@ func (s *Set) SumRange(g rescind.Range) (total rescind.Sum) {
 //
 // It reads what SumRange reads, and if all records of g lie in one shard, it
 // copies them: 32 bytes each, 1/256 of the set at most if digests are random.
-func (s *Set) Split(g rescind.Range, n int) []rescind.Part {
+func (s *Set) Split(g ranges.Range, n int) []ranges.Part {
 	buckets := sums{}
 	for shard := range uint64(numShards) {
-		s.sumShard(shard, g, func(b rescind.Bucket, sum rescind.Sum) { buckets[b] = buckets[b].Plus(sum) })
+		s.sumShard(shard, g, func(b ranges.Bucket, sum ranges.Sum) { buckets[b] = buckets[b].Plus(sum) })
 	}
 	if len(buckets) != 1 {
 		cells := make([]cell, 0, len(buckets))
 		for _, b := range slices.Sorted(maps.Keys(buckets)) {
-			cells = append(cells, cell{rescind.Bound{Bucket: b}, buckets[b]})
+			cells = append(cells, cell{ranges.Bound{Bucket: b}, buckets[b]})
 		}
 		return group(g, cells, n)
 	}
@@ -48,17 +50,17 @@ func (s *Set) Split(g rescind.Range, n int) []rescind.Part {
 }
 
 // splitBucket is Split where one bucket alone holds records.
-func (s *Set) splitBucket(g rescind.Range, b rescind.Bucket, n int) []rescind.Part {
+func (s *Set) splitBucket(g ranges.Range, b ranges.Bucket, n int) []ranges.Part {
 	var cells []cell
 	for shard := range uint64(numShards) {
-		var sum rescind.Sum
-		s.sumShard(shard, g, func(at rescind.Bucket, part rescind.Sum) {
+		var sum ranges.Sum
+		s.sumShard(shard, g, func(at ranges.Bucket, part ranges.Sum) {
 			if at == b {
 				sum = sum.Plus(part)
 			}
 		})
 		if sum.Count > 0 {
-			cells = append(cells, cell{rescind.Bound{Bucket: b, Digest: rescind.Digest{Hi: shard << shardShift}}, sum})
+			cells = append(cells, cell{ranges.Bound{Bucket: b, Digest: rescind.Digest{Hi: shard << shardShift}}, sum})
 		}
 	}
 	if len(cells) != 1 {
@@ -71,19 +73,19 @@ func (s *Set) splitBucket(g rescind.Range, b rescind.Bucket, n int) []rescind.Pa
 
 // cell is a stretch that group does not divide. It reaches to the next cell.
 type cell struct {
-	from rescind.Bound
-	sum  rescind.Sum
+	from ranges.Bound
+	sum  ranges.Sum
 }
 
 // group joins neighbouring cells, none of which is empty, into at most n parts.
 // A part ends before the cell that would make it larger than what is its due of
 // the rest.
-func group(g rescind.Range, cells []cell, n int) []rescind.Part {
+func group(g ranges.Range, cells []cell, n int) []ranges.Part {
 	var rest uint64
 	for _, c := range cells {
 		rest += c.sum.Count
 	}
-	parts := make([]rescind.Part, 1, n)
+	parts := make([]ranges.Part, 1, n)
 	parts[0].Range = g
 	for _, c := range cells {
 		last := &parts[len(parts)-1]
@@ -91,7 +93,7 @@ func group(g rescind.Range, cells []cell, n int) []rescind.Part {
 		if last.Sum.Count > 0 && last.Sum.Count+c.sum.Count > due && len(parts) < n {
 			rest -= last.Sum.Count
 			last.Range.To = c.from
-			parts = append(parts, rescind.Part{Range: rescind.Range{From: c.from, To: g.To}})
+			parts = append(parts, ranges.Part{Range: ranges.Range{From: c.from, To: g.To}})
 			last = &parts[len(parts)-1]
 		}
 		last.Sum = last.Sum.Plus(c.sum)
@@ -100,15 +102,15 @@ func group(g rescind.Range, cells []cell, n int) []rescind.Part {
 }
 
 // chunk divides records, which are in order, into at most n parts.
-func (s *Set) chunk(g rescind.Range, records []rescind.Record, n int) []rescind.Part {
-	parts := make([]rescind.Part, 0, n)
+func (s *Set) chunk(g ranges.Range, records []rescind.Record, n int) []ranges.Part {
+	parts := make([]ranges.Part, 0, n)
 	from := g.From
 	size := max(1, (len(records)+n-1)/n)
 	for first := 0; first == 0 || first < len(records); first += size {
 		last := min(first+size, len(records))
-		p := rescind.Part{Range: rescind.Range{From: from, To: g.To}}
+		p := ranges.Part{Range: ranges.Range{From: from, To: g.To}}
 		if last < len(records) {
-			p.Range.To = between(rescind.PlaceOf(records[last-1]), rescind.PlaceOf(records[last]))
+			p.Range.To = between(ranges.PlaceOf(records[last-1]), ranges.PlaceOf(records[last]))
 		}
 		for _, r := range records[first:last] {
 			p.Sum = p.Sum.Plus(s.summing.sumOf(r))
@@ -120,9 +122,9 @@ func (s *Set) chunk(g rescind.Range, records []rescind.Record, n int) []rescind.
 
 // between returns a bound behind low and not behind high, which is greater, with
 // as many zero bytes at the end as possible: such bounds are short on the wire.
-func between(low, high rescind.Bound) rescind.Bound {
+func between(low, high ranges.Bound) ranges.Bound {
 	if low.Bucket != high.Bucket {
-		return rescind.Bound{Bucket: high.Bucket}
+		return ranges.Bound{Bucket: high.Bucket}
 	}
 	var l, h [16]byte
 	binary.BigEndian.PutUint64(l[:8], low.Digest.Hi)
@@ -135,13 +137,13 @@ func between(low, high rescind.Bound) rescind.Bound {
 			break
 		}
 	}
-	return rescind.Bound{Bucket: high.Bucket, Digest: rescind.DigestOf(h[:])}
+	return ranges.Bound{Bucket: high.Bucket, Digest: layout.DigestOf(h[:])}
 }
 
 // RecordsIn returns the records in g in order, or ok false if there are more
 // than limit. It reads each shard that holds some of them record by record, as
 // far as it lies in g.
-func (s *Set) RecordsIn(g rescind.Range, limit int) (records []rescind.Record, ok bool) {
+func (s *Set) RecordsIn(g ranges.Range, limit int) (records []rescind.Record, ok bool) {
 	if s.SumRange(g).Count > uint64(limit) {
 		return nil, false
 	}
@@ -155,12 +157,12 @@ func (s *Set) RecordsIn(g rescind.Range, limit int) (records []rescind.Record, o
 	return records, true
 }
 
-func byPlace(a, b rescind.Record) int { return rescind.PlaceOf(a).Compare(rescind.PlaceOf(b)) }
+func byPlace(a, b rescind.Record) int { return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) }
 
 // sumShard calls yield with the sums of what one shard holds of g, by bucket, in
 // any order and perhaps in more than one piece for a bucket. It holds the lock
 // of the shard meanwhile.
-func (s *Set) sumShard(shard uint64, g rescind.Range, yield func(rescind.Bucket, rescind.Sum)) {
+func (s *Set) sumShard(shard uint64, g ranges.Range, yield func(ranges.Bucket, ranges.Sum)) {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -170,7 +172,7 @@ func (s *Set) sumShard(shard uint64, g rescind.Range, yield func(rescind.Bucket,
 		case whole:
 			yield(b, sum)
 		case some:
-			var part rescind.Sum
+			var part ranges.Sum
 			for r := range s.views[shard].Load().within(shard, only(g, b)) {
 				part = part.Plus(s.summing.sumOf(r))
 			}
@@ -182,7 +184,7 @@ func (s *Set) sumShard(shard uint64, g rescind.Range, yield func(rescind.Bucket,
 }
 
 // recordsOfShard appends the records of one shard that lie in g, in any order.
-func (s *Set) recordsOfShard(shard uint64, g rescind.Range, records []rescind.Record) []rescind.Record {
+func (s *Set) recordsOfShard(shard uint64, g ranges.Range, records []rescind.Record) []rescind.Record {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -195,8 +197,8 @@ func (s *Set) recordsOfShard(shard uint64, g rescind.Range, records []rescind.Re
 }
 
 // within yields the buckets of one shard that g reaches, in any order.
-func (s sums) within(g rescind.Range) iter.Seq2[rescind.Bucket, rescind.Sum] {
-	return func(yield func(rescind.Bucket, rescind.Sum) bool) {
+func (s sums) within(g ranges.Range) iter.Seq2[ranges.Bucket, ranges.Sum] {
+	return func(yield func(ranges.Bucket, ranges.Sum) bool) {
 		if !g.From.Less(g.To) {
 			return
 		}
@@ -218,27 +220,27 @@ func (s sums) within(g rescind.Range) iter.Seq2[rescind.Bucket, rescind.Sum] {
 
 // covers reports whether g holds all that a shard may hold of bucket b, and
 // whether it may hold some.
-func covers(g rescind.Range, shard uint64, b rescind.Bucket) (whole, some bool) {
+func covers(g ranges.Range, shard uint64, b ranges.Bucket) (whole, some bool) {
 	first, last := rescind.Digest{Hi: shard << shardShift}, rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
-	from, to := rescind.Bound{Bucket: b, Digest: first}, rescind.Bound{Bucket: b, Digest: last}
+	from, to := ranges.Bound{Bucket: b, Digest: first}, ranges.Bound{Bucket: b, Digest: last}
 	whole = !from.Less(g.From) && to.Less(g.To)
 	return whole, !to.Less(g.From) && from.Less(g.To)
 }
 
 // only returns what of g lies in bucket b.
-func only(g rescind.Range, b rescind.Bucket) rescind.Range {
+func only(g ranges.Range, b ranges.Bucket) ranges.Range {
 	if g.From.Bucket < b {
-		g.From = rescind.Bound{Bucket: b}
+		g.From = ranges.Bound{Bucket: b}
 	}
 	if b < g.To.Bucket {
-		g.To = rescind.Bound{Bucket: b + 1}
+		g.To = ranges.Bound{Bucket: b + 1}
 	}
 	return g
 }
 
 // within yields the records of v that lie in g, in any order. Only the writer
 // may call it.
-func (v *view) within(shard uint64, g rescind.Range) iter.Seq[rescind.Record] {
+func (v *view) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		for r := range v.narrow.within(shard, g) {
 			if !yield(r) {
@@ -251,7 +253,7 @@ func (v *view) within(shard uint64, g rescind.Range) iter.Seq[rescind.Record] {
 
 // within yields the records of t that lie in g. If g lies in one bucket, it
 // reads no further than the digests of g can be.
-func (t *table) within(shard uint64, g rescind.Range) iter.Seq[rescind.Record] {
+func (t *table) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		if len(t.keys) == 0 {
 			return

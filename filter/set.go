@@ -7,6 +7,7 @@ import (
 	"unsafe"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // The shard of a record is the first byte of its digest, so the order of
@@ -262,7 +263,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	var gone [rescind.NumScopes]int
+	var gone [layout.NumScopes]int
 	forget := func(r rescind.Record) bool { return r.Lapsed(now) || s.withdrawn.replace(r) }
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++

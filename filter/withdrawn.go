@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 // withdrawn are the records of a set that withdraw an issuer. A set need not hold what
@@ -67,7 +68,7 @@ func (s *Set) Withdrawals() []rescind.Record {
 		return nil
 	}
 	return slices.SortedFunc(maps.Values(*all), func(a, b rescind.Record) int {
-		return rescind.PlaceOf(a).Compare(rescind.PlaceOf(b)) // always alike, for runs that replay
+		return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) // always alike, for runs that replay
 	})
 }
 

@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 const rogue = "https://rogue.example"
@@ -153,7 +154,7 @@ func TestWithdrawnConverges(t *testing.T) {
 			}
 		}
 		refuseAll()
-		all := rescind.Range{To: rescind.End}
+		all := ranges.Range{To: ranges.End}
 		for i, s := range sets {
 			if s.SumRange(all) != sets[0].SumRange(all) {
 				t.Fatalf("set %d holds %v, and set 0 %v", i, s.SumRange(all), sets[0].SumRange(all))

@@ -37,6 +37,37 @@ func CodeOf(err error) (code Code, problem string) {
 	return 3, err.Error() // not available: trying again is harmless
 }
 
+// Outcome returns a Receipt that tells nothing but err, which may be nil.
+func Outcome(err error) *Receipt {
+	code, problem := CodeOf(err)
+	return &Receipt{Code: code, Problem: problem}
+}
+
+// ReceiptOf returns how the results of a Revoke travel.
+func ReceiptOf(r rescind.Receipt, err error) *Receipt {
+	f := Outcome(err)
+	if r.ExpiresAt.IsZero() {
+		return f
+	}
+	f.Version, f.Acknowledged, f.Missing, f.Reason = r.Version, r.Acknowledged, r.Missing, r.Reason
+	f.Record = rescind.Record{Digest: r.Digest, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(r.ExpiresAt)}
+	if !r.IssuedBefore.IsZero() {
+		f.Record.IssuedBefore = rescind.MillisOf(r.IssuedBefore)
+	}
+	return f
+}
+
+// Results undoes ReceiptOf.
+func (r *Receipt) Results() (rescind.Receipt, error) {
+	if r.Record.ExpiresAt == 0 {
+		return rescind.Receipt{}, r.Err()
+	}
+	return rescind.Receipt{
+		Digest: r.Record.Digest, IssuedBefore: r.Record.IssuedBefore.Time(), ExpiresAt: r.Record.ExpiresAt.Time(),
+		Version: r.Version, Acknowledged: r.Acknowledged, Missing: r.Missing, Reason: r.Reason,
+	}, r.Err()
+}
+
 // Err returns the error that r brings, or nil.
 func (r *Receipt) Err() error {
 	switch {

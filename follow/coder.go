@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/layout"
 )
 
 // Bounds of what one frame may hold.
@@ -88,7 +89,7 @@ func (f *Busy) code(c *coder) {
 	c.text(&f.Reason)
 }
 
-func (f *Records) code(c *coder) { each(c, &f.Records, maxRecords, rescind.RecordSize, c.record) }
+func (f *Records) code(c *coder) { each(c, &f.Records, maxRecords, layout.RecordSize, c.record) }
 
 func (f *Mark) code(c *coder) {
 	c.flag(&f.Loaded)
@@ -122,7 +123,7 @@ func (f *Write) code(c *coder) {
 
 func (f *Use) code(c *coder) {
 	c.number(&f.ID)
-	each(c, &f.Digests, rescind.NumScopes, 16, c.digest)
+	each(c, &f.Digests, layout.NumScopes, 16, c.digest)
 	hasSession := f.Session.Digest != rescind.Digest{}
 	if c.flag(&hasSession); hasSession {
 		c.record(&f.Session)
@@ -143,9 +144,9 @@ func (f *Receipt) code(c *coder) {
 	f.Code = Code(code)
 	c.failed = c.failed || code > 255
 	c.text(&f.Problem)
-	c.digest(&f.Digest)
-	c.instant(&f.IssuedBefore)
-	c.instant(&f.ExpiresAt)
+	c.digest(&f.Record.Digest)
+	c.instant(&f.Record.IssuedBefore)
+	c.instant(&f.Record.ExpiresAt)
 	c.text(&f.Version)
 	each(c, &f.Acknowledged, maxNames, 2, func(a *rescind.NodeAck) {
 		c.text(&a.Node)
@@ -244,7 +245,7 @@ func (c *coder) digest(v *rescind.Digest) {
 	if c.writes {
 		c.b = v.Append(c.b)
 	} else if p := c.take(16); p != nil {
-		*v = rescind.DigestOf(p)
+		*v = layout.DigestOf(p)
 	}
 }
 
@@ -253,8 +254,8 @@ func (c *coder) record(v *rescind.Record) {
 		c.b = v.Append(c.b)
 		return
 	}
-	if p := c.take(rescind.RecordSize); p != nil {
-		r, err := rescind.RecordOf(p)
+	if p := c.take(layout.RecordSize); p != nil {
+		r, err := layout.RecordOf(p)
 		*v, c.failed = r, c.failed || err != nil
 	}
 }

@@ -103,7 +103,14 @@ type Receipt struct {
 	ID      uint64
 	Code    Code
 	Problem string // what more is to be said of the code
-	rescind.Receipt
+
+	Record rescind.Record // what is in force; without a digest: nothing
+
+	// These are as in rescind.Receipt.
+	Version      string
+	Acknowledged []rescind.NodeAck
+	Missing      []string
+	Reason       string
 }
 
 // Bye ends the connection: the parent goes, or wants its children to spread.

@@ -9,10 +9,11 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/layout"
 )
 
 var (
-	someRecord = rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99}
+	someRecord = rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99}
 	someHeld   = gossip.Held{Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9}}
 	someFrames = []Frame{
 		&Hello{Newest: 1, Oldest: 1, Instance: 1 << 63, Name: "pod", Vector: Vector{someHeld, {Origin: 6}}},
@@ -24,10 +25,10 @@ var (
 		&Echo{N: 7, Clock: 88, Told: Told{Known: true, Bound: 3 * time.Millisecond, Kind: 1, Lapsing: 5, Path: []uint64{9}, Members: []string{"a", "b"}}},
 		&Write{ID: 1, Record: someRecord, Administrator: true, Ack: rescind.AckMajority, Wait: time.Second},
 		&Use{ID: 2, Digests: []rescind.Digest{someRecord.Digest}, Session: someRecord, IssuedAt: 1, ExpiresAt: 2, Mode: rescind.Strict, Wait: time.Second},
-		&Receipt{ID: 1, Code: 6, Problem: "x", Receipt: rescind.Receipt{
-			Digest: someRecord.Digest, IssuedBefore: 4, ExpiresAt: 5, Version: "v", Missing: []string{"c"}, Reason: "r",
+		&Receipt{
+			ID: 1, Code: 6, Problem: "x", Record: someRecord, Version: "v", Missing: []string{"c"}, Reason: "r",
 			Acknowledged: []rescind.NodeAck{{Node: "b", After: time.Millisecond}},
-		}},
+		},
 		&Bye{Reason: "drained"},
 	}
 )

@@ -17,6 +17,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/ranges"
 )
 
 // The simulation drives real cores of members, feeds, parents and children through a
@@ -236,7 +237,7 @@ func (w *world) workMember(m *simMember) {
 		m.core.Scanned(s, records, next, done)
 	}
 	for _, c := range r.Compares {
-		m.core.Compared(w.now, c, c.Against(m.set, rescind.FirstUnswept(w.wall(), gossip.CompareSpan)))
+		m.core.Compared(w.now, c, c.Against(m.set, ranges.FirstUnswept(w.wall(), gossip.CompareSpan)))
 	}
 	if r.Commit != nil {
 		m.commit, m.done = r.Commit, w.now+time.Duration(w.rng.IntN(10))*time.Millisecond

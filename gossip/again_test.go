@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 // TestAnsweredOnce: a request goes by every transport, so it comes twice, and is
@@ -21,7 +22,7 @@ func TestAnsweredOnce(t *testing.T) {
 		}
 		return n
 	}
-	whole := []Part{{Part: rescind.Part{Range: rescind.Range{}}}}
+	whole := []Part{{Part: ranges.Part{Range: ranges.Range{}}}}
 	for name, c := range map[string]struct {
 		body  Body
 		later int // answers to the same a second later

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/layout"
 )
 
 // version is the first byte of every message. A node drops and counts messages
@@ -237,19 +238,19 @@ func (r *reader) position() Position { return Position{Epoch: r.uvarint(), Seq: 
 
 func (r *reader) digest() rescind.Digest {
 	if p := r.take(16); p != nil {
-		return rescind.DigestOf(p)
+		return layout.DigestOf(p)
 	}
 	return rescind.Digest{}
 }
 
 func (r *reader) records() []rescind.Record {
-	records := make([]rescind.Record, r.count(maxRecords, rescind.RecordSize))
+	records := make([]rescind.Record, r.count(maxRecords, layout.RecordSize))
 	for i := range records {
-		p := r.take(rescind.RecordSize)
+		p := r.take(layout.RecordSize)
 		if p == nil {
 			return nil
 		}
-		rec, err := rescind.RecordOf(p)
+		rec, err := layout.RecordOf(p)
 		r.failed = r.failed || err != nil
 		records[i] = rec
 	}

@@ -4,7 +4,8 @@ import (
 	"encoding/binary"
 	"math"
 
-	"rescind"
+	"rescind/internal/layout"
+	"rescind/internal/ranges"
 )
 
 // What the first byte of a part says.
@@ -21,7 +22,7 @@ func (m *Compare) append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Round), m.Hop)
 	b = binary.AppendUvarint(appendBool(b, m.Cut), m.Most)
 	b = binary.AppendUvarint(b, uint64(len(m.Parts)))
-	var at rescind.Bound
+	var at ranges.Bound
 	for _, p := range m.Parts {
 		b = appendPart(b, p, at)
 		at = p.Range.To
@@ -32,7 +33,7 @@ func (m *Compare) append(b []byte) []byte {
 func (m *Compare) read(r *reader) {
 	m.Round, m.Hop, m.Cut, m.Most = r.uvarint(), r.uvarint(), r.bool(), r.uvarint()
 	n := r.count(maxParts, 3)
-	var at rescind.Bound
+	var at ranges.Bound
 	for range n {
 		p := r.part(at)
 		if r.failed {
@@ -45,7 +46,7 @@ func (m *Compare) read(r *reader) {
 
 // appendPart appends the binary form of p, which follows a part that ends at a
 // bound: flags, the bounds that these don't imply, and the sum or the records.
-func appendPart(b []byte, p Part, at rescind.Bound) []byte {
+func appendPart(b []byte, p Part, at ranges.Bound) []byte {
 	flags := byte(0)
 	if p.Listed {
 		flags |= partListed
@@ -53,7 +54,7 @@ func appendPart(b []byte, p Part, at rescind.Bound) []byte {
 	if p.Range.From == at {
 		flags |= partFollows
 	}
-	if p.Range.To == rescind.End {
+	if p.Range.To == ranges.End {
 		flags |= partToTheEnd
 	}
 	b = append(b, flags)
@@ -71,16 +72,16 @@ func appendPart(b []byte, p Part, at rescind.Bound) []byte {
 	return binary.AppendUvarint(b, p.Sum.Count)
 }
 
-func (r *reader) part(at rescind.Bound) (p Part) {
+func (r *reader) part(at ranges.Bound) (p Part) {
 	flags := r.byte()
-	p.Range = rescind.Range{From: at, To: rescind.End}
+	p.Range = ranges.Range{From: at, To: ranges.End}
 	if flags&partFollows == 0 {
 		p.Range.From = r.bound()
 		r.failed = r.failed || p.Range.From == at
 	}
 	if flags&partToTheEnd == 0 {
 		p.Range.To = r.bound()
-		r.failed = r.failed || p.Range.To == rescind.End
+		r.failed = r.failed || p.Range.To == ranges.End
 	}
 	// Parts that follow each other are read once in all, however many there are.
 	r.failed = r.failed || flags > partFlags || p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To)
@@ -88,13 +89,13 @@ func (r *reader) part(at rescind.Bound) (p Part) {
 		p.Listed, p.Records = true, r.records()
 		return p
 	}
-	p.Sum = rescind.Sum{Hi: r.uint64(), Lo: r.uint64(), Count: r.uvarint()}
+	p.Sum = ranges.Sum{Hi: r.uint64(), Lo: r.uint64(), Count: r.uvarint()}
 	return p
 }
 
 // appendBound appends the bucket and the digest without the zero bytes at its
 // end, of which the bounds that sets choose have many.
-func appendBound(b []byte, at rescind.Bound) []byte {
+func appendBound(b []byte, at ranges.Bound) []byte {
 	b = binary.AppendUvarint(b, uint64(at.Bucket))
 	digest := at.Digest.Append(make([]byte, 0, 16))
 	for len(digest) > 0 && digest[len(digest)-1] == 0 {
@@ -103,21 +104,21 @@ func appendBound(b []byte, at rescind.Bound) []byte {
 	return append(append(b, byte(len(digest))), digest...)
 }
 
-// maxBucket is the last bucket that any time lies in. Only rescind.End is beyond.
-var maxBucket = uint64(rescind.BucketOf(math.MaxInt64))
+// maxBucket is the last bucket that any time lies in. Only ranges.End is beyond.
+var maxBucket = uint64(ranges.BucketOf(math.MaxInt64))
 
-func (r *reader) bound() rescind.Bound {
+func (r *reader) bound() ranges.Bound {
 	bucket := r.uvarint()
 	length := int(r.byte())
-	r.failed = r.failed || bucket > maxBucket && bucket != uint64(rescind.End.Bucket) || length > 16
+	r.failed = r.failed || bucket > maxBucket && bucket != uint64(ranges.End.Bucket) || length > 16
 	significant := r.take(length)
 	if r.failed || length > 0 && significant[length-1] == 0 {
 		r.failed = true
-		return rescind.Bound{}
+		return ranges.Bound{}
 	}
 	var digest [16]byte
 	copy(digest[:], significant)
-	return rescind.Bound{Bucket: rescind.Bucket(bucket), Digest: rescind.DigestOf(digest[:])}
+	return ranges.Bound{Bucket: ranges.Bucket(bucket), Digest: layout.DigestOf(digest[:])}
 }
 
 func (r *reader) uint64() uint64 {

@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/layout"
 )
 
 // twoWithKeys are two cores that know each other's keys and have echoed each other.
@@ -54,7 +55,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	a.Propose(
 		slices.Repeat(
 			[]rescind.Record{
-				{Digest: rescind.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
+				{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 			},
 			3,
 		),

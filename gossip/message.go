@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/ranges"
 )
 
 // Origin names a data folder, and so a node: the first 64 bits of a hash of the
@@ -165,7 +166,7 @@ type Compare struct {
 
 // Part is what a node holds of a range: the sum, or all records.
 type Part struct {
-	rescind.Part
+	ranges.Part
 	Listed  bool // then there is no sum
 	Records []rescind.Record
 }

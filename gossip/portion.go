@@ -1,6 +1,8 @@
 package gossip
 
-import "rescind"
+import (
+	"rescind/internal/layout"
+)
 
 // Bounds of how many records one message brings.
 const (
@@ -99,7 +101,7 @@ func (c *Core) SetLimit(to Origin, records int) {
 func (c *Core) batchMost() int {
 	if c.limit > 0 {
 		codes := min(len(c.list), maxCodes) * codeSize
-		return max(1, min(maxBatch, c.limit-(codes+rescind.RecordSize-1)/rescind.RecordSize))
+		return max(1, min(maxBatch, c.limit-(codes+layout.RecordSize-1)/layout.RecordSize))
 	}
 	return maxBatch
 }

@@ -7,13 +7,14 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/layout"
 )
 
 func freshRecords(from, n int) []rescind.Record {
 	records := make([]rescind.Record, n)
 	for i := range records {
 		records[i] = rescind.Record{
-			Digest: rescind.MakeDigest(
+			Digest: layout.MakeDigest(
 				rescind.ScopeJTI,
 				1,
 				uint64(from+i)<<8,

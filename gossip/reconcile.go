@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 // Bounds of one step of a comparison.
@@ -18,15 +19,15 @@ const (
 // RangeSet is what a comparison needs of a set of records; *filter.Set has it.
 type RangeSet interface {
 	// SumRange returns the sum of the records in a range.
-	SumRange(rescind.Range) rescind.Sum
+	SumRange(ranges.Range) ranges.Sum
 
 	// Split divides a range into at most n parts that follow each other
 	// without a gap. If it holds two records or more, no part holds all.
-	Split(g rescind.Range, n int) []rescind.Part
+	Split(g ranges.Range, n int) []ranges.Part
 
 	// RecordsIn returns the records in a range in order, or false if there are
 	// more than limit.
-	RecordsIn(g rescind.Range, limit int) ([]rescind.Record, bool)
+	RecordsIn(g ranges.Range, limit int) ([]rescind.Record, bool)
 }
 
 // Outcome is what a step of a comparison has found. It belongs to Core.Compared.
@@ -41,16 +42,16 @@ type Outcome struct {
 
 // Against takes the step: it holds what the member said against the set. The
 // first step of a round tells the sum of all that no node sweeps within
-// CompareSpan, from a bucket on that rescind.FirstUnswept yields. It reads the
+// CompareSpan, from a bucket on that ranges.FirstUnswept yields. It reads the
 // set and nothing else, so it may run on any goroutine while the core goes on.
-func (c Comparison) Against(set RangeSet, from rescind.Bucket) Outcome {
+func (c Comparison) Against(set RangeSet, from ranges.Bucket) Outcome {
 	o := Outcome{most: cmp.Or(c.most, maxRecords)}
 	if c.parts == nil {
 		if c.whole {
 			from-- // it holds records that are needed, beside those that may be gone
 		}
-		g := rescind.Range{From: rescind.Bound{Bucket: from}, To: rescind.End}
-		o.add(Part{Part: rescind.Part{Range: g, Sum: set.SumRange(g)}})
+		g := ranges.Range{From: ranges.Bound{Bucket: from}, To: ranges.End}
+		o.add(Part{Part: ranges.Part{Range: g, Sum: set.SumRange(g)}})
 		return o
 	}
 	// Where there is no room for all, each round begins with another part, so that it
@@ -68,7 +69,7 @@ func (c Comparison) Against(set RangeSet, from rescind.Bucket) Outcome {
 }
 
 // narrow answers the sum of a range.
-func (o *Outcome) narrow(set RangeSet, theirs rescind.Part) {
+func (o *Outcome) narrow(set RangeSet, theirs ranges.Part) {
 	mine := set.SumRange(theirs.Range)
 	if mine == theirs.Sum {
 		return
@@ -80,25 +81,25 @@ func (o *Outcome) narrow(set RangeSet, theirs rescind.Part) {
 	case mine.Count > leafSize:
 		o.divide(set, theirs.Range)
 	case theirs.Sum.Count > leafSize || mine.Count == 0:
-		o.add(Part{Part: rescind.Part{Range: theirs.Range, Sum: mine}}) // it is theirs to divide, or to list
+		o.add(Part{Part: ranges.Part{Range: theirs.Range, Sum: mine}}) // it is theirs to divide, or to list
 	default:
 		o.list(set, theirs.Range)
 	}
 }
 
-func (o *Outcome) divide(set RangeSet, g rescind.Range) {
+func (o *Outcome) divide(set RangeSet, g ranges.Range) {
 	for _, p := range set.Split(g, fanOut) {
 		o.add(Part{Part: p})
 	}
 }
 
-func (o *Outcome) list(set RangeSet, g rescind.Range) {
+func (o *Outcome) list(set RangeSet, g ranges.Range) {
 	records, ok := set.RecordsIn(g, leafSize)
 	if !ok { // some came since they were counted
 		o.divide(set, g)
 		return
 	}
-	o.add(Part{Part: rescind.Part{Range: g}, Listed: true, Records: records})
+	o.add(Part{Part: ranges.Part{Range: g}, Listed: true, Records: records})
 }
 
 func (o *Outcome) add(p Part) {

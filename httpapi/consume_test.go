@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi/sessions"
+	"rescind/internal/layout"
 	"rescind/internal/problem"
 )
 
@@ -30,7 +31,7 @@ func (n *fakeNode) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) e
 	use := rescind.Use{At: rescind.MillisOf(time.Now()), Node: 1}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.records[key] = rescind.Record{Digest: rescind.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt}
+	n.records[key] = rescind.Record{Digest: layout.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt}
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/layout"
 )
 
 func TestEvents(t *testing.T) {
@@ -33,7 +34,7 @@ func TestEvents(t *testing.T) {
 		t.Fatalf("status %d, Content-Type %s", resp.StatusCode, got)
 	}
 	at := time.Unix(1_800_000_000, 0)
-	record := rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at), ExpiresAt: rescind.MillisOf(at.Add(time.Hour))}
+	record := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at), ExpiresAt: rescind.MillisOf(at.Add(time.Hour))}
 	r.node.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Record: record, Here: true}
 	r.node.events <- cluster.Event{Kind: cluster.EventMember, At: at, Member: "b", State: cluster.MemberSilent, Lost: 3}
 	lines := bufio.NewScanner(resp.Body)

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/httpapi/admin"
+	"rescind/internal/layout"
 	"rescind/internal/problem"
 	"rescind/token"
 )
@@ -19,7 +20,7 @@ func (n *fakeNode) Explain(t rescind.Token) (out []rescind.Finding) {
 	for _, scope := range rescind.Scopes() {
 		f := rescind.Finding{Scope: scope}
 		if id := t.Value(scope); id != "" {
-			f.Digest = rescind.MakeDigest(scope, 1, 2)
+			f.Digest = layout.MakeDigest(scope, 1, 2)
 			f.Record, f.Held = n.records[rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id}]
 			f.Covers = f.Held && f.Record.Covers(t.IssuedAt)
 		}

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
+	"rescind/internal/layout"
 )
 
 // fakeNode remembers revocations, so that a check follows from them, and fails
@@ -114,8 +115,8 @@ func (n *fakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	rec := rescind.Record{Digest: rescind.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before, ExpiresAt: expires}
-	receipt := rescind.Receipt{Digest: rec.Digest, IssuedBefore: before, ExpiresAt: expires, Version: "1-1", Acknowledged: n.acks, Missing: n.missing}
+	rec := rescind.Record{Digest: layout.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before, ExpiresAt: expires}
+	receipt := rescind.Receipt{Digest: rec.Digest, IssuedBefore: before.Time(), ExpiresAt: expires.Time(), Version: "1-1", Acknowledged: n.acks, Missing: n.missing}
 	n.keep(ctx, rev, ack, rec)
 	if n.hang {
 		<-ctx.Done()

@@ -88,7 +88,8 @@ func (n *Node) Revoke(_ context.Context, rev rescind.Revocation, ack rescind.Ack
 		err = rescind.ErrUnconfirmed
 	}
 	return rescind.Receipt{
-		Digest: r.Digest, IssuedBefore: r.IssuedBefore, ExpiresAt: r.ExpiresAt, Version: fmt.Sprint(n.version),
+		Digest: r.Digest, IssuedBefore: r.IssuedBefore.Time(), ExpiresAt: r.ExpiresAt.Time(),
+		Version: fmt.Sprint(n.version),
 	}, err
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/retry"
 	"rescind/token/internal/fetch"
 	"rescind/token/internal/strict"
 	"rescind/token/statuslist"
@@ -108,7 +109,7 @@ func (s *statusLists) forget(l *statusList) {
 // follow fetches a list at once and then as often as it asks for, until nobody
 // refers to it or ctx ends.
 func (s *statusLists) follow(ctx context.Context, l *statusList) {
-	failures := 0
+	failures, pauses := 0, retry.Backoff(fetch.RetryMin, fetch.RetryMax)
 	for ctx.Err() == nil {
 		if idle := s.now().Sub(time.UnixMilli(l.asked.Load())); idle > statusIdle && !l.fixed {
 			s.forget(l)
@@ -123,13 +124,14 @@ func (s *statusLists) follow(ctx context.Context, l *statusList) {
 			s.failed.Add(1)
 			s.log.Warn("can't fetch a status list; the last good one stays in use until it expires",
 				"uri", fetch.Redact(l.uri), "err", err, "failures", failures, "have-list", l.held.Load() != nil)
-			fetch.Pause(ctx, fetch.Backoff(failures), nil)
+			retry.Pause(ctx, pauses.NextBackOff())
 		default:
 			if failures > 0 {
 				s.log.Info("the status list can be fetched again", "uri", fetch.Redact(l.uri), "failures", failures)
 			}
 			failures = 0
-			fetch.Pause(ctx, l.held.Load().due, nil)
+			pauses.Reset()
+			retry.Pause(ctx, l.held.Load().due)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/retry"
 	"rescind/token"
 )
 
@@ -145,7 +146,7 @@ func (f *service) run(ctx context.Context, delay func() time.Duration, hangup <-
 	select {
 	case <-ctx.Done():
 		f.api.Drain()
-		wait(delay(), f.node.Failed())
+		retry.PauseUnless(context.Background(), delay(), f.node.Failed())
 	case <-f.node.Failed():
 		cause = f.node.Err()
 	case err := <-served:
@@ -164,14 +165,4 @@ func (f *service) run(ctx context.Context, delay func() time.Duration, hangup <-
 	}
 	f.verifier.Close()
 	return errors.Join(cause, err, f.told.close(), f.traces.Close(stopping))
-}
-
-// wait returns after d, or when early is closed.
-func wait(d time.Duration, early <-chan struct{}) {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-	case <-early:
-	}
 }

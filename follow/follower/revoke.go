@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/layout"
 )
 
 // memberWait is how long a caller waits for a member whose context has no deadline.
@@ -35,7 +36,7 @@ func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 		return rescind.Receipt{}, err
 	}
 	if rev.ExpiresAt.IsZero() {
-		expires = rescind.RoundExpiry(expires, n.cfg.MaxLifetime)
+		expires = layout.RoundExpiry(expires, n.cfg.MaxLifetime)
 	}
 	record := n.merge(rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}, true)
 	if n.feed != nil {
@@ -60,7 +61,7 @@ func (n *Node) write(ctx context.Context, q *question) (rescind.Receipt, error) 
 			n.why(),
 		)
 	}
-	return r.Receipt, r.Err()
+	return r.Results()
 }
 
 // Consume has a member use up a one-time token whose signature and times have been
@@ -93,8 +94,8 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if err != nil {
 		return err
 	}
-	if r.Digest != (rescind.Digest{}) {
-		n.merge(rescind.Record{Digest: r.Digest, IssuedBefore: r.IssuedBefore, ExpiresAt: r.ExpiresAt}, true)
+	if r.Record.Digest != (rescind.Digest{}) {
+		n.merge(r.Record, true)
 	}
 	return r.Err()
 }
@@ -189,17 +190,14 @@ type throughMe struct{ n *Node }
 
 func (t throughMe) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	up := *w
-	receipt, err := t.n.write(ctx, &question{write: &up, passed: true})
-	code, problem := follow.CodeOf(err)
-	return &follow.Receipt{Code: code, Problem: problem, Receipt: receipt}
+	return follow.ReceiptOf(t.n.write(ctx, &question{write: &up, passed: true}))
 }
 
 func (t throughMe) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
 	up := *u
 	r, err := t.n.use(ctx, &up)
 	if err != nil {
-		code, problem := follow.CodeOf(err)
-		return &follow.Receipt{Code: code, Problem: problem}
+		return follow.Outcome(err)
 	}
 	return r
 }

@@ -50,10 +50,8 @@ type writes struct {
 
 func (w *writes) add(q *question) {
 	if len(w.waiting)+len(w.underWay) >= maxKept {
-		code, problem := follow.CodeOf(
-			fmt.Errorf("%w: %d revocations wait for a member already", rescind.ErrUnavailable, maxKept),
-		)
-		q.reply(&follow.Receipt{Code: code, Problem: problem})
+		err := fmt.Errorf("%w: %d revocations wait for a member already", rescind.ErrUnavailable, maxKept)
+		q.reply(follow.Outcome(err))
 		return
 	}
 	w.waiting = append(w.waiting, q)
@@ -139,12 +137,9 @@ func (w *writes) lost() {
 			w.waiting = append(w.waiting, q)
 			continue
 		}
-		code, problem := follow.CodeOf(
-			fmt.Errorf(
-				"%w: the connection ended before a member had answered; the token may have been consumed",
-				rescind.ErrUndecided,
-			),
-		)
-		q.reply(&follow.Receipt{Code: code, Problem: problem})
+		q.reply(follow.Outcome(errCut))
 	}
 }
+
+var errCut = fmt.Errorf("%w: the connection ended before a member had answered; the token may have been consumed",
+	rescind.ErrUndecided)

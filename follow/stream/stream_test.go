@@ -15,6 +15,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/gossip"
+	"rescind/internal/layout"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -37,7 +38,7 @@ type site struct {
 
 func (s *site) Write(_ context.Context, w *follow.Write) *follow.Receipt {
 	s.written <- w
-	return &follow.Receipt{Receipt: rescind.Receipt{Version: "v"}}
+	return &follow.Receipt{Version: "v"}
 }
 
 func (s *site) Use(context.Context, *follow.Use) *follow.Receipt { return &follow.Receipt{Code: 7} }
@@ -116,7 +117,7 @@ func await[T follow.Frame](t *testing.T, c *Conn) (f T) {
 
 func TestFollowerIsToldAllAndThenWhatIsNew(t *testing.T) {
 	s := newSite(t, nil)
-	old := rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, 1, 1), IssuedBefore: 1, ExpiresAt: 1 << 50}
+	old := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1), IssuedBefore: 1, ExpiresAt: 1 << 50}
 	s.set.Merge(old)
 	c, welcome, err := connect(t, s.server.Addr().String(), DeriveKeys(secret, "c").FollowerText())
 	if _, ok := welcome.(*follow.Welcome); !ok {
@@ -257,12 +258,12 @@ func TestCloseWaitsForNobodyLong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writes.Send(&follow.Write{ID: 1, Record: rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute}); err != nil {
+	if err := writes.Send(&follow.Write{ID: 1, Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute}); err != nil {
 		t.Fatal(err)
 	}
 	<-members.asked
 	for i := range uint64(1 << 19) { // 16 MB, which no socket takes in
-		s.set.Merge(rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50})
+		s.set.Merge(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50})
 	}
 	if _, _, err := connect(t, s.server.Addr().String(), text); err != nil {
 		t.Fatal(err)
@@ -284,7 +285,7 @@ func TestAgeEndsNothingThatIsUnderWay(t *testing.T) {
 	for end := time.Now().Add(patience); time.Now().Before(end); {
 		c, _, err := connect(t, s.server.Addr().String(), DeriveKeys(secret, "c").FollowerText())
 		if err == nil {
-			err = c.Send(&follow.Use{ID: 1, Digests: []rescind.Digest{rescind.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second})
+			err = c.Send(&follow.Use{ID: 1, Digests: []rescind.Digest{layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second})
 		}
 		for err == nil {
 			var f follow.Frame

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/ranges"
 )
 
 // check holds one node against the promises that concern it at any time. Those which
@@ -239,7 +240,7 @@ func (s *Sim) usualStaleness() time.Duration {
 // equal returns nil if all nodes hold the same, but for what some may have
 // swept already.
 func (s *Sim) equal() error {
-	g := rescind.Range{From: rescind.Bound{Bucket: rescind.FirstUnswept(s.trueTime(), s.opt.Skew)}, To: rescind.End}
+	g := ranges.Range{From: ranges.Bound{Bucket: ranges.FirstUnswept(s.trueTime(), s.opt.Skew)}, To: ranges.End}
 	first := s.nodes[0].set.SumRange(g)
 	for _, n := range s.nodes[1:] {
 		if sum := n.set.SumRange(g); sum != first {

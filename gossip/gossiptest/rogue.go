@@ -7,6 +7,8 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/layout"
+	"rescind/internal/ranges"
 )
 
 type lie struct {
@@ -120,9 +122,9 @@ func (s *Sim) surplus(n int) []rescind.Record {
 	for i := range records {
 		s.next++
 		r := rescind.Record{
-			Digest:       rescind.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36),
+			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36),
 			IssuedBefore: rescind.Ever,
-			ExpiresAt:    s.trueTime().Add(2*rescind.BucketWidth + time.Hour),
+			ExpiresAt:    s.trueTime().Add(2*ranges.BucketWidth + time.Hour),
 		}
 		s.written[r.Digest], records[i] = r, r
 	}

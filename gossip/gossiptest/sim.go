@@ -14,6 +14,8 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/layout"
+	"rescind/internal/ranges"
 )
 
 // Options sets how bad the day is. Probabilities are per message or per tick.
@@ -253,7 +255,7 @@ func (s *Sim) open(n *node) {
 	n.set = filter.New(filter.Options{Key: [32]byte{1}})
 	lapsed := min(loaded.clock, s.wall(n))
 	// In one order, since that in which a set answers depends on it, and a seed must replay.
-	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int { return rescind.PlaceOf(a).Compare(rescind.PlaceOf(b)) }) {
+	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int { return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) }) {
 		if !r.Lapsed(lapsed) {
 			n.set.Merge(r)
 		}
@@ -383,7 +385,7 @@ func (s *Sim) write(n *node) {
 	for i := range batch {
 		s.next++
 		batch[i] = rescind.Record{
-			Digest:       rescind.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36).OfIssuer(uint32(s.next % issuers)),
+			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36).OfIssuer(uint32(s.next % issuers)),
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    s.expiry(),
 		}
@@ -413,12 +415,12 @@ func (s *Sim) withdrawal(issuer uint32) rescind.Record {
 	return rescind.Record{
 		Digest:       withdrawn(issuer),
 		IssuedBefore: rescind.Ever,
-		ExpiresAt:    s.trueTime().Add(2*rescind.BucketWidth + time.Hour),
+		ExpiresAt:    s.trueTime().Add(2*ranges.BucketWidth + time.Hour),
 	}
 }
 
 func withdrawn(issuer uint32) rescind.Digest {
-	return rescind.MakeDigest(rescind.ScopeIss, uint64(issuer+1)*0x9e3779b97f4a7c15, 0).OfIssuer(issuer)
+	return layout.MakeDigest(rescind.ScopeIss, uint64(issuer+1)*0x9e3779b97f4a7c15, 0).OfIssuer(issuer)
 }
 
 // expiry is now and then so early that the record lapses within the run: it must
@@ -427,7 +429,7 @@ func (s *Sim) expiry() rescind.Millis {
 	if s.rng.IntN(10) == 0 && !s.lasting {
 		return s.trueTime().Add(s.upTo(8*time.Second) - required)
 	}
-	return s.trueTime().Add(2*rescind.BucketWidth + s.upTo(time.Hour))
+	return s.trueTime().Add(2*ranges.BucketWidth + s.upTo(time.Hour))
 }
 
 // required is how long after its expiry a record is needed by the verifier with

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/ranges"
 	"rescind/internal/store"
 )
 
@@ -133,7 +134,7 @@ func (s *Sim) ready(n *node) error {
 		r := n.core.Ready(s.now)
 		n.works, n.due = false, r.Due
 		for _, rec := range r.Apply {
-			if !s.calm && s.rng.Float64() < s.opt.Skip && rec.ExpiresAt > s.trueTime().Add(rescind.BucketWidth) {
+			if !s.calm && s.rng.Float64() < s.opt.Skip && rec.ExpiresAt > s.trueTime().Add(ranges.BucketWidth) {
 				s.skipped[rec.Digest] = true
 				s.note("n%d skips %v", n.index, rec.Digest)
 				continue
@@ -162,7 +163,7 @@ func (s *Sim) ready(n *node) error {
 			n.core.Scanned(scan, records, next, done)
 		}
 		for _, c := range r.Compares {
-			n.core.Compared(s.now, c, c.Against(n.set, rescind.FirstUnswept(s.wall(n), gossip.CompareSpan)))
+			n.core.Compared(s.now, c, c.Against(n.set, ranges.FirstUnswept(s.wall(n), gossip.CompareSpan)))
 		}
 		if len(r.Scans)+len(r.Compares) == 0 {
 			return nil

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rescind/internal/natslogin"
+	"rescind/internal/retry"
 	"rescind/internal/seldom"
 )
 
@@ -61,33 +62,25 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 		m.nobody.Store(true) // whoever comes joins this member
 		return
 	}
-	retry, settle := firstRetry, firstSettle
-	for failures := 0; ; {
-		if err := m.join(ctx, settle < rejoinEvery); err != nil && ctx.Err() == nil {
+	alone, inCompany := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
+	for failures, settling := 0, true; ; {
+		if err := m.join(ctx, settling); err != nil && ctx.Err() == nil {
 			failures++
 			m.counters.fail(err)
 			if seldom.Log(failures) {
 				m.log.Warn("gossip: could not join a seed; trying again", "error", natslogin.Redact(err.Error()), "attempts", failures)
 			}
 		}
-		wait := rejoinEvery
+		wait := alone.NextBackOff()
 		if len(m.roster.reachable()) > 0 {
-			retry = firstRetry
-			wait, settle = min(settle, rejoinEvery), min(2*settle, rejoinEvery)
-		} else {
-			wait, retry = retry, min(2*retry, maxRetry)
+			alone.Reset()
+			wait = inCompany.NextBackOff()
+			settling = wait < rejoinEvery/3
 		}
-		select {
-		case <-time.After(jitter(wait)):
-		case <-ctx.Done():
+		if !retry.Pause(ctx, wait) {
 			return
 		}
 	}
-}
-
-// jitter returns d give or take a fifth.
-func jitter(d time.Duration) time.Duration {
-	return d*4/5 + rand.N(d*2/5+1)
 }
 
 // join contacts the seeds that are not members already, and returns what went

@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/internal/natslogin"
+	"rescind/internal/retry"
 )
 
 // A connection to NATS says little about whether messages arrive: a server may let
@@ -85,9 +86,9 @@ func (n *NATS) proveLoops(ctx context.Context) {
 			return
 		}
 		n.judge(err)
-		next = time.Now().Add(jitter(loopEvery))
+		next = time.Now().Add(retry.Jitter(loopEvery))
 		if err != nil {
-			next = time.Now().Add(jitter(loopRetry))
+			next = time.Now().Add(retry.Jitter(loopRetry))
 		}
 	}
 }

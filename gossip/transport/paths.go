@@ -17,6 +17,7 @@ import (
 
 	"rescind/internal/loopback"
 	"rescind/internal/natslogin"
+	"rescind/internal/retry"
 )
 
 // A path check finds out which of UDP and TCP gets through to a member and from
@@ -409,7 +410,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	if !path.Whole() {
 		every = pathBadEvery
 	}
-	to.checkAt.Store(time.Now().Add(jitter(every)).UnixNano())
+	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
 	switch {
 	case path.Whole() && before != nil && !before.Whole():
 		m.log.Info("gossip: everything gets through again", "member", path.Name, "address", path.Address)

@@ -7,6 +7,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/wire"
+	"rescind/internal/layout"
 )
 
 // clusterJSON is a [cluster.Status] as operators read it. Durations carry
@@ -227,7 +228,7 @@ func countersOf(n cluster.Counters) countersJSON {
 
 // byScope lists every scope, also those that hold nothing.
 func byScope(counts map[rescind.Scope]int) map[string]int {
-	out := make(map[string]int, rescind.NumScopes)
+	out := make(map[string]int, layout.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		out[scope.String()] = counts[scope]
 	}

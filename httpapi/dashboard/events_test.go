@@ -12,6 +12,7 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/layout"
 )
 
 // TestABurstIsListedInPart: the first of a second, one line that there are
@@ -26,7 +27,7 @@ func TestABurstIsListedInPart(t *testing.T) {
 		<-n.watched
 		at := time.Now()
 		for i := range 200 {
-			n.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Here: true, Record: rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeSID, uint64(i+1), 1)}}
+			n.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Here: true, Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSID, uint64(i+1), 1)}}
 		}
 		synctest.Wait()
 		list := e.latest()

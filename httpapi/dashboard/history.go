@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/layout"
 )
 
 const (
@@ -28,7 +28,7 @@ const keptPeers = 32
 // each of at most keptPeers members.
 type sample struct {
 	at        time.Time
-	inForce   [rescind.NumScopes]uint64
+	inForce   [layout.NumScopes]uint64
 	window    []uint64
 	counters  cluster.Counters
 	lost      map[string]uint64 // by transport, messages not sent or overrun
@@ -110,7 +110,7 @@ func (h *history) before(v *diagnosis.View) {
 type bin struct {
 	from      time.Time
 	known     bool // there were samples at both ends
-	inForce   [rescind.NumScopes]uint64
+	inForce   [layout.NumScopes]uint64
 	window    []uint64
 	staleness time.Duration            // the largest; negative where unknown
 	peers     map[string]time.Duration // the largest, by origin

@@ -20,6 +20,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/layout"
 	"rescind/internal/problem"
 	"rescind/token"
 )
@@ -144,7 +145,7 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 		sent += uint64(len(records))
 		switch {
 		case errors.Is(err, io.EOF):
-			end := [rescind.RecordSize]byte{}
+			end := [layout.RecordSize]byte{}
 			binary.BigEndian.PutUint64(end[16:], sent)
 			part = append(part, end[:]...)
 		case err != nil:

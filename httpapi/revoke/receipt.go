@@ -1,8 +1,9 @@
 package revoke
 
 import (
-	"rescind/httpapi/wire"
 	"time"
+
+	"rescind/httpapi/wire"
 
 	"rescind"
 )
@@ -38,14 +39,14 @@ func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 	out := Receipt{
 		Scope:        r.Digest.Scope().String(),
 		Digest:       r.Digest.String(),
-		ExpiresAt:    r.ExpiresAt.Time(),
+		ExpiresAt:    r.ExpiresAt,
 		Version:      r.Version,
 		Confirmed:    confirmed,
 		Acknowledged: make([]Acknowledgement, 0, len(r.Acknowledged)),
 		Missing:      append([]string{}, r.Missing...),
 		WindowMS:     wire.MillisOrNull(r.Window(), len(r.Acknowledged) > 0),
 	}
-	if t := r.IssuedBefore.Time(); !t.IsZero() {
+	if t := r.IssuedBefore; !t.IsZero() {
 		out.IssuedBefore = &t
 	}
 	for _, a := range r.Acknowledged {

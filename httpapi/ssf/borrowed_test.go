@@ -23,7 +23,7 @@ func TestBorrowedAnnouncement(t *testing.T) {
 		txn, b3 := lend("txn-1")
 		from, b4 := lend("https://who.example")
 		tx.Announce(rescind.Revocation{Key: rescind.Key{Scope: scope, Issuer: iss, ID: id}},
-			rescind.Receipt{ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))}, Origin{Issuer: from, Txn: txn})
+			rescind.Receipt{ExpiresAt: time.Now().Add(time.Hour)}, Origin{Issuer: from, Txn: txn})
 		for _, b := range [][]byte{b1, b2, b3, b4} {
 			clear(b)
 		}

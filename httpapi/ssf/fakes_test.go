@@ -155,7 +155,7 @@ func pollBy(name string) Receiver {
 func ended(tx *Transmitter, sub string, from Origin) {
 	now := time.Now()
 	tx.Announce(rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: idp, ID: sub}},
-		rescind.Receipt{IssuedBefore: rescind.MillisOf(now), ExpiresAt: rescind.MillisOf(now.Add(24 * time.Hour))}, from)
+		rescind.Receipt{IssuedBefore: now, ExpiresAt: now.Add(24 * time.Hour)}, from)
 }
 
 func accepted() *http.Response { return reply(202, "") }

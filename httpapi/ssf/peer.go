@@ -1,11 +1,9 @@
 package ssf
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 	"mime"
 	"net/http"
 	"net/url"
@@ -104,27 +102,10 @@ func withoutURL(err error) error {
 	return err
 }
 
-// backoff returns how long to wait after so many failures in a row, the last of
-// which was err: from half to the whole of the time that doubles with each, so
-// that those who failed together don't come back together.
-func backoff(failures int, err error) time.Duration {
-	d := min(retryMin<<min(max(failures, 1)-1, 20), retryMax)
-	d -= rand.N(d / 2)
+// retryAfter returns how long the answer that caused err asks to be left alone, or 0.
+func retryAfter(err error) time.Duration {
 	if s, ok := errors.AsType[*statusError](err); ok {
-		d = max(d, s.after)
+		return s.after
 	}
-	return d
-}
-
-// pause sleeps for d or until ctx ends.
-func pause(ctx context.Context, d time.Duration) {
-	if d <= 0 {
-		return
-	}
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-ctx.Done():
-	case <-t.C:
-	}
+	return 0
 }

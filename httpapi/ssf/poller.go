@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/retry"
 	"rescind/internal/seldom"
 )
 
@@ -157,7 +158,7 @@ func (p *Poller) Close() {
 }
 
 func (p *Poller) run(ctx context.Context) {
-	failures, vain := 0, 0 // vain: since something new was taken
+	failures, pauses := 0, retry.Backoff(retryMin, retryMax)
 	for ctx.Err() == nil {
 		began := time.Now()
 		fresh, err := p.poll(ctx)
@@ -165,18 +166,19 @@ func (p *Poller) run(ctx context.Context) {
 		case ctx.Err() != nil:
 		case err != nil:
 			failures++
-			if vain++; fresh { // what can't be taken holds up no other
-				vain = 1
+			if fresh { // what can't be taken holds up no other
+				pauses.Reset()
 			}
 			p.failed(err, failures)
-			pause(ctx, p.penalty(vain, err))
+			retry.Pause(ctx, penalty(pauses.NextBackOff(), err))
 		default:
 			if failures > 0 {
 				p.log.Info("security events can be polled again", "failures", failures)
 			}
-			failures, vain = 0, 0
+			failures = 0
+			pauses.Reset()
 			if !fresh {
-				pause(ctx, time.Until(began.Add(pollGap)))
+				retry.Pause(ctx, time.Until(began.Add(pollGap)))
 			}
 		}
 	}
@@ -185,11 +187,11 @@ func (p *Poller) run(ctx context.Context) {
 
 // penalty is how long to wait after a failure. A poll that took all the time it
 // had was slow enough: the transmitter may keep polls open for longer than that.
-func (p *Poller) penalty(failures int, err error) time.Duration {
+func penalty(backoff time.Duration, err error) time.Duration {
 	if errors.Is(err, errSlow) {
 		return pollGap
 	}
-	return backoff(failures, err)
+	return max(backoff, retryAfter(err))
 }
 
 func (p *Poller) failed(err error, failures int) {

@@ -157,7 +157,7 @@ func TestOneKeptEventHoldsUpNoOther(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		_, at := f.seen()
 		for i := 1; i < len(at); i++ {
-			if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMin {
+			if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMin*11/10 {
 				t.Fatalf("poll %d after %v", i, gap)
 			}
 		}
@@ -174,7 +174,7 @@ func TestFailuresBackOff(t *testing.T) {
 				t.Errorf("%d polls in a day", n)
 			}
 			for i := 1; i < len(at); i++ {
-				if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMax {
+				if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMax*11/10 {
 					t.Errorf("gap %v", gap)
 				}
 			}

@@ -15,6 +15,8 @@ import (
 	"rescind/internal/seldom"
 
 	"github.com/go-json-experiment/json"
+
+	"rescind/internal/retry"
 )
 
 const (
@@ -33,10 +35,10 @@ const (
 // ever less often.
 func (t *Transmitter) push(ctx context.Context, o *outlet) {
 	var after uint64 // the next turn begins here
-	failures, atOnce := 0, pushedAtOnce
+	failures, atOnce, pauses := 0, pushedAtOnce, retry.Backoff(retryMin, retryMax)
 	for ctx.Err() == nil {
 		if s, _ := t.stream(o); s.status != enabled || !s.push {
-			pause(ctx, followEvery)
+			retry.Pause(ctx, followEvery)
 			continue
 		}
 		_, _, changed := o.queue.size()
@@ -61,13 +63,14 @@ func (t *Transmitter) push(ctx context.Context, o *outlet) {
 		case ctx.Err() != nil:
 		case err == nil || progress:
 			failures, atOnce = 0, pushedAtOnce
+			pauses.Reset()
 		default:
 			failures++
 			atOnce = 1
 			if seldom.Log(failures) {
 				t.log.Warn("revocations can't be delivered to a receiver; they wait", "receiver", o.Name, "error", err, "failures", failures)
 			}
-			pause(ctx, backoff(failures, err))
+			retry.Pause(ctx, max(pauses.NextBackOff(), retryAfter(err)))
 		}
 	}
 }

@@ -21,7 +21,7 @@ func TestWhatIsPushed(t *testing.T) {
 		tx := startTransmitter(t, newMemLog(), p, nil, pushTo("a"))
 		defer tx.Close()
 		now := time.Now()
-		receipt := rescind.Receipt{IssuedBefore: rescind.MillisOf(now.Add(-90 * time.Second)), ExpiresAt: rescind.MillisOf(now.Add(time.Hour))}
+		receipt := rescind.Receipt{IssuedBefore: now.Add(-90 * time.Second), ExpiresAt: now.Add(time.Hour)}
 		for _, k := range []rescind.Key{
 			{Scope: rescind.ScopeSub, Issuer: idp, ID: "alice"}, {Scope: rescind.ScopeSID, Issuer: idp, ID: "s-1"},
 			{Scope: rescind.ScopeJTI, Issuer: idp, ID: "t"}, {Scope: rescind.ScopeClientID, Issuer: idp, ID: "c"},

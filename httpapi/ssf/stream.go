@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/retry"
 	"rescind/internal/seldom"
 	"rescind/token"
 )
@@ -171,7 +172,7 @@ const followEvery = time.Second
 // follow empties the queues of streams that have ended, and renews the records of streams
 // before they expire. A renewal keeps the time of the change, so it can't undo a later one.
 func (t *Transmitter) follow() {
-	for failures := 0; t.ctx.Err() == nil; pause(t.ctx, followEvery) {
+	for failures := 0; t.ctx.Err() == nil; retry.Pause(t.ctx, followEvery) {
 		for _, o := range t.outlets {
 			err := t.dropUnwanted(o)
 			r, known := t.record(o)

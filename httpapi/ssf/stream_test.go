@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/retry"
 )
 
 // register is a Node that holds one record, for an hour.
@@ -63,7 +64,7 @@ func TestStatusHoldsOnEveryNode(t *testing.T) {
 		}
 		after := func(d time.Duration, delivered uint64, waiting int) {
 			t.Helper()
-			pause(t.Context(), d)
+			retry.Pause(t.Context(), d)
 			if s := other.Stats()[0]; s.Delivered != delivered || s.Queued != waiting {
 				t.Fatalf("%+v; want %d delivered and %d waiting", s, delivered, waiting)
 			}

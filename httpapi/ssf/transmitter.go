@@ -176,15 +176,15 @@ func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from O
 	}
 	now := time.Now()
 	at := now.Unix()
-	if rev.Scope == rescind.ScopeSub { // what began later goes on
-		at = min(at, int64(r.IssuedBefore/1000))
+	if rev.Scope == rescind.ScopeSub && !r.IssuedBefore.IsZero() { // what began later goes on
+		at = min(at, r.IssuedBefore.Unix())
 	}
 	txn := txnOf(from)
 	send := func(event, reason string, payload map[string]any) {
 		// The reason in the audit log is an administrator's free text, and not for receivers.
 		payload["event_timestamp"], payload["reason_admin"] = at, map[string]string{"en": reason}
 		t.enqueue(announcement{rev: rev.Key, from: from, notice: notice{
-			At: now.Unix(), Txn: txn, Subject: s, Event: event, Payload: payload, Until: r.ExpiresAt,
+			At: now.Unix(), Txn: txn, Subject: s, Event: event, Payload: payload, Until: rescind.MillisOf(r.ExpiresAt),
 		}})
 	}
 	send(sessionRevoked, "Tokens were revoked by "+rev.Scope.String(), map[string]any{})

@@ -29,6 +29,7 @@ import (
 	"io"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // Errors that callers can tell apart with errors.Is.
@@ -66,7 +67,7 @@ const (
 	// FrameRecords is how many records a frame holds at most.
 	FrameRecords = 8192
 
-	maxFrame = frameHead + FrameRecords*rescind.RecordSize + 1024 // and what the seal adds
+	maxFrame = frameHead + FrameRecords*layout.RecordSize + 1024 // and what the seal adds
 )
 
 // Writer writes a backup.
@@ -92,7 +93,7 @@ func NewWriter(w io.Writer, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
 
 // Add writes records, at most FrameRecords.
 func (b *Writer) Add(records []rescind.Record) error {
-	content := make([]byte, 0, len(records)*rescind.RecordSize)
+	content := make([]byte, 0, len(records)*layout.RecordSize)
 	for _, r := range records {
 		content = r.Append(content)
 	}
@@ -187,12 +188,12 @@ func readFrame(in io.Reader, sealer Sealer, name []byte, number uint64) (kind by
 }
 
 func recordsOf(content []byte) ([]rescind.Record, error) {
-	if len(content)%rescind.RecordSize != 0 {
+	if len(content)%layout.RecordSize != 0 {
 		return nil, ErrForged
 	}
-	records := make([]rescind.Record, 0, len(content)/rescind.RecordSize)
-	for ; len(content) > 0; content = content[rescind.RecordSize:] {
-		r, err := rescind.RecordOf(content)
+	records := make([]rescind.Record, 0, len(content)/layout.RecordSize)
+	for ; len(content) > 0; content = content[layout.RecordSize:] {
+		r, err := layout.RecordOf(content)
 		if err != nil {
 			return nil, fmt.Errorf("%w: %w", ErrForged, err)
 		}

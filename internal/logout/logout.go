@@ -173,7 +173,7 @@ func (s *Service) audit(ctx context.Context, req Request, rev rescind.Revocation
 	}
 	attrs = append(attrs,
 		slog.String("digest", out.Digest.String()),
-		slog.Time("expires_at", out.ExpiresAt.Time()),
+		slog.Time("expires_at", out.ExpiresAt),
 		slog.String("version", out.Version),
 		slog.Bool("confirmed", out.Confirmed),
 		slog.Int("acknowledged", len(out.Acknowledged)),

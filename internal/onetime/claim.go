@@ -13,8 +13,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/layout"
 	"rescind/internal/natslink"
 	"rescind/internal/natslogin"
+	"rescind/internal/retry"
 )
 
 const (
@@ -69,7 +71,7 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 		case fatal(err):
 			return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
 		}
-		if !natslink.Pause(ctx, retryPause) {
+		if !retry.Pause(ctx, retryPause) {
 			return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
 		}
 	}
@@ -144,7 +146,7 @@ func newClaim(use rescind.Use) []byte {
 }
 
 func useOf(claim []byte) rescind.Use {
-	r := rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim))}
+	r := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim))}
 	use, _ := r.Use() // the zero Use if somebody else wrote it
 	return use
 }

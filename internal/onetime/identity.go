@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/natslink"
+	"rescind/internal/retry"
 )
 
 // Identity tells the first bucket from any other that has its name: two servers
@@ -19,7 +19,7 @@ func (s *Store) Identity(ctx context.Context) (rescind.Millis, error) {
 		if err == nil || fatal(err) {
 			return id, err
 		}
-		if !natslink.Pause(ctx, retryPause) {
+		if !retry.Pause(ctx, retryPause) {
 			return 0, err
 		}
 	}

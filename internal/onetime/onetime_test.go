@@ -13,6 +13,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -20,7 +21,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 var quiet = slog.New(slog.DiscardHandler)
 
 func digest(n int) rescind.Digest {
-	return rescind.MakeDigest(rescind.ScopeJTI, uint64(n+1)*0x9e3779b97f4a7c15, uint64(n))
+	return layout.MakeDigest(rescind.ScopeJTI, uint64(n+1)*0x9e3779b97f4a7c15, uint64(n))
 }
 
 func in(d time.Duration) rescind.Millis { return rescind.MillisOf(time.Now().Add(d)) }

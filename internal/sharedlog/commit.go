@@ -12,7 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind"
-	"rescind/internal/natslink"
+	"rescind/internal/layout"
+	"rescind/internal/retry"
 	"rescind/internal/store"
 )
 
@@ -124,7 +125,7 @@ type part struct {
 func (l *Log) split(records []rescind.Record) (parts []part) {
 	most := maxRecords
 	if payload := l.link.MaxPayload(); payload > 0 {
-		most = min(most, max(1, (int(payload)-4096)/rescind.RecordSize))
+		most = min(most, max(1, (int(payload)-4096)/layout.RecordSize))
 	}
 	sorted := slices.SortedStableFunc(slices.Values(records), func(a, b rescind.Record) int {
 		return cmp.Compare(bucketOf(a.ExpiresAt), bucketOf(b.ExpiresAt))
@@ -179,7 +180,7 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 // tried now.
 func (l *Log) persuade(ctx context.Context, allowed func() error, try func(context.Context) error) error {
 	start := l.cfg.Steady()
-	for wait := retryPause; ; wait = min(2*wait, retryMost) {
+	for pauses := retry.Backoff(retryPause, retryMost); ; {
 		err := allowed()
 		if err == nil {
 			err = try(ctx)
@@ -188,7 +189,7 @@ func (l *Log) persuade(ctx context.Context, allowed func() error, try func(conte
 			return nil
 		}
 		l.trouble.tell(&l.trouble.commit, err, l.cfg.Steady()-start)
-		if !natslink.Pause(ctx, wait) {
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return fmt.Errorf("write revocations to the stream %s: %w: %w", l.cfg.Stream, context.Cause(ctx), err)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"rescind"
+	"rescind/internal/layout"
 	"rescind/internal/store"
 )
 
@@ -56,7 +57,7 @@ var (
 
 // entryOf reads what append wrote, and nothing else.
 func entryOf(b []byte) (e entry, err error) {
-	if len(b) < entryHeader || b[0] != entryVersion || (len(b)-entryHeader)%rescind.RecordSize != 0 {
+	if len(b) < entryHeader || b[0] != entryVersion || (len(b)-entryHeader)%layout.RecordSize != 0 {
 		return e, errEntry
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }
@@ -68,9 +69,9 @@ func entryOf(b []byte) (e entry, err error) {
 	if len(rest) == 0 {
 		return e, errEarlier
 	}
-	e.records = make([]rescind.Record, 0, len(rest)/rescind.RecordSize)
-	for ; len(rest) > 0; rest = rest[rescind.RecordSize:] {
-		r, err := rescind.RecordOf(rest)
+	e.records = make([]rescind.Record, 0, len(rest)/layout.RecordSize)
+	for ; len(rest) > 0; rest = rest[layout.RecordSize:] {
+		r, err := layout.RecordOf(rest)
 		if err != nil {
 			return e, err
 		}

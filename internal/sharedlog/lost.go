@@ -13,7 +13,8 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/natslink"
+	"rescind/internal/layout"
+	"rescind/internal/retry"
 )
 
 // A stream may come to lack what it had acknowledged: its server is started with
@@ -74,7 +75,7 @@ func (l *Log) compareOnce(ctx context.Context, s *stream) error {
 			return nil
 		case turn == 1:
 			l.lose(age, fmt.Errorf("%w (%d messages of the bucket that expires about %s)", ErrLost, missing, endOf(bucket)))
-		case !natslink.Pause(ctx, time.Second):
+		case !retry.Pause(ctx, time.Second):
 			return context.Cause(ctx)
 		}
 	}
@@ -145,7 +146,7 @@ type contents struct {
 }
 
 func (c *contents) fingerprint(r rescind.Record) uint64 {
-	var b [rescind.RecordSize]byte
+	var b [layout.RecordSize]byte
 	return maphash.Bytes(c.seed, r.Append(b[:0]))
 }
 
@@ -286,7 +287,7 @@ func (l *Log) watchOther(ctx context.Context, s *stream, read func(entry)) error
 		if records && l.reader.next > before {
 			quiet = time.Now().Add(claimPatience)
 		}
-		if !natslink.Pause(ctx, retryMost/4) {
+		if !retry.Pause(ctx, retryMost/4) {
 			return context.Cause(ctx)
 		}
 	}

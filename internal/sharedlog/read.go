@@ -14,7 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
-	"rescind/internal/natslink"
+	"rescind/internal/retry"
 	"rescind/internal/seldom"
 	"rescind/internal/store"
 )
@@ -259,7 +259,7 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 }
 
 func (l *Log) load(ctx context.Context, handle func(entry)) error {
-	for wait := retryPause; ; wait = min(2*wait, retryMost) {
+	for pauses := retry.Backoff(retryPause, retryMost); ; {
 		err := l.readToEnd(ctx, handle)
 		if err == nil || fatal(err) {
 			return err
@@ -268,7 +268,7 @@ func (l *Log) load(ctx context.Context, handle func(entry)) error {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 		l.trouble.set(&l.trouble.rest, err)
-		if !natslink.Pause(ctx, wait) {
+		if !retry.Pause(ctx, pauses.NextBackOff()) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}
@@ -334,7 +334,7 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 	for ctx.Err() == nil {
 		err := l.followOn(ctx, merge, holding, held)
 		l.log.Debug("following the stream of revocations begins again", "error", err)
-		natslink.Pause(ctx, retryPause)
+		retry.Pause(ctx, retryPause)
 	}
 }
 

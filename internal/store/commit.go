@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // MaxBatch bounds the records and the frontiers of one Batch, because Pebble
@@ -42,9 +43,9 @@ func (b Batch) Validate() error {
 	if len(b.Records) > MaxBatch || len(b.Frontiers)+len(b.Notes)+len(b.Forget) > MaxBatch {
 		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed", len(b.Records), len(b.Frontiers)+len(b.Forget), MaxBatch)
 	}
-	var form [rescind.RecordSize]byte
+	var form [layout.RecordSize]byte
 	for _, r := range b.Records {
-		if _, err := rescind.RecordOf(r.Append(form[:0])); err != nil {
+		if _, err := layout.RecordOf(r.Append(form[:0])); err != nil {
 			return fmt.Errorf("commit: %w", err)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // format is the version of the stored form. The keys are:
@@ -90,10 +91,10 @@ func recordOf(key, value []byte) (rescind.Record, error) {
 	if len(key) != 25 || len(value) != 16 {
 		return rescind.Record{}, damaged("a record of %d and %d bytes", len(key), len(value))
 	}
-	var b [rescind.RecordSize]byte
+	var b [layout.RecordSize]byte
 	copy(b[:16], key[9:])
 	copy(b[16:], value)
-	r, err := rescind.RecordOf(b[:])
+	r, err := layout.RecordOf(b[:])
 	if err != nil {
 		return r, damaged("a %w", err)
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 // TestLoadBringsWithdrawalsFirst: a withdrawal expires after all that it replaces, so what
@@ -37,7 +38,7 @@ func TestLoadBringsWithdrawalsFirst(t *testing.T) {
 			t.Fatalf("record %d expires at %d, and the one before at %d", i, got[i].ExpiresAt, got[i-1].ExpiresAt)
 		}
 	}
-	byPlace := func(a, b rescind.Record) int { return rescind.PlaceOf(a).Compare(rescind.PlaceOf(b)) }
+	byPlace := func(a, b rescind.Record) int { return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) }
 	slices.SortFunc(got, byPlace)
 	slices.SortFunc(want, byPlace)
 	if !slices.Equal(got, want) {

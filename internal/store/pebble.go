@@ -20,9 +20,9 @@ const (
 	// slowAfter is when an operation on the disk is worth a warning.
 	slowAfter = 5 * time.Second
 
-	// layout pins Pebble's own format. A newer library must not move a folder
+	// tableFormat pins Pebble's own format. A newer library must not move a folder
 	// on by itself, since there is no way back.
-	layout = pebble.FormatValueSeparation
+	tableFormat = pebble.FormatValueSeparation
 
 	cacheSize = 8 << 20
 
@@ -36,7 +36,7 @@ func (s *Store) openPebble(memTable uint64) (db *pebble.DB, err error) {
 		opts := &pebble.Options{
 			FS:                 s.fence,
 			Lock:               s.lock,
-			FormatMajorVersion: layout,
+			FormatMajorVersion: tableFormat,
 			Merger:             joins,
 			Logger:             logger{s.log, s.fence},
 			EventListener:      s.events(),

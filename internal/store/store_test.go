@@ -15,6 +15,7 @@ import (
 	"go.uber.org/goleak"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -24,7 +25,7 @@ var quiet = slog.New(slog.DiscardHandler)
 const far = rescind.Millis(4e12)
 
 func record(n uint64, expires rescind.Millis) rescind.Record {
-	return rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
+	return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
 }
 
 func open(t testing.TB, fs vfs.FS) *Store {

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // Tokens are watched tokens. Its zero value is not ready for use, see NewTokens.
@@ -21,7 +22,7 @@ type Tokens struct {
 // tokenWatch is one watched token. It is a member of one list for each of its
 // identifiers, which other tokens may share.
 type tokenWatch struct {
-	links    [rescind.NumScopes - 1]watchLink
+	links    [layout.NumScopes - 1]watchLink
 	issuedAt rescind.Millis
 	revoked  func()
 	gone     bool // in no list any more

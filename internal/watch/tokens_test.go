@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
+	"rescind/internal/layout"
 )
 
 // TestTokensModel compares the lists with the obvious thing.
@@ -18,7 +19,7 @@ func TestTokensModel(t *testing.T) {
 		var due []*tokenWatch
 		digest := rapid.Custom(func(t *rapid.T) rescind.Digest {
 			scope := rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope")
-			return rescind.MakeDigest(scope, uint64(rapid.IntRange(1, 3).Draw(t, "id")), 0)
+			return layout.MakeDigest(scope, uint64(rapid.IntRange(1, 3).Draw(t, "id")), 0)
 		})
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
@@ -26,7 +27,7 @@ func TestTokensModel(t *testing.T) {
 				for i, scope := range rescind.Scopes() {
 					w.links[i].watch = w
 					if id := rapid.IntRange(0, 3).Draw(t, "id"); id > 0 {
-						w.links[i].digest = rescind.MakeDigest(scope, uint64(id), 0)
+						w.links[i].digest = layout.MakeDigest(scope, uint64(id), 0)
 						live[w] = append(live[w], w.links[i].digest)
 					}
 				}

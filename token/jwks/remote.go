@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/retry"
 	"rescind/token/internal/fetch"
 )
 
@@ -133,7 +134,7 @@ func (r *Remote) Outdated(issued rescind.Millis) bool {
 
 // run fetches the set at once and then as often as needed, until ctx ends.
 func (r *Remote) run(ctx context.Context) {
-	failures := 0
+	failures, pauses := 0, retry.Backoff(fetch.RetryMin, fetch.RetryMax)
 	for ctx.Err() == nil {
 		err := r.fetch(ctx)
 		switch {
@@ -144,11 +145,16 @@ func (r *Remote) run(ctx context.Context) {
 			r.failed.Add(1)
 			r.log.Warn("can't fetch the issuer's keys; the last good set stays in use",
 				"err", err, "failures", failures, "have-keys", r.good.Load() != nil)
+			retry.Pause(ctx, pauses.NextBackOff())
+			continue
 		case failures > 0:
 			r.log.Info("the issuer's keys can be fetched again", "failures", failures)
 			failures = 0
+			pauses.Reset()
 		}
-		r.wait(ctx, failures)
+		// A token with an unknown kid brings the next fetch forward, but not by more than this.
+		retry.Pause(ctx, refreshGap)
+		retry.PauseUnless(ctx, retry.Jitter(RefreshEvery)-refreshGap, r.wanted)
 	}
 }
 
@@ -191,14 +197,3 @@ func (r *Remote) tellSkipped(skipped []Skipped) {
 
 // maxTold bounds the warnings about one key set.
 const maxTold = 5
-
-// wait returns when the next fetch is due: after RefreshEvery, or refreshGap if
-// a token named an unknown kid, or the back-off after failures.
-func (r *Remote) wait(ctx context.Context, failures int) {
-	if failures > 0 {
-		fetch.Pause(ctx, fetch.Backoff(failures), nil)
-		return
-	}
-	fetch.Pause(ctx, refreshGap, nil)
-	fetch.Pause(ctx, fetch.Jitter(RefreshEvery)-refreshGap, r.wanted)
-}

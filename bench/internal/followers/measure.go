@@ -20,6 +20,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/gossip"
 	"rescind/internal/clock"
+	"rescind/internal/layout"
 )
 
 var secret = make([]byte, 32)
@@ -201,14 +202,14 @@ func bareTransfer(records int) (time.Duration, error) {
 	began := time.Now()
 	sent := make(chan error, 1)
 	go func() { // ends with the transfer, or the connection
-		part := make([]byte, rescind.RecordSize<<10)
+		part := make([]byte, layout.RecordSize<<10)
 		var err error
-		for left := records * rescind.RecordSize; left > 0 && err == nil; left -= len(part) {
+		for left := records * layout.RecordSize; left > 0 && err == nil; left -= len(part) {
 			_, err = out.Write(part[:min(left, len(part))])
 		}
 		sent <- err
 	}()
-	_, err = io.CopyN(io.Discard, in, int64(records)*rescind.RecordSize)
+	_, err = io.CopyN(io.Discard, in, int64(records)*layout.RecordSize)
 	return time.Since(began), errors.Join(err, <-sent)
 }
 
@@ -232,7 +233,7 @@ func bareSpread(ctx context.Context, s settings) (*delays, error) {
 		outs = append(outs, out)
 		reading.Go(func() {
 			defer in.Close()
-			var record [rescind.RecordSize]byte
+			var record [layout.RecordSize]byte
 			for i := range count {
 				if _, err := io.ReadFull(in, record[:]); err != nil {
 					return
@@ -249,7 +250,7 @@ func bareSpread(ctx context.Context, s settings) (*delays, error) {
 		d.make(next)
 		next++
 		for _, c := range outs {
-			_, _ = c.Write(make([]byte, rescind.RecordSize)) // a reader that misses one is seen below
+			_, _ = c.Write(make([]byte, layout.RecordSize)) // a reader that misses one is seen below
 		}
 	})
 	if err != nil {

@@ -11,6 +11,7 @@ import (
 	"rescind/follow"
 	"rescind/gossip"
 	"rescind/gossip/gossiptest"
+	"rescind/internal/layout"
 )
 
 // What fleet takes from measurements, and from the design.
@@ -239,7 +240,7 @@ func (f *fleet) next(c *connection) {
 	size := frameOverhead
 	if r, ok := frame.(*follow.Records); ok {
 		cost += time.Duration(len(r.Records)) * recordCost
-		size += len(r.Records) * rescind.RecordSize
+		size += len(r.Records) * layout.RecordSize
 	} else {
 		f.buffer = follow.Append(f.buffer[:0], frame)
 		size += len(f.buffer)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/layout"
 	"rescind/internal/store"
 )
 
@@ -64,7 +65,7 @@ const Far = rescind.Millis(4e12)
 
 // Record returns record number n.
 func Record(n uint64, expires rescind.Millis) rescind.Record {
-	return rescind.Record{Digest: rescind.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
+	return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
 }
 
 // Set joins records by their digests.

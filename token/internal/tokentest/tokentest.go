@@ -17,6 +17,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
+	"rescind/internal/layout"
 	"rescind/token/jwks"
 )
 
@@ -97,7 +98,7 @@ func (n *Node) Revoke(_ context.Context, r rescind.Revocation, _ rescind.Ack) (r
 		return rescind.Receipt{}, n.Fail
 	}
 	n.Records[r.Key] = n.Records[r.Key].Join(rescind.Record{IssuedBefore: issuedBefore, ExpiresAt: expiresAt})
-	return rescind.Receipt{IssuedBefore: issuedBefore, ExpiresAt: expiresAt}, n.After
+	return rescind.Receipt{IssuedBefore: issuedBefore.Time(), ExpiresAt: expiresAt.Time()}, n.After
 }
 
 // Lapse drops the records that a cluster's node would no longer hold.
@@ -128,7 +129,7 @@ func (n *Node) Explain(t rescind.Token) (out []rescind.Finding) {
 			if scope == rescind.ScopeIss {
 				id = ""
 			}
-			f.Digest = rescind.MakeDigest(scope, 1, 2)
+			f.Digest = layout.MakeDigest(scope, 1, 2)
 			f.Record, f.Held = n.Records[rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id}]
 			f.Covers = f.Held && f.Record.Covers(t.IssuedAt)
 		}

@@ -1,10 +1,15 @@
-package rescind
+// Package ranges orders records by expiry and digest, and sums stretches of that order. Two
+// nodes find where their sets differ by comparing the sums of ever smaller ranges (Meyer,
+// "Range-Based Set Reconciliation", 2023).
+package ranges
 
 import (
 	"cmp"
 	"math"
 	"math/bits"
 	"time"
+
+	"rescind"
 )
 
 // BucketWidth is the span of expiry times that share a bucket.
@@ -14,13 +19,13 @@ const BucketWidth = 10 * time.Minute
 type Bucket int64
 
 // BucketOf returns the bucket of records that expire at t.
-func BucketOf(t Millis) Bucket { return Bucket(t) / Bucket(BucketWidth.Milliseconds()) }
+func BucketOf(t rescind.Millis) Bucket { return Bucket(t) / Bucket(BucketWidth.Milliseconds()) }
 
 // FirstUnswept returns the first bucket of which no node sweeps a record before
 // the given time from now has passed, if the clocks of nodes differ by at most
-// MaxClockSkew. Sets that hold the same agree on the range from there to End.
-func FirstUnswept(now Millis, within time.Duration) Bucket {
-	lapsing := now.Add(MaxClockSkew + within - RetentionMargin) // what expires before may be gone
+// rescind.MaxClockSkew. Sets that hold the same agree on the range from there to End.
+func FirstUnswept(now rescind.Millis, within time.Duration) Bucket {
+	lapsing := now.Add(rescind.MaxClockSkew + within - rescind.RetentionMargin) // what expires before may be gone
 	return BucketOf(lapsing) + 1
 }
 
@@ -28,11 +33,11 @@ func FirstUnswept(now Millis, within time.Duration) Bucket {
 // right before the records of Bucket with digests from Digest on.
 type Bound struct {
 	Bucket Bucket
-	Digest Digest
+	Digest rescind.Digest
 }
 
 // PlaceOf returns the bound right before r.
-func PlaceOf(r Record) Bound { return Bound{BucketOf(r.ExpiresAt), r.Digest} }
+func PlaceOf(r rescind.Record) Bound { return Bound{BucketOf(r.ExpiresAt), r.Digest} }
 
 // End is the Bound behind every record.
 var End = Bound{Bucket: math.MaxInt64}
@@ -50,7 +55,7 @@ func (b Bound) Less(o Bound) bool { return b.Compare(o) < 0 }
 type Range struct{ From, To Bound }
 
 // Holds reports whether r lies in the range.
-func (g Range) Holds(r Record) bool {
+func (g Range) Holds(r rescind.Record) bool {
 	at := PlaceOf(r)
 	return !at.Less(g.From) && at.Less(g.To)
 }

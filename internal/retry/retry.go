@@ -1,0 +1,43 @@
+// Package retry paces the attempts of whatever must be tried until it works.
+//
+// The state machines of packages gossip and follow don't use it: their simulators must be able
+// to repeat every random choice.
+package retry
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/cenkalti/backoff/v5"
+)
+
+// spread is the share by which a pause varies, so that those who failed together don't come
+// back together.
+const spread = 0.1
+
+// Backoff returns pauses that double from first up to most, each give or take a tenth. It is
+// not safe for concurrent use.
+func Backoff(first, most time.Duration) backoff.BackOff {
+	return &backoff.ExponentialBackOff{
+		InitialInterval: first, MaxInterval: most, Multiplier: 2, RandomizationFactor: spread,
+	}
+}
+
+// Jitter returns d, give or take a tenth.
+func Jitter(d time.Duration) time.Duration {
+	return d + time.Duration(float64(d)*spread*(2*rand.Float64()-1))
+}
+
+// Pause waits for d or until ctx ends, and reports whether ctx is still alive.
+func Pause(ctx context.Context, d time.Duration) bool { return PauseUnless(ctx, d, nil) }
+
+// PauseUnless is Pause, but also returns as soon as it can receive from early.
+func PauseUnless(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
+	select {
+	case <-time.After(d):
+	case <-early:
+	case <-ctx.Done():
+	}
+	return ctx.Err() == nil
+}
