@@ -50,7 +50,7 @@ func (n *Node) listenToFollowers() error {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
 	n.feed = follow.NewFeed(follow.FeedConfig{
-		Name: n.cfg.Name, Tell: n.tellFollowers, Scan: n.set.Scan, Snapshots: limits.Snapshots,
+		Name: n.cfg.Name, Tell: n.tellFollowers, Set: n.set, Snapshots: limits.Snapshots,
 	})
 	keys := stream.DeriveKeys(n.cfg.secret(), n.cfg.Cluster)
 	n.readerToken = keys.ReaderToken()

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -51,10 +52,9 @@ func (n *Node) run(ctx context.Context) {
 		return
 	}
 	lapsed := min(clock.Confirmed, rescind.MillisOf(n.cfg.Now()))
-	frontiers, err := n.store.Load(ctx, lapsed, func(r rescind.Record) {
-		joined, _ := n.set.Merge(r)
-		n.watches.Fire(joined) // who watches since before it was there
-	})
+	loader := n.set.NewLoader(n.watches.Fire) // somebody may watch since before a record was there
+	frontiers, err := n.store.Load(ctx, lapsed, loader.Add)
+	loader.Flush()
 	if err != nil {
 		if ctx.Err() == nil {
 			n.fail(fmt.Errorf("load the revocations: %w", err))
@@ -408,12 +408,23 @@ func (l *loop) work() {
 
 // apply puts records of others in force.
 func (n *Node) apply(records []rescind.Record) (news int) {
-	for _, r := range records {
-		if _, changed := n.merge(r); changed {
-			n.counters.applied.Add(1)
+	for len(records) > 0 {
+		plain := slices.IndexFunc(records, func(r rescind.Record) bool { _, used := r.Use(); return used })
+		if plain < 0 {
+			plain = len(records)
+		}
+		n.set.MergeAll(records[:plain], func(joined rescind.Record) {
+			n.noticed(joined, false)
 			news++
+		})
+		if records = records[plain:]; len(records) > 0 { // a use is held against those of this node
+			if _, changed := n.merge(records[0]); changed {
+				news++
+			}
+			records = records[1:]
 		}
 	}
+	n.counters.applied.Add(uint64(news))
 	return news
 }
 

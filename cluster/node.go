@@ -162,7 +162,7 @@ func Start(cfg Config) (*Node, error) {
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.policy.Store(cfg.policy())
 	digestKey := keys.OfDigests(cfg.secret(), cfg.Cluster)
-	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes})
+	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
 	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
 		stop()
 		return nil, fmt.Errorf("prepare the encryption of cluster messages: %w", err)

@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"math"
 	"math/bits"
 	"sync/atomic"
 	"unsafe"
@@ -32,7 +33,7 @@ const (
 
 // blocked is a blocked Bloom filter (Putze, Sanders and Singler, "Cache-,
 // Hash- and Space-Efficient Bloom Filters", 2007): all bits of a record are in
-// one cache line. Its words are accessed with atomic operations only, and their
+// one cache line. Once it has readers, its words are accessed atomically, and their
 // bits are never cleared, so readers and writers need nothing else.
 type blocked struct {
 	blocks []block
@@ -56,6 +57,12 @@ func newBlocked(n int) *blocked {
 		bloom:  f,
 		limit:  n,
 	}
+}
+
+// newSaturated returns a filter that is full, and says "maybe" of everything.
+func newSaturated() *blocked {
+	const ones = math.MaxUint64
+	return &blocked{blocks: []block{{ones, ones, ones, ones}}}
 }
 
 // at returns the block of a digest. The first bits of its hash map evenly onto
@@ -95,17 +102,28 @@ func (b *block) probe(i int, lo uint64) uint64 {
 func selected(i int, lo uint64) uint64 { return lo >> (58 - 6*i) & 63 }
 
 func (f *blocked) add(d rescind.Digest) {
-	b := f.at(d.Hi)
-	fresh := int64(0)
+	f.ones.Add(f.at(d.Hi).set(d.Lo))
+	f.added.Add(1)
+}
+
+// set sets the bits that lo selects, and returns how many were not set.
+func (b *block) set(lo uint64) (fresh int64) {
 	for i := range b {
-		bit := uint64(1) << selected(i, d.Lo)
-		if atomic.LoadUint64(&b[i])&bit == 0 {
+		if bit := uint64(1) << selected(i, lo); atomic.LoadUint64(&b[i])&bit == 0 {
 			atomic.OrUint64(&b[i], bit)
 			fresh++
 		}
 	}
-	f.added.Add(1)
-	f.ones.Add(fresh)
+	return fresh
+}
+
+// setAlone is set for a block that nobody else reads or writes.
+func (b *block) setAlone(lo uint64) (fresh int64) {
+	for i := range b {
+		fresh += int64(^b[i] >> selected(i, lo) & 1)
+		b[i] |= 1 << selected(i, lo)
+	}
+	return fresh
 }
 
 // full reports whether more records, or these bits, would make it say "maybe"

@@ -41,6 +41,18 @@ func (c *census) add(scope rescind.Scope, by claim) bool {
 	return true
 }
 
+// addAll counts replicated records that are about to be inserted, by scope.
+func (c *census) addAll(more [layout.NumScopes]int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for scope, n := range more {
+		if c.held[scope] += n; n > 0 {
+			c.scopes.Or(1 << scope)
+			c.total.Add(int64(n))
+		}
+	}
+}
+
 // remove counts records that have been removed, by scope, and returns how many
 // they are.
 func (c *census) remove(gone [layout.NumScopes]int) (total int) {

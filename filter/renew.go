@@ -28,6 +28,7 @@ const (
 // shard by shard. So when all shards are done, next holds all.
 type renewal struct {
 	next atomic.Pointer[blocked]
+	held atomic.Bool // none begins: see Options.Loading
 
 	mu    sync.Mutex // held by whoever takes a step; nobody waits for it
 	shard int        // the first that has not been copied
@@ -39,7 +40,9 @@ func (s *Set) remember(d rescind.Digest) {
 	if next := s.renewal.next.Load(); next != nil { // first: a renewal that ends meanwhile has made it the filter
 		next.add(d)
 	}
-	s.filter.Load().add(d)
+	if f := s.filter.Load(); f.limit > 0 { // else it is saturated
+		f.add(d)
+	}
 }
 
 // renew takes a renewal on by so many records or a little more, if there is
@@ -85,5 +88,5 @@ func (s *Set) copyShard(shard int, to *blocked) int {
 // worn reports whether the filter is full, or too large for what is left.
 func (s *Set) worn() bool {
 	f := s.filter.Load()
-	return f.full() || f.limit > minFilter && s.Len() < f.limit/2
+	return !s.renewal.held.Load() && (f.full() || f.limit > minFilter && s.Len() < f.limit/2)
 }

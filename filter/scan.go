@@ -2,6 +2,7 @@ package filter
 
 import (
 	"math/bits"
+	"slices"
 
 	"rescind"
 )
@@ -24,7 +25,11 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 	lo := from.Lo
 	for shard := from.Hi >> shardShift; shard < numShards; shard, lo = shard+1, 0 {
 		part, upTo, whole := s.scanShard(shard, lo, limit-(len(records)-len(withdrawals)), len(records) == len(withdrawals))
-		records = append(records, part...)
+		if len(records) == 0 {
+			records = part
+		} else {
+			records = append(records, part...)
+		}
 		if !whole {
 			return records, rescind.Digest{Hi: shard << shardShift, Lo: upTo}, false
 		}
@@ -41,9 +46,11 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (records []r
 	defer w.mu.Unlock()
 	v := s.views[shard].Load()
 	rest, last := 0, uint64(0)
-	for r := range v.all(shard) {
-		if r.Digest.Lo >= from {
-			rest, last = rest+1, max(last, r.Digest.Lo)
+	for _, keys := range [][]slot{v.narrow.keys, v.wide.keys} {
+		for _, k := range keys {
+			if last = max(last, k.low); k.low >= max(from, 1) {
+				rest++
+			}
 		}
 	}
 	if rest <= limit {
@@ -76,9 +83,12 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (records []r
 // before appends the records with second halves from one to another, at most
 // limit of them.
 func (v *view) before(shard, from, to uint64, limit int, records []rescind.Record) []rescind.Record {
-	for r := range v.all(shard) {
-		if r.Digest.Lo >= from && r.Digest.Lo <= to && len(records) < limit {
-			records = append(records, r)
+	records, from = slices.Grow(records, limit), max(from, 1) // 0 is an empty slot
+	for _, t := range []*table{&v.narrow, &v.wide} {
+		for i, k := range t.keys {
+			if k.low >= from && k.low <= to && len(records) < limit {
+				records = append(records, t.record(shard, i))
+			}
 		}
 	}
 	return records

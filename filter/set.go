@@ -41,9 +41,9 @@ type Set struct {
 
 // writer is who may change the view of one shard.
 type writer struct {
-	mu   sync.Mutex // never held by Revoked
-	sums sums       // of what the view holds
-	_    [48]byte   // one cache line each
+	mu sync.Mutex // never held by Revoked
+	tally
+	_ [16]byte // one cache line each
 }
 
 // Options configures a Set.
@@ -55,6 +55,10 @@ type Options struct {
 	// Max is how many records Add accepts, and MaxBytes for how many bytes of
 	// memory, as Stats counts them. 0 means no limit.
 	Max, MaxBytes int
+
+	// Loading says that the set is about to be filled in bulk. Until Loaded is called it keeps
+	// no Bloom filter, which it would outgrow again and again. Checks are as exact, and slower.
+	Loading bool
 }
 
 // New returns an empty set.
@@ -65,11 +69,15 @@ func New(o Options) *Set {
 		census:  census{max: o.Max, maxBytes: o.MaxBytes},
 	}
 	first := newBlocked(minFilter)
+	if o.Loading {
+		first = newSaturated()
+		s.renewal.held.Store(true)
+	}
 	s.filter.Store(first)
 	s.census.bytes.Add(int64(first.bytes()))
 	for i := range s.views {
 		s.views[i].Store(emptyView)
-		s.writers[i].sums = sums{}
+		s.writers[i].tally = newTally()
 	}
 	return s
 }
@@ -196,6 +204,9 @@ func (s *Set) join(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	if s.withdrawn.replace(r) {
 		return r, false, nil
 	}
+	w := &s.writers[r.Digest.Hi>>shardShift]
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	joined, changed, err := s.put(r, by)
 	if changed && joined.Withdraws() {
 		s.withdrawn.add(joined) // last: what it replaces may go once it is found
@@ -203,11 +214,10 @@ func (s *Set) join(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	return joined, changed, err
 }
 
+// put joins r into its shard, whose lock the caller holds.
 func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	shard := r.Digest.Hi >> shardShift
 	w := &s.writers[shard]
-	w.mu.Lock()
-	defer w.mu.Unlock()
 	v := s.views[shard].Load()
 	if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) != 0 {
 		if t, i, ok := v.find(r.Digest); ok {
@@ -221,22 +231,23 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 			} else {
 				s.publish(shard, v.with(shard, joined))
 			}
-			w.sums.remove(s.summing, old)
-			w.sums.add(s.summing, joined)
+			w.remove(s.summing, old)
+			w.add(s.summing, joined)
 			return joined, true, nil
 		}
 	}
 	if !s.census.add(r.Digest.Scope(), by) {
 		return rescind.Record{}, false, rescind.ErrFull
 	}
-	if !v.insert(r) {
-		s.publish(shard, v.with(shard, r))
+	for !v.insert(r) {
+		v = v.withRoom(shard, need{}.and(r))
+		s.publish(shard, v)
 	}
 	s.remember(r.Digest)
 	if quietScopes>>r.Digest.Scope()&1 != 0 {
 		s.census.quietAdded.Add(1) // last: a check that has counted this one finds it
 	}
-	w.sums.add(s.summing, r)
+	w.add(s.summing, r)
 	return r, true, nil
 }
 
@@ -263,15 +274,19 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !(rescind.Record{ExpiresAt: w.soonest}).Lapsed(now) && s.withdrawn.byIssuer.Load() == nil {
+		return 0
+	}
 	var gone [layout.NumScopes]int
 	forget := func(r rescind.Record) bool { return r.Lapsed(now) || s.withdrawn.replace(r) }
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++
-		w.sums.remove(s.summing, r)
+		w.remove(s.summing, r)
 		if r.Withdraws() {
 			s.withdrawn.remove(r) // what it replaced has lapsed before
 		}
 	}))
+	w.soonest = s.views[shard].Load().soonest(shard)
 	return s.census.remove(gone)
 }
 

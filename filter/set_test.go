@@ -139,11 +139,11 @@ func TestModel(t *testing.T) {
 
 // checkSums compares the sum of each bucket with that of the records of a model.
 func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
-	want := sums{}
+	want := newTally()
 	for _, r := range model {
 		want.add(s.summing, r)
 	}
-	for b, sum := range want {
+	for b, sum := range want.sums {
 		if got := s.SumRange(ranges.Range{From: ranges.Bound{Bucket: b}, To: ranges.Bound{Bucket: b + 1}}); got != sum {
 			t.Fatalf("bucket %d has the sum %v, want %v", b, got, sum)
 		}

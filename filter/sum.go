@@ -24,16 +24,44 @@ func (p *prf) sumOf(r rescind.Record) ranges.Sum {
 // sums holds the sum of each bucket of one shard that is not empty.
 type sums map[ranges.Bucket]ranges.Sum
 
-func (s sums) add(p *prf, r rescind.Record) {
-	b := ranges.BucketOf(r.ExpiresAt)
-	s[b] = s[b].Plus(p.sumOf(r))
+// tally is what is counted of the records of one shard.
+type tally struct {
+	sums    sums
+	total   ranges.Sum     // of sums
+	soonest rescind.Millis // no record expires earlier
 }
 
-func (s sums) remove(p *prf, r rescind.Record) {
-	b := ranges.BucketOf(r.ExpiresAt)
-	if left := s[b].Minus(p.sumOf(r)); left.Count > 0 {
-		s[b] = left
+func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
+
+func (t *tally) add(p *prf, r rescind.Record) {
+	b, sum := ranges.BucketOf(r.ExpiresAt), p.sumOf(r)
+	t.sums[b], t.total, t.soonest = t.sums[b].Plus(sum), t.total.Plus(sum), min(t.soonest, r.ExpiresAt)
+}
+
+func (t *tally) remove(p *prf, r rescind.Record) {
+	b, sum := ranges.BucketOf(r.ExpiresAt), p.sumOf(r)
+	t.total = t.total.Minus(sum)
+	if left := t.sums[b].Minus(sum); left.Count > 0 {
+		t.sums[b] = left
 	} else {
-		delete(s, b)
+		delete(t.sums, b)
 	}
+}
+
+// ShardSums returns, by the first byte of their digests, 64 bits of the sum of the records that
+// expire in bucket from or later. It reads no record, and only the buckets before from.
+func (s *Set) ShardSums(from ranges.Bucket) (all [numShards]uint64) {
+	for shard := range all {
+		w := &s.writers[shard]
+		w.mu.Lock()
+		all[shard] = w.total.Lo
+		early := ranges.Range{From: ranges.Bound{Bucket: ranges.BucketOf(w.soonest)}, To: ranges.Bound{Bucket: from}}
+		for b, sum := range w.sums.within(early) {
+			if b < from {
+				all[shard] -= sum.Lo
+			}
+		}
+		w.mu.Unlock()
+	}
+	return all
 }

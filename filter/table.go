@@ -109,7 +109,7 @@ func (t *table) insert(r rescind.Record) bool {
 	}
 	for i := t.home(r.Digest.Hi); i < len(t.keys); i++ {
 		if t.keys[i].low == 0 {
-			t.store(i, r)
+			t.keys[i].high = t.storeTimes(i, r)             // nobody reads it yet
 			atomic.StoreUint64(&t.keys[i].low, r.Digest.Lo) // publishes the slot
 			t.used++
 			return true
@@ -121,7 +121,12 @@ func (t *table) insert(r rescind.Record) bool {
 // store writes all of r but Digest.Lo into slot i. The table must be able to
 // hold it.
 func (t *table) store(i int, r rescind.Record) {
-	high := r.Digest.Hi << shardBits
+	atomic.StoreUint64(&t.keys[i].high, t.storeTimes(i, r))
+}
+
+// storeTimes writes the columns of r's times, and returns what slot.high is to be.
+func (t *table) storeTimes(i int, r rescind.Record) (high uint64) {
+	high = r.Digest.Hi << shardBits
 	if t.soon != nil {
 		e := uint64(r.ExpiresAt - narrowFrom)
 		t.soon[i], high = uint32(e), high|e>>32
@@ -129,7 +134,7 @@ func (t *table) store(i int, r rescind.Record) {
 		t.expiresAt[i] = uint64(r.ExpiresAt)
 		atomic.StoreUint64(&t.issuedBefore[i], uint64(r.IssuedBefore))
 	}
-	atomic.StoreUint64(&t.keys[i].high, high)
+	return high
 }
 
 // record returns what slot i, which is not empty, holds in a table of the
@@ -159,13 +164,61 @@ func (t *table) all(shard uint64) iter.Seq[rescind.Record] {
 	}
 }
 
-// addTo adds the records to a filter. Only the writer may call it.
+// addTo adds the records to a filter that has no readers yet. Only the writer may call it.
+// Blocks are in the order of digests, so a shard shares only its first and last with others.
 func (t *table) addTo(shard uint64, f *blocked) {
-	for i := range t.keys {
-		if k := &t.keys[i]; k.low != 0 {
-			f.add(rescind.Digest{Hi: shard<<shardShift | k.high>>shardBits, Lo: k.low})
+	first, last := f.at(shard<<shardShift), f.at((shard+1)<<shardShift-1)
+	var fresh int64
+	for _, k := range t.keys {
+		switch b := f.at(shard<<shardShift | k.high>>shardBits); {
+		case k.low == 0:
+		case b == first || b == last:
+			fresh += b.set(k.low)
+		default:
+			fresh += b.setAlone(k.low)
 		}
 	}
+	f.added.Add(int64(t.used))
+	f.ones.Add(fresh)
+}
+
+// takes reports whether there is room for n more records, wherever the first one goes.
+func (t *table) takes(n int) bool {
+	return n == 0 || t.used+n <= t.limit && t.keys[len(t.keys)-1].low == 0
+}
+
+// grown returns a copy of t with room for so many more records, and for one more behind the
+// last. Only the writer may call it.
+func (t *table) grown(shard uint64, more int, empty func(n, spill int) table) table {
+	for spill := minSpill; ; spill *= 2 {
+		if next := empty(room(shard, t.used+more), spill); t.copyTo(&next) {
+			return next
+		} // else the last slots are crowded: by chance, or by somebody who knows the key
+	}
+}
+
+// copyTo fills an empty table of the same kind, which has no readers yet. It reports false if
+// that takes the last slot.
+func (t *table) copyTo(to *table) bool {
+	for i, k := range t.keys {
+		if k.low == 0 {
+			continue
+		}
+		j := to.home(k.high >> shardBits)
+		for to.keys[j].low != 0 {
+			j++
+		}
+		if j == len(to.keys)-1 {
+			return false
+		}
+		if to.keys[j] = k; t.soon != nil {
+			to.soon[j] = t.soon[i]
+		} else {
+			to.issuedBefore[j], to.expiresAt[j] = t.issuedBefore[i], t.expiresAt[i]
+		}
+	}
+	to.used = t.used
+	return true
 }
 
 // bytes returns the memory of the table.

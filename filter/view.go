@@ -37,18 +37,14 @@ var emptyView = new(view)
 
 // newView returns a view of records.
 func newView(shard uint64, records iter.Seq[rescind.Record]) *view {
-	narrow, wide := 0, 0
+	var n need
 	for r := range records {
-		if isNarrow(r) {
-			narrow++
-		} else {
-			wide++
-		}
+		n = n.and(r)
 	}
-	if narrow+wide == 0 {
+	if n == (need{}) {
 		return emptyView
 	}
-	narrow, wide = room(shard, narrow), room(shard, wide)
+	narrow, wide := room(shard, n.narrow), room(shard, n.wide)
 	for spill := minSpill; ; spill *= 2 {
 		v := &view{narrow: newNarrow(narrow, spill), wide: newWide(wide, spill)}
 		if v.insertAll(records) {
@@ -109,6 +105,43 @@ func (v *view) with(shard uint64, r rescind.Record) *view {
 		}
 		yield(r)
 	})
+}
+
+func (v *view) holds(d rescind.Digest) bool {
+	_, _, ok := v.find(d)
+	return ok
+}
+
+// need counts records by the table that they belong into.
+type need struct{ narrow, wide int }
+
+func (n need) and(r rescind.Record) need {
+	if isNarrow(r) {
+		return need{n.narrow + 1, n.wide}
+	}
+	return need{n.narrow, n.wide + 1}
+}
+
+// withRoom returns a view of the same records with room for more. A table that has room already
+// is shared with v, into which nothing may be inserted any more.
+func (v *view) withRoom(shard uint64, more need) *view {
+	next := *v
+	if !v.narrow.takes(more.narrow) {
+		next.narrow = v.narrow.grown(shard, more.narrow, newNarrow)
+	}
+	if !v.wide.takes(more.wide) {
+		next.wide = v.wide.grown(shard, more.wide, newWide)
+	}
+	return &next
+}
+
+// soonest returns when the first record expires; rescind.Ever if there is none.
+func (v *view) soonest(shard uint64) rescind.Millis {
+	at := rescind.Ever
+	for r := range v.all(shard) {
+		at = min(at, r.ExpiresAt)
+	}
+	return at
 }
 
 // without returns a view without the records that are to be forgotten, and calls

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -42,6 +43,14 @@ type ChildConfig struct {
 	Name     string
 	Instance uint64     // drawn at its start; not 0
 	Rand     *rand.Rand // spreads attempts over time; nil: the runtime's
+
+	Set Set // the node's, to be compared with the parent's; nil: it never is
+
+	// Below returns how many nodes follow this one, at any depth, and which is furthest behind.
+	// nil: none do.
+	Below func() (int, Oldest)
+
+	compareEvery time.Duration // for tests
 }
 
 // State is what a child is about.
@@ -85,6 +94,9 @@ type Child struct {
 	skew   [2]time.Duration // by how much the parent's wall clock is ahead, at least and at most
 	parent string
 
+	version    uint64 // of the connection
+	comparison comparison
+
 	ready Ready
 }
 
@@ -93,14 +105,21 @@ type Ready struct {
 	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed
 	Loading   bool
-	Moved     bool // publish Child.Held, if there is a feed
+	Heal      []rescind.Record // merge them, too; they are not for the feed
+	Moved     bool             // publish Child.Held, if there is a feed
 	Send      []Frame
 	Dial      bool   // connect to a parent, another one each time
 	HangUp    string // close the connection, and why
 }
 
 // NewChild returns a child that holds nothing.
-func NewChild(cfg ChildConfig) *Child { return &Child{cfg: cfg, parents: 1} }
+func NewChild(cfg ChildConfig) *Child {
+	cfg.compareEvery = cmp.Or(cfg.compareEvery, compareEvery)
+	if cfg.Below == nil {
+		cfg.Below = func() (int, Oldest) { return 0, Oldest{} }
+	}
+	return &Child{cfg: cfg, parents: 1}
+}
 
 // SetParents says between how many parents the caller chooses. All are tried before
 // there is a pause.
@@ -185,7 +204,20 @@ func (c *Child) probe(now Now) {
 	c.probes++
 	c.sent[c.probes%maxProbes] = now
 	c.probeAt = now.Steady + probeEvery
-	c.ready.Send = append(c.ready.Send, &Probe{N: c.probes})
+	below, oldest := c.cfg.Below()
+	c.ready.Send = append(c.ready.Send, &Probe{N: c.probes, Followers: uint64(below)})
+	if c.version < 2 {
+		return
+	}
+	if behind, known := c.Staleness(now); known {
+		c.ready.Send = append(c.ready.Send, &Report{behind, oldest.Or(Oldest{c.cfg.Name, behind})})
+	}
+	if c.cfg.Set == nil {
+		return
+	}
+	if compare := c.comparison.ask(now); compare != nil {
+		c.ready.Send = append(c.ready.Send, compare)
+	}
 }
 
 // Step takes a frame of the parent's. After an error it has hung up.
@@ -210,7 +242,11 @@ func (c *Child) step(now Now, f Frame) error {
 		if c.state < Loading {
 			break
 		}
-		c.ready.Apply = append(c.ready.Apply, f.Records...)
+		if c.ready.Apply == nil {
+			c.ready.Apply = slices.Clip(f.Records)
+		} else {
+			c.ready.Apply = append(c.ready.Apply, f.Records...)
+		}
 		c.ready.Loading, c.whole = c.state == Loading, false
 		c.until = now.Steady + silentFor // it is there, if the network is slow
 		if c.state == Loading {
@@ -227,6 +263,19 @@ func (c *Child) step(now Now, f Frame) error {
 		if c.state == Following {
 			return c.echo(now, f)
 		}
+	case *Shard:
+		if c.state == Following && c.comparison.asked {
+			c.ready.Heal, c.until = append(c.ready.Heal, f.Records...), now.Steady+silentFor
+			return nil
+		}
+	case *Sums:
+		if c.state == Following && c.comparison.asked {
+			c.comparison.due = now.Steady + c.cfg.compareEvery
+			if c.comparison.look(f.Of, c.cfg.Set.ShardSums(c.comparison.from)) {
+				c.comparison.due = now.Steady + lookAgain
+			}
+			return nil
+		}
 	}
 	return fmt.Errorf("%w: %T while %v", ErrUnexpected, f, c.state)
 }
@@ -242,7 +291,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 	case w.Resumed && !c.loaded:
 		return fmt.Errorf("%w: the parent goes on where nothing began", ErrUnexpected)
 	}
-	c.parent, c.told.Path = w.Name, w.Path
+	c.parent, c.told.Path, c.version = w.Name, w.Path, w.Version
 	if w.Resumed {
 		c.follow(now)
 		return nil
@@ -255,6 +304,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 // follow begins to follow, with a probe at once.
 func (c *Child) follow(now Now) {
 	c.state, c.until, c.freshAt = Following, now.Steady+silentFor, now.Steady
+	c.comparison = comparison{due: now.Steady + c.jitter(c.cfg.compareEvery)}
 	c.probe(now)
 }
 

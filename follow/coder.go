@@ -31,7 +31,9 @@ var kinds = [...]func() Frame{
 	4: func() Frame { return new(Records) }, 5: func() Frame { return new(Mark) },
 	6: func() Frame { return new(Probe) }, 7: func() Frame { return new(Echo) },
 	8: func() Frame { return new(Write) }, 9: func() Frame { return new(Use) }, 10: func() Frame { return new(Receipt) },
-	11: func() Frame { return new(Bye) },
+	11: func() Frame { return new(Bye) }, 12: func() Frame { return new(Report) },
+	13: func() Frame { return new(Compare) }, 14: func() Frame { return new(Sums) },
+	15: func() Frame { return new(Shard) },
 }
 
 func (*Hello) kind() byte   { return 1 }
@@ -45,6 +47,10 @@ func (*Write) kind() byte   { return 8 }
 func (*Use) kind() byte     { return 9 }
 func (*Receipt) kind() byte { return 10 }
 func (*Bye) kind() byte     { return 11 }
+func (*Report) kind() byte  { return 12 }
+func (*Compare) kind() byte { return 13 }
+func (*Sums) kind() byte    { return 14 }
+func (*Shard) kind() byte   { return 15 }
 
 // Append appends the binary form of f to b: its kind and its fields, numbers as
 // unsigned varints and digests and records in their fixed big-endian forms.
@@ -157,6 +163,28 @@ func (f *Receipt) code(c *coder) {
 }
 
 func (f *Bye) code(c *coder) { c.text(&f.Reason) }
+
+func (f *Report) code(c *coder) {
+	c.span(&f.Behind)
+	c.text(&f.Oldest.Name)
+	c.span(&f.Oldest.Behind)
+}
+
+func (f *Compare) code(c *coder) {
+	c.instant((*rescind.Millis)(&f.From))
+	each(c, &f.Resend, maxResend, 1, func(shard *uint64) {
+		c.number(shard)
+		c.failed = c.failed || *shard >= numShards
+	})
+}
+
+func (f *Sums) code(c *coder) {
+	for i := range f.Of {
+		c.number(&f.Of[i])
+	}
+}
+
+func (f *Shard) code(c *coder) { (*Records)(f).code(c) }
 
 // coder writes fields to b, or reads them from it. So a frame has one description for
 // both. After the first failure it yields zeros.

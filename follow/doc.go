@@ -29,6 +29,9 @@
 // Only durations cross the wire, so that no two clocks are compared, and each link
 // adds what it takes to ask.
 //
+// Every half minute a child compares the sums of its shards with its parent's ([Compare]), and is
+// sent those again that differ twice in the same way.
+//
 // # The caller's part
 //
 // A parent merges records into its set before it gives them to [Feed.Append], and

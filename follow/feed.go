@@ -8,10 +8,17 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/ranges"
 )
 
 // maxPoints is how many places of a feed are remembered at which a child may go on.
 const maxPoints = 128
+
+// Set is what a node holds; *filter.Set is one.
+type Set interface {
+	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
+	ShardSums(from ranges.Bucket) [numShards]uint64
+}
 
 // FeedConfig is what a Feed needs of the node that it is of.
 type FeedConfig struct {
@@ -22,8 +29,7 @@ type FeedConfig struct {
 	// given to Append before. Path is without the node's own instance.
 	Tell func() Told
 
-	// Scan reads the node's set, as filter.Set.Scan does.
-	Scan func(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
+	Set Set // the node's
 
 	Snapshots int           // transfers of the whole set at a time; 0 means 1
 	Flush     time.Duration // how long records are gathered under load, at most; 0 means 5 ms

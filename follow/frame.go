@@ -5,12 +5,14 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/ranges"
 )
 
 // Version is what this package speaks, and OldestVersion the oldest that it still
-// understands: the pods of many teams are not upgraded in one night.
+// understands: the pods of many teams are not upgraded in one night. Version 2 added Report,
+// Compare, Sums and Shard.
 const (
-	Version       = 1
+	Version       = 2
 	OldestVersion = 1
 )
 
@@ -59,6 +61,38 @@ type Probe struct {
 	N         uint64
 	Followers uint64 // that the child has itself, at any depth
 }
+
+// Report goes with each Probe and tells people how far followers are behind. No bound rests on it.
+type Report struct {
+	Behind time.Duration // the child's own staleness
+	Oldest Oldest        // of the child and all that follow it
+}
+
+// Oldest is the follower that is furthest behind. The zero value is none.
+type Oldest struct {
+	Name   string
+	Behind time.Duration
+}
+
+// Or returns whichever of the two is further behind.
+func (o Oldest) Or(other Oldest) Oldest {
+	if other.Behind > o.Behind {
+		return other
+	}
+	return o
+}
+
+// Compare asks for the records of some shards, and then for Sums.
+type Compare struct {
+	From   ranges.Bucket // what expires earlier does not count: one side may have forgotten it
+	Resend []uint64      // shards, which are the first bytes of digests
+}
+
+// Sums answers a Compare: see filter.Set.ShardSums.
+type Sums struct{ Of [numShards]uint64 }
+
+// Shard brings records that a Compare has asked for. They are not part of the feed.
+type Shard struct{ Records []rescind.Record }
 
 // Told is what a node says of itself to those that follow it.
 type Told struct {

@@ -30,6 +30,10 @@ var (
 			Acknowledged: []rescind.NodeAck{{Node: "b", After: time.Millisecond}},
 		},
 		&Bye{Reason: "drained"},
+		&Report{Behind: time.Second, Oldest: Oldest{"pod", time.Minute}},
+		&Compare{From: 9, Resend: []uint64{0, 255}},
+		&Sums{[numShards]uint64{1: 1 << 63}},
+		&Shard{[]rescind.Record{someRecord}},
 	}
 )
 

@@ -3,7 +3,6 @@ package follow
 import (
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -53,6 +52,10 @@ type Parent struct {
 	followers uint64
 	echo      *Echo // the answer, once the child has read up to echoAt
 	echoAt    uint64
+
+	compare   *Compare      // what is left to be answered of one
+	resentTo  uint64        // how far its first shard has been sent
+	compareAt time.Duration // when one may be answered again
 }
 
 // NewParent returns the parent's side of a new connection to a child.
@@ -81,7 +84,7 @@ func (p *Parent) endScan() {
 // Child returns what the child has said of itself, and how many followers it has.
 func (p *Parent) Child() (h Hello, followers int) { return p.child, int(p.followers) }
 
-// Step takes a Hello or a Probe.
+// Step takes a Hello, a Probe or a Compare.
 func (p *Parent) Step(f Frame) error {
 	switch f := f.(type) {
 	case *Hello:
@@ -97,6 +100,14 @@ func (p *Parent) Step(f Frame) error {
 		}
 		p.probe, p.followers = f, min(f.Followers, 1<<32)
 		return nil
+	case *Compare:
+		if !p.greeted || p.compare != nil {
+			return fmt.Errorf("%w: a comparison out of turn", ErrUnexpected)
+		}
+		p.compare = f
+		return nil
+	case *Report:
+		return nil // it is for the caller
 	}
 	return fmt.Errorf("%w: %T", ErrUnexpected, f)
 }
@@ -130,7 +141,7 @@ func (p *Parent) greet() Frame {
 	p.life = f.life
 	p.at, w.Resumed = f.placeLocked(h.Vector)
 	if !w.Resumed && f.loading >= f.cfg.Snapshots {
-		return busy(500*time.Millisecond+rand.N(time.Second), "others are sent the whole set")
+		return busy(time.Second, "others are sent the whole set")
 	}
 	p.taken = true
 	f.taken++
@@ -167,12 +178,15 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 		p.echoAt = p.feed.ring.end // after the bound was read: all that it speaks of came before
 		p.feed.mu.Unlock()
 	}
-	return p.follow(now)
+	if f, again, err = p.follow(now); f == nil && err == nil {
+		f = p.compared(now) // news goes first
+	}
+	return f, again, err
 }
 
 // scan returns the next part of the set.
 func (p *Parent) scan() Frame {
-	records, next, done := p.feed.cfg.Scan(p.cursor, maxSent)
+	records, next, done := p.feed.cfg.Set.Scan(p.cursor, maxSent)
 	if p.cursor = next; done {
 		p.endScan()
 		p.loaded = true

@@ -163,7 +163,7 @@ func (r *Reading) Next() ([]rescind.Record, error) {
 // scan returns the next part of the set.
 func (r *Reading) scan() ([]rescind.Record, error) {
 	f := r.feed
-	records, next, done := f.cfg.Scan(r.cursor, maxSent)
+	records, next, done := f.cfg.Set.Scan(r.cursor, maxSent)
 	if r.cursor = next; !done {
 		return records, nil
 	}

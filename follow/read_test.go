@@ -18,7 +18,7 @@ import (
 func TestReadInParts(t *testing.T) {
 	f := NewFeed(FeedConfig{
 		Tell: func() Told { return Told{} },
-		Scan: func(rescind.Digest, int) ([]rescind.Record, rescind.Digest, bool) { return nil, rescind.Digest{}, true },
+		Set:  newSet(),
 	})
 	f.Publish([]gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
 	read := func(after string) *Reading {
@@ -59,7 +59,7 @@ func TestReadHoldsWhatItsBoundSpeaksOf(t *testing.T) {
 	var f *Feed
 	f = NewFeed(FeedConfig{
 		Tell: func() Told { f.Append(rescind.Record{ExpiresAt: rescind.Ever}); return Told{Known: true} },
-		Scan: func(rescind.Digest, int) ([]rescind.Record, rescind.Digest, bool) { return nil, rescind.Digest{}, true },
+		Set:  newSet(),
 	})
 	f.Publish(nil, true)
 	all, err := f.Read(t.Context(), "")
@@ -83,7 +83,7 @@ func TestReadersAskSeldomUnderLoad(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := NewFeed(FeedConfig{
 			Tell: func() Told { return Told{} },
-			Scan: func(rescind.Digest, int) ([]rescind.Record, rescind.Digest, bool) { return nil, rescind.Digest{}, true },
+			Set:  newSet(),
 		})
 		f.Publish(nil, true)
 		read := func(after string) string {

@@ -16,22 +16,27 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/identity"
 	"rescind/internal/ranges"
 )
 
 // The simulation drives real cores of members, feeds, parents and children through a
-// bad minute in virtual time, and holds every claim of a follower against what is true.
+// bad time in virtual time, and holds every claim of a follower against what is true.
 
 var (
-	simSeeds = flag.Uint64("sim.seeds", 8, "how many seeds TestSimulation runs")
+	simSeeds = flag.Uint64("sim.seeds", 60, "how many seeds TestSimulation runs")
 	simFirst = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
 )
 
 const (
-	simTick = 5 * time.Millisecond
-	simDay  = 20 * time.Second // of trouble
-	simCalm = 25 * time.Second // in which all must come to hold all
+	simTick = 10 * time.Millisecond
+	simCalm = 40 * time.Second // within which all must come to hold all
+
+	// Trouble lasts for simDay, and comes simStorm times as thick as in every hundredth seed,
+	// in which it lasts for simLongDay.
+	simDay     = 3 * time.Second
+	simLongDay = 20 * time.Second
+	simStorm   = 3
+
 	simWall = 1_800_000_000_000
 )
 
@@ -45,12 +50,21 @@ const (
 	alwaysWhole   mistake = "any place of the feed is taken for one without gaps"
 	noBound       mistake = "the parent's own staleness is not added"
 	echoOvertakes mistake = "echoes overtake records"
+	markOvertakes mistake = "marks overtake records"
+	lateEcho      mistake = "an echo counts for the latest probe"
+	loadedEarly   mistake = "a child is told that it is loaded before it has the set"
+	skipsAhead    mistake = "a child that has fallen out of the feed goes on at its end"
+	steadyOnly    mistake = "a clock is believed that stops while the machine is paused"
+	noComparison  mistake = "a child never compares its set with its parent's"
 )
 
 type world struct {
 	rng     *rand.Rand
 	now     time.Duration
 	calm    bool
+	day     time.Duration           // when the trouble ends
+	storm   int                     // how thick it comes
+	damaged map[rescind.Digest]bool // what a follower's memory has lost: no claim can speak of it
 	plant   mistake
 	members []*simMember
 	all     []*simNode // that somebody may follow: members first
@@ -66,6 +80,8 @@ type ackedRecord struct {
 	at     time.Duration
 	origin gossip.Origin
 	place  gossip.Position
+
+	unlisted bool // see excuse
 }
 
 // simNode is what members and followers share: a set, and a feed of it.
@@ -78,11 +94,26 @@ type simNode struct {
 	held int          // of world.acked, as far as claims have spoken of them
 }
 
+func (n *simNode) Scan(from rescind.Digest, limit int) ([]rescind.Record, rescind.Digest, bool) {
+	return n.set.Scan(from, min(limit, 32)) // small parts, so that things happen between them
+}
+
+func (n *simNode) ShardSums(from ranges.Bucket) [numShards]uint64 { return n.set.ShardSums(from) }
+
+// happens reports whether a trouble begins now that comes once in so long.
+func (w *world) happens(every time.Duration) bool {
+	return !w.calm && w.rng.IntN(int(every/simTick)) < w.storm
+}
+
+// aWhile returns when a trouble ends that begins now.
+func (w *world) aWhile() time.Duration {
+	return w.now + time.Duration(w.rng.IntN(3000/(1+w.rng.IntN(2*w.storm))))*time.Millisecond
+}
+
 type simMember struct {
 	simNode
 	core    *gossip.Core
-	key     identity.Key
-	origin  gossip.Origin // that of key
+	origin  gossip.Origin
 	epoch   uint64
 	inbox   []arriving
 	commit  *gossip.Commit
@@ -90,13 +121,16 @@ type simMember struct {
 	upAt    time.Duration
 	pending []ackedRecord
 	late    []rescind.Record // for statedEarly
-	disk    struct {
-		records   map[rescind.Digest]rescind.Record
-		frontiers map[gossip.Origin]gossip.Position
-		notes     map[gossip.Origin]gossip.Note
-		own       gossip.Position
-		complete  bool
-	}
+	disk    simDisk
+	copied  *simDisk // an earlier state of it
+}
+
+type simDisk struct {
+	records   map[rescind.Digest]rescind.Record
+	frontiers map[gossip.Origin]gossip.Position
+	notes     map[gossip.Origin]gossip.Note
+	own       gossip.Position
+	complete  bool
 }
 
 type arriving struct {
@@ -107,10 +141,12 @@ type arriving struct {
 func newSet() *filter.Set { return filter.New(filter.Options{Key: [32]byte{1}}) }
 
 func newWorld(seed uint64, plant mistake) *world {
-	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), plant: plant}
+	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), plant: plant, damaged: map[rescind.Digest]bool{}}
+	if w.day, w.storm = simDay, simStorm; seed%100 == 1 {
+		w.day, w.storm = simLongDay, 1
+	}
 	for i := range 3 {
-		key := identity.Of([identity.SeedSize]byte{byte(i)})
-		m := &simMember{key: key, origin: gossip.Origin(key.Origin())}
+		m := &simMember{origin: gossip.Origin(i + 1)}
 		m.name = fmt.Sprint("m", i+1)
 		m.disk.records, m.disk.frontiers = map[rescind.Digest]rescind.Record{}, map[gossip.Origin]gossip.Position{}
 		m.disk.notes = map[gossip.Origin]gossip.Note{}
@@ -137,13 +173,16 @@ func (w *world) start(m *simMember) {
 		m.set.Merge(r)
 	}
 	m.core = gossip.New(gossip.Config{
-		Origin: m.origin, Key: m.key, Epoch: m.epoch, Name: m.name, Previous: m.disk.own, Complete: m.disk.complete,
+		Origin: m.origin, Epoch: m.epoch, Name: m.name, Previous: m.disk.own, Complete: m.disk.complete,
 		Frontiers: maps.Clone(m.disk.frontiers), Notes: maps.Clone(m.disk.notes), ForgetAfter: time.Hour, CompareEvery: 2 * time.Second,
 	}, w.now, w.wall())
 	core := m.core
-	m.feed = NewFeed(FeedConfig{Name: m.name, Scan: m.set.Scan, Snapshots: 4, ring: 1 << 9, Tell: func() Told {
+	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: 16 << w.rng.IntN(6), Tell: func() Told {
 		asOf, known := core.Staleness(w.now)
 		t := Told{Known: known && core.Synced(), Bound: w.now - asOf}
+		if t.Known {
+			w.excuse(m, asOf)
+		}
 		if w.plant == noBound {
 			t.Bound = 0
 		}
@@ -168,7 +207,7 @@ func (w *world) stepMember(m *simMember) {
 		m.core.Step(w.now, in)
 		w.workMember(m)
 	}
-	if w.now < simDay && w.rng.IntN(8) == 0 {
+	if !w.calm && w.rng.IntN(8) == 0 {
 		w.revoke(m)
 	}
 	if m.commit != nil && w.now >= m.done {
@@ -178,8 +217,23 @@ func (w *world) stepMember(m *simMember) {
 	w.workMember(m)
 	w.acknowledge(m)
 	w.publishMember(m)
-	if !w.calm && w.rng.IntN(1500) == 0 {
-		m.down, m.upAt = true, w.now+time.Duration(w.rng.IntN(3000))*time.Millisecond
+	if w.happens(10 * time.Second) {
+		m.down, m.upAt = true, w.aWhile()
+		w.rollBack(m)
+	}
+	if m.copied == nil && m == w.members[0] && w.happens(5*time.Second) {
+		d := m.disk
+		d.records, d.frontiers, d.notes = maps.Clone(d.records), maps.Clone(d.frontiers), maps.Clone(d.notes)
+		m.copied = &d
+	}
+}
+
+// rollBack replaces a member's folder by its older copy, provided that the others have stored all
+// of its stream: what only the lost folder held, nobody can promise.
+func (w *world) rollBack(m *simMember) {
+	lacks := func(o *simMember) bool { return o != m && o.disk.frontiers[m.origin].Before(m.disk.own) }
+	if m.copied != nil && !slices.ContainsFunc(w.members, lacks) {
+		m.disk, m.copied = *m.copied, nil
 	}
 }
 
@@ -225,11 +279,7 @@ func (w *world) workMember(m *simMember) {
 			if to == m || to.down || out.To != 0 && out.To != to.origin || !w.calm && w.rng.IntN(10) == 0 {
 				continue
 			}
-			decoded, err := gossip.Decode(out.Message.Append(nil))
-			if err != nil {
-				panic(err)
-			}
-			to.inbox = append(to.inbox, arriving{w.now + time.Duration(w.rng.IntN(20))*time.Millisecond, decoded})
+			to.inbox = append(to.inbox, arriving{w.now + time.Duration(w.rng.IntN(20))*time.Millisecond, out.Message})
 		}
 	}
 	for _, s := range r.Scans {
@@ -282,15 +332,9 @@ func (w *world) check(f *simFollower) error {
 // claim checks that n holds all that was acknowledged longer than bound ago.
 func (w *world) claim(n *simNode, bound time.Duration) error {
 	for n.held < len(w.acked) && w.acked[n.held].at <= w.now-bound {
-		if a := w.acked[n.held]; !n.set.Refuses(a.Record) && w.spokenOf(a) {
-			return fmt.Errorf(
-				"at %v: %s claims to be %v behind and lacks what %v acknowledged at %v",
-				w.now,
-				n.name,
-				bound,
-				a.origin,
-				a.at,
-			)
+		if a := w.acked[n.held]; !n.set.Refuses(a.Record) && !w.damaged[a.Digest] && !a.unlisted {
+			return fmt.Errorf("at %v: %s claims to be %v behind and lacks what %v acknowledged at %v",
+				w.now, n.name, bound, a.origin, a.at)
 		}
 		n.held++
 		w.claims++
@@ -298,42 +342,47 @@ func (w *world) claim(n *simNode, bound time.Duration) error {
 	return nil
 }
 
-// spokenOf reports whether the bounds of all members speak of what a's origin has
-// acknowledged. One that died before it had answered a member does not count there.
-func (w *world) spokenOf(a ackedRecord) bool {
-	return !slices.ContainsFunc(w.members, func(m *simMember) bool {
-		return !m.down && m.origin != a.origin && !slices.ContainsFunc(m.core.Members(w.now), func(p gossip.Member) bool {
-			return p.Origin == a.origin && p.Counts
-		})
-	})
-}
-
-// checkVector holds a follower's vector against what it holds.
-func (w *world) checkVector(f *simFollower) error {
-	held, _ := f.child.Held()
-	for _, a := range w.acked {
-		i, found := Vector(held).find(a.origin)
-		if found && held[i].Covers(a.place) && !f.set.Refuses(a.Record) {
-			return fmt.Errorf("at %v: %s says that it holds %v of %v, and lacks %v", w.now, f.name, held[i], a.origin, a.place)
+// excuse notes what a bound that m states now does not speak of: in an open cluster, what a member
+// has acknowledged that m does not list. A follower's bound speaks of no more than m's.
+func (w *world) excuse(m *simMember, asOf time.Duration) {
+	for ; m.held < len(w.acked) && w.acked[m.held].at <= asOf; m.held++ {
+		a := &w.acked[m.held]
+		listed := func(p gossip.Member) bool { return p.Origin == a.origin && p.Counts }
+		if a.origin != m.origin && !m.set.Refuses(a.Record) && !slices.ContainsFunc(m.core.Members(w.now), listed) {
+			a.unlisted = true
 		}
 	}
-	return nil
+}
+
+// checkVector holds a follower's vector against what it holds: read-your-write rests on it.
+func (w *world) checkVector(f *simFollower) error {
+	held, _ := f.child.Held()
+	for ; f.covered < len(w.acked); f.covered++ {
+		f.uncovered = append(f.uncovered, w.acked[f.covered])
+	}
+	var err error
+	f.uncovered = slices.DeleteFunc(f.uncovered, func(a ackedRecord) bool {
+		i, found := Vector(held).find(a.origin)
+		covers := found && held[i].Covers(a.place)
+		if covers && !f.set.Refuses(a.Record) && !w.damaged[a.Digest] {
+			err = fmt.Errorf("at %v: %s says that it holds %v, and lacks %v", w.now, f.name, held[i], a.place)
+		}
+		return covers
+	})
+	return err
 }
 
 func (w *world) run() error {
-	for ; w.now < simDay+simCalm; w.now += simTick {
-		w.calm = w.now >= simDay
+	for ; w.now < w.day+simCalm; w.now += simTick {
+		if w.calm = w.now >= w.day; w.calm && w.now%(250*time.Millisecond) == 0 && w.converged() == nil {
+			return nil
+		}
 		for _, m := range w.members {
 			w.stepMember(m)
 		}
 		for _, n := range w.all[len(w.members):] {
 			if err := w.stepFollower(n.of); err != nil {
 				return err
-			}
-			if w.now%(200*time.Millisecond) == 0 {
-				if err := w.checkVector(n.of); err != nil {
-					return err
-				}
 			}
 		}
 		for _, r := range w.readers {
@@ -342,13 +391,19 @@ func (w *world) run() error {
 			}
 		}
 	}
+	return w.converged()
+}
+
+// converged says why not everybody holds all, and has proved since the trouble that it does.
+func (w *world) converged() error {
+	most := min(3*time.Second, w.now-w.day)
 	for _, r := range w.readers {
-		if !r.known || w.now-r.asOf > 3*time.Second {
+		if !r.known || w.now-r.asOf > most {
 			return fmt.Errorf("%s is %v behind (%v) after the calm", r.name, w.now-r.asOf, r.known)
 		}
 	}
 	for _, n := range w.all[len(w.members):] {
-		if bound, known := n.of.child.Staleness(n.of.clock()); !known || bound > 3*time.Second {
+		if bound, known := n.of.child.Staleness(n.of.clock()); !known || bound > most {
 			return fmt.Errorf("%s is %v behind (%v) after the calm; it is %v, path %x", n.name, bound, known, n.of.child.State(), n.of.child.told.Path)
 		}
 		for _, a := range w.acked {
@@ -369,7 +424,7 @@ func TestSimulation(t *testing.T) {
 		seeds.Go(func() error {
 			w := newWorld(seed, noMistake)
 			if err := w.run(); err != nil {
-				return fmt.Errorf("seed %d: %w", seed, err)
+				t.Errorf("seed %d: %v", seed, err)
 			}
 			claims.Add(int64(w.claims))
 			return nil
@@ -386,15 +441,18 @@ func TestSimulation(t *testing.T) {
 
 // TestSimulationFindsMistakes keeps the simulation able to fail.
 func TestSimulationFindsMistakes(t *testing.T) {
-	for _, plant := range []mistake{onlyNews, statedEarly, alwaysWhole, noBound, echoOvertakes} {
+	for _, plant := range []mistake{
+		onlyNews, statedEarly, alwaysWhole, noBound, echoOvertakes,
+		markOvertakes, lateEcho, loadedEarly, skipsAhead, steadyOnly, noComparison,
+	} {
 		t.Run(string(plant), func(t *testing.T) {
-			for seed := uint64(1); seed <= 30; seed++ {
+			for seed := uint64(1); seed <= 1000; seed++ {
 				if err := newWorld(seed, plant).run(); err != nil {
 					t.Logf("seed %d: %v", seed, err)
 					return
 				}
 			}
-			t.Error("not found in 30 seeds")
+			t.Error("not found in 1,000 seeds")
 		})
 	}
 }

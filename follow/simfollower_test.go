@@ -1,8 +1,8 @@
 package follow
 
 import (
+	"cmp"
 	"fmt"
-	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -18,6 +18,10 @@ type simFollower struct {
 	frozen time.Duration // until when it is paused
 	parent *simNode
 	link   *simLink
+
+	stopped   time.Duration // for how long its steady clock has stood still
+	covered   int           // of world.acked, how many its vector covers or uncovered holds
+	uncovered []ackedRecord
 }
 
 // simLink is a connection: ordered, and as slow as it likes.
@@ -43,17 +47,26 @@ func newSimFollower(w *world, i int) *simFollower {
 
 func (f *simFollower) clock() Now {
 	own := time.Duration(float64(f.w.now) * f.rate)
-	return Now{Steady: own, Wall: simWall + rescind.Millis(own.Milliseconds())}
+	steady := own - f.stopped
+	if f.w.plant == steadyOnly {
+		own = steady
+	}
+	return Now{Steady: steady, Wall: simWall + rescind.Millis(own.Milliseconds())}
 }
 
 // restart begins a life: a follower keeps nothing.
 func (f *simFollower) restart() {
 	instance := f.w.rng.Uint64() | 1
-	f.set, f.held, f.link = newSet(), 0, nil
-	f.child = NewChild(ChildConfig{Name: f.name, Instance: instance, Rand: rand.New(rand.NewPCG(instance, 0))})
+	f.disconnect()
+	f.set, f.held, f.covered, f.uncovered = newSet(), 0, 0, nil
+	cfg := ChildConfig{Name: f.name, Instance: instance, Rand: f.w.rng, compareEvery: 3 * time.Second}
+	if f.w.plant != noComparison {
+		cfg.Set = f
+	}
+	f.child = NewChild(cfg)
 	f.child.SetParents(3)
 	child := f.child
-	f.feed = NewFeed(FeedConfig{Name: f.name, Instance: instance, Scan: f.set.Scan, Snapshots: 4, ring: 1 << 9, Tell: func() Told {
+	f.feed = NewFeed(FeedConfig{Name: f.name, Instance: instance, Set: f, Snapshots: 4, ring: 16 << f.w.rng.IntN(6), Tell: func() Told {
 		_, told := child.Parent()
 		told.Bound, told.Known = child.Staleness(f.clock())
 		if f.w.plant == noBound {
@@ -67,18 +80,19 @@ func (w *world) stepFollower(f *simFollower) error {
 	if w.now < f.frozen {
 		return nil
 	}
-	if !w.calm {
-		switch w.rng.IntN(2000) {
-		case 0:
-			f.restart()
-		case 1:
-			f.frozen = w.now + time.Duration(w.rng.IntN(3000))*time.Millisecond
-			return nil
-		case 2, 3, 4, 5:
-			if f.link != nil {
-				f.link.cut = true
-			}
+	switch {
+	case w.happens(20 * time.Second):
+		f.restart()
+	case w.happens(15 * time.Second):
+		f.frozen = w.aWhile()
+		if w.rng.IntN(2) == 0 { // by a hypervisor
+			f.stopped += (f.frozen - w.now) * 99 / 100
 		}
+		return nil
+	case w.happens(5 * time.Minute):
+		f.loseRecord()
+	case w.happens(3*time.Second) && f.link != nil:
+		f.link.cut = true
 	}
 	f.child.Tick(f.clock())
 	f.work()
@@ -95,14 +109,25 @@ func (w *world) stepFollower(f *simFollower) error {
 				return err
 			}
 			l.down = l.down[1:]
+			if e, ok := frame.(*Echo); ok && w.plant == lateEcho {
+				e.N = f.child.probes
+			}
 			_ = f.child.Step(f.clock(), frame) // it has hung up
 			f.work()
-			if err := w.check(f); err != nil {
+			if err := cmp.Or(w.check(f), w.checkVector(f)); err != nil {
 				return err
 			}
 		}
 	}
 	return w.check(f)
+}
+
+// loseRecord is a flipped bit, once an audit has found it.
+func (f *simFollower) loseRecord() {
+	if all, _, _ := f.set.Scan(rescind.Digest{}, maxRecords); len(all) > 0 {
+		f.set, f.w.damaged[all[0].Digest] = newSet(), true
+		f.w.merge(&f.simNode, all[1:], false)
+	}
 }
 
 func (f *simFollower) disconnect() {
@@ -119,6 +144,7 @@ func (f *simFollower) work() {
 		f.feed.Interrupt()
 	}
 	f.w.merge(&f.simNode, r.Apply, !r.Loading)
+	f.w.merge(&f.simNode, r.Heal, false)
 	if held, whole := f.child.Held(); r.Moved {
 		f.feed.Publish(held, whole || f.w.plant == alwaysWhole)
 	}
@@ -150,6 +176,9 @@ func (f *simFollower) dial() {
 // delay is when what is sent now arrives: never before what was sent earlier.
 func (w *world) delay(queue []moving) time.Duration {
 	at := w.now + time.Duration(w.rng.IntN(30))*time.Millisecond
+	if !w.calm && w.rng.IntN(200) == 0 {
+		at = w.aWhile()
+	}
 	if n := len(queue); n > 0 {
 		at = max(at, queue[n-1].at)
 	}
@@ -172,7 +201,13 @@ func (w *world) serve(l *simLink, parent *simNode) {
 			return
 		}
 	}
-	for range 8 {
+	for len(l.down) < 16 { // a socket's buffer
+		if p := l.parent; w.plant == loadedEarly && p.scanning {
+			p.endScan()
+			p.loaded = true
+		} else if w.plant == skipsAhead && p.at < l.feed.ring.start() {
+			p.at = l.feed.ring.end
+		}
 		frame, _, err := l.parent.Next(w.now)
 		if err != nil {
 			l.cut = len(l.down) == 0 // once what was sent has arrived
@@ -187,6 +222,10 @@ func (w *world) serve(l *simLink, parent *simNode) {
 				l.down = slices.Insert(l.down, 0, moving{w.now, Append(nil, e)})
 				continue
 			}
+		}
+		if m, ok := frame.(*Mark); ok && !m.Loaded && w.plant == markOvertakes {
+			l.down = slices.Insert(l.down, 0, moving{w.now, Append(nil, m)})
+			continue
 		}
 		l.down = append(l.down, moving{w.delay(l.down), Append(nil, frame)})
 	}

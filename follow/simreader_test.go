@@ -39,7 +39,7 @@ var (
 
 func (w *world) stepReader(r *simReader) error {
 	if w.now >= r.next {
-		r.next = w.now + time.Duration(w.rng.IntN(40))*time.Millisecond
+		r.next = w.now + time.Duration(w.rng.IntN(120))*time.Millisecond
 		if r.from == nil {
 			r.sentAt, r.from = w.now, w.all[w.rng.IntN(len(w.all))]
 			r.feed = r.from.feed

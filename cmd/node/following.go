@@ -134,6 +134,7 @@ func (f *following) Status() cluster.Status {
 		Staleness: cluster.Staleness{Known: s.Known, Bound: s.Staleness},
 		Follows:   &cluster.Following{Parent: s.Parent, State: s.State, Relays: s.Relays, Members: s.Members},
 		Followers: s.Followers, Filter: s.Filter, Revocations: s.Revocations,
+		Counters: cluster.Counters{Healed: s.Healed, Unsound: s.Unsound},
 	}
 	for _, n := range s.Revocations {
 		status.Total += n

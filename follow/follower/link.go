@@ -132,17 +132,8 @@ func (l *link) failed(err error) {
 		level = slog.LevelWarn
 	}
 	if seldom.Log(l.troubles) {
-		l.cfg.Logger.Log(
-			l.alive,
-			level,
-			"no parent is followed; trying again",
-			"node",
-			l.cfg.Name,
-			"error",
-			err,
-			"attempts",
-			l.troubles,
-		)
+		l.cfg.Logger.Log(l.alive, level, "no parent is followed; trying again",
+			"node", l.cfg.Name, "error", err, "attempts", l.troubles)
 	}
 }
 
@@ -161,9 +152,8 @@ func (l *link) work(ctx context.Context) {
 	if r.Interrupt && l.feed != nil {
 		l.feed.Interrupt()
 	}
-	for _, rec := range r.Apply {
-		l.merge(rec, false)
-	}
+	l.set.MergeAll(r.Apply, func(joined rescind.Record) { l.noticed(joined, false) })
+	l.set.MergeAll(r.Heal, l.mended)
 	if l.feed != nil && !r.Loading {
 		l.feed.Append(r.Apply...)
 	}
@@ -195,11 +185,6 @@ func (l *link) work(ctx context.Context) {
 	if l.conn == nil || len(r.Send) == 0 {
 		return
 	}
-	for _, f := range r.Send {
-		if p, ok := f.(*follow.Probe); ok && l.followers != nil {
-			p.Followers = uint64(l.followers.Count()) // #nosec G115 -- a count
-		}
-	}
 	if err := l.conn.Send(r.Send...); err != nil {
 		l.failed(err)
 		l.disconnect()
@@ -207,16 +192,30 @@ func (l *link) work(ctx context.Context) {
 	}
 }
 
-// merge puts a record in force and tells whoever watches.
-func (n *Node) merge(r rescind.Record, here bool) (joined rescind.Record) {
+// mended takes a record that only a comparison has brought.
+func (l *link) mended(r rescind.Record) {
+	l.noticed(r, false)
+	if n := l.healed.Add(1); seldom.Log(n) {
+		l.cfg.Logger.Warn("a comparison with the parent has brought a revocation that was missing here",
+			"node", l.cfg.Name, "so_far", n)
+	}
+}
+
+// accept puts a record in force that was asked for here.
+func (n *Node) accept(r rescind.Record) (joined rescind.Record) {
 	joined, changed := n.set.Merge(r)
 	if changed {
-		n.watches.Fire(joined)
-		if n.events.Watched() {
-			n.events.Publish(Event{At: time.Now(), Record: joined, Here: here})
-		}
+		n.noticed(joined, true)
 	}
 	return joined
+}
+
+// noticed tells whoever watches of a record that has changed the set.
+func (n *Node) noticed(r rescind.Record, here bool) {
+	n.watches.Fire(r)
+	if n.events.Watched() {
+		n.events.Publish(Event{At: time.Now(), Record: r, Here: here})
+	}
 }
 
 // publish tells other goroutines what is known by now.
@@ -235,18 +234,12 @@ func (l *link) publish() {
 	}
 	l.standing.Store(s)
 	if s.ready && !before.ready {
+		l.set.Loaded()
 		close(l.readyCh)
 		l.cfg.Logger.Info("following", "node", l.cfg.Name, "parent", s.parent, "revocations", l.set.Len())
 	}
 	if s.clockOff != 0 && before.clockOff == 0 {
-		l.cfg.Logger.Error(
-			"this machine's clock contradicts the parent's: no token is valid here until it is set right",
-			"node",
-			l.cfg.Name,
-			"parent",
-			s.parent,
-			"behind",
-			s.clockOff,
-		)
+		l.cfg.Logger.Error("this machine's clock contradicts the parent's: no token is valid here until it is set right",
+			"node", l.cfg.Name, "parent", s.parent, "behind", s.clockOff)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/internal/clock"
+	"rescind/internal/seldom"
 	"rescind/internal/watch"
 )
 
@@ -28,6 +29,8 @@ type Node struct {
 	versions watch.Versions
 	watches  *watch.Tokens
 	events   watch.Hub[Event]
+
+	healed, unsound atomic.Uint64 // see Status
 
 	asks chan *question // for the link; it has room, so that callers seldom wait for that alone
 
@@ -85,7 +88,7 @@ func Start(cfg Config) (*Node, error) {
 		return nil, fmt.Errorf("follower: Config.Parents: %w", err)
 	}
 	n := &Node{
-		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests}), watches: watch.NewTokens(),
+		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), watches: watch.NewTokens(),
 		asks: make(chan *question, maxUnderWay), readyCh: make(chan struct{}),
 	}
 	n.standing.Store(&standing{})
@@ -96,7 +99,11 @@ func Start(cfg Config) (*Node, error) {
 		n.end(rescind.ErrClosed)
 		return nil, err
 	}
-	l := newLink(n, dialer, follow.ChildConfig{Name: cfg.Name, Instance: instance})
+	child := follow.ChildConfig{Name: cfg.Name, Instance: instance, Set: n.set}
+	if n.followers != nil {
+		child.Below = n.followers.Below
+	}
+	l := newLink(n, dialer, child)
 	n.running.Go(func() { l.run(n.alive) })
 	n.running.Go(func() { n.watches.Run(n.alive) })
 	n.running.Go(func() { n.sweep(n.alive) })
@@ -117,7 +124,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 			Name:      n.cfg.Name,
 			Instance:  instance,
 			Tell:      n.tell,
-			Scan:      n.set.Scan,
+			Set:       n.set,
 			Snapshots: n.cfg.Limits.Snapshots,
 		},
 	)
@@ -298,13 +305,19 @@ func (n *Node) Close() (err error) {
 const (
 	sweepEvery  = time.Second
 	sweepShards = 25 // of 256, so that the whole set is swept in ten seconds
+
+	// An audit reads auditShards, the whole set in half a minute, but beyond the first shard
+	// no more than auditRecords: about a millisecond.
+	auditShards  = 9
+	auditRecords = 1 << 14
 )
 
-// sweep forgets what has lapsed, up to the time that the members agree upon.
+// sweep forgets what has lapsed, up to the time that the members agree upon, and looks whether
+// memory still holds what was put there.
 func (n *Node) sweep(ctx context.Context) {
 	tick := time.NewTicker(sweepEvery)
 	defer tick.Stop()
-	for turn := uint64(0); ; {
+	for turn, audited := uint64(0), uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return
@@ -314,6 +327,13 @@ func (n *Node) sweep(ctx context.Context) {
 		for range sweepShards {
 			n.set.Sweep(turn, lapsing)
 			turn++
+		}
+		for range min(auditShards, 1+auditRecords*256/(n.set.Len()+1)) {
+			if !n.set.Audit(audited) && seldom.Log(n.unsound.Add(1)) {
+				n.cfg.Logger.Error("a part of the set in memory is not what was put there; the parent will mend it",
+					"node", n.cfg.Name)
+			}
+			audited++
 		}
 	}
 }

@@ -247,6 +247,10 @@ func TestRelay(t *testing.T) {
 	if s := leaf.Status(); s.Parent != "relay" || s.Relays != 1 {
 		t.Errorf("the leaf says %+v", s)
 	}
+	await(t, "the member hears of the oldest follower", func() bool {
+		s := nodes[0].Status().Followers
+		return s.Below == 1 && s.Followers[0].Known && s.Oldest.Name == "pod" && s.Oldest.Behind > s.Followers[0].Staleness
+	})
 	sealed := open(t, func(c *follower.Config) {
 		c.Listen, c.Key, c.Limits = "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").
 			RelayText(),

@@ -38,7 +38,7 @@ func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	if rev.ExpiresAt.IsZero() {
 		expires = layout.RoundExpiry(expires, n.cfg.MaxLifetime)
 	}
-	record := n.merge(rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}, true)
+	record := n.accept(rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires})
 	if n.feed != nil {
 		n.feed.Append(record)
 	}
@@ -95,7 +95,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 		return err
 	}
 	if r.Record.Digest != (rescind.Digest{}) {
-		n.merge(r.Record, true)
+		n.accept(r.Record)
 	}
 	return r.Err()
 }

@@ -25,6 +25,9 @@ type Status struct {
 	Revocations map[rescind.Scope]int
 	Filter      filter.Stats
 
+	Healed  uint64 // records that were missing here and that only a comparison found
+	Unsound uint64 // parts of the set in memory that were found corrupted
+
 	Followers *stream.Stats // of a relay, or nil
 }
 
@@ -35,6 +38,7 @@ func (n *Node) Status() Status {
 		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.told.Path), Members: s.told.Members,
 		Trouble: s.trouble, ClockOff: s.clockOff, Revocations: make(map[rescind.Scope]int), Filter: n.set.Stats(),
 	}
+	status.Healed, status.Unsound = n.healed.Load(), n.unsound.Load()
 	status.Staleness, status.Known = n.Staleness()
 	for _, scope := range rescind.Scopes() {
 		status.Revocations[scope] = n.set.Held(scope)

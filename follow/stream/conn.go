@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -39,15 +40,17 @@ func newConn(c net.Conn, most int) *Conn {
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
+func release(b *[]byte) {
+	if cap(*b) <= keepBuffer {
+		buffers.Put(b)
+	}
+}
+
 // Send writes frames, each behind its length in four bytes. It gives up when the other
 // side does not read; then the connection is of no more use.
 func (c *Conn) Send(frames ...follow.Frame) error {
 	b := buffers.Get().(*[]byte)
-	defer func() {
-		if cap(*b) <= keepBuffer {
-			buffers.Put(b)
-		}
-	}()
+	defer release(b)
 	*b = (*b)[:0]
 	for _, f := range frames {
 		at := len(*b)
@@ -71,23 +74,17 @@ func (c *Conn) Receive() (follow.Frame, error) {
 	if int64(n) > int64(c.most) {
 		return nil, fmt.Errorf("%w: it has %d bytes, and at most %d are allowed", follow.ErrMalformed, n, c.most)
 	}
-	body, err := c.body(int(n))
-	if err != nil {
-		return nil, fmt.Errorf("receive from the feed: %w", err)
+	b := buffers.Get().(*[]byte)
+	defer release(b)
+	// Memory is taken as the bytes come, not as they are promised.
+	for *b = (*b)[:0]; len(*b) < int(n); {
+		have, more := len(*b), min(int(n)-len(*b), 64<<10)
+		*b = slices.Grow(*b, more)[:have+more]
+		if _, err := io.ReadFull(c.in, (*b)[have:]); err != nil {
+			return nil, fmt.Errorf("receive from the feed: %w", err)
+		}
 	}
-	return follow.Decode(body)
-}
-
-// body reads n bytes. Memory for them is taken as they come, not as they are promised.
-func (c *Conn) body(n int) ([]byte, error) {
-	const part = 64 << 10
-	body := make([]byte, min(n, part))
-	if _, err := io.ReadFull(c.in, body); err != nil || n <= part {
-		return body, err
-	}
-	whole := make([]byte, n)
-	_, err := io.ReadFull(c.in, whole[copy(whole, body):])
-	return whole, err
+	return follow.Decode(*b)
 }
 
 // Close ends the connection. It may be called again.

@@ -234,16 +234,23 @@ type Follower struct {
 	Address string
 	Since   time.Duration // how long it has been connected
 	Below   int           // followers that follow it, at any depth, as it says
+
+	// Staleness is how far it says that it is behind, and Oldest which of it and those below it is
+	// furthest behind. Known is false while it loads, and for a follower of version 1.
+	Staleness time.Duration
+	Known     bool
+	Oldest    follow.Oldest
 }
 
 // Stats is the state of a Server at one moment.
 type Stats struct {
-	Followers  []Follower // by name
-	Below      int        // of all of them
-	Most       int        // how many there may be
-	TurnedAway uint64     // because there were as many
-	Cut        uint64     // because they did not keep up
-	Foreign    uint64     // that had another key
+	Followers  []Follower    // by name
+	Below      int           // of all of them
+	Oldest     follow.Oldest // at any depth; without a name: none has said
+	Most       int           // how many there may be
+	TurnedAway uint64        // because there were as many
+	Cut        uint64        // because they did not keep up
+	Foreign    uint64        // that had another key
 }
 
 // Stats returns the state of this moment.
@@ -251,22 +258,23 @@ func (s *Server) Stats() Stats {
 	st := Stats{Most: s.cfg.Max, TurnedAway: s.turnedAway.Load(), Cut: s.cut.Load(), Foreign: s.foreign.Load()}
 	s.mu.Lock()
 	for c := range s.children {
-		f := c.follower()
+		f := c.follower(s.cfg.Steady())
 		st.Followers = append(st.Followers, f)
-		st.Below += f.Below
+		st.Below, st.Oldest = st.Below+f.Below, st.Oldest.Or(f.Oldest)
 	}
 	s.mu.Unlock()
 	slices.SortFunc(st.Followers, func(a, b Follower) int { return strings.Compare(a.Name, b.Name) })
 	return st
 }
 
-// Count returns how many followers there are, at any depth.
-func (s *Server) Count() int {
+// Below returns how many followers there are, at any depth, and which is furthest behind.
+func (s *Server) Below() (count int, oldest follow.Oldest) {
+	now := s.cfg.Steady()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := len(s.children)
 	for c := range s.children {
-		n += int(c.below.Load())
+		f := c.follower(now)
+		count, oldest = count+1+f.Below, oldest.Or(f.Oldest)
 	}
-	return n
+	return count, oldest
 }

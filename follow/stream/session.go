@@ -20,6 +20,9 @@ const (
 	// sends four probes a second.
 	quietFor = 30 * time.Second
 
+	// reportWithin is how soon one report follows another while all is well.
+	reportWithin = time.Second
+
 	// loadFor is how long it may take to read the whole set, at most.
 	loadFor = 15 * time.Minute
 
@@ -31,11 +34,13 @@ const (
 
 // session is one follower's connection.
 type session struct {
-	server *Server
-	conn   *Conn
-	name   string
-	since  time.Duration
-	below  atomic.Int64
+	server  *Server
+	conn    *Conn
+	name    string
+	address string
+	since   time.Duration
+	below   atomic.Int64
+	report  atomic.Pointer[report] // the latest; nil: none yet
 
 	mu     sync.Mutex // guards parent
 	parent *follow.Parent
@@ -46,16 +51,30 @@ type session struct {
 	rate    *rate.Limiter
 }
 
+// report is a Report, and when it came.
+type report struct {
+	follow.Report
+	at time.Duration
+}
+
 func newSession(s *Server, c *Conn, h *follow.Hello) *session {
 	return &session{
-		server: s, conn: c, name: h.Name, since: s.cfg.Steady(), parent: follow.NewParent(s.cfg.Feed),
+		server: s, conn: c, name: h.Name, address: c.RemoteAddr().String(), since: s.cfg.Steady(),
+		parent:  follow.NewParent(s.cfg.Feed),
 		stepped: make(chan struct{}, 1), answers: make(chan follow.Frame, maxWrites), writes: make(chan struct{}, maxWrites),
 		rate: limiter((s.cfg.WritesPerSecond + 3) / 4),
 	}
 }
 
-func (s *session) follower() Follower {
-	return Follower{Name: s.name, Address: s.conn.RemoteAddr().String(), Since: s.server.cfg.Steady() - s.since, Below: int(s.below.Load())}
+func (s *session) follower(now time.Duration) Follower {
+	f := Follower{Name: s.name, Address: s.address, Since: now - s.since, Below: int(s.below.Load())}
+	if r := s.report.Load(); r != nil {
+		f.Staleness, f.Known, f.Oldest = r.Behind, true, r.Oldest
+		if late := now - r.at; late > reportWithin { // it hangs, and falls behind
+			f.Staleness, f.Oldest.Behind = r.Behind+late, r.Oldest.Behind+late
+		}
+	}
+	return f
 }
 
 // run serves the follower until ctx or the connection ends, and returns why.
@@ -90,6 +109,8 @@ func (s *session) read() error {
 			s.serve(f.ID, f.Wait, func(ctx context.Context) *follow.Receipt { return s.server.cfg.Members.Write(ctx, f) })
 		case *follow.Use:
 			s.serve(f.ID, f.Wait, func(ctx context.Context) *follow.Receipt { return s.server.cfg.Members.Use(ctx, f) })
+		case *follow.Report:
+			s.report.Store(&report{*f, s.server.cfg.Steady()})
 		default:
 			if err := s.step(f); err != nil {
 				return err
@@ -168,6 +189,7 @@ func (s *session) write(ctx context.Context) error {
 		}
 		if wait > 0 {
 			again.Reset(wait)
+			news = nil // what comes meanwhile goes with what waits
 		}
 		select {
 		case <-news:

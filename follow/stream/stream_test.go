@@ -52,7 +52,7 @@ func newSite(t *testing.T, change func(*ServerConfig)) *site {
 		written: make(chan *follow.Write, 16),
 	}
 	s.feed = follow.NewFeed(
-		follow.FeedConfig{Name: "m", Scan: s.set.Scan, Tell: func() follow.Told { return follow.Told{Known: true} }},
+		follow.FeedConfig{Name: "m", Set: s.set, Tell: func() follow.Told { return follow.Told{Known: true} }},
 	)
 	s.feed.Publish([]gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -142,7 +142,7 @@ func TestFollowerIsToldAllAndThenWhatIsNew(t *testing.T) {
 	if e := await[*follow.Echo](t, c); e.N != 1 || !e.Known || e.Clock == 0 {
 		t.Errorf("got %+v as an echo", e)
 	}
-	if n := s.server.Count(); n != 4 {
+	if n, _ := s.server.Below(); n != 4 {
 		t.Errorf("%d followers are counted", n)
 	}
 	if err := c.Send(&follow.Write{ID: 9, Record: old, Ack: rescind.AckLocal}); err != nil {

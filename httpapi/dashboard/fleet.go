@@ -26,7 +26,7 @@ func fleetOf(st cluster.Status) *fleet {
 	}
 	var rows []followerRow
 	for _, f := range st.Followers.Followers {
-		rows = append(rows, followerRow(f))
+		rows = append(rows, followerRow{f.Name, f.Address, f.Since, f.Below})
 	}
 	slices.SortStableFunc(rows, func(a, b followerRow) int {
 		return cmp.Or(cmp.Compare(b.Below, a.Below), cmp.Compare(b.Since, a.Since))

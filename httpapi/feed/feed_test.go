@@ -27,7 +27,7 @@ func (n *node) Feed() (*follow.Feed, string) { return n.feed, secret }
 
 func newNode(told follow.Told) *node {
 	n := &node{set: filter.New(filter.Options{Key: [32]byte{1}})}
-	n.feed = follow.NewFeed(follow.FeedConfig{Scan: n.set.Scan, Tell: func() follow.Told { return told }})
+	n.feed = follow.NewFeed(follow.FeedConfig{Set: n.set, Tell: func() follow.Told { return told }})
 	return n
 }
 

@@ -135,7 +135,13 @@ var ofNode = []metric[status]{
 	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
 		func(s status, put put) {
 			if s.Followers != nil {
-				put(s.Followers.Below)
+				put(len(s.Followers.Followers) + s.Followers.Below)
+			}
+		}},
+	{"followers_staleness_seconds", "How far the follower says it is behind that is furthest behind, at any depth.", "",
+		func(s status, put put) {
+			if f := s.Followers; f != nil && f.Oldest.Name != "" {
+				put(f.Oldest.Behind.Seconds())
 			}
 		}},
 	{"followers_refused_total", "Followers that were turned away or cut.", "reason",

@@ -42,7 +42,7 @@ func newParent(records int) (*parent, error) {
 	p.feed = follow.NewFeed(
 		follow.FeedConfig{
 			Name: "parent",
-			Scan: p.set.Scan,
+			Set:  p.set,
 			Tell: func() follow.Told { return follow.Told{Known: true} },
 		},
 	)

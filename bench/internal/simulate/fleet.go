@@ -12,6 +12,7 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/gossiptest"
 	"rescind/internal/layout"
+	"rescind/internal/ranges"
 )
 
 // What fleet takes from measurements, and from the design.
@@ -150,12 +151,15 @@ func newFleet(followers int) *fleet {
 
 func (f *fleet) station(instance uint64, tell func() follow.Told) *station {
 	s := &station{}
-	s.feed = follow.NewFeed(follow.FeedConfig{Instance: instance, Tell: tell, Snapshots: 2, Scan: f.scan})
+	s.feed = follow.NewFeed(follow.FeedConfig{Instance: instance, Tell: tell, Snapshots: 2, Set: f})
 	return s
 }
 
-// scan returns the whole set, which is the same everywhere: what is new comes by the feed.
-func (f *fleet) scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool) {
+// ShardSums is never asked for: these children keep no set.
+func (*fleet) ShardSums(ranges.Bucket) (none [256]uint64) { return none }
+
+// Scan returns the whole set, which is the same everywhere: what is new comes by the feed.
+func (f *fleet) Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool) {
 	at := int(from.Lo)
 	end := min(at+limit, len(f.live))
 	return f.live[at:end], rescind.Digest{Lo: uint64(end)}, end == len(f.live)

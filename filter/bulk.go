@@ -1,0 +1,123 @@
+package filter
+
+import (
+	"rescind"
+	"rescind/internal/layout"
+)
+
+// minRun is from how many records on it pays to merge them into their shard together.
+const minRun = 64
+
+// renewRatio is how many records each of those moves to the next Bloom filter, so that a renewal
+// ends well within its headroom.
+const renewRatio = 16
+
+// MergeAll merges records, and calls changed, with no lock held, with what the set then holds of
+// each that changed it. Where many records of one shard follow each other, as Scan returns them,
+// the shard grows once for all of them. It neither changes nor keeps records.
+func (s *Set) MergeAll(records []rescind.Record, changed func(joined rescind.Record)) {
+	for len(records) > 0 {
+		shard, n := records[0].Digest.Hi>>shardShift, 1
+		for n < len(records) && records[n].Digest.Hi>>shardShift == shard {
+			n++
+		}
+		var inserted []bool
+		if n >= minRun {
+			inserted = s.insertRun(shard, records[:n])
+			s.renew(n * renewRatio)
+		}
+		for i, r := range records[:n] {
+			if inserted != nil && inserted[i] {
+				changed(r)
+			} else if joined, news := s.Merge(r); news {
+				changed(joined)
+			}
+		}
+		records = records[n:]
+	}
+}
+
+// insertRun does the common part of Merge for records of one shard: it inserts those of tokens,
+// sessions and subjects that the set knows nothing of, and returns which these were.
+func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool) {
+	w := &s.writers[shard]
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	v := s.views[shard].Load()
+	inserted = make([]bool, len(records))
+	var more need
+	var counted, unused [layout.NumScopes]int
+	for i, r := range records {
+		if scope := r.Digest.Scope(); quietScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
+			inserted[i], more = true, more.and(r)
+			counted[scope]++
+		}
+	}
+	s.census.addAll(counted)
+	v = v.withRoom(shard, more)
+	s.publish(shard, v)
+	for i, r := range records {
+		if inserted[i] && (v.holds(r.Digest) || !v.insert(r)) { // it came twice, or its place is crowded
+			inserted[i] = false
+			unused[r.Digest.Scope()]++
+		}
+	}
+	s.census.remove(unused)
+	for i, r := range records {
+		if inserted[i] {
+			s.remember(r.Digest)
+			w.add(s.summing, r)
+		}
+	}
+	return inserted
+}
+
+// Loaded ends Options.Loading. It builds the Bloom filter of up to a million records, in some
+// ten milliseconds; the sweeps and changes that follow build the rest. It may be called again.
+func (s *Set) Loaded() {
+	s.renewal.held.Store(false)
+	s.renew(1 << 20)
+}
+
+// maxSorted is how many records a Loader gathers: 8 MiB.
+const maxSorted = 1 << 18
+
+// Loader merges records that come in any order, such as a disk's, shard by shard. It is not safe
+// for concurrent use.
+type Loader struct {
+	set     *Set
+	changed func(rescind.Record)
+	waiting [numShards][]rescind.Record
+	count   int    // of waiting
+	last    uint64 // the shard of the latest
+}
+
+// NewLoader returns a Loader that calls changed as MergeAll does.
+func (s *Set) NewLoader(changed func(joined rescind.Record)) *Loader {
+	return &Loader{set: s, changed: changed}
+}
+
+// Add merges r, by the next Flush at the latest.
+func (l *Loader) Add(r rescind.Record) {
+	if r.Withdraws() { // at once, so that what it replaces takes no memory
+		l.set.MergeAll([]rescind.Record{r}, l.changed)
+		return
+	}
+	shard := r.Digest.Hi >> shardShift
+	// Sorted records of one shard stay together: a part of them would crowd one end of its table.
+	if l.count >= maxSorted && shard != l.last {
+		l.Flush()
+	}
+	l.waiting[shard], l.count, l.last = append(l.waiting[shard], r), l.count+1, shard
+}
+
+// Flush merges all that was added.
+func (l *Loader) Flush() {
+	for shard, records := range l.waiting {
+		l.set.MergeAll(records, l.changed)
+		if l.waiting[shard] = records[:0]; len(records) > 2*maxSorted/numShards {
+			l.waiting[shard] = nil
+		}
+	}
+	l.count = 0
+}

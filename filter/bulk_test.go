@@ -1,0 +1,115 @@
+package filter
+
+import (
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"rescind"
+	"rescind/internal/layout"
+	"rescind/internal/ranges"
+)
+
+// mixed returns n records of both widths and of six buckets in so many shards. One in ten has
+// the digest of an earlier one.
+func mixed(n int, shards uint64) (records []rescind.Record) {
+	rng := rand.New(rand.NewPCG(1, 2))
+	for i := range n {
+		r := rescind.Record{
+			Digest:       layout.MakeDigest(rescind.ScopeJTI, rng.Uint64N(shards)<<shardShift|rng.Uint64()>>shardBits, rng.Uint64()),
+			IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom + rescind.Millis(rng.IntN(3_600_000)),
+		}
+		if i%7 == 0 {
+			r.IssuedBefore = rescind.Millis(i)
+		}
+		if i%10 == 9 {
+			r.Digest = records[rng.IntN(i)].Digest
+		}
+		records = append(records, r)
+	}
+	return records
+}
+
+func TestLoadingEqualsMerging(t *testing.T) {
+	records, want := mixed(maxSorted+5000, 100), newSet(0)
+	for _, r := range records {
+		want.Merge(r)
+	}
+	for _, order := range [][]rescind.Record{records, slices.SortedFunc(slices.Values(records), byPlace)} {
+		got, told := New(Options{Key: testKey, Loading: true}), map[rescind.Digest]rescind.Record{}
+		l := got.NewLoader(func(r rescind.Record) { told[r.Digest] = r })
+		for _, r := range order {
+			l.Add(r)
+		}
+		l.Flush()
+		got.Loaded()
+		if got.SumRange(everything) != want.SumRange(everything) || len(told) != want.Len() {
+			t.Fatalf("it holds %d records and has told of %d, want %d", got.Len(), len(told), want.Len())
+		}
+		for turn := range uint64(numShards) {
+			if !got.Audit(turn) {
+				t.Fatalf("shard %d is unsound", turn)
+			}
+		}
+		before := got.Stats().Bytes
+		got.MergeAll(order, func(r rescind.Record) { t.Fatalf("%v is new again", r) })
+		if after := got.Stats().Bytes; after != before || after != walked(got) {
+			t.Errorf("it takes %d bytes, counts %d, and counted %d before", walked(got), after, before)
+		}
+	}
+}
+
+func TestChecksAreExactWhileLoading(t *testing.T) {
+	s := New(Options{Key: testKey, Loading: true})
+	s.Merge(record("gone", 1<<50))
+	for range 2 {
+		for id, want := range map[string]bool{"gone": true, "live": false} {
+			if got := s.Revoked(&rescind.Token{Issuer: key(rescind.ScopeJTI, id).Issuer, ID: id}); got != want {
+				t.Errorf("%s: revoked is %v", id, got)
+			}
+		}
+		s.Loaded()
+	}
+	if rate := falsePositives(s); rate > designRate {
+		t.Errorf("once loaded, its filter says maybe of %v", rate)
+	}
+}
+
+func TestShardSumsLeaveOutEarlyBuckets(t *testing.T) {
+	from := ranges.BucketOf(narrowFrom) + 3
+	all, late := newSet(0), newSet(0)
+	all.MergeAll(mixed(5000, numShards), func(rescind.Record) {})
+	records, _ := all.RecordsIn(ranges.Range{From: ranges.Bound{Bucket: from}, To: ranges.End}, 5000)
+	late.MergeAll(records, func(rescind.Record) {})
+	for range 2 {
+		if all.ShardSums(from) != late.ShardSums(0) || all.ShardSums(from-1) == late.ShardSums(0) {
+			t.Error("the sums are not those of the late records")
+		}
+		sweepAll(all, startOf(from-1))
+	}
+}
+
+func TestAuditMendsTheBloomFilter(t *testing.T) {
+	s, r := newSet(0), record("gone", 1<<50)
+	s.Merge(r)
+	s.filter.Load().at(r.Digest.Hi)[0] = 0
+	if shard := r.Digest.Hi >> shardShift; s.Audit(shard) || !s.Audit(shard) {
+		t.Error("a lost bit is not found, or not put back")
+	}
+}
+
+// BenchmarkTransfer is what the set costs a parent and a new follower together.
+func BenchmarkTransfer(b *testing.B) {
+	from := newSet(0)
+	from.MergeAll(mixed(3_000_000, numShards), func(rescind.Record) {})
+	for b.Loop() {
+		to := New(Options{Key: testKey, Loading: true})
+		for cursor, done := (rescind.Digest{}), false; !done; {
+			var records []rescind.Record
+			records, cursor, done = from.Scan(cursor, 1<<14)
+			to.MergeAll(records, func(rescind.Record) {})
+		}
+		to.Loaded()
+	}
+	b.ReportMetric(float64(b.Elapsed())/float64(b.N*from.Len()), "ns/record")
+}

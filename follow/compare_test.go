@@ -1,0 +1,84 @@
+package follow
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/layout"
+)
+
+// talk lets a child that has been sent an empty set follow a parent for five minutes, after
+// damage has changed the sets behind their backs. It counts the frames by their type.
+func talk(t *testing.T, version uint64, damage func(parents, own *filter.Set)) (own *filter.Set, frames map[string]int) {
+	parents, own, frames := newSet(), newSet(), map[string]int{}
+	feed := NewFeed(FeedConfig{Set: parents, Tell: func() Told { return Told{Known: true} }})
+	feed.Publish(nil, false)
+	p, c := NewParent(feed), NewChild(ChildConfig{Instance: 1, Set: own})
+	c.Connected(at(0))
+	c.ready.Send[0].(*Hello).Newest = version
+	pass := func(f Frame, err error) {
+		if frames[fmt.Sprintf("%T", f)[len("*follow."):]]++; err != nil {
+			t.Fatal(err)
+		}
+	}
+	for now := time.Duration(0); now < 5*time.Minute; now += probeEvery {
+		if now == time.Second {
+			damage(parents, own)
+		}
+		c.Tick(at(now))
+		for quiet := false; !quiet; {
+			r := c.Ready()
+			own.MergeAll(r.Heal, func(rescind.Record) {})
+			for _, f := range r.Send {
+				pass(f, p.Step(f))
+			}
+			f, _, _ := p.Next(now)
+			if quiet = f == nil; !quiet {
+				pass(f, c.Step(at(now), f))
+			}
+		}
+	}
+	return own, frames
+}
+
+// fill puts n records into a shard.
+func fill(s *filter.Set, shard, n uint64) {
+	for i := range n {
+		random := (i + 1) * 0x9e3779b97f4a7c15
+		s.Merge(rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, shard<<shardShift|random>>8, random), ExpiresAt: simWall,
+		})
+	}
+}
+
+func TestComparisonBringsWhatIsMissing(t *testing.T) {
+	own, _ := talk(t, Version, func(parents, _ *filter.Set) {
+		for shard := range uint64(numShards) {
+			fill(parents, shard, 1)
+		}
+		fill(parents, 7, 2*maxSent)
+	})
+	if want := numShards - 1 + 2*maxSent; own.Len() != want {
+		t.Errorf("the child holds %d records, want %d", own.Len(), want)
+	}
+}
+
+// A child may hold more than its parent for good: what it has revoked and no member would take.
+func TestASurplusIsAskedAboutOnce(t *testing.T) {
+	_, frames := talk(t, Version, func(_, own *filter.Set) { fill(own, 7, 1) })
+	if frames["Shard"] != 1 || frames["Compare"] > 13 {
+		t.Errorf("frames: %v", frames)
+	}
+}
+
+func TestVersion1HearsNoNewFrames(t *testing.T) {
+	_, frames := talk(t, 1, func(parents, _ *filter.Set) { fill(parents, 7, 1) })
+	if got := fmt.Sprint(slices.Sorted(maps.Keys(frames))); got != "[Echo Hello Mark Probe Records Welcome]" {
+		t.Errorf("frames: %s", got)
+	}
+}
