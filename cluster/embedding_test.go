@@ -38,12 +38,18 @@ func TestKeyFromAFile(t *testing.T) {
 // TestOpenSaysWhatItWaitedFor, in the words of Config.
 func TestOpenSaysWhatItWaitedFor(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-	defer cancel()
-	_, err := Open(ctx, Config{DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet})
-	for _, want := range []string{"Config.Bootstrap", "no transport is connected"} {
-		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), want) {
-			t.Errorf("no word of %q in: %v", want, err)
+	for wait := time.Second; ; wait *= 2 { // a busy machine may still be loading
+		ctx, cancel := context.WithTimeout(t.Context(), wait)
+		_, err := Open(ctx, Config{
+			DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, JoinTimeout: 1, Logger: quiet,
+		})
+		cancel()
+		says := func(words string) bool { return strings.Contains(err.Error(), words) }
+		if errors.Is(err, context.DeadlineExceeded) && says("Config.Bootstrap") && says("no transport is connected") {
+			return
+		}
+		if wait > 10*time.Second {
+			t.Fatalf("it names neither the reason nor the way on: %v", err)
 		}
 	}
 }

@@ -118,5 +118,19 @@ func TestOptions(t *testing.T) {
 		if status.Code(err) != c.want {
 			t.Errorf("%s: %v", name, err)
 		}
+		err = StreamServerInterceptor(r.judge, c.option)(nil, idleStream{ctx: ctx}, new(grpc.StreamServerInfo),
+			func(_ any, s grpc.ServerStream) error { return s.SendMsg(nil) })
+		if status.Code(err) != c.want {
+			t.Errorf("%s, on a stream: %v", name, err)
+		}
 	}
 }
+
+// idleStream takes every message.
+type idleStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+func (s idleStream) Context() context.Context { return s.ctx }
+func (idleStream) SendMsg(any) error          { return nil }

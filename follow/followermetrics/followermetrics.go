@@ -1,0 +1,48 @@
+// Package followermetrics shows an embedded follower to Prometheus, under the names that /metrics
+// of a node has, so that the alert rules fit. It links nothing of what members need.
+package followermetrics
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rescind"
+	"rescind/follow/follower"
+	"rescind/internal/series"
+)
+
+// Of returns the metrics of n, for a registry of the caller's. Each scrape asks n.Status once.
+// Package token/tokenmetrics has those of verifiers and issuers.
+func Of(n *follower.Node) prometheus.Collector { return series.Of(n.Status, ofFollower) }
+
+type (
+	status = follower.Status
+	metric series.Row[status]
+	put    = series.Put
+)
+
+var ofFollower = []metric{
+	{"ready", "1 if the node answers checks.", "",
+		func(s status, put put) { put(s.Ready) }},
+	{"staleness_bound_seconds", "How far the node may be behind the members; +Inf if no bound can be stated.", "",
+		func(s status, put put) { put(series.Age(s.Staleness, s.Known)) }},
+	{"revocations", "Live revocations.", "scope",
+		func(s status, put put) {
+			for _, scope := range rescind.Scopes() {
+				put(s.Revocations[scope], scope.String())
+			}
+		}},
+	{"revocations_bytes", "Memory of the live revocations: Bloom filter and exact tables.", "",
+		func(s status, put put) { put(s.Filter.Bytes) }},
+	{"filter_false_positives_total", "Identifiers of which the Bloom filter said maybe and the exact table no.", "",
+		func(s status, put put) { put(s.Filter.FalsePositives) }},
+	{"records_reconciled_total", "Records that were missing here and that only a comparison found.", "",
+		func(s status, put put) { put(s.Healed) }},
+	{"memory_corruptions_total", "Parts of the revocation list in memory that were found corrupted.", "",
+		func(s status, put put) { put(s.Unsound) }},
+	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
+		func(s status, put put) {
+			if f := s.Followers; f != nil {
+				put(len(f.Followers) + f.Below)
+			}
+		}},
+}
