@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Write writes content to path and returns its size. Until it is complete, only its owner
@@ -40,6 +41,9 @@ func Write(path string, mode fs.FileMode, content io.Reader) (size int64, err er
 
 // syncDir makes a rename in dir survive a loss of power.
 func syncDir(dir string) error {
+	if runtime.GOOS == "windows" {
+		return nil // it refuses to sync a folder, so a loss of power may bring the old file back
+	}
 	d, err := os.Open(dir)
 	if err != nil {
 		return fmt.Errorf("sync the folder: %w", err)
