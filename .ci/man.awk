@@ -1,5 +1,6 @@
 # Turns the generated pages cli.md, exit-codes.md and configuration.md, in that order, into the input of go-md2man:
-# a page in section 1 for each command, and rescind(5) for the settings. It takes the variables folder, version and date.
+# a page in section 1 for each command, and rescind(5) for the settings.
+# It takes the variables folder, version and date.
 
 function begin(name, section) {
   page = folder "/" name "." section

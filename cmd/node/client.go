@@ -41,7 +41,7 @@ func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
 		adminFile: fs.String("admin-token-file", os.Getenv("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
 		caFile:    fs.String("ca-file", os.Getenv("RESCIND_HTTP_TLS_CERT_FILE"), "file with the certificates to trust besides the system's, in PEM"),
-		certFile:  fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"), "file with a client certificate that makes its holder an operator, in PEM"),
+		certFile:  fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"), "file with an administrator's client certificate, in PEM"),
 		keyFile:   fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with its private key, in PEM"),
 		json:      fs.Bool("json", false, "print JSON"),
 	}

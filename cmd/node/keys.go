@@ -233,8 +233,8 @@ func keysFollowerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follower",
 		Short: "Print the key for nodes that follow: it can't pose as a member",
-		Long: "Print the key for nodes that follow (follow.key-file, follower.Config.Key). It is derived from the cluster's key, so it is the same each\n" +
-			"time. Whoever has it can read which tokens are revoked, by digest, and revoke; it can't pose as a member.",
+		Long: `Prints the value for follow.key-file or follower.Config.Key. It is derived from the cluster key, so it is
+the same each time. Its holder can read the digests of what is revoked, and can revoke.`,
 		Args: cobra.NoArgs,
 	}
 	dir := keysDir(cmd)
