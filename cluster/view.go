@@ -10,6 +10,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/layout"
+	"rescind/internal/readable"
 )
 
 // view is what the loop publishes for other goroutines to read.
@@ -90,7 +91,7 @@ func (l *loop) publish() {
 func (l *loop) warnings(v *view) (reasons []Reason) {
 	behind, off := l.core.ClockOff(v.at)
 	if v.clockOff = off; off {
-		reasons = append(reasons, because(ReasonClockOff, "this machine's clock is %v off most of its peers'; at most %v are allowed: set it right", behind.Abs().Round(time.Second), rescind.MaxClockSkew))
+		reasons = append(reasons, because(ReasonClockOff, "this machine's clock is %v off most of its peers'; at most %v are allowed: set it right", readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
 	}
 	if other := time.Duration(l.node.lastOther.Load()); other > 0 && v.at-other < time.Minute {
 		reasons = append(reasons, because(ReasonOtherVersion, "a node that speaks another version of the protocol is being heard; the two ignore each other until the older one is upgraded"))

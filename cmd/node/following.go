@@ -17,6 +17,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
 	"rescind/internal/keys"
+	"rescind/internal/readable"
 )
 
 // revocations is what a process serves: those of a member, or of a follower.
@@ -143,7 +144,7 @@ func (f *following) Status() cluster.Status {
 	case s.ClockOff != 0:
 		status.Reasons = append(status.Reasons, cluster.Reason{Kind: cluster.ReasonClockOff, Text: fmt.Sprintf(
 			"this machine's clock is %v off that of %s; at most %v are allowed: set it right",
-			s.ClockOff.Abs().Round(time.Second),
+			readable.Duration(s.ClockOff.Abs()),
 			s.Parent,
 			rescind.MaxClockSkew,
 		)})

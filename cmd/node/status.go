@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"rescind/internal/readable"
 )
 
 // clusterView is what the tables show of GET /v1/cluster.
@@ -99,7 +101,7 @@ func (v clusterView) health() error {
 func statusTable(w io.Writer, v clusterView) {
 	row := func(name, format string, args ...any) { fmt.Fprintf(w, name+"\t"+format+"\n", args...) }
 	row("node", "%s of cluster %s", v.Name, v.Cluster)
-	row("version", "%s, up %s", v.Version, time.Duration(v.UptimeMS*float64(time.Millisecond)).Round(time.Second))
+	row("version", "%s, up %s", v.Version, millis(&v.UptimeMS))
 	row("ready", "%v", v.Ready)
 	row("staleness", "%s", millis(v.StalenessMS))
 	if f := v.Follows; f != nil {
@@ -186,7 +188,7 @@ func millis(ms *float64) string {
 	if ms == nil {
 		return "unknown"
 	}
-	return fmt.Sprintf("%.0f ms", *ms)
+	return readable.Duration(time.Duration(*ms * float64(time.Millisecond)))
 }
 
 // showCluster prints what a node says of its cluster, and returns it.

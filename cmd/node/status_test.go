@@ -24,7 +24,7 @@ func TestStatusOfANodeInTrouble(t *testing.T) {
 		t.Fatalf("%d: %s", code, out.String())
 	}
 	const want = `node         n1 of cluster shop
-version      v9, up 1h2m3s
+version      v9, up 1 h 2 min
 ready        false
 staleness    unknown
 revocations  7 of 9

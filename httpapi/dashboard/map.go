@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"rescind/cluster"
+	"rescind/internal/readable"
 )
 
 // clusterMap is the drawing of a node, the members and the transports that it
@@ -89,7 +90,7 @@ func placed(m cluster.Member, i, n int, bad bool) mapNode {
 	case m.State == cluster.MemberLeft:
 		p.Link = "left"
 	case m.Known:
-		p.Link = showDuration(m.Staleness)
+		p.Link = readable.Duration(m.Staleness)
 	}
 	if bad && m.State == cluster.MemberAlive {
 		p.Class = "one-way"

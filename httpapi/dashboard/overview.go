@@ -11,6 +11,7 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/httpapi/diagnosis"
+	"rescind/internal/readable"
 )
 
 // maxRows bounds tables, whose rows come from the network.
@@ -183,7 +184,7 @@ func tiles(st cluster.Status) (first, internals []tile) {
 		{"Memory of the set", showBytes(st.Filter.Bytes), perRecord},
 		{"Commits to disk", showCount(st.Counters.Commits), batch},
 		{"Repairs", showCount(st.Counters.Repairs), fmt.Sprintf("gaps asked for; comparisons: %d equal, %d different, %d unanswered", st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered)},
-		{"Up for", showDuration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
+		{"Up for", readable.Duration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
 	}
 }
 

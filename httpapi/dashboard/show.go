@@ -1,37 +1,20 @@
 package dashboard
 
 import (
-	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
+
+	"rescind/internal/readable"
 )
 
-// showSeconds is showDuration for what may be NaN.
+// showSeconds is readable.Duration for what may be NaN.
 func showSeconds(s float64) string {
 	if math.IsNaN(s) {
 		return "-"
 	}
-	return showDuration(time.Duration(s * float64(time.Second)))
-}
-
-// showDuration writes a duration with two or three digits.
-func showDuration(d time.Duration) string {
-	switch ms := float64(d) / float64(time.Millisecond); {
-	case ms < 10:
-		return strconv.FormatFloat(math.Round(100*ms)/100, 'g', -1, 64) + " ms"
-	case ms < 1000:
-		return fmt.Sprintf("%.0f ms", ms)
-	case d < time.Minute:
-		return fmt.Sprintf("%.1f s", d.Seconds())
-	case d < time.Hour:
-		return fmt.Sprintf("%d min %d s", int(d.Minutes()), int(d.Seconds())%60)
-	case d < 48*time.Hour:
-		return fmt.Sprintf("%d h %d min", int(d.Hours()), int(d.Minutes())%60)
-	default:
-		return fmt.Sprintf("%d days", int(d.Hours())/24)
-	}
+	return readable.Duration(time.Duration(s * float64(time.Second)))
 }
 
 // showCount groups digits by thousands.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/internal/readable"
 )
 
 const maxName = 24 // of a member in a legend
@@ -56,7 +57,7 @@ func showStaleness(bound time.Duration, known bool) string {
 	if !known {
 		return "unknown"
 	}
-	return showDuration(bound)
+	return readable.Duration(bound)
 }
 
 // stalest returns at most n of the members that count, by name: those that this

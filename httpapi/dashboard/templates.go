@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/readable"
 )
 
 //go:embed pages style.css script.js
@@ -20,7 +21,7 @@ const (
 )
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"duration": showDuration,
+	"duration": readable.Duration,
 	"bytes":    showBytes[uint64],
 	"count":    showCount[uint64],
 	"time":     showTime,

@@ -18,7 +18,7 @@ func TestCertificatesAreSaidBeforeTheyExpire(t *testing.T) {
 	}{
 		"fresh":                {"http.tls-cert-file", 90 * day, 60 * day, "", ""},
 		"15 days":              {"http.tls-cert-file", 90 * day, 15 * day, "", ""},
-		"13 days":              {"http.tls-cert-file", 90 * day, 13 * day, "certificate-expires warning", "312h0m0s more, until 2026-12-12"},
+		"13 days":              {"http.tls-cert-file", 90 * day, 13 * day, "certificate-expires warning", "13 days more, until 2026-12-12"},
 		"one of a day, fresh":  {"http.tls-cert-file", day, 20 * time.Hour, "", ""},
 		"one of a day, at end": {"http.tls-cert-file", day, 7 * time.Hour, "certificate-expires warning", "can't connect"},
 		"expired":              {"http.tls-cert-file", 90 * day, -time.Second, "certificate-expired critical", "out of date since 2026-11-28"},

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"rescind/internal/readable"
 )
 
 // Issuer is what is known of an identity provider whose tokens are accepted.
@@ -95,7 +97,7 @@ func (i Issuer) keys(uptime time.Duration) (found []Problem) {
 			"All its tokens are refused by 503.", look})
 	case i.Fetched && i.Keys > 0 && i.KeysAge > keysOld:
 		found = append(found, Problem{"issuer-keys-old", Warning,
-			fmt.Sprintf("The keys of %s could not be fetched for %s.", i.Name, round(i.KeysAge)),
+			fmt.Sprintf("The keys of %s could not be fetched for %s.", i.Name, readable.Duration(i.KeysAge)),
 			"The last ones are in use. Tokens by a newer key are refused by 503.", look})
 	}
 	if i.KeysSkipped > 0 {

@@ -8,6 +8,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/gossip/transport"
+	"rescind/internal/readable"
 )
 
 func readiness(v View) []Problem {
@@ -40,7 +41,7 @@ func reach(v View) []Problem {
 			"A logout on another node may not be known here.",
 			"Start the others, or let this node reach them: check gossip.join, nats.url, the cluster key and the firewall. A single node is configured without gossip and NATS."}}
 	case v.Staleness.Bound > StaleAfter:
-		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", round(v.Staleness.Bound)),
+		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", readable.Duration(v.Staleness.Bound)),
 			"Logouts that others accepted within that time may not be known here. Under checks.on-stale: reject, checks get 503 beyond checks.max-staleness.",
 			"The table below shows which members are unreachable. As soon as they are reachable again, this node catches up by itself."}}
 	}
@@ -103,7 +104,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 			"Give the node that stopped a data folder of its own, or an empty one: never copy folders, " +
 				"use rescind backup and restore."}, true
 	case m.State == cluster.MemberSilent:
-		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, round(m.LastHeard))
+		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, readable.Duration(m.LastHeard))
 		if m.Unacked > 0 {
 			what += fmt.Sprintf(" It lacks %d revocations of this node, as far as known.", m.Unacked)
 		}
@@ -118,7 +119,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 	case m.State == cluster.MemberAlive && v.Ready && (!m.Known || m.Staleness > StaleAfter) && v.Uptime > StaleAfter:
 		bound := "and has confirmed nothing yet"
 		if m.Known {
-			bound = "but has confirmed nothing of this node for " + round(m.Staleness)
+			bound = "but has confirmed nothing of this node for " + readable.Duration(m.Staleness)
 		}
 		return Problem{"member-one-way", Warning, fmt.Sprintf("%s is heard, %s.", m.Name, bound),
 			"Messages seem to get through in one direction only, or it is too busy to answer. Revocations of this node may not arrive there.",
@@ -134,8 +135,8 @@ func clocks(v View) (found []Problem) {
 		if m.State == cluster.MemberLeft || off < skewAfter || len(found) == maxMembers {
 			continue
 		}
-		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.", m.Name, round(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
-			fmt.Sprintf("Up to %s are allowed for. Log out everywhere compares the times of tokens with the time of the logout.", round(rescind.MaxClockSkew)),
+		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.", m.Name, readable.Duration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
+			fmt.Sprintf("Up to %s are allowed for. Log out everywhere compares the times of tokens with the time of the logout.", readable.Duration(rescind.MaxClockSkew)),
 			"Set the clocks by NTP. The one that differs from most others is wrong."}
 		if off >= rescind.MaxClockSkew {
 			p.Severity = Critical
@@ -272,16 +273,4 @@ func words(list []string, none string) string {
 		return none
 	}
 	return strings.Join(list, "; ")
-}
-
-// round makes a duration readable: two or three digits.
-func round(d time.Duration) string {
-	switch {
-	case d < time.Second:
-		return d.Round(time.Millisecond).String()
-	case d < 10*time.Second:
-		return d.Round(100 * time.Millisecond).String()
-	default:
-		return d.Round(time.Second).String()
-	}
 }
