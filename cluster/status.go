@@ -140,6 +140,10 @@ type Member struct {
 	Behind    uint64        // revocations of its stream announced but not yet known here
 	Unacked   uint64        // revocations of our stream that it has not acknowledged yet
 
+	// Lags says which of the other members it is behind, by their Origin. It is as old as its
+	// last heartbeat, and up to a second more. See MaxLagged.
+	Lags map[string]Lag
+
 	// Window is its part of Status.Window. It is empty for members beyond the
 	// first 256 that acknowledged something.
 	Window Histogram

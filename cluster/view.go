@@ -16,6 +16,7 @@ import (
 // view is what the loop publishes for other goroutines to read.
 type view struct {
 	members []gossip.Member
+	lags    lags
 	at      time.Duration // when it was made
 	asOf    time.Duration // the set is complete as of then, if known
 	known   bool
@@ -64,6 +65,7 @@ func (l *loop) publish() {
 	l.node.acks.Meet(v.members)
 	l.told.tell(&l.node.events, v.members)
 	v.quorum = l.lookAtQuorum(now)
+	v.lags = l.lookAtLags(now, v.members)
 	reasons, ready := l.decideReady(v)
 	v.asOf, v.known = l.core.Staleness(now)
 	if v.known = v.known && v.synced; l.node.shared != nil {
@@ -91,7 +93,9 @@ func (l *loop) publish() {
 func (l *loop) warnings(v *view) (reasons []Reason) {
 	behind, off := l.core.ClockOff(v.at)
 	if v.clockOff = off; off {
-		reasons = append(reasons, because(ReasonClockOff, "this machine's clock is %v off most of its peers'; at most %v are allowed: set it right", readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
+		reasons = append(reasons, because(ReasonClockOff,
+			"this machine's clock is %v off most of its peers'; at most %v are allowed: set it right",
+			readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
 	}
 	if other := time.Duration(l.node.lastOther.Load()); other > 0 && v.at-other < time.Minute {
 		reasons = append(reasons, because(ReasonOtherVersion, "a node that speaks another version of the protocol is being heard; the two ignore each other until the older one is upgraded"))
@@ -307,7 +311,7 @@ func (n *Node) Status() Status {
 	windows := n.acks.WindowsOf()
 	for _, m := range v.members {
 		member := memberOf(m, elapsed, v.durable)
-		member.Window = windows[m.Origin]
+		member.Window, member.Lags = windows[m.Origin], v.lags.of(m.Origin)
 		s.Members = append(s.Members, member)
 	}
 	return s

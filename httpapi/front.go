@@ -25,9 +25,13 @@ func (a *API) newDashboard() *dashboard.Dashboard {
 	return dashboard.New(dashboard.Config{
 		Node: a.cfg.Node, Version: a.cfg.Version, Links: a.cfg.Links, Logger: a.log,
 		Draining: a.draining.Load, Drained: a.drained, Certificates: a.cfg.Certificates, Issuers: a.issuers,
-		Admit: a.admit, Revoke: func(r *http.Request, by string, form dashboard.Form) (dashboard.Revoked, error) {
-			return a.settings.Load().routers[admins].admin.RevokeForm(r, by, form)
-		}, Explain: a.cfg.Verifier.Explain,
+		Admit: a.admit, Explain: a.cfg.Verifier.Explain,
+		Plan: func(form dashboard.Form) (dashboard.Plan, error) {
+			return a.settings.Load().routers[admins].admin.PlanForm(form)
+		},
+		Revoke: func(r *http.Request, by string, plan dashboard.Plan) (dashboard.Revoked, error) {
+			return a.settings.Load().routers[admins].admin.RevokePlan(r, by, plan)
+		},
 	})
 }
 

@@ -36,6 +36,21 @@ func (r *rig) page(method, path, cookie string, form url.Values, change ...func(
 	return rec
 }
 
+// revokeByForm sends the form and confirms its summary, if it gets one.
+func (r *rig) revokeByForm(cookie string, form url.Values) *httptest.ResponseRecorder {
+	r.t.Helper()
+	rec := r.page("POST", "/dashboard/revoke", cookie, form)
+	_, rest, ok := strings.Cut(rec.Body.String(), `name="plan" value="`)
+	if !ok {
+		return rec
+	}
+	if raw := form.Get("token"); raw != "" && strings.Contains(rec.Body.String(), raw[len(raw)-30:]) {
+		r.t.Error("the summary repeats the token")
+	}
+	ticket, _, _ := strings.Cut(rest, `"`)
+	return r.page("POST", "/dashboard/revoke/confirm", cookie, url.Values{"plan": {ticket}})
+}
+
 // signIn returns the cookie of a new session.
 func (r *rig) signIn(secret string) string {
 	r.t.Helper()
@@ -213,11 +228,10 @@ func TestRevokeForm(t *testing.T) {
 		"token":               {url.Values{"scope": {"jti"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "token-1"}, "Revoked"},
 		"with a header":       {url.Values{"scope": {"sid"}, "token": {"Authorization: Bearer " + raw}}, 200, rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "session-1"}, "Revoked"},
 		"subject":             {url.Values{"scope": {"sub"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "alice"}, "Revoked"},
-		"client":              {url.Values{"scope": {"client_id"}, "token": {raw}, "sure": {"yes"}}, 200, rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "app"}, "Revoked"},
-		"issuer":              {url.Values{"scope": {"iss"}, "sure": {"yes"}}, 200, rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer}, "Revoked"},
+		"client":              {url.Values{"scope": {"client_id"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "app"}, "Revoked"},
+		"issuer":              {url.Values{"scope": {"iss"}}, 200, rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer}, "Revoked"},
 		"by name":             {url.Values{"scope": {"sub"}, "id": {"bob"}, "iss": {"https://other.example"}}, 200, rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://other.example", ID: "bob"}, "Revoked"},
-		"key, not sure":       {url.Values{"scope": {"kid"}, "id": {"k1"}}, 422, rescind.Key{}, "tick the box"},
-		"key that has none":   {url.Values{"scope": {"kid"}, "token": {raw}, "sure": {"yes"}}, 422, rescind.Key{}, "has no kid"},
+		"key that has none":   {url.Values{"scope": {"kid"}, "token": {raw}}, 422, rescind.Key{}, "has no kid"},
 		"nothing":             {url.Values{"scope": {"sid"}}, 422, rescind.Key{}, "give a token, or an identifier"},
 		"both":                {url.Values{"scope": {"sid"}, "token": {raw}, "id": {"x"}}, 422, rescind.Key{}, "not both"},
 		"no scope":            {url.Values{"token": {raw}}, 422, rescind.Key{}, "say what to revoke"},
@@ -227,7 +241,7 @@ func TestRevokeForm(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := r.in(t)
-			rec := r.page("POST", "/dashboard/revoke", cookie, c.form)
+			rec := r.revokeByForm(cookie, c.form)
 			wantStatus(t, rec, c.status)
 			if body := rec.Body.String(); !strings.Contains(body, c.says) || strings.Contains(body, raw[len(raw)-30:]) {
 				t.Errorf("the page does not say %q, or repeats the token: %s", c.says, body)
@@ -266,8 +280,9 @@ func TestHostileNames(t *testing.T) {
 	pages := map[string]*httptest.ResponseRecorder{
 		"overview": r.page("GET", "/", cookie, nil),
 		"check":    r.page("POST", "/dashboard/check", cookie, url.Values{"token": {hostile}}),
-		"revoked":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"sub"}, "token": {hostile}}),
-		"refused":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"kid"}, "id": {evil}, "iss": {evil}, "reason": {evil}}),
+		"summary":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"sub"}, "token": {hostile}}),
+		"revoked":  r.revokeByForm(cookie, url.Values{"scope": {"sub"}, "token": {hostile}}),
+		"refused":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"none"}, "id": {evil}, "iss": {evil}, "reason": {evil}}),
 		"sign in":  r.page("GET", "/", "", nil),
 	}
 	for name, rec := range pages {

@@ -130,7 +130,7 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 		cookie := r.signIn(testAdmin)
 		for i, scope := range map[int]string{8: "jti", 9: "sid", 10: "sub"} {
 			raw := referring(t, testList, i, "jti", fmt.Sprint("t", i), "sid", fmt.Sprint("s", i), "sub", fmt.Sprint("carol", i))
-			wantStatus(t, r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {scope}, "token": {raw}}), http.StatusOK)
+			wantStatus(t, r.revokeByForm(cookie, url.Values{"scope": {scope}, "token": {raw}}), http.StatusOK)
 		}
 		wantStatus(t, r.post("/v1/revocations", `{"scope":"jti","iss":"`+testList+`","id":"63"}`), http.StatusCreated)
 		// Of these the list can't tell: another list, and names that no reference belongs to.

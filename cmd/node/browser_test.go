@@ -205,15 +205,23 @@ func (b *browser) fits(width int) {
 	}
 }
 
-// picture keeps what is to be seen, if somebody wants to look.
+// picture asserts that the page fits a phone and a desktop. If somebody wants to look, it keeps
+// what is to be seen on both, in both themes.
 func (b *browser) picture(name string) {
 	b.t.Helper()
-	if *pictures == "" {
-		return
-	}
-	png := ask(b, chromedp.FullScreenshot(100))
-	if err := os.WriteFile(filepath.Join(*pictures, name+".png"), png, 0o644); err != nil {
-		b.t.Fatal(err)
+	for _, width := range []int{400, 1280} {
+		b.size(int64(width), 900, "light")
+		b.fits(width)
+		if *pictures == "" {
+			continue
+		}
+		for _, theme := range []string{"dark", "light"} {
+			b.size(int64(width), 900, theme)
+			file := filepath.Join(*pictures, fmt.Sprintf("%s-%d-%s.png", name, width, theme))
+			if err := os.WriteFile(file, ask(b, chromedp.FullScreenshot(100)), 0o644); err != nil {
+				b.t.Fatal(err)
+			}
+		}
 	}
 }
 

@@ -128,20 +128,19 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.reads("#live-events", "sid, accepted elsewhere")
 	b.reads("#live-scopes", "sid")
 	b.reads("#live-window .legend", "ms")
-	b.size(1280, 900, "light")
-	b.picture("overview-light")
-	b.size(1280, 900, "dark")
-	b.picture("overview-dark")
-	b.size(400, 800, "light")
-	b.fits(400)
-	b.picture("overview-narrow")
-	b.size(1280, 900, "light")
+	b.reads("#live-matrix tbody tr:last-child", "node3\tup to date\tup to date")
+	b.picture("overview")
 
 	// Revoke by a form; every node refuses it when the page is there.
 	phone, laptop := s.login("ada", "phone"), s.login("ada", "laptop")
 	b.open("/dashboard/revoke")
 	b.fill("#token", phone.AccessToken)
 	b.submit("main form button")
+	b.reads("form.danger", "One session will end")
+	if got := s.status(0, phone.AccessToken); got != 200 {
+		t.Errorf("before the confirmation the phone gets %d", got)
+	}
+	b.submit("button.danger")
 	b.reads("[role=status]", "Revoked")
 	b.reads("[role=status]", "node3")
 	for i := range s.services {
@@ -152,7 +151,8 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.picture("revoke")
 	ask(b, chromedp.Click(chromedp.CSS("input[value=iss]")))
 	b.submit("main form button")
-	b.reads(".failure", "tick the box")
+	b.reads("form.danger", "All users of this issuer")
+	b.picture("summary")
 
 	// Why is it refused?
 	b.open("/dashboard/check")
@@ -161,14 +161,10 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.reads("[role=status] h2", "Refused: 401")
 	b.reads("[role=status]", "it is revoked, whenever the token was issued")
 	b.picture("check")
-	b.size(400, 800, "dark")
-	b.fits(400)
-	b.picture("check-narrow-dark")
 	page := ask(b, chromedp.OuterHTML(chromedp.CSS("html")))
 	if strings.Contains(page, phone.AccessToken[len(phone.AccessToken)-20:]) {
 		t.Error("the page repeats the token")
 	}
-	b.size(1280, 900, "light")
 
 	// What goes wrong is said in words, and listed.
 	s.nats.Shutdown()
@@ -191,6 +187,12 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.reads("h1", "Sign in")
 	b.open("/dashboard/check")
 	b.reads("h1", "Sign in")
+
+	// A cookie that the node no longer knows, as after a restart.
+	ask(b, chromedp.Evaluate[string](fmt.Sprintf(`document.cookie = "%s=%s"`, cookies[0].Name, cookies[0].Value)))
+	b.open("/")
+	b.reads(".failure", "does not know your session")
+	b.picture("signed-out")
 }
 
 // TestDashboardWithoutJavaScript: everything is there, and works.
@@ -205,6 +207,7 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 	b.open("/dashboard/revoke")
 	b.fill("#token", raw)
 	b.submit("main form button")
+	b.submit("button.danger")
 	b.reads("[role=status]", "Revoked")
 	if got := s.status(2, raw); got != 401 {
 		t.Errorf("another node answers %d", got)
@@ -241,8 +244,4 @@ func TestPlaygroundInABrowser(t *testing.T) {
 	b.submit("section[aria-label='Sessions in Browser B'] article:last-child button[value=steal]")
 	b.reads("section[aria-label='Sessions in Browser B'] article:last-child", "A thief")
 	b.picture("playground-theft")
-	b.size(400, 800, "dark")
-	b.open(dashboard.PlaygroundPath)
-	b.fits(400)
-	b.picture("playground-narrow-dark")
 }

@@ -15,24 +15,31 @@ import (
 	"rescind/token"
 )
 
-// RevokeForm revokes what an operator has named in the dashboard, by the rules
-// of POST /v1/revocations.
-func (e *Endpoints) RevokeForm(r *http.Request, operator string, f dashboard.Form) (dashboard.Revoked, error) {
+// PlanForm resolves what an operator has named in the dashboard, by the rules of
+// POST /v1/revocations. It revokes nothing.
+func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
+	if len(f.Reason) > maxReason {
+		return dashboard.Plan{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
+	}
+	rev, before, err := e.namedBy(e.Issuer, f)
+	if err != nil {
+		return dashboard.Plan{}, err
+	}
+	_, until, err := rev.Times(time.Now(), e.MaxLifetime)
+	return dashboard.Plan{Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason}, err
+}
+
+// RevokePlan carries out what PlanForm has returned.
+func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Plan) (dashboard.Revoked, error) {
 	if !e.Access.MayGoOn(operator) {
 		return dashboard.Revoked{}, errors.New("that was too often; wait a second")
 	}
-	if len(f.Reason) > maxReason {
-		return dashboard.Revoked{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
-	}
-	rev, before, err := e.namedBy(e.Issuer, f)
-	if err == nil {
-		_, _, err = rev.Times(time.Now(), e.MaxLifetime)
-	}
-	if err != nil {
-		return dashboard.Revoked{}, err
+	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now()) {
+		p.Revocation.IssuedBefore = time.Time{} // cover what was issued while the summary was read, too
 	}
 	r = access.AsAdmin(r, operator)
-	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, logout.Request{Revocation: rev, Before: before, Ack: f.Ack, Reason: f.Reason}))
+	request := logout.Request{Revocation: p.Revocation, Before: p.Before, Ack: p.Ack, Reason: p.Reason}
+	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, request))
 	if err != nil {
 		_, detail := problem.Describe(err)
 		return dashboard.Revoked{}, errors.New(detail)

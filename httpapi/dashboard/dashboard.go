@@ -10,6 +10,7 @@
 //   - The cookie opens these pages and nothing else: the API goes on asking for
 //     the admin token.
 //   - No token is shown or kept, and an event shows a digest, not an identifier.
+//   - Nothing is revoked before its summary has been shown and confirmed.
 //   - Memory is bounded: ten minutes of samples, the latest events, a few dozen
 //     sessions and streams.
 package dashboard
@@ -70,8 +71,11 @@ type Config struct {
 	// this client has tried too often.
 	Admit func(r *http.Request, secret string) (Operator, error)
 
-	// Revoke revokes what an operator names, as the API does.
-	Revoke func(r *http.Request, operator string, f Form) (Revoked, error)
+	// Plan returns what a form would revoke, or what is wrong with it. It changes nothing.
+	Plan func(Form) (Plan, error)
+
+	// Revoke carries out a plan that an operator has confirmed, as the API does.
+	Revoke func(r *http.Request, operator string, p Plan) (Revoked, error)
 
 	// Explain says what the node makes of a token.
 	Explain func(raw string) token.Explanation
@@ -95,6 +99,15 @@ type Form struct {
 	ID     string
 	Ack    rescind.Ack
 	Reason string // for the audit log
+}
+
+// Plan is what a Form would revoke. It holds no token, since it is kept until it is confirmed.
+type Plan struct {
+	Revocation rescind.Revocation
+	Before     []rescind.Revocation // revoked first: the token's entry in a status list
+	Until      time.Time            // when the revocation would expire if it were made now
+	Ack        rescind.Ack
+	Reason     string
 }
 
 // Revoked is a receipt. Confirmed is false where fewer nodes than asked for
@@ -130,16 +143,17 @@ func New(cfg Config) *Dashboard {
 	}
 	d := &Dashboard{cfg: cfg}
 	pages := pages{
-		"GET /":                    d.overview,
-		"POST /dashboard/sign-in":  d.signIn,
-		"POST /dashboard/sign-out": d.signOut,
-		"GET " + livePath:          d.signedIn(d.live),
-		"GET /dashboard/revoke":    d.signedIn(d.revokePage),
-		"POST /dashboard/revoke":   d.signedIn(d.revoke),
-		"GET /dashboard/check":     d.signedIn(d.checkPage),
-		"POST /dashboard/check":    d.signedIn(d.check),
-		"GET " + stylePath:         serveFile("style.css", "text/css; charset=utf-8"),
-		"GET " + scriptPath:        serveFile("script.js", "text/javascript; charset=utf-8"),
+		"GET /":                          d.overview,
+		"POST /dashboard/sign-in":        d.signIn,
+		"POST /dashboard/sign-out":       d.signOut,
+		"GET " + livePath:                d.signedIn(d.live),
+		"GET /dashboard/revoke":          d.signedIn(d.revokePage),
+		"POST /dashboard/revoke":         d.signedIn(d.review),
+		"POST /dashboard/revoke/confirm": d.signedIn(d.revoke),
+		"GET /dashboard/check":           d.signedIn(d.checkPage),
+		"POST /dashboard/check":          d.signedIn(d.check),
+		"GET " + stylePath:               serveFile("style.css", "text/css; charset=utf-8"),
+		"GET " + scriptPath:              serveFile("script.js", "text/javascript; charset=utf-8"),
 	}
 	d.handler = pages.guarded()
 	return d

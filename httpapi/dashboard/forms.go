@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net/http"
 	"strings"
+	"time"
 
 	"rescind"
 	"rescind/token"
@@ -15,8 +16,15 @@ type revokeChoice struct {
 	Checked           bool
 }
 
-// broad are the scopes that log out people by the thousand; the form asks twice.
-var broad = map[rescind.Scope]bool{rescind.ScopeClientID: true, rescind.ScopeKID: true, rescind.ScopeIss: true}
+// effects say what a revocation does to people.
+var effects = map[rescind.Scope]string{
+	rescind.ScopeJTI:      "This one token will be refused.",
+	rescind.ScopeSID:      "One session will end, with all its tokens.",
+	rescind.ScopeSub:      "This user will be logged out on every device, and can log in again.",
+	rescind.ScopeClientID: "All users of this application will be locked out: its new tokens will be refused, too.",
+	rescind.ScopeKID:      "All tokens that this key signs will be refused, new ones too. The issuer needs another key.",
+	rescind.ScopeIss:      "All users of this issuer will be logged out, and can log in again.",
+}
 
 func revokeChoices(chosen rescind.Scope) []revokeChoice {
 	out := []revokeChoice{
@@ -62,26 +70,51 @@ func (d *Dashboard) revokePage(w http.ResponseWriter, _ *http.Request, o Operato
 	write(w, http.StatusOK, "revoke.html", d.revokeView(o, Form{}))
 }
 
-// revoke does what the form says, and shows the receipt above a form that keeps
-// all but the token.
-func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
+// review shows what the form would revoke, and keeps that in the session until it is confirmed.
+func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 	f, err := formOf(r)
-	var done Revoked
+	var p Plan
 	if err == nil {
-		done, err = d.cfg.Revoke(r, o.Name, f)
+		p, err = d.cfg.Plan(f)
 	}
-	view := d.revokeView(o, f)
 	if err != nil {
-		view.Failure = err.Error()
-		write(w, http.StatusUnprocessableEntity, "revoke.html", view)
+		d.refuse(w, o, f, err)
 		return
 	}
+	write(w, http.StatusOK, "confirm.html", struct {
+		head
+		Plan
+		Effect, Ticket string
+	}{d.head("Revoke", o.Name), p, effects[p.Revocation.Scope], d.sessions.propose(sessionOf(r), p, time.Now())})
+}
+
+var errNoPlan = errors.New("that summary was confirmed already, has expired, or was replaced by a later one")
+
+// revoke does what a summary has shown, and shows the receipt above a new form.
+func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
+	p, ok := d.sessions.confirm(sessionOf(r), r.PostFormValue("plan"), time.Now())
+	if !ok {
+		d.refuse(w, o, Form{}, errNoPlan)
+		return
+	}
+	f := Form{Scope: p.Revocation.Scope, Ack: p.Ack}
+	done, err := d.cfg.Revoke(r, o.Name, p)
+	if err != nil {
+		f.Issuer, f.ID, f.Reason = p.Revocation.Issuer, p.Revocation.ID, p.Reason
+		d.refuse(w, o, f, err)
+		return
+	}
+	view := d.revokeView(o, f)
 	view.Receipt, view.Slowest = &done, done.Window().Seconds()
-	view.ID, view.Reason = "", ""
 	write(w, http.StatusOK, "revoke.html", view)
 }
 
-var errBroad = errors.New("this logs out everybody whom it covers: tick the box that says that you know")
+// refuse says what went wrong, above a form that keeps all but the token.
+func (d *Dashboard) refuse(w http.ResponseWriter, o Operator, f Form, err error) {
+	view := d.revokeView(o, f)
+	view.Failure = err.Error()
+	write(w, http.StatusUnprocessableEntity, "revoke.html", view)
+}
 
 func formOf(r *http.Request) (Form, error) {
 	if err := r.ParseForm(); err != nil {
@@ -101,8 +134,6 @@ func formOf(r *http.Request) (Form, error) {
 		return f, errors.New("give a token, or an issuer and an identifier, not both")
 	case f.Token == "" && f.ID == "" && f.Scope != rescind.ScopeIss:
 		return f, errors.New("give a token, or an identifier")
-	case broad[f.Scope] && get("sure") != "yes":
-		return f, errBroad
 	}
 	return f, nil
 }

@@ -184,10 +184,15 @@ func TestStalenessOfEachMember(t *testing.T) {
 
 func TestShow(t *testing.T) {
 	for want, got := range map[string]string{
-		"0.07 ms": readable.Duration(71 * time.Microsecond), "1.5 ms": readable.Duration(1500 * time.Microsecond), "89 ms": readable.Duration(89 * time.Millisecond),
-		"-4.0 s": readable.Duration(-4 * time.Second),
-		"3.2 s":  readable.Duration(3200 * time.Millisecond), "2 min 5 s": readable.Duration(125 * time.Second), "3 h 0 min": readable.Duration(3 * time.Hour), "5 days": readable.Duration(121 * time.Hour),
-		"-": showSeconds(math.NaN()), "10 000 000": showCount(10_000_000), "999": showCount(999), "1.5 KiB": showBytes(1536), "12 346": showNumber(12345.6), "0.33": showNumber(1.0 / 3),
+		"0.07 ms":   readable.Duration(71 * time.Microsecond),
+		"1.5 ms":    readable.Duration(1500 * time.Microsecond),
+		"89 ms":     readable.Duration(89 * time.Millisecond),
+		"-4.0 s":    readable.Duration(-4 * time.Second),
+		"3.2 s":     readable.Duration(3200 * time.Millisecond),
+		"2 min 5 s": readable.Duration(125 * time.Second),
+		"3 h 0 min": readable.Duration(3 * time.Hour),
+		"5 days":    readable.Duration(121 * time.Hour),
+		"-":         showSeconds(math.NaN()), "10\u00a0000\u00a0000": showCount(10_000_000), "999": showCount(999), "1.5 KiB": showBytes(1536), "12\u00a0346": showNumber(12345.6), "0.33": showNumber(1.0 / 3),
 		"abc…": short("abcdef", 4), "äöüß": short("äöüß", 4),
 	} {
 		if got != want {

@@ -22,7 +22,8 @@ const (
 // element that they fill.
 var fragments = []string{
 	"live-state", "live-problems", "live-tiles", "live-map", "live-members", "live-staleness", "live-window",
-	"live-distribution", "live-rates", "live-scopes", "live-transports", "live-fleet", "live-internals", "live-events",
+	"live-distribution", "live-rates", "live-scopes", "live-transports", "live-fleet", "live-internals", "live-matrix",
+	"live-events",
 }
 
 // rendered is what all streams are sent within one turn.

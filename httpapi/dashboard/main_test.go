@@ -64,7 +64,7 @@ func newDashboard(t *testing.T, n Node, drained context.Context) *Dashboard {
 	return New(Config{
 		Node: n, Version: "v0", Draining: func() bool { return false }, Drained: drained,
 		Admit:   func(*http.Request, string) (Operator, error) { return operator("o"), nil },
-		Revoke:  func(*http.Request, string, Form) (Revoked, error) { return Revoked{}, rescind.ErrFull },
+		Revoke:  func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrFull },
 		Explain: func(string) token.Explanation { return token.Explanation{} },
 		Logger:  slog.New(slog.DiscardHandler),
 	})

@@ -35,7 +35,7 @@ func (d *Dashboard) head(title, operator string) head {
 func (d *Dashboard) overview(w http.ResponseWriter, r *http.Request) {
 	o, ok := d.sessions.find(sessionOf(r), time.Now(), true)
 	if !ok {
-		d.signInPage(w, http.StatusOK, "")
+		d.signInPage(w, http.StatusOK, d.sessions.whyEnded(sessionOf(r)))
 		return
 	}
 	h := d.head("Overview", o.Name)
@@ -66,6 +66,7 @@ type state struct {
 	Fleet      *fleet // nil: nobody may follow this node
 	Map        clusterMap
 	Members    []memberRow
+	Matrix     matrix
 	Scopes     []scopeRow
 	Transports []transport.Status
 	Events     []event
@@ -121,7 +122,7 @@ func (d *Dashboard) look(now time.Time) state {
 		s.Members = append(s.Members, row)
 	}
 	s.Health, s.Follows, s.Fleet = healthOf(st.Ready, s.Problems), st.Follows, fleetOf(st)
-	s.Map = newMap(st, bad)
+	s.Map, s.Matrix = newMap(st, bad), matrixOf(st)
 	s.Map.Self.Class = s.Health.Class
 	for _, scope := range rescind.Scopes() {
 		s.Scopes = append(s.Scopes, scopeRow{scope.String(), classOf(scope), st.Revocations[scope], lastMinute(rates, scope)})

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"net"
@@ -19,6 +20,7 @@ const (
 
 	idleTimeout = time.Hour // without a request; a stream counts as none
 	hardTimeout = 12 * time.Hour
+	planTimeout = 10 * time.Minute // from a summary to its confirmation
 )
 
 // sessions are who has signed in. The zero value holds none.
@@ -34,10 +36,29 @@ type sessionKey [sha256.Size]byte
 type session struct {
 	operator    Operator
 	begun, seen time.Time
+	proposed    *proposal // nil: nothing waits for a confirmation
+	why         string    // it has ended, for good; "" while it lasts
 }
 
+// proposal is a plan whose summary was shown. The ticket tells it from that in another tab.
+type proposal struct {
+	plan   Plan
+	ticket string
+	at     time.Time
+}
+
+// ended reports whether the session is over, and notes why.
 func (s *session) ended(now time.Time) bool {
-	return now.Sub(s.seen) > idleTimeout || now.Sub(s.begun) > hardTimeout || !s.operator.Still()
+	switch {
+	case s.why != "":
+	case !s.operator.Still():
+		s.why = "Your session has ended because its admin token was removed or replaced."
+	case now.Sub(s.begun) > hardTimeout:
+		s.why = "Your session has ended because sessions last twelve hours at most."
+	case now.Sub(s.seen) > idleTimeout:
+		s.why = "Your session has ended because you were idle for an hour."
+	}
+	return s.why != ""
 }
 
 // open returns the value for the cookie of a new session: 128 random bits.
@@ -51,13 +72,17 @@ func (s *sessions) open(o Operator, now time.Time) string {
 	for len(s.byID) >= maxSessions {
 		var idlest sessionKey
 		for key, other := range s.byID {
+			if other.why != "" {
+				idlest = key
+				break
+			}
 			if first := s.byID[idlest]; first == nil || other.seen.Before(first.seen) {
 				idlest = key
 			}
 		}
 		delete(s.byID, idlest)
 	}
-	s.byID[sha256.Sum256([]byte(id))] = &session{o, now, now}
+	s.byID[sha256.Sum256([]byte(id))] = &session{operator: o, begun: now, seen: now}
 	return id
 }
 
@@ -71,13 +96,51 @@ func (s *sessions) find(id string, now time.Time, active bool) (Operator, bool) 
 		return Operator{}, false
 	}
 	if found.ended(now) {
-		delete(s.byID, key)
 		return Operator{}, false
 	}
 	if active {
 		found.seen = now
 	}
 	return found.operator, true
+}
+
+// whyEnded explains why find has refused id. It returns "" to a browser that had no session.
+func (s *sessions) whyEnded(id string) string {
+	if id == "" {
+		return ""
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found := s.byID[sha256.Sum256([]byte(id))]; found != nil {
+		return found.why
+	}
+	return "This node does not know your session: it has restarted, you signed in at another node, " +
+		"or too many others have signed in since."
+}
+
+// propose keeps p in place of the session's last plan, and returns the ticket that confirms it.
+func (s *sessions) propose(id string, p Plan, now time.Time) string {
+	ticket := rand.Text()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if found := s.byID[sha256.Sum256([]byte(id))]; found != nil {
+		found.proposed = &proposal{p, ticket, now}
+	}
+	return ticket
+}
+
+// confirm returns the plan of a ticket, once: loading a receipt again must not log out a user who
+// has logged in since.
+func (s *sessions) confirm(id, ticket string, now time.Time) (Plan, bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	found := s.byID[sha256.Sum256([]byte(id))]
+	if found == nil || found.proposed == nil || found.proposed.ticket != ticket {
+		return Plan{}, false
+	}
+	p := found.proposed
+	found.proposed = nil
+	return p.plan, now.Sub(p.at) <= planTimeout
 }
 
 func (s *sessions) close(id string) {
@@ -162,7 +225,7 @@ func (d *Dashboard) signedIn(next page) http.HandlerFunc {
 		case r.Method == http.MethodGet && r.URL.Path != livePath:
 			http.Redirect(w, r, "/", http.StatusSeeOther)
 		default:
-			d.signInPage(w, http.StatusForbidden, "Your session has ended. Sign in again.")
+			d.signInPage(w, http.StatusForbidden, cmp.Or(d.sessions.whyEnded(sessionOf(r)), "Sign in first."))
 		}
 	}
 }

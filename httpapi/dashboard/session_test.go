@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 )
@@ -28,6 +29,13 @@ func TestSessionsEnd(t *testing.T) {
 	if _, ok := s.find(id, start.Add(hardTimeout+1), true); ok {
 		t.Error("it outlives the hard time-out")
 	}
+	says := func(id, want string) {
+		t.Helper()
+		if why := s.whyEnded(id); !strings.Contains(why, want) {
+			t.Errorf("the reason %q does not say %q", why, want)
+		}
+	}
+	says(id, "twelve hours")
 	id = s.open(operator("ada"), start)
 	for at := time.Minute; at < idleTimeout; at += time.Minute { // a page that is merely open
 		if _, ok := s.find(id, start.Add(at), false); !ok {
@@ -37,9 +45,18 @@ func TestSessionsEnd(t *testing.T) {
 	if _, ok := s.find(id, start.Add(idleTimeout+1), false); ok {
 		t.Error("a page that is merely open keeps a session")
 	}
-	if len(s.byID) != 0 {
-		t.Errorf("%d are left", len(s.byID))
+	says(id, "idle")
+	says("unknown", "restarted")
+
+	valid := false
+	id = s.open(Operator{Still: func() bool { return valid }}, start)
+	for range 2 { // the token's return does not bring the session back
+		if _, ok := s.find(id, start, true); ok {
+			t.Error("it outlives its admin token")
+		}
+		valid = true
 	}
+	says(id, "admin token")
 }
 
 func TestSessionsAreBounded(t *testing.T) {
@@ -52,6 +69,29 @@ func TestSessionsAreBounded(t *testing.T) {
 	for i, id := range ids {
 		if _, ok := s.find(id, start.Add(time.Second), true); ok != (i >= 3) {
 			t.Errorf("session %d of %d: %v", i, len(ids), ok)
+		}
+	}
+}
+
+// TestOnlyTheSummaryThatWasShownIsConfirmed: by its own session, once, and in time.
+func TestOnlyTheSummaryThatWasShownIsConfirmed(t *testing.T) {
+	var s sessions
+	now := time.Unix(1_800_000_000, 0)
+	ada, bob := s.open(operator("ada"), now), s.open(operator("bob"), now)
+	first, second := s.propose(ada, Plan{}, now), s.propose(ada, Plan{}, now)
+	old := s.propose(bob, Plan{}, now.Add(-planTimeout-1))
+	for _, c := range []struct {
+		name, session, ticket string
+		want                  bool
+	}{
+		{"replaced", ada, first, false},
+		{"of another session", bob, second, false},
+		{"expired", bob, old, false},
+		{"the latest", ada, second, true},
+		{"again", ada, second, false},
+	} {
+		if _, ok := s.confirm(c.session, c.ticket, now); ok != c.want {
+			t.Errorf("%s: confirmed: %t", c.name, ok)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func showCount[T ~int | ~uint64](n T) string {
 	var out strings.Builder
 	for i, digit := range s {
 		if i > 0 && (len(s)-i)%3 == 0 {
-			out.WriteByte(' ')
+			out.WriteRune('\u00a0') // so that no line ends within a number
 		}
 		out.WriteRune(digit)
 	}

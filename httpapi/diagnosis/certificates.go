@@ -46,7 +46,8 @@ func certificates(v View) (found []Problem) {
 		if !ok {
 			means = otherMeans
 		}
-		p := Problem{"certificate-expires", Warning, fmt.Sprintf("What %s names is good for %s more, until %s.", c.Setting, readable.Duration(c.Expires.Sub(v.Now)), c.Expires.UTC().Format(time.RFC3339)),
+		p := Problem{"certificate-expires", Warning, fmt.Sprintf("What %s names is good for %s more, until %s.",
+			c.Setting, readable.Duration(c.Expires.Sub(v.Now)), c.Expires.UTC().Format(time.RFC3339)),
 			"After that: " + means, "Renew the file. It is read again when it changes; this takes no restart."}
 		if c.Expired(v.Now) {
 			p.Name, p.Severity, p.Meaning = "certificate-expired", Critical, means

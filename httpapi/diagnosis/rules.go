@@ -135,8 +135,10 @@ func clocks(v View) (found []Problem) {
 		if m.State == cluster.MemberLeft || off < skewAfter || len(found) == maxMembers {
 			continue
 		}
-		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.", m.Name, readable.Duration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
-			fmt.Sprintf("Up to %s are allowed for. Log out everywhere compares the times of tokens with the time of the logout.", readable.Duration(rescind.MaxClockSkew)),
+		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.",
+			m.Name, readable.Duration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
+			fmt.Sprintf("Up to %s are allowed for. Log out everywhere compares the times of tokens with the time of the logout.",
+				readable.Duration(rescind.MaxClockSkew)),
 			"Set the clocks by NTP. The one that differs from most others is wrong."}
 		if off >= rescind.MaxClockSkew {
 			p.Severity = Critical
