@@ -5,6 +5,7 @@ package helm_test
 import (
 	"crypto/rand"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -275,4 +276,49 @@ extraVolumeMounts: [{name: tls, mountPath: /tls}]
 	}
 	has(at(t, o["PrometheusRule/r-rescind"], "spec", "groups", 0, "rules", 0),
 		"https://git.example/docs/runbooks/RescindDown.md", "{{ $labels.instance }}")
+}
+
+var schemas = flag.String("schemas", "", "kubeconform's schema locations, separated by commas; see .ci/step schemas")
+
+// TestChartFitsTheSchemas of the oldest Kubernetes that the chart allows, and of later ones.
+// A field that a version does not know fails, and so does a kind without a schema.
+func TestChartFitsTheSchemas(t *testing.T) {
+	if *schemas == "" {
+		t.Skip("it runs with -schemas, as in .ci/step schemas")
+	}
+	for name, values := range map[string]string{
+		"disk":      needed,
+		"jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
+		"all": needed + listeners + `
+followers: {enabled: true, secret: f, autoscaling: {enabled: true}, clients: [{podSelector: {}}]}
+networkPolicy: {clients: [{podSelector: {}}]}
+serviceMonitor: {enabled: true, tlsConfig: {serverName: rescind}}
+prometheusRule: {enabled: true}
+store: {storageClass: fast}
+openshift: true
+imagePullSecrets: [{name: registry}]
+priorityClassName: high
+nodeSelector: {disk: ssd}
+tolerations: [{operator: Exists}]
+extraEnv: [{name: A, value: b}]
+extraVolumes: [{name: tls, emptyDir: {}}]
+extraVolumeMounts: [{name: tls, mountPath: /tls}]
+`,
+	} {
+		for _, version := range []string{"1.27.0", "1.31.0", "1.35.0"} {
+			objects, err := helm(t, values, "template", "r", "rescind", "--kube-version", version)
+			if err != nil {
+				t.Fatalf("%v\n%s", err, objects)
+			}
+			cmd := exec.Command("kubeconform", "-strict", "-summary", "-kubernetes-version", version)
+			for location := range strings.SplitSeq(*schemas, ",") {
+				cmd.Args = append(cmd.Args, "-schema-location", location)
+			}
+			cmd.Stdin = strings.NewReader(objects)
+			out, err := cmd.CombinedOutput()
+			if t.Logf("%s, %s: %s", name, version, out); err != nil {
+				t.Error(err)
+			}
+		}
+	}
 }
