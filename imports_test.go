@@ -111,6 +111,7 @@ var mayImport = map[string][]string{
 	"rescind/bench/internal/oracle":      {},
 	"rescind/internal/process":           {},
 	"rescind/deploy/helm":                {},
+	"rescind/deploy/observe":             {},
 	"rescind/deploy/recipes":             {},
 
 	"rescind/token/internal/names":     {"rescind"},

@@ -34,7 +34,7 @@ groups:
         annotations:
           summary: "Two processes run from copies of one Rescind data folder"
           description: "By the word of the one that stopped, as heard by {{ $labels.instance }}. What only that one had accepted may be missing elsewhere."
-          do: "The finding identity-conflict in GET /v1/cluster names the node. Give it a data folder of its own, or an empty one."
+          do: "The finding identity-conflict in GET /v1/cluster names the node. Give the one that has stopped an empty data folder."
           runbook_url: docs/runbooks/RescindIdentityConflict.md
       - alert: RescindNotReady
         expr: 'rescind_ready == 0'
@@ -300,9 +300,9 @@ groups:
         for: 0m
         labels: {severity: warning}
         annotations:
-          summary: "Rescind on {{ $labels.instance }} can't write or merge its tables"
-          description: "The disk is full or failing. The node ends when a write fails."
-          do: "The log has the error. Free space, or replace the disk."
+          summary: "Rescind on {{ $labels.instance }} can't read or merge its tables"
+          description: "The disk is failing. The node ends when a write fails."
+          do: "The log has the error. Replace the disk."
           runbook_url: docs/runbooks/RescindStoreErrors.md
       - alert: RescindOtherProtocol
         expr: 'increase(rescind_messages_other_version_total[5m]) > 0'
