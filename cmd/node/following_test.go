@@ -122,6 +122,11 @@ func TestServeFollows(t *testing.T) {
 	) {
 		t.Errorf("the relay does not take the followers that it may: %s", status)
 	}
+	await(t, "the member shows the tree", func() bool {
+		status := command("status", "--addr", "http://"+addrs[0], "--admin-token-file", file("admin.token"))
+		return strings.Contains(status, "and 2 in all") && strings.Contains(status, "└─ 1 below it") &&
+			strings.Contains(status, "\nstalest")
+	})
 	if left, err := os.ReadDir(filepath.Join(dir, "rescind-data")); err == nil {
 		t.Errorf("a follower has made a folder: %v", left)
 	}

@@ -51,10 +51,58 @@ type clusterView struct {
 		Relays        int
 		Members       []string
 	}
-	Followers *struct {
-		Connected   []struct{ Name string }
-		Total, Most int
+	Followers *fleetView
+}
+
+// fleetView is the tree of followers below a node.
+type fleetView struct {
+	Connected   []branchView
+	Total, Most int
+	Stalest     followerView
+}
+
+type branchView struct {
+	Name        string
+	StalenessMS *float64     `json:"staleness_ms"`
+	Followers   int          // below it
+	Stalest     followerView // of it and those
+}
+
+// followerView has no name where no follower has said how far it is behind.
+type followerView struct {
+	Name        string
+	StalenessMS float64 `json:"staleness_ms"`
+}
+
+func (f followerView) String() string { return f.Name + ", " + millis(&f.StalenessMS) }
+
+// maxBranches keeps the status within a screen.
+const maxBranches = 10
+
+// tree returns a line for each of the branches that are furthest behind.
+func (f fleetView) tree() (lines []string) {
+	branches := slices.SortedStableFunc(slices.Values(f.Connected), func(a, b branchView) int {
+		return cmp.Compare(b.Stalest.StalenessMS, a.Stalest.StalenessMS)
+	})
+	for i, b := range branches {
+		if i == maxBranches {
+			return append(lines, fmt.Sprintf("└─ %d more, which --json lists", len(branches)-i))
+		}
+		fork, stem := "├─", "│ "
+		if i == len(branches)-1 {
+			fork, stem = "└─", "  "
+		}
+		lines = append(lines, fmt.Sprintf("%s %s, %s", fork, b.Name, millis(b.StalenessMS)))
+		if b.Followers == 0 {
+			continue
+		}
+		below := fmt.Sprintf("%s └─ %d below it", stem, b.Followers)
+		if b.Stalest.Name != "" && b.Stalest.Name != b.Name {
+			below += "; stalest: " + b.Stalest.String()
+		}
+		lines = append(lines, below)
 	}
+	return lines
 }
 
 func statusCommand() *cobra.Command {
@@ -114,6 +162,12 @@ func statusTable(w io.Writer, v clusterView) {
 	}
 	if f := v.Followers; f != nil {
 		row("followers", "%d of %d, and %d in all", len(f.Connected), f.Most, f.Total)
+		for _, line := range f.tree() {
+			row("", "%s", line)
+		}
+		if f.Stalest.Name != "" {
+			row("stalest", "%s", f.Stalest)
+		}
 	}
 	if v.Quorum != nil {
 		row("majority", "%s", v.Quorum)

@@ -13,6 +13,9 @@ func TestStatusOfANodeInTrouble(t *testing.T) {
 		w.Write([]byte(`{"cluster": "shop", "name": "n1", "version": "v9", "uptime_ms": 3723004.5, "ready": false, "staleness_ms": null,
 			"members": [{"state": "silent"}, {"state": "alive"}, {"state": "alive"}], "revocations": {"total": 7, "max": 9},
 			"carriers": [{"name": "gossip", "connected": true}, {"name": "nats", "connected": false, "last_error": "no\n\t* route"}],
+			"followers": {"total": 6, "most": 9, "stalest": {"name": "pod", "staleness_ms": 7000}, "connected": [
+				{"name": "loading", "staleness_ms": null, "stalest": null},
+				{"name": "relay", "staleness_ms": 300, "followers": 4, "stalest": {"name": "pod", "staleness_ms": 7000}}]},
 			"settings": {"digest": "12ab", "failing": ["certificate"], "need_restart": []},
 			"problems": [{"severity": "critical", "what": "NATS is down.", "meaning": "Nobody is told.", "do": "Start it."}]}`))
 	}))
@@ -29,6 +32,11 @@ ready        false
 staleness    unknown
 revocations  7 of 9
 members      2 alive, 1 silent
+followers    2 of 9, and 6 in all
+             ├─ relay, 300 ms
+             │  └─ 4 below it; stalest: pod, 7.0 s
+             └─ loading, unknown
+stalest      pod, 7.0 s
 gossip       connected
 nats         down: no * route
 settings     12ab

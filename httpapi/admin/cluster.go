@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"time"
 
 	"rescind"
 	"rescind/cluster"
@@ -40,15 +41,31 @@ type clusterJSON struct {
 
 type followersJSON struct {
 	Connected []followerJSON `json:"connected"`
-	Total     int            `json:"total"` // at any depth
-	Most      int            `json:"most"`  // that may be connected
+	Total     int            `json:"total"`   // at any depth
+	Most      int            `json:"most"`    // that may be connected
+	Stalest   *stalestJSON   `json:"stalest"` // at any depth
+}
+
+// stalestJSON is the follower that says it is furthest behind. It is null where none has said.
+type stalestJSON struct {
+	Name        string  `json:"name"`
+	StalenessMS float64 `json:"staleness_ms"`
+}
+
+func stalestOf(name string, behind time.Duration) *stalestJSON {
+	if name == "" {
+		return nil
+	}
+	return &stalestJSON{name, wire.Millis(behind)}
 }
 
 type followerJSON struct {
-	Name        string  `json:"name"`
-	Address     string  `json:"address"`
-	ConnectedMS float64 `json:"connected_ms"`
-	Followers   int     `json:"followers"` // of its own, at any depth
+	Name        string       `json:"name"`
+	Address     string       `json:"address"`
+	ConnectedMS float64      `json:"connected_ms"`
+	Followers   int          `json:"followers"` // of its own, at any depth
+	StalenessMS *float64     `json:"staleness_ms"`
+	Stalest     *stalestJSON `json:"stalest"` // of it and those
 }
 
 type followingJSON struct {
@@ -62,9 +79,15 @@ func followersOf(s *cluster.FollowStats) *followersJSON {
 	if s == nil {
 		return nil
 	}
-	all := &followersJSON{Connected: make([]followerJSON, 0, len(s.Followers)), Total: s.Below, Most: s.Most}
+	all := &followersJSON{
+		Connected: make([]followerJSON, 0, len(s.Followers)), Total: len(s.Followers) + s.Below, Most: s.Most,
+		Stalest: stalestOf(s.Oldest.Name, s.Oldest.Behind),
+	}
 	for _, f := range s.Followers {
-		all.Connected = append(all.Connected, followerJSON{f.Name, f.Address, wire.Millis(f.Since), f.Below})
+		all.Connected = append(all.Connected, followerJSON{
+			Name: f.Name, Address: f.Address, ConnectedMS: wire.Millis(f.Since), Followers: f.Below,
+			StalenessMS: wire.MillisOrNull(f.Staleness, f.Known), Stalest: stalestOf(f.Oldest.Name, f.Oldest.Behind),
+		})
 	}
 	return all
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind/cluster"
+	"rescind/follow"
 	feed "rescind/follow/stream"
 )
 
@@ -37,11 +38,15 @@ func TestOverviewOfARelay(t *testing.T) {
 		st.Follows = &cluster.Following{Parent: "member-b"}
 		st.Followers = &feed.Stats{Most: 1000, Below: 7, Followers: append(
 			make([]feed.Follower, 2*maxRows), feed.Follower{Name: "<relay>", Below: 7},
+			feed.Follower{Name: "slow-relay", Below: 1, Known: true, Oldest: follow.Oldest{Name: "pod", Behind: time.Minute}},
 		)}
+		st.Followers.Oldest = follow.Oldest{Name: "pod", Behind: time.Minute}
 	})
 	page := strings.Join(newDashboard(t, n, t.Context()).render(time.Now()), "\n")
 	for text, want := range map[string]bool{
-		"member-b": true, "&lt;relay&gt;": true, "401 of at most 1000": true, "first 200": true, "node is alone": false,
+		"member-b": true, "&lt;relay&gt;": true, "402 of at most 1000": true, "first 200": true, "node is alone": false,
+		`Furthest behind: <b>pod</b> <span class="pill one-way">1 min 0 s`: true,
+		"<ul><li><b>slow-relay": true, "1 below it, furthest behind: <b>pod": true,
 	} {
 		if strings.Contains(page, text) != want {
 			t.Errorf("the overview says %q: %t", text, !want)
