@@ -79,6 +79,7 @@ var mayImport = map[string][]string{
 	"rescind/internal/watch":             {"rescind", "rescind/gossip"},
 	"rescind/internal/acks":              {"rescind", "rescind/gossip"},
 	"rescind/internal/netns":             {},
+	"rescind/internal/golden":            {},
 	"rescind/internal/parallel":          {},
 	"rescind/httpapi":                    slices.Concat(ofNodes, ofIssuers, ofInterfaces),
 	"rescind/httpapi/extauthz":           slices.Concat(ofTokens, []string{"rescind/httpapi/forwardauth"}),

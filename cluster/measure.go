@@ -83,7 +83,7 @@ type counters struct {
 	revoked, applied, repairs, stateRequests, swept, refused, malformed, dropped, commits atomic.Uint64
 	tooStale                                                                              atomic.Uint64
 	consumed, consumeRefused, consumeUndecided, doubleUses                                atomic.Uint64
-	healed, unsound, otherVersion, readsDropped, compareBytes                             atomic.Uint64
+	healed, unsound, otherVersion, nextVersion, readsDropped, compareBytes                atomic.Uint64
 	firstByGossip, firstByNATS                                                            atomic.Uint64
 	duplicates, replayed, unsigned                                                        atomic.Uint64
 

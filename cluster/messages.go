@@ -68,6 +68,12 @@ func (n *Node) receive(via string, sealed []byte) {
 	}
 	m, err := gossip.Decode(plain)
 	switch {
+	case errors.Is(err, gossip.ErrNextVersion):
+		if c := n.counters.nextVersion.Add(1); seldom.Log(c) {
+			n.log.Info("ignored a message of an upgraded node, which speaks this node's version once it hears it",
+				"so_far", c)
+		}
+		return
 	case errors.Is(err, gossip.ErrVersion):
 		n.counters.otherVersion.Add(1)
 		n.lastOther.Store(int64(steady()))

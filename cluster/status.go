@@ -122,6 +122,10 @@ type Member struct {
 	Epoch  uint64
 	State  MemberState
 
+	// Protocol is the version of the protocol that this node speaks with it: the newest that
+	// both know. It is 0 before its first heartbeat.
+	Protocol int
+
 	// Staleness bounds how long ago a revocation may have been acknowledged by
 	// this member without being known here. Known is false until it has been
 	// measured once.

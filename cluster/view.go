@@ -98,7 +98,8 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 			readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
 	}
 	if other := time.Duration(l.node.lastOther.Load()); other > 0 && v.at-other < time.Minute {
-		reasons = append(reasons, because(ReasonOtherVersion, "a node that speaks another version of the protocol is being heard; the two ignore each other until the older one is upgraded"))
+		reasons = append(reasons, because(ReasonOtherVersion, "a node that speaks another version of the protocol "+
+			"is being heard, two or more apart; the two ignore each other until the older one is upgraded"))
 	}
 	reasons = append(reasons, l.ofTransports()...)
 	reasons = append(reasons, l.merged(v.at)...)
@@ -335,7 +336,7 @@ func memberOf(m gossip.Member, elapsed time.Duration, durable uint64) Member {
 		state = MemberAlive
 	}
 	return Member{
-		Name: m.Name, Origin: m.Origin.String(), Epoch: m.Epoch, State: state,
+		Name: m.Name, Origin: m.Origin.String(), Epoch: m.Epoch, State: state, Protocol: m.Protocol,
 		Staleness: m.Staleness + elapsed, Known: m.Known,
 		ClockSkew: m.Skew, ClockSkewError: m.SkewError, Copied: m.Copied,
 		LastHeard: m.Heard + elapsed, Behind: m.Behind, Unacked: durable - min(durable, m.Acked),

@@ -11,19 +11,12 @@ import (
 	"rescind/internal/layout"
 )
 
-// version is the first byte of every message. A node drops and counts messages
-// of a version that it does not know.
-const version = 8
-
 // Bounds of what one message may hold.
 const (
 	maxRecords = 16384 // 512 KiB of records
 	maxViews   = 2048  // 1,000 members, as many that left, and a few that were forgotten
 	maxName    = 255
 )
-
-// ErrVersion is returned for a message of another protocol version.
-var ErrVersion = errors.New("message of an unknown protocol version")
 
 // ErrUnsigned is returned for a message that is not signed by whom it says it is
 // from.
@@ -131,11 +124,11 @@ func (r *reader) proof(b []byte, from Origin, verify Verifier) *Proof {
 }
 
 func (m Message) appendSaid(b []byte) []byte {
-	b = append(b, version, m.Body.kind())
+	b = append(b, m.version(), m.Body.kind())
 	b = binary.BigEndian.AppendUint64(b, uint64(m.From))
 	b = binary.AppendUvarint(b, m.Epoch)
 	b = binary.AppendUvarint(b, uint64(m.Clock))
-	return m.Body.append(b)
+	return m.appendBody(b)
 }
 
 // Decode reads one message and refuses anything that Append would not have
@@ -146,8 +139,8 @@ func Decode(b []byte) (Message, error) { return DecodeBy(b, identity.Verify) }
 // DecodeBy is Decode with another way to verify signatures, such as one that
 // remembers.
 func DecodeBy(b []byte, verify Verifier) (Message, error) {
-	if len(b) == 0 || b[0] != version {
-		return Message{}, ErrVersion
+	if err := checkVersion(b); err != nil {
+		return Message{}, err
 	}
 	r := &reader{b: b[1:]}
 	body := newBody(r.byte())
@@ -155,7 +148,8 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 		return Message{}, fmt.Errorf("%w: unknown kind", errMalformed)
 	}
 	m := Message{From: r.origin(), Epoch: r.uvarint(), Clock: rescind.Millis(r.uvarint()), Body: body}
-	body.read(r)
+	m.Older = b[0] < version
+	m.readBody(r)
 	if isSigned(body) && !r.failed {
 		m.Proof = r.proof(b, m.From, verify)
 	}

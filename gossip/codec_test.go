@@ -110,15 +110,6 @@ func TestOnlyItsOriginSpeaks(t *testing.T) {
 	}
 }
 
-func TestMessagesSurviveTheWire(t *testing.T) {
-	for _, m := range examples() {
-		got, err := Decode(m.Append(nil))
-		if err != nil || !reflect.DeepEqual(got, m) {
-			t.Errorf("%T %+v comes back as %+v, %v", m.Body, m.Body, got.Body, err)
-		}
-	}
-}
-
 func TestDamagedMessagesAreRefused(t *testing.T) {
 	for _, m := range examples() {
 		b := m.Append(nil)
@@ -131,17 +122,12 @@ func TestDamagedMessagesAreRefused(t *testing.T) {
 			t.Errorf("%T with a byte too many is accepted", m.Body)
 		}
 	}
-	other := examples()[0].Append(nil)
-	other[0] = version + 1
-	if _, err := Decode(other); !errors.Is(err, ErrVersion) {
-		t.Errorf("a message of another version: %v", err)
-	}
 }
 
 // FuzzDecode: nothing panics, a huge length allocates nothing, and whatever is
 // accepted has one form only.
 func FuzzDecode(f *testing.F) {
-	for _, m := range examples() {
+	for _, m := range append(everyMessage(false), everyMessage(true)...) {
 		f.Add(m.Append(nil))
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {

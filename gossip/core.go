@@ -125,6 +125,7 @@ type Core struct {
 	retell     map[Origin]bool
 	nextAt     time.Duration // of the next heartbeat
 	tickedAt   time.Duration
+	olderUntil time.Duration      // until when messages to all are in the older version
 	sentAt     [256]time.Duration // of heartbeat n, at n modulo the length
 
 	synced     bool
@@ -237,6 +238,9 @@ func (c *Core) Step(now time.Duration, m Message) {
 	if m.From == c.cfg.Origin {
 		c.metOurselves(now, m)
 		return
+	}
+	if m.needsOlder() {
+		c.olderUntil = now + olderFor // also for a node that is turned away: it has to learn why
 	}
 	if c.named != nil && !c.named.takes(c.peers[m.From], m) {
 		return

@@ -116,7 +116,7 @@ func (c *Core) disown(p *peer, epoch uint64) {
 // are told would wait for each other's echo. Who is left out says it again.
 func (c *Core) answers() (said []Answer) {
 	for _, p := range c.list {
-		if p.denies.Epoch > 0 && len(said) < maxAnswers {
+		if p.denies.Epoch > 0 && len(said) < maxAnswers-1 { // appendBody may add one
 			said = append(said, Answer{p.origin, p.denies.Epoch, p.denies.Seq})
 			p.denies = Position{}
 		}

@@ -29,6 +29,7 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		Synced:   c.Synced(),
 		Previous: c.previous,
 		Clock:    c.wallAt(now),
+		Newest:   version,
 	}
 	if c.named != nil {
 		b.Roll = c.roll()

@@ -12,6 +12,9 @@ type Member struct {
 	Name   string
 	Epoch  uint64
 
+	// Protocol is the version that this node speaks with it; 0 before its first heartbeat.
+	Protocol int
+
 	Alive  bool          // heard within a few heartbeats
 	Left   bool          // said that it goes
 	Echoes bool          // has answered a heartbeat of ours
@@ -75,7 +78,7 @@ func (p *peer) shown() string { return cmp.Or(p.name, p.origin.String()) }
 
 func (p *peer) member(now time.Duration) Member {
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch,
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(),
 		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
 		Staleness: now - p.asOf, Known: p.proven,
 		Skew: p.skew.middle(), SkewError: p.skew.doubt(),

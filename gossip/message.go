@@ -36,6 +36,7 @@ type Message struct {
 	Epoch uint64
 	Clock rescind.Millis // the sender's wall clock when it was sent; 0, for Step only: now
 	Body  Body
+	Older bool // it travels in the version of the protocol before the newest
 
 	// Proof is the sender's signature, of a *Heartbeat and a *Leave. Whoever brings such a
 	// message, it is the word of From. What else says that it is From's may be anybody's.
@@ -74,6 +75,7 @@ type Heartbeat struct {
 	Synced   bool           // it has caught up with a member since it was started
 	Previous Position       // the end of its previous epoch, on which this one builds; zero: there was none
 	Clock    rescind.Millis // its wall clock when it sent this
+	Newest   byte           // the newest version of the protocol that it speaks; 0: that of this message
 
 	// Views are of the sender's own stream and of all streams it knows with
 	// origins after After and up to UpTo, going on from the largest to the

@@ -71,7 +71,7 @@ func (c *Core) Ready(now time.Duration) Ready {
 		if m.Proof != nil {
 			continue // another's, handed on
 		}
-		m.Clock = max(c.wallAt(now), 1)
+		m.Clock, m.Older = max(c.wallAt(now), 1), c.writesOlder(now, c.send[i].To)
 		if isSigned(m.Body) && !c.cfg.Key.IsZero() {
 			m.Sign(c.cfg.Key)
 		}

@@ -31,6 +31,7 @@ type clusterView struct {
 		Name, State string
 		StalenessMS *float64 `json:"staleness_ms"`
 		LastHeardMS float64  `json:"last_heard_ms"`
+		Protocol    int
 		Behind      uint64
 		Unacked     uint64
 	}
@@ -232,9 +233,14 @@ func membersTable(w io.Writer, v clusterView) {
 	if q := v.Quorum; q != nil {
 		defer fmt.Fprintf(w, "\n%s\n", q)
 	}
-	fmt.Fprintln(w, "NAME\tSTATE\tSTALENESS\tLAST HEARD\tBEHIND\tUNACKED")
+	fmt.Fprintln(w, "NAME\tSTATE\tSTALENESS\tLAST HEARD\tBEHIND\tUNACKED\tPROTOCOL")
 	for _, m := range v.Members {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\n", m.Name, m.State, millis(m.StalenessMS), millis(&m.LastHeardMS), m.Behind, m.Unacked)
+		protocol := "unknown"
+		if m.Protocol > 0 {
+			protocol = fmt.Sprint(m.Protocol)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",
+			m.Name, m.State, millis(m.StalenessMS), millis(&m.LastHeardMS), m.Behind, m.Unacked, protocol)
 	}
 }
 

@@ -108,6 +108,7 @@ type memberJSON struct {
 	State       string   `json:"state"`
 	StalenessMS *float64 `json:"staleness_ms"`
 	LastHeardMS float64  `json:"last_heard_ms"`
+	Protocol    int      `json:"protocol,omitempty"`
 	Behind      uint64   `json:"behind"`
 	Unacked     uint64   `json:"unacked"`
 
@@ -215,6 +216,7 @@ func membersOf(members []cluster.Member) []memberJSON {
 			State:       string(m.State),
 			StalenessMS: wire.MillisOrNull(m.Staleness, m.Known),
 			LastHeardMS: wire.Millis(m.LastHeard),
+			Protocol:    m.Protocol,
 			Behind:      m.Behind,
 			Unacked:     m.Unacked,
 

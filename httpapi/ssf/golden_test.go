@@ -1,0 +1,37 @@
+package ssf
+
+import (
+	"log/slog"
+	"testing"
+
+	"rescind/internal/golden"
+)
+
+// TestGoldenOutbox: an event that waited when an earlier release stopped is delivered.
+func TestGoldenOutbox(t *testing.T) {
+	with := func(t *testing.T, dir string, use func(*Transmitter)) {
+		log, err := OpenLog(dir, slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer log.Close()
+		tx := startTransmitter(t, log, nil, nil, pollBy("b"))
+		defer tx.Close()
+		use(tx)
+	}
+	golden.Stored(t, func(t *testing.T, dir string) {
+		with(t, dir, func(tx *Transmitter) { ended(tx, "alice", Origin{Txn: "t1"}) })
+	}, func(t *testing.T, dir string) {
+		with(t, dir, func(tx *Transmitter) {
+			sets := poll(t, tx, "b", `{"returnImmediately":true}`).Sets
+			if len(sets) != 1 {
+				t.Errorf("%d events wait, want 1", len(sets))
+			}
+			for jti, raw := range sets {
+				if c := plainClaims(t, raw); c.SubID.Sub != "alice" || c.Txn != "t1" || c.Jti != jti || len(c.Events) != 1 {
+					t.Errorf("the event is delivered as %+v", c)
+				}
+			}
+		})
+	})
+}
