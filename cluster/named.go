@@ -198,6 +198,26 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	return nil
 }
 
+// Forget removes an unreachable member of an open cluster from this node's staleness bound and
+// from "all" and "majority", without waiting for Config.ForgetAfter. name is its name or its origin.
+// Call it on every node: none takes another's word for it. The removal is stored with the next
+// commit, and ends when the member is heard again. What only that member holds is missing here
+// until then, and the bound does not show it.
+//
+// The error is a *rescind.InvalidError if the member is unknown or reachable, and with Config.Members.
+func (n *Node) Forget(ctx context.Context, name string) error {
+	err := n.order(ctx, func(c *gossip.Core) error {
+		if err := c.Remove(steady(), name); err != nil {
+			return &rescind.InvalidError{Field: "member", Problem: err.Error()}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("remove a member: %w", err)
+	}
+	return nil
+}
+
 func (n *Node) boundKind() BoundKind {
 	if n.named() {
 		return BoundMajority

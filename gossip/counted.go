@@ -13,7 +13,7 @@ func (c *Core) Counted() bool {
 		return !slices.ContainsFunc(c.unaware, c.stays)
 	}
 	for _, p := range c.list {
-		if (p.spoken || p.admitted) && !p.logged && !p.left {
+		if (p.spoken || p.admitted) && !p.logged && !p.left && !p.removed {
 			return false
 		}
 	}

@@ -322,6 +322,7 @@ const (
 	Silent                // it has not been heard for a while
 	Forgotten             // for longer than members are listed
 	Left                  // it left, and all that it had is stored
+	Removed               // by an administrator
 )
 
 // Note is what a folder keeps of a member beside its entry of the version vector, so
@@ -345,6 +346,8 @@ func (c *Core) noteOf(now time.Duration, p *peer) Note {
 	case c.ended(p):
 		n.Fate = Left
 		n.Leave = stored(p.leave)
+	case p.removed:
+		n.Fate = Removed
 	case !c.listed(now, p):
 		n.Fate = Forgotten
 	case p.left:
@@ -383,7 +386,7 @@ func (p *peer) returns() bool {
 	switch p.noted.Fate {
 	case Left:
 		return restarted || !p.left
-	case Forgotten:
+	case Forgotten, Removed:
 		return restarted || p.heartbeatN > 0
 	}
 	open := !p.logged && p.named.roll == nil
@@ -458,6 +461,7 @@ func (c *Core) restore(now time.Duration, o Origin, at Position, n Note) {
 	}
 	p.epoch, p.received, p.head, p.durable, p.based = at.Epoch, at.Seq, at.Seq, at.Seq, true
 	p.committed, p.acknowledged, p.loaded, p.admitted, p.name, p.noted = at, at, true, true, n.Name, n
+	p.removed = n.Fate == Removed && c.named == nil
 	if n.Fate == Present {
 		p.fromDisk = true // how long ago that was nobody knows
 	} else {

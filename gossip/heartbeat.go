@@ -127,6 +127,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 		at, c.met, c.answered = max(at, sent), true, true
 		p.left = p.left && p.leave != nil // its own word counts more than what others have said
 	}
+	p.removed = p.removed && !echoed && at != now
 	if at == now {
 		c.met, c.metAt, p.met = true, now, true
 	}

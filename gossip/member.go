@@ -2,6 +2,8 @@ package gossip
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 )
@@ -68,6 +70,26 @@ func (c *Core) Members(now time.Duration) []Member {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
 	})
 	return members
+}
+
+// Remove stops listing the unreachable members that have this name or origin, as if
+// Config.ForgetAfter had passed. It changes this node alone: no message can remove a member.
+// What is held of their streams stays, and each is listed again by its own next heartbeat.
+func (c *Core) Remove(now time.Duration, name string) error {
+	if c.named != nil {
+		return errors.New("can't be removed this way, because the members are named; take it out of cluster.members")
+	}
+	err := fmt.Errorf("%.80q is not an unreachable member of this node; 'rescind members' lists them", name)
+	for _, p := range c.list {
+		switch {
+		case p.shown() != name && p.origin.String() != name:
+		case p.fromDisk || !p.alive(now):
+			p.removed, c.notedAt, err = true, now-persistView, nil
+		case err != nil:
+			err = fmt.Errorf("%.80q is reachable; stop it first", name)
+		}
+	}
+	return err
 }
 
 const copiedFor = 15 * time.Minute
@@ -137,7 +159,7 @@ func (c *Core) Staleness(now time.Duration) (asOf time.Duration, known bool) {
 		switch {
 		case !c.counts(now, p):
 			lost = lost || p.speaking(now)
-		case p.left && p.based && p.received >= p.head:
+		case p.removed, p.left && p.based && p.received >= p.head:
 			gone = true
 		case !c.listed(now, p):
 			lost = lost || !p.left && !p.logged

@@ -3,6 +3,8 @@ package gossip
 import (
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 // TestNoMemberIsNameless: of a member that is known from the disk and has not said its
@@ -18,5 +20,50 @@ func TestNoMemberIsNameless(t *testing.T) {
 		if names[o] != want {
 			t.Errorf("the member with the origin %v is called %q, want %q", o, names[o], want)
 		}
+	}
+}
+
+// TestRemovedMember: neither hearsay, nor an old heartbeat, nor a restart lists it again; its own
+// word does. Others are told how long it has really been unreachable, so they go on listing it.
+func TestRemovedMember(t *testing.T) {
+	const wall = rescind.Millis(1_790_000_000_000)
+	cfg := Config{
+		Origin: 1, Epoch: 9, ForgetAfter: time.Hour,
+		Frontiers: map[Origin]Position{2: {5, 3}}, Notes: map[Origin]Note{2: {Name: "n2", Epoch: 5}},
+	}
+	c, now := New(cfg, 0, wall), time.Minute
+	beat := func(n uint64, sent time.Duration) Message {
+		return Message{From: 2, Epoch: 5, Clock: wall.Add(sent), Body: &Heartbeat{N: n, Name: "n2", Head: 3}}
+	}
+	listed := func() bool { return c.Members(now)[0].Name == "n2" }
+	c.Step(0, beat(1, 0))
+	if c.Remove(0, "n2") == nil || c.Remove(now, "n7") == nil {
+		t.Fatal("a reachable or unknown member is removed")
+	}
+	if err := c.Remove(now, "n2"); err != nil {
+		t.Fatal(err)
+	}
+	if v := c.views(now)[1]; v.Age != now || v.Left || v.At != (Position{5, 3}) {
+		t.Errorf("others are told %+v", v)
+	}
+	c.Found()
+	if asOf, known := c.Staleness(now); !known || asOf != now || !c.Counted() {
+		t.Errorf("the last node is complete as of %v (known: %t); it acknowledges: %t", asOf, known, c.Counted())
+	}
+	cfg.Notes = c.Ready(now).Commit.Notes
+	for _, life := range []string{"the same life", "the next life"} {
+		hearsay := View{Origin: 2, At: Position{5, 3}, Based: true, Counts: true, Age: 2 * time.Second}
+		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []View{hearsay}}})
+		if c.Step(now, beat(2, time.Second)); listed() {
+			t.Errorf("in %s, hearsay or a replay lists it again", life)
+		}
+		if c.Step(now, beat(3, now)); !listed() {
+			t.Errorf("in %s, it does not count although it is back", life)
+		}
+		c = New(cfg, 0, wall)
+	}
+	cfg.Name, cfg.Members = "n1", &Membership{Names: []string{"n1", "n2", "n3"}}
+	if New(cfg, 0, wall).Remove(now, "n2") == nil {
+		t.Error("a named member is removed")
 	}
 }

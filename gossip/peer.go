@@ -36,6 +36,7 @@ type peer struct {
 	met        bool            // a heartbeat of its has come since this node started, in whichever epoch
 	heardAt    time.Duration   // when that heartbeat came, here or at who tells of it
 	left       bool            // in this epoch
+	removed    bool            // by an administrator of this node, see Remove
 	copiedAt   time.Duration   // when it last said that another process has its folder; 0: never
 	greet      bool            // owed a heartbeat, so that each proves itself to the other in one round trip
 	acked      uint64          // our records that it has committed
@@ -187,7 +188,9 @@ func (c *Core) learn(now time.Duration, p *peer, v View) {
 }
 
 // listed reports whether p still counts.
-func (c *Core) listed(now time.Duration, p *peer) bool { return now-p.heardAt <= c.cfg.ForgetAfter }
+func (c *Core) listed(now time.Duration, p *peer) bool {
+	return !p.removed && now-p.heardAt <= c.cfg.ForgetAfter
+}
 
 // forgetSilent drops members that nobody has heard for longer than any of their
 // records can matter to a node that was away, and beyond maxForgotten those that
@@ -198,7 +201,7 @@ func (c *Core) forgetSilent(now time.Duration) {
 		switch {
 		case c.unheardOf(now, p):
 			c.drop(p)
-		case !c.listed(now, p):
+		case now-p.heardAt > c.cfg.ForgetAfter: // not earlier for a removed one: hearsay would bring it back
 			silent = append(silent, p)
 		}
 	}

@@ -93,6 +93,8 @@ func (f *router) table() []route {
 		{http.MethodGet, "/v1/cluster", "admin", "members, staleness, counters", f.adminOnly(f.admin.GetCluster)},
 		{http.MethodPost, "/v1/members/accept-loss", "admin",
 			"give up what only lost folders of named members held", f.adminOnly(f.admin.PostAcceptLoss)},
+		{http.MethodPost, admin.ForgetPath, "admin",
+			"stop waiting for a member that is gone for good", f.adminOnly(f.admin.PostForget)},
 		{http.MethodGet, "/v1/events", "admin",
 			"revocations and members as they change (server-sent events)", f.adminOnly(f.admin.GetEvents)},
 		{http.MethodPost, "/oauth2/revoke", "token", "RFC 7009", f.oauthLimited(f.oauth.PostRevoke)},
@@ -233,6 +235,7 @@ func routePath(path string) string {
 		{statuslist.Prefix, "", statuslist.Path},
 		{sessions.SessionPrefix, "", sessions.SessionPath},
 		{sessions.SubjectPrefix, sessions.PasswordSuffix, sessions.PasswordPath},
+		{admin.MemberPrefix, admin.ForgetSuffix, admin.ForgetPath},
 	} {
 		below, ok := strings.CutPrefix(path, p.prefix)
 		name, ends := strings.CutSuffix(below, p.suffix)

@@ -18,7 +18,7 @@ func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
 		Short: "Write all revocations of a running node to a file",
-		Args:  oneFile("the file to write, or - for standard output"),
+		Args:  oneOperand("the file to write, or - for standard output"),
 		Long: `Writes all revocations of a running node to FILE, or to standard output if it is -.
 The file holds no identifiers and is encrypted with the cluster's key.`}
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
@@ -32,8 +32,8 @@ The file holds no identifiers and is encrypted with the cluster's key.`}
 	return cmd
 }
 
-// oneFile refuses all but one operand.
-func oneFile(what string) cobra.PositionalArgs {
+// oneOperand refuses all but one operand.
+func oneOperand(what string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		if len(args) != 1 || args[0] == "" {
 			return usage("%s: name %s", c.Name(), what)
@@ -95,7 +95,7 @@ func restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
 		Short: "Merge the revocations of such a file into a running node",
-		Args:  oneFile("the file to read, or - for standard input"),
+		Args:  oneOperand("the file to read, or - for standard input"),
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
 node of the same cluster, from where they spread. Safe at any time: nothing that
 is known is undone.`}

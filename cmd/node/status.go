@@ -225,7 +225,7 @@ func membersCommand() *cobra.Command {
 		_, err := showCluster(ctx, e, flags, membersTable)
 		return err
 	})
-	cmd.AddCommand(acceptLossCommand())
+	cmd.AddCommand(forgetCommand(), acceptLossCommand())
 	return cmd
 }
 

@@ -2,8 +2,9 @@ package admin
 
 import (
 	"context"
-	"log/slog"
+	"fmt"
 	"net/http"
+	"strings"
 
 	"rescind/cluster"
 	"rescind/httpapi/access"
@@ -46,12 +47,41 @@ func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error
 		return nil
 	}
 	err := node.AcceptLoss(r.Context())
-	attrs := []slog.Attr{slog.String("endpoint", r.Pattern), slog.String("caller", access.CallerOf(r)), slog.String("remote", e.Access.Remote(r))}
+	return e.audit(w, r, err, "accepts the loss of what only lost folders held", "loss not accepted")
+}
+
+// The path of PostForget, and what stands before and after the name in it.
+const (
+	MemberPrefix = "/v1/members/"
+	ForgetSuffix = "/forget"
+	ForgetPath   = MemberPrefix + "{name}" + ForgetSuffix
+)
+
+// forgetter is a Node that has members; *cluster.Node is one.
+type forgetter interface {
+	Forget(ctx context.Context, name string) error
+}
+
+// PostForget removes an unreachable member from this node's list.
+func (e *Endpoints) PostForget(w http.ResponseWriter, r *http.Request) error {
+	node, ok := e.Node.(forgetter)
+	if !ok {
+		problem.NotHere.Write(w, "this node is a follower; ask each of the members")
+		return nil
+	}
+	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, MemberPrefix), ForgetSuffix)
+	err := node.Forget(r.Context(), name)
+	return e.audit(w, r, err, "member removed", "member not removed", "member", fmt.Sprintf("%.255s", name))
+}
+
+// audit logs who has asked for a change of the members and whether it was done, and answers if it was.
+func (e *Endpoints) audit(w http.ResponseWriter, r *http.Request, err error, done, refused string, attrs ...any) error {
+	log := e.Log.With("endpoint", r.Pattern, "caller", access.CallerOf(r), "remote", e.Access.Remote(r)).With(attrs...)
 	if err != nil {
-		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "loss not accepted", append(attrs, slog.Any("error", err))...)
+		log.WarnContext(r.Context(), refused, "error", err)
 		return err
 	}
-	e.Log.LogAttrs(r.Context(), slog.LevelWarn, "accepts the loss of what only lost folders held", attrs...)
+	log.WarnContext(r.Context(), done)
 	w.WriteHeader(http.StatusNoContent)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -49,24 +50,43 @@ func acceptLossCommand() *cobra.Command {
 			return usage("members accept-loss: this gives up every revocation that only the lost folders held, so that tokens which were " +
 				"logged out may be good again; wait for the other members if their disks still exist, else say --yes")
 		}
-		c, err := flags.client()
-		if err != nil {
-			return err
-		}
-		return c.acceptLoss(ctx, e)
+		return changeMembers(ctx, e, flags, "accept-loss",
+			"The loss is accepted. 'rescind members' shows when this node counts.")
 	})
 	return cmd
 }
 
-// acceptLoss has the node count again.
-func (c *client) acceptLoss(ctx context.Context, e env) error {
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/members/accept-loss", c.admin, nil)
+func forgetCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "forget NAME",
+		Short: "Stop waiting for a member that is gone for good",
+		Long: `Removes an unreachable member, by name or origin, from one node's staleness bound and from
+"all" and "majority", without waiting for cluster.forget-after. Run it against every member.
+Revocations that only the removed member holds are missing until it is back; then it counts
+again by itself. With cluster.members, change that list instead.`,
+		Args: oneOperand("the member, as 'rescind members' shows it"),
+	}
+	flags := addClientFlags(flagsOf(cmd), adminAddr)
+	cmd.RunE = action(func(ctx context.Context, e env) error {
+		return changeMembers(ctx, e, flags, url.PathEscape(e.args[0])+"/forget",
+			"This node no longer waits for that member. Repeat this against each of the others.")
+	})
+	return cmd
+}
+
+// changeMembers posts to a path below /v1/members, and prints done if the node agrees.
+func changeMembers(ctx context.Context, e env, flags clientFlags, path, done string) error {
+	c, err := flags.client()
+	if err != nil {
+		return err
+	}
+	status, answer, err := c.do(ctx, http.MethodPost, "/v1/members/"+path, c.admin, nil)
 	if err != nil {
 		return err
 	}
 	if status != http.StatusNoContent {
 		return problemOf(status, answer)
 	}
-	fmt.Fprintln(e.stderr, "The loss is accepted. 'rescind members' shows when this node counts.")
+	fmt.Fprintln(e.stderr, done)
 	return nil
 }
