@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/transport"
 	"rescind/internal/acks"
 	"rescind/internal/backup"
 	"rescind/internal/keys"
+	"rescind/internal/sharedlog"
 )
 
 // Restored says what became of a backup.
@@ -33,7 +33,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if n.view.Load() == nil {
 		return 0, rescind.ErrNotReady
 	}
-	sealer, check, err := n.backupSeal()
+	sealer, check, err := n.backupSeal(false)
 	if err != nil {
 		return 0, err
 	}
@@ -67,14 +67,24 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 // spreads like any revocation. Nothing but revocations comes back: the node is who
 // it is.
 //
-// An error of package backup says that the file is of another cluster, cut off or
-// forged; what came before, and was authentic, has been merged. Other errors are
-// those of Revoke.
+// An error of package backup says that the file is of another cluster or a retired key,
+// cut off or forged; what came before, and was authentic, has been merged. Other errors
+// are those of Revoke.
 func (n *Node) Restore(ctx context.Context, r io.Reader) (Restored, error) {
+	return n.restore(ctx, r, false)
+}
+
+// RestoreRetired is Restore that also takes a backup from before a change of the cluster's
+// key. Whoever has a retired key can make such a file, so the caller must know where it is from.
+func (n *Node) RestoreRetired(ctx context.Context, r io.Reader) (Restored, error) {
+	return n.restore(ctx, r, true)
+}
+
+func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored, error) {
 	if err := n.accepting(); err != nil {
 		return Restored{}, err
 	}
-	sealer, check, err := n.backupSeal()
+	sealer, check, err := n.backupSeal(retired)
 	if err != nil {
 		return Restored{}, err
 	}
@@ -128,10 +138,35 @@ func (n *Node) readmitOne(rec rescind.Record) (rescind.Record, error) {
 	return n.accept(rec)
 }
 
-func (n *Node) backupSeal() (*transport.Sealer, [16]byte, error) {
-	sealer, err := transport.NewSealer(transport.DeriveKey(n.cfg.secret(), "backup"), n.cfg.Cluster)
-	if err != nil {
-		return nil, [16]byte{}, fmt.Errorf("prepare the encryption of the backup: %w", err)
+// backupSeal returns the keys of backups, which open those of retired keys only if asked to,
+// and the key check.
+func (n *Node) backupSeal(retired bool) (backupKeys, [16]byte, error) {
+	sealers, err := n.cfg.sealers("backup")
+	ring := n.cfg.ring()
+	k := backupKeys{sealers: sealers, current: ring.Current, refused: ring.Retired}
+	if retired {
+		k.refused = 0
 	}
-	return sealer, keyCheckOf(keys.OfDigests(n.cfg.secret(), n.cfg.Cluster)), nil
+	return k, keyCheckOf(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), err
+}
+
+// backupKeys seals with the current key, and opens with all but the first refused ones.
+type backupKeys struct {
+	sealers          []sharedlog.Sealer
+	current, refused int
+}
+
+// Seal implements backup.Sealer.
+func (k backupKeys) Seal(plain []byte) []byte { return k.sealers[k.current].Seal(plain) }
+
+// Open implements backup.Sealer.
+func (k backupKeys) Open(sealed []byte) ([]byte, error) {
+	for i, s := range k.sealers {
+		if plain, err := s.Open(sealed); err == nil && i < k.refused {
+			return nil, backup.ErrRetired
+		} else if err == nil {
+			return plain, nil
+		}
+	}
+	return nil, backup.ErrForged
 }

@@ -115,7 +115,7 @@ func TestRestoredWhileTheClockWasBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	tomorrow := func() time.Time { return time.Now().Add(24 * time.Hour) }
-	check := keyCheckOf(keys.OfDigests(other.cfg.secret(), other.cfg.Cluster))
+	check := keyCheckOf(keys.OfDigests(other.cfg.Key, other.cfg.Cluster))
 	s, err := store.Open(dir, store.Options{KeyCheck: check, Now: tomorrow, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)

@@ -31,9 +31,10 @@ type Config struct {
 	// the host's name.
 	Name string
 
-	// Key is the cluster's secret, 32 bytes. It keys the digests, and can't be
-	// changed for the life of the data. Empty means a key that everybody knows,
-	// and then only loopback addresses are allowed.
+	// Key is the cluster's secret: what LoadKey returns, or 32 random bytes. Stored revocations
+	// depend on it, so only 'rescind keys cluster' can change it; after that it is the whole content
+	// of the key file. Empty means a key that everybody knows, and then only loopback addresses
+	// are allowed.
 	Key []byte
 
 	// TransportKeys seal gossip and NATS, 32 bytes each: the first seals, all
@@ -267,13 +268,13 @@ func (c Config) withDefaults() (Config, error) {
 	if _, encoded := keys.Decode(string(c.Key)); encoded {
 		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
 	}
-	if len(c.Key) != 0 && len(c.Key) != 32 {
-		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random ones", len(c.Key))
+	if len(c.ring().Secrets[0]) != 32 {
+		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random ones, or LoadKey", len(c.Key))
 	}
 	if len(c.TransportKeys) > 0 && len(c.Key) == 0 {
 		return c, errors.New("cluster: Config.TransportKeys is set without Config.Key; the digests need a key, too")
 	}
-	if err := CheckTransportKeys(c.TransportKeys); err != nil {
+	if err := CheckTransportKeys(c.Key, c.TransportKeys); err != nil {
 		return c, err
 	}
 	if c.Name == "" {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"rescind"
-	"rescind/gossip/transport"
 	"rescind/internal/natslogin"
 	"rescind/internal/sharedlog"
 	"rescind/internal/store"
@@ -91,16 +90,16 @@ func (n *Node) openStore(keyCheck [16]byte) error {
 		n.store = disk{s}
 		return nil
 	}
-	sealer, err := transport.NewSealer(transport.DeriveKey(n.cfg.secret(), "shared log"), n.cfg.Cluster)
+	sealers, err := n.cfg.sealers("shared log")
 	if err != nil {
-		return fmt.Errorf("prepare the encryption of the shared log: %w", err)
+		return err
 	}
-	c := n.cfg.SharedLog
+	c, ring := n.cfg.SharedLog, n.cfg.ring()
 	n.shared, err = sharedlog.Open(sharedlog.Config{
 		Cluster: n.cfg.Cluster, URL: n.natsURL(), Login: n.cfg.NATS.login(),
 		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
 		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
-		KeyCheck: keyCheck, Sealer: sealer, Steady: steady, Logger: n.log,
+		KeyCheck: keyCheck, Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("open %w", err)

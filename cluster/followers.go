@@ -52,8 +52,8 @@ func (n *Node) listenToFollowers() error {
 	n.feed = follow.NewFeed(follow.FeedConfig{
 		Name: n.cfg.Name, Tell: n.tellFollowers, Set: n.set, Snapshots: limits.Snapshots,
 	})
-	keys := stream.DeriveKeys(n.cfg.secret(), n.cfg.Cluster)
-	n.readerToken = keys.ReaderToken()
+	keys := stream.DeriveKeys(n.cfg.Key, n.cfg.Cluster)
+	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
 		Feed: n.feed, Keys: keys, Members: forFollowers{n},
 		Steady: steady, Wall: func() rescind.Millis { return rescind.MillisOf(n.cfg.Now()) },
@@ -83,10 +83,10 @@ func (n *Node) FollowAddr() string {
 	return n.followers.Addr().String()
 }
 
-// Feed returns the feed that followers of this node read, and the token that programs need
+// Feed returns the feed that followers of this node read, and the tokens that allow programs
 // to read it over HTTP ([rescind/httpapi/feed]). The feed is nil if the node takes no
 // followers.
-func (n *Node) Feed() (feed *follow.Feed, token string) { return n.feed, n.readerToken }
+func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed, n.readerTokens }
 
 func (n *Node) followStats() *stream.Stats {
 	if n.followers == nil {

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
+	"rescind/internal/sharedlog"
 )
 
 // LoadKey reads Config.Key from a file such as the cluster.key that 'rescind keys generate'
@@ -16,11 +18,35 @@ func LoadKey(path string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: load the key: %w", err)
 	}
-	key, ok := keys.Decode(string(text))
-	if !ok {
-		return nil, fmt.Errorf("cluster: load the key: %s does not hold 32 bytes in base64", path)
+	key, err := keys.FromFile(text)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: load the key: %s does not hold one; %w", path, err)
 	}
 	return key, nil
+}
+
+// ring returns the configured keys, or one that everybody knows.
+func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
+
+// sealers returns one for a purpose under each key that the cluster has had, oldest first.
+func (c Config) sealers(purpose string) (all []sharedlog.Sealer, err error) {
+	for _, secret := range c.ring().Secrets {
+		s, err := transport.NewSealer(keys.Derive(secret, purpose), c.Cluster)
+		if err != nil {
+			return nil, fmt.Errorf("prepare the encryption of the %s: %w", purpose, err)
+		}
+		all = append(all, s)
+	}
+	return all, nil
+}
+
+// logKey says which step of a change of the key this node has taken.
+func (n *Node) logKey() {
+	if r := n.cfg.ring(); len(r.Accepted()) > 1 {
+		n.log.Warn("a change of the cluster key is under way, and two keys are accepted", "next_step", r.Due())
+	} else if r.Retired > 0 {
+		n.log.Info("the cluster key has been changed", "retired_keys", r.Retired)
+	}
 }
 
 // SetTransportKeys replaces Config.TransportKeys while the node runs: the first
@@ -33,9 +59,9 @@ func (n *Node) SetTransportKeys(keys [][]byte) error {
 		return errors.New("cluster: the node has no key, and so nothing to rotate")
 	}
 	if len(keys) == 0 {
-		keys = [][]byte{n.cfg.Key}
+		keys = n.cfg.ring().Accepted()
 	}
-	if err := CheckTransportKeys(keys); err != nil {
+	if err := CheckTransportKeys(n.cfg.Key, keys); err != nil {
 		return err
 	}
 	n.setKeys.Lock()
@@ -51,8 +77,11 @@ func (n *Node) SetTransportKeys(keys [][]byte) error {
 	return nil
 }
 
-// CheckTransportKeys returns what is wrong with keys, or nil.
-func CheckTransportKeys(keys [][]byte) error {
+// CheckTransportKeys returns what is wrong with keys beside clusterKey, which is Config.Key, or nil.
+func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
+	if slices.ContainsFunc(keys, Config{Key: clusterKey}.ring().IsRetired) {
+		return errors.New("cluster: a transport key is a retired key of the cluster; rotate the transport keys first")
+	}
 	if len(keys) > transport.MaxKeys {
 		return fmt.Errorf("cluster: there are %d transport keys; use at most %d", len(keys), transport.MaxKeys)
 	}
@@ -74,7 +103,7 @@ func (c Config) transportKeys() [][]byte {
 	if len(c.TransportKeys) > 0 {
 		return c.TransportKeys
 	}
-	return [][]byte{c.secret()}
+	return c.ring().Accepted()
 }
 
 func sealKeys(keys [][]byte) (derived [][32]byte) {

@@ -3,11 +3,16 @@ package cluster
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
+	"time"
 
 	"rescind"
+	"rescind/internal/backup"
+	"rescind/internal/keys"
+	"rescind/internal/store"
 )
 
 func transportKeys(ks ...byte) (keys [][]byte) {
@@ -93,6 +98,7 @@ func TestTransportKeysRefused(t *testing.T) {
 		keys [][]byte
 	}{
 		"without a key": {nil, transportKeys(1)},
+		"retired":       {changed(transportKeys(9)[0], 3), transportKeys(1, 9)},
 		"too short":     {transportKeys(9)[0], [][]byte{{1}}},
 		"twice":         {transportKeys(9)[0], transportKeys(1, 1)},
 		"too many":      {transportKeys(9)[0], transportKeys(1, 2, 3, 4, 5)},
@@ -101,5 +107,77 @@ func TestTransportKeysRefused(t *testing.T) {
 			n.Close()
 			t.Errorf("%s: accepted", name)
 		}
+	}
+}
+
+// changed returns a cluster's key after some steps of its change.
+func changed(key []byte, steps int) []byte {
+	for range steps {
+		key = must(keys.RingOf(key).Step()).Text()
+	}
+	return key
+}
+
+// TestChangedKeyShutsOutTheOldOne: revocations and consumed tokens stay, and the old key is not
+// heard, and neither reads a backup nor makes one that is restored unasked.
+func TestChangedKeyShutsOutTheOldOne(t *testing.T) {
+	t.Parallel()
+	leaked := transportKeys(1)[0]
+	r := newRigWith(t, 1, false, false, func(c *Config) { c.Key = leaked })
+	r.revoke(0, "before", rescind.AckLocal)
+	mustConsume(t, r.nodes[0], oneTimeToken("once"), rescind.Available)
+	r.stop(0)
+	r.cfgs[0].Key = changed(leaked, 3)
+	n := r.start(0)
+	await(t, "ready", n.ready.Load)
+	r.refused("before")
+	refuses(t, n, oneTimeToken("once"), rescind.Available, rescind.ErrConsumed)
+
+	thief := newRigWith(t, 1, false, false, func(c *Config) { c.Key = leaked })
+	file, _ := backedUp(t, n)
+	if _, err := thief.nodes[0].Restore(t.Context(), bytes.NewReader(file)); !errors.Is(err, backup.ErrForged) {
+		t.Errorf("a new backup with the old key: %v", err)
+	}
+	thief.revoke(0, "old", rescind.AckLocal)
+	file, _ = backedUp(t, thief.nodes[0])
+	_, err := n.Restore(t.Context(), bytes.NewReader(file))
+	if v := n.Check(tokenOf("old")); !errors.Is(err, backup.ErrRetired) || v != rescind.Valid {
+		t.Errorf("a backup of the old key: %v, and its token is %v", err, v)
+	}
+	must(n.RestoreRetired(t.Context(), bytes.NewReader(file)))
+	r.refused("old")
+	if n.receive("test", thief.nodes[0].sealer.Seal([]byte("hello"))); n.lastForeign.Load() == 0 {
+		t.Error("a message under the old key is opened")
+	}
+}
+
+// TestChangedKeyAndTheSharedLog: what the old key wrote into the stream before it was retired
+// is read, and what it writes afterwards is not, nor after a restart.
+func TestChangedKeyAndTheSharedLog(t *testing.T) {
+	t.Parallel()
+	leaked := transportKeys(1)[0]
+	r := newLogRig(t, 0, nil)
+	r.nodes, r.cfgs = []*Node{nil}, []Config{{
+		Key: leaked, Logger: quiet, NATS: &NATS{URL: r.nats.ClientURL()}, SharedLog: &SharedLog{MaxBytes: 64 << 20},
+	}}
+	old, written := r.ghost(), uint64(0)
+	must(old.store.Load(t.Context(), 0, func(rescind.Record) {}))
+	write := func(id string) {
+		digest := old.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id})
+		until := rescind.MillisOf(time.Now().Add(time.Hour))
+		written++
+		records := []rescind.Record{{Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: until}}
+		must(0, old.store.Commit(t.Context(), store.Batch{Records: records, Own: written}))
+	}
+	write("before")
+	r.cfgs[0].Key = changed(leaked, 3)
+	n := r.start(0)
+	await(t, "the old key is refused", func() bool { write("probe"); return n.Status().Store.Strangers > 0 })
+	write("after")
+	r.stop(0)
+	n = r.start(0)
+	await(t, "the stream is read", func() bool { return n.view.Load() != nil })
+	if r.refused("before"); n.Check(tokenOf("after")) == rescind.Revoked {
+		t.Error("the retired key has revoked a token")
 	}
 }

@@ -49,9 +49,9 @@ type Node struct {
 	committed chan error
 	readers   readers
 
-	feed        *follow.Feed   // nil: nobody may follow this node
-	followers   *stream.Server // likewise
-	readerToken string         // see Feed
+	feed         *follow.Feed   // nil: nobody may follow this node
+	followers    *stream.Server // likewise
+	readerTokens []string       // see Feed
 
 	ready    atomic.Bool
 	clockOff atomic.Bool // most members being heard contradict this machine's clock
@@ -161,7 +161,8 @@ func Start(cfg Config) (*Node, error) {
 	}
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.policy.Store(cfg.policy())
-	digestKey := keys.OfDigests(cfg.secret(), cfg.Cluster)
+	n.logKey()
+	digestKey := keys.OfDigests(cfg.Key, cfg.Cluster)
 	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
 	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
 		stop()

@@ -10,12 +10,8 @@ import (
 	"strings"
 
 	"rescind/gossip/transport"
-	"rescind/internal/keys"
 	"rescind/internal/loopback"
 )
-
-// secret returns the configured key, or one that everybody knows.
-func (c Config) secret() []byte { return keys.Secret(c.Key) }
 
 // alone reports whether the node is configured to have no peers.
 func (c Config) alone() bool { return c.Gossip == nil && c.NATS == nil }

@@ -176,7 +176,7 @@ func (r *logRig) ghost() *Node {
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	n := &Node{cfg: cfg, log: quiet, set: filter.New(filter.Options{Key: keys.OfDigests(cfg.secret(), "rescind"), Max: 1000})}
+	n := &Node{cfg: cfg, log: quiet, set: filter.New(filter.Options{Key: keys.OfDigests(cfg.Key, "rescind"), Max: 1000})}
 	if err := n.openStore(r.keyCheck()); err != nil {
 		r.t.Fatal(err)
 	}
@@ -186,7 +186,7 @@ func (r *logRig) ghost() *Node {
 
 // keyCheck is what all nodes of the rig have.
 func (r *logRig) keyCheck() [16]byte {
-	return keyCheckOf(keys.OfDigests(r.cfgs[0].secret(), "rescind"))
+	return keyCheckOf(keys.OfDigests(r.cfgs[0].Key, "rescind"))
 }
 
 // TestLogReachesWhomGossipDoesNot: what a node has written before it died without

@@ -99,19 +99,21 @@ func restoreCommand() *cobra.Command {
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
 node of the same cluster, from where they spread. Safe at any time: nothing that
 is known is undone.`}
+	retired := flagsOf(cmd).Bool("allow-retired-key", false,
+		"also take a backup from before a change of cluster.key, which a thief of the old key can forge")
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		c, err := flags.client()
 		if err != nil {
 			return err
 		}
-		return c.restore(ctx, e, e.args[0])
+		return c.restore(ctx, e, e.args[0], *retired)
 	})
 	return cmd
 }
 
 // restore merges a backup into the node.
-func (c *client) restore(ctx context.Context, e env, path string) error {
+func (c *client) restore(ctx context.Context, e env, path string, retired bool) error {
 	in, bar := e.stdin, (*bar)(nil)
 	if path != "-" {
 		f, err := os.Open(path)
@@ -122,7 +124,11 @@ func (c *client) restore(ctx context.Context, e env, path string) error {
 		bar = newBar(e.stderr, f)
 		in = bar.reading(f)
 	}
-	answer, err := c.stream(ctx, http.MethodPost, "/v1/restore", io.NopCloser(in), "application/octet-stream")
+	endpoint := "/v1/restore"
+	if retired {
+		endpoint += "?allow_retired_key=true"
+	}
+	answer, err := c.stream(ctx, http.MethodPost, endpoint, io.NopCloser(in), "application/octet-stream")
 	bar.end()
 	if err != nil {
 		return err

@@ -30,9 +30,10 @@ type keyFile struct {
 
 func keyFiles() []keyFile {
 	return []keyFile{
-		{"cluster.key", "encrypts what nodes send each other, and keys the digests; the same on every node, for the life of the data", 0o600, func(string) ([]byte, error) {
-			return []byte(base64.StdEncoding.EncodeToString(random(32)) + "\n"), nil
-		}},
+		{"cluster.key", "encrypts what nodes send each other, and keys the digests; the same on every member",
+			0o600, func(string) ([]byte, error) {
+				return []byte(base64.StdEncoding.EncodeToString(random(32)) + "\n"), nil
+			}},
 		{"follower.key", "for nodes that follow (follow.key-file); it can't pose as a member", 0o600, func(dir string) ([]byte, error) {
 			keys, err := feedKeys(dir, "rescind")
 			return []byte(keys.FollowerText() + "\n"), err
@@ -75,7 +76,8 @@ func demoJWKS(dir string) ([]byte, error) {
 
 func keysCommand() *cobra.Command {
 	return group("keys", "Make and look after the files with secrets and keys",
-		keysGenerateCommand(), keysRotateCommand(), keysListCommand(), keysTokenCommand(), keysAdminCommand(), keysHashCommand(), keysFollowerCommand())
+		keysGenerateCommand(), keysRotateCommand(), keysListCommand(), keysTokenCommand(), keysAdminCommand(),
+		keysHashCommand(), keysFollowerCommand(), keysClusterCommand())
 }
 
 // keysDir adds the flag that names the folder of 'keys generate'.

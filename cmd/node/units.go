@@ -2,6 +2,7 @@ package main
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"log/slog"
 
@@ -67,8 +68,9 @@ func (f *service) prepareAPI(c *config.Config) (func(), error) {
 // cluster's key, which nobody means, and so is an error.
 func (f *service) prepareTransport(c *config.Config) (func(), error) {
 	keys, err := c.TransportKeys()
-	if err == nil {
-		err = cluster.CheckTransportKeys(keys)
+	if err == nil && keys != nil {
+		key, unread := c.ClusterKey()
+		err = errors.Join(unread, cluster.CheckTransportKeys(key, keys))
 	}
 	if err != nil || c.Cluster.KeyFile == "" {
 		return func() {}, err

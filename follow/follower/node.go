@@ -34,9 +34,9 @@ type Node struct {
 
 	asks chan *question // for the link; it has room, so that callers seldom wait for that alone
 
-	feed        *follow.Feed // nil if this node is not a relay
-	readerToken string
-	followers   *stream.Server // likewise
+	feed         *follow.Feed // nil if this node is not a relay
+	readerTokens []string
+	followers    *stream.Server // likewise
 
 	readyCh chan struct{}
 	alive   context.Context // ends with the node
@@ -128,7 +128,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 			Snapshots: n.cfg.Limits.Snapshots,
 		},
 	)
-	n.readerToken = keys.ReaderToken()
+	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
 		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: clock.Steady,
 		Wall: func() rescind.Millis { return rescind.MillisOf(time.Now()) }, Limits: n.cfg.Limits, Logger: n.cfg.Logger,
@@ -288,9 +288,9 @@ func (n *Node) FollowAddr() string {
 	return n.followers.Addr().String()
 }
 
-// Feed returns the feed that followers of this relay read, and the token that programs need
+// Feed returns the feed that followers of this relay read, and the tokens that allow programs
 // to read it over HTTP. The feed is nil if this node is not a relay.
-func (n *Node) Feed() (feed *follow.Feed, token string) { return n.feed, n.readerToken }
+func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed, n.readerTokens }
 
 // Close ends the node and returns when everything has ended. It may be called again.
 func (n *Node) Close() (err error) {

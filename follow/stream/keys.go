@@ -2,7 +2,9 @@ package stream
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/ed25519"
+	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
@@ -29,17 +31,26 @@ type Keys struct {
 	child  [ed25519.SeedSize]byte
 	parent ed25519.PublicKey // of all parents of the cluster
 	own    []byte            // its seed; nil: this node can't be a parent
+
+	// also are the keys that a parent accepts beside these while the cluster's key is changed.
+	also []Keys
 }
 
-// DeriveKeys returns the keys of a cluster, for followers, relays and members.
-func DeriveKeys(secret []byte, cluster string) Keys {
-	own := keys.Derive(secret, "feed parent of "+cluster)
-	return Keys{
-		Digests: keys.OfDigests(secret, cluster),
-		child:   keys.Derive(secret, "feed child of "+cluster),
-		parent:  ed25519.NewKeyFromSeed(own[:]).Public().(ed25519.PublicKey),
-		own:     own[:],
+// DeriveKeys returns the keys of a cluster, for followers, relays and members. key is
+// cluster.Config.Key.
+func DeriveKeys(key []byte, cluster string) Keys {
+	var all []Keys
+	for _, secret := range keys.RingOf(key).Accepted() {
+		own := keys.Derive(secret, "feed parent of "+cluster)
+		all = append(all, Keys{
+			Digests: keys.OfDigests(key, cluster),
+			child:   keys.Derive(secret, "feed child of "+cluster),
+			parent:  ed25519.NewKeyFromSeed(own[:]).Public().(ed25519.PublicKey),
+			own:     own[:],
+		})
 	}
+	all[0].also = all[1:]
+	return all[0]
 }
 
 // FollowerText returns what ParseKeys reads, for nodes that only follow.
@@ -52,18 +63,36 @@ func (k Keys) RelayText() string {
 	if k.own == nil {
 		return ""
 	}
-	return relayPrefix + base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.own}, nil))
+	text := relayPrefix + base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.own}, nil))
+	for _, other := range k.also {
+		text += "\n" + other.RelayText()
+	}
+	return text
 }
 
-// ReaderToken returns what programs show that read the feed over HTTP. It tells nothing of
-// the keys.
-func (k Keys) ReaderToken() string {
-	token := keys.Derive(k.child[:], "feed reader")
-	return base64.RawURLEncoding.EncodeToString(token[:])
+// ReaderTokens returns what programs may show that read the feed over HTTP: one token, and a
+// second while the cluster's key is changed. They tell nothing of the keys.
+func (k Keys) ReaderTokens() (tokens []string) {
+	for _, k := range append([]Keys{k}, k.also...) {
+		token := keys.Derive(k.child[:], "feed reader")
+		tokens = append(tokens, base64.RawURLEncoding.EncodeToString(token[:]))
+	}
+	return tokens
 }
 
 // ParseKeys reads FollowerText or RelayText. The error repeats nothing of it.
 func ParseKeys(text string) (Keys, error) {
+	first, second, two := strings.Cut(text, "\n"+relayPrefix)
+	if !two || strings.TrimSpace(first) == "" {
+		return parseKey(text)
+	}
+	k, err := parseKey(first)
+	other, otherErr := parseKey(relayPrefix + second)
+	k.also = []Keys{other}
+	return k, cmp.Or(err, otherErr)
+}
+
+func parseKey(text string) (Keys, error) {
 	text = strings.TrimSpace(text)
 	encoded, relay := strings.CutPrefix(text, relayPrefix)
 	if !relay {
@@ -118,11 +147,35 @@ func settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
 	}, nil
 }
 
-func (k Keys) asChild() (*tls.Config, error) { return settings(k.child[:], k.parent) }
+// serverName tells a parent that has two keys which one the child expects.
+func (k Keys) serverName() string {
+	sum := sha256.Sum256(k.parent)
+	return fmt.Sprintf("%x.rescind.invalid", sum[:8])
+}
+
+func (k Keys) asChild() (*tls.Config, error) {
+	own, err := settings(k.child[:], k.parent)
+	if err != nil {
+		return nil, err
+	}
+	own.ServerName = k.serverName()
+	return own, nil
+}
 
 func (k Keys) asParent() (*tls.Config, error) {
 	if k.own == nil {
 		return nil, errors.New("with a follower's key nobody can follow this node; 'rescind keys follower --relay' makes one for relays")
 	}
-	return settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
+	own, err := settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
+	if err != nil {
+		return nil, err
+	}
+	others := map[string]*tls.Config{}
+	for _, other := range k.also {
+		if others[other.serverName()], err = other.asParent(); err != nil {
+			return nil, err
+		}
+	}
+	own.GetConfigForClient = func(h *tls.ClientHelloInfo) (*tls.Config, error) { return others[h.ServerName], nil }
+	return own, nil
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/gossip"
+	"rescind/internal/keys"
 	"rescind/internal/layout"
 )
 
@@ -164,6 +166,28 @@ func TestOnlyTheKeysOfTheClusterCount(t *testing.T) {
 	}
 	if _, err := ParseKeys("x" + DeriveKeys(secret, "c").FollowerText()); err == nil {
 		t.Error("something else is read as a key")
+	}
+}
+
+// TestFollowersWhileTheKeyChanges: a parent takes followers and readers of both keys, until the
+// old one is retired.
+func TestFollowersWhileTheKeyChanges(t *testing.T) {
+	added, _ := keys.RingOf(secret).Step()
+	used, _ := added.Step()
+	retired, _ := used.Step()
+	for step, ring := range []keys.Ring{added, used, retired} {
+		relay, err := ParseKeys(DeriveKeys(ring.Text(), "c").RelayText())
+		if err != nil {
+			t.Fatal(err)
+		}
+		s := newSite(t, func(c *ServerConfig) { c.Keys = relay })
+		for old, k := range map[bool]Keys{true: DeriveKeys(secret, "c"), false: DeriveKeys(used.Text(), "c")} {
+			_, _, err := connect(t, s.server.Addr().String(), k.FollowerText())
+			reads := slices.Contains(relay.ReaderTokens(), k.ReaderTokens()[0])
+			if want := !old || ring.Retired == 0; (err == nil) != want || reads != want || k.Digests != relay.Digests {
+				t.Errorf("step %d, old key %t: connects with %v, reads %t", step+1, old, err, reads)
+			}
+		}
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 type Archive interface {
 	Backup(ctx context.Context, w io.Writer) (records int, err error)
 	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
+	RestoreRetired(ctx context.Context, r io.Reader) (cluster.Restored, error)
 }
 
 const (
@@ -63,12 +64,18 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	control := http.NewResponseController(w)
-	done, err := archive.Restore(r.Context(), slowReader{r.Body, control})
+	restore, retired := archive.Restore, r.URL.Query().Get("allow_retired_key") == "true"
+	if retired {
+		restore = archive.RestoreRetired
+	}
+	done, err := restore(r.Context(), slowReader{r.Body, control})
 	control.SetWriteDeadline(time.Now().Add(bulkIdle))
 	if err != nil {
 		return refusedBackup(err)
 	}
-	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "restored a backup", slog.String("endpoint", BackupPath), slog.String("caller", access.CallerOf(r)), slog.Int("revocations", done.Records))
+	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "restored a backup", slog.String("endpoint", BackupPath),
+		slog.String("caller", access.CallerOf(r)), slog.Int("revocations", done.Records),
+		slog.Bool("allow_retired_key", retired))
 	wire.Write(w, http.StatusOK, restoredJSON{done.Taken, done.Records, done.Lapsed})
 	return nil
 }
@@ -81,6 +88,9 @@ type restoredJSON struct {
 
 // refusedBackup tells a file that is wrong from a node that can't take it.
 func refusedBackup(err error) error {
+	if errors.Is(err, backup.ErrRetired) {
+		return &problem.Error{Kind: problem.Malformed, Detail: backup.ErrRetired.Error()}
+	}
 	for _, wrong := range []error{backup.ErrFormat, backup.ErrOtherCluster, backup.ErrTruncated, backup.ErrForged} {
 		if errors.Is(err, wrong) {
 			return &problem.Error{Kind: problem.Malformed, Detail: wrong.Error() + "; what came before that is authentic and has been merged, which is harmless"}

@@ -15,6 +15,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"time"
 
@@ -54,20 +55,20 @@ const (
 
 // Node is a node that can be followed; *cluster.Node and *follower.Node are.
 type Node interface {
-	// Feed returns the node's feed and the token that readers need, or nil if the node
+	// Feed returns the node's feed and the tokens that readers may show, or nil if the node
 	// takes no followers.
-	Feed() (feed *follow.Feed, token string)
+	Feed() (feed *follow.Feed, tokens []string)
 }
 
 // Serve answers GET /v1/feed?after=&wait= for n. Once closing is done, a reader that waits
 // is answered at once, and goes on elsewhere.
 func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Context) {
-	feed, secret := n.Feed()
+	feed, secrets := n.Feed()
 	if feed == nil {
 		problem.NotHere.Write(w, "nobody may follow this node; set follow.listen")
 		return
 	}
-	if !allowed(r, secret) {
+	if !slices.ContainsFunc(secrets, func(secret string) bool { return allowed(r, secret) }) {
 		w.Header().Set("WWW-Authenticate", `Bearer realm="rescind feed"`)
 		problem.Feed.Write(w, problem.Feed.Detail)
 		return

@@ -23,7 +23,7 @@ type node struct {
 
 const secret = "the-readers-token"
 
-func (n *node) Feed() (*follow.Feed, string) { return n.feed, secret }
+func (n *node) Feed() (*follow.Feed, []string) { return n.feed, []string{"of-the-other-key", secret} }
 
 func newNode(told follow.Told) *node {
 	n := &node{set: filter.New(filter.Options{Key: [32]byte{1}})}

@@ -41,11 +41,15 @@ var (
 	// nothing here.
 	ErrOtherCluster = errors.New("the backup is of another cluster name or cluster key")
 
+	// ErrRetired is for a Sealer to return: the file opens with a key that others may have.
+	ErrRetired = errors.New("the backup was made with a retired cluster key; " +
+		"if you know where it comes from, restore it with --allow-retired-key")
+
 	// ErrTruncated: the file ends before its end.
 	ErrTruncated = errors.New("the backup is cut off")
 
 	// ErrForged: it is not what was written.
-	ErrForged = errors.New("the backup is damaged or forged")
+	ErrForged = errors.New("the backup is damaged or forged, or was made with a later cluster key")
 )
 
 // Sealer encrypts and authenticates.
@@ -177,6 +181,9 @@ func readFrame(in io.Reader, sealer Sealer, name []byte, number uint64) (kind by
 		return 0, nil, cut(err)
 	}
 	plain, err := sealer.Open(sealed)
+	if errors.Is(err, ErrRetired) {
+		return 0, nil, err
+	}
 	if err != nil || len(plain) < frameHead || !bytes.Equal(plain[:nameSize], name) || binary.BigEndian.Uint64(plain[nameSize:]) != number {
 		return 0, nil, ErrForged
 	}

@@ -19,10 +19,10 @@ func Derive(secret []byte, purpose string) [32]byte {
 	return [32]byte(key)
 }
 
-// OfDigests derives the key of a cluster's digests. The number changes with what filter
-// makes of it, and what was stored before is refused.
-func OfDigests(secret []byte, cluster string) [32]byte {
-	return Derive(secret, "digest 4 of "+cluster)
+// OfDigests derives the key of a cluster's digests from the first secret of RingOf(key). The
+// number changes with what filter makes of it, and what was stored before is refused.
+func OfDigests(key []byte, cluster string) [32]byte {
+	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
 }
 
 // Secret returns key, or where there is none one that everybody knows, with which

@@ -145,7 +145,7 @@ func (l *Log) split(records []rescind.Record) (parts []part) {
 // message to the stream, which keeps it once.
 func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() error) error {
 	e := entry{origin: l.identity.Origin, at: cmp.Or(p.at, store.Position{Epoch: l.identity.Epoch}), number: p.number, records: p.records}
-	m := &nats.Msg{Subject: s.bucketSubject(p.bucket), Data: l.cfg.Sealer.Seal(e.append(nil))}
+	m := &nats.Msg{Subject: s.bucketSubject(p.bucket), Data: l.cfg.Keys[l.cfg.Current].Seal(e.append(nil))}
 	id := newID()
 	return l.persuade(ctx, allowed, func(ctx context.Context) error {
 		if err := l.room(ctx, s, len(m.Data)); err != nil {

@@ -66,7 +66,7 @@ func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.written.forget(l.reader.lapsing())
 	m.written = l.written.tallies()
 	l.writing.Unlock()
-	return l.cfg.Sealer.Seal(m.append(nil))
+	return l.cfg.Keys[l.cfg.Current].Seal(m.append(nil))
 }
 
 // removeMarks removes the marks of a subject from before message seq. Where it
@@ -93,6 +93,9 @@ func (l *Log) writeMarks(ctx context.Context) {
 		}
 		s, now := l.stream.Load(), l.cfg.Steady()
 		_, err := l.mark(ctx, s, l.reader.sending(now))
+		if err == nil {
+			err = l.giveNotice(ctx, s)
+		}
 		if err == nil {
 			well = now
 			l.trouble.set(&l.trouble.rest, nil)

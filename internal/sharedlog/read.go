@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -35,7 +36,8 @@ const (
 
 // reader is how far the stream has been read, and what that has shown.
 type reader struct {
-	next uint64 // the first number in the stream that has not been read
+	next    uint64       // the first number in the stream that has not been read
+	retired atomic.Int64 // how many keys are retired at that place
 
 	mu         sync.Mutex                // guards the fields below
 	positions  map[uint64]store.Position // of the origins whose last mark agrees with what was read
@@ -68,6 +70,7 @@ func (r *reader) reset(recovering bool) {
 	defer r.mu.Unlock()
 	r.recovering = recovering
 	r.next = 1
+	r.retired.Store(0)
 	r.positions, r.origins, r.seen = map[uint64]store.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
 	r.claim, r.claimAt, r.earlier = 0, 0, 0
 }
@@ -393,6 +396,10 @@ func (l *Log) take(s *stream, m jetstream.Msg, seq uint64, at rescind.Millis, ha
 	if text, records := strings.CutPrefix(kind, "r."); records {
 		return l.takeRecords(m, text, seq, handle)
 	}
+	if kind == noticeSubject {
+		l.takeNotice(s, m)
+		return handle(seq, entry{})
+	}
 	mark, err := l.markIn(s, m)
 	switch {
 	case err != nil:
@@ -470,7 +477,7 @@ func (l *Log) consume(ctx context.Context, s *stream) (messages jetstream.Messag
 
 // entryIn returns the records in m.
 func (l *Log) entryIn(m jetstream.Msg) (entry, error) {
-	plain, err := l.cfg.Sealer.Open(m.Data())
+	plain, _, err := l.unseal(m)
 	if err != nil {
 		return entry{}, err
 	}
@@ -479,7 +486,7 @@ func (l *Log) entryIn(m jetstream.Msg) (entry, error) {
 
 // markIn returns the mark in m.
 func (l *Log) markIn(s *stream, m jetstream.Msg) (mark, error) {
-	plain, err := l.cfg.Sealer.Open(m.Data())
+	plain, _, err := l.unseal(m)
 	if err != nil {
 		return mark{}, err
 	}

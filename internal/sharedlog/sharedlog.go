@@ -71,7 +71,11 @@ type Config struct {
 	// KeyCheck is that of store.Options.
 	KeyCheck [16]byte
 
-	Sealer Sealer               // required
+	// Keys are all that the cluster has had, oldest first; one is required. Keys[Current] seals.
+	// The first Retired of them open only what was written before they were retired.
+	Keys             []Sealer
+	Current, Retired int
+
 	Steady func() time.Duration // a clock that counts suspended time; required
 
 	// MarkEvery is how often a mark is written. 0 means DefaultMarkEvery.

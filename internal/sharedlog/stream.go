@@ -22,6 +22,7 @@ import (
 //	rescind.CLUSTER.log.ID.r.BUCKET   records that expire in that bucket
 //	rescind.CLUSTER.log.ID.m.ORIGIN   the latest marks of a node
 //	rescind.CLUSTER.log.ID.w          who writes back what the stream has lost
+//	rescind.CLUSTER.log.ID.k          notices that keys are retired
 //
 // where ID is random. A node that knows an ID can't write into another stream of
 // the same name.

@@ -26,16 +26,16 @@ func readFile(path string) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(f, maxFile+1))
 }
 
-// ClusterKey reads cluster.key-file. It returns nil if none is set, else 32
-// bytes. Errors never repeat the content.
+// ClusterKey reads cluster.key-file. It returns nil if none is set, else what
+// cluster.Config.Key takes. Errors never repeat the content.
 func (c *Config) ClusterKey() ([]byte, error) {
 	b, err := c.secret("cluster.key-file", c.Cluster.KeyFile)
 	if b == nil || err != nil {
 		return nil, err
 	}
-	key, ok := keys.Decode(string(b))
-	if !ok {
-		return nil, fmt.Errorf("cluster.key-file: %s does not hold a key; it must be 32 bytes in base64, as `rescind keys generate` makes them", c.Cluster.KeyFile)
+	key, err := keys.FromFile(b)
+	if err != nil {
+		return nil, fmt.Errorf("cluster.key-file: %s does not hold a key; %w", c.Cluster.KeyFile, err)
 	}
 	return key, nil
 }

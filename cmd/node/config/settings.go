@@ -43,7 +43,8 @@ func table() []setting {
 		row("cluster.name", "rescind", text(func(c *Config) *string { return &c.Cluster.Name }, clusterName),
 			"name that all members share: 1 to 64 letters, digits, - and _"),
 		row("cluster.key-file", "", text(func(c *Config) *string { return &c.Cluster.KeyFile }, anyText),
-			"file with the cluster's key, 32 bytes in base64; without it only loopback addresses are allowed").own(),
+			"file with the cluster's key, 32 bytes in base64 until `rescind keys cluster` changes it; "+
+				"without it only loopback addresses are allowed").own(),
 		row("cluster.transport-keys-file", "",
 			text(func(c *Config) *string { return &c.Cluster.TransportKeysFile }, anyText),
 			"file with the keys that encrypt messages between nodes, one a line, each like the cluster's key: the "+
