@@ -1,6 +1,9 @@
 package rescind
 
-import "errors"
+import (
+	"errors"
+	"fmt"
+)
 
 // Errors that callers can tell apart with errors.Is.
 var (
@@ -18,6 +21,10 @@ var (
 	// ErrUnavailable: the store of revocations does not answer, or has failed, so
 	// that nothing can be made durable. Trying again is harmless.
 	ErrUnavailable = errors.New("the store of revocations does not answer")
+
+	// ErrPending is the ErrUnavailable of a follower that reaches no member: the revocation
+	// is applied there, and is sent on later unless the process ends first.
+	ErrPending = fmt.Errorf("%w: no member has answered", ErrUnavailable)
 
 	// ErrClosed: the node is leaving or closed and takes no new revocations.
 	ErrClosed = errors.New("node closed")

@@ -39,12 +39,12 @@ func (c *client) revokeFile(ctx context.Context, e env, path string, query url.V
 
 // printResults returns an error unless the answer is complete and no line failed.
 func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
-	lines, unconfirmed := bufio.NewScanner(answers), 0
+	lines, unconfirmed, pending := bufio.NewScanner(answers), 0, 0
 	for lines.Scan() {
 		var v struct {
 			Line, Status, Lines, Accepted, Failed int
 			Done                                  bool
-			Problem                               struct{ Title, Detail string }
+			Problem                               struct{ Type, Title, Detail string }
 		}
 		if err := decodeAnswer(lines.Bytes(), &v); err != nil {
 			return errors.New("what the node answers can't be read")
@@ -54,9 +54,12 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 		}
 		if v.Status == http.StatusAccepted {
 			unconfirmed++
+		} else if v.Problem.Type == typePending {
+			pending++
 		}
 		switch {
 		case v.Line == 0:
+			v.Accepted, v.Failed, unconfirmed = v.Accepted+pending, v.Failed-pending, unconfirmed+pending
 			fmt.Fprintf(e.stderr, "%d lines, %d revoked, %d failed\n", v.Lines, v.Accepted, v.Failed)
 			switch {
 			case !v.Done || v.Failed > 0:

@@ -62,7 +62,7 @@ func doubts(cfg *config.Config) []string {
 	if len(cfg.Tokens.Issuers) == 0 && cfg.Issuer.URL == "" {
 		found = append(found, "tokens.issuers is empty: every token is refused")
 	}
-	if cfg.Gossip.Bind == "" && cfg.NATS.URL == "" && cfg.NATS.Embedded == "" {
+	if cfg.Gossip.Bind == "" && cfg.NATS.URL == "" && cfg.NATS.Embedded == "" && len(cfg.Follow.Parents) == 0 {
 		found = append(
 			found,
 			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other",

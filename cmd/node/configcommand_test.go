@@ -87,6 +87,7 @@ func TestConfigCheckWarns(t *testing.T) {
 		want []string
 	}{
 		{0o600, good, nil},
+		{0o600, []string{"--config", file, "--cluster.follow", "127.0.0.1:1", "--admin.token-file", secret}, nil},
 		{0o644, good, []string{"admin.token-file: every user", "tokens.issuers[0].hs256-secret-file: every user"}},
 		{0o600, nil, []string{"tokens.issuers is empty", "neither gossip.join nor nats.url", "admin.token-file is not set"}},
 	} {

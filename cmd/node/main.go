@@ -29,7 +29,8 @@ const (
 	exitUnreachable = 3
 	// For `check`, the node cannot know, because it is stale or not ready. For `status --check`, its state is critical.
 	exitStale = 4
-	// The revocation stands and keeps spreading, but fewer nodes confirmed it in time than `--ack` asks for.
+	// The revocation stands and keeps spreading, but fewer nodes confirmed it in time than `--ack` asks for. Or a
+	// follower that reaches no member has applied it, and keeps it in memory for later.
 	exitUnconfirmed = 5
 )
 

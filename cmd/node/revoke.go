@@ -169,6 +169,10 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 		return err
 	}
 	if status != http.StatusCreated && status != http.StatusAccepted {
+		var p struct{ Type string }
+		if decodeAnswer(answer, &p) == nil && p.Type == typePending {
+			return &exitError{exitUnconfirmed, problemOf(status, answer)}
+		}
 		return problemOf(status, answer)
 	}
 	var receipt receiptView
@@ -188,3 +192,6 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	}
 	return err
 }
+
+// typePending is the problem type of a revocation that a follower has applied and keeps for later.
+const typePending = "urn:rescind:problem:pending"

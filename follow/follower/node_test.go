@@ -220,7 +220,7 @@ func TestFollowerChangesParent(t *testing.T) {
 	await(t, "it says that it falls behind", func() bool { return !n.FreshWithin(300 * time.Millisecond) })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if _, err := n.Revoke(ctx, revocation("alone"), rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
+	if _, err := n.Revoke(ctx, revocation("alone"), rescind.AckLocal); !errors.Is(err, rescind.ErrPending) {
 		t.Errorf("revoked without a member: %v", err)
 	}
 	if n.Check(tokenOf("alone")) != rescind.Revoked || n.Check(tokenOf("live")) != rescind.Valid {

@@ -19,7 +19,7 @@ const memberWait = 5 * time.Second
 //
 // Errors: *rescind.InvalidError; rescind.ErrUnconfirmed, beside a receipt, where too few
 // members have acknowledged in time; and those of the member's Revoke. It matches
-// rescind.ErrUnavailable where no member has answered: then the revocation is in force
+// rescind.ErrPending where no member has answered: then the revocation is in force
 // here, and is asked for again until a member has it, for as long as this process runs.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	if err := n.accepting(); err != nil {
@@ -54,12 +54,11 @@ func (n *Node) write(ctx context.Context, q *question) (rescind.Receipt, error) 
 	defer cancel()
 	q.write.Wait = wait
 	r, err := n.ask(ctx, q)
-	if err != nil {
-		return rescind.Receipt{}, fmt.Errorf(
-			"%w: no member has answered%s; the revocation is in force where it was asked for, and goes to the members as soon as one is reached",
-			rescind.ErrUnavailable,
-			n.why(),
-		)
+	if err != nil && n.alive.Err() != nil {
+		return rescind.Receipt{}, fmt.Errorf("%w: closed before a member had answered", rescind.ErrUnavailable)
+	} else if err != nil {
+		return rescind.Receipt{}, fmt.Errorf("%w%s; the revocation is in force where it was asked for, "+
+			"and goes to the members as soon as one is reached", rescind.ErrPending, n.why())
 	}
 	return r.Results()
 }

@@ -197,6 +197,9 @@ var (
 		"the node is leaving; ask another one")
 	Isolated = passing("isolated", "Node isolated from its peers", 5*time.Second,
 		"the node has heard from no peer for too long and is configured to refuse revocations then")
+	Pending = passing("pending", "No member is reachable", 5*time.Second,
+		"no member has answered; this follower has applied the revocation and sends it on later, "+
+			"unless it ends first: sending it again is harmless")
 	Unstored = passing("unavailable", "Store of revocations does not answer", 5*time.Second,
 		"the store of revocations does not answer, or has failed; the revocation is in force where it has arrived, but not durable: send it again")
 	Timeout = passing("not-accepted-in-time", "Not accepted in time", time.Second,
@@ -231,6 +234,7 @@ func Kinds() []Kind {
 		Target, StreamExists,
 		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
-		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, NotReady, Closing, Isolated, Unstored, Timeout, Unconfirmed, Unexpected,
+		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, NotReady, Closing, Isolated,
+		Pending, Unstored, Timeout, Unconfirmed, Unexpected,
 	}
 }

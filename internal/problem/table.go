@@ -36,6 +36,7 @@ var table = []row{
 	{rescind.ErrFull, Full},
 	{rescind.ErrClosed, Closing},
 	{rescind.ErrIsolated, Isolated},
+	{rescind.ErrPending, Pending},
 	{rescind.ErrUnavailable, Unstored},
 	{ErrNotReady, CannotKnow},
 	{rescind.ErrNotReady, NotReady},
