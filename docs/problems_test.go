@@ -48,6 +48,7 @@ var meanings = map[string]string{
 	"stream-exists":          "The receiver of security events already has a stream.",
 	"superseded":             "The user was logged out after authenticating.",
 	"too-many-requests":      "The caller has exceeded a [rate limit](limits.md#rates).",
+	"pending":                "A follower reaches no member. It enforces the revocation and sends it on later.",
 	"unavailable":            "The store does not work. The revocation is enforced but not durable, so send it again.",
 	"unconfirmed":            "The revocation stands, but too few nodes confirmed it. Only embedders send this type.",
 	"undecided":              "The node could not decide whether this is the first use. The token may be consumed.",

@@ -108,7 +108,7 @@ type memberJSON struct {
 	State       string   `json:"state"`
 	StalenessMS *float64 `json:"staleness_ms"`
 	LastHeardMS float64  `json:"last_heard_ms"`
-	Protocol    int      `json:"protocol,omitempty"`
+	Protocol    int      `json:"protocol,omitzero"`
 	Behind      uint64   `json:"behind"`
 	Unacked     uint64   `json:"unacked"`
 

@@ -28,7 +28,8 @@ func TestGoldenOutbox(t *testing.T) {
 				t.Errorf("%d events wait, want 1", len(sets))
 			}
 			for jti, raw := range sets {
-				if c := plainClaims(t, raw); c.SubID.Sub != "alice" || c.Txn != "t1" || c.Jti != jti || len(c.Events) != 1 {
+				c := plainClaims(t, raw)
+				if c.SubID.Sub != "alice" || c.Txn != "t1" || c.Jti != jti || len(c.Events) != 1 {
 					t.Errorf("the event is delivered as %+v", c)
 				}
 			}

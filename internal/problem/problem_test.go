@@ -25,8 +25,10 @@ import (
 var sentinels = map[string]error{
 	"rescind.ErrFull": rescind.ErrFull, "rescind.ErrStoreFull": rescind.ErrStoreFull,
 	"rescind.ErrNotReady": rescind.ErrNotReady, "rescind.ErrUnavailable": rescind.ErrUnavailable,
-	"rescind.ErrClosed": rescind.ErrClosed, "rescind.ErrIsolated": rescind.ErrIsolated, "rescind.ErrUnconfirmed": rescind.ErrUnconfirmed,
-	"rescind.ErrBehind": rescind.ErrBehind, "rescind.ErrConsumed": rescind.ErrConsumed, "rescind.ErrRevoked": rescind.ErrRevoked,
+	"rescind.ErrPending": rescind.ErrPending,
+	"rescind.ErrClosed":  rescind.ErrClosed, "rescind.ErrIsolated": rescind.ErrIsolated,
+	"rescind.ErrUnconfirmed": rescind.ErrUnconfirmed,
+	"rescind.ErrBehind":      rescind.ErrBehind, "rescind.ErrConsumed": rescind.ErrConsumed, "rescind.ErrRevoked": rescind.ErrRevoked,
 	"rescind.ErrStale": rescind.ErrStale, "rescind.ErrUndecided": rescind.ErrUndecided, "rescind.ErrStrictOff": rescind.ErrStrictOff,
 	"rescind.ErrBusy": rescind.ErrBusy,
 

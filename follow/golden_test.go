@@ -1,0 +1,26 @@
+package follow
+
+import (
+	"testing"
+
+	"rescind/internal/golden"
+)
+
+// TestGoldenFrames: each version that is spoken has its recorded frames, which
+// TestFramesAreReadAsWritten reads.
+func TestGoldenFrames(t *testing.T) {
+	if OldestVersion > Version-1 {
+		t.Errorf("version %d is no longer spoken, so followers can't be upgraded one by one", Version-1)
+	}
+	kindsOf := [Version + 1]int{1: 11, 2: 15} // how many of someFrames each version has
+	if kindsOf[Version] != len(someFrames) {
+		t.Errorf("there are %d kinds of frames: a new one needs a new version", len(someFrames))
+	}
+	for v := OldestVersion; v <= Version; v++ {
+		var wire [][]byte
+		for _, f := range someFrames[:kindsOf[v]] {
+			wire = append(wire, Append(nil, f))
+		}
+		golden.Wire(t, v, wire)
+	}
+}
