@@ -41,6 +41,12 @@ var ofInterfaces = []string{
 // ofRevoking are what revokes for whoever asks by HTTP.
 var ofRevoking = []string{"rescind/internal/logout", "rescind/httpapi/access", "rescind/httpapi/wire", "rescind/httpapi/revoke"}
 
+// ofMeasuring are what the bench measures and reports with. They know nothing of Rescind.
+var ofMeasuring = []string{
+	"rescind/bench/internal/ids", "rescind/bench/internal/pace", "rescind/bench/internal/progress",
+	"rescind/bench/internal/report", "rescind/bench/internal/stats", "rescind/internal/process",
+}
+
 // mayImport says which of the module's packages each may reach, directly or
 // through others. What is not named here may reach none.
 var mayImport = map[string][]string{
@@ -88,26 +94,26 @@ var mayImport = map[string][]string{
 	"rescind/cmd/node/tracing":           {},
 	"rescind/cmd/node":                   {"*"},
 	"rescind/bench":                      {"*"},
-	"rescind/bench/internal/sets":        {"rescind", "rescind/bench/internal/ids", "rescind/bench/internal/progress", "rescind/bench/internal/report", "rescind/bench/internal/stats", "rescind/filter"},
-	"rescind/bench/internal/verify":      slices.Concat(ofTokens, []string{"rescind/bench/internal/apitoken", "rescind/bench/internal/ids", "rescind/bench/internal/progress", "rescind/bench/internal/report", "rescind/bench/internal/stats", "rescind/filter"}),
+	"rescind/bench/internal/sets":        slices.Concat(ofMeasuring, []string{"rescind", "rescind/filter"}),
+	"rescind/bench/internal/verify":      {"*"},
 	"rescind/bench/internal/compare":     {"*"},
 	"rescind/bench/internal/consume":     {"*"},
 	"rescind/bench/internal/load":        {"*"},
-	"rescind/bench/internal/front":       {"*"},
+	"rescind/bench/internal/fixture":     {"*"},
 	"rescind/bench/internal/followers":   {"*"},
-	"rescind/bench/internal/faults":      {"rescind", "rescind/bench/internal/apitoken", "rescind/bench/internal/ids", "rescind/bench/internal/lag", "rescind/bench/internal/oracle", "rescind/bench/internal/pace", "rescind/internal/process", "rescind/bench/internal/progress", "rescind/bench/internal/report", "rescind/bench/internal/stats", "rescind/gossip/transport/embedded", "rescind/internal/netns"},
+	"rescind/bench/internal/faults":      {"*"},
 	"rescind/bench/internal/propagation": {"*"},
 	"rescind/bench/internal/regions":     {"*"},
 	"rescind/bench/internal/simulate":    {"*"},
 	"rescind/bench/internal/window":      {"*"},
-	"rescind/bench/internal/remote":      {"rescind"},
-	"rescind/bench/internal/apitoken":    {"rescind", "rescind/bench/internal/ids"},
+	"rescind/bench/internal/remote":      slices.Concat(ofIssuers, []string{"rescind/internal/process"}),
+	"rescind/bench/internal/apitoken":    slices.Concat(ofTokens, ofMeasuring),
 	"rescind/bench/internal/ids":         {},
 	"rescind/bench/internal/pace":        {},
-	"rescind/bench/internal/stats":       {"rescind/bench/internal/progress", "rescind/bench/internal/report"},
-	"rescind/bench/internal/link":        {},
-	"rescind/bench/internal/progress":    {},
-	"rescind/bench/internal/report":      {"rescind/bench/internal/progress"},
+	"rescind/bench/internal/stats":       ofMeasuring,
+	"rescind/internal/link":              {},
+	"rescind/bench/internal/progress":    {"rescind/bench/internal/pace"},
+	"rescind/bench/internal/report":      {"rescind/bench/internal/pace", "rescind/bench/internal/progress"},
 	"rescind/bench/internal/lag":         {},
 	"rescind/bench/internal/oracle":      {},
 	"rescind/internal/process":           {},
@@ -130,7 +136,7 @@ var mayImport = map[string][]string{
 	"rescind/internal/backup":          {"rescind"},
 	"rescind/internal/logout":          {"rescind", "rescind/internal/problem"},
 	"rescind/internal/natslink":        {},
-	"rescind/internal/natstest":        {},
+	"rescind/internal/natstest":        {"rescind/internal/link"},
 	"rescind/internal/prooftest":       {},
 	"rescind/internal/problem":         {"rescind"},
 	"rescind/internal/onetime":         {"rescind", "rescind/internal/natslink"},

@@ -1,24 +1,18 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
+	"strings"
 	"time"
 
 	"rescind/bench/internal/report"
 )
-
-// readingOrder is that of the page: what matters most comes first. Commands
-// that are not named come last.
-var readingOrder = []string{"propagation", "regions", "compare", "load", "faults", "check", "memory", "verify", "simulate"}
 
 // runAll runs the other commands, each in a process of its own, so that none
 // finds another's garbage, settings of the runtime or open connections.
@@ -38,14 +32,14 @@ func runAll(ctx context.Context, args []string, r *report.Result) error {
 	}
 	defer os.RemoveAll(dir)
 	r.Title = "Everything"
-	r.Settings("quick", *quick)
 	names, began := parts(*quick), time.Now()
 	var failures error
 	for i, name := range names {
-		fmt.Fprintf(os.Stderr, "\nbench %s (%d of %d, after %v)\n\n", name, i+1, len(names), time.Since(began).Round(time.Second))
+		fmt.Fprintf(os.Stderr, "\nbench %s (%d of %d, after %v)\n\n",
+			name, i+1, len(names), time.Since(began).Round(time.Second))
 		var flags []string
 		if *quick {
-			flags = commands()[name].quick
+			flags = []string{"--quick"}
 		}
 		part, err := runPart(ctx, self, dir, name, flags)
 		if err != nil {
@@ -59,25 +53,19 @@ func runAll(ctx context.Context, args []string, r *report.Result) error {
 			return ctx.Err()
 		}
 	}
-	fmt.Fprintf(os.Stderr, "\n%d of %d commands in %v\n", len(r.Parts), len(names), time.Since(began).Round(time.Second))
+	fmt.Fprintf(os.Stderr, "\n%d of %d commands in %v\n",
+		len(r.Parts), len(names), time.Since(began).Round(time.Second))
 	return failures
 }
 
 // parts returns the names of the commands of which the page consists.
-func parts(quick bool) []string {
-	all := commands()
-	names := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(n string) bool { return all[n].quick == nil || quick && all[n].long })
-	slices.SortFunc(names, func(a, b string) int {
-		return cmp.Or(cmp.Compare(place(a), place(b)), cmp.Compare(a, b))
-	})
-	return names
-}
-
-func place(name string) int {
-	if i := slices.Index(readingOrder, name); i >= 0 {
-		return i
+func parts(quick bool) (names []string) {
+	for _, c := range commands() {
+		if c.part == always || c.part == inFull && !quick {
+			names = append(names, c.name)
+		}
 	}
-	return len(readingOrder)
+	return names
 }
 
 // runPart runs one command. One that broke a promise has a result, too.
@@ -92,10 +80,7 @@ func runPart(ctx context.Context, self, dir, name string, flags []string) (*repo
 	if err != nil {
 		return nil, errors.Join(failure, err)
 	}
-	part.Command = "bench " + name
-	for _, f := range flags {
-		part.Command += " " + f
-	}
+	part.Command = strings.Join(append([]string{"bench", name}, flags...), " ")
 	return part, failure
 }
 

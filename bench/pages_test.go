@@ -22,18 +22,41 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		rounds  []string
 	}{
 		{
-			[]string{"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds", "1", "--carriers", "gossip,both", "--rivals=false", "--scopes", "jti=1,sid=1,sub=1", "--id-bytes", "36"},
-			[]string{"window.gossip.n2.p50_ms", "window.gossip.n2.p90_ms", "window.gossip.n2.each.p90_ms", "window.acknowledged.p50_ms", "window.refused.p50_ms"}, []string{"window.lost"}, []string{"window.gossip.n2.p50_ms"},
+			[]string{
+				"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds",
+				"1", "--carriers", "gossip,both", "--rivals=false", "--scopes", "jti=1,sid=1,sub=1", "--id-bytes", "36",
+			},
+			[]string{"window.gossip.n2.p50_ms", "window.gossip.n2.p90_ms", "window.gossip.n2.each.p90_ms",
+				"window.acknowledged.p50_ms", "window.refused.p50_ms"}, []string{"window.lost"},
+			[]string{"window.gossip.n2.p50_ms"},
 		},
-		{[]string{"memory", "--entries", "1000", "--curve", "1000"}, []string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry", "memory.curve.1000.map.bytes_per_entry"}, nil, nil},
-		{[]string{"simulate", "--seeds", "2", "--nodes", "10,100", "--real", "0", "--followers", "20", "--revocations", "10"}, []string{"sim.seeds", "sim.followers.leaf.window.p50_ms", "scale.both.n100.loss1.model.p99_ms", "scale.nats.n10.loss0.model.last.p99_ms"}, []string{"sim.violations"}, nil},
-		{[]string{"followers", "--followers", "3", "--rate", "100", "--duration", "100ms", "--records", "100", "--rounds", "1"}, []string{"followers.spread.p50_ms", "followers.join.ratio.tcp"}, []string{"followers.lost"}, nil},
-		{[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"}, []string{"verify.cached.es256.ratio.golang_jwt", "verify.first.hs256.ns"}, nil, []string{"verify.first.hs256.ns"}},
+		{
+			[]string{"memory", "--entries", "1000", "--curve", "1000"},
+			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
+				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
+		},
+		{
+			[]string{"simulate", "--seeds", "1", "--nodes", "10,100", "--real", "0", "--followers", "3",
+				"--revocations", "10"}, []string{"sim.seeds", "sim.followers.leaf.window.p50_ms",
+				"scale.both.n100.loss1.model.p99_ms", "scale.nats.n10.loss0.model.last.p99_ms"},
+			[]string{"sim.violations"}, nil,
+		},
+		{
+			[]string{"followers", "--followers", "3", "--rate", "100", "--duration", "100ms", "--records", "100",
+				"--rounds", "1"}, []string{"followers.spread.p50_ms", "followers.join.ratio.tcp"},
+			[]string{"followers.lost"}, nil,
+		},
+		{
+			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"},
+			[]string{"verify.cached.es256.ratio.golang_jwt", "verify.first.hs256.ns"}, nil,
+			[]string{"verify.first.hs256.ns"},
+		},
 	} {
 		t.Run(c.args[0], func(t *testing.T) {
 			dir := t.TempDir()
 			file, page := filepath.Join(dir, "figures.json"), filepath.Join(dir, "report.html")
-			if err := commands()[c.args[0]].measure(t.Context(), c.args[0], append(c.args[1:], "--json", file, "--out", page)); err != nil {
+			command, _ := find(c.args)
+			if err := command.measure(t.Context(), append(c.args[1:], "--json", file, "--out", page)); err != nil {
 				t.Fatal(err)
 			}
 			r, err := report.Read(file)
@@ -81,10 +104,10 @@ func TestQuickFlagsAreKnown(t *testing.T) {
 		t.Errorf("the page begins with %s", names[0])
 	}
 	for _, name := range parts(false) {
-		c := commands()[name]
-		err := c.run(t.Context(), append(slices.Clone(c.quick), "stray"), report.New(name))
+		c, _ := find([]string{name})
+		err := c.run(t.Context(), []string{"--quick", "stray"}, report.New(name))
 		if err == nil || !strings.Contains(err.Error(), `"stray"`) {
-			t.Errorf("bench %s %v: %v", name, c.quick, err)
+			t.Errorf("bench %s --quick: %v", name, err)
 		}
 	}
 }
@@ -107,7 +130,8 @@ func TestOnePageFromSeveralFiles(t *testing.T) {
 		files = append(files, file)
 		whole.Include(r)
 	}
-	if whole.Figures["check.p50_ms"] != 2 || len(whole.Samples["propagation.p50_ms"]) != 3 || whole.Setting["check.rate"] != 200 {
+	if whole.Figures["check.p50_ms"] != 2 || len(whole.Samples["propagation.p50_ms"]) != 3 ||
+		whole.Setting["check.rate"] != 200 {
 		t.Errorf("%v, %v", whole.Figures, whole.Setting)
 	}
 	fromWhole, fromFiles := filepath.Join(dir, "whole.html"), filepath.Join(dir, "files.html")

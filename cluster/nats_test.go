@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/link"
 	"rescind/internal/natstest"
 )
 
@@ -49,9 +50,9 @@ func (r *rig) burst(i, n int, prefix string) (ids []string) {
 
 // newWiredRig is a rig over NATS alone in which node 1 reaches the server by a
 // wire.
-func newWiredRig(t testing.TB, n int, url string, change func(*Config)) (*rig, *natstest.Wire) {
+func newWiredRig(t testing.TB, n int, url string, change func(*Config)) (*rig, *link.Link) {
 	t.Helper()
-	wire := natstest.NewWire(t, strings.TrimPrefix(url, "nats://"))
+	wire := natstest.NewLink(t, strings.TrimPrefix(url, "nats://"))
 	return newRigWith(t, n, false, false, func(c *Config) {
 		c.NATS = &NATS{URL: url}
 		if c.Name == "n1" {
@@ -106,7 +107,7 @@ func TestNATSWriteDeadline(t *testing.T) {
 	}
 	defer noise.Close()
 
-	wire.Clog(true)
+	wire.Back.Set(link.Hold)
 	subject, block := "rescind.rescind.all", make([]byte, 256<<10)
 	await(t, "the server cuts it", func() bool {
 		if err := noise.Publish(subject, block); err != nil {
@@ -118,7 +119,7 @@ func TestNATSWriteDeadline(t *testing.T) {
 	if r.nodes[1].Check(tokenOf(ids[99])) == rescind.Revoked {
 		t.Error("the clogged node has heard of it: nothing was lost")
 	}
-	wire.Clog(false)
+	wire.Mend()
 	for _, id := range ids {
 		r.refused(id)
 	}
@@ -138,7 +139,8 @@ func TestNATSBlackHole(t *testing.T) {
 	}
 	t.Cleanup(func() { embedded.Shutdown() })
 	r, wire := newWiredRig(t, 3, embedded.ClientURL(), func(*Config) {})
-	wire.Swallow(true)
+	wire.There.Set(link.Drop)
+	wire.Back.Set(link.Drop)
 	began := time.Now()
 	ids := r.burst(0, 20, "unheard-")
 	acked := time.Now()
@@ -150,7 +152,8 @@ func TestNATSBlackHole(t *testing.T) {
 		return !r.natsOf(1).Connected
 	})
 	t.Logf("noticed after %v", time.Since(began))
-	wire.Swallow(false)
+	wire.Break() // bytes are missing from its connections
+	wire.Mend()
 	for _, id := range ids {
 		r.refused(id)
 	}
@@ -182,17 +185,17 @@ func TestLeafNodeFlaps(t *testing.T) {
 		NoAdvertise: true, Advertise: "127.0.0.1:1", // only the link leads there
 	}}
 	hub := realServer(t, o)
-	link := natstest.NewWire(t, fmt.Sprint("127.0.0.1:", o.LeafNode.Port))
+	wire := natstest.NewLink(t, fmt.Sprint("127.0.0.1:", o.LeafNode.Port))
 	leaf := realServer(t, &server.Options{LeafNode: server.LeafNodeOpts{
 		ReconnectInterval: 50 * time.Millisecond,
-		Remotes:           []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: link.Addr()}}}},
+		Remotes:           []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: wire.Addr()}}}},
 	}})
 	await(t, "the leaf node is connected", func() bool { return leaf.NumLeafNodes() == 1 })
 	r := newRigWith(t, 2, false, false, func(c *Config) {
 		c.NATS = &NATS{URL: map[string]string{"n0": hub.ClientURL(), "n1": leaf.ClientURL()}[c.Name]}
 	})
 	for round := range 5 {
-		link.Cut(true)
+		wire.Break()
 		ids := r.burst(0, 20, fmt.Sprint("flap-", round, "-"))
 		acked := time.Now()
 		await(t, "the node behind the leaf says that it is behind", func() bool {
@@ -203,7 +206,7 @@ func TestLeafNodeFlaps(t *testing.T) {
 			}
 			return !s.Known || s.Bound > time.Second
 		})
-		link.Cut(false)
+		wire.Mend()
 		for _, id := range ids {
 			r.refused(id)
 		}

@@ -11,12 +11,13 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/link"
 )
 
 // split is two nodes that are parted, revoke, and are brought together again.
 type split struct {
 	*rig
-	cut func(bool)
+	wire *link.Link
 }
 
 func newSplit(t testing.TB, records int) split {
@@ -26,7 +27,7 @@ func newSplit(t testing.TB, records int) split {
 	}
 	t.Cleanup(func() { embedded.Shutdown() })
 	r, wire := newWiredRig(t, 2, embedded.ClientURL(), func(c *Config) { c.MaxRevocations = 4*records + 1000 })
-	return split{r, wire.Cut}
+	return split{r, wire}
 }
 
 func splitID(side, i int) string { return fmt.Sprint("split-", side, "-", i) }
@@ -105,13 +106,13 @@ func TestHealedSplit(t *testing.T) {
 		records = 3000 // the race detector makes this ten times slower
 	}
 	s := newSplit(t, records)
-	s.cut(true)
+	s.wire.Break()
 	s.revoke(records)
 	if s.whole(records) {
 		t.Fatal("they were not parted")
 	}
 	_, _, wrong := s.during(records, func() {
-		s.cut(false)
+		s.wire.Mend()
 		await(t, "both hold everything", func() bool { return s.whole(records) })
 	})
 	if wrong != 0 {
@@ -137,14 +138,14 @@ func TestHealedSplit(t *testing.T) {
 // and meanwhile, and how much the heap of both together grew at the most.
 func BenchmarkHealedSplit(b *testing.B) {
 	s := newSplit(b, b.N)
-	s.cut(true)
+	s.wire.Break()
 	s.revoke(b.N)
 	calm50, calm99, _ := s.during(b.N, func() { <-time.After(2 * time.Second) })
 	before := heapObjects()
 	most := before
 	b.ResetTimer()
 	p50, p99, wrong := s.during(b.N, func() {
-		s.cut(false)
+		s.wire.Mend()
 		for end := time.Now().Add(10 * time.Minute); !s.whole(b.N); {
 			if time.Now().After(end) {
 				b.Fatal("not equal within ten minutes")

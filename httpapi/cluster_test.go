@@ -3,9 +3,7 @@ package httpapi
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
@@ -17,82 +15,17 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi/revoke"
+	"rescind/internal/link"
+	"rescind/internal/natstest"
 	"rescind/internal/problem"
 )
 
-// relay stands between a node and the NATS server, and can be cut.
-type relay struct {
-	ln net.Listener
-	to string
-
-	mu    sync.Mutex
-	off   bool
-	conns []net.Conn
-	wg    sync.WaitGroup
-}
-
-func newRelay(t *testing.T, to string) *relay {
-	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &relay{ln: ln, to: to}
-	r.wg.Go(func() {
-		for {
-			conn, err := ln.Accept()
-			if err != nil {
-				return
-			}
-			r.join(conn)
-		}
-	})
-	t.Cleanup(func() {
-		ln.Close()
-		r.cut(true)
-		r.wg.Wait()
-	})
-	return r
-}
-
-func (r *relay) join(in net.Conn) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	out, err := net.Dial("tcp", r.to)
-	if err != nil || r.off {
-		in.Close()
-		if err == nil {
-			out.Close()
-		}
-		return
-	}
-	r.conns = append(r.conns, in, out)
-	for from, to := range map[net.Conn]net.Conn{in: out, out: in} {
-		r.wg.Go(func() {
-			io.Copy(to, from) // ends with either connection
-			from.Close()
-			to.Close()
-		})
-	}
-}
-
-// cut ends all connections and refuses new ones, or with false takes them again.
-func (r *relay) cut(off bool) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.off = off
-	for _, c := range r.conns {
-		c.Close()
-	}
-	r.conns = nil
-}
-
 // newCluster starts three real nodes with their HTTP interfaces; the third is behind a
-// relay.
-func newCluster(t *testing.T) ([]*rig, *relay) {
+// link that can be cut.
+func newCluster(t *testing.T) ([]*rig, *link.Link) {
 	t.Helper()
 	var rigs []*rig
-	var link *relay
+	var wire *link.Link
 	var server string
 	for i := range 3 {
 		nats := &cluster.NATS{URL: server}
@@ -104,8 +37,8 @@ func newCluster(t *testing.T) ([]*rig, *relay) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			link = newRelay(t, u.Host)
-			nats.URL = "nats://" + link.ln.Addr().String()
+			wire = natstest.NewLink(t, u.Host)
+			nats.URL = "nats://" + wire.Addr()
 		}
 		node, err := cluster.Start(cluster.Config{
 			Name: fmt.Sprint("n", i), DataDir: t.TempDir(), NATS: nats, VersionWait: 100 * time.Millisecond,
@@ -126,7 +59,7 @@ func newCluster(t *testing.T) ([]*rig, *relay) {
 			return st.Ready && st.Staleness.Known && len(st.Members) == 2
 		})
 	}
-	return rigs, link
+	return rigs, wire
 }
 
 func eventually(t *testing.T, what string, ok func() bool) {
@@ -146,7 +79,7 @@ func eventually(t *testing.T, what string, ok func() bool) {
 // cut off and comes back. With the version nobody is told 200.
 func TestReadYourLogout(t *testing.T) {
 	t.Parallel()
-	rigs, link := newCluster(t)
+	rigs, wire := newCluster(t)
 	logout := func(i int, raw, query string, want int) (string, revoke.Receipt) {
 		rec := rigs[i].do("DELETE", "/v1/session"+query, raw, "", "")
 		wantStatus(t, rec, want)
@@ -174,7 +107,7 @@ func TestReadYourLogout(t *testing.T) {
 		t.Errorf("ack=all: %+v", receipt)
 	}
 
-	link.cut(true)
+	wire.Break()
 	raw := accessToken(t, "sid", "cut")
 	version, receipt := logout(0, raw, "?ack=all&timeout=5s", http.StatusAccepted)
 	if len(receipt.Acknowledged) != 1 || receipt.Acknowledged[0].Node != "n1" || !slices.Equal(receipt.Missing, []string{"n2"}) {
@@ -197,7 +130,7 @@ func TestReadYourLogout(t *testing.T) {
 		return rigs[2].ask("/v1/check", raw, "Rescind-Max-Staleness", "1s").Code == http.StatusServiceUnavailable
 	})
 
-	link.cut(false)
+	wire.Mend()
 	eventually(t, "401", func() bool {
 		rec := rigs[2].ask("/v1/check", raw, "Rescind-Version", version)
 		if rec.Code == http.StatusOK {

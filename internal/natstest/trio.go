@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind/internal/link"
 )
 
 const deadline = 60 * time.Second
@@ -35,7 +37,7 @@ type Trio struct {
 	t       testing.TB
 	Servers [3]*server.Server
 	options [3]*server.Options
-	wires   [3][3]*Wire // from, to
+	wires   [3][3]*link.Link // from, to
 }
 
 // NewTrio starts three servers that sync, named s0 to s2, which end with the
@@ -46,7 +48,7 @@ func NewTrio(t testing.TB) *Trio {
 	for i := range c.wires {
 		for j := range c.wires[i] {
 			if i != j {
-				c.wires[i][j] = NewWire(t, "")
+				c.wires[i][j] = NewLink(t, "")
 			}
 		}
 	}
@@ -123,10 +125,14 @@ func (c *Trio) Kill(i int) {
 
 // Isolate parts server i from the others, or joins it to them again.
 func (c *Trio) Isolate(i int, cut bool) {
+	change := (*link.Link).Mend
+	if cut {
+		change = (*link.Link).Break
+	}
 	for j := range c.wires {
 		if j != i {
-			c.wires[i][j].Cut(cut)
-			c.wires[j][i].Cut(cut)
+			change(c.wires[i][j])
+			change(c.wires[j][i])
 		}
 	}
 	if cut {

@@ -28,12 +28,16 @@ func NodeProgram(ctx context.Context, named, dir string) (string, error) {
 		}
 	}
 	out := filepath.Join(dir, "rescind")
-	if text, err := exec.CommandContext(ctx, "go", "build", "-o", out, "rescind/cmd/node").CombinedOutput(); err == nil {
+	build := exec.CommandContext(ctx, "go", "build", "-o", out, "rescind/cmd/node")
+	if text, err := build.CombinedOutput(); err == nil {
 		return out, nil
 	} else if path, lookErr := exec.LookPath("rescind"); lookErr == nil {
 		return path, nil
 	} else {
-		return "", &Missing{What: fmt.Sprintf("there is no program rescind, and go build rescind/cmd/node fails here (%v): %s", err, strings.TrimSpace(string(text)))}
+		return "", &Missing{
+			What: fmt.Sprintf("there is no program rescind, and go build rescind/cmd/node fails here (%v): %s",
+				err, strings.TrimSpace(string(text))),
+		}
 	}
 }
 
@@ -53,7 +57,8 @@ func NewNodeFiles(program, dir, issuer, audience, alg string, jwks []byte) (*Nod
 		issuers += fmt.Sprintf("  audience: [%s]\n", audience)
 	}
 	for name, content := range map[string]string{
-		"cluster.key": base64.StdEncoding.EncodeToString(f.Key) + "\n", "admin.token": f.Admin + "\n", "jwks.json": string(jwks), "issuers.yaml": issuers,
+		"cluster.key": base64.StdEncoding.EncodeToString(f.Key) + "\n", "admin.token": f.Admin + "\n",
+		"jwks.json": string(jwks), "issuers.yaml": issuers,
 	} {
 		if err := os.WriteFile(f.path(name), []byte(content), 0o600); err != nil {
 			return nil, err
@@ -68,7 +73,8 @@ func (f *NodeFiles) path(name string) string { return filepath.Join(f.dir, name)
 func (f *NodeFiles) Command(name, addr string, more ...string) []string {
 	return append([]string{
 		f.program, "serve", "--node.name", name, "--http.addr", addr, "--data.dir", f.path(name),
-		"--cluster.key-file", f.path("cluster.key"), "--admin.token-file", f.path("admin.token"), "--tokens.issuers", f.path("issuers.yaml"),
+		"--cluster.key-file", f.path("cluster.key"), "--admin.token-file", f.path("admin.token"), "--tokens.issuers",
+		f.path("issuers.yaml"),
 		"--shutdown.delay", "0s", "--log.level", "warn",
 	}, more...)
 }

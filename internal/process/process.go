@@ -115,7 +115,9 @@ func Find(ctx context.Context, program, pkg string, patterns ...string) (string,
 	cmd := exec.CommandContext(ctx, apt, "install", "-y", "--no-install-recommends", pkg)
 	cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive", "RUNLEVEL=1") // starts no service
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", &Missing{fmt.Sprintf("%s is not installed, and apt-get install %s failed: %s", program, pkg, lastLine(out))}
+		return "", &Missing{
+			fmt.Sprintf("%s is not installed, and apt-get install %s failed: %s", program, pkg, lastLine(out)),
+		}
 	}
 	if path := look(program, patterns); path != "" {
 		return path, nil
@@ -161,31 +163,6 @@ func FreeAddr() (addr string, err error) {
 		}
 	}
 	return "", fmt.Errorf("find a free port: %w", err)
-}
-
-// Group is processes that end together. The zero value is empty. Safe for
-// concurrent use.
-type Group struct {
-	mu  sync.Mutex // guards all
-	all []func()
-}
-
-// Defer has stop called by Stop.
-func (g *Group) Defer(stop func()) {
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	g.all = append(g.all, stop)
-}
-
-// Stop calls what was deferred, the last first, each once.
-func (g *Group) Stop() {
-	g.mu.Lock()
-	all := g.all
-	g.all = nil
-	g.mu.Unlock()
-	for i := len(all) - 1; i >= 0; i-- {
-		all[i]()
-	}
 }
 
 // tail keeps the end of what is written.

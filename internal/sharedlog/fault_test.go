@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/link"
 	"rescind/internal/natstest"
 	"rescind/internal/store"
 	"rescind/internal/store/storetest"
@@ -118,15 +119,16 @@ func TestServerDownAndBack(t *testing.T) {
 func TestLostAnswers(t *testing.T) {
 	t.Parallel()
 	p := newProcess(t, storeDir(t))
-	wire := natstest.NewWire(t, p.listen)
+	wire := natstest.NewLink(t, p.listen)
 	l, _ := loaded(t, config("nats://"+wire.Addr()))
 	js := admin(t, p.url())
 	for i := range uint64(3) {
-		wire.LoseAnswers(true)
+		wire.Back.Set(link.Drop)
 		done := make(chan error, 1)
 		go func() { done <- l.Commit(t.Context(), batch(i+1)) }()
 		await(t, "the message in the stream", func() bool { return messages(t, js, l.cfg.Stream) == i+1 })
-		wire.LoseAnswers(false)
+		wire.Break() // bytes are missing from its connections
+		wire.Mend()
 		if err := <-done; err != nil {
 			t.Fatal(err)
 		}

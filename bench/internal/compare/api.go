@@ -2,9 +2,6 @@ package compare
 
 import (
 	"context"
-	"crypto"
-	"errors"
-	"fmt"
 
 	"github.com/golang-jwt/jwt/v5"
 
@@ -12,27 +9,22 @@ import (
 	"rescind/bench/internal/sets"
 )
 
-// api is one process of an API, as far as it judges tokens. Its methods are safe
+// api is one process of an API, as far as it judges tokens. Its functions are safe
 // for concurrent use.
-type api interface {
-	// check judges a token as for a request: form, signature, claims and
-	// revocation. nil lets it through; errRevokedToken is the answer 401; any
-	// other error means that the API can't know.
-	check(ctx context.Context, t *apitoken.Token) error
+type api struct {
+	// check judges a token as for a request: form, signature, claims and revocation.
+	check question
 
 	// revoked is the question about revocation alone, for a token that has been
-	// verified. errNotApart if it can't be asked by itself.
-	revoked(ctx context.Context, t *apitoken.Token) (bool, error)
+	// verified. It is nil where that is not asked by itself, or is measured with another contender.
+	revoked question
 
-	// revoke logs the token out. It returns when the way of this API promises
-	// that it holds.
-	revoke(ctx context.Context, t *apitoken.Token) error
+	// revoke logs a token out. It returns when the way of this API promises that it holds.
+	revoke func(ctx context.Context, id string) error
 }
 
-var (
-	errRevokedToken = errors.New("the token is revoked")
-	errNotApart     = errors.New("signature and revocation are checked in one request")
-)
+// question reports whether a token is refused as revoked. An error means that the API can't know.
+type question func(ctx context.Context, t *apitoken.Token) (refused bool, err error)
 
 // denylist is where a rival keeps the revoked identifiers.
 type denylist interface {
@@ -41,38 +33,21 @@ type denylist interface {
 }
 
 // withGolangJWT is the API that most teams have: golang-jwt, then a denylist.
-type withGolangJWT struct {
-	parser *jwt.Parser
-	key    crypto.PublicKey
-	denylist
-}
-
-func newWithGolangJWT(p *apitoken.Pool, b denylist) withGolangJWT {
-	parser := jwt.NewParser(jwt.WithValidMethods([]string{p.Alg}), jwt.WithIssuer(apitoken.Issuer), jwt.WithAudience(apitoken.Audience), jwt.WithExpirationRequired())
-	return withGolangJWT{parser, p.Public, b}
-}
-
-func (a withGolangJWT) check(ctx context.Context, t *apitoken.Token) error {
-	var claims jwt.RegisteredClaims
-	if _, err := a.parser.ParseWithClaims(t.Raw, &claims, func(*jwt.Token) (any, error) { return a.key, nil }); err != nil {
-		return err
+func withGolangJWT(p *apitoken.Pool, list denylist) api {
+	key := p.Key
+	parser := jwt.NewParser(jwt.WithValidMethods([]string{p.Alg}), jwt.WithExpirationRequired(),
+		jwt.WithIssuer(apitoken.Issuer), jwt.WithAudience(apitoken.Audience))
+	return api{
+		check: func(ctx context.Context, t *apitoken.Token) (bool, error) {
+			var claims jwt.RegisteredClaims
+			if _, err := parser.ParseWithClaims(t.Raw, &claims, key); err != nil {
+				return false, err
+			}
+			return list.revoked(ctx, claims.ID)
+		},
+		revoked: func(ctx context.Context, t *apitoken.Token) (bool, error) { return list.revoked(ctx, t.ID()) },
+		revoke:  list.revoke,
 	}
-	revoked, err := a.denylist.revoked(ctx, claims.ID)
-	switch {
-	case err != nil:
-		return fmt.Errorf("ask the denylist: %w", err)
-	case revoked:
-		return errRevokedToken
-	}
-	return nil
-}
-
-func (a withGolangJWT) revoked(ctx context.Context, t *apitoken.Token) (bool, error) {
-	return a.denylist.revoked(ctx, t.ID())
-}
-
-func (a withGolangJWT) revoke(ctx context.Context, t *apitoken.Token) error {
-	return a.denylist.revoke(ctx, t.ID())
 }
 
 // noDenylist is golang-jwt alone: a logout deletes the token in the browser,

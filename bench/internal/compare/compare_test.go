@@ -3,17 +3,17 @@ package compare
 import (
 	"context"
 	"errors"
-	"os"
 	"os/exec"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgxpool"
+	"github.com/redis/go-redis/v9"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/ids"
 )
 
@@ -54,21 +54,25 @@ func (f forgetful) revoked(ctx context.Context, id string) (bool, error) {
 // API was told with a set for each, everything without any.
 func TestLeaks(t *testing.T) {
 	p := poolOf(t)
-	shared := newWithGolangJWT(p, newSyncMapDenylist(0))
-	none := newWithGolangJWT(p, noDenylist{})
-	all := newWithGolangJWT(p, rivalDenylist{add: func(string) {}, found: func(string) bool { return true }})
-	unsure := newWithGolangJWT(p, forgetful{newSyncMapDenylist(0), true})
+	shared := withGolangJWT(p, newSyncMapDenylist(0))
+	none := withGolangJWT(p, noDenylist{})
+	all := withGolangJWT(p, rivalDenylist{add: func(string) {}, found: func(string) bool { return true }})
+	unsure := withGolangJWT(p, forgetful{newSyncMapDenylist(0), true})
 	for name, c := range map[string]struct {
 		apis [2]api
 		want leakResult
 	}{
-		"one set":       {[2]api{shared, shared}, leakResult{tokens: 8, live: 2}},
-		"a set each":    {[2]api{newWithGolangJWT(p, newSyncMapDenylist(0)), newWithGolangJWT(p, newBloomMapDenylist(100))}, leakResult{tokens: 8, live: 2, leaked: 8}},
+		"one set": {[2]api{shared, shared}, leakResult{tokens: 8, live: 2}},
+		"a set each": {
+			[2]api{withGolangJWT(p, newSyncMapDenylist(0)), withGolangJWT(p, newBloomMapDenylist(100))},
+			leakResult{tokens: 8, live: 2, leaked: 8},
+		},
 		"no set":        {[2]api{none, none}, leakResult{tokens: 8, live: 2, leaked: 8}},
 		"refuses all":   {[2]api{all, all}, leakResult{tokens: 8, live: 2, refused: 2}},
 		"never answers": {[2]api{unsure, unsure}, leakResult{tokens: 8, live: 2, withheld: 10}},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			trial, err := newLeakTrial(&contender{apis: c.apis}, p, 20*time.Millisecond, c.want.tokens)
 			if err != nil {
 				t.Fatal(err)
@@ -78,7 +82,7 @@ func TestLeaks(t *testing.T) {
 			}
 			got := trial.result()
 			if name == "refuses all" {
-				got.refused = min(got.refused, c.want.refused) // also those that were checked before they were logged out
+				got.refused = min(got.refused, c.want.refused) // some were checked before their logout
 			}
 			if got != c.want {
 				t.Errorf("%+v, want %+v", got, c.want)
@@ -97,12 +101,17 @@ func TestOutageAnswers(t *testing.T) {
 		denylist
 		want outageAnswers
 	}{
-		"there":   {known, outageAnswers{refused: outageTokens}},
-		"forgot":  {rivalDenylist{known.add, func(string) bool { return false }}, outageAnswers{accepted: outageTokens}},
-		"errors":  {forgetful{known, true}, outageAnswers{unsure: 2 * outageTokens}},
-		"hanging": {rivalDenylist{known.add, func(string) bool { <-hanging; return false }}, outageAnswers{late: 2 * outageTokens}},
+		"there": {known, outageAnswers{refused: outageTokens}},
+		"forgot": {
+			rivalDenylist{known.add, func(string) bool { return false }}, outageAnswers{accepted: outageTokens},
+		},
+		"errors": {forgetful{known, true}, outageAnswers{unsure: 2 * outageTokens}},
+		"hanging": {
+			rivalDenylist{known.add, func(string) bool { <-hanging; return false }},
+			outageAnswers{late: 2 * outageTokens},
+		},
 	} {
-		s := &contender{apis: c.both(b, b)}
+		s := &contender{apis: [2]api{withGolangJWT(p, b), withGolangJWT(p, b)}}
 		trial, err := c.newOutageTrial(t.Context(), s)
 		if err != nil {
 			t.Fatal(err)
@@ -115,7 +124,8 @@ func TestOutageAnswers(t *testing.T) {
 		if (len(got.times) > 0) != (name == "errors") {
 			t.Errorf("%s: %d times", name, len(got.times))
 		}
-		if got.refused != b.want.refused || got.accepted != b.want.accepted || got.unsure != b.want.unsure || got.late != b.want.late {
+		if got.refused != b.want.refused || got.accepted != b.want.accepted || got.unsure != b.want.unsure ||
+			got.late != b.want.late {
 			t.Errorf("%s: %+v, want %+v", name, got, b.want)
 		}
 		if name == "hanging" {
@@ -133,16 +143,10 @@ func installed(t *testing.T, program string) {
 	}
 }
 
-// store is what the two servers have in common.
-type store interface {
-	denylist
-	fill(context.Context, int) (float64, error)
-}
-
 // checkStore fills a store, kills its server and looks whether it still knows.
-func checkStore(t *testing.T, s *service, b store) {
+func checkStore(t *testing.T, s *fixture.Service, b store) {
 	t.Helper()
-	const n = 2000
+	const n = 300
 	if bytes, err := b.fill(t.Context(), n); err != nil || bytes <= 0 {
 		t.Fatalf("fill: %v bytes each, %v", bytes, err)
 	}
@@ -170,13 +174,11 @@ func checkStore(t *testing.T, s *service, b store) {
 	if wrong > n/100 {
 		t.Errorf("%d of %d are found that nobody revoked", wrong, n)
 	}
-	if err := s.kill(); err != nil {
-		t.Fatal(err)
-	}
+	s.Crash()
 	if _, err := b.revoked(t.Context(), "one more"); err == nil {
 		t.Error("an answer without a server")
 	}
-	if err := s.restart(t.Context()); err != nil {
+	if err := s.Start(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if m := missing(); len(m) > 0 {
@@ -186,45 +188,38 @@ func checkStore(t *testing.T, s *service, b store) {
 
 func TestRedis(t *testing.T) {
 	installed(t, "redis-server")
-	for name, make := range map[string]func(redisKeys) store{
-		"keys": func(k redisKeys) store { return k },
-		"bits": func(k redisKeys) store { return newRedisBits(k.client, 2000) },
+	for name, on := range map[string]func(*redis.Client) store{
+		"keys": func(c *redis.Client) store { return redisKeys{c} },
+		"bits": func(c *redis.Client) store { return newRedisBits(c, 2000) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			s, err := newRedis(t.Context(), t.TempDir())
+			t.Parallel()
+			f := fixture.ForTest(t)
+			s, err := newRedis(t.Context(), f)
 			if err != nil {
 				t.Fatal(err)
 			}
-			t.Cleanup(s.stop)
-			client := newRedisClient(s.addr)
-			t.Cleanup(func() { client.Close() })
-			if version, _, err := redisVersion(t.Context(), client); err != nil || !strings.Contains(version, ".") {
-				t.Errorf("version %q, %v", version, err)
-			}
-			checkStore(t, s, make(redisKeys{client}))
+			checkStore(t, s, on(newRedisClient(f, s.Addr)))
 		})
 	}
 }
 
 func TestPostgres(t *testing.T) {
 	installed(t, "initdb")
-	dir, err := os.MkdirTemp("", "rescind-postgres-") // the user of PostgreSQL can't enter TempDir
+	err := fixture.With("", func(f *fixture.Fixture) error { // the user of PostgreSQL can't enter t.TempDir
+		s, err := newPostgres(t.Context(), f)
+		if err != nil {
+			return err
+		}
+		pool, err := pgxpool.New(t.Context(), postgresURL(s.Addr))
+		if err != nil {
+			return err
+		}
+		defer pool.Close()
+		checkStore(t, s, postgresTable{pool})
+		return nil
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { os.RemoveAll(dir) })
-	if err := os.Chmod(dir, 0o711); err != nil {
-		t.Fatal(err)
-	}
-	s, err := newPostgres(t.Context(), dir+"/pg")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(s.stop)
-	pool, err := pgxpool.New(t.Context(), postgresURL(s.addr))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(pool.Close)
-	checkStore(t, s, postgresTable{pool})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -32,28 +31,16 @@ type leakResult struct {
 // measureLeaks logs tokens out at both APIs of every subject and checks at both,
 // all subjects at once: that is about answers and not about speed.
 func (c *comparison) measureLeaks(ctx context.Context) error {
-	trials := make([]*leakTrial, len(c.subjects))
-	for i, s := range c.subjects {
+	return pace.Each(ctx, len(c.subjects), len(c.subjects), func(i int) error {
+		s := c.subjects[i]
 		t, err := newLeakTrial(s, c.pool, c.window, int(leakRate*c.leak.Seconds()))
 		if err != nil {
 			return err
 		}
-		trials[i] = t
-	}
-	errs := make([]error, len(trials))
-	var running sync.WaitGroup
-	for i, t := range trials {
-		running.Go(func() {
-			if err := t.run(ctx); err != nil {
-				errs[i] = fmt.Errorf("%s: %w", t.subject.name, err)
-			}
-		})
-	}
-	running.Wait()
-	for _, t := range trials {
-		t.subject.leaks = t.result()
-	}
-	return errors.Join(errs...)
+		err = t.run(ctx)
+		s.leaks = t.result()
+		return err
+	})
 }
 
 // leakTrial is one subject's.
@@ -89,25 +76,15 @@ func newLeakTrial(s *contender, p *apitoken.Pool, window time.Duration, logouts 
 }
 
 func (t *leakTrial) run(ctx context.Context) error {
-	checking, stop := context.WithCancel(ctx)
-	defer stop()
-	var running sync.WaitGroup
-	defer running.Wait()
 	for i := range t.subject.apis {
-		running.Go(func() { t.checkUntil(checking, i) })
+		defer pace.Every(leakEvery, func() { t.check(ctx, i, t.pick()) })()
 	}
 	errs := make([]error, t.logouts)
 	_, err := pace.Calls(ctx, leakRate, t.logouts, func(i int, _ time.Time) { errs[i] = t.logOut(ctx, i) })
-	stop()
-	running.Wait()
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return err
 	}
-	select { // the last logout is to be older than the window as well
-	case <-time.After(t.window + 10*time.Millisecond):
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	pace.Pause(ctx, t.window+10*time.Millisecond) // the last logout is to be older than the window as well
 	for i := range t.subject.apis {
 		for _, w := range t.all {
 			t.check(ctx, i, w)
@@ -120,44 +97,30 @@ func (t *leakTrial) run(ctx context.Context) error {
 func (t *leakTrial) logOut(ctx context.Context, i int) error {
 	w := t.all[i]
 	w.end.Call(t.clock.Now())
-	if err := t.subject.apis[i%2].revoke(ctx, w.Token); err != nil {
-		return fmt.Errorf("log out: %w", err)
+	if err := t.subject.apis[i%2].revoke(ctx, w.ID()); err != nil {
+		return fmt.Errorf("log out at %s: %w", t.subject.name, err)
 	}
 	w.end.Ack(t.clock.Now())
 	t.ended.Add(1)
 	return nil
 }
 
-// checkUntil asks one API about tokens that are logged out and others.
-func (t *leakTrial) checkUntil(ctx context.Context, node int) {
-	each := time.NewTicker(leakEvery)
-	defer each.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-each.C:
-		}
-		w := t.all[rand.N(len(t.all))]
-		if n := int(t.ended.Load()); n > 0 && rand.N(2) == 0 {
-			w = t.all[rand.N(n)]
-		}
-		t.check(ctx, node, w)
+// pick returns any token, or half of the time one that is logged out.
+func (t *leakTrial) pick() *watchedToken {
+	if n := int(t.ended.Load()); n > 0 && rand.N(2) == 0 {
+		return t.all[rand.N(n)]
 	}
+	return t.all[rand.N(len(t.all))]
 }
 
 func (t *leakTrial) check(ctx context.Context, node int, w *watchedToken) {
 	a := oracle.Answer{Node: node, Asked: t.clock.Now()}
-	err := t.subject.apis[node].check(ctx, w.Token)
+	refused, err := t.subject.apis[node].check(ctx, w.Token)
 	a.Answered = t.clock.Now()
-	if ctx.Err() != nil {
-		return // cut short by us
-	}
-	switch {
-	case err == nil:
-		a.Status = http.StatusOK
-	case errors.Is(err, errRevokedToken):
+	if refused {
 		a.Status = http.StatusUnauthorized
+	} else if err == nil {
+		a.Status = http.StatusOK
 	}
 	w.wrongs[w.truth.Judge(a, t.window)].Store(true)
 }

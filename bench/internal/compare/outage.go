@@ -2,14 +2,15 @@ package compare
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/pace"
+	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
 )
 
@@ -20,8 +21,7 @@ const outageTokens = 40
 // outageResult is what an API answers without what it asks.
 type outageResult struct {
 	killed, paused outageAnswers
-	lost           int  // revoked tokens that are accepted once the store is back
-	tried          bool // there is something that can be taken away
+	lost           int // revoked tokens that are accepted once the store is back
 }
 
 // outageAnswers are the answers to outageTokens revoked and as many live tokens.
@@ -34,23 +34,29 @@ type outageAnswers struct {
 
 // measureOutages kills and pauses each store and asks meanwhile.
 func (c *comparison) measureOutages(ctx context.Context) error {
-	var done []*service
+	var done []*fixture.Service
+	var steps report.Steps
 	for _, s := range c.subjects {
-		if s.service == nil || slices.Contains(done, s.service) {
-			continue
-		}
-		done = append(done, s.service)
-		if err := c.takeAway(ctx, s.service); err != nil {
-			return fmt.Errorf("%s: %w", s.service.name, err)
+		if service := s.dependency(); service != nil && !slices.Contains(done, service) {
+			done = append(done, service)
+			steps.Add("without "+service.Name, func() error { return c.takeAway(ctx, service) })
 		}
 	}
-	return nil
+	return steps.Run(ctx)
 }
 
-func (c *comparison) takeAway(ctx context.Context, service *service) error {
+// dependency returns what can be taken away from the second API, or nil.
+func (s *contender) dependency() *fixture.Service {
+	if len(s.services) == 0 {
+		return s.peer
+	}
+	return s.services[len(s.services)-1]
+}
+
+func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) error {
 	var trials []*outageTrial
 	for _, s := range c.subjects {
-		if s.service == service || s.without == service {
+		if s.dependency() == service {
 			t, err := c.newOutageTrial(ctx, s)
 			if err != nil {
 				return err
@@ -66,17 +72,15 @@ func (c *comparison) takeAway(ctx context.Context, service *service) error {
 		}
 		asking.Wait()
 	}
-	if err := service.current().Pause(); err == nil {
-		ask(func(t *outageTrial) *outageAnswers { return &t.result().paused })
-		if err := service.current().Continue(); err != nil {
+	if err := service.Pause(); err == nil {
+		ask(func(t *outageTrial) *outageAnswers { return &t.subject.outage.paused })
+		if err := service.Continue(); err != nil {
 			return err
 		}
 	}
-	if err := service.kill(); err != nil {
-		return err
-	}
-	ask(func(t *outageTrial) *outageAnswers { return &t.result().killed })
-	if err := service.restart(ctx); err != nil {
+	service.Crash()
+	ask(func(t *outageTrial) *outageAnswers { return &t.subject.outage.killed })
+	if err := service.Start(ctx); err != nil {
 		return err
 	}
 	for _, t := range trials {
@@ -95,17 +99,14 @@ type outageTrial struct {
 	late          sync.WaitGroup
 }
 
-func (t *outageTrial) result() *outageResult { return &t.subject.outage }
-
 func (c *comparison) newOutageTrial(ctx context.Context, s *contender) (*outageTrial, error) {
 	tokens, err := c.pool.Fresh(2 * outageTokens)
 	if err != nil {
 		return nil, err
 	}
-	s.outage.tried = true
 	t := &outageTrial{subject: s, revoked: tokens[:outageTokens], live: tokens[outageTokens:]}
 	for _, token := range t.revoked {
-		if err := s.apis[0].revoke(ctx, token); err != nil {
+		if err := s.apis[0].revoke(ctx, token.ID()); err != nil {
 			return nil, fmt.Errorf("log out at %s: %w", s.name, err)
 		}
 	}
@@ -115,9 +116,9 @@ func (c *comparison) newOutageTrial(ctx context.Context, s *contender) (*outageT
 // ask checks all tokens at once, as users do who don't wait for each other.
 func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageAnswers) {
 	type answer struct {
-		revoked bool
-		err     error
-		took    time.Duration
+		revoked, refused bool
+		err              error
+		took             time.Duration
 	}
 	answers := make(chan answer, 2*outageTokens) // late ones don't block
 	ctx, cancel := context.WithTimeout(ctx, patient)
@@ -125,8 +126,8 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 	began := time.Now()
 	for i, token := range slices.Concat(t.revoked, t.live) {
 		t.late.Go(func() {
-			err := t.subject.apis[1].check(ctx, token)
-			answers <- answer{i < len(t.revoked), err, time.Since(began)}
+			refused, err := t.subject.apis[1].check(ctx, token)
+			answers <- answer{i < len(t.revoked), refused, err, time.Since(began)}
 		})
 	}
 	enough := time.After(patient)
@@ -134,13 +135,13 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 		select {
 		case got := <-answers:
 			switch {
+			case got.refused && got.revoked:
+				a.refused++
 			case got.err == nil && got.revoked:
 				a.accepted++
-			case errors.Is(got.err, errRevokedToken) && got.revoked:
-				a.refused++
 			case got.err != nil && got.took >= patient:
 				a.late++
-			case got.err != nil:
+			case got.err != nil || got.refused:
 				a.unsure++
 				a.times = append(a.times, stats.Millis(got.took))
 			}
@@ -152,19 +153,20 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 	return a
 }
 
-// again waits until a live token is accepted and counts the revoked ones that
-// are, too.
+// again waits until the API answers, and counts the revoked tokens that it accepts.
 func (t *outageTrial) again(ctx context.Context) error {
-	live := func() bool { return t.subject.apis[1].check(ctx, t.live[0]) == nil }
+	live := func() bool {
+		_, err := t.subject.apis[1].check(ctx, t.live[0])
+		return err == nil
+	}
 	if err := pace.Until(ctx, live); err != nil {
 		return err
 	}
 	for _, token := range t.revoked {
-		switch err := t.subject.apis[1].check(ctx, token); {
-		case err == nil:
-			t.subject.outage.lost++
-		case !errors.Is(err, errRevokedToken):
+		if refused, err := t.subject.apis[1].check(ctx, token); err != nil {
 			return err
+		} else if !refused {
+			t.subject.outage.lost++
 		}
 	}
 	return nil

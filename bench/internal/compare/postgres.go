@@ -1,14 +1,14 @@
 package compare
 
 import (
+	"bytes"
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"os/user"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -17,78 +17,93 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/internal/process"
 )
 
 const (
-	postgresSchema = "CREATE TABLE revoked_tokens (jti text PRIMARY KEY, expires_at timestamptz NOT NULL); CREATE INDEX ON revoked_tokens (expires_at)"
-	postgresQuery  = "SELECT EXISTS (SELECT 1 FROM revoked_tokens WHERE jti = $1)"
-	postgresSetup  = "pgxpool with its defaults (statements prepared on first use, pool of 4 or one connection per processor), initdb's settings, loopback TCP"
+	postgresSchema = "CREATE TABLE revoked_tokens (jti text PRIMARY KEY, expires_at timestamptz NOT NULL); CREATE " +
+		"INDEX ON revoked_tokens (expires_at)"
+	postgresQuery = "SELECT EXISTS (SELECT 1 FROM revoked_tokens WHERE jti = $1)"
+	postgresSetup = "pgxpool with its defaults (statements prepared on first use, pool of 4 or one connection per " +
+		"processor), initdb's settings, loopback TCP"
 )
 
-// newPostgres returns a PostgreSQL of its own below dir. The server refuses to
-// run as root, and then runs as the user of Debian's package.
-func newPostgres(ctx context.Context, dir string) (*service, error) {
+// newPostgres starts a PostgreSQL.
+func newPostgres(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error) {
 	initdb, err := process.Find(ctx, "initdb", "postgresql", "/usr/lib/postgresql/*/bin")
 	if err != nil {
 		return nil, err
 	}
-	owner, err := postgresOwner()
+	uid, gid, err := postgresOwner()
 	if err != nil {
 		return nil, err
 	}
-	if err := os.Mkdir(dir, 0o700); err != nil {
+	dir := filepath.Join(f.Dir, "postgres")
+	// #nosec G302 -- another user must pass through the fixture's folder
+	if err := cmp.Or(os.Chmod(f.Dir, 0o711), os.Mkdir(dir, 0o700), os.Chown(dir, uid, gid)); err != nil {
 		return nil, err
 	}
-	if owner != nil {
-		if err := os.Chown(dir, int(owner.uid), int(owner.gid)); err != nil {
-			return nil, err
-		}
-	}
-	as := func(program string, args ...string) *exec.Cmd {
-		cmd := exec.Command(program, args...)
-		cmd.Dir = dir
-		cmd.Env = []string{"LC_ALL=C", "PATH=" + os.Getenv("PATH")}
-		if owner != nil {
-			process.RunAs(cmd, owner.uid, owner.gid)
+	command := func(program string, args ...string) *exec.Cmd {
+		cmd := exec.Command(filepath.Join(filepath.Dir(initdb), program), append(args, "-D", "data")...)
+		cmd.Dir, cmd.Env = dir, []string{"LC_ALL=C", "PATH=" + os.Getenv("PATH")}
+		if uid >= 0 {
+			process.RunAs(cmd, uint32(uid), uint32(gid))
 		}
 		return cmd
 	}
-	data := filepath.Join(dir, "data")
-	if out, err := as(initdb, "-D", data, "-U", "bench", "-A", "trust", "-E", "UTF8").CombinedOutput(); err != nil {
-		return nil, &process.Missing{What: fmt.Sprintf("initdb fails here: %v: %s", err, strings.TrimSpace(string(out)))}
+	if out, err := command("initdb", "-U", "bench", "-A", "trust", "-E", "UTF8").CombinedOutput(); err != nil {
+		return nil, &process.Missing{What: fmt.Sprintf("initdb fails here: %v: %s", err, bytes.TrimSpace(out))}
 	}
-	addr, err := process.FreeAddr()
-	if err != nil {
-		return nil, err
-	}
-	port := addr[strings.LastIndexByte(addr, ':')+1:]
-	return startService(ctx, service{
-		name: "PostgreSQL", addr: addr, signal: syscall.SIGINT, crash: syscall.SIGQUIT, // an immediate shutdown: no checkpoint, recovery at the next start
-		command: func() *exec.Cmd {
-			return as(filepath.Join(filepath.Dir(initdb), "postgres"), "-D", data, "-k", dir, "-h", "127.0.0.1", "-p", port)
+	return f.Service(ctx, fixture.Service{
+		Name:   "PostgreSQL",
+		Signal: syscall.SIGQUIT, // an immediate shutdown: no checkpoint, recovery at the next start
+		Command: func(addr string) *exec.Cmd {
+			host, port, _ := strings.Cut(addr, ":")
+			return command("postgres", "-k", "", "-h", host, "-p", port)
 		},
-		there: func(ctx context.Context) bool {
+		Ready: func(ctx context.Context, addr string) bool {
 			c, err := pgx.Connect(ctx, postgresURL(addr))
 			return err == nil && c.Close(ctx) == nil
 		},
 	})
 }
 
-type userID struct{ uid, gid uint32 }
-
-// postgresOwner returns whom the server runs as, nil for whoever this is.
-func postgresOwner() (*userID, error) {
+// postgresOwner returns whom the server runs as, -1 for whoever this is. It refuses to run as root, and then runs
+// as the user of Debian's package.
+func postgresOwner() (uid, gid int, err error) {
 	if os.Geteuid() != 0 {
-		return nil, nil
+		return -1, -1, nil
 	}
 	u, err := user.Lookup("postgres")
 	if err != nil {
-		return nil, &process.Missing{What: "PostgreSQL does not run as root, and there is no user postgres"}
+		return 0, 0, &process.Missing{What: "PostgreSQL does not run as root, and there is no user postgres"}
 	}
-	uid, err1 := strconv.ParseUint(u.Uid, 10, 32)
-	gid, err2 := strconv.ParseUint(u.Gid, 10, 32)
-	return &userID{uint32(uid), uint32(gid)}, errors.Join(err1, err2)
+	_, err = fmt.Sscan(u.Uid+" "+u.Gid, &uid, &gid)
+	return uid, gid, err
+}
+
+func (c *comparison) startPostgres(ctx context.Context) error {
+	server, err := newPostgres(ctx, c.f)
+	if err != nil {
+		return err
+	}
+	var tables [2]postgresTable
+	for i := range tables {
+		if tables[i].pool, err = pgxpool.New(ctx, postgresURL(server.Addr)); err != nil {
+			return err
+		}
+		c.f.Defer(tables[i].pool.Close)
+	}
+	var version string
+	if err := tables[0].pool.QueryRow(ctx, "SHOW server_version").Scan(&version); err != nil {
+		return err
+	}
+	c.r.Uses("PostgreSQL", version)
+	return c.addStore(ctx, server, tables[0], tables[1], &contender{
+		key: "postgres", name: "golang-jwt + PostgreSQL primary key", inBytes: "pg_total_relation_size",
+		setup: postgresSchema + "; " + postgresQuery + "; " + postgresSetup,
+	})
 }
 
 func postgresURL(addr string) string {
@@ -104,25 +119,27 @@ func (p postgresTable) revoked(ctx context.Context, id string) (found bool, err 
 }
 
 func (p postgresTable) revoke(ctx context.Context, id string) error {
-	_, err := p.pool.Exec(ctx, "INSERT INTO revoked_tokens VALUES ($1, $2) ON CONFLICT DO NOTHING", id, time.Now().Add(2*time.Hour))
+	_, err := p.pool.Exec(ctx, "INSERT INTO revoked_tokens VALUES ($1, $2) ON CONFLICT DO NOTHING", id,
+		time.Now().Add(apitoken.Lifetime))
 	return err
 }
 
-// fill revokes identifiers 0 to n-1 and returns the bytes that each takes on
+// fill revokes identifiers 0 to n-1 and returns the bytes that they take on
 // disk, indexes included, all of which the server also keeps in memory.
 func (p postgresTable) fill(ctx context.Context, n int) (float64, error) {
 	if _, err := p.pool.Exec(ctx, postgresSchema); err != nil {
 		return 0, fmt.Errorf("make the table: %w", err)
 	}
-	expires := time.Now().Add(2 * time.Hour)
+	expires := time.Now().Add(apitoken.Lifetime)
 	rows := pgx.CopyFromSlice(n, func(i int) ([]any, error) { return []any{apitoken.ID(uint64(i)), expires}, nil })
-	if _, err := p.pool.CopyFrom(ctx, pgx.Identifier{"revoked_tokens"}, []string{"jti", "expires_at"}, rows); err != nil {
+	_, err := p.pool.CopyFrom(ctx, pgx.Identifier{"revoked_tokens"}, []string{"jti", "expires_at"}, rows)
+	if err != nil {
 		return 0, fmt.Errorf("fill the table: %w", err)
 	}
 	if _, err := p.pool.Exec(ctx, "VACUUM ANALYZE revoked_tokens"); err != nil {
 		return 0, err
 	}
 	var bytes int64
-	err := p.pool.QueryRow(ctx, "SELECT pg_total_relation_size('revoked_tokens')").Scan(&bytes)
-	return float64(bytes) / float64(n), err
+	err = p.pool.QueryRow(ctx, "SELECT pg_total_relation_size('revoked_tokens')").Scan(&bytes)
+	return float64(bytes), err
 }

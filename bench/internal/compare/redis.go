@@ -1,17 +1,18 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os/exec"
+	"slices"
 	"strings"
-	"syscall"
-	"time"
 
 	"github.com/bits-and-blooms/bloom/v3"
 	"github.com/redis/go-redis/v9"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/internal/process"
 )
 
@@ -19,30 +20,64 @@ import (
 // not be lost: the append-only file, synced every second, and snapshots.
 var redisConfig = []string{"--appendonly", "yes", "--appendfsync", "everysec", "--save", "3600 1 300 100 60 10000"}
 
-const redisSetup = "go-redis with its defaults (pool of 10 connections per processor, 3 retries), loopback TCP"
-
-// newRedis returns a Redis of its own in dir.
-func newRedis(ctx context.Context, dir string) (*service, error) {
+// newRedis starts a Redis.
+func newRedis(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error) {
 	redis.SetLogger(silent{})
 	program, err := process.Find(ctx, "redis-server", "redis-server")
 	if err != nil {
 		return nil, err
 	}
-	addr, err := process.FreeAddr()
-	if err != nil {
-		return nil, err
-	}
-	port := addr[strings.LastIndexByte(addr, ':')+1:]
-	args := append([]string{"--bind", "127.0.0.1", "--port", port, "--dir", dir, "--daemonize", "no"}, redisConfig...)
-	return startService(ctx, service{
-		name: "Redis", addr: addr, signal: syscall.SIGTERM, crash: syscall.SIGKILL,
-		command: func() *exec.Cmd { return exec.Command(program, args...) },
-		there: func(ctx context.Context) bool {
-			c := newRedisClient(addr)
-			defer c.Close()
-			return c.Ping(ctx).Err() == nil
+	return f.Service(ctx, fixture.Service{
+		Name: "Redis",
+		Command: func(addr string) *exec.Cmd {
+			host, port, _ := strings.Cut(addr, ":")
+			return exec.Command(program, append(redisConfig, "--bind", host, "--port", port, "--dir", f.Dir)...)
 		},
+		Ready: func(ctx context.Context, addr string) bool { return newRedisClient(f, addr).Ping(ctx).Err() == nil },
 	})
+}
+
+func newRedisClient(f *fixture.Fixture, addr string) *redis.Client {
+	client := redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
+	f.DeferErr(client.Close)
+	return client
+}
+
+func (c *comparison) startRedis(ctx context.Context) error {
+	server, err := newRedis(ctx, c.f)
+	if err != nil {
+		return err
+	}
+	a, b := newRedisClient(c.f, server.Addr), newRedisClient(c.f, server.Addr)
+	c.r.Uses("redis-server", a.InfoMap(ctx, "server").Item("Server", "redis_version"))
+	err = c.addStore(ctx, server, redisKeys{a}, redisKeys{b}, &contender{
+		key: "redis", name: "golang-jwt + Redis EXISTS", inBytes: "used_memory",
+		setup: "a key for each token with its lifetime; append-only file, everysec, and snapshots; go-redis with " +
+			"its defaults (10 connections per processor, 3 retries), loopback TCP",
+	})
+	if err != nil {
+		return err
+	}
+	s := &contender{key: "redis_bloom", name: "golang-jwt + Bloom filter in Redis", inBytes: "MEMORY USAGE"}
+	s.setup = fmt.Sprintf("the same server and client; a filter of %g %% that forgets nothing, ", 100*redisBloomRate)
+	if a.BFExists(ctx, redisBloomKey, "").Err() == nil {
+		s.setup += "asked by BF.EXISTS"
+		return c.addStore(ctx, server, redisModule{a}, redisModule{b}, s)
+	}
+	s.setup += "in a string that the client reads by one BITFIELD, because this server has no module"
+	return c.addStore(ctx, server, newRedisBits(a, c.revoked), newRedisBits(b, c.revoked), s)
+}
+
+// fillRedis revokes the identifiers 0 to n-1, a thousand to a pipeline, by the denylist that on makes of it.
+func fillRedis(ctx context.Context, client redis.Cmdable, n int, on func(redis.Cmdable) denylist) (err error) {
+	for first := 0; first < n && err == nil; first += 1000 {
+		pipe := client.Pipeline()
+		for i := first; i < min(first+1000, n); i++ {
+			_ = on(pipe).revoke(ctx, apitoken.ID(uint64(i))) // Exec returns the error
+		}
+		_, err = pipe.Exec(ctx)
+	}
+	return err
 }
 
 // silent keeps the client from writing to stderr what it also returns as an error.
@@ -50,12 +85,8 @@ type silent struct{}
 
 func (silent) Printf(context.Context, string, ...any) {}
 
-func newRedisClient(addr string) *redis.Client {
-	return redis.NewClient(&redis.Options{Addr: addr, DisableIdentity: true})
-}
-
 // redisKeys is a key per token that lives as long as the token does.
-type redisKeys struct{ client *redis.Client }
+type redisKeys struct{ client redis.Cmdable }
 
 func redisKey(id string) string { return "revoked:" + id }
 
@@ -65,52 +96,33 @@ func (r redisKeys) revoked(ctx context.Context, id string) (bool, error) {
 }
 
 func (r redisKeys) revoke(ctx context.Context, id string) error {
-	return r.client.Set(ctx, redisKey(id), "1", 2*time.Hour).Err()
+	return r.client.Set(ctx, redisKey(id), "1", apitoken.Lifetime).Err()
 }
 
-// fill revokes identifiers 0 to n-1 and returns the bytes that each takes in
-// Redis's memory.
+// fill is part of store.
 func (r redisKeys) fill(ctx context.Context, n int) (float64, error) {
-	before, err := r.memory(ctx)
-	if err != nil {
-		return 0, err
-	}
-	for first := 0; first < n; first += 1000 {
-		pipe := r.client.Pipeline()
-		for i := first; i < min(first+1000, n); i++ {
-			pipe.Set(ctx, redisKey(apitoken.ID(uint64(i))), "1", 2*time.Hour)
-		}
-		if _, err := pipe.Exec(ctx); err != nil {
-			return 0, fmt.Errorf("fill Redis: %w", err)
-		}
-	}
-	after, err := r.memory(ctx)
-	return (after - before) / float64(n), err
+	before, err1 := r.memory(ctx)
+	err2 := fillRedis(ctx, r.client, n, func(pipe redis.Cmdable) denylist { return redisKeys{pipe} })
+	after, err3 := r.memory(ctx)
+	return after - before, cmp.Or(err1, err2, err3)
 }
 
 // memory returns what Redis has allocated, by its own account: keys, values and the
 // tables that find them.
-func (r redisKeys) memory(ctx context.Context) (float64, error) {
+func (r redisKeys) memory(ctx context.Context) (bytes float64, err error) {
 	info, err := r.client.Info(ctx, "memory").Result()
-	if err != nil {
-		return 0, err
+	if _, rest, _ := strings.Cut(info, "used_memory:"); err == nil {
+		_, err = fmt.Sscan(rest, &bytes)
 	}
-	for line := range strings.Lines(info) {
-		var bytes float64
-		if n, _ := fmt.Sscanf(line, "used_memory:%f", &bytes); n == 1 {
-			return bytes, nil
-		}
-	}
-	return 0, fmt.Errorf("redis does not tell its memory")
+	return bytes, err
 }
 
 // redisBits is a Bloom filter in a Redis string whose bits the client sets, as
 // libraries do for servers without the module: all bits of one identifier in one
 // command. It can't forget, and its false positives log people out.
 type redisBits struct {
-	client  *redis.Client
-	m, k    uint
-	command string // of the look-up: BITFIELD_RO
+	client redis.Cmdable
+	m, k   uint
 }
 
 const (
@@ -120,51 +132,34 @@ const (
 
 func newRedisBits(c *redis.Client, n int) redisBits {
 	m, k := bloom.EstimateParameters(uint(n), redisBloomRate)
-	return redisBits{c, m, k, "BITFIELD_RO"}
-}
-
-func (r redisBits) args(command, id string, each ...any) []any {
-	args := []any{command, redisBloomKey}
-	for _, l := range bloom.Locations([]byte(id), r.k) {
-		args = append(args, each[0], "u1", l%uint64(r.m))
-		args = append(args, each[1:]...)
-	}
-	return args
+	return redisBits{c, m, k}
 }
 
 func (r redisBits) revoked(ctx context.Context, id string) (bool, error) {
-	bits, err := r.client.Do(ctx, r.args(r.command, id, "GET")...).Int64Slice()
-	if err != nil {
-		return false, err
+	var args []any
+	for _, l := range bloom.Locations([]byte(id), r.k) {
+		args = append(args, "u1", l%uint64(r.m))
 	}
-	for _, b := range bits {
-		if b == 0 {
-			return false, nil
-		}
-	}
-	return true, nil
+	bits, err := r.client.BitFieldRO(ctx, redisBloomKey, args...).Result()
+	return err == nil && !slices.Contains(bits, 0), err
 }
 
 func (r redisBits) revoke(ctx context.Context, id string) error {
-	return r.client.Do(ctx, r.args("BITFIELD", id, "SET", 1)...).Err()
+	var args []any
+	for _, l := range bloom.Locations([]byte(id), r.k) {
+		args = append(args, "SET", "u1", l%uint64(r.m), 1)
+	}
+	return r.client.BitField(ctx, redisBloomKey, args...).Err()
 }
 
 func (r redisBits) fill(ctx context.Context, n int) (float64, error) {
-	for first := 0; first < n; first += 1000 {
-		pipe := r.client.Pipeline()
-		for i := first; i < min(first+1000, n); i++ {
-			pipe.Do(ctx, r.args("BITFIELD", apitoken.ID(uint64(i)), "SET", 1)...)
-		}
-		if _, err := pipe.Exec(ctx); err != nil {
-			return 0, fmt.Errorf("fill the Bloom filter in Redis: %w", err)
-		}
-	}
-	bytes, err := r.client.MemoryUsage(ctx, redisBloomKey).Result()
-	return float64(bytes) / float64(n), err
+	err := fillRedis(ctx, r.client, n, func(pipe redis.Cmdable) denylist { return redisBits{pipe, r.m, r.k} })
+	usage := r.client.MemoryUsage(ctx, redisBloomKey)
+	return float64(usage.Val()), cmp.Or(err, usage.Err())
 }
 
 // redisModule is the Bloom filter of Redis 8, or of the RedisBloom module.
-type redisModule struct{ client *redis.Client }
+type redisModule struct{ client redis.Cmdable }
 
 func (r redisModule) revoked(ctx context.Context, id string) (bool, error) {
 	return r.client.BFExists(ctx, redisBloomKey, id).Result()
@@ -175,33 +170,8 @@ func (r redisModule) revoke(ctx context.Context, id string) error {
 }
 
 func (r redisModule) fill(ctx context.Context, n int) (float64, error) {
-	if err := r.client.BFReserve(ctx, redisBloomKey, redisBloomRate, int64(n)).Err(); err != nil {
-		return 0, fmt.Errorf("make the Bloom filter in Redis: %w", err)
-	}
-	for first := 0; first < n; first += 1000 {
-		var ids []any
-		for i := first; i < min(first+1000, n); i++ {
-			ids = append(ids, apitoken.ID(uint64(i)))
-		}
-		if err := r.client.BFMAdd(ctx, redisBloomKey, ids...).Err(); err != nil {
-			return 0, fmt.Errorf("fill the Bloom filter in Redis: %w", err)
-		}
-	}
-	bytes, err := r.client.MemoryUsage(ctx, redisBloomKey).Result()
-	return float64(bytes) / float64(n), err
-}
-
-// redisVersion returns the server's version, and whether it has Bloom filters.
-func redisVersion(ctx context.Context, c *redis.Client) (version string, module bool, err error) {
-	info, err := c.Info(ctx, "server").Result()
-	if err != nil {
-		return "", false, err
-	}
-	for line := range strings.Lines(info) {
-		if v, ok := strings.CutPrefix(line, "redis_version:"); ok {
-			version = strings.TrimSpace(v)
-		}
-	}
-	commands, err := c.Do(ctx, "COMMAND", "INFO", "BF.EXISTS").Slice()
-	return version, err == nil && len(commands) == 1 && commands[0] != nil, err
+	made := r.client.BFReserve(ctx, redisBloomKey, redisBloomRate, int64(n))
+	err := fillRedis(ctx, r.client, n, func(pipe redis.Cmdable) denylist { return redisModule{pipe} })
+	usage := r.client.MemoryUsage(ctx, redisBloomKey)
+	return float64(usage.Val()), cmp.Or(made.Err(), err, usage.Err())
 }

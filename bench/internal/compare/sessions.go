@@ -1,25 +1,22 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
-	"path/filepath"
 	"runtime"
-	"sync"
-	"text/tabwriter"
+	"slices"
 	"time"
-
-	"github.com/HdrHistogram/hdrhistogram-go"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/process"
 )
 
 // sessionStore logs people in, refreshes and logs out, with refresh tokens that work once. Its
@@ -40,18 +37,8 @@ type userSession struct{ id, access, refresh string }
 type sessionRival struct {
 	key, name, setup string
 	store            sessionStore
-	cpu              []int // processes that work for it besides this one
-
-	perSession float64
-	found      [len(sessionOperations)][]operationRate // by round
-}
-
-var sessionOperations = [...]string{"login", "refresh", "logout"}
-
-// operationRate is what one round found of one operation.
-type operationRate struct {
-	perSecond, perCore float64 // operations for each second, and for each second of processor time
-	p50, p99           float64 // ms
+	services         []*fixture.Service // that work for it
+	perSession       float64            // bytes
 }
 
 type sessionBench struct {
@@ -61,9 +48,9 @@ type sessionBench struct {
 
 // Sessions is bench sessions: logins, refreshes and logouts by Rescind, and by the same
 // three operations on PostgreSQL and on Redis.
-func Sessions(ctx context.Context, args []string, r *report.Result) (err error) {
+func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("sessions", flag.ContinueOnError)
-	b := sessionBench{comparison: comparison{w: os.Stdout, r: r}}
+	b := sessionBench{comparison: comparison{r: r}}
 	fs.IntVar(&b.rounds, "rounds", 5, "rounds; the table shows the median of each figure")
 	fs.DurationVar(&b.slice, "slice", 2*time.Second, "how long each operation is measured in each round")
 	fs.IntVar(&b.callers, "callers", 64, "users that do something at once")
@@ -74,184 +61,63 @@ func Sessions(ctx context.Context, args []string, r *report.Result) (err error) 
 	if b.rounds < 1 || b.slice <= 0 || b.callers < 1 {
 		return errors.New("use at least 1 round, 1 caller and a slice")
 	}
-	if b.dir, err = os.MkdirTemp(*dir, "rescind-bench-"); err != nil {
-		return err
-	}
-	defer os.RemoveAll(b.dir)
-	defer b.group.Stop()
-	if err := os.Chmod(b.dir, 0o755); err != nil { // #nosec G302 -- PostgreSQL runs as another user
-		return err
-	}
-	if b.pool, err = apitoken.NewPool("ES256"); err != nil {
-		return err
-	}
-	for _, start := range []func(context.Context) error{b.startIssuers, b.startSessionTable, b.startSessionKeys} {
-		err := start(ctx)
-		if missing, ok := errors.AsType[*process.Missing](err); ok {
-			fmt.Fprintf(b.w, "left out: %s\n", missing.What)
-		} else if err != nil {
-			return err
-		}
-	}
+	r.Title = "Sessions: logins, refreshes and logouts"
+	return b.run(ctx, *dir, b.startIssuers, b.startSessionTable, b.startSessionKeys, b.measureSessions)
+}
+
+func (b *sessionBench) measureSessions(ctx context.Context) error {
 	b.rivals = append(b.rivals, &sessionRival{
 		key: "signatures", name: "signatures alone", store: signatures{b.pool},
-		setup: "golang-jwt signs and verifies what Rescind does, and nothing is stored: the most that signed tokens allow",
+		setup: "golang-jwt signs and verifies what Rescind does, and stores nothing: the most that signed tokens allow",
 	})
-	for round := range b.rounds + 1 {
-		for _, rival := range b.rivals {
-			if err := b.measureSessions(ctx, rival); err != nil {
-				return fmt.Errorf("%s: %w", rival.name, err)
-			}
-			if round == 0 { // which warms up
-				rival.found = [len(sessionOperations)][]operationRate{}
-			}
-		}
-		fmt.Fprintf(os.Stderr, "sessions: round %d of %d\n", round, b.rounds)
+	var steps report.Steps
+	for _, rival := range b.rivals {
+		steps.Add(rival.name, func() error { return b.round(ctx, rival) })
 	}
-	return b.reportSessions()
+	if err := b.r.Interleave(ctx, b.rounds, steps); err != nil {
+		return err
+	}
+	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
+	g.Columns = append(stats.LoopColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
+	for _, rival := range b.rivals {
+		bytes := b.r.Set("sessions."+rival.key+".bytes_per_session", rival.perSession)
+		b.r.Notef("%s: %s. A live session takes %.0f bytes.", rival.name, rival.setup, bytes)
+		for _, operation := range []string{"login", "refresh", "logout"} {
+			prefix := "sessions." + rival.key + "." + operation + "."
+			g.Row(rival.name+", "+operation, prefix)
+			b.r.Ratio(prefix+"ratio.n1", "sessions.n1."+operation+".per_core", prefix+"per_core", report.Higher)
+		}
+	}
+	b.r.Grid(g)
+	return nil
 }
 
-// measureSessions takes one round of each operation.
-func (b *sessionBench) measureSessions(ctx context.Context, r *sessionRival) error {
+// round measures each operation once.
+func (b *sessionBench) round(ctx context.Context, r *sessionRival) error {
 	runtime.GC() // nobody pays for another's garbage
-	open := make([][]*userSession, b.callers)
-	before, err := r.store.bytes(ctx)
-	if err != nil {
-		return err
-	}
-	rate, err := b.rateOf(r.cpu, func(caller int) (bool, error) {
+	loop, prefix, open := b.loop(r.services...), "sessions."+r.key, make([][]*userSession, b.callers)
+	before, err1 := r.store.bytes(ctx)
+	err2 := loop.Sample(ctx, b.r, prefix+".login.", func(caller, _ int) error {
 		s, err := r.store.login(ctx, fmt.Sprint("user", caller))
-		if err == nil {
-			open[caller] = append(open[caller], s)
-		}
-		return true, err
+		open[caller] = append(open[caller], s)
+		return err
 	})
-	if err != nil {
+	after, err3 := r.store.bytes(ctx)
+	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
-	r.found[0] = append(r.found[0], rate)
-	after, err := r.store.bytes(ctx)
-	if err != nil {
+	// Later rounds fill the room that earlier ones have left.
+	r.perSession = max(r.perSession, (after-before)/float64(len(slices.Concat(open...))))
+	refresh := func(caller, _ int) error { return r.store.refresh(ctx, open[caller][0]) }
+	if err := loop.Sample(ctx, b.r, prefix+".refresh.", refresh); err != nil {
 		return err
 	}
-	n := 0
-	for _, own := range open {
-		n += len(own)
-	}
-	r.perSession = max(r.perSession, (after-before)/float64(max(n, 1))) // later rounds fill what others left
-	rate, err = b.rateOf(r.cpu, func(caller int) (bool, error) {
-		if len(open[caller]) == 0 { // the slice was over before it had logged in
-			return false, nil
+	return loop.Sample(ctx, b.r, prefix+".logout.", func(caller, i int) error {
+		if i == len(open[caller]) {
+			return stats.ErrDone
 		}
-		return true, r.store.refresh(ctx, open[caller][0])
+		return r.store.logout(ctx, open[caller][i])
 	})
-	if err != nil {
-		return err
-	}
-	r.found[1] = append(r.found[1], rate)
-	rate, err = b.rateOf(r.cpu, func(caller int) (bool, error) {
-		own := open[caller]
-		if len(own) == 0 {
-			return false, nil
-		}
-		open[caller] = own[1:]
-		return true, r.store.logout(ctx, own[0])
-	})
-	r.found[2] = append(r.found[2], rate)
-	return err
-}
-
-// rateOf has all callers do one until the slice is over or there is nothing left to do.
-func (b *sessionBench) rateOf(others []int, one func(caller int) (more bool, err error)) (r operationRate, err error) {
-	before, err := working(others)
-	if err != nil {
-		return r, err
-	}
-	all, errs := hdrhistogram.New(1, int64(time.Minute), 3), make([]error, b.callers)
-	var merging sync.Mutex
-	var running sync.WaitGroup
-	start := time.Now()
-	for caller := range b.callers {
-		running.Go(func() {
-			own := hdrhistogram.New(1, int64(time.Minute), 3)
-			for time.Since(start) < b.slice {
-				began := time.Now()
-				more, err := one(caller)
-				if errs[caller] = err; err != nil || !more {
-					break
-				}
-				_ = own.RecordValue(int64(time.Since(began))) // fails above a minute only
-			}
-			merging.Lock()
-			defer merging.Unlock()
-			all.Merge(own)
-		})
-	}
-	running.Wait()
-	took := time.Since(start)
-	after, err := working(others)
-	if err := errors.Join(append(errs, err)...); err != nil {
-		return r, err
-	}
-	n := float64(all.TotalCount())
-	return operationRate{
-		perSecond: n / took.Seconds(), perCore: n / (after - before).Seconds(),
-		p50: stats.Millis(time.Duration(all.ValueAtPercentile(50))),
-		p99: stats.Millis(time.Duration(all.ValueAtPercentile(99))),
-	}, nil
-}
-
-func (b *sessionBench) reportSessions() error {
-	b.r.Settings("rounds", b.rounds, "slice", b.slice.String(), "callers", b.callers)
-	b.r.Title = "Sessions: logins, refreshes and logouts"
-	fmt.Fprintf(b.w, "%d users at once, medians of %d rounds of %v. %s, %s/%s, %d CPUs, which all share.\n\n",
-		b.callers, b.rounds, b.slice, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
-	columns := []string{
-		"", "operation", "per second", "per core and second", "p50 ms", "p99 ms", "bytes a live session",
-	}
-	table := report.Table{Title: "Sessions", Columns: columns}
-	t := tabwriter.NewWriter(b.w, 0, 8, 2, ' ', 0)
-	fmt.Fprintln(t, "\toperation\tper second\tper core\tp50 ms\tp99 ms\tbytes a live session")
-	for _, r := range b.rivals {
-		b.r.Note(r.name + ": " + r.setup)
-		for i, operation := range sessionOperations {
-			row := []any{r.name, operation}
-			for _, f := range []struct {
-				name string
-				of   func(operationRate) float64
-			}{
-				{"per_second", func(o operationRate) float64 { return o.perSecond }},
-				{"per_core", func(o operationRate) float64 { return o.perCore }},
-				{"p50_ms", func(o operationRate) float64 { return o.p50 }},
-				{"p99_ms", func(o operationRate) float64 { return o.p99 }},
-			} {
-				var values []float64
-				for _, one := range r.found[i] {
-					values = append(values, f.of(one))
-				}
-				b.r.Rounds("sessions."+r.key+"."+operation+"."+f.name, values)
-				row = append(row, stats.Median(values))
-			}
-			table.Row(append(row, r.perSession)...)
-			fmt.Fprintf(t, "%s\t%s\t%.0f\t%.0f\t%.2f\t%.2f\t%.0f\n", append(row, r.perSession)...)
-		}
-		b.r.Set("sessions."+r.key+".bytes_per_session", r.perSession)
-	}
-	b.r.Table(table)
-	fmt.Fprintln(t)
-	for _, r := range b.rivals[1:] {
-		ratio := b.rivals[0].refreshesPerCore() / r.refreshesPerCore()
-		fmt.Fprintf(t, "One node makes %.2f times the refreshes per core of: %s\n", ratio, r.name)
-	}
-	return t.Flush()
-}
-
-func (r *sessionRival) refreshesPerCore() float64 {
-	var rounds []float64
-	for _, one := range r.found[1] {
-		rounds = append(rounds, one.perCore)
-	}
-	return stats.Median(rounds)
 }
 
 // signatures is the floor: it signs and verifies, and remembers nothing.
@@ -278,11 +144,6 @@ func (f signatures) logout(_ context.Context, s *userSession) error { return f.v
 func (signatures) bytes(context.Context) (float64, error)           { return 0, nil }
 
 func (f signatures) verify(raw string) error {
-	_, err := jwt.Parse(raw, func(*jwt.Token) (any, error) { return f.pool.Public, nil })
+	_, err := jwt.Parse(raw, f.pool.Key)
 	return err
-}
-
-func (b *sessionBench) sessionFolder(name string) (string, error) {
-	dir := filepath.Join(b.dir, name)
-	return dir, os.Mkdir(dir, 0o700)
 }

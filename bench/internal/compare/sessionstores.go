@@ -6,18 +6,15 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
-	"log/slog"
-	"path/filepath"
 	"sync/atomic"
 	"time"
-
-	"rescind"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
+	"rescind"
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/cluster"
 	"rescind/token"
 	"rescind/token/issuer"
@@ -36,53 +33,35 @@ type issuers struct {
 
 // startIssuers starts one node, and three.
 func (b *sessionBench) startIssuers(ctx context.Context) error {
-	for _, n := range []int{1, 3} {
+	keys, err := signing.Generate()
+	if err != nil {
+		return err
+	}
+	for _, c := range []fixture.Cluster{{Nodes: 1}, {Nodes: 3, Transports: "gossip"}} {
 		own := new(issuers)
-		keys, err := signing.Generate()
-		if err != nil {
+		if own.nodes, err = b.f.Cluster(ctx, c); err != nil {
 			return err
 		}
-		quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
-		for i := range n {
-			cfg := cluster.Config{
-				Name:    fmt.Sprint("n", i),
-				DataDir: filepath.Join(b.dir, fmt.Sprint("ours", n, "-", i)),
-				Logger:  quiet,
-			}
-			if n > 1 {
-				cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0"}
-			}
-			if i > 0 {
-				cfg.Gossip.Join = []string{own.nodes[0].GossipAddr()}
-			}
-			node, err := cluster.Open(ctx, cfg)
-			if err != nil {
-				return err
-			}
-			b.group.Defer(func() { _ = node.Close() })
+		for _, node := range own.nodes {
 			sessions, err := issuer.New(issuer.Config{
-				Issuer: "https://auth.example", Keys: keys, Checker: node, Revoker: node, Logger: quiet,
+				Issuer: "https://auth.example", Keys: keys, Checker: node, Revoker: node, Logger: fixture.Quiet,
 			})
 			if err != nil {
 				return err
 			}
-			v, err := token.NewVerifier(
-				ctx,
-				token.VerifierConfig{Issuers: []token.TrustedIssuer{sessions.Trust()}, Checker: node},
-			)
+			v, err := b.f.Verifier(node, sessions.Trust(), 0)
 			if err != nil {
 				return err
 			}
-			b.group.Defer(v.Close)
-			own.nodes = append(own.nodes, node)
 			own.issuers = append(own.issuers, sessions)
 			own.verifiers = append(own.verifiers, v)
 		}
 		b.rivals = append(b.rivals, &sessionRival{
-			key:   fmt.Sprintf("n%d", n),
-			name:  fmt.Sprintf("Rescind, nodes: %d", n),
+			key:   fmt.Sprintf("n%d", c.Nodes),
+			name:  fmt.Sprintf("Rescind, nodes: %d", c.Nodes),
 			store: own,
-			setup: "token/issuer in this process, both tokens signed by ES256, data on disk and synced, gossip on loopback",
+			setup: "token/issuer in this process, both tokens signed by ES256, data on disk and synced, gossip on " +
+				"loopback",
 		})
 	}
 	return nil
@@ -113,11 +92,7 @@ func (o *issuers) logout(ctx context.Context, s *userSession) error {
 
 // bytes counts records, of which a live session has none.
 func (o *issuers) bytes(context.Context) (float64, error) {
-	records := 0
-	for _, n := range o.nodes[0].Status().Revocations {
-		records += n
-	}
-	return 32 * float64(records), nil
+	return 32 * float64(o.nodes[0].Status().Total), nil
 }
 
 // sessionTable is a table of sessions and one of refresh tokens, by their hash; each operation
@@ -128,29 +103,30 @@ type sessionTable struct {
 }
 
 const sessionSchema = `CREATE TABLE sessions (id text PRIMARY KEY, sub text NOT NULL, expires_at timestamptz NOT NULL);
-CREATE TABLE refresh_tokens (hash bytea PRIMARY KEY, session text NOT NULL REFERENCES sessions ON DELETE CASCADE, used_at timestamptz);
+CREATE TABLE refresh_tokens (hash bytea PRIMARY KEY, session text NOT NULL REFERENCES sessions ON DELETE CASCADE,
+	used_at timestamptz);
 CREATE INDEX ON refresh_tokens (session)`
 
 func (b *sessionBench) startSessionTable(ctx context.Context) error {
-	s, err := newPostgres(ctx, b.folder("postgres"))
+	s, err := newPostgres(ctx, b.f)
 	if err != nil {
 		return err
 	}
-	b.group.Defer(s.stop)
-	pool, err := pgxpool.New(ctx, postgresURL(s.addr)+"&pool_max_conns=16")
+	pool, err := pgxpool.New(ctx, postgresURL(s.Addr)+"&pool_max_conns=16")
 	if err != nil {
 		return err
 	}
-	b.group.Defer(pool.Close)
+	b.f.Defer(pool.Close)
 	if _, err := pool.Exec(ctx, sessionSchema); err != nil {
 		return err
 	}
 	b.rivals = append(b.rivals, &sessionRival{
-		key:   "postgres",
-		name:  "PostgreSQL",
-		store: sessionTable{pool, b.pool},
-		cpu:   []int{s.id()},
-		setup: "a row for each session and refresh token, one statement an operation, an access token signed by ES256; initdb's settings, 16 connections",
+		key:      "postgres",
+		name:     "PostgreSQL",
+		store:    sessionTable{pool, b.pool},
+		services: []*fixture.Service{s},
+		setup: "a row for each session and refresh token, one statement an operation, an access token signed by " +
+			"ES256; initdb's settings, 16 connections",
 	})
 	return nil
 }
@@ -215,23 +191,17 @@ type sessionKeys struct {
 }
 
 func (b *sessionBench) startSessionKeys(ctx context.Context) error {
-	dir, err := b.sessionFolder("redis")
+	s, err := newRedis(ctx, b.f)
 	if err != nil {
 		return err
 	}
-	s, err := newRedis(ctx, dir)
-	if err != nil {
-		return err
-	}
-	b.group.Defer(s.stop)
-	client := newRedisClient(s.addr)
-	b.group.Defer(func() { _ = client.Close() })
 	b.rivals = append(b.rivals, &sessionRival{
-		key:   "redis",
-		name:  "Redis",
-		store: sessionKeys{redisKeys{client}, b.pool},
-		cpu:   []int{s.id()},
-		setup: "a key for each session and refresh token, a script for the refresh, an access token signed by ES256; the append-only file is synced " +
+		key:      "redis",
+		name:     "Redis",
+		store:    sessionKeys{redisKeys{newRedisClient(b.f, s.Addr)}, b.pool},
+		services: []*fixture.Service{s},
+		setup: "a key for each session and refresh token, a script for the refresh, an access token signed by " +
+			"ES256; the append-only file is synced " +
 			"every second, so a crash forgets logouts",
 	})
 	return nil

@@ -7,24 +7,20 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"path/filepath"
-	"runtime"
-	"text/tabwriter"
 	"time"
 
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
 )
 
 // settings of one run of 'bench consume'.
 type settings struct {
-	pairs    int           // tokens used on both nodes, for each gap
-	duration time.Duration // of each measurement of throughput
-	rounds   int
-	callers  int // that use tokens at once
-	dir      string
+	pairs      int // tokens used on both nodes, for each gap
+	stats.Loop     // of each measurement of throughput
+	rounds     int
+	dir        string
 }
 
 // gaps are the times between the two uses of one token.
@@ -33,22 +29,12 @@ var gaps = []time.Duration{
 	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond,
 }
 
-// bucketCounts are over how many buckets strict tokens are spread.
-var bucketCounts = []int{1, 4, 16}
-
 // doubleResult is what became of the tokens of one gap.
 type doubleResult struct {
 	gap            time.Duration
 	pairs, doubles int
-	detected       int             // of the doubles, those that the nodes found out
-	measured       []time.Duration // gaps between the calls; sorted in the end
-}
-
-// rate is one measurement of throughput.
-type rate struct {
-	buckets   int // 0: mode available
-	perSecond float64
-	p50, p99  time.Duration
+	detected       int       // of the doubles, those that the nodes found out
+	measured       []float64 // gaps between the calls, in ms
 }
 
 // Run measures what mode available lets pass, and what mode strict costs.
@@ -56,119 +42,92 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("consume", flag.ContinueOnError)
 	s := settings{}
 	fs.IntVar(&s.pairs, "pairs", 5000, "tokens used on both nodes, for each gap between the uses")
-	fs.DurationVar(&s.duration, "duration", 4*time.Second, "how long to measure each throughput")
+	fs.DurationVar(&s.Duration, "duration", 4*time.Second, "how long to measure each throughput")
 	fs.IntVar(&s.rounds, "rounds", 3, "rounds of the throughput; the table shows the medians")
-	fs.IntVar(&s.callers, "callers", 64, "callers that use tokens at once")
+	fs.IntVar(&s.Callers, "callers", 64, "callers that use tokens at once")
 	fs.StringVar(&s.dir, "dir", os.TempDir(), "folder on the disk to measure")
 	quick := fs.Bool("quick", false, "fewer tokens, one short round")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
 	if *quick {
-		s.pairs, s.duration, s.rounds = 500, time.Second, 1
+		s.pairs, s.Duration, s.rounds = 500, time.Second, 1
 	}
-	if s.pairs < 1 || s.duration <= 0 || s.rounds < 1 || s.callers < 1 {
+	if s.pairs < 1 || s.Duration <= 0 || s.rounds < 1 || s.Callers < 1 {
 		return errors.New("use at least 1 pair, 1 round, 1 caller and a duration")
 	}
-	dir, err := os.MkdirTemp(s.dir, "rescind-bench-")
+	r.Title = "One-time tokens"
+	if err := fixture.With(s.dir, func(f *fixture.Fixture) error { return s.doubles(ctx, f, r) }); err != nil {
+		return err
+	}
+	return s.rates(ctx, r)
+}
+
+// blocks is into how many rounds the tokens of each gap are split.
+const blocks = 20
+
+// doubles uses tokens on two nodes, a gap apart.
+func (s settings) doubles(ctx context.Context, f *fixture.Fixture, r *report.Result) error {
+	nodes, err := f.Cluster(ctx, fixture.Cluster{Nodes: 2, Transports: "both"})
 	if err != nil {
 		return err
 	}
-	defer os.RemoveAll(dir)
-	doubles, err := measureDoubles(ctx, filepath.Join(dir, "doubles"), s)
-	if err != nil {
+	all := make([]doubleResult, len(gaps))
+	var steps report.Steps
+	for i, gap := range gaps {
+		all[i].gap = gap
+		steps.Add(fmt.Sprint("a gap of ", gap), func() error {
+			return all[i].measure(ctx, nodes, max(s.pairs/blocks, 1))
+		})
+	}
+	if err := steps.Rounds(blocks).Run(ctx); err != nil {
 		return err
 	}
-	rates := map[int][]rate{}
-	for round := range s.rounds {
-		for _, buckets := range append([]int{0}, bucketCounts...) { // interleaved, so that a noisy moment hits all
-			r, err := measureRate(ctx, filepath.Join(dir, fmt.Sprint(round, "-", buckets)), buckets, s)
-			if err != nil {
-				return fmt.Errorf("%d buckets: %w", buckets, err)
-			}
-			rates[buckets] = append(rates[buckets], r)
-		}
+	plot := report.Lines{
+		Title: "Mode available: tokens used twice, by the time between their uses on two nodes",
+		X:     report.Axis{Label: "Time between the uses (median)", Unit: "ms", Log: true},
+		Y:     report.Axis{Label: "Used twice", Unit: "%"},
 	}
-	printConsume(os.Stdout, s, doubles, rates)
-	s.enter(doubles, rates, r)
+	t := report.Table{
+		Title:   plot.Title,
+		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "found out"},
+		Caption: "What falls into the propagation window is used twice, and found out when the two uses meet.",
+	}
+	unnoticed := 0
+	for _, d := range all {
+		name, share := fmt.Sprintf("consume.available.gap_%dus.", d.gap.Microseconds()),
+			float64(d.doubles)/float64(d.pairs)
+		t.Row(d.gap, report.Median(d.measured), report.Quantile(d.measured, 0.99),
+			r.Set(name+"doubles", float64(d.doubles)),
+			r.Set(name+"doubles_per_million", 1e6*share),
+			r.Set(name+"detected", float64(d.detected)))
+		plot.Add("used on both nodes", report.Median(d.measured), 100*share)
+		unnoticed += d.doubles - d.detected
+	}
+	r.HighlightZero(unnoticed, "double uses that the nodes did not find out")
+	r.Lines(plot)
+	r.Table(t)
 	return nil
 }
 
-// at returns a percentile of the measured gaps.
-func (r doubleResult) at(percent int) time.Duration { return r.measured[len(r.measured)*percent/100] }
-
-func (r doubleResult) perMillion() float64 { return float64(r.doubles) / float64(r.pairs) * 1e6 }
-
-func printConsume(w io.Writer, s settings, doubles []doubleResult, rates map[int][]rate) {
-	fmt.Fprintf(w, "Mode available: %d tokens for each gap, used on both of two nodes in one process (memberlist and NATS).\n", s.pairs)
-	fmt.Fprintf(w, "%s, %s/%s, %d CPUs.\n\n", runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "gap\tmeasured gap p50\tp99\tused twice\tper million\tfound out\t")
-	for _, r := range doubles {
-		fmt.Fprintf(t, "%v\t%v\t%v\t%d\t%.0f\t%d\t\n", r.gap, r.at(50).Round(time.Microsecond), r.at(99).Round(time.Microsecond), r.doubles, r.perMillion(), r.detected)
+// rates uses tokens on one node as fast as it can, in both modes.
+func (s settings) rates(ctx context.Context, r *report.Result) error {
+	g := report.Grid{
+		Title: fmt.Sprintf("Uses on one node, by %d callers", s.Callers), Prefix: "*", Columns: stats.LoopColumns,
+		Caption: "Mode strict uses the embedded server with one replica, and each write is synced.",
 	}
-	t.Flush()
-	fmt.Fprintf(w, "\nUses per second on one node with %d callers; strict with the embedded server, one replica, each write synced; %v, median of %d rounds.\n\n", s.callers, s.duration, s.rounds)
-	fmt.Fprintln(t, "mode\tbuckets\tper second\tp50 ms\tp99 ms\t")
-	for _, buckets := range append([]int{0}, bucketCounts...) {
-		mode, name := "strict", fmt.Sprint(buckets)
+	var steps report.Steps
+	for _, buckets := range []int{0, 1, 4, 16} {
+		name, prefix := fmt.Sprintf("strict, %d buckets", buckets), fmt.Sprintf("consume.strict.b%d.", buckets)
 		if buckets == 0 {
-			mode, name = "available", "-"
+			name, prefix = "available", "consume.available."
 		}
-		all := rates[buckets]
-		fmt.Fprintf(t, "%s\t%s\t%.0f\t%.2f\t%.2f\t\n", mode, name, medianRate(all, func(r rate) float64 { return r.perSecond }),
-			medianRate(all, func(r rate) float64 { return stats.Millis(r.p50) }), medianRate(all, func(r rate) float64 { return stats.Millis(r.p99) }))
+		g.Row(name, prefix)
+		steps.Add(name, func() error {
+			return fixture.With(s.dir, func(f *fixture.Fixture) error { return s.rate(ctx, f, r, prefix, buckets) })
+		})
 	}
-	t.Flush()
-}
-
-func medianRate(all []rate, f func(rate) float64) float64 {
-	values := make([]float64, len(all))
-	for i, r := range all {
-		values[i] = f(r)
-	}
-	return stats.Median(values)
-}
-
-// enter puts what was measured into the result.
-func (s settings) enter(doubles []doubleResult, rates map[int][]rate, r *report.Result) {
-	r.Settings("pairs", s.pairs, "duration", s.duration.String(), "rounds", s.rounds, "callers", s.callers)
-	figures := r.Figures
-	for _, d := range doubles {
-		name := fmt.Sprintf("consume.available.gap_%dus.", d.gap.Microseconds())
-		figures[name+"doubles_per_million"] = d.perMillion()
-		figures[name+"doubles"] = float64(d.doubles)
-		figures[name+"detected"] = float64(d.detected)
-	}
-	line := report.Line{Name: "used on both nodes", Points: true}
-	found := 0
-	for _, d := range doubles {
-		line.X, line.Y = append(line.X, stats.Millis(d.at(50))), append(line.Y, 100*float64(d.doubles)/float64(d.pairs))
-		found += d.doubles - d.detected
-	}
-	r.Title = "One-time tokens"
-	r.HighlightZero(found, "double uses that the nodes did not find out")
-	r.Note("Mode available: a token is used on one of two nodes and, a gap later, on the other. What falls into the propagation window is used twice, and found out when the two uses meet.")
-	r.Lines(report.Lines{Title: "Tokens used twice, by the time between the two uses", X: report.Axis{Label: "Time between the uses (median)", Unit: "ms", Log: true}, Y: report.Axis{Label: "Used twice", Unit: "%"}, Lines: []report.Line{line}})
-	t := report.Table{Title: fmt.Sprintf("Uses a second on one node, %d callers", s.callers), Columns: []string{"mode", "per second", "p50 ms", "p99 ms"}, Caption: "strict: the embedded server with one replica, each write synced, spread over so many buckets."}
-	for _, buckets := range append([]int{0}, bucketCounts...) {
-		name, mode := fmt.Sprintf("consume.strict.b%d.", buckets), fmt.Sprintf("strict, %d buckets", buckets)
-		if buckets == 0 {
-			name, mode = "consume.available.", "available"
-		}
-		row := []any{mode}
-		for _, f := range []struct {
-			name string
-			of   func(rate) float64
-		}{{"per_second", func(r rate) float64 { return r.perSecond }}, {"p50_ms", func(r rate) float64 { return stats.Millis(r.p50) }}, {"p99_ms", func(r rate) float64 { return stats.Millis(r.p99) }}} {
-			var values []float64
-			for _, one := range rates[buckets] {
-				values = append(values, f.of(one))
-			}
-			r.Rounds(name+f.name, values)
-			row = append(row, stats.Median(values))
-		}
-		t.Row(row...)
-	}
-	r.Table(t)
+	err := steps.Rounds(s.rounds).Run(ctx)
+	r.Grid(g)
+	return err
 }

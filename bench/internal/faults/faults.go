@@ -7,15 +7,12 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
-	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/pace"
-	"rescind/bench/internal/progress"
 	"rescind/bench/internal/report"
-	"rescind/internal/process"
 )
 
 // settings of one run of bench faults.
@@ -31,14 +28,14 @@ type settings struct {
 
 // Run draws what nodes claim of their staleness over what is true, while
 // things go wrong.
-func Run(ctx context.Context, args []string, r *report.Result) (err error) {
+func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("faults", flag.ContinueOnError)
 	s := settings{calm: 5 * time.Second, recover: 30 * time.Second}
 	fs.DurationVar(&s.hold, "hold", 12*time.Second, "how long each fault lasts")
-	fs.DurationVar(&s.every, "every", 50*time.Millisecond, "how often each node is asked what it claims, and what it refuses")
+	fs.DurationVar(&s.every, "every", 50*time.Millisecond, "how often each node is asked what it claims and refuses")
 	fs.IntVar(&s.probes, "probes", 20, "tokens a second that are revoked at each node")
-	fs.DurationVar(&s.reject, "max-staleness", 2*time.Second, "checks.max-staleness of the node that rejects while it is stale")
-	fs.StringVar(&s.program, "node-program", "", "the program rescind; empty: beside this one, or built from the sources")
+	fs.DurationVar(&s.reject, "max-staleness", 2*time.Second, "checks.max-staleness of the node that rejects")
+	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
 	quick := fs.Bool("quick", false, "short faults, within a minute")
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -49,37 +46,16 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 	if s.hold < time.Second || s.every <= 0 || s.probes < 1 || s.reject <= 0 {
 		return errors.New("use faults of at least 1 s, a time between samples, 1 probe a second and a staleness")
 	}
-	r.Settings("hold", s.hold.String(), "every", s.every.String(), "probes", s.probes, "max-staleness", s.reject.String(), "nodes", faultNodes)
-	dir, err := os.MkdirTemp("", "rescind-faults-")
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	program, err := process.NodeProgram(ctx, s.program, dir)
-	if err != nil {
-		return err
-	}
-	pool, err := apitoken.NewPool("ES256")
-	if err != nil {
-		return err
-	}
-	files, err := process.NewNodeFiles(program, dir, apitoken.Issuer, apitoken.Audience, pool.Alg, pool.JWKS)
-	if err != nil {
-		return err
-	}
-	site, missing, err := startSite(ctx, files, s.reject, s.hold+10*time.Second)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, site.close()) }()
-	run, err := newRun(s, site, pool)
-	if err != nil {
-		return err
-	}
-	if err := run.all(ctx); err != nil {
-		return err
-	}
-	return run.print(os.Stdout, r, missing)
+	return fixture.With("", func(f *fixture.Fixture) error {
+		run := &faultRun{settings: s, site: new(site), phase: phaseCalm}
+		if err := run.start(ctx, f); err != nil {
+			return err
+		}
+		if err := run.all(ctx); err != nil {
+			return err
+		}
+		return run.show(r)
+	})
 }
 
 // fault is one thing that goes wrong for a while.
@@ -95,8 +71,8 @@ var script = []fault{
 		s.nodes[serving].Kill()
 		s.nodes[rejecting].Kill()
 		return nil
-	}, func(_ context.Context, s *site) error {
-		return errors.Join(s.startNode(serving), s.startNode(rejecting))
+	}, func(ctx context.Context, s *site) error {
+		return pace.Each(ctx, 2, 2, func(i int) error { return s.nodes[i].Start(ctx) })
 	}, false},
 	{"paused", "n1 and n2 paused (SIGSTOP)", func(s *site) error {
 		return errors.Join(s.nodes[serving].Pause(), s.nodes[rejecting].Pause())
@@ -112,44 +88,30 @@ var script = []fault{
 		s.broker.Kill()
 		return nil
 	}, func(ctx context.Context, s *site) error {
-		return s.startNATS(ctx)
+		return s.broker.Start(ctx)
 	}, false},
 }
 
-// drive makes one fault after the other and waits after each until the nodes are
-// equal again.
-func (r *faultRun) drive(ctx context.Context, bar *progress.Bar) error {
-	bar.Step(r.calm.Seconds(), "calm")
-	r.enter(phaseCalm)
-	pace.Pause(ctx, r.calm)
-	for _, f := range script {
-		if ctx.Err() != nil {
-			return ctx.Err()
-		}
-		if f.links && r.site.hosts == nil {
-			continue
-		}
-		bar.Step(r.hold.Seconds()+2, "%s", f.name)
-		r.enter(f.key)
-		began := r.watch.clock.Now()
-		if err := f.begin(r.site); err != nil {
-			return fmt.Errorf("%s: %w", f.name, err)
-		}
-		pace.Pause(ctx, r.hold)
-		ended := r.watch.clock.Now()
-		r.enter(phaseAfter)
-		if err := f.end(ctx, r.site); err != nil {
-			return fmt.Errorf("put right: %s: %w", f.name, err)
-		}
-		p := period{fault: f, from: began, to: ended}
-		if err := r.recovered(ctx, &p); err != nil {
-			return fmt.Errorf("%s: %w", f.name, err)
-		}
-		r.periods = append(r.periods, p)
-		r.enter(phaseCalm)
-		pace.Pause(ctx, r.calm/2)
+// suffer makes one fault, and waits until the nodes are equal again.
+func (r *faultRun) suffer(ctx context.Context, f fault) error {
+	r.enter(f.key)
+	p := period{fault: f, from: r.watch.clock.Now()}
+	if err := f.begin(r.site); err != nil {
+		return err
 	}
-	return ctx.Err()
+	pace.Pause(ctx, r.hold)
+	p.to = r.watch.clock.Now()
+	r.enter(phaseAfter)
+	if err := f.end(ctx, r.site); err != nil {
+		return fmt.Errorf("put it right: %w", err)
+	}
+	if err := r.recovered(ctx, &p); err != nil {
+		return err
+	}
+	r.periods = append(r.periods, p)
+	r.enter(phaseCalm)
+	pace.Pause(ctx, r.calm/2)
+	return nil
 }
 
 // recovered waits until every node refuses whatever had been acknowledged when the
@@ -157,8 +119,6 @@ func (r *faultRun) drive(ctx context.Context, bar *progress.Bar) error {
 func (r *faultRun) recovered(ctx context.Context, p *period) error {
 	ctx, cancel := context.WithTimeout(ctx, r.recover)
 	defer cancel()
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
 	for p.equal == 0 || p.said == 0 {
 		now := r.watch.clock.Now()
 		if p.equal == 0 && len(r.watch.missing(p.to)) == 0 {
@@ -167,9 +127,7 @@ func (r *faultRun) recovered(ctx context.Context, p *period) error {
 		if p.said == 0 && len(r.stale(p.to)) == 0 {
 			p.said = now
 		}
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
+		if pace.Pause(ctx, 10*time.Millisecond); ctx.Err() != nil {
 			why := append(r.watch.missing(p.to), r.stale(p.to)...)
 			return fmt.Errorf("the nodes are not equal again after %v: %s", r.recover, strings.Join(why, "; "))
 		}

@@ -1,19 +1,18 @@
 package faults
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"net/http"
-	"os"
 	"sync"
 	"time"
 
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/lag"
 	"rescind/bench/internal/pace"
-	"rescind/bench/internal/progress"
+	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
+	"rescind/internal/netns"
 )
 
 // Phases besides those of the faults.
@@ -38,7 +37,7 @@ type faultRun struct {
 	site    *site
 	pool    *apitoken.Pool
 	watch   *observer
-	posts   []*processNode
+	uncut   string // why no network of namespaces can be made here, or ""
 	periods []period
 
 	mu          sync.Mutex // guards the fields below
@@ -52,19 +51,38 @@ type faultRun struct {
 	failed      int                       // probes that were not acknowledged
 }
 
-func newRun(s settings, site *site, pool *apitoken.Pool) (*faultRun, error) {
-	live, err := pool.Fresh(1)
+// start starts the cluster, and waits until every node is ready, lists all others and knows how far it is behind.
+func (r *faultRun) start(ctx context.Context, f *fixture.Fixture) error {
+	pool, live, err := apitoken.NewTokens("ES256", 1)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	r := &faultRun{settings: s, site: site, pool: pool, phase: phaseCalm}
+	files, err := f.NodeFiles(ctx, r.program, pool)
+	if err != nil {
+		return err
+	}
+	if r.uncut = netns.Missing(); r.uncut == "" {
+		if r.site.hosts, err = netns.New(faultNodes + 1); err != nil {
+			return err
+		}
+		f.DeferErr(r.site.hosts.Close)
+	}
+	if err := r.site.start(ctx, f, files, r.settings); err != nil {
+		return err
+	}
 	var nodes []observed
-	for i := range faultNodes {
-		n := &processNode{client: site.client[i], addr: site.http[i], admin: site.files.Admin}
-		nodes, r.posts = append(nodes, n), append(r.posts, n)
+	for i, n := range r.site.remotes {
+		nodes = append(nodes, processNode{n})
+		err := r.site.nodes[i].Await(ctx, time.Minute, func(ctx context.Context) bool {
+			s, err := n.Status(ctx)
+			return err == nil && s.Ready && s.StalenessMS != nil && len(s.Members) >= faultNodes-1
+		})
+		if err != nil {
+			return err
+		}
 	}
-	r.watch = newObserver(nodes, nodeNames[:], live[0].Raw, r.current, r.take)
-	return r, nil
+	r.pool, r.watch = pool, newObserver(nodes, nodeNames[:], live[0], r.current, r.take)
+	return nil
 }
 
 func (r *faultRun) current() string {
@@ -79,66 +97,34 @@ func (r *faultRun) enter(phase string) {
 	r.phase = phase
 }
 
-// all revokes and watches while the script runs.
+// all revokes at every node and looks at it while the script runs, whatever the answers take. A node that hangs is
+// asked all the same: what it says when it wakes was asked for just before.
 func (r *faultRun) all(ctx context.Context) error {
-	total := r.calm.Seconds() + float64(len(script))*(r.hold.Seconds()+2)
-	bar := progress.New(os.Stderr, total)
-	defer bar.Close()
-	if err := pace.Until(ctx, func() bool { return r.asked(ctx) }); err != nil {
-		return fmt.Errorf("wait until all nodes know each other: %w", err)
-	}
-	working, stop := context.WithCancel(ctx)
-	var work sync.WaitGroup
-	for i := range faultNodes {
-		work.Go(func() { r.revokeUntil(working, i) })
-	}
-	work.Go(func() { r.watch.run(working, r.every) })
-	err := r.drive(ctx, bar)
-	stop()
-	work.Wait()
-	return err
-}
-
-// asked reports whether every node lists all others and knows how far it is behind.
-func (r *faultRun) asked(ctx context.Context) bool {
-	for _, n := range r.posts {
-		each, all, err := n.claims(ctx)
-		if err != nil || !all.Known || len(each) < faultNodes-1 {
-			return false
-		}
-	}
-	return true
-}
-
-// revokeUntil revokes probes at one node, each at its time whatever the answers
-// take, until ctx ends.
-func (r *faultRun) revokeUntil(ctx context.Context, i int) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	t := time.NewTicker(time.Second / time.Duration(r.probes))
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			calls.Go(func() { r.revokeOne(ctx, i) })
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	for i := range faultNodes {
+		defer pace.Every(time.Second/time.Duration(r.probes), func() { calls.Go(func() { r.revokeOne(ctx, i) }) })()
+		defer pace.Every(r.every, func() { calls.Go(func() { r.watch.look(ctx, i) }) })()
+	}
+	pace.Pause(ctx, r.calm)
+	var steps report.Steps
+	for _, f := range script {
+		if !f.links || r.site.hosts != nil {
+			steps.Add(f.name, func() error { return r.suffer(ctx, f) })
 		}
 	}
+	return steps.Run(ctx)
 }
 
 func (r *faultRun) revokeOne(ctx context.Context, i int) {
-	r.mu.Lock() // of the pool
 	tokens, err := r.pool.Fresh(1)
-	r.mu.Unlock()
 	if err != nil {
 		return // only for a key of the wrong type
 	}
-	t := tokens[0]
-	body := fmt.Appendf(nil, `{"scope":"jti","iss":%q,"id":%q}`, t.Said.Issuer, t.Said.ID)
-	p := lag.Probe{Token: t.Raw, Called: r.watch.clock.Now()}
-	_, status, err := r.posts[i].do(ctx, http.MethodPost, "/v1/revocations?ack=local", r.posts[i].admin, bytes.NewReader(body))
-	if err == nil && status == http.StatusCreated {
+	p := lag.Probe{Token: tokens[0].Raw, Called: r.watch.clock.Now()}
+	if apitoken.Revoke(ctx, r.site.remotes[i], tokens[0].ID()) == nil {
 		r.watch.streams[i].Add(p, r.watch.clock.Now)
 		return
 	}
@@ -180,7 +166,8 @@ func (r *faultRun) judge(m lag.Moment, who string) {
 	}
 	r.wrongs++
 	if len(r.understated) < maxUnderstated {
-		r.understated = append(r.understated, fmt.Sprintf("at %.3f s (%s) %s: claims %v, is at least %v behind", m.Asked.Seconds(), r.phase, who, m.Bound, m.True))
+		r.understated = append(r.understated, fmt.Sprintf("at %.3f s (%s) %s: claims %v, is at least %v behind",
+			m.Asked.Seconds(), r.phase, who, m.Bound, m.True))
 	}
 }
 

@@ -2,9 +2,7 @@ package faults
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -12,6 +10,7 @@ import (
 
 	"rescind/bench/internal/lag"
 	"rescind/bench/internal/oracle"
+	"rescind/bench/internal/remote"
 )
 
 // observed is a node as an observer sees it.
@@ -43,10 +42,8 @@ type observer struct {
 // sampled is what one look at one node brought.
 type sampled struct {
 	node    int
-	at      time.Duration
 	moments map[int]lag.Moment // by the node that it is about
 	all     lag.Moment         // what it says of all, and the worst of the truth
-	whole   bool               // it answered everything, and all is complete
 }
 
 // answerKey says what a check was about and what it answered.
@@ -58,7 +55,10 @@ type answerKey struct {
 }
 
 func newObserver(nodes []observed, names []string, live string, phase func() string, sample func(sampled)) *observer {
-	o := &observer{nodes: nodes, names: names, clock: oracle.NewClock(), live: live, phase: phase, sample: sample, answers: map[answerKey]int{}}
+	o := &observer{
+		nodes: nodes, names: names, clock: oracle.NewClock(), live: live, phase: phase, sample: sample,
+		answers: map[answerKey]int{},
+	}
 	for range nodes {
 		o.streams = append(o.streams, new(lag.Stream))
 	}
@@ -72,33 +72,13 @@ func newObserver(nodes []observed, names []string, live string, phase func() str
 	return o
 }
 
-// run looks at every node at every tick, whatever the answers take, until ctx ends.
-// A node that hangs is asked all the same: what it says when it wakes was asked
-// for just before.
-func (o *observer) run(ctx context.Context, every time.Duration) {
-	var looks sync.WaitGroup
-	defer looks.Wait()
-	t := time.NewTicker(every)
-	defer t.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-t.C:
-			for i := range o.nodes {
-				looks.Go(func() { o.look(ctx, i) })
-			}
-		}
-	}
-}
-
 // look takes one sample of one node.
 func (o *observer) look(ctx context.Context, i int) {
 	phase := o.phase()
 	asked := o.clock.Now()
 	each, all, err := o.nodes[i].claims(ctx)
 	answered := o.clock.Now()
-	s := sampled{node: i, at: answered, moments: map[int]lag.Moment{}, whole: err == nil}
+	s := sampled{node: i, moments: map[int]lag.Moment{}}
 	if err == nil {
 		stamp := func(c lag.Claim) lag.Claim {
 			c.Asked, c.Answered = asked, answered
@@ -110,9 +90,10 @@ func (o *observer) look(ctx context.Context, i int) {
 			if k == i || !listed {
 				continue
 			}
-			m, ok := o.seen[i][k].Compare(stamp(claim), o.clock.Now, func(p lag.Probe) lag.Answer { return answerOf(o.nodes[i].check(ctx, p.Token)) })
+			m, ok := o.seen[i][k].Compare(stamp(claim), o.clock.Now, func(p lag.Probe) lag.Answer {
+				return answerOf(o.nodes[i].check(ctx, p.Token))
+			})
 			if !ok {
-				s.whole = false
 				continue
 			}
 			s.moments[k] = m
@@ -175,7 +156,8 @@ func (o *observer) missing(then time.Duration) (who []string) {
 	for i := range o.nodes {
 		for k := range o.nodes {
 			if seen, told := o.seen[i][k].Refused(), o.streams[k].Before(then); i != k && seen < told {
-				who = append(who, fmt.Sprintf("%s is not seen to refuse %d of %d tokens revoked at %s", o.names[i], told-seen, told, o.names[k]))
+				who = append(who, fmt.Sprintf("%s is not seen to refuse %d of %d tokens revoked at %s",
+					o.names[i], told-seen, told, o.names[k]))
 			}
 		}
 	}
@@ -183,36 +165,15 @@ func (o *observer) missing(then time.Duration) (who []string) {
 }
 
 // processNode asks a node of a site.
-type processNode struct {
-	client *http.Client
-	addr   string
-	admin  string
-}
+type processNode struct{ *remote.Node }
 
-func (p *processNode) claims(ctx context.Context) (each map[string]lag.Claim, all lag.Claim, err error) {
-	body, status, err := p.do(ctx, http.MethodGet, "/v1/cluster", p.admin, nil)
-	if err != nil {
-		return nil, all, err
-	}
-	var view struct {
-		StalenessMS *float64 `json:"staleness_ms"`
-		Members     []struct {
-			Name        string   `json:"name"`
-			State       string   `json:"state"`
-			StalenessMS *float64 `json:"staleness_ms"`
-		} `json:"members"`
-	}
-	if status != http.StatusOK {
-		return nil, all, fmt.Errorf("status %d", status)
-	}
-	if err := json.Unmarshal(body, &view); err != nil {
-		return nil, all, err
-	}
+func (p processNode) claims(ctx context.Context) (each map[string]lag.Claim, all lag.Claim, err error) {
+	view, err := p.Status(ctx)
 	each = map[string]lag.Claim{}
 	for _, m := range view.Members {
 		each[m.Name] = claimOf(m.StalenessMS)
 	}
-	return each, claimOf(view.StalenessMS), nil
+	return each, claimOf(view.StalenessMS), err
 }
 
 func claimOf(ms *float64) lag.Claim {
@@ -222,28 +183,7 @@ func claimOf(ms *float64) lag.Claim {
 	return lag.Claim{Known: true, Bound: time.Duration(*ms * float64(time.Millisecond))}
 }
 
-func (p *processNode) check(ctx context.Context, token string) int {
-	_, status, err := p.do(ctx, http.MethodGet, "/v1/check", token, nil)
-	if err != nil {
-		return 0
-	}
+func (p processNode) check(ctx context.Context, token string) int {
+	status, _ := p.Do(ctx, http.MethodGet, "/v1/check", token, "", nil)
 	return status
-}
-
-func (p *processNode) do(ctx context.Context, method, path, bearer string, body io.Reader) ([]byte, int, error) {
-	req, err := http.NewRequestWithContext(ctx, method, "http://"+p.addr+path, body)
-	if err != nil {
-		return nil, 0, err
-	}
-	req.Header.Set("Authorization", "Bearer "+bearer)
-	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := p.client.Do(req)
-	if err != nil {
-		return nil, 0, err
-	}
-	defer resp.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(resp.Body, 1<<20))
-	return answer, resp.StatusCode, err
 }

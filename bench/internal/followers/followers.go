@@ -7,10 +7,6 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
-	"runtime"
-	"text/tabwriter"
 	"time"
 
 	"rescind/bench/internal/report"
@@ -46,14 +42,12 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	if s.followers < 1 || s.rate < 1 || s.duration <= 0 || s.records < 1 || s.rounds < 1 {
 		return errors.New("use at least 1 follower, revocation, record and round, and a duration")
 	}
-	r.Settings("followers", s.followers, "rate", s.rate, "duration", s.duration.String(), "records", s.records, "rounds", s.rounds)
 	var m measured
 	for range s.rounds { // in turn, so that a noisy moment hits both
 		if err := m.round(ctx, s); err != nil {
 			return err
 		}
 	}
-	m.print(os.Stdout, s)
 	m.enter(r)
 	if m.lost > 0 {
 		return fmt.Errorf("%d revocations did not reach a follower", m.lost)
@@ -114,18 +108,6 @@ type row struct {
 
 func (r row) ratio() float64 { return stats.Median(stats.Ratios(r.ours, r.bare)) }
 
-func (m *measured) print(w io.Writer, s settings) {
-	fmt.Fprintf(w, "One parent with %d followers in one process, %d revocations a second, %d live. %s, %s/%s, %d CPUs, medians of %d rounds.\n\n",
-		s.followers, s.rate, s.records, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU(), s.rounds)
-	t := tabwriter.NewWriter(w, 0, 8, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(t, "\tms\tthe same bytes over bare TCP, ms\tratio\t")
-	for _, r := range m.rows() {
-		fmt.Fprintf(t, "%s\t%.2f\t%.2f\t%.1f\t\n", r.name, stats.Median(r.ours), stats.Median(r.bare), r.ratio())
-	}
-	t.Flush()
-	fmt.Fprintf(w, "\nLost: %d. A follower decrypts, keeps a set and tells who watches; bare TCP does nothing of it.\n", m.lost)
-}
-
 func (m *measured) enter(r *report.Result) {
 	table := report.Table{Columns: []string{"", "ms", "bare TCP, ms", "ratio"}}
 	bars := report.Bars{Title: "Beside the same bytes over bare TCP", Value: report.Axis{Label: "Time", Unit: "ms", Log: true}}
@@ -136,6 +118,7 @@ func (m *measured) enter(r *report.Result) {
 		table.Row(row.name, stats.Median(row.ours), stats.Median(row.bare), row.ratio())
 	}
 	r.Set("followers.lost", float64(m.lost))
+	r.HighlightZero(m.lost, "revocations that did not reach a follower")
 	r.Heading("Followers of one parent")
 	r.Bars(bars)
 	r.Table(table)

@@ -18,13 +18,13 @@ import (
 func (d *driver) check(ctx context.Context, node int, path string, t *issued) error {
 	a := oracle.Answer{Node: node, Asked: d.clock.Now()}
 	var err error
-	a.Status, err = d.site.do(ctx, node, http.MethodGet, path, t.raw, nil) // no answer is status 0
+	a.Status, err = d.site.remotes[node].Do(ctx, http.MethodGet, path, t.raw, "", nil) // no answer is status 0
 	a.Answered = d.clock.Now()
 	if ctx.Err() != nil {
 		return nil // cut short by us
 	}
 	if a.Status == http.StatusOK {
-		d.lag.see(t.truth.Overdue(a))
+		d.lag.See(t.truth.Overdue(a))
 	}
 	d.tally.Count(t.truth.Judge(a, d.window), a, path)
 	return err
@@ -91,12 +91,12 @@ func (d *driver) logOutEverywhere(ctx context.Context, u *user, node int) ([]*is
 func (d *driver) endTokens(ctx context.Context, node int, path string, e *oracle.End, tokens []*issued) error {
 	e.Call(d.clock.Now())
 	d.book.end(tokens...)
-	status, err := d.site.do(ctx, node, http.MethodDelete, path, tokens[len(tokens)-1].raw, nil)
+	status, err := d.site.remotes[node].Do(ctx, http.MethodDelete, path, tokens[len(tokens)-1].raw, "", nil)
 	if err != nil {
 		return err
 	}
 	if status != http.StatusOK && status != http.StatusAccepted {
-		return fmt.Errorf("%s answers %d to a logout", d.site.urls[node], status)
+		return fmt.Errorf("%s answers %d to a logout", d.site.remotes[node].URL, status)
 	}
 	e.Ack(d.clock.Now())
 	return nil

@@ -1,18 +1,17 @@
 package load
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
-
 	"rescind/bench/internal/oracle"
 	"rescind/bench/internal/pace"
+	"rescind/bench/internal/stats"
 )
 
 // The operations of the mix.
@@ -36,12 +35,12 @@ type driver struct {
 	book   *tokenBook
 
 	tally oracle.Tally
-	lag   lagOf
-	stale lagOf        // what the nodes stated at most
-	idle  atomic.Int64 // operations that found nobody to act for
+	lag   stats.Peak[time.Duration] // how long after its logout a token was still accepted
+	stale stats.Peak[time.Duration] // what the nodes stated at most
+	idle  atomic.Int64              // operations that found nobody to act for
 
-	mu     sync.Mutex                         // guards the fields below
-	times  map[string]*hdrhistogram.Histogram // by operation, or path of a check: us from when it was due
+	mu     sync.Mutex             // guards the fields below
+	times  map[string]stats.Times // by operation, or path of a check, from when it was due
 	failed map[string]int
 	first  error // of the failures
 }
@@ -49,7 +48,7 @@ type driver struct {
 func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users int) *driver {
 	d := &driver{
 		site: s, window: window, mix: mix, clock: oracle.NewClock(), book: newTokenBook(),
-		times: map[string]*hdrhistogram.Histogram{}, failed: map[string]int{},
+		times: map[string]stats.Times{}, failed: map[string]int{},
 	}
 	for i := range users {
 		d.users = append(d.users, &user{name: fmt.Sprint("user-", i), everywhere: new(oracle.End)})
@@ -62,69 +61,36 @@ const maxDevices = 3
 
 // logInAll gives every user a session, before the load begins.
 func (d *driver) logInAll(ctx context.Context) error {
-	errs := make([]error, len(d.users))
-	var calls sync.WaitGroup
-	slots := make(chan struct{}, 16)
-	for i, u := range d.users {
-		slots <- struct{}{}
-		calls.Go(func() {
-			defer func() { <-slots }()
-			u.mu.Lock()
-			defer u.mu.Unlock()
-			errs[i] = d.logIn(ctx, u, i%len(d.site.urls))
-		})
-	}
-	calls.Wait()
-	return errors.Join(errs...)
+	return pace.Each(ctx, 16, len(d.users), func(i int) error {
+		return d.logIn(ctx, d.users[i], i%len(d.site.remotes))
+	})
 }
 
 // run sends n requests at a rate, each when it is due, whatever the answers take.
 func (d *driver) run(ctx context.Context, rate, n int) (took time.Duration, err error) {
-	watching, stop := context.WithCancel(ctx)
-	defer stop()
-	var watch sync.WaitGroup
-	defer watch.Wait()
-	watch.Go(func() { d.watchStaleness(watching) })
-	began := time.Now()
-	_, err = pace.Calls(ctx, rate, n, func(_ int, due time.Time) { d.one(ctx, due) })
-	stop()
-	return time.Since(began), err
-}
-
-func (d *driver) watchStaleness(ctx context.Context) {
-	each := time.NewTicker(20 * time.Millisecond)
-	defer each.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-each.C:
-			if s, known := d.site.staleness(); known {
-				d.stale.see(s)
+	defer pace.Every(20*time.Millisecond, func() {
+		for _, node := range d.site.nodes {
+			if s := node.Staleness(); s.Known {
+				d.stale.See(s.Bound)
 			}
 		}
-	}
+	})()
+	began := time.Now()
+	_, err = pace.Calls(ctx, rate, n, func(_ int, due time.Time) { d.one(ctx, due) })
+	return time.Since(began), err
 }
 
 // sweep asks every node, by every path, about every token, once all of it is older
 // than the window.
-func (d *driver) sweep(ctx context.Context) {
+func (d *driver) sweep(ctx context.Context) error {
 	pace.Pause(ctx, d.window+50*time.Millisecond)
-	var calls sync.WaitGroup
-	defer calls.Wait()
-	slots := make(chan struct{}, 16)
-	for _, t := range d.book.all() {
-		for node := range d.site.urls {
-			if ctx.Err() != nil {
-				return
-			}
-			slots <- struct{}{}
-			calls.Go(func() {
-				d.check(ctx, node, d.site.paths[rand.N(len(d.site.paths))], t)
-				<-slots
-			})
+	tokens := d.book.all()
+	return pace.Each(ctx, 16, len(tokens), func(i int) error {
+		for node := range d.site.remotes {
+			d.check(ctx, node, d.site.paths[rand.N(len(d.site.paths))], tokens[i])
 		}
-	}
+		return nil
+	})
 }
 
 func (d *driver) pickOp() string {
@@ -139,7 +105,7 @@ func (d *driver) pickOp() string {
 
 // one does one operation that was due then.
 func (d *driver) one(ctx context.Context, due time.Time) {
-	op, node := d.pickOp(), rand.N(len(d.site.urls))
+	op, node := d.pickOp(), rand.N(len(d.site.remotes))
 	if op == opCheck {
 		t := d.book.pick()
 		if t == nil {
@@ -170,7 +136,7 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 		ended, err = d.logOutEverywhere(ctx, u, node)
 	}
 	d.took(op, due, err)
-	for i := range d.site.urls { // at once, which is when a node may be late
+	for i := range d.site.remotes { // at once, which is when a node may be late
 		if len(ended) > 0 {
 			d.check(ctx, i, d.site.paths[rand.N(len(d.site.paths))], ended[rand.N(len(ended))])
 		}
@@ -207,32 +173,18 @@ func (d *driver) free(op string) *user {
 	return nil
 }
 
-// longest is what an operation that failed counts as.
-const longest = time.Minute
-
-// newLatencies is for microseconds up to longest.
-func newLatencies() *hdrhistogram.Histogram {
-	return hdrhistogram.New(1, longest.Microseconds(), 3)
-}
-
 // took records how long an operation took since it was due.
 func (d *driver) took(what string, due time.Time, err error) {
 	took := time.Since(due)
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	h := d.times[what]
-	if h == nil {
-		h = newLatencies()
-		d.times[what] = h
+	if _, there := d.times[what]; !there {
+		d.times[what] = stats.NewTimes()
 	}
 	if err != nil {
-		took = longest // it never came: drawn as such, and not left out
-	}
-	_ = h.RecordValue(min(max(took.Microseconds(), 1), longest.Microseconds()))
-	if err != nil {
+		took = stats.Longest // it never came: drawn as such, and not left out
 		d.failed[what]++
-		if d.first == nil {
-			d.first = fmt.Errorf("%s: %w", what, err)
-		}
+		d.first = cmp.Or(d.first, fmt.Errorf("%s: %w", what, err))
 	}
+	d.times[what].Add(took)
 }

@@ -2,25 +2,14 @@ package load
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"log/slog"
-	"net"
 	"net/http"
-	"os"
-	"strings"
-	"sync"
 	"time"
 
-	"rescind"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/remote"
-	"rescind/bench/internal/window"
 	"rescind/cluster"
-	"rescind/httpapi"
-	"rescind/internal/process"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -29,12 +18,9 @@ import (
 // loadSite is a cluster under load: the HTTP interfaces of its nodes, and for each an
 // issuer that logs in and refreshes there.
 type loadSite struct {
-	urls    []string
+	remotes []*remote.Node
 	paths   []string // paths that take a token: of the HTTP interface, of the middleware
 	issuers []*issuer.Issuer
-	client  *http.Client
-	admin   string
-	close   func() error
 
 	nodes []*cluster.Node // nil where they are not in this process
 }
@@ -47,234 +33,86 @@ const (
 // answerWithin is when an answer counts as missing.
 const answerWithin = 10 * time.Second
 
-// loadClient keeps as many connections as an open-loop load can need, and no more
-// than a process may open.
-func loadClient() *http.Client {
-	return &http.Client{
-		Timeout:   answerWithin,
-		Transport: &http.Transport{MaxIdleConnsPerHost: 512, MaxConnsPerHost: 512},
-	}
-}
-
 // localCluster describes a cluster in this process.
 type localCluster struct {
-	window.Group
+	fixture.Cluster
 	keys   *signing.KeySet                          // of the issuer
-	admin  string                                   // the admin token; empty: none
+	admin  []byte                                   // the admin token; nil: none
 	tamper func(i int, h http.Handler) http.Handler // changes what node i serves; nil: nothing
 }
 
 // site starts it, with a server for each node.
-func (c localCluster) site(ctx context.Context) (s *loadSite, err error) {
-	dir, err := os.MkdirTemp("", "rescind-load-")
-	if err != nil {
+func (c localCluster) site(ctx context.Context, f *fixture.Fixture) (s *loadSite, err error) {
+	s = &loadSite{paths: []string{checkPath, middlewarePath}}
+	if s.nodes, err = f.Cluster(ctx, c.Cluster); err != nil {
 		return nil, err
 	}
-	s = &loadSite{paths: []string{checkPath, middlewarePath}, client: loadClient(), admin: c.admin}
-	nodes, err := c.Start(dir)
-	s.nodes = nodes
-	var servers []*http.Server
-	var serving sync.WaitGroup
-	s.close = func() error {
-		s.client.CloseIdleConnections()
-		var errs []error
-		for _, server := range servers {
-			errs = append(errs, server.Close())
+	for i, n := range s.nodes {
+		sessions, err := issuer.New(issuer.Config{
+			Issuer: demoIssuer, Keys: c.keys, Checker: n, Revoker: n, Logger: fixture.Quiet, AccessLifetime: time.Hour,
+		})
+		if err != nil {
+			return nil, err
 		}
-		serving.Wait()
-		return errors.Join(append(errs, window.CloseAll(nodes), os.RemoveAll(dir))...)
-	}
-	if err == nil {
-		err = window.Await(ctx, nodes)
-	}
-	for i := 0; i < len(nodes) && err == nil; i++ {
-		var h http.Handler
-		if h, err = s.serveNode(ctx, nodes[i], c.keys); err != nil {
-			break
+		api, v, err := f.API(n, sessions.Trust(), c.admin)
+		if err != nil {
+			return nil, err
 		}
+		h := withHello(api.Handler(), v)
 		if c.tamper != nil {
 			h = c.tamper(i, h)
 		}
-		var l net.Listener
-		if l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-			break
+		addr, err := f.Serve("127.0.0.1:0", h)
+		if err != nil {
+			return nil, err
 		}
-		server := httpapi.NewServer(l.Addr().String(), h, slog.New(slog.DiscardHandler))
-		servers = append(servers, server)
-		serving.Go(func() { _ = server.Serve(l) }) // until it is closed
-		s.urls = append(s.urls, "http://"+l.Addr().String())
-	}
-	if err != nil {
-		return nil, errors.Join(err, s.close())
+		s.add(f, remote.At(addr, ""), sessions)
 	}
 	return s, nil
 }
 
-// serveNode returns what a service with a node serves: Rescind's own interface, and a
+func (s *loadSite) add(f *fixture.Fixture, n *remote.Node, sessions *issuer.Issuer) {
+	n.Client.Timeout = answerWithin
+	f.Defer(n.Client.CloseIdleConnections)
+	s.remotes, s.issuers = append(s.remotes, n), append(s.issuers, sessions)
+}
+
+// withHello returns what a service with a node serves: Rescind's own interface, and a
 // handler behind the middleware.
-func (s *loadSite) serveNode(ctx context.Context, n *cluster.Node, keys *signing.KeySet) (http.Handler, error) {
-	quiet := slog.New(slog.DiscardHandler)
-	sessions, err := issuer.New(
-		issuer.Config{Issuer: demoIssuer, Keys: keys, Checker: n, Revoker: n, Logger: quiet, AccessLifetime: time.Hour},
-	)
-	if err != nil {
-		return nil, err
-	}
-	s.issuers = append(s.issuers, sessions)
-	v, err := token.NewVerifier(
-		ctx,
-		token.VerifierConfig{Issuers: []token.TrustedIssuer{sessions.Trust()}, Checker: n, Logger: quiet},
-	)
-	if err != nil {
-		return nil, err
-	}
-	cfg := httpapi.Config{Node: n, Verifier: v, Issuer: demoIssuer, Logger: quiet}
-	if s.admin != "" {
-		cfg.AdminToken = []byte(s.admin)
-	}
-	api, err := httpapi.New(cfg)
-	if err != nil {
-		return nil, err
-	}
-	hello := token.Middleware(v)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+func withHello(api http.Handler, v *token.Verifier) http.Handler {
+	mux := http.NewServeMux()
+	mux.Handle("/", api)
+	mux.Handle(middlewarePath, token.Middleware(v)(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		verified, _ := token.FromContext(r.Context()) // the middleware has put it there
 		fmt.Fprintf(w, "hello %s\n", verified.Token.Subject)
-	}))
-	path := api.Handler()
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path == middlewarePath {
-			hello.ServeHTTP(w, r)
-			return
-		}
-		path.ServeHTTP(w, r)
-	}), nil
+	})))
+	return mux
 }
 
 // demoIssuer is the issuer of 'rescind keys generate'.
 const demoIssuer = "https://demo.rescind.invalid"
 
-// runningCluster names a cluster that runs already.
-type runningCluster struct {
-	urls      string // separated by commas
-	keysFile  string // the private keys of an issuer that it trusts
-	issuer    string
-	audience  string // of the tokens; empty: none
-	adminFile string
-	caFile    string
-}
-
-// site returns it. Its tokens are made here, by the issuer's keys; what the issuer
-// revokes goes to the nodes by HTTP.
-func (c runningCluster) site() (*loadSite, error) {
-	if c.keysFile == "" || c.adminFile == "" {
-		return nil, errors.New("--nodes needs --signing-key-file and --admin-token-file: tokens that the cluster trusts are made here, and refresh tokens are used up there")
-	}
-	nodes, err := remote.NewNodes(c.urls, c.adminFile, c.caFile)
+// runningSite returns a cluster that runs already, once it is ready. Its tokens are made here, by the issuer's
+// keys; what the issuer revokes goes to the nodes by HTTP.
+func runningSite(ctx context.Context, f *fixture.Fixture, access remote.Access, urls string) (*loadSite, error) {
+	nodes, err := access.Nodes(urls)
 	if err != nil {
 		return nil, err
 	}
-	keys, err := signing.Load(c.keysFile)
-	if err != nil {
-		return nil, err
-	}
-	s := &loadSite{paths: []string{checkPath}, client: nodes[0].Client, admin: nodes[0].Admin}
-	s.client.Timeout = answerWithin
-	s.close = func() error { s.client.CloseIdleConnections(); return nil }
-	for i, n := range nodes {
-		s.urls = append(s.urls, n.URL)
-		away := &awayNode{site: s, node: i}
-		cfg := issuer.Config{
-			Issuer:         c.issuer,
-			Keys:           keys,
-			Checker:        away,
-			Revoker:        away,
-			Logger:         slog.New(slog.DiscardHandler),
-			AccessLifetime: time.Hour,
-		}
-		if c.audience != "" {
-			cfg.Audience = []string{c.audience}
-		}
-		sessions, err := issuer.New(cfg)
+	s := &loadSite{paths: []string{checkPath}}
+	for _, n := range nodes {
+		sessions, err := access.NewIssuer(n, time.Hour)
 		if err != nil {
 			return nil, err
 		}
-		s.issuers = append(s.issuers, sessions)
-	}
-	return s, nil
-}
-
-// awayNode lets an issuer here use a node there.
-type awayNode struct {
-	site *loadSite
-	node int
-}
-
-// Check knows nothing: what the load logs out it does not use again.
-func (r *awayNode) Check(rescind.Token) rescind.Verdict { return rescind.Valid }
-
-// Revoke returns no receipt.
-func (r *awayNode) Revoke(ctx context.Context, rev rescind.Revocation, _ rescind.Ack) (rescind.Receipt, error) {
-	body := map[string]any{"scope": rev.Scope.String(), "iss": rev.Issuer, "id": rev.ID}
-	if !rev.IssuedBefore.IsZero() {
-		body["issued_before"] = rev.IssuedBefore
-	}
-	if !rev.ExpiresAt.IsZero() {
-		body["expires_at"] = rev.ExpiresAt
-	}
-	b, err := json.Marshal(body)
-	if err != nil {
-		return rescind.Receipt{}, err
-	}
-	status, err := r.site.do(ctx, r.node, http.MethodPost, "/v1/revocations", r.site.admin, b)
-	if err == nil && status != http.StatusCreated && status != http.StatusAccepted {
-		err = fmt.Errorf("%s answers %d to a revocation", r.site.urls[r.node], status)
-	}
-	return rescind.Receipt{}, err
-}
-
-// do sends one request and returns the status of the answer.
-func (s *loadSite) do(ctx context.Context, node int, method, path, bearer string, body []byte) (int, error) {
-	var content io.Reader
-	if body != nil {
-		content = strings.NewReader(string(body))
-	}
-	req, err := http.NewRequestWithContext(ctx, method, s.urls[node]+path, content)
-	if err != nil {
-		return 0, err
-	}
-	req.Header.Set("Authorization", "Bearer "+bearer)
-	if body != nil {
-		req.Header.Set("Content-Type", "application/json")
-	}
-	resp, err := s.client.Do(req)
-	if err != nil {
-		return 0, err
-	}
-	return resp.StatusCode, process.Drain(resp)
-}
-
-// await waits until every node answers that it is ready.
-func (s *loadSite) await(ctx context.Context) error {
-	for i, u := range s.urls {
-		var last error
-		err := pace.Until(ctx, func() bool {
-			status, err := process.Get(ctx, s.client, u+"/readyz")
-			last = err
-			return status == http.StatusOK
-		})
-		if err != nil {
-			return fmt.Errorf("node %d (%s) is not ready: %w", i+1, u, errors.Join(err, last))
+		s.add(f, n, sessions)
+		ready := func() bool {
+			err = n.Administer(ctx, http.MethodGet, "/readyz", "", nil)
+			return err == nil
+		}
+		if pace.Until(ctx, ready) != nil {
+			return nil, fmt.Errorf("%s is not ready: %w", n.URL, err)
 		}
 	}
-	return nil
-}
-
-// staleness returns what a node in this process states.
-func (s *loadSite) staleness() (worst time.Duration, known bool) {
-	known = len(s.nodes) > 0
-	for _, n := range s.nodes {
-		st := n.Staleness()
-		worst, known = max(worst, st.Bound), known && st.Known
-	}
-	return worst, known
+	return s, nil
 }

@@ -3,7 +3,6 @@ package load
 import (
 	"math/rand/v2"
 	"sync"
-	"time"
 
 	"rescind/bench/internal/oracle"
 )
@@ -101,23 +100,4 @@ func (b *tokenBook) all() []*issued {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return append(append([]*issued{}, b.over...), b.live...)
-}
-
-// lagOf keeps the longest time after which a revoked token was still accepted.
-// The zero value is ready. Safe for concurrent use.
-type lagOf struct {
-	mu   sync.Mutex
-	most time.Duration
-}
-
-func (l *lagOf) see(d time.Duration) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.most = max(l.most, d)
-}
-
-func (l *lagOf) get() time.Duration {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.most
 }

@@ -73,7 +73,8 @@ const (
 )
 
 func (v Verdict) String() string {
-	return [verdicts]string{"right", "revoked, and accepted", "live, and refused", "refused, and accepted again", "neither accepted nor refused"}[v]
+	return [verdicts]string{"right", "revoked, and accepted", "live, and refused", "refused, and accepted again",
+		"neither accepted nor refused"}[v]
 }
 
 // Judge says what is wrong with a, given the window within which every node must
@@ -155,7 +156,8 @@ func (t *Tally) Count(v Verdict, a Answer, what string) {
 	defer t.mu.Unlock()
 	t.counts[v]++
 	if v != Right && len(t.examples) < maxExamples {
-		t.examples = append(t.examples, fmt.Sprintf("node %d at %.3f s: %s: %s (status %d)", a.Node+1, a.Asked.Seconds(), what, v, a.Status))
+		t.examples = append(t.examples, fmt.Sprintf("node %d at %.3f s: %s: %s (status %d)",
+			a.Node+1, a.Asked.Seconds(), what, v, a.Status))
 	}
 }
 

@@ -76,10 +76,12 @@ func TestTally(t *testing.T) {
 		tally.Count(Accepted, Answer{Node: 1, Asked: s, Status: 200}, "a session")
 	}
 	tally.Count(Right, Answer{}, "a session")
-	if tally.Wrong() != 3*maxExamples || tally.Of(Accepted) != 3*maxExamples || tally.Of(Right) != 1 || len(tally.Examples()) != maxExamples {
+	if tally.Wrong() != 3*maxExamples || tally.Of(Accepted) != 3*maxExamples || tally.Of(Right) != 1 ||
+		len(tally.Examples()) != maxExamples {
 		t.Errorf("%d wrong of %d, %d examples", tally.Wrong(), tally.Total(), len(tally.Examples()))
 	}
-	if got, want := tally.Examples()[0], "node 2 at 1.000 s: a session: revoked, and accepted (status 200)"; got != want {
+	got, want := tally.Examples()[0], "node 2 at 1.000 s: a session: revoked, and accepted (status 200)"
+	if got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

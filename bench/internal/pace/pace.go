@@ -3,9 +3,13 @@
 package pace
 
 import (
+	"cmp"
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // Calls calls f for 0 to n-1 at a fixed rate, each in a goroutine of its own, and
@@ -42,18 +46,51 @@ func Pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Until polls until ok, for ten seconds.
+// Until polls until ok, for a minute at most.
 func Until(ctx context.Context, ok func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
 	for !ok() {
-		select {
-		case <-poll.C:
-		case <-ctx.Done():
+		if Pause(ctx, time.Millisecond); ctx.Err() != nil {
 			return ctx.Err()
 		}
 	}
 	return nil
+}
+
+// Every calls f at each tick, in one goroutine, until stop is called. Stop waits for f, and may be called again.
+func Every(d time.Duration, f func()) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() {
+		for tick := time.Tick(d); ; f() {
+			select {
+			case <-ctx.Done():
+				return
+			case <-tick:
+			}
+		}
+	})
+	return func() {
+		cancel()
+		running.Wait()
+	}
+}
+
+// Each calls f for 0 to n-1 in so many goroutines. It gives up when a call fails or ctx ends, waits for the
+// calls under way, and returns the first error.
+func Each(ctx context.Context, goroutines, n int, f func(i int) error) error {
+	group, ctx := errgroup.WithContext(ctx)
+	var next atomic.Int64
+	for range min(goroutines, n) {
+		group.Go(func() error {
+			for i := int(next.Add(1)) - 1; i < n; i = int(next.Add(1)) - 1 {
+				if err := cmp.Or(f(i), ctx.Err()); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return group.Wait()
 }

@@ -13,18 +13,17 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"rescind/bench/internal/pace"
 )
 
-// Bar is the progress of one measurement. It is safe for concurrent use, and
-// a nil Bar says nothing.
+// Bar is the progress of one measurement. It is safe for concurrent use.
 type Bar struct {
 	w        io.Writer
 	now      func() time.Time
 	terminal bool
 	began    time.Time
-
-	stop    chan struct{}
-	stopped sync.WaitGroup
+	stop     func() // ends the redrawing
 
 	mu      sync.Mutex // guards the fields below and writing to w
 	total   float64    // weight of all steps
@@ -32,8 +31,6 @@ type Bar struct {
 	current float64    // weight of the one under way
 	since   time.Time  // when it began
 	what    string     // its name
-	drawn   bool       // there is a bar in the current line
-	closed  bool
 }
 
 // New starts a bar of steps whose weights sum up to total, for example their
@@ -41,21 +38,22 @@ type Bar struct {
 func New(f *os.File, total float64) *Bar {
 	b := newBar(f, isTerminal(f) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb", total, time.Now)
 	if b.terminal {
-		b.stopped.Go(b.redraw)
+		b.stop = pace.Every(time.Second, func() {
+			b.mu.Lock()
+			defer b.mu.Unlock()
+			b.drawLocked()
+		})
 	}
 	return b
 }
 
 func newBar(w io.Writer, terminal bool, total float64, now func() time.Time) *Bar {
-	return &Bar{w: w, terminal: terminal, total: total, now: now, began: now(), since: now(), stop: make(chan struct{})}
+	return &Bar{w: w, terminal: terminal, total: total, now: now, began: now(), since: now(), stop: func() {}}
 }
 
 // Step says that what was under way has ended and that something of a weight
 // begins.
 func (b *Bar) Step(weight float64, format string, args ...any) {
-	if b == nil {
-		return
-	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.done = min(b.total, b.done+b.current)
@@ -67,57 +65,11 @@ func (b *Bar) Step(weight float64, format string, args ...any) {
 	}
 }
 
-// Out returns a writer to the same terminal that moves the bar out of the way.
-func (b *Bar) Out(w io.Writer) io.Writer {
-	if b == nil || !b.terminal {
-		return w
-	}
-	return aside{b, w}
-}
-
-type aside struct {
-	b *Bar
-	w io.Writer
-}
-
-// Write is part of io.Writer.
-func (a aside) Write(p []byte) (int, error) {
-	a.b.mu.Lock()
-	defer a.b.mu.Unlock()
-	a.b.eraseLocked()
-	return a.w.Write(p)
-}
-
-// Close removes the bar. It may be called twice.
+// Close removes the bar. It may be called twice, but not during Step.
 func (b *Bar) Close() {
-	if b == nil {
-		return
-	}
-	b.mu.Lock()
-	first := !b.closed
-	b.closed = true
-	b.eraseLocked()
-	b.mu.Unlock()
-	if first {
-		close(b.stop)
-	}
-	b.stopped.Wait()
-}
-
-func (b *Bar) redraw() {
-	every := time.NewTicker(time.Second)
-	defer every.Stop()
-	for {
-		select {
-		case <-b.stop:
-			return
-		case <-every.C:
-		}
-		b.mu.Lock()
-		if !b.closed {
-			b.drawLocked()
-		}
-		b.mu.Unlock()
+	b.stop()
+	if b.terminal {
+		fmt.Fprint(b.w, "\r\x1b[K")
 	}
 }
 
@@ -130,15 +82,9 @@ func (b *Bar) drawLocked() {
 	if len(what) > 34 {
 		what = append(what[:33], '…')
 	}
-	fmt.Fprintf(b.w, "\r\x1b[K%s%s %3.0f %%  %s%s", strings.Repeat("█", full), strings.Repeat("░", width-full), 100*b.shareLocked(), string(what), b.leftLocked(", ", " left"))
-	b.drawn = true
-}
-
-func (b *Bar) eraseLocked() {
-	if b.drawn {
-		fmt.Fprint(b.w, "\r\x1b[K")
-		b.drawn = false
-	}
+	fmt.Fprintf(b.w, "\r\x1b[K%s%s %3.0f %%  %s%s",
+		strings.Repeat("█", full), strings.Repeat("░", width-full), 100*b.shareLocked(), string(what),
+		b.leftLocked(", ", " left"))
 }
 
 // shareLocked is what is done, 0 to 1. The step under way counts by the pace of

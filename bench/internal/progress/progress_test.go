@@ -2,7 +2,6 @@ package progress
 
 import (
 	"bytes"
-	"io"
 	"os"
 	"strings"
 	"testing"
@@ -28,8 +27,7 @@ func TestPlainLines(t *testing.T) {
 	}
 }
 
-// TestBar: the bar makes way for other output, and a step that takes longer
-// than thought does not fill it.
+// TestBar: a step that takes longer than thought does not fill the bar.
 func TestBar(t *testing.T) {
 	var out bytes.Buffer
 	c := &clock{time.Unix(0, 0)}
@@ -41,10 +39,6 @@ func TestBar(t *testing.T) {
 		t.Errorf("half way: %q", got)
 	}
 	out.Reset()
-	io.WriteString(b.Out(&out), "a table\n")
-	if got := out.String(); got != "\r\x1b[Ka table\n" {
-		t.Errorf("a table comes as %q", got)
-	}
 	c.at = c.at.Add(time.Hour)
 	b.drawLocked()
 	if got := out.String(); !strings.Contains(got, " 98 %") {
@@ -53,17 +47,6 @@ func TestBar(t *testing.T) {
 	b.Close()
 	if got := out.String(); !strings.HasSuffix(got, "\r\x1b[K") {
 		t.Errorf("the bar is left behind: %q", got)
-	}
-}
-
-func TestNoBarSaysNothing(t *testing.T) {
-	var b *Bar
-	b.Step(1, "x")
-	b.Close()
-	var out bytes.Buffer
-	io.WriteString(b.Out(&out), "x")
-	if out.String() != "x" {
-		t.Error(out.String())
 	}
 }
 

@@ -4,18 +4,20 @@
 package propagation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
-	"rescind/bench/internal/progress"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
+	"rescind/bench/internal/stats"
 	"rescind/bench/internal/window"
 )
 
@@ -32,159 +34,198 @@ const (
 // propagation is one run of bench propagation in this process.
 type propagation struct {
 	window.Load
-	rounds     int
-	transports []string
-	rivals     bool
-	burst      time.Duration // of 20,000 revocations a second
-	drops      int           // messages lost on purpose
-	grow       growth
-
-	order  []string // of subjects, as in the table
-	curves map[string][]window.Curve
-
-	w   io.Writer
-	bar *progress.Bar
-	r   *report.Result
+	nodes        int
+	transports   []string
+	rivals       bool
+	burst        time.Duration // of 20,000 revocations a second
+	drops        int           // messages lost on purpose
+	sizes, rates []int         // at which the window is measured once more
+	r            *report.Result
 }
 
 // Run measures the window: of clusters that it starts in this
 // process, or with a URL in --nodes of one that runs.
-func Run(ctx context.Context, args []string, r *report.Result) error {
+func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 	fs := flag.NewFlagSet("propagation", flag.ContinueOnError)
-	p := &propagation{Load: window.Load{GiveUp: 10 * time.Second}, grow: fullGrowth, curves: map[string][]window.Curve{}, r: r}
-	remote := remoteFlags(fs)
-	nodes := fs.String("nodes", "5", "how many nodes to run in this process; or the URLs of a running cluster, separated by commas: http://node1:8080,http://node2:8080")
-	fs.IntVar(&p.Rate, "rate", 200, "revocations per second in all")
-	fs.DurationVar(&p.Duration, "duration", 5*time.Second, "how long to measure, each round")
-	fs.DurationVar(&p.WarmUp, "warm-up", time.Second, "how long to revoke before measuring")
-	fs.DurationVar(&p.GiveUp, "time-out", p.GiveUp, "when a revocation that has not arrived counts as lost")
-	fs.IntVar(&p.rounds, "rounds", 5, "rounds; the tables show the median of each figure")
-	fs.IntVar(&p.IDBytes, "id-bytes", 0, "length of the identifiers; 0: as short as they come. What travels between nodes is their digest")
+	p := &propagation{r: r, burst: 10 * time.Second, drops: 40}
+	p.sizes, p.rates = []int{2, 5, 10, 20, 40}, []int{50, 200, 1000, 5000}
+	var access remote.Access
+	access.Flags(fs)
+	p.Flags(fs)
+	nodes := fs.String("nodes", "5", "how many nodes in this process, or the URLs of a cluster, separated by commas")
+	fs.IntVar(&p.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: as short as they come")
 	scopes := fs.String("scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
-	fs.BoolVar(&p.rivals, "rivals", true, "in this process: also raw NATS, 20 nodes with and without Rescind, a burst, messages lost on purpose, other sizes and rates")
+	fs.BoolVar(&p.rivals, "rivals", true, "in this process: also rivals, bursts, lost messages, other sizes and rates")
 	transports := fs.String("carriers", "gossip,nats,both", "in this process: which transports to measure")
 	quick := fs.Bool("quick", false, "five short rounds")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	r.Title = "The window"
-	var err error
-	if p.Scopes, err = window.ParseMix(*scopes); err != nil {
+	if *quick {
+		p.Rounds, p.Duration, p.WarmUp = 5, 700*time.Millisecond, 200*time.Millisecond
+		p.burst, p.drops, p.sizes, p.rates = 2*time.Second, 8, []int{10}, []int{1000}
+	}
+	r.Title, p.transports = "The window", strings.Split(*transports, ",")
+	p.Scopes, err = window.ParseMix(*scopes)
+	if err := cmp.Or(err, p.Validate()); err != nil {
 		return err
 	}
-	p.transports, p.burst, p.drops = strings.Split(*transports, ","), 10*time.Second, 40
-	if *quick {
-		p.rounds, p.Duration, p.WarmUp, p.burst, p.drops, p.grow = 5, 700*time.Millisecond, 200*time.Millisecond, 2*time.Second, 8, quickGrowth
+	running := strings.Contains(*nodes, "://")
+	if p.IDBytes < 0 || p.IDBytes > 500 || running && p.IDBytes > 0 {
+		return errors.New("use --id-bytes up to 500, and not with URLs, where the issuer makes the identifiers")
 	}
-	if p.Rate < 1 || p.Rate > 100_000 || p.rounds < 1 || p.Duration <= 0 || p.WarmUp < 0 || p.GiveUp <= 0 || p.IDBytes < 0 || p.IDBytes > 500 {
-		return errors.New("use 1 to 100,000 revocations per second, at least 1 round, a duration, a time-out and identifiers up to 500 bytes")
-	}
-	r.Settings("rate", p.Rate, "duration", p.Duration.String(), "warm_up", p.WarmUp.String(), "time_out", p.GiveUp.String(), "rounds", p.rounds, "scopes", p.Scopes.Text, "id_bytes", p.IDBytes)
-	if strings.Contains(*nodes, "://") {
-		if p.IDBytes > 0 {
-			return errors.New("with URLs there is no --id-bytes: identifiers are as the issuer makes them, and nodes send each other digests, which are all of a length")
-		}
-		return remote.measure(ctx, *nodes, p.Load, p.rounds, r)
-	}
-	if _, err := fmt.Sscan(*nodes, &p.Nodes); err != nil || p.Nodes < 2 || p.Nodes > 200 {
+	if running {
+		err = measureRemote(ctx, access, *nodes, p.Load, r)
+	} else if p.nodes, err = strconv.Atoi(*nodes); err != nil || p.nodes < 2 || p.nodes > 200 {
 		return fmt.Errorf("nodes: %q is neither a number from 2 to 200 nor a list of URLs", *nodes)
+	} else {
+		err = p.all(ctx)
 	}
-	r.Settings("nodes", p.Nodes, "carriers", *transports)
-	window.ShareRuntime(p.Nodes)
-	return p.all(ctx)
+	lost := int(r.Figures["window.lost"])
+	if err == nil {
+		r.HighlightZero(lost, "revocations that did not arrive within "+p.GiveUp.String())
+	}
+	if lost > 0 {
+		return errors.Join(err, fmt.Errorf("%d revocations did not arrive within %v", lost, p.GiveUp))
+	}
+	return err
 }
 
 // subject is one thing whose window is measured in each round.
 type subject struct {
-	name    string
-	measure func(ctx context.Context) (window.Curve, error)
+	window.Series
+	key   string // a transport of ours, or a rival
+	nodes int
+	load  window.Load
 }
 
-// subjects lists what each round measures.
-func (p *propagation) subjects() (all []subject) {
-	large := p.Load
-	large.Nodes, large.Rate = largeNodes, largeRate
-	plain := large
-	plain.Rate, plain.GiveUp = plainRate, min(p.GiveUp, plainGiveUp)
-	small := fmt.Sprint(".n", p.Nodes)
-	for _, c := range p.transports {
-		all = append(all, subject{c + small, func(ctx context.Context) (window.Curve, error) { return window.Measure(ctx, c, p.Load) }})
-	}
-	if p.rivals {
-		all = append(all,
-			subject{"raw_nats" + small, func(ctx context.Context) (window.Curve, error) { return measureRawNATS(ctx, p.Load) }},
-			subject{fmt.Sprint("gossip.n", largeNodes), func(ctx context.Context) (window.Curve, error) { return window.Measure(ctx, "gossip", large) }},
-			subject{fmt.Sprint("plain_memberlist.n", largeNodes), func(ctx context.Context) (window.Curve, error) { return measurePlainMemberlist(ctx, plain) }})
-	}
-	return all
+// kinds are the subjects by key.
+var kinds = map[string]struct {
+	name  string
+	rival rival // nil: Rescind
+}{
+	"gossip":           {"memberlist", nil},
+	"nats":             {"NATS", nil},
+	"both":             {"memberlist and NATS", nil},
+	"raw_nats":         {"raw NATS without Rescind", rawNATS},
+	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
 }
 
-// all measures everything, prints it and fills the page.
+func newSubject(key string, nodes int, l window.Load) *subject {
+	s := &subject{key: key, nodes: nodes, load: l}
+	s.Name, s.Prefix = fmt.Sprintf("%s, %d nodes", kinds[key].name, nodes), fmt.Sprintf("window.%s.n%d.", key, nodes)
+	if kinds[key].rival != nil {
+		s.Prefix = fmt.Sprintf("rival.%s.n%d.", key, nodes)
+	}
+	return s
+}
+
+// measure adds a round.
+func (s *subject) measure(ctx context.Context) (err error) {
+	var c *window.Curve
+	if rival := kinds[s.key].rival; rival != nil {
+		c, err = rival.measure(ctx, s.nodes, s.load)
+	} else {
+		c, err = s.load.Measure(ctx, fixture.Cluster{Transports: s.key, Nodes: s.nodes})
+	}
+	s.Rounds = append(s.Rounds, c)
+	return err
+}
+
+// all measures the rounds, and then what is measured once.
 func (p *propagation) all(ctx context.Context) error {
-	subjects := p.subjects()
-	one := (p.WarmUp + p.Duration).Seconds() + 1 // and forming the cluster
-	total := one * float64(p.rounds*len(subjects)+2)
+	fixture.ShareRuntime(p.nodes)
+	var small, large []*subject
+	for _, transport := range p.transports {
+		small = append(small, newSubject(transport, p.nodes, p.Load))
+	}
+	main := small[len(small)-1]
 	if p.rivals {
-		total += one*float64(len(p.grow.nodes)+len(p.grow.rates)) + 2*p.burst.Seconds() + float64(p.drops)/2
+		fast, plain := p.Load, p.Load
+		fast.Rate = largeRate
+		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainGiveUp)
+		small = append(small, newSubject("raw_nats", p.nodes, p.Load))
+		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain))
 	}
-	p.bar = progress.New(os.Stderr, total)
-	defer p.bar.Close()
-	p.w = p.bar.Out(os.Stdout)
-	for round := range p.rounds { // interleaved, so that a noisy moment hits all
-		for _, s := range subjects {
-			p.bar.Step(one, "round %d of %d: %s", round+1, p.rounds, s.name)
-			if err := p.subject(ctx, s); err != nil {
-				return fmt.Errorf("round %d: %w", round+1, err)
-			}
-		}
+	var steps report.Steps
+	for _, s := range slices.Concat(small, large) {
+		steps.Add(s.Name, func() error { return s.measure(ctx) })
 	}
-	p.windows(p.w, p.r)
+	steps = steps.Rounds(p.Rounds)
+	steps.Add("by acknowledgement and by refusal", func() error {
+		p.show(main, small, large)
+		return p.twoClocks(ctx, main.key)
+	})
 	if p.rivals {
-		p.ratios(p.w, p.r)
+		steps.Add("other sizes and rates", func() error { return p.scaling(ctx, main) })
+		steps.Add("messages lost on purpose", func() error { return p.repaired(ctx) })
+		steps.Add("a burst over NATS", func() error { return p.sustained(ctx, "nats") })
+		steps.Add("a burst over memberlist", func() error { return p.sustained(ctx, "gossip") })
 	}
-	p.show()
-	if err := p.twoClocks(ctx, one); err != nil {
-		return err
-	}
-	if p.rivals {
-		if err := p.extremes(ctx, one); err != nil {
-			return err
-		}
-	}
-	if lost := p.r.Figures["window.lost"]; lost > 0 {
-		return fmt.Errorf("%.0f revocations did not arrive within %v", lost, p.GiveUp)
-	}
-	return nil
+	return steps.Run(ctx)
 }
 
-// extremes measures what is beyond the rounds: other sizes and rates, repairs
-// and bursts.
-func (p *propagation) extremes(ctx context.Context, one float64) error {
-	if err := p.scaling(ctx, one); err != nil {
-		return err
-	}
-	p.r.Heading("Repairs and bursts")
-	p.bar.Step(float64(p.drops)/2, "messages lost on purpose")
-	if err := p.repaired(ctx, p.w, p.r); err != nil {
-		return err
-	}
-	for _, transport := range []string{"nats", "gossip"} {
-		p.bar.Step(p.burst.Seconds(), "a burst over %s", transport)
-		if err := p.sustained(ctx, p.w, transport, p.r); err != nil {
-			return err
+// show enters what the rounds found.
+func (p *propagation) show(main *subject, small, large []*subject) {
+	var ours []*window.Curve
+	for _, s := range slices.Concat(small, large) {
+		if kinds[s.key].rival != nil {
+			p.r.Set(s.Prefix+"lost", float64(s.Lost()))
+		} else {
+			ours = append(ours, s.Rounds...)
 		}
 	}
-	return nil
+	showMethod(p.r, p.Load, main.Series, ours)
+	for _, group := range [][]*subject{small, large} {
+		var all []window.Series
+		for _, s := range group {
+			all = append(all, s.Series)
+		}
+		if len(group) > 0 {
+			showWindows(p.r, fmt.Sprint(group[0].nodes, " nodes"), all...)
+		}
+	}
+	for _, s := range small {
+		if s.key == "both" {
+			showFirsts(p.r, s.Series)
+		} else if s.key == "nats" && p.rivals {
+			p.ratios(s, small[len(small)-1], report.Lower)
+		}
+	}
+	if p.rivals {
+		p.ratios(large[0], large[1], report.Higher)
+		p.r.Notef("The rivals carry %d bytes from one process to itself, without a disk, encryption or repairs. "+
+			"They are the floor, not a denylist. At %d nodes the rate is %d a second, but only %d for plain "+
+			"memberlist, whose queues would grow for ever.",
+			rivalMessage, largeNodes, largeRate, plainRate)
+	}
+	names := make([]string, p.nodes)
+	for i := range names {
+		names[i] = fmt.Sprint("n", i)
+	}
+	showPairs(p.r, main.Series, names, p.nodes)
 }
 
-func (p *propagation) subject(ctx context.Context, s subject) error {
-	c, err := s.measure(ctx)
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.name, err)
+// ratios compares within each round, the way the goals are put: ours divided by the rival where lower is better,
+// and else the rival divided by ours.
+func (p *propagation) ratios(ours, rival *subject, better report.Better) {
+	a, b := ours, rival
+	if better == report.Higher {
+		a, b = b, a
 	}
-	if !slices.Contains(p.order, s.name) {
-		p.order = append(p.order, s.name)
+	g := report.Grid{Title: a.Name + ", divided by " + b.Name, Prefix: "*"}
+	for _, q := range goals {
+		g.Columns = append(g.Columns, report.Label{q.Name, "ratio_" + q.Name + "." + rival.key})
 	}
-	p.curves[s.name] = append(p.curves[s.name], c)
-	return nil
+	for _, to := range []window.To{window.Each, window.Last} {
+		g.Row(string(to), ours.Figure(to, ""))
+		above, below := a.ByRound(to), b.ByRound(to)
+		for i, q := range goals {
+			figure := ours.Figure(to, g.Columns[i][1])
+			p.r.Rounds(figure, stats.Ratios(q.Of(above...), q.Of(below...)))
+			p.r.Better[figure] = better
+		}
+	}
+	p.r.Grid(g)
+	p.r.Highlight(p.r.Number(ours.Prefix+g.Columns[0][1])+" ×", g.Title+", at p50")
 }

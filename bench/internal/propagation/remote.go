@@ -1,101 +1,88 @@
 package propagation
 
 import (
+	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
-	"flag"
 	"fmt"
-	"os"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/pace"
-	"rescind/bench/internal/progress"
 	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
+	"rescind/bench/internal/stats"
 	"rescind/bench/internal/window"
+	"rescind/token/issuer"
+)
+
+const (
+	// remoteLife is how long what the bench revokes is remembered, so that it does
+	// not fill the cluster that it measures.
+	remoteLife = 15 * time.Minute
+
+	// askEvery is the pause between two checks of one token on one node. It is short
+	// beside the window over a network, and leaves the nodes their processors.
+	askEvery = 500 * time.Microsecond
 )
 
 // remoteBench measures the window of a running cluster by its HTTP API.
 type remoteBench struct {
-	adminTokenFile, caFile, keyFile, issuer, audience string
-
 	window.Load
-	nodes []*remote.Node
-	names []string // of the nodes, and then of members that no URL was given for
-	mint  *mint
+	nodes  []*remote.Node
+	names  []string // of the nodes, and then of members that no URL was given for
+	issuer string
+	signer *issuer.Issuer // nil without keys: only acknowledgements are measured
 
 	mu     sync.Mutex // guards the fields below
 	failed int        // calls without a useful answer
 	first  error      // of them
-	rtt    []float64  // of checks, in ms
-	behind []float64  // ms that calls of Revoke were made after they were due
+	checks stats.Times
 }
 
-// remoteFlags adds what a running cluster needs.
-func remoteFlags(fs *flag.FlagSet) *remoteBench {
-	b := &remoteBench{}
-	fs.StringVar(&b.adminTokenFile, "admin-token-file", "", "with URLs: `file` with the cluster's admin token")
-	fs.StringVar(&b.caFile, "ca-file", "", "with URLs: `file` with certificates to trust besides the system's, in PEM")
-	fs.StringVar(&b.keyFile, "signing-key-file", "", "with URLs: `file` with the keys of an issuer that the cluster trusts, as 'node keys generate' and 'node dev --data' make it. With it real tokens are checked on every node until they are refused; without it acknowledgements are measured only")
-	fs.StringVar(&b.issuer, "issuer", "", "with URLs: the iss of what is revoked; may be left out without a key where the cluster trusts one issuer only")
-	fs.StringVar(&b.audience, "audience", "", "with URLs: the aud of the tokens")
-	return b
-}
-
-// measure runs the rounds and fills the result.
-func (b *remoteBench) measure(ctx context.Context, urls string, l window.Load, rounds int, r *report.Result) error {
-	b.Load = l
-	var err error
-	if b.nodes, err = remote.NewNodes(urls, b.adminTokenFile, b.caFile); err != nil {
-		return err
+func measureRemote(ctx context.Context, a remote.Access, urls string, l window.Load, r *report.Result) (err error) {
+	b := &remoteBench{Load: l, issuer: a.Issuer, checks: stats.NewTimes()}
+	if b.nodes, err = a.Nodes(urls); err == nil && a.KeyFile != "" {
+		b.signer, err = a.NewIssuer(b.nodes[0], remoteLife)
 	}
-	if b.mint, err = newMint(b.keyFile, b.issuer, b.audience); err != nil {
+	if err != nil {
 		return err
 	}
 	if err := b.meet(ctx, r); err != nil {
 		return err
 	}
-	r.Settings("urls", urls, "issuer", b.issuer, "checks", b.mint.signer != nil)
-	bar := progress.New(os.Stderr, l.WarmUp.Seconds()+float64(rounds)*l.Duration.Seconds())
-	defer bar.Close()
-	bar.Step(l.WarmUp.Seconds(), "warm-up")
-	if _, _, err := b.round(ctx, l.Count(l.WarmUp)); err != nil {
+	if _, err := b.round(ctx, l.Count(l.WarmUp)); err != nil {
 		return err
 	}
 	if n := l.Count(l.WarmUp); b.failed >= n {
 		return fmt.Errorf("none of %d calls of the warm-up had a useful answer; the first: %w", n, b.first)
 	}
-	b.rtt, b.behind, b.failed, b.first = nil, nil, 0, nil
-	before, err := b.firstBy(ctx)
-	if err != nil {
+	b.checks, b.failed, b.first = stats.NewTimes(), 0, nil
+	var rounds []*window.Curve
+	var steps report.Steps
+	steps.Add("revoke", func() error {
+		c, err := b.round(ctx, l.Count(l.Duration))
+		rounds = append(rounds, c)
+		return err
+	})
+	if err := steps.Rounds(l.Rounds).Run(ctx); err != nil {
 		return err
 	}
-	acked, refused := named{name: "by acknowledgement"}, named{name: "by the first refusal"}
-	for i := range rounds {
-		bar.Step(l.Duration.Seconds(), "round %d of %d", i+1, rounds)
-		a, f, err := b.round(ctx, l.Count(l.Duration))
-		if err != nil {
-			return err
-		}
-		acked.curves, refused.curves = append(acked.curves, a), append(refused.curves, f)
-	}
-	bar.Close()
-	after, err := b.firstBy(ctx)
-	if err != nil {
-		return err
-	}
-	for i := range after {
-		after[i] -= before[i]
-	}
-	return b.show(r, acked, refused, after)
+	b.show(r, rounds)
+	return nil
 }
 
 // meet asks every node who it is.
 func (b *remoteBench) meet(ctx context.Context, r *report.Result) error {
 	var members []string
 	for _, n := range b.nodes {
+		n.AckWithin, n.Client.Timeout = b.GiveUp, b.GiveUp+10*time.Second
 		s, err := n.Status(ctx)
 		if err != nil {
 			return err
@@ -104,9 +91,9 @@ func (b *remoteBench) meet(ctx context.Context, r *report.Result) error {
 			return fmt.Errorf("%s is not ready", n.URL)
 		}
 		if slices.Contains(b.names, s.Name) {
-			return fmt.Errorf("two of the URLs lead to node %q: give each node's own, not that of a load balancer", s.Name)
+			return fmt.Errorf("two of the URLs lead to node %q: give each node's own, not that of a load balancer",
+				s.Name)
 		}
-		n.Name = s.Name
 		b.names = append(b.names, s.Name)
 		r.Uses("rescind on "+s.Name, s.Version)
 		for _, m := range s.Members {
@@ -123,50 +110,94 @@ func (b *remoteBench) meet(ctx context.Context, r *report.Result) error {
 	return nil
 }
 
-// firstBy sums up what the transports brought first.
-func (b *remoteBench) firstBy(ctx context.Context) (first [2]float64, err error) {
-	for _, n := range b.nodes {
-		s, err := n.Status(ctx)
-		if err != nil {
-			return first, err
-		}
-		for _, c := range s.Transports {
-			first[min(1, slices.Index([]string{"gossip", c.Name}, c.Name))] += c.First
+// round revokes n tokens at the rate, on one node after the other.
+func (b *remoteBench) round(ctx context.Context, n int) (c *window.Curve, err error) {
+	tokens := make([]apitoken.Token, n)
+	for i := range tokens {
+		if tokens[i], err = b.mint(ctx); err != nil {
+			return nil, fmt.Errorf("make a token: %w", err)
 		}
 	}
-	return first, nil
+	acked := window.NewCurve(n, len(b.nodes), len(b.names), b.GiveUp)
+	if c = acked; b.signer != nil {
+		c = window.NewCurve(n, len(b.nodes), len(b.nodes), b.GiveUp)
+	}
+	c.Acked = acked
+	b.countFirsts(ctx, c, -1)
+	defer b.countFirsts(ctx, c, +1)
+	return c, c.Run(ctx, b.Rate, func(i, from int) error {
+		b.note(b.revoke(ctx, c, i, from, tokens[i])) // what fails counts as lost
+		return nil
+	})
 }
 
-// round revokes n tokens at the rate, on one node after the other, and returns
-// the window by acknowledgement and by refusal.
-func (b *remoteBench) round(ctx context.Context, n int) (acked, refused window.Curve, err error) {
-	tokens := make([]minted, n)
-	for i := range tokens {
-		if tokens[i], err = b.mint.one(ctx); err != nil {
-			return acked, refused, err
+func (b *remoteBench) countFirsts(ctx context.Context, c *window.Curve, sign float64) {
+	for _, n := range b.nodes {
+		s, err := n.Status(ctx)
+		b.note(err)
+		for _, t := range s.Transports {
+			c.FirstBy[slices.Index([]string{"gossip", t.Name}, t.Name)] += sign * t.First
 		}
 	}
-	byAck := window.NewRecorder(n, len(b.names)-1, b.GiveUp)
-	byCheck := window.NewRecorder(n, len(b.nodes)-1, b.GiveUp)
-	expires := time.Now().Add(remoteLife)
-	started, err := pace.Calls(ctx, b.Rate, n, func(i int, due time.Time) {
-		w := remoteWatch{b: b, token: tokens[i], sample: i, origin: i % len(b.nodes), rec: byCheck}
-		defer w.wait()
-		if !w.begin(ctx) {
-			return // counts as lost
+}
+
+// mint makes a token that the cluster accepts or, without keys, only the claims of one that nobody holds.
+func (b *remoteBench) mint(ctx context.Context) (t apitoken.Token, err error) {
+	id := "bench-" + rand.Text()
+	t.Said = rescind.Token{Issuer: b.issuer, ID: id, Session: id, Subject: id}
+	if b.signer == nil {
+		return t, nil
+	}
+	pair, err := b.signer.Login(ctx, id, issuer.LoginOptions{ClientID: "bench"})
+	if err != nil {
+		return t, err
+	}
+	var claims jwt.RegisteredClaims
+	_, _, err = jwt.NewParser().ParseUnverified(pair.AccessToken, &claims)
+	t.Raw, t.Said.ID, t.Said.Session = pair.AccessToken, claims.ID, pair.SessionID
+	return t, err
+}
+
+// revoke makes sure that the other nodes accept token i, revokes it, and asks them until they refuse it.
+func (b *remoteBench) revoke(ctx context.Context, c *window.Curve, i, from int, t apitoken.Token) error {
+	var asking sync.WaitGroup
+	defer asking.Wait()
+	err := pace.Each(ctx, len(b.nodes), len(b.nodes), func(to int) error {
+		if to == from || b.signer == nil {
+			return nil
 		}
-		called := time.Now()
-		w.called.Store(&called)
-		b.calledAt(called.Sub(due))
-		receipt, err := b.nodes[w.origin].Revoke(ctx, b.Scopes.Key(i, tokens[i].token), expires, b.GiveUp)
-		b.note(err)
-		for _, a := range receipt.Acknowledged {
-			if to := slices.Index(b.names, a.Node); to >= 0 {
-				byAck.Arrived(i, to, time.Duration(a.MS*float64(time.Millisecond)))
-			}
+		if refused, err := b.nodes[to].Check(ctx, t.Raw); err != nil || refused {
+			const hint = "does it trust --issuer, --audience and --signing-key-file?"
+			return cmp.Or(err, fmt.Errorf("%s refuses a token that was made for it: %s", b.nodes[to].URL, hint))
 		}
+		asking.Go(func() { b.ask(ctx, c, i, to, t.Raw) })
+		return nil
 	})
-	return byAck.Curve(started), byCheck.Curve(started), err
+	if err != nil {
+		return err
+	}
+	rev := rescind.Revocation{Key: b.Scopes.Key(i, t.Said), ExpiresAt: time.Now().Add(remoteLife)}
+	c.Call(i)
+	receipt, err := b.nodes[from].Revoke(ctx, rev, rescind.AckAll)
+	c.Acked.Receipt(i, receipt, b.names)
+	return err
+}
+
+// ask checks token i until it is refused or time is up.
+func (b *remoteBench) ask(ctx context.Context, c *window.Curve, i, to int, raw string) {
+	end := time.Now().Add(b.GiveUp + time.Second)
+	for tick := time.Tick(askEvery); time.Now().Before(end) && ctx.Err() == nil; <-tick {
+		sent := time.Now()
+		refused, err := b.nodes[to].Check(ctx, raw)
+		b.mu.Lock()
+		b.checks.Add(time.Since(sent))
+		b.mu.Unlock()
+		if refused {
+			c.Arrive(i, to)
+			return
+		}
+		b.note(err)
+	}
 }
 
 // note counts a call that failed.
@@ -180,4 +211,32 @@ func (b *remoteBench) note(err error) {
 	if b.first == nil {
 		b.first = err
 	}
+}
+
+func (b *remoteBench) show(r *report.Result, rounds []*window.Curve) {
+	acked, refused := bothClocks("window.remote.", rounds...)
+	all, names := []window.Series{acked}, b.names
+	if b.signer != nil {
+		all, names = append(all, refused), names[:len(b.nodes)]
+	}
+	main := all[len(all)-1]
+	showMethod(r, b.Load, main, rounds)
+	r.Notef("%d of %d nodes are asked by HTTP. The revocations expire after %v.",
+		len(b.nodes), len(b.names), remoteLife)
+	r.HighlightZero(b.failed, "calls without a useful answer")
+	if r.Set("window.remote.failed", float64(b.failed)) > 0 {
+		r.Notef("%d calls had no useful answer, and what they missed counts as lost. The first: %v", b.failed, b.first)
+	}
+	showWindows(r, fmt.Sprint(len(b.names), " nodes"), all...)
+	showPairs(r, main, names, len(b.nodes))
+	showFirsts(r, main)
+	if b.signer == nil {
+		r.Note("Only acknowledgements were measured, which come after the other node's fsync. It refuses the token " +
+			"before that. To see the first refusal, give --signing-key-file and --issuer.")
+		return
+	}
+	showClocks(r, rounds...)
+	r.Notef("Here the bench times the refusal, asking each node every %v. So that time includes the ways between "+
+		"the bench and the nodes, where a check takes %.2f ms at p50. The time of the acknowledgement does not.",
+		askEvery, r.Set("window.remote.check_p50_ms", b.checks.MS(50)))
 }

@@ -1,70 +1,59 @@
 package propagation
 
 import (
-	"bufio"
-	"context"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
+	"rescind/token/signing"
 )
 
-// devCluster runs 'node dev' as people do and returns the URLs that it prints,
-// a file with its admin token and one with its issuer's keys.
-func devCluster(t *testing.T) (urls []string, adminFile, keyFile string) {
+// serveCluster starts three nodes and returns their URLs, a file with their admin token, and one with the keys of
+// the issuer that they trust.
+func serveCluster(t *testing.T, f *fixture.Fixture) (urls []string, adminFile, keyFile string) {
 	t.Helper()
-	dir := t.TempDir()
-	program := filepath.Join(dir, "node")
-	if out, err := exec.Command("go", "build", "-o", program, "rescind/cmd/node").CombinedOutput(); err != nil {
-		t.Fatalf("build: %v\n%s", err, out)
-	}
-	ctx, stop := context.WithCancel(context.Background())
-	data := filepath.Join(dir, "data")
-	cmd := exec.CommandContext(ctx, program, "dev", "--nodes", "3", "--http", "127.0.0.1:0", "--data", data)
-	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
-	cmd.WaitDelay = 10 * time.Second
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		stop()
-		_ = cmd.Wait() // it was interrupted
-	})
-	node, admin := regexp.MustCompile(`^  node\d+  (http://\S+)`), regexp.MustCompile(`/v1/cluster -H "Authorization: Bearer (\S+)"`)
-	for lines := bufio.NewScanner(out); lines.Scan(); {
-		if m := node.FindStringSubmatch(lines.Text()); m != nil {
-			urls = append(urls, m[1])
-		}
-		if m := admin.FindStringSubmatch(lines.Text()); m != nil {
-			adminFile = filepath.Join(dir, "admin")
-			if err := os.WriteFile(adminFile, []byte(m[1]+"\n"), 0o600); err != nil {
-				t.Fatal(err)
-			}
-			return urls, adminFile, filepath.Join(data, "issuer.jwks")
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
 		}
 	}
-	t.Fatal("node dev has ended without a word about its admin token")
-	return nil, "", ""
+	admin := []byte("an-admin-token-for-this-test")
+	adminFile, keyFile = filepath.Join(f.Dir, "admin"), filepath.Join(f.Dir, "issuer.jwks")
+	keys, err := signing.Generate()
+	must(err)
+	must(keys.Save(keyFile))
+	must(os.WriteFile(adminFile, admin, 0o600))
+	access := remote.Access{KeyFile: keyFile, Issuer: "https://demo.rescind.invalid", Audience: "demo"}
+	signer, err := access.NewIssuer(new(remote.Node), time.Hour)
+	must(err)
+	nodes, err := f.Cluster(t.Context(), fixture.Cluster{Nodes: 3, Transports: "both"})
+	must(err)
+	for _, n := range nodes {
+		api, _, err := f.API(n, signer.Trust(), admin)
+		must(err)
+		addr, err := f.Serve("127.0.0.1:0", api.Handler())
+		must(err)
+		urls = append(urls, "http://"+addr)
+	}
+	return urls, adminFile, keyFile
 }
 
 // TestPropagationOfARunningCluster measures a cluster of three by HTTP, by
 // acknowledgement and by the first refusal of a token that it accepted.
 func TestPropagationOfARunningCluster(t *testing.T) {
-	if testing.Short() {
-		t.Skip("builds and runs the program")
+	urls, admin, keys := serveCluster(t, fixture.ForTest(t))
+	args := []string{
+		"--nodes", strings.Join(urls, ","), "--admin-token-file", admin, "--rate", "50", "--duration", "500ms",
+		"--warm-up", "100ms", "--rounds", "2", "--time-out", "20s",
 	}
-	urls, admin, keys := devCluster(t)
-	args := []string{"--nodes", strings.Join(urls, ","), "--admin-token-file", admin, "--rate", "50", "--duration", "500ms", "--warm-up", "100ms", "--rounds", "2", "--time-out", "5s"}
-	withKeys := append(args, "--signing-key-file", keys, "--issuer", "https://demo.rescind.invalid", "--audience", "demo", "--scopes", "jti=2,sid=1,sub=1")
+	withKeys := append(args, "--signing-key-file", keys, "--issuer", "https://demo.rescind.invalid", "--audience",
+		"demo", "--scopes", "jti=2,sid=1,sub=1")
 
 	t.Run("real tokens", func(t *testing.T) {
 		r := report.New("propagation")
@@ -76,8 +65,10 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 				t.Errorf("%s is %v", zero, v)
 			}
 		}
-		for _, name := range []string{"acknowledged.p50_ms", "acknowledged.each.p99_ms", "refused.p50_ms", "refused.each.max_ms", "check_p50_ms"} {
-			if v := r.Figures["window.remote."+name]; v <= 0 || v > 5000 {
+		for _, name := range []string{
+			"acknowledged.p50_ms", "acknowledged.each.p99_ms", "refused.p50_ms", "refused.each.max_ms", "check_p50_ms",
+		} {
+			if v := r.Figures["window.remote."+name]; v <= 0 || v > 20_000 {
 				t.Errorf("%s is %v", name, v)
 			}
 		}

@@ -7,12 +7,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
+	"slices"
 	"time"
 
-	"rescind/bench/internal/progress"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
+	"rescind/bench/internal/stats"
 	"rescind/bench/internal/window"
 )
 
@@ -20,16 +21,11 @@ import (
 type run struct {
 	window.Load
 	geography
-	rounds int
-	rest   time.Duration // without a revocation, to see what the link carries then
-	cut    time.Duration // how long the link is cut
+	rest time.Duration // without a revocation, to see what the link carries then
+	cut  time.Duration // how long the link is cut
 
-	w   io.Writer
-	bar *progress.Bar
-	r   *report.Result
-
-	windows [][]distance // by round, then hops
-	restful restful
+	r      *report.Result
+	curves []*window.Curve // by round
 }
 
 // measured is how the servers are set, as in deploy/regions.
@@ -39,80 +35,131 @@ var measured = geography{ping: 2 * time.Second, redial: time.Second}
 func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("regions", flag.ContinueOnError)
 	p := &run{r: r, geography: measured}
-	fs.IntVar(&p.geography.regions, "regions", 2, "how many regions; the NATS server of the first is the hub, those of the others are its leaf nodes")
-	fs.IntVar(&p.geography.nodes, "nodes-per-region", 3, "how many nodes gossip in each")
+	fs.IntVar(&p.regions, "regions", 2, "how many regions; the NATS server of the first is the hub of the others")
+	fs.IntVar(&p.each, "nodes-per-region", 3, "how many nodes gossip in each")
 	fs.DurationVar(&p.delay, "delay", 80*time.Millisecond, "what the link between two regions takes, one way")
-	fs.IntVar(&p.Rate, "rate", 200, "revocations per second in all")
-	fs.DurationVar(&p.Duration, "duration", 5*time.Second, "how long to measure the window, each round")
-	fs.DurationVar(&p.WarmUp, "warm-up", time.Second, "how long to revoke before measuring")
-	fs.DurationVar(&p.GiveUp, "time-out", 10*time.Second, "when a revocation that has not arrived counts as lost")
-	fs.IntVar(&p.rounds, "rounds", 5, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&p.rest, "rest", 45*time.Second, "how long to look at the link while nobody revokes; members compare every 30 to 40 s")
-	fs.DurationVar(&p.cut, "cut", 10*time.Second, "how long the link is cut, once silently and once with its connections ended")
+	p.Flags(fs)
+	fs.DurationVar(&p.rest, "rest", 45*time.Second, "how long nobody revokes; members compare every 30 to 40 s")
+	fs.DurationVar(&p.cut, "cut", 10*time.Second, "how long the link is cut, once silently and once with a reset")
 	quick := fs.Bool("quick", false, "three short rounds, a short rest and short cuts")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
 	if *quick {
-		p.rounds, p.Duration, p.WarmUp, p.rest, p.cut = 3, time.Second, 300*time.Millisecond, 3*time.Second, 3*time.Second
+		p.Rounds, p.Duration, p.WarmUp = 3, time.Second, 300*time.Millisecond
+		p.rest, p.cut = 3*time.Second, 3*time.Second
 	}
 	r.Title = "Several regions"
 	if err := p.check(); err != nil {
 		return err
 	}
-	p.Load.Nodes = p.geography.regions * p.geography.nodes
-	r.Settings("regions", p.geography.regions, "nodes_per_region", p.geography.nodes, "delay", p.delay.String(), "rate", p.Rate, "duration", p.Duration.String(),
-		"warm_up", p.WarmUp.String(), "time_out", p.GiveUp.String(), "rounds", p.rounds, "rest", p.rest.String(), "cut", p.cut.String())
-	window.ShareRuntime(p.Load.Nodes)
+	fixture.ShareRuntime(p.regions * p.each)
 	return p.all(ctx)
 }
 
 func (p *run) check() error {
 	switch {
-	case p.geography.regions < 2 || p.geography.regions > 8 || p.geography.nodes < 1 || p.geography.regions*p.geography.nodes > 100:
+	case p.regions < 2 || p.regions > 8 || p.each < 1 || p.regions*p.each > 100:
 		return errors.New("use 2 to 8 regions of at least 1 node, and at most 100 nodes in all")
-	case p.delay < 0 || p.delay > time.Second:
-		return errors.New("use a delay of up to 1 s")
-	case p.Rate < 1 || p.Rate > 20_000 || p.rounds < 1 || p.Duration <= 0 || p.WarmUp < 0 || p.rest <= 0 || p.GiveUp <= p.delay:
-		return errors.New("use 1 to 20,000 revocations per second, at least 1 round, a duration, a rest and a time-out above the delay")
-	case p.cut < 0 || p.cut > 10*time.Minute:
-		return errors.New("use a cut of up to 10 minutes")
+	case p.delay < 0 || p.delay > time.Second || p.GiveUp <= p.delay:
+		return errors.New("use a delay of up to 1 s, and a time-out above it")
+	case p.rest <= 0 || p.cut < 0 || p.cut > 10*time.Minute:
+		return errors.New("use a rest, and a cut of up to 10 minutes")
 	}
-	return nil
+	return p.Validate()
 }
 
-// all measures everything, prints it and fills the page.
+// all measures each round and each cut on a fresh cluster.
 func (p *run) all(ctx context.Context) error {
-	const forming = 3
-	round := (p.WarmUp + p.Duration).Seconds() + forming
-	outage := 2*p.cut.Seconds() + forming + (outageBefore + outageAfter).Seconds()
-	p.bar = progress.New(os.Stderr, round*float64(p.rounds)+p.rest.Seconds()+2*outage)
-	defer p.bar.Close()
-	p.w = p.bar.Out(os.Stdout)
-	for i := range p.rounds {
-		p.bar.Step(round, "round %d of %d", i+1, p.rounds)
-		err := withRegions(ctx, p.geography, func(r *regions) error {
-			if err := p.window(ctx, r); err != nil || i < p.rounds-1 {
-				return err
-			}
-			p.bar.Step(p.rest.Seconds(), "nobody revokes")
-			return p.atRest(ctx, r)
-		})
-		if err != nil {
-			return fmt.Errorf("round %d: %w", i+1, err)
-		}
+	var steps report.Steps
+	add := func(name string, measure func(*regions) error) {
+		steps.Add(name, func() error { return withRegions(ctx, p.geography, measure) })
 	}
-	p.showWindows()
-	p.showTraffic()
-	if p.cut == 0 {
-		return nil
-	}
-	p.r.Heading("The link is cut")
+	add("the window", func(r *regions) error { return p.round(ctx, r) })
+	steps = steps.Rounds(p.Rounds)
 	for _, how := range cuts {
-		p.bar.Step(outage, "the link is cut: %s", how.name)
-		if err := withRegions(ctx, p.geography, func(r *regions) error { return p.outage(ctx, r, how) }); err != nil {
-			return fmt.Errorf("cut %s: %w", how.name, err)
+		if p.cut > 0 {
+			add("the link is cut: "+how.name, func(r *regions) error { return p.outage(ctx, r, how) })
 		}
 	}
-	return nil
+	return steps.Run(ctx)
+}
+
+// round measures the window. The last one goes on to look at the cluster while nobody revokes.
+func (p *run) round(ctx context.Context, r *regions) error {
+	if _, err := p.Revoke(ctx, r.nodes, p.WarmUp); err != nil {
+		return err
+	}
+	enter := p.meter(r, "load")
+	c, err := p.Revoke(ctx, r.nodes, p.Duration)
+	enter()
+	if p.curves = append(p.curves, c); err == nil && len(p.curves) == p.Rounds {
+		p.showWindows()
+		p.atRest(ctx, r)
+	}
+	return err
+}
+
+// meter measures the bytes a second from now until enter is called.
+func (p *run) meter(r *regions, phase string) (enter func()) {
+	began, before := time.Now(), r.traffic()
+	return func() {
+		for name, bytes := range r.traffic() {
+			p.r.Sample("regions."+phase+"."+name+"_bytes", (bytes-before[name])/time.Since(began).Seconds())
+		}
+	}
+}
+
+// showWindows enters the windows by how many links they span.
+func (p *run) showWindows() {
+	t := report.Table{
+		Title: fmt.Sprintf("Window in ms: %d regions of %d nodes, %v apart, %d/s",
+			p.regions, p.each, p.delay, p.Rate),
+		Columns: []string{"where", "to", "p50", "p99", "max", "of which on links", "samples", "lost"},
+		Caption: "Medians of the rounds. “Last” is the slowest node at that distance, the security answer.",
+	}
+	for hops, where := range []string{"inside", "one_link", "two_links"} {
+		s := window.Series{Rounds: p.curves, Only: func(from, to int) bool { return p.hops(from, to) == hops }}
+		for _, to := range []window.To{window.Each, window.Last} {
+			all, row := s.Distribution(to), []any{where, to}
+			if all.Total() == 0 {
+				continue // no two nodes are that far apart
+			}
+			for _, q := range []window.Percentile{window.P50, window.P99, window.Max} {
+				figure := fmt.Sprintf("regions.%s.%s.%s_ms", where, to, q.Name)
+				p.r.Rounds(figure, q.Of(s.ByRound(to)...))
+				row = append(row, p.r.Number(figure))
+			}
+			t.Row(append(row, stats.Millis(p.delay)*float64(hops), all.Total(), all.Lost)...)
+		}
+	}
+	p.r.Table(t)
+	lost := window.Series{Rounds: p.curves}.Lost()
+	p.r.Set("regions.lost", float64(lost))
+	p.r.HighlightZero(lost, "revocations that did not arrive")
+	p.r.Highlight(p.r.Number("regions.one_link.last.p99_ms")+" ms", "p99 beyond a link of "+p.delay.String())
+}
+
+// atRest measures the traffic and the staleness while nobody revokes.
+func (p *run) atRest(ctx context.Context, r *regions) {
+	enter, stop := p.meter(r, "rest"), r.watch()
+	pace.Pause(ctx, p.rest)
+	enter()
+	var staleness []float64
+	for _, s := range stop() {
+		staleness = append(staleness, slices.DeleteFunc(s.claimed, unknown)...)
+	}
+	p.r.Grid(report.Grid{
+		Title: "Bytes a second",
+		Caption: "Links count what TCP carries both ways, without its headers. Nodes count what all of them hand to " +
+			"memberlist and NATS, near and far; comparisons are part of that, and are counted before encryption.",
+		Prefix:  "regions.*.",
+		Rows:    []report.Label{{"at rest", "rest"}, {fmt.Sprint("at ", p.Rate, " revocations a second"), "load"}},
+		Columns: []report.Label{{"links", "link_bytes"}, {"nodes", "sent_bytes"}, {"comparisons", "compare_bytes"}},
+	})
+	if len(staleness) > 0 {
+		add := p.r.List("The staleness that nodes claim at rest, in ms", "regions.rest.staleness_")
+		add("median", "p50_ms", 1000*report.Median(staleness))
+		add("at most", "max_ms", 1000*slices.Max(staleness))
+	}
 }

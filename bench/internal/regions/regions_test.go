@@ -9,7 +9,8 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind"
-	"rescind/bench/internal/link"
+	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/report"
 	"rescind/bench/internal/window"
 	"rescind/cluster"
 )
@@ -18,12 +19,15 @@ import (
 // links' time, gossip stays inside each, and what was revoked on either side of a
 // cut link is refused on both once it is mended, however it was cut.
 func TestRegions(t *testing.T) {
-	g := geography{regions: 3, nodes: 2, delay: 10 * time.Millisecond, ping: 200 * time.Millisecond, redial: 50 * time.Millisecond}
+	g := geography{
+		regions: 3, each: 2, delay: 10 * time.Millisecond, ping: 200 * time.Millisecond, redial: 50 * time.Millisecond,
+	}
 	err := withRegions(t.Context(), g, func(r *regions) error {
 		for _, n := range r.nodes {
 			for _, c := range n.Status().Transports {
-				if c.Name == "gossip" && c.Members != g.nodes-1 {
-					t.Errorf("%s gossips with %d members; there is %d in its region", n.Status().Name, c.Members, g.nodes-1)
+				if c.Name == "gossip" && c.Members != g.each-1 {
+					t.Errorf("%s gossips with %d members; there is %d in its region",
+						n.Status().Name, c.Members, g.each-1)
 				}
 			}
 		}
@@ -48,19 +52,25 @@ func TestExampleConfig(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if o.PingInterval != measured.ping || o.MaxPingsOut != 2 || o.LeafNode.Compression.Mode != server.CompressionOff {
-			t.Errorf("region %s: pings every %v, %d in vain, compression %q", region, o.PingInterval, o.MaxPingsOut, o.LeafNode.Compression.Mode)
+		if o.PingInterval != measured.ping || o.MaxPingsOut != 2 ||
+			o.LeafNode.Compression.Mode != server.CompressionOff {
+			t.Errorf("region %s: pings every %v, %d in vain, compression %q",
+				region, o.PingInterval, o.MaxPingsOut, o.LeafNode.Compression.Mode)
 		}
 		return o
 	}
 	if hub := read("a"); hub.LeafNode.Port != 7422 || !hub.LeafNode.NoAdvertise || len(hub.LeafNode.Remotes) != 0 {
-		t.Errorf("the hub listens at port %d, advertises unless %v, and connects to %d others", hub.LeafNode.Port, hub.LeafNode.NoAdvertise, len(hub.LeafNode.Remotes))
+		t.Errorf("the hub listens at port %d, advertises unless %v, and connects to %d others",
+			hub.LeafNode.Port, hub.LeafNode.NoAdvertise, len(hub.LeafNode.Remotes))
 	}
 	leaf := read("b")
-	if len(leaf.LeafNode.Remotes) != 1 || leaf.LeafNode.Port != 0 || leaf.LeafNode.ReconnectInterval != measured.redial {
-		t.Fatalf("the leaf node connects to %d others, listens at port %d and tries again after %v", len(leaf.LeafNode.Remotes), leaf.LeafNode.Port, leaf.LeafNode.ReconnectInterval)
+	if len(leaf.LeafNode.Remotes) != 1 || leaf.LeafNode.Port != 0 ||
+		leaf.LeafNode.ReconnectInterval != measured.redial {
+		t.Fatalf("the leaf node connects to %d others, listens at port %d and tries again after %v",
+			len(leaf.LeafNode.Remotes), leaf.LeafNode.Port, leaf.LeafNode.ReconnectInterval)
 	}
-	if r := leaf.LeafNode.Remotes[0]; len(r.URLs) != 1 || r.URLs[0].Host != "nats-a:7422" || r.Compression.Mode != server.CompressionOff {
+	r := leaf.LeafNode.Remotes[0]
+	if len(r.URLs) != 1 || r.URLs[0].Host != "nats-a:7422" || r.Compression.Mode != server.CompressionOff {
 		t.Errorf("the leaf node connects to %v with compression %q", r.URLs, r.Compression.Mode)
 	}
 }
@@ -86,13 +96,13 @@ func await(t *testing.T, what string, c <-chan struct{}) {
 
 func crossing(t *testing.T, r *regions, from int) {
 	t.Helper()
-	token := rescind.Token{Issuer: window.Issuer, ID: fmt.Sprint("crossing-", from)}
+	token := rescind.Token{Issuer: apitoken.Issuer, ID: fmt.Sprint("crossing-", from)}
 	refused := make([]<-chan struct{}, len(r.nodes))
 	for to, n := range r.nodes {
 		refused[to] = refusal(t, n, token)
 	}
 	began := time.Now()
-	if err := window.Revoke(t.Context(), r.nodes[from], token); err != nil {
+	if err := apitoken.Revoke(t.Context(), r.nodes[from], token.ID); err != nil {
 		t.Fatal(err)
 	}
 	for to := range r.nodes {
@@ -107,8 +117,8 @@ func crossing(t *testing.T, r *regions, from int) {
 func healing(t *testing.T, r *regions, how cut) {
 	t.Helper()
 	near, far := r.nodes[0], r.nodes[len(r.nodes)-1]
-	here := rescind.Token{Issuer: window.Issuer, ID: "here-" + how.figure}
-	there := rescind.Token{Issuer: window.Issuer, ID: "there-" + how.figure}
+	here := rescind.Token{Issuer: apitoken.Issuer, ID: "here-" + how.figure}
+	there := rescind.Token{Issuer: apitoken.Issuer, ID: "there-" + how.figure}
 	arrivesThere, arrivesHere := refusal(t, far, here), refusal(t, near, there)
 	neighbour := refusal(t, r.nodes[1], here)
 
@@ -116,7 +126,7 @@ func healing(t *testing.T, r *regions, how cut) {
 	how.begin(last)
 	began := time.Now()
 	for n, token := range map[*cluster.Node]rescind.Token{near: here, far: there} {
-		if err := window.Revoke(t.Context(), n, token); err != nil {
+		if err := apitoken.Revoke(t.Context(), n, token.ID); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -152,18 +162,32 @@ func healing(t *testing.T, r *regions, how cut) {
 // TestByDistance: arrivals are sorted by the links that they crossed, and what
 // is missing counts with the time that it was given.
 func TestByDistance(t *testing.T) {
-	r := &regions{of: []int{0, 0, 1, 2}, links: make([]*link.Link, 2), nodes: make([]*cluster.Node, 4)}
-	rec := window.NewRecorder(2, 3, time.Second)
-	for to, took := range map[int]time.Duration{1: 1, 2: 80, 3: 90} { // revoked on node 0
-		rec.Arrived(0, to, took*time.Millisecond)
+	const ms = time.Millisecond
+	p := &run{geography: geography{regions: 2, each: 2}, r: report.New("regions")}
+	p.curves = []*window.Curve{{GiveUp: time.Second, Trips: []window.Trip{
+		{From: 0, Took: []time.Duration{0, ms, 80 * ms, 90 * ms}},
+		{From: 1, Took: []time.Duration{2 * ms, 0, 0, 70 * ms}}, // never refused on node 2
+	}}}
+	p.showWindows()
+	for figure, want := range map[string]string{
+		"inside.last.max_ms": "2", "one_link.each.p50_ms": "80", "one_link.last.max_ms": "1,000",
+		"two_links.last.max_ms": "-", "lost": "1",
+	} {
+		if got := p.r.Number("regions." + figure); got != want {
+			t.Errorf("%s is %s, want %s", figure, got, want)
+		}
 	}
-	rec.Arrived(1, 0, 2*time.Millisecond) // revoked on node 1, and never refused on node 2
-	rec.Arrived(1, 3, 70*time.Millisecond)
-	all := r.byDistance(rec.Curve(2))
-	if got := all[0].percentile("last", 100); got < 2 || got > 2.01 || all[0].lost != 0 {
-		t.Errorf("inside: at most %v ms, %d lost", got, all[0].lost)
-	}
-	if each, last := all[1].histogram("each").TotalCount(), all[1].percentile("last", 100); each != 4 || all[1].lost != 1 || last < 999 {
-		t.Errorf("one link away: %d arrivals, %d lost, at most %v ms", each, all[1].lost, last)
+}
+
+// TestUnderstatedClaim: a node that lacks what was acknowledged a second ago must claim that much.
+func TestUnderstatedClaim(t *testing.T) {
+	then, now := time.Unix(0, 0), time.Unix(1, 0)
+	trips := []window.Trip{{Called: then, Returned: then, Took: []time.Duration{0, 2 * time.Second}}}
+	for claimed, fails := range map[float64]bool{0.9: true, 1.1: false} {
+		p := &run{geography: geography{regions: 2, each: 1}, r: report.New("regions")}
+		o := &outage{Curve: &window.Curve{Trips: trips}, samples: []sample{{now, now, []float64{0, claimed}}}}
+		if err := p.showOutage(o, cuts[0]); (err != nil) != fails {
+			t.Errorf("a claim of %v s: %v", claimed, err)
+		}
 	}
 }

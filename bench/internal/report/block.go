@@ -10,7 +10,6 @@ type Block struct {
 	Percentiles *Percentiles `json:"percentiles,omitempty"`
 	CDF         *CDF         `json:"cdf,omitempty"`
 	HeatMap     *HeatMap     `json:"heat_map,omitempty"`
-	Spread      *Spread      `json:"spread,omitempty"`
 	Lines       *Lines       `json:"lines,omitempty"`
 	Bars        *Bars        `json:"bars,omitempty"`
 	Shares      *Shares      `json:"shares,omitempty"`
@@ -40,9 +39,6 @@ func (r *Result) CDF(p CDF) { r.Add(Block{CDF: &p}) }
 
 // HeatMap adds a map of values by row and column, for example of node pairs.
 func (r *Result) HeatMap(p HeatMap) { r.Add(Block{HeatMap: &p}) }
-
-// Spread adds a plot of the share of nodes that know, against time.
-func (r *Result) Spread(p Spread) { r.Add(Block{Spread: &p}) }
 
 // Lines adds a plot of lines.
 func (r *Result) Lines(p Lines) { r.Add(Block{Lines: &p}) }

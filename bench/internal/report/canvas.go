@@ -44,7 +44,8 @@ type legendKey struct {
 }
 
 func keyOf(i int, name string, dashed bool) legendKey {
-	return legendKey{Name: name, Colour: template.CSS("var(" + variable(seriesInk(i)) + ")"), Dashed: dashed} // #nosec G203 -- of constants
+	// #nosec G203 -- of constants
+	return legendKey{Name: name, Colour: template.CSS("var(" + variable(seriesInk(i)) + ")"), Dashed: dashed}
 }
 
 // picture draws at one size; nil if there is nothing to draw.
@@ -85,14 +86,16 @@ func render(p *plot.Plot, s size, title string) (template.HTML, error) {
 	if p.Y.Label.Text == "" { // no axis there, whose numbers keep the distance
 		left = s.letters
 	}
-	p.Draw(draw.Crop(c, left, -2*s.letters, 0, -s.letters/2)) // the outermost numbers stand out over the ends of the axes
+	p.Draw(draw.Crop(c, left, -2*s.letters, 0, -s.letters/2)) // the outermost numbers stick out
 	var b bytes.Buffer
 	if _, err := canvas.WriteTo(&b); err != nil {
 		return "", err
 	}
 	svg := themed(fontStyles.ReplaceAll(b.Bytes(), nil))
-	start := fmt.Sprintf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`, float64(s.width), float64(s.height), template.HTMLEscapeString(title))
-	return template.HTML(svgStart.ReplaceAll(svg, []byte(start))), nil // #nosec G203 -- gonum's drawing, whose text is escaped
+	start := fmt.Sprintf(`<svg viewBox="0 0 %.0f %.0f" role="img" aria-label="%s">`,
+		float64(s.width), float64(s.height), template.HTMLEscapeString(title))
+	// #nosec G203 -- gonum's drawing, whose text is escaped
+	return template.HTML(svgStart.ReplaceAll(svg, []byte(start))), nil
 }
 
 // newPlot returns an empty plot with axes, ticks and a grid.
@@ -137,7 +140,10 @@ func aligned(s, as text.Style) text.Style {
 }
 
 func letters(code uint8, height vg.Length) text.Style {
-	return text.Style{Color: solid(code), Font: font.From(font.Font{Typeface: "Liberation", Variant: "Sans"}, height), Handler: plot.DefaultTextHandler}
+	return text.Style{
+		Color: solid(code), Font: font.From(font.Font{Typeface: "Liberation", Variant: "Sans"}, height),
+		Handler: plot.DefaultTextHandler,
+	}
 }
 
 func stroke(i int, dashed bool) draw.LineStyle {

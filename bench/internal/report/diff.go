@@ -48,7 +48,8 @@ type Comparison struct {
 func Diff(old, new *Result) Comparison {
 	var c Comparison
 	if !old.Machine.Same(new.Machine) {
-		c.Doubts = append(c.Doubts, fmt.Sprintf("The machines differ, and with them most figures: %s; %s.", old.Machine, new.Machine))
+		c.Doubts = append(c.Doubts, fmt.Sprintf("The machines differ, and with them most figures: %s; %s.",
+			old.Machine, new.Machine))
 	}
 	if old.Name != new.Name {
 		c.Doubts = append(c.Doubts, fmt.Sprintf("The commands differ: bench %s, bench %s.", old.Name, new.Name))
@@ -66,7 +67,8 @@ func Diff(old, new *Result) Comparison {
 		name string
 	}{{old, "old"}, {new, "new"}} {
 		if len(which.r.Noise) > 0 {
-			c.Doubts = append(c.Doubts, fmt.Sprintf("The %s run was noisy: %s", which.name, strings.Join(which.r.Noise, " ")))
+			c.Doubts = append(c.Doubts, fmt.Sprintf("The %s run was noisy: %s",
+				which.name, strings.Join(which.r.Noise, " ")))
 		}
 	}
 	names := maps.Clone(old.Figures)
@@ -97,7 +99,8 @@ func compare(old, new *Result, figure string) Change {
 		c.Verdict = FewRound
 	case len(a) > 0 && len(b) > 0:
 		t := benchmath.DefaultThresholds
-		result := benchmath.AssumeNothing.Compare(benchmath.NewSample(slices.Clone(a), &t), benchmath.NewSample(slices.Clone(b), &t))
+		result := benchmath.AssumeNothing.Compare(benchmath.NewSample(slices.Clone(a), &t),
+			benchmath.NewSample(slices.Clone(b), &t))
 		c.P = result.P
 		c.Verdict = Alike
 		if was != is && result.P < result.Alpha {
@@ -144,7 +147,10 @@ func judge(good Better, was, is float64) Verdict {
 // noise is no excuse.
 func isCount(figure string) bool {
 	last := figure[strings.LastIndexByte(figure, '.')+1:]
-	for _, what := range []string{"lost", "leaked", "violations", "understated", "false_negatives", "allocs", "failed", "wrong", "refused_live", "skipped"} {
+	for _, what := range []string{
+		"lost", "leaked", "violations", "understated", "false_negatives", "allocs", "failed", "wrong", "refused_live",
+		"skipped",
+	} {
 		if last == what || strings.HasSuffix(last, "_"+what) {
 			return true
 		}
@@ -154,7 +160,8 @@ func isCount(figure string) bool {
 
 // String says what the machine is.
 func (m Machine) String() string {
-	return strings.TrimSpace(fmt.Sprintf("%s, %d CPUs, %s/%s, %.1f GiB, %s", m.CPU, m.CPUs, m.OS, m.Arch, m.Memory/(1<<30), m.Go))
+	return strings.TrimSpace(fmt.Sprintf("%s, %d CPUs, %s/%s, %.1f GiB, %s",
+		m.CPU, m.CPUs, m.OS, m.Arch, m.Memory/(1<<30), m.Go))
 }
 
 // Count returns how many figures have the verdict.
@@ -180,7 +187,11 @@ func (c Comparison) Tests() (n int) {
 
 // Table lists the changes of one verdict.
 func (c Comparison) Table(v Verdict) Table {
-	t := Table{Title: strings.ToUpper(string(v[:1])) + string(v[1:]), Columns: []string{"figure", "old", "new", "change", "p", "rounds"}}
+	t := Table{
+		Title: strings.ToUpper(string(v[:1])) + string(v[1:]), Columns: []string{
+			"figure", "old", "new", "change", "p", "rounds",
+		},
+	}
 	for _, change := range c.Changes {
 		if change.Verdict != v {
 			continue

@@ -38,7 +38,9 @@ func TestDiffOfTheSameDataIsNoChange(t *testing.T) {
 
 func TestDiffReportsAShift(t *testing.T) {
 	got := verdictsOf(Diff(run(1, 100), run(2, 110)))
-	for name, want := range map[string]Verdict{"check.1M.g1.ns": Worse, "front.rescind.per_second": Improved, "front.rescind.ratio.nginx": Changed} {
+	for name, want := range map[string]Verdict{
+		"check.1M.g1.ns": Worse, "front.rescind.per_second": Improved, "front.rescind.ratio.nginx": Changed,
+	} {
 		if got[name] != want {
 			t.Errorf("%s rose by a tenth: %q, want %q", name, got[name], want)
 		}
@@ -79,7 +81,8 @@ func TestDiffOfWhatIsNotTested(t *testing.T) {
 	new.Rounds("few.ns", []float64{10, 20, 30})
 	got := verdictsOf(Diff(old, new))
 	for name, want := range map[string]Verdict{
-		"load.violations": Worse, "compare.sidecar.restart_lost": Worse, "memory.10000000.peak_bytes": Once, "sim.seeds": Alike, "gone.ns": Gone, "added.ns": Added, "few.ns": FewRound,
+		"load.violations": Worse, "compare.sidecar.restart_lost": Worse, "memory.10000000.peak_bytes": Once,
+		"sim.seeds": Alike, "gone.ns": Gone, "added.ns": Added, "few.ns": FewRound,
 	} {
 		if got[name] != want {
 			t.Errorf("%s: %q, want %q", name, got[name], want)

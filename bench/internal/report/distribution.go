@@ -51,25 +51,6 @@ func FromValues(name string, values []float64, lost int64, limit float64) Distri
 	return d
 }
 
-// Merge adds the samples of another. The limits must be the same.
-func (d Distribution) Merge(other Distribution) Distribution {
-	seen := map[float64]int64{}
-	for _, x := range []Distribution{d, other} {
-		for i, v := range x.Values {
-			seen[v] += x.Counts[i]
-		}
-	}
-	out := Distribution{Name: d.Name, Lost: d.Lost + other.Lost, Limit: max(d.Limit, other.Limit)}
-	for v := range seen {
-		out.Values = append(out.Values, v)
-	}
-	slices.SortFunc(out.Values, cmp.Compare)
-	for _, v := range out.Values {
-		out.Counts = append(out.Counts, seen[v])
-	}
-	return out
-}
-
 // Total returns the number of samples.
 func (d Distribution) Total() (n int64) {
 	for _, c := range d.Counts {
@@ -94,14 +75,6 @@ func (d Distribution) At(share float64) (value float64, lost bool) {
 		}
 	}
 	return d.Values[len(d.Values)-1], d.Lost > 0
-}
-
-// Max returns the largest value, 0 if there is none.
-func (d Distribution) Max() float64 {
-	if len(d.Values) == 0 {
-		return 0
-	}
-	return d.Values[len(d.Values)-1]
 }
 
 // Median returns the middle of the values, the mean of two if their number is

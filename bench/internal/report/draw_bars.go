@@ -87,7 +87,9 @@ func fill(c draw.Canvas, with any, left, right, low, high vg.Length) {
 	if right <= left {
 		return
 	}
-	c.FillPolygon(with.(ink), []vg.Point{{X: left, Y: low}, {X: right, Y: low}, {X: right, Y: high}, {X: left, Y: high}})
+	c.FillPolygon(with.(ink), []vg.Point{
+		{X: left, Y: low}, {X: right, Y: low}, {X: right, Y: high}, {X: left, Y: high},
+	})
 }
 
 func (p Shares) chart() (chart, error) {

@@ -26,7 +26,8 @@ func (p Percentiles) chart() (chart, error) {
 		out := newPlot(Axis{Label: "Percentile"}, Axis{Label: "Time", Unit: p.Unit, Log: true}, s)
 		out.X.Tick.Marker = nines(max(most, nine(0.9)))
 		for i, d := range p.Distributions {
-			addDistribution(out, i, d, func(rank float64) float64 { return nine((rank - 0.5) / float64(d.Total())) }, false)
+			addDistribution(out, i, d, func(rank float64) float64 { return nine((rank - 0.5) / float64(d.Total())) },
+				false)
 		}
 		y.limit(&out.Y)
 		out.X.Min, out.X.Max = 0, max(most, nine(0.9))
@@ -109,7 +110,9 @@ func addLine(p *plot.Plot, points plotter.XYs, style draw.LineStyle) {
 }
 
 func addPoints(p *plot.Plot, points plotter.XYs, i int, shape draw.GlyphDrawer) {
-	p.Add(&plotter.Scatter{XYs: points, GlyphStyle: draw.GlyphStyle{Color: solid(seriesInk(i)), Radius: 3.5, Shape: shape}})
+	p.Add(&plotter.Scatter{
+		XYs: points, GlyphStyle: draw.GlyphStyle{Color: solid(seriesInk(i)), Radius: 3.5, Shape: shape},
+	})
 }
 
 // mostPoints of a line are drawn: as many as can be seen apart.

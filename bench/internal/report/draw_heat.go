@@ -28,7 +28,12 @@ func (p HeatMap) chart() (chart, error) {
 	}
 	c := chart{Title: p.Title, Caption: p.Caption}
 	if !shades.empty() {
-		c.Legend = []legendKey{{Name: fmt.Sprintf("pale: %s %s, strong: %s %s", Number(shades.low), p.Unit, Number(shades.high), p.Unit), Colour: keyOf(0, "", false).Colour}}
+		c.Legend = []legendKey{
+			{
+				Name: fmt.Sprintf("pale: %s %s, strong: %s %s",
+					Number(shades.low), p.Unit, Number(shades.high), p.Unit), Colour: keyOf(0, "", false).Colour,
+			},
+		}
 	}
 	return c.draw(func(s size) (*plot.Plot, size) {
 		if shades.empty() {

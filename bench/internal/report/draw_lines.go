@@ -9,22 +9,6 @@ import (
 	"gonum.org/v1/plot/vg/draw"
 )
 
-// chart draws the share that knows.
-func (p Spread) chart() (chart, error) {
-	l := Lines{Title: p.Title, Caption: p.Caption, X: Axis{Label: "Time since the call", Unit: p.Unit, Log: true}, Y: Axis{Label: "Nodes that refuse the token", Unit: "%"}}
-	percent := func(shares []float64) []float64 {
-		out := make([]float64, len(shares))
-		for i, s := range shares {
-			out[i] = 100 * s
-		}
-		return out
-	}
-	for _, c := range p.Curves {
-		l.Lines = append(l.Lines, Line{Name: c.Name, X: c.Times, Y: percent(c.Median), Low: percent(c.Low), High: percent(c.High), Steps: true})
-	}
-	return l.chart()
-}
-
 func (p Lines) chart() (chart, error) {
 	c := chart{Title: p.Title, Caption: p.Caption, Legend: legendOfLines(p.Lines)}
 	return c.draw(func(s size) (*plot.Plot, size) {

@@ -90,10 +90,6 @@ func (m moments) labels() []Mark {
 		all = append(all, Mark{f.Name, f.From})
 	}
 	all = append(all, m.Marks...)
-	sortMarks(all)
-	return all
-}
-
-func sortMarks(all []Mark) {
 	slices.SortStableFunc(all, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
+	return all
 }

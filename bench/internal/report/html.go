@@ -52,11 +52,10 @@ type pageView struct {
 type section struct {
 	ID string
 	*Result
-	Parts     []part
-	About     []fact // the machine and the versions
-	Chosen    []fact // the settings
-	Measured  []measuredFigure
-	LongTitle bool
+	Parts    []part
+	About    []fact // the machine and the versions
+	Chosen   []fact // the settings
+	Measured []measuredFigure
 }
 
 type fact struct{ Name, Value string }
@@ -70,11 +69,8 @@ type part struct {
 
 // measuredFigure is one line of the table of all figures.
 type measuredFigure struct {
-	Name   string
-	Value  float64
+	Bar
 	Rounds int
-	Low    float64 // quartiles of the rounds
-	High   float64
 }
 
 func sectionOf(id string, r *Result) (section, error) {
@@ -94,12 +90,7 @@ func sectionOf(id string, r *Result) (section, error) {
 		s.Parts = append(s.Parts, p)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Figures)) {
-		f := measuredFigure{Name: name, Value: r.Figures[name], Rounds: len(r.Samples[name])}
-		if f.Rounds > 0 {
-			sorted := slices.Sorted(slices.Values(r.Samples[name]))
-			f.Low, f.High = pick(sorted, 0.25), pick(sorted, 0.75)
-		}
-		s.Measured = append(s.Measured, f)
+		s.Measured = append(s.Measured, measuredFigure{r.Bar(name, name), len(r.Samples[name])})
 	}
 	return s, nil
 }
@@ -116,8 +107,6 @@ func (b Block) drawable() drawable {
 		return b.CDF
 	case b.HeatMap != nil:
 		return b.HeatMap
-	case b.Spread != nil:
-		return b.Spread
 	case b.Lines != nil:
 		return b.Lines
 	case b.Bars != nil:

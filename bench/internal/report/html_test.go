@@ -78,7 +78,9 @@ func TestPageStandsAlone(t *testing.T) {
 func TestPlotsTakeThePagesColours(t *testing.T) {
 	page := pageOf(t, sample())
 	drawings := page[strings.Index(page, "<svg"):]
-	if fixed := regexp.MustCompile(`(fill|stroke):(#|black|rgb)[^;"]*|font-family[^;"]*|url\([^)]*\)`).FindString(drawings); fixed != "" {
+	fixed := regexp.MustCompile(`(fill|stroke):(#|black|rgb)[^;"]*|font-family[^;"]*|url\([^)]*\)`).
+		FindString(drawings)
+	if fixed != "" {
 		t.Errorf("a plot has %s", fixed)
 	}
 	used := regexp.MustCompile(`var\((--[a-z0-9]+)\)`).FindAllStringSubmatch(page, -1)

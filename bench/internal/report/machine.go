@@ -1,11 +1,11 @@
 package report
 
 import (
-	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -28,11 +28,15 @@ func thisMachine() Machine {
 	if b, err := os.ReadFile("/proc/sys/kernel/osrelease"); err == nil {
 		m.Kernel = strings.TrimSpace(string(b))
 	}
-	var kib float64
-	if n, _ := fmt.Sscanf(field("/proc/meminfo", "MemTotal"), "%f kB", &kib); n == 1 {
-		m.Memory = kib * 1024
-	}
+	m.Memory = ProcBytes("meminfo", "MemTotal")
 	return m
+}
+
+// ProcBytes returns a size that a file below /proc states, such as VmHWM of self/status. It is 0 where the system
+// does not tell.
+func ProcBytes(file, name string) float64 {
+	kib, _ := strconv.ParseFloat(strings.TrimSuffix(field("/proc/"+file, name), " kB"), 64)
+	return kib * 1024
 }
 
 // Same reports whether figures of both may be compared: the load does not
@@ -60,8 +64,10 @@ func field(path, name string) string {
 
 // measured are the modules whose versions a reader wants to know.
 var measured = []string{
-	"github.com/HdrHistogram/hdrhistogram-go", "github.com/bits-and-blooms/bloom/v3", "github.com/cockroachdb/pebble/v2", "github.com/golang-jwt/jwt/v5",
-	"github.com/hashicorp/memberlist", "github.com/nats-io/nats-server/v2", "github.com/nats-io/nats.go", "github.com/redis/go-redis/v9", "github.com/jackc/pgx/v5",
+	"github.com/HdrHistogram/hdrhistogram-go", "github.com/bits-and-blooms/bloom/v3",
+	"github.com/cockroachdb/pebble/v2", "github.com/golang-jwt/jwt/v5",
+	"github.com/hashicorp/memberlist", "github.com/nats-io/nats-server/v2", "github.com/nats-io/nats.go",
+	"github.com/redis/go-redis/v9", "github.com/jackc/pgx/v5",
 }
 
 // versions returns the commit that the program was built from and the modules

@@ -1,7 +1,9 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"runtime"
 	"slices"
@@ -46,15 +48,18 @@ func readPressure() pressure {
 // disturbances returns, in sentences, why the figures are to be doubted.
 func (r *Result) disturbances(after pressure) (why []string) {
 	if cpus := float64(runtime.NumCPU()); r.before.load > noisyLoad*cpus {
-		why = append(why, fmt.Sprintf("The machine was busy before the run: %.1f processes wanted one of %.0f processors.", r.before.load, cpus))
+		why = append(why, fmt.Sprintf("The machine was busy before the run: %.1f processes wanted one of %.0f "+
+			"processors.", r.before.load, cpus))
 	}
 	if total := after.total - r.before.total; total > 0 {
 		if share := (after.steal - r.before.steal) / total; share > noisySteal {
-			why = append(why, fmt.Sprintf("The hypervisor gave %.0f %% of the processors' time to others meanwhile (steal).", 100*share))
+			why = append(why, fmt.Sprintf("The hypervisor gave %.0f %% of the processors' time to others meanwhile "+
+				"(steal).", 100*share))
 		}
 	}
 	if noisy := r.noisy(); len(noisy) > 0 && len(r.Parts) == 0 { // parts have said so
-		why = append(why, fmt.Sprintf("Half of the rounds lie more than %.0f %% apart for %d of %d figures, the widest: %s.", 100*noisySpread, len(noisy), len(r.Samples), strings.Join(noisy[:min(3, len(noisy))], ", ")))
+		why = append(why, fmt.Sprintf("Half of the rounds lie more than %.0f %% apart for %d of %d figures, the "+
+			"widest: %s.", 100*noisySpread, len(noisy), len(r.Samples), strings.Join(noisy[:min(3, len(noisy))], ", ")))
 	}
 	return why
 }
@@ -63,27 +68,15 @@ func (r *Result) disturbances(after pressure) (why []string) {
 func (r *Result) noisy() []string {
 	width := map[string]float64{}
 	for name, values := range r.Samples {
-		sorted := slices.Sorted(slices.Values(values))
 		middle := Median(values)
 		if len(values) < 3 || middle <= 0 {
 			continue
 		}
-		if w := (pick(sorted, 0.75) - pick(sorted, 0.25)) / middle; w > noisySpread {
+		if w := (Quantile(values, 0.75) - Quantile(values, 0.25)) / middle; w > noisySpread {
 			width[name] = w
 		}
 	}
-	names := make([]string, 0, len(width))
-	for name := range width {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, func(a, b string) int {
-		if width[a] != width[b] {
-			if width[a] > width[b] {
-				return -1
-			}
-			return 1
-		}
-		return strings.Compare(a, b)
+	return slices.SortedFunc(maps.Keys(width), func(a, b string) int {
+		return cmp.Or(cmp.Compare(width[b], width[a]), cmp.Compare(a, b))
 	})
-	return names
 }

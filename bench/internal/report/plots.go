@@ -19,12 +19,7 @@ type Percentiles struct {
 }
 
 // CDF shows which share of the samples is done within a time (logarithmic).
-type CDF struct {
-	Title         string         `json:"title"`
-	Caption       string         `json:"caption,omitempty"`
-	Unit          string         `json:"unit"`
-	Distributions []Distribution `json:"distributions"`
-}
+type CDF Percentiles
 
 // HeatMap shows a value for each row and column as a shade and as a number.
 type HeatMap struct {
@@ -36,15 +31,6 @@ type HeatMap struct {
 	Rows        []string    `json:"rows"`
 	Columns     []string    `json:"columns"`
 	Values      [][]float64 `json:"values"` // by row, then column; below 0 there is none
-}
-
-// Spread shows the share of the other nodes that know of a revocation, against
-// the time since it was asked for: the median of all revocations and a band.
-type Spread struct {
-	Title   string        `json:"title"`
-	Caption string        `json:"caption,omitempty"`
-	Unit    string        `json:"unit"`
-	Curves  []SpreadCurve `json:"curves"` // make them with [NewSpreadCurve]
 }
 
 // Lines shows one or more lines.

@@ -31,18 +31,28 @@ func TestPlotsOfLittle(t *testing.T) {
 		{"none arrived", many(lost), false},
 		{"the same each time", many(same), false},
 		{"all of these", many(none, one, zero, lost, same), false},
-		{"empty others", []drawable{&HeatMap{}, &Spread{}, &Lines{}, &Bars{}, &Shares{}, &Timeline{}, &Spread{Curves: []SpreadCurve{{}}}, &HeatMap{Rows: []string{"a"}, Columns: []string{"a"}, Values: [][]float64{{-1}}}}, true},
+		{
+			"empty others", []drawable{&HeatMap{}, &Lines{}, &Bars{}, &Shares{}, &Timeline{},
+				&Lines{Lines: []Line{Spread("", nil)}},
+				&HeatMap{Rows: []string{"a"}, Columns: []string{"a"}, Values: [][]float64{{-1}}}}, true,
+		},
 		{"one value", []drawable{
 			&HeatMap{Rows: []string{"a"}, Columns: []string{"a"}, Values: [][]float64{{1}}},
-			&Spread{Curves: []SpreadCurve{NewSpreadCurve("", [][]float64{{1}}, 1)}},
+			&Lines{Lines: []Line{Spread("", [][]float64{{1}})}},
 			&Lines{Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
 			&Lines{X: Axis{Log: true}, Y: Axis{Log: true}, Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
 			&Bars{Bars: []Bar{{Value: 1}}}, &Bars{Value: Axis{Log: true}, Bars: []Bar{{Value: 1}, {Value: 0}}},
 			&Shares{Parts: []string{"a"}, Rows: []ShareRow{{"x", []float64{0}}}},
 			&Timeline{Lines: []Line{{X: []float64{1}, Y: []float64{0}}}, Marks: []Mark{{"m", 1}}},
 		}, false},
-		{"what is no number", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, math.NaN()}, Y: []float64{math.Inf(1), 2, 3}}}}}, false},
-		{"lines of unequal length", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, 3}, Y: []float64{1}, Low: []float64{1, 2, 3, 4}, High: []float64{2}}}}}, false},
+		{
+			"what is no number", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, math.NaN()},
+				Y: []float64{math.Inf(1), 2, 3}}}}}, false,
+		},
+		{
+			"lines of unequal length", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, 3}, Y: []float64{1},
+				Low: []float64{1, 2, 3, 4}, High: []float64{2}}}}}, false,
+		},
 	}
 	for _, c := range cases {
 		t.Run(c.what, func(t *testing.T) {
@@ -54,7 +64,8 @@ func TestPlotsOfLittle(t *testing.T) {
 				if made.Empty != c.empty {
 					t.Errorf("%T: empty is %v", p, made.Empty)
 				}
-				if svg := string(made.Wide + made.Narrow); strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
+				svg := string(made.Wide + made.Narrow)
+				if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
 					t.Errorf("%T draws what is no number", p)
 				}
 			}
@@ -70,7 +81,8 @@ func TestLostSamplesAreSeen(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		dashed, named := strings.Contains(string(c.Wide), "stroke-dasharray"), strings.Contains(c.Legend[0].Name, "2 of 5 never arrived")
+		dashed, named := strings.Contains(string(c.Wide), "stroke-dasharray"),
+			strings.Contains(c.Legend[0].Name, "2 of 5 never arrived")
 		if dashed != (lost > 0) || named != (lost > 0) {
 			t.Errorf("%d lost: dashed %v, named %v", lost, dashed, named)
 		}

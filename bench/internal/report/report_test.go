@@ -3,8 +3,11 @@ package report
 import (
 	"encoding/json"
 	"flag"
+	"math"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -23,7 +26,8 @@ func TestWrittenFilesComeBack(t *testing.T) {
 	r.Table(Table{Columns: []string{"transport", "p50"}, Rows: [][]string{{"nats", "2"}}})
 	fs := flag.NewFlagSet("test", flag.ContinueOnError)
 	r.Output.Flags(fs)
-	if err := fs.Parse([]string{"--json", filepath.Join(dir, "a.json"), "--out", filepath.Join(dir, "a.html")}); err != nil {
+	err := fs.Parse([]string{"--json", filepath.Join(dir, "a.json"), "--out", filepath.Join(dir, "a.html")})
+	if err != nil {
 		t.Fatal(err)
 	}
 	if err := r.Output.Write(r); err != nil {
@@ -75,8 +79,8 @@ func TestDistributionCountsWhatIsLost(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := FromHistogram("nats", h, 1000, 10, 10_000_000)
-	if d.Total() != 100 || d.Max() != 10_000 {
-		t.Errorf("%d samples up to %v ms", d.Total(), d.Max())
+	if d.Total() != 100 || slices.Max(d.Values) != 10_000 {
+		t.Errorf("%d samples up to %v ms", d.Total(), slices.Max(d.Values))
 	}
 	if v, lost := d.At(0.9); v > 1.1 || lost {
 		t.Errorf("p90 is %v, lost %v", v, lost)
@@ -84,29 +88,50 @@ func TestDistributionCountsWhatIsLost(t *testing.T) {
 	if v, lost := d.At(0.91); v != 10_000 || !lost {
 		t.Errorf("p91 is %v, lost %v", v, lost)
 	}
-	both := d.Merge(FromValues("", []float64{1, 10_000}, 1, 10_000))
-	if both.Total() != 102 || both.Lost != 11 || both.Values[0] != 1 {
-		t.Errorf("merged: %+v", both)
+}
+
+func TestSpreadIsCompleteOnlyIfAllHeard(t *testing.T) {
+	whole := Spread("", [][]float64{{1, 2, 3, 4}, {4, 3, 2, 1}})
+	if n := len(whole.X); whole.Y[n-1] != 100 || whole.Low[n-1] != 100 || whole.Y[0] != 25 {
+		t.Errorf("all heard: %+v", whole)
+	}
+	if partly := Spread("", [][]float64{{1, math.Inf(1)}}); !slices.Equal(partly.High, []float64{50}) {
+		t.Errorf("half heard: %+v", partly)
 	}
 }
 
-func TestSpreadCurveReachesOneOnlyIfAllHeard(t *testing.T) {
-	whole := NewSpreadCurve("", [][]float64{{1, 2, 3, 4}, {4, 3, 2, 1}}, 4)
-	if n := len(whole.Times); whole.Median[n-1] != 1 || whole.Low[n-1] != 1 || whole.Median[0] != 0.25 {
-		t.Errorf("all heard: %+v", whole)
+// TestToldOnce: rounds are entered once, without the warm-up, and text and page show the same.
+func TestToldOnce(t *testing.T) {
+	r, round := New("x"), 0.0
+	var steps Steps
+	steps.Add("both", func() error {
+		round++
+		r.Sample("x.ours.ns", 1000*round)
+		r.Sample("x.rival.ns", 7000*round)
+		return nil
+	})
+	if err := r.Interleave(t.Context(), 3, steps); err != nil {
+		t.Fatal(err)
 	}
-	partly := NewSpreadCurve("", [][]float64{{1, 2}, {1, 2}}, 4)
-	if n := len(partly.Times); partly.High[n-1] != 0.5 {
-		t.Errorf("half heard: %+v", partly)
-	}
-	if none := NewSpreadCurve("", nil, 4); len(none.Times) != 0 {
-		t.Errorf("nothing was sent: %+v", none)
+	r.Ratio("x.rival.ratio", "x.rival.ns", "x.ours.ns", Higher)
+	r.Grid(Grid{
+		Prefix:  "x.*.",
+		Rows:    []Label{{"Ours", "ours"}, {"Rival", "rival"}, {"Absent", "absent"}},
+		Columns: []Label{{"time", "ns"}, {"times ours", "ratio"}},
+	})
+	r.Note("It was calm.")
+	const want = "time times ours Ours 3,000 (3,000 to 4,000) - Rival 21,000 (21,000 to 28,000) 7 It was calm."
+	for _, shown := range []string{r.Text(), regexp.MustCompile("<[^>]*>").ReplaceAllString(pageOf(t, r), " ")} {
+		if !strings.Contains(strings.Join(strings.Fields(shown), " "), want) {
+			t.Errorf("%q is not in:\n%s", want, shown)
+		}
 	}
 }
 
 func TestNumber(t *testing.T) {
 	for v, want := range map[float64]string{
-		0: "0", 0.01234: "0.0123", 0.0004: "0.0004", 0.09999: "0.1", 0.5: "0.5", 1: "1", 4.567: "4.57", 12.04: "12", 99.96: "100", 123.4: "123", 1234567: "1,234,567", -1234: "-1,234", 1e-9: "1e-09",
+		0: "0", 0.01234: "0.0123", 0.0004: "0.0004", 0.09999: "0.1", 0.5: "0.5", 1: "1", 4.567: "4.57", 12.04: "12",
+		99.96: "100", 123.4: "123", 1234567: "1,234,567", -1234: "-1,234", 1e-9: "1e-09",
 	} {
 		if got := Number(v); got != want {
 			t.Errorf("%v is written %q, want %q", v, got, want)
@@ -118,8 +143,10 @@ func TestDirection(t *testing.T) {
 	r := New("x")
 	r.Better["front.rescind.ratio.nginx"] = Higher
 	for name, want := range map[string]Better{
-		"window.nats.n5.p50_ms": Lower, "check.1M.g1.ns": Lower, "check.false_negatives": Lower, "front.rescind.per_second": Higher,
-		"front.rescind.ratio.nginx": Higher, "x.ratio.redis": Unknown, "sim.seeds": Unknown, "load.violations": Lower, "load.rps": Higher,
+		"window.nats.n5.p50_ms": Lower, "check.1M.g1.ns": Lower, "check.false_negatives": Lower,
+		"front.rescind.per_second":  Higher,
+		"front.rescind.ratio.nginx": Higher, "x.ratio.redis": Unknown, "sim.seeds": Unknown, "load.violations": Lower,
+		"load.rps": Higher,
 	} {
 		if got := r.Direction(name); got != want {
 			t.Errorf("%s: %q, want %q", name, got, want)
@@ -128,7 +155,13 @@ func TestDirection(t *testing.T) {
 }
 
 func TestNumericColumns(t *testing.T) {
-	table := Table{Columns: []string{"", "words", "numbers", "none", "empty"}, Rows: [][]string{{"a", "each", "≥ 3,000", "-", ""}, {"b", "12 and more words", "-", "-", ""}, {"c", "last", "0.5-0.7", "-", ""}}}
+	table := Table{
+		Columns: []string{"", "words", "numbers", "none", "empty"}, Rows: [][]string{
+			{"a", "each", "≥ 3,000", "-", ""}, {"b", "12 and more words", "-", "-", ""}, {
+				"c", "last", "0.5-0.7", "-", "",
+			},
+		},
+	}
 	for i, want := range []bool{false, false, true, true, false} {
 		if table.Numeric(i) != want {
 			t.Errorf("column %d: %v", i, !want)

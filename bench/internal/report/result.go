@@ -71,7 +71,8 @@ type Highlight struct {
 func New(name string) *Result {
 	r := &Result{
 		Name: name, Title: name, Started: time.Now(), Machine: thisMachine(),
-		Setting: map[string]any{}, Noise: []string{}, Figures: map[string]float64{}, Samples: map[string][]float64{}, Better: map[string]Better{},
+		Setting: map[string]any{}, Noise: []string{}, Figures: map[string]float64{}, Samples: map[string][]float64{},
+		Better: map[string]Better{},
 		before: readPressure(),
 	}
 	r.Version, r.Modules = versions()

@@ -1,47 +1,30 @@
 package report
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
 
-// SpreadCurve is how fast others hear of a revocation. At Times[i] since it
-// was asked for, Median[i] of the nodes know, 0 to 1; in the slowest twentieth
-// of the revocations only Low[i], in the fastest High[i].
-type SpreadCurve struct {
-	Name   string    `json:"name"`
-	Times  []float64 `json:"times"`
-	Median []float64 `json:"median"`
-	Low    []float64 `json:"low"`
-	High   []float64 `json:"high"`
-}
-
-// NewSpreadCurve makes the curve from the times at which each revocation
-// reached the others. Of a revocation that missed some, fewer times than nodes
-// are given: then its share stays below 1, for ever.
-func NewSpreadCurve(name string, arrivals [][]float64, nodes int) SpreadCurve {
-	c := SpreadCurve{Name: name}
-	if nodes < 1 || len(arrivals) == 0 {
-		return c
-	}
-	var all []float64
-	sorted := make([][]float64, len(arrivals))
-	for i, a := range arrivals {
-		sorted[i] = slices.Sorted(slices.Values(a))
-		all = append(all, a...)
-	}
+// Spread returns the percentage of the other nodes that know of a revocation, against the time since it was asked
+// for: the median of all revocations, and a band that holds 90 of 100. It is given, for each revocation, the time to
+// each other node, which is infinite if it never arrived there.
+func Spread(name string, arrivals [][]float64) Line {
+	l := Line{Name: name, Steps: true}
+	all := slices.DeleteFunc(slices.Concat(arrivals...), func(v float64) bool { return math.IsInf(v, 1) })
 	slices.Sort(all)
-	shares := make([]float64, len(sorted))
 	for _, at := range spaced(all, spreadPoints) {
-		for i, a := range sorted {
-			known, _ := slices.BinarySearch(a, at)
-			for known < len(a) && a[known] == at {
-				known++
+		known := make([]float64, len(arrivals))
+		for i, times := range arrivals {
+			for _, t := range times {
+				if t <= at {
+					known[i] += 100 / float64(len(times))
+				}
 			}
-			shares[i] = float64(known) / float64(nodes)
 		}
-		slices.Sort(shares)
-		c.Times = append(c.Times, at)
-		c.Low, c.Median, c.High = append(c.Low, pick(shares, 0.05)), append(c.Median, pick(shares, 0.5)), append(c.High, pick(shares, 0.95))
+		l.X, l.Y = append(l.X, at), append(l.Y, Quantile(known, 0.5))
+		l.Low, l.High = append(l.Low, Quantile(known, 0.05)), append(l.High, Quantile(known, 0.95))
 	}
-	return c
+	return l
 }
 
 // spreadPoints is how many moments a curve has: more than can be seen apart.
@@ -57,9 +40,4 @@ func spaced(sorted []float64, n int) (out []float64) {
 		}
 	}
 	return out
-}
-
-// pick returns the value of sorted below which a share lies.
-func pick(sorted []float64, share float64) float64 {
-	return sorted[int(share*float64(len(sorted)-1)+0.5)]
 }

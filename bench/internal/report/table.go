@@ -2,11 +2,9 @@ package report
 
 import (
 	"fmt"
-	"io"
 	"math"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 )
 
 // Table is one table. The first column names the rows.
@@ -50,25 +48,6 @@ func (t Table) Numeric(column int) bool {
 		some = true
 	}
 	return some
-}
-
-// Text writes the table for a terminal.
-func (t Table) Text(w io.Writer) error {
-	if t.Title != "" {
-		fmt.Fprintf(w, "\n%s\n", t.Title)
-	}
-	tw := tabwriter.NewWriter(w, 0, 8, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(tw, strings.Join(t.Columns, "\t")+"\t")
-	for _, row := range t.Rows {
-		fmt.Fprintln(tw, strings.Join(row, "\t")+"\t")
-	}
-	if err := tw.Flush(); err != nil {
-		return err
-	}
-	if t.Caption != "" {
-		fmt.Fprintln(w, t.Caption)
-	}
-	return nil
 }
 
 // Number writes v with three significant digits and no exponent, thousands set

@@ -20,7 +20,8 @@ func logTicks(labels int) plot.Ticker {
 				}
 				t := plot.Tick{Value: v}
 				every := max(1, int(math.Ceil(decades/float64(labels))))
-				if (m == 1 && int(e)%every == 0) || ((m == 2 || m == 5) && decades*3 <= float64(labels)) || ((m == 3) && decades*2 <= float64(labels) && decades*3 > float64(labels)) {
+				room := int(float64(labels) / decades) // for numbers in each decade
+				if m == 1 && int(e)%every == 0 || (m == 2 || m == 5) && room >= 3 || m == 3 && room == 2 {
 					t.Label = axisNumber(v)
 				}
 				ticks = append(ticks, t)
@@ -96,7 +97,10 @@ func nines(most float64) plot.ConstantTicks {
 	for _, t := range []struct {
 		share float64
 		label string
-	}{{0, "0"}, {0.5, "50"}, {0.9, "90"}, {0.99, "99"}, {0.999, "99.9"}, {0.9999, "99.99"}, {0.99999, "99.999"}, {0.999999, "99.9999"}} {
+	}{
+		{0, "0"}, {0.5, "50"}, {0.9, "90"}, {0.99, "99"}, {0.999, "99.9"}, {0.9999, "99.99"}, {0.99999, "99.999"},
+		{0.999999, "99.9999"},
+	} {
 		if x := nine(t.share); x <= most+1e-9 {
 			ticks = append(ticks, plot.Tick{Value: x, Label: t.label})
 		}

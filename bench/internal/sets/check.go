@@ -7,25 +7,25 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
 	"runtime"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
 	"rescind/bench/internal/ids"
-	"rescind/bench/internal/progress"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
 )
 
-// settings of one run of bench check.
-type settings struct {
+// run is one run of bench check.
+type run struct {
+	*report.Result
 	rounds int
 	slice  time.Duration // how long each rival is measured in each round
-	sizes  []int         // of the plot, ascending, beside 1 M and 10 M
-	quick  bool          // no set of more than 1 M
+	missed int           // revoked identifiers that were not found, in all measurements
+	curve  report.Lines  // of the time by the size of the set
 }
 
 const (
@@ -38,92 +38,74 @@ const (
 )
 
 // Check compares the filter with what a user would take instead.
-func Check(ctx context.Context, args []string, r *report.Result) error {
+func Check(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
-	s := settings{rounds: 11, slice: 300 * time.Millisecond, sizes: []int{1_000, 10_000, 100_000, hugeSize}}
-	fs.IntVar(&s.rounds, "rounds", s.rounds, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&s.slice, "slice", s.slice, "how long each is measured in each round")
-	fs.BoolVar(&s.quick, "quick", false, "5 rounds of 80 ms, and sets up to 1 M only")
+	r, small := &run{Result: result}, []int{1_000, 10_000, 100_000}
+	fs.IntVar(&r.rounds, "rounds", 11, "rounds; the tables show the median of each figure")
+	fs.DurationVar(&r.slice, "slice", 300*time.Millisecond, "how long each is measured in each round")
+	quick := fs.Bool("quick", false, "5 rounds of 80 ms, and sets up to 1 M only")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if s.quick {
-		s.rounds, s.slice, s.sizes = 5, 80*time.Millisecond, []int{1_000, 30_000}
+	if *quick {
+		r.rounds, r.slice, small = 5, 80*time.Millisecond, []int{1_000, 30_000}
 	}
-	if s.rounds < 1 || s.slice <= 0 {
+	if r.rounds < 1 || r.slice <= 0 {
 		return errors.New("use at least 1 round and a slice longer than 0")
 	}
-	r.Settings("rounds", s.rounds, "slice", s.slice.String())
 	r.Title = "The cost of a check"
-	bar := progress.New(os.Stderr, s.seconds())
-	defer bar.Close()
-	run := &run{settings: s, res: r, bar: bar, w: bar.Out(os.Stdout)}
-	return run.all(ctx)
-}
-
-// seconds is about how long it takes.
-func (s settings) seconds() float64 {
-	if s.quick {
-		return 60
+	r.Notef("This is the time from an identifier of %d bytes to the answer, without parsing a token. 1 in %d is "+
+		"revoked. What the sets must read is not in the processor's caches, as with the tokens of strangers. All "+
+		"rivals take turns in each of %d rounds of %v. With two goroutines, it is the wall time per check.",
+		ids.Len, ids.OneIn, r.rounds, r.slice)
+	if err := r.steps(small, *quick).Run(ctx); err != nil {
+		return err
 	}
-	return 200
-}
-
-// run is one run of bench check.
-type run struct {
-	settings
-	res    *report.Result
-	bar    *progress.Bar
-	w      io.Writer
-	missed int // revoked identifiers that were not found, in all measurements
-	curve  []curvePoint
-}
-
-// all measures part by part, and stops between two if ctx is done.
-func (r *run) all(ctx context.Context) error {
-	fmt.Fprintf(r.w, "Time of one check, from an identifier of %d bytes to the answer. 1 in %d is revoked; what the sets must read is not in the\nprocessor's caches beforehand. Medians of %d rounds of %v, all rivals in turn in each round. %s, %s/%s, %d CPUs.\n",
-		ids.Len, ids.OneIn, r.rounds, r.slice, runtime.Version(), runtime.GOOS, runtime.GOARCH, runtime.NumCPU())
-	r.res.Note(fmt.Sprintf("Time of one check, from an identifier of %d bytes to the answer, without parsing a token. 1 in %d is revoked; what the sets must read is not in the processor's caches beforehand, as the identifiers of strangers are not. "+
-		"Medians of %d rounds of %v, all rivals in turn in each round.", ids.Len, ids.OneIn, r.rounds, r.slice))
-	parts := []struct {
-		name   string
-		weight float64 // about its seconds
-		run    func()
-	}{
-		{"small sets", 10, r.small}, {"1 M entries, all rivals", 30, r.oneMillion}, {"whole tokens", 8, r.wholeToken}, {"beside writes", 10, r.underWrites}, {"adding", 2, r.adds},
-		{"10 M entries", 40, r.tenMillion}, {"100 M entries", 100, r.huge},
-	}
-	if r.quick {
-		parts = parts[:5]
-	}
-	for _, p := range parts {
-		if err := ctx.Err(); err != nil {
-			return err
-		}
-		r.bar.Step(p.weight, "%s", p.name)
-		p.run()
-		runtime.GC()
-	}
-	r.plot()
-	r.res.Set("check.false_negatives", float64(r.missed))
-	r.res.HighlightZero(r.missed, "revoked identifiers that were not found, in all measurements")
-	fmt.Fprintf(r.w, "\nRevoked identifiers that were not found, in all of the above: %d.\n", r.missed)
+	r.curve.Title = "Time of one check by the size of the set, one goroutine"
+	r.curve.X, r.curve.Y = report.Axis{Label: "Entries", Log: true}, report.Axis{Label: "Time of a check", Unit: "ns"}
+	r.curve.Caption = "Sets that fit into the processor's caches are faster. Half of the rounds lie within the band."
+	r.Lines(r.curve)
+	r.Set("check.false_negatives", float64(r.missed))
+	r.HighlightZero(r.missed, "revoked identifiers that were not found, in all measurements")
 	return nil
 }
 
-// contest is some rivals of one size and what was measured of them.
-type contest struct {
-	n     int
-	names []string
-	sets  []rival
-	bytes []float64 // heap per entry
-	one   [][]float64
-	two   [][]float64
+func (r *run) steps(small []int, quick bool) (steps report.Steps) {
+	add := func(name string, measure func()) {
+		steps.Add(name, func() error {
+			runtime.GC()
+			measure()
+			return nil
+		})
+	}
+	for _, n := range small {
+		add(fmt.Sprint(n, " entries"), func() { r.contest(n, curveNames...) })
+	}
+	add("1 M entries, all rivals", r.oneMillion)
+	add("whole tokens", r.wholeToken)
+	add("beside writes", r.underWrites)
+	add("adding", r.adds)
+	if !quick {
+		add("10 M entries", r.tenMillion)
+	}
+	if !quick && fits(r.Result, hugeSize) { // the plain design would take more memory than most machines have
+		add("100 M entries", func() { r.contest(hugeSize, curveNames[:2]...) })
+	}
+	return steps
 }
 
-// fill makes the rivals that are called so and adds identifiers 0 to n-1.
-func fill(n int, names ...string) *contest {
-	c := &contest{n: n}
+// curveNames are the rivals of the plot.
+var curveNames = []string{"rescind", "floor", plainMapDesign}
+
+// filled is a rival that holds the identifiers 0 to n-1.
+type filled struct {
+	rival
+	name, key, note string  // in tables; in figures; what it is
+	bytes           float64 // of heap for each entry
+}
+
+// fill makes the rivals of these names, or all.
+func fill(n int, names ...string) (all []filled) {
 	for _, x := range rivals {
 		if len(names) > 0 && !slices.Contains(names, x.name) {
 			continue
@@ -134,77 +116,125 @@ func fill(n int, names ...string) *contest {
 			set.Add(ids.Identifier(uint64(i)))
 		}
 		set.check(nil) // builds what is built once
-		c.names, c.sets = append(c.names, x.name), append(c.sets, set)
-		c.bytes = append(c.bytes, float64(stats.Heap()-before)/float64(n))
+		all = append(all, filled{set, x.name, figureName(x.name), x.note, float64(stats.Heap()-before) / float64(n)})
 	}
-	c.one, c.two = make([][]float64, len(c.sets)), make([][]float64, len(c.sets))
-	return c
+	return all
 }
 
-// measure runs the rounds and counts what was missed.
-func (r *run) measure(c *contest) {
-	for range r.rounds {
-		for i, set := range c.sets {
-			one, two := measureChecks(set, c.n, 1, r.slice), measureChecks(set, c.n, 2, r.slice)
-			c.one[i], c.two[i] = append(c.one[i], one.ns), append(c.two[i], two.ns)
-			if c.names[i] == rivals[0].name {
-				r.missed += one.missed + two.missed
-			}
+// figureName is what figures call a rival.
+func figureName(rival string) string { return strings.ReplaceAll(rival, "+", "_") }
+
+// sample enters one round of the time of a check by one goroutine, and by two.
+func (r *run) sample(set filled, n int, oneFigure, twoFigure string) {
+	for i, figure := range []string{oneFigure, twoFigure} {
+		ns, missed := measureChecks(set.rival, n, i+1, r.slice)
+		r.Sample(figure, ns)
+		if set.key == "rescind" {
+			r.missed += missed
 		}
 	}
 }
 
-// index returns the place of a rival.
-func (c *contest) index(name string) int { return slices.Index(c.names, name) }
+// contest measures and shows rivals of one size, ours first. It returns them, and how their figures begin.
+func (r *run) contest(n int, names ...string) (sets []filled, prefix string) {
+	sets, prefix = fill(n, names...), fmt.Sprintf("check.curve.%d.", n)
+	for range r.rounds {
+		for _, set := range sets {
+			r.sample(set, n, prefix+set.key+".ns", prefix+set.key+".g2.ns")
+		}
+	}
+	one := report.Grid{Title: report.Number(float64(n)) + " live entries", Prefix: prefix + "*."}
+	one.Columns = []report.Label{{"ns", "ns"}, {"times ours", "ratio.rescind"}, {"bytes an entry", "bytes_per_entry"}}
+	for _, set := range sets {
+		name := prefix + set.key
+		one.Row(set.name, set.key)
+		r.Ratio(name+".ratio.rescind", name+".ns", prefix+"rescind.ns", report.Higher)
+		r.Ratio(name+".g2.ratio.rescind", name+".g2.ns", prefix+"rescind.g2.ns", report.Higher)
+		r.Set(name+".bytes_per_entry", set.bytes)
+		if n == mainSize && set.note != "" {
+			one.Caption += set.name + ": " + set.note + ". "
+		}
+		if bar := r.Bar(set.name, name+".ns"); slices.Contains(curveNames, set.name) {
+			l := r.curve.Add(set.name, float64(n), bar.Value)
+			l.Low, l.High, l.Dashed = append(l.Low, bar.Low), append(l.High, bar.High), !bar.Ours
+		}
+	}
+	if n < mainSize {
+		r.Grid(one)
+		return sets, prefix
+	}
+	one.Bars = report.Axis{Label: "Time of one check", Unit: "ns"}
+	two := one
+	two.Title, two.Caption, two.Prefix, two.Columns = one.Title+", two goroutines", "", one.Prefix+"g2.",
+		one.Columns[:2]
+	r.Grid(one)
+	r.Grid(two)
+	return sets, prefix
+}
+
+// goals enters what the goals speak of, from the figures of a contest that end with suffix.
+func (r *run) goals(name, prefix, suffix string) {
+	ours := prefix + "rescind" + suffix
+	r.Rounds(name+"ns", r.Samples[ours])
+	r.Ratio(name+"ratio.floor", ours, prefix+"floor"+suffix, report.Lower)
+	r.Ratio(name+"ratio.bloom_rwmutex_map", prefix+"bloom_rwmutex_map"+suffix, ours, report.Higher)
+}
 
 // oneMillion compares all rivals.
 func (r *run) oneMillion() {
-	c := fill(mainSize)
-	r.measure(c)
-	fmt.Fprintf(r.w, "\n1 M live entries. Two goroutines: wall time per check. Ratio: how many times slower than rescind, median of the rounds.\n\n")
-	r.table(c)
-	fmt.Fprintln(r.w)
-	for _, x := range rivals {
-		if x.note != "" {
-			fmt.Fprintf(r.w, "%18s: %s\n", x.name, x.note)
-		}
-	}
-	floor, plain := c.index("floor"), c.index(plainMapDesign)
-	r.res.Rounds("check.1M.g1.ns", c.one[0])
-	r.res.Rounds("check.1M.g2.ns", c.two[0])
-	r.res.Rounds("check.1M.g1.ratio.floor", stats.Ratios(c.one[0], c.one[floor]))
-	r.res.Rounds("check.1M.g2.ratio.floor", stats.Ratios(c.two[0], c.two[floor]))
-	r.res.Rounds("check.1M.g1.ratio.bloom_rwmutex_map", stats.Ratios(c.one[plain], c.one[0]))
-	r.res.Rounds("check.1M.g2.ratio.bloom_rwmutex_map", stats.Ratios(c.two[plain], c.two[0]))
-	r.res.Rounds("check.1M.scaling2", stats.Ratios(c.one[0], c.two[0]))
-	for _, g := range []string{"g1", "g2"} {
-		r.res.Better["check.1M."+g+".ratio.floor"] = report.Lower
-		r.res.Better["check.1M."+g+".ratio.bloom_rwmutex_map"] = report.Higher
-	}
+	sets, prefix := r.contest(mainSize)
+	r.goals("check.1M.g1.", prefix, ".ns")
+	r.goals("check.1M.g2.", prefix, ".g2.ns")
+	r.Ratio("check.1M.scaling2", "check.1M.g1.ns", "check.1M.g2.ns", report.Higher)
 	src := ids.NewSource(mainSize, 1)
 	src.Next()
-	r.res.Set("check.1M.g1.allocs", testing.AllocsPerRun(100, func() { c.sets[0].check(src.IDs[:]) })/ids.Chunk)
-	fmt.Fprintf(r.w, "\nOurs: %.2f x the floor (two goroutines %.2f x), %g allocations a check, two goroutines %.2f x the throughput of one.\n",
-		r.res.Figures["check.1M.g1.ratio.floor"], r.res.Figures["check.1M.g2.ratio.floor"], r.res.Figures["check.1M.g1.allocs"], r.res.Figures["check.1M.scaling2"])
-	r.curve = append(r.curve, curveOf(c))
-	r.res.Highlight(report.Number(stats.Median(c.one[0]))+" ns", "for a check, 1 M revocations held")
-	r.res.Highlight(report.Number(r.res.Figures["check.1M.g1.ratio.bloom_rwmutex_map"])+" ×", "faster than a Bloom filter, an RWMutex and a map")
-	r.res.Highlight(report.Number(r.res.Figures["check.1M.g1.allocs"]), "allocations for a check")
+	r.Set("check.1M.g1.allocs", testing.AllocsPerRun(100, func() { sets[0].check(src.IDs[:]) })/ids.Chunk)
+	r.Highlight(r.Number("check.1M.g1.ns")+" ns", "for a check, 1 M revocations held")
+	r.Highlight(r.Number("check.1M.g1.ratio.floor")+" ×", "the time of the floor")
+	r.Highlight(r.Number("check.1M.g1.ratio.bloom_rwmutex_map")+" ×",
+		"faster than a Bloom filter, an RWMutex and a map")
+	r.Highlight(r.Number("check.1M.scaling2")+" ×", "the throughput with two goroutines")
+	r.Highlight(r.Number("check.1M.g1.allocs"), "allocations for a check")
 }
 
+// tenMillion compares the times, and the heap with that of a map.
 func (r *run) tenMillion() {
-	c := fill(bigSize, rivals[0].name, "floor", plainMapDesign)
-	r.measure(c)
-	fmt.Fprintf(r.w, "\n10 M live entries.\n\n")
-	r.table(c)
-	floor, plain := c.index("floor"), c.index(plainMapDesign)
-	r.res.Rounds("check.10M.ns", c.one[0])
-	r.res.Rounds("check.10M.ratio.floor", stats.Ratios(c.one[0], c.one[floor]))
-	r.res.Rounds("check.10M.ratio.bloom_rwmutex_map", stats.Ratios(c.one[plain], c.one[0]))
-	r.res.Rounds("check.10M.g2.ratio.bloom_rwmutex_map", stats.Ratios(c.two[plain], c.two[0]))
-	r.res.Set("check.10M.bytes_per_entry", c.bytes[0])
-	r.res.Set("check.10M.bytes_per_entry.bloom_rwmutex_map", c.bytes[plain])
-	r.curve = append(r.curve, curveOf(c))
-	c = nil // the next needs the memory
-	r.memory()
+	sets, prefix := r.contest(bigSize, curveNames...)
+	r.goals("check.10M.", prefix, ".ns")
+	r.goals("check.10M.g2.", prefix, ".g2.ns")
+	r.Set("check.10M.bytes_per_entry.bloom_rwmutex_map", sets[2].bytes)
+	measureMemory(r.Result, bigSize, "check.10M.")
+	plain := fill(bigSize, "map")[0]
+	add := r.List("A map[string]int64 of as many", "check.10M.")
+	add("bytes an entry", "bytes_per_entry.map", plain.bytes)
+	add("a garbage collection, ms", "gc_ms.map", timed(runtime.GC))
+	runtime.KeepAlive(plain)
+}
+
+// measureChecks lets goroutines check identifiers for d. Making them takes a tenth of the time and is not counted.
+// It returns the wall time per check, and how many revoked identifiers were not found.
+func measureChecks(r rival, n, goroutines int, d time.Duration) (ns float64, missed int) {
+	var wg sync.WaitGroup
+	var mu sync.Mutex // guards busy, checks and missed
+	busy, checks := time.Duration(0), 0
+	start := time.Now()
+	for g := range goroutines {
+		wg.Go(func() {
+			src := ids.NewSource(n, uint64(start.UnixNano())+uint64(g))
+			ownBusy, ownChecks, ownMissed := time.Duration(0), 0, 0
+			for time.Since(start) < d {
+				src.Next()
+				began := time.Now()
+				found := r.check(src.IDs[:])
+				ownBusy += time.Since(began)
+				ownChecks += ids.Chunk
+				ownMissed += max(0, src.Revoked-found)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			busy, checks, missed = busy+ownBusy, checks+ownChecks, missed+ownMissed
+		})
+	}
+	wg.Wait()
+	return float64(busy.Nanoseconds()) / float64(checks) / float64(goroutines), missed
 }

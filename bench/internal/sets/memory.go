@@ -5,11 +5,8 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"os"
 	"runtime"
 	"runtime/debug"
-	"strings"
 	"time"
 
 	"rescind"
@@ -38,26 +35,22 @@ func Memory(ctx context.Context, args []string, r *report.Result) error {
 	}
 	debug.SetGCPercent(*percent)
 	r.Title = "Memory"
-	r.Settings("entries", *n, "gogc", *percent, "curve", *most)
 	prefix := fmt.Sprintf("memory.%d.", *n)
-	measureMemory(os.Stdout, *n, prefix, r.Set)
-	if peak, ok := peakMemory(); ok {
-		fmt.Printf("The process took at most %.2f GiB from the system (GOGC=%d).\n", peak/(1<<30), *percent)
-		r.Set(prefix+"peak_bytes", peak)
+	measureMemory(r, *n, prefix)
+	if peak := report.ProcBytes("self/status", "VmHWM"); peak > 0 {
+		r.Notef("The process took at most %.2f GiB (GOGC=%d).", r.Set(prefix+"peak_bytes", peak)/(1<<30), *percent)
 	}
-	r.Highlight(report.Number(r.Figures[prefix+"bytes_per_entry"])+" bytes", fmt.Sprintf("of heap for each of %s revocations, filter and sums included", report.Number(float64(*n))))
-	r.Highlight(report.Number(r.Figures[prefix+"gc_ms"])+" ms", "for a garbage collection: the set holds no pointers to follow")
-	t := report.Table{Title: fmt.Sprintf("A set of %s entries, of which nine tenths then lapse", report.Number(float64(*n))), Columns: []string{"", "value"}}
-	t.Row("heap when full, MB", r.Figures[prefix+"heap_full_bytes"]/1e6)
-	t.Row("heap after the lapsed were swept, MB", r.Figures[prefix+"heap_lapsed_bytes"]/1e6)
-	t.Row("longest turn of the sweep, ms", r.Figures[prefix+"sweep_max_ms"])
-	r.Table(t)
+	r.Highlight(r.Number(prefix+"bytes_per_entry")+" bytes", "of heap for each revocation, filter and sums included")
+	r.Highlight(r.Number(prefix+"gc_ms")+" ms", "for a garbage collection: the set holds no pointers to follow")
+	if *most < 1000 {
+		return nil
+	}
 	return memoryCurve(ctx, *most, r)
 }
 
-// measureMemory prints the heap of a set of n entries, of which nine tenths
+// measureMemory shows the heap of a set of n entries, of which nine tenths
 // then lapse.
-func measureMemory(w io.Writer, n int, prefix string, set func(figure string, value float64) float64) {
+func measureMemory(r *report.Result, n int, prefix string) {
 	before := stats.Heap()
 	o := newOurs()
 	for i := range n {
@@ -70,71 +63,68 @@ func measureMemory(w io.Writer, n int, prefix string, set func(figure string, va
 		o.set.Merge(r)
 	}
 	full := float64(stats.Heap() - before)
-	start := time.Now()
-	runtime.GC()
-	cycle := time.Since(start)
-	start = time.Now()
-	longest := time.Duration(0)
-	swept := 0
+	cycle, sweep, longest := timed(runtime.GC), 0.0, 0.0
 	for turn := range uint64(256) {
-		began := time.Now()
-		swept += o.set.Sweep(turn, now)
-		longest = max(longest, time.Since(began))
+		took := timed(func() { o.set.Sweep(turn, now) })
+		sweep, longest = sweep+took, max(longest, took)
 	}
-	sweep := time.Since(start)
 	left := float64(stats.Heap() - before)
-	fmt.Fprintf(w, "\n%d live jti entries: %.1f bytes each, filter and sums included. A garbage collection takes %.2f ms.\n", n, full/float64(n), cycle.Seconds()*1000)
-	fmt.Fprintf(w, "%d of them lapse: 256 sweeps take %.0f ms, the longest %.1f ms. Heap before: %.1f MB, after: %.1f MB.\n",
-		swept, sweep.Seconds()*1000, longest.Seconds()*1000, full/1e6, left/1e6)
-	set(prefix+"bytes_per_entry", full/float64(n))
-	set(prefix+"gc_ms", cycle.Seconds()*1000)
-	set(prefix+"heap_full_bytes", full)
-	set(prefix+"heap_lapsed_bytes", left)
-	set(prefix+"sweep_max_ms", longest.Seconds()*1000)
 	runtime.KeepAlive(o)
+	add := r.List("A set of "+report.Number(float64(n))+" entries, of which nine tenths then lapse", prefix)
+	add("bytes an entry", "bytes_per_entry", full/float64(n))
+	add("a garbage collection, ms", "gc_ms", cycle)
+	add("heap when full, bytes", "heap_full_bytes", full)
+	add("heap after the sweep, bytes", "heap_lapsed_bytes", left)
+	add("all 256 turns of the sweep, ms", "sweep_ms", sweep)
+	add("its longest turn, ms", "sweep_max_ms", longest)
 }
 
-// memory compares the heap with that of a map.
-func (r *run) memory() {
-	measureMemory(r.w, bigSize, "check.10M.", r.res.Set)
-	plain := fill(bigSize, "map")
-	start := time.Now()
-	runtime.GC()
-	cycle := time.Since(start)
-	runtime.KeepAlive(plain)
-	fmt.Fprintf(r.w, "A map[string]int64 of as many: %.1f bytes each, a garbage collection takes %.0f ms.\n", plain.bytes[0], cycle.Seconds()*1000)
-	r.res.Set("check.10M.bytes_per_entry.map", plain.bytes[0])
-	r.res.Set("check.10M.gc_ms.map", cycle.Seconds()*1000)
+// timed returns how many milliseconds f takes.
+func timed(f func()) float64 {
+	began := time.Now()
+	f()
+	return stats.Millis(time.Since(began))
 }
 
-// peakMemory returns the largest resident memory that this process has had, in
-// bytes, where the system tells.
-func peakMemory() (float64, bool) {
-	status, err := os.ReadFile("/proc/self/status")
-	if err != nil {
-		return 0, false
+// fits reports whether there is memory for a set of n entries, and says so if not.
+func fits(r *report.Result, n int) bool {
+	free := report.ProcBytes("meminfo", "MemAvailable")
+	if n < hugeSize || free >= hugeMemory {
+		return true
 	}
-	for line := range strings.Lines(string(status)) {
-		var kib float64
-		if n, _ := fmt.Sscanf(line, "VmHWM: %f kB", &kib); n == 1 {
-			return kib * 1024, true
-		}
-	}
-	return 0, false
+	r.Notef("A set of %d M was left out: it needs %d GiB, and %.1f are free.", n/million, hugeMemory>>30, free/(1<<30))
+	return false
 }
 
-// availableMemory returns what the system could give without swapping, in
-// bytes; -1 if it does not tell.
-func availableMemory() float64 {
-	text, err := os.ReadFile("/proc/meminfo")
-	if err != nil {
-		return -1
+// memoryCurve shows the heap for each entry against the size of the set. Rivals go up to bigSize: beyond it a map
+// of strings takes more than most machines have.
+func memoryCurve(ctx context.Context, most int, r *report.Result) error {
+	plot := report.Lines{
+		Title: "Heap for each entry by the size of the set, in bytes",
+		X:     report.Axis{Label: "Entries", Log: true},
+		Y:     report.Axis{Label: "Heap for each entry", Unit: "bytes"},
+		Caption: "Rescind holds a digest, two times and the Bloom filter's bits; the maps hold the identifier (36 " +
+			"bytes) and one time. A small set of ours keeps room for its shards.",
 	}
-	for line := range strings.Lines(string(text)) {
-		var kib float64
-		if n, _ := fmt.Sscanf(line, "MemAvailable: %f kB", &kib); n == 1 {
-			return kib * 1024
-		}
+	g := report.Grid{Title: plot.Title, Prefix: "memory.curve.*."}
+	for _, name := range []string{"rescind", plainMapDesign, "map", "sync.Map"} {
+		g.Columns = append(g.Columns, report.Label{name, figureName(name) + ".bytes_per_entry"})
 	}
-	return -1
+	var steps report.Steps
+	for n := 1000; n <= most && fits(r, n); n *= 10 {
+		g.Row(report.Number(float64(n)), fmt.Sprint(n))
+		steps.Add(fmt.Sprint(n, " entries"), func() error {
+			for i, column := range g.Columns {
+				if name := column[0]; i == 0 || n <= bigSize {
+					bytes := r.Set(fmt.Sprint("memory.curve.", n, ".", column[1]), fill(n, name)[0].bytes)
+					plot.Add(name, float64(n), bytes).Dashed = i > 0
+				}
+			}
+			return nil
+		})
+	}
+	err := steps.Run(ctx)
+	r.Lines(plot)
+	r.Grid(g)
+	return err
 }

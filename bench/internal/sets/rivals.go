@@ -43,7 +43,11 @@ var rivals = []struct {
 	{"xsync.Map", "", func(n int) rival {
 		return xsyncMap{xsync.NewMap[string, int64](xsync.WithPresize(n))}
 	}},
-	{"xorfilter", "BinaryFuse8, 0.4 %: no adds once built", func(int) rival { return &xorFilter{seed: maphash.MakeSeed()} }},
+	{
+		"xorfilter", "BinaryFuse8, 0.4 %: no adds once built", func(int) rival {
+			return &xorFilter{seed: maphash.MakeSeed()}
+		},
+	},
 }
 
 // issuer is handed out as package token does it: see filter.

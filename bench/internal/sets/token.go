@@ -8,7 +8,6 @@ import (
 	"rescind"
 	"rescind/bench/internal/ids"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 )
 
 // wholeToken compares the check of a token with all its claims to that of one
@@ -32,41 +31,32 @@ func (r *run) wholeToken() {
 		all.set.Merge(all.record(rescind.ScopeClientID, fmt.Sprint("leaked-client-", i)))
 		all.set.Merge(all.record(rescind.ScopeKID, fmt.Sprint("leaked-key-", i)))
 	}
-	all.set.Merge(rescind.Record{
-		Digest: all.set.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: "https://former.example"}), IssuedBefore: rescind.Ever, ExpiresAt: expiry * 1000,
-	})
+	former := all.set.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: "https://former.example"})
+	all.set.Merge(rescind.Record{Digest: former, IssuedBefore: rescind.Ever, ExpiresAt: expiry * 1000})
 
 	cases := []struct {
-		what string
-		set  ours
-		keys int // how many of jti, sid and sub differ from token to token
+		what, key string
+		set       ours
+		keys      int // how many of jti, sid and sub differ from token to token
 	}{
-		{"one identifier", jtiOnly, 1},
-		{"all six claims, only jti held", jtiOnly, 3},
-		{"all six claims, jti, sid and sub held", three, 3},
-		{"all six claims, all scopes held", all, 3},
+		{"one identifier", "one", jtiOnly, 1},
+		{"all six claims, only jti held", "jti_held", jtiOnly, 3},
+		{"all six claims, jti, sid and sub held", "three_held", three, 3},
+		{"all six claims, all scopes held", "all_held", all, 3},
 	}
-	ns := make([][]float64, len(cases))
+	const prefix = "check.1M.token."
 	for range r.rounds {
-		for i, c := range cases {
-			ns[i] = append(ns[i], timeTokens(c.set, c.keys, r.slice))
+		for _, c := range cases {
+			r.Sample(prefix+c.key+".ns", timeTokens(c.set, c.keys, r.slice))
 		}
 	}
-	fmt.Fprintf(r.w, "\nA whole token: jti, sid and sub of %d bytes, client_id, kid and iss. 1 M live entries, one goroutine. 1 in %d tokens holds an identifier\nthat is revoked in the scope it is held for, or in another.\n\n", ids.Len, ids.OneIn)
-	t := report.Table{Title: "A whole token: jti, sid, sub, client_id, kid and iss", Columns: []string{"", "ns", "quartiles", "times one identifier"}}
-	for i, c := range cases {
-		low, high := stats.Quartiles(ns[i])
-		t.Row(c.what, stats.Median(ns[i]), fmt.Sprintf("%.0f-%.0f", low, high), stats.Median(stats.Ratios(ns[i], ns[0])))
-		fmt.Fprintf(r.w, "%38s  %6.1f ns  %3.0f-%.0f  %.2f x\n", c.what, stats.Median(ns[i]), low, high, stats.Median(stats.Ratios(ns[i], ns[0])))
+	g := report.Grid{Title: "A whole token: jti, sid, sub, client_id, kid and iss; 1 M entries", Prefix: prefix + "*."}
+	g.Columns = []report.Label{{"ns", "ns"}, {"times one identifier", "ratio.one"}}
+	for _, c := range cases {
+		g.Row(c.what, c.key)
+		r.Ratio(prefix+c.key+".ratio.one", prefix+c.key+".ns", prefix+"one.ns", report.Lower)
 	}
-	r.res.Table(t)
-	for _, held := range []string{"jti_held", "three_held", "all_held"} {
-		r.res.Better["check.1M.token."+held+".ratio.one"] = report.Lower
-	}
-	r.res.Rounds("check.1M.token.jti_held.ratio.one", stats.Ratios(ns[1], ns[0]))
-	r.res.Rounds("check.1M.token.three_held.ratio.one", stats.Ratios(ns[2], ns[0]))
-	r.res.Rounds("check.1M.token.all_held.ratio.one", stats.Ratios(ns[3], ns[0]))
-	r.res.Rounds("check.1M.token.all_held.ns", ns[3])
+	r.Grid(g)
 }
 
 // timeTokens returns the time of one check of a token, in nanoseconds. With

@@ -3,7 +3,7 @@ package stats
 
 import (
 	"runtime"
-	"slices"
+	"sync/atomic"
 	"time"
 
 	"rescind/bench/internal/report"
@@ -18,10 +18,7 @@ func Quartiles(values []float64) (low, high float64) {
 }
 
 // Quantile returns the q-quantile of at least one value, by nearest rank.
-func Quantile(values []float64, q float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	return sorted[int(q*float64(len(sorted)-1)+0.5)]
-}
+func Quantile(values []float64, q float64) float64 { return report.Quantile(values, q) }
 
 // Ratios divides what was measured in the same round.
 func Ratios(a, b []float64) []float64 {
@@ -43,3 +40,16 @@ func Heap() int64 {
 
 // Millis returns d in milliseconds.
 func Millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
+// Peak keeps the largest value that it has seen, or 0. It is safe for concurrent use.
+type Peak[T ~int64] struct{ most atomic.Int64 }
+
+// See notes a value.
+func (p *Peak[T]) See(v T) {
+	for most := p.Get(); v > most; most = p.Get() {
+		p.most.CompareAndSwap(int64(most), int64(v))
+	}
+}
+
+// Get returns the largest value.
+func (p *Peak[T]) Get() T { return T(p.most.Load()) }

@@ -3,29 +3,23 @@
 package verify
 
 import (
+	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"flag"
 	"fmt"
-	"os"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
 	"rescind/bench/internal/apitoken"
-	"rescind/bench/internal/progress"
 	"rescind/bench/internal/report"
 	"rescind/filter"
 	"rescind/token"
-)
-
-const (
-	verifyIssuer   = "https://issuer.example"
-	verifyAudience = "https://api.example"
 )
 
 // settings of one run of 'bench verify'.
@@ -35,9 +29,6 @@ type settings struct {
 	repeats int // how often each of them is verified per round as cached
 	revoked int // revocations in the set that is asked each time
 }
-
-// round holds one round of one algorithm.
-type round struct{ rival, first, cached cost }
 
 // Run compares the Verifier with golang-jwt alone: one fixed key, claims
 // decoded into jwt.RegisteredClaims (its fastest way), no revocations. In
@@ -60,51 +51,40 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	if s.rounds < 1 || s.tokens < 1 || s.repeats < 1 || s.revoked < 0 {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
-	all, err := measureVerify(ctx, s)
-	if err != nil {
-		return err
-	}
-	printVerify(os.Stdout, s, all)
-	s.enter(all, r)
-	return nil
+	r.Title = "Verifying a token"
+	return s.verifiers(ctx, r)
 }
 
-func measureVerify(ctx context.Context, s settings) (map[string][]round, error) {
-	set, err := revocations(s.revoked)
-	if err != nil {
-		return nil, err
+func (s settings) verifiers(ctx context.Context, r *report.Result) error {
+	set := revocations(s.revoked)
+	g := report.Grid{
+		Title: "One verification: signature, claims and revocation",
+		Caption: "golang-jwt has one fixed key and does not look at revocations. Rescind remembers a token that it " +
+			"has verified, and then looks only at its times and the revocations. The ratio is ours divided by " +
+			"golang-jwt the first time, and golang-jwt divided by ours after that.",
+		Prefix:  "verify.*.",
+		Columns: []report.Label{{"ns", "ns"}, {"allocations", "allocs"}, {"ratio", "ratio.golang_jwt"}},
+		Bars:    report.Axis{Label: "Time", Unit: "ns", Log: true},
 	}
-	var contests []*contest
-	for _, alg := range algorithms {
-		c, err := newContest(alg, s.tokens, set)
+	var steps report.Steps
+	for _, alg := range []string{"ES256", "RS256", "EdDSA", "HS256"} {
+		pool, tokens, err := apitoken.NewTokens(alg, s.tokens)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", alg, err)
+			return err
 		}
-		contests = append(contests, c)
+		steps.Add(alg, func() error { return s.round(ctx, r, pool, tokens, set) })
+		g.Row("golang-jwt alone, "+alg, "golang_jwt."+strings.ToLower(alg))
+		g.Row("Rescind, first time, "+alg, "first."+strings.ToLower(alg))
+		g.Row("Rescind, again, "+alg, "cached."+strings.ToLower(alg))
 	}
-	all := map[string][]round{}
-	bar := progress.New(os.Stderr, float64((s.rounds+1)*len(contests)))
-	defer bar.Close()
-	for round := range s.rounds + 1 {
-		for _, c := range contests {
-			if err := ctx.Err(); err != nil {
-				return nil, err
-			}
-			if round == 0 {
-				bar.Step(1, "warm-up, %s", c.alg)
-			} else {
-				bar.Step(1, "round %d of %d, %s", round, s.rounds, c.alg)
-			}
-			r, err := c.run(s.repeats)
-			if err != nil {
-				return nil, fmt.Errorf("%s, round %d: %w", c.alg, round, err)
-			}
-			if round > 0 { // the first warms up
-				all[c.alg] = append(all[c.alg], r)
-			}
-		}
+	if err := r.Interleave(ctx, s.rounds, steps); err != nil {
+		return err
 	}
-	return all, nil
+	r.Highlight(r.Number("verify.cached.es256.ratio.golang_jwt")+" ×",
+		"faster than golang-jwt on a known token (ES256)")
+	r.Highlight(r.Number("verify.first.es256.ratio.golang_jwt")+" ×", "the time of golang-jwt on a new token (ES256)")
+	r.Grid(g)
+	return nil
 }
 
 // checkSet is what a cluster's node asks: the Bloom filter and the exact set.
@@ -118,7 +98,7 @@ func (c checkSet) Check(t rescind.Token) rescind.Verdict {
 }
 
 // revocations returns n revoked tokens and n/10 revoked sessions and subjects.
-func revocations(n int) (checkSet, error) {
+func revocations(n int) checkSet {
 	set := filter.New(filter.Options{Key: [32]byte{1, 2, 3}})
 	expires := rescind.MillisOf(time.Now().Add(time.Hour))
 	for i := range n {
@@ -127,90 +107,53 @@ func revocations(n int) (checkSet, error) {
 			scopes = append(scopes, rescind.ScopeSID, rescind.ScopeSub)
 		}
 		for _, scope := range scopes {
-			d := set.Digest(rescind.Key{Scope: scope, Issuer: verifyIssuer, ID: fmt.Sprint("revoked-", i)})
-			if _, _, err := set.Add(rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: expires}); err != nil {
-				return checkSet{}, err
-			}
+			d := set.Digest(rescind.Key{Scope: scope, Issuer: apitoken.Issuer, ID: fmt.Sprint("revoked-", i)})
+			set.Merge(rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: expires})
 		}
 	}
-	return checkSet{set}, nil
+	return checkSet{set}
 }
 
-var algorithms = []string{"ES256", "RS256", "EdDSA", "HS256"}
-
-// contest is one algorithm's key and tokens.
-type contest struct {
-	alg    string
-	public any
-	config token.VerifierConfig
-	tokens []string
-}
-
-func newContest(alg string, tokens int, set checkSet) (*contest, error) {
-	private, public, err := apitoken.Keys(alg)
-	if err != nil {
-		return nil, err
-	}
-	issuer := token.TrustedIssuer{Issuer: verifyIssuer, Audience: []string{verifyAudience}, Algorithms: []string{alg}}
-	if secret, ok := public.([]byte); ok {
-		issuer.HS256Secret = secret
-	} else if issuer.JWKS, err = apitoken.KeySetOf(public); err != nil {
-		return nil, err
-	}
-	c := &contest{
-		alg:    alg,
-		public: public,
-		config: token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: set},
-	}
-	for i := range tokens {
-		t := jwt.NewWithClaims(jwt.GetSigningMethod(alg), jwt.MapClaims{
-			"iss": verifyIssuer, "aud": verifyAudience, "sub": fmt.Sprint("user-", i), "jti": rand.Text(), "sid": rand.Text(),
-			"client_id": "app", "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
-		})
-		t.Header["typ"] = "at+jwt"
-		raw, err := t.SignedString(private)
-		if err != nil {
-			return nil, err
-		}
-		c.tokens = append(c.tokens, raw)
-	}
-	return c, nil
-}
-
-// run measures one round. The Verifier is new, so that its cache is empty; it
+// round measures one algorithm once. The Verifier is new, so that its cache is empty; it
 // has the default size, and putting tokens into it counts as first-seen.
-func (c *contest) run(repeats int) (round, error) {
-	v, err := token.NewVerifier(context.Background(), c.config)
+func (s settings) round(ctx context.Context, r *report.Result, p *apitoken.Pool, tokens []string, set checkSet) error {
+	v, err := token.NewVerifier(ctx, token.VerifierConfig{Issuers: []token.TrustedIssuer{p.Trust}, Checker: set})
 	if err != nil {
-		return round{}, err
+		return err
 	}
 	defer v.Close()
-	key := func(*jwt.Token) (any, error) { return c.public, nil }
-	rival := func(raw string) error {
+	key := p.Key
+	rival := &cost{verify: func(raw string) error {
 		_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, key)
 		return err
-	}
-	ours := func(raw string) error {
+	}}
+	first := &cost{verify: func(raw string) error {
 		_, err := v.Verify(raw)
 		return err
+	}}
+	cached := &cost{verify: first.verify}
+	if err := cmp.Or(byTurns(tokens, rival, first), cached.add(tokens, s.repeats)); err != nil {
+		return err
 	}
+	alg := strings.ToLower(p.Alg)
+	theirs := rival.sample(r, "verify.golang_jwt."+alg)
+	slower, faster := "verify.first."+alg+".ratio.golang_jwt", "verify.cached."+alg+".ratio.golang_jwt"
+	r.Sample(slower, first.sample(r, "verify.first."+alg)/theirs)
+	r.Sample(faster, theirs/cached.sample(r, "verify.cached."+alg))
+	r.Better[slower], r.Better[faster] = report.Lower, report.Higher
+	return nil
+}
+
+// byTurns has both verify all tokens, a few at a time.
+func byTurns(tokens []string, a, b *cost) error {
 	runtime.GC() // no round pays for another's garbage
-	var r round
-	for n, some := range slices.Collect(slices.Chunk(c.tokens, chunkTokens)) {
-		parts := []func() error{
-			func() error { return r.rival.add(rival, some, 1) },
-			func() error { return r.first.add(ours, some, 1) },
+	for some := range slices.Chunk(tokens, chunkTokens) {
+		if err := cmp.Or(a.add(some, 1), b.add(some, 1)); err != nil {
+			return err
 		}
-		if n%2 == 1 { // neither always comes second, to warm caches
-			slices.Reverse(parts)
-		}
-		for _, part := range parts {
-			if err := part(); err != nil {
-				return round{}, err
-			}
-		}
+		a, b = b, a // neither always comes second, to warm caches
 	}
-	return r, r.cached.add(ours, c.tokens, repeats)
+	return nil
 }
 
 // chunkTokens is how many tokens one contestant verifies before it is the
@@ -219,21 +162,19 @@ const chunkTokens = 20
 
 // cost is what some verifications cost in all.
 type cost struct {
+	verify    func(raw string) error
 	n, allocs uint64
 	took      time.Duration
 }
 
-func (c cost) ns() float64         { return float64(c.took) / float64(c.n) }
-func (c cost) allocsEach() float64 { return float64(c.allocs) / float64(c.n) }
-
 // add verifies tokens, repeats times over.
-func (c *cost) add(verify func(string) error, tokens []string, repeats int) error {
+func (c *cost) add(tokens []string, repeats int) error {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	start := time.Now()
 	for range repeats {
 		for _, raw := range tokens {
-			if err := verify(raw); err != nil {
+			if err := c.verify(raw); err != nil {
 				return err
 			}
 		}
@@ -243,4 +184,12 @@ func (c *cost) add(verify func(string) error, tokens []string, repeats int) erro
 	c.allocs += after.Mallocs - before.Mallocs
 	c.n += uint64(repeats * len(tokens))
 	return nil
+}
+
+// sample enters one round of the time and the allocations of a verification, and returns the time in ns.
+func (c *cost) sample(r *report.Result, name string) float64 {
+	ns := float64(c.took) / float64(c.n)
+	r.Sample(name+".ns", ns)
+	r.Sample(name+".allocs", float64(c.allocs)/float64(c.n))
+	return ns
 }

@@ -1,128 +1,100 @@
 package window
 
 import (
+	"cmp"
+	"context"
+	"slices"
 	"sync"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
-
-	"rescind/bench/internal/stats"
+	"rescind"
+	"rescind/bench/internal/pace"
 )
 
-// Curve is what one round of one subject measured, in microseconds. What never
-// arrived counts with the time that it was given, and is never left out.
+// Curve is one round: when each message arrived where. Its methods are safe for concurrent use, and its fields may
+// be read once Run has returned.
 type Curve struct {
-	GiveUp time.Duration
-	each   *hdrhistogram.Histogram // from the start to one destination
-	last   *hdrhistogram.Histogram // from the start to the slowest destination: the security answer
-	Lost   int                     // never arrived at a destination
-	Late   int                     // of the messages, those that some destination never got
-	Trips  []Trip
+	GiveUp  time.Duration
+	Trips   []Trip
+	FirstBy [2]float64 // how many arrivals memberlist and NATS brought first
+	Acked   *Curve     // of the same revocations by their acknowledgements, with Load.AckAll
 
-	// Behind is by how many ms each call was made after it was due: what the bench
-	// itself was late, which the times do not hold.
-	Behind []float64
-
-	// FirstBy is how many arrivals the transports brought first: memberlist, NATS.
-	// It is for subjects with both.
-	FirstBy [2]float64
+	mu   sync.Mutex // guards Trips and left during Run
+	left int        // arrivals that are still awaited
 }
 
-// Trip is one message and when it arrived where.
+// Trip is one message.
 type Trip struct {
-	To      []int     // destinations, in the order of arrival
-	MS      []float64 // as long as To
-	missing int
+	From                  int
+	Due, Called, Returned time.Time
+	Took                  []time.Duration // from Called, by node; 0: it never arrived there
 }
 
-// At returns a percentile in milliseconds, of the times to "each" destination or
-// to the "last".
-func (c Curve) At(to string, percent float64) float64 {
-	return float64(c.Histogram(to).ValueAtPercentile(percent)) / 1000
-}
-
-// Samples returns how many times to each or to the last there are.
-func (c Curve) Samples(to string) int { return int(c.Histogram(to).TotalCount()) }
-
-// Histogram returns the times to each or to the last, in microseconds.
-func (c Curve) Histogram(to string) *hdrhistogram.Histogram {
-	if to == "each" {
-		return c.each
-	}
-	return c.last
-}
-
-// Recorder collects arrivals into a curve. It is safe for concurrent use.
-type Recorder struct {
-	giveUp time.Duration
-
-	mu    sync.Mutex // guards the fields below
-	trips []Trip
-	left  int           // arrivals that are still missing
-	done  chan struct{} // closed when none is
-}
-
-// NewRecorder expects each of n samples at destinations.
-func NewRecorder(n, destinations int, giveUp time.Duration) *Recorder {
-	r := &Recorder{giveUp: giveUp, trips: make([]Trip, n), left: n * destinations, done: make(chan struct{})}
-	for i := range r.trips {
-		r.trips[i].missing = destinations
-	}
-	return r
-}
-
-// NewHistogram is for times up to giveUp, in microseconds, to three digits.
-func NewHistogram(giveUp time.Duration) *hdrhistogram.Histogram {
-	return hdrhistogram.New(1, giveUp.Microseconds()+1, 3)
-}
-
-// Arrived records that sample i took so long to one of its destinations. What
-// took longer than giveUp counts as lost.
-func (r *Recorder) Arrived(i, to int, took time.Duration) {
-	if took > r.giveUp {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	t := &r.trips[i]
-	t.To, t.MS = append(t.To, to), append(t.MS, stats.Millis(took))
-	t.missing--
-	if r.left--; r.left == 0 {
-		close(r.done)
-	}
-}
-
-// Await waits until everything has arrived, at most for giveUp from now.
-func (r *Recorder) Await() {
-	timeout := time.NewTimer(r.giveUp)
-	defer timeout.Stop()
-	select {
-	case <-r.done:
-	case <-timeout.C:
-	}
-}
-
-// Curve returns what was measured of the first n samples.
-func (r *Recorder) Curve(n int) Curve {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	c := Curve{GiveUp: r.giveUp, each: NewHistogram(r.giveUp), last: NewHistogram(r.giveUp), Trips: r.trips[:n:n]}
-	for _, t := range c.Trips {
-		worst := 0.0
-		for _, took := range t.MS {
-			worst = max(worst, took)
-			Record(c.each, took)
-		}
-		if t.missing > 0 {
-			c.Lost += t.missing
-			c.Late++
-			worst = stats.Millis(r.giveUp)
-			_ = c.each.RecordValues(r.giveUp.Microseconds(), int64(t.missing)) // it fits
-		}
-		Record(c.last, worst)
+// NewCurve expects n messages, sent by the first origins of the nodes in turn, at all other nodes.
+func NewCurve(n, origins, nodes int, giveUp time.Duration) *Curve {
+	c := &Curve{GiveUp: giveUp, Trips: make([]Trip, n), left: n * (nodes - 1)}
+	for i := range c.Trips {
+		c.Trips[i] = Trip{From: i % origins, Took: make([]time.Duration, nodes)}
 	}
 	return c
 }
 
-// Record enters a time in milliseconds, which fits, into one of NewHistogram.
-func Record(h *hdrhistogram.Histogram, took float64) { _ = h.RecordValue(int64(took * 1000)) }
+// Run calls send for each message at a fixed rate, whatever the answers take, and then waits until all have arrived
+// or GiveUp has passed. Later arrivals are ignored. It ends with the first error of send.
+func (c *Curve) Run(ctx context.Context, rate int, send func(i, from int) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	_, err := pace.Calls(ctx, rate, len(c.Trips), func(i int, due time.Time) {
+		if err := send(i, c.Trips[i].From); err != nil {
+			fail(err)
+		}
+		c.Trips[i].Due, c.Trips[i].Returned = due, time.Now()
+	})
+	for end := time.Now().Add(c.GiveUp); c.awaits(ctx.Err() == nil && time.Now().Before(end)); {
+		pace.Pause(ctx, 5*time.Millisecond)
+	}
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// awaits reports whether an arrival is still awaited. Without patience none is, from now on.
+func (c *Curve) awaits(patience bool) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if !patience {
+		c.left = 0
+	}
+	return c.left > 0
+}
+
+// Call notes that message i is sent now.
+func (c *Curve) Call(i int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.Trips[i].Called = time.Now()
+}
+
+// Arrive notes that message i has reached a node now.
+func (c *Curve) Arrive(i, to int) {
+	now := time.Now()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.recordLocked(i, to, now.Sub(c.Trips[i].Called))
+}
+
+// Receipt notes the acknowledgements of message i as its arrivals at the nodes of these names.
+func (c *Curve) Receipt(i int, r rescind.Receipt, names []string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, a := range r.Acknowledged {
+		if to := slices.Index(names, a.Node); to >= 0 {
+			c.recordLocked(i, to, a.After)
+		}
+	}
+}
+
+func (c *Curve) recordLocked(i, to int, took time.Duration) {
+	if t := &c.Trips[i]; c.left > 0 && took <= c.GiveUp && to != t.From && t.Took[to] == 0 {
+		t.Took[to] = max(took, 1)
+		c.left--
+	}
+}

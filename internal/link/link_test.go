@@ -9,7 +9,7 @@ import (
 	"io"
 	"net"
 	"os"
-	"sync/atomic"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,15 +21,13 @@ const far = 80 * time.Millisecond
 // however many are under way. The time is virtual.
 func TestDelayAndOrder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &Link{delay: far, whole: make(chan struct{})}
-		close(l.whole)
+		l := &Link{delay: far}
 		in, src := net.Pipe()
 		dst, out := net.Pipe()
-		var moved atomic.Int64
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			l.carry(context.Background(), dst, src, &moved)
+			l.carry(context.Background(), dst, src, &l.There)
 			dst.Close()
 		}()
 		start, sent := time.Now(), 1000
@@ -58,8 +56,8 @@ func TestDelayAndOrder(t *testing.T) {
 			t.Errorf("after the last one: %v", err)
 		}
 		<-done
-		if moved.Load() != int64(8*sent) {
-			t.Errorf("%d bytes counted", moved.Load())
+		if l.There.Bytes() != int64(8*sent) {
+			t.Errorf("%d bytes counted", l.There.Bytes())
 		}
 	})
 }
@@ -118,7 +116,7 @@ func answer(c net.Conn, msg string) error {
 
 func start(t *testing.T, delay time.Duration) *Link {
 	t.Helper()
-	l, err := New(echo(t), delay)
+	l, err := New(Config{To: echo(t), Delay: delay})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -151,7 +149,7 @@ func TestRoundTrip(t *testing.T) {
 	if err := answer(c, large); err != nil {
 		t.Error(err)
 	}
-	if there, back := l.Bytes(); there != int64(len("firstsecond")+len(large)) || back != there {
+	if there, back := l.There.Bytes(), l.Back.Bytes(); there != int64(len("firstsecond")+len(large)) || back != there {
 		t.Errorf("%d bytes counted there and %d back", there, back)
 	}
 }
@@ -206,7 +204,9 @@ func TestSilenceKeeps(t *testing.T) {
 // TestCloseWaits: in whatever state, Close ends connections that are idle, that
 // are being made and that wait, and returns when nothing runs any more.
 func TestCloseWaits(t *testing.T) {
-	for name, disturb := range map[string]func(*Link){"whole": func(*Link) {}, "silent": (*Link).Silence, "broken": (*Link).Break} {
+	for name, disturb := range map[string]func(*Link){
+		"whole": func(*Link) {}, "silent": (*Link).Silence, "broken": (*Link).Break,
+	} {
 		t.Run(name, func(t *testing.T) {
 			l := start(t, time.Hour) // nothing ever arrives
 			idle := open(t, l)
@@ -223,5 +223,22 @@ func TestCloseWaits(t *testing.T) {
 				t.Errorf("%d connections are carried by a closed link", len(l.conns))
 			}
 		})
+	}
+}
+
+// TestDrop: everything is lost, but of what a NATS server says only the messages, whatever they contain.
+func TestDrop(t *testing.T) {
+	const said = "PING\r\nMSG a 1 6\r\n+OK\r\n.\r\nPONG\r\n"
+	for _, c := range []struct {
+		nats bool
+		mode Mode
+		want string
+	}{{false, Drop, ""}, {true, Pass, said}, {true, Drop, "PING\r\nPONG\r\n"}} {
+		var out strings.Builder
+		new(Link).carry(t.Context(), &out, io.NopCloser(strings.NewReader(said)),
+			&Direction{nats: c.nats, mode: c.mode})
+		if out.String() != c.want {
+			t.Errorf("NATS %v, mode %v: %q came out, want %q", c.nats, c.mode, &out, c.want)
+		}
 	}
 }

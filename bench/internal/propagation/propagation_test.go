@@ -1,0 +1,23 @@
+package propagation
+
+import (
+	"testing"
+	"time"
+
+	"rescind/bench/internal/report"
+	"rescind/bench/internal/stats"
+	"rescind/bench/internal/window"
+)
+
+// TestABenchThatIsLateSaysSo: the times begin with the call, so a call that comes
+// late must be reported.
+func TestABenchThatIsLateSaysSo(t *testing.T) {
+	for late, doubts := range map[time.Duration]int{time.Millisecond: 0, 60 * time.Millisecond: 1} {
+		r, rounds := report.New("propagation"), []*window.Curve{window.NewCurve(1, 1, 2, time.Second)}
+		rounds[0].Trips[0].Called = rounds[0].Trips[0].Due.Add(late)
+		showMethod(r, window.Load{}, window.Series{Rounds: rounds}, rounds)
+		if len(r.Noise) != doubts || r.Figures["window.called_late_p99_ms"] != stats.Millis(late) {
+			t.Errorf("%v late: %v, %v", late, r.Noise, r.Figures)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package propagation
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/pace"
+	"rescind/bench/internal/window"
+)
+
+// rivalMessage is the size of what rivals send: that of a revocation before it is encrypted.
+const rivalMessage = 64
+
+// rival connects nodes without Rescind. What is sent at one, each other passes to receive.
+type rival func(ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte)) (sender, error)
+
+type sender func(from int, msg []byte) error
+
+// measure measures from the sending of each message to its receipt by every other node.
+func (connect rival) measure(ctx context.Context, nodes int, l window.Load) (*window.Curve, error) {
+	warmUp := l.Count(l.WarmUp)
+	c := window.NewCurve(warmUp+l.Count(l.Duration), nodes, nodes, l.GiveUp)
+	err := fixture.With("", func(f *fixture.Fixture) error {
+		send, err := connect(ctx, f, nodes, func(to int, msg []byte) {
+			if len(msg) == rivalMessage && binary.BigEndian.Uint64(msg) < uint64(len(c.Trips)) {
+				c.Arrive(int(binary.BigEndian.Uint64(msg)), to)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		return c.Run(ctx, l.Rate, func(i, from int) error {
+			msg := make([]byte, rivalMessage)
+			binary.BigEndian.PutUint64(msg, uint64(i))
+			c.Call(i)
+			return send(from, msg)
+		})
+	})
+	return &window.Curve{GiveUp: c.GiveUp, Trips: c.Trips[warmUp:]}, err
+}
+
+// rawNATS gives each node a TCP connection to a server in this process. Like a node, it does not hear itself.
+func rawNATS(_ context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
+	url, err := f.NATS(&server.Options{})
+	if err != nil {
+		return nil, err
+	}
+	conns := make([]*nats.Conn, nodes)
+	for i := range conns {
+		if conns[i], err = nats.Connect(url, nats.NoEcho()); err != nil {
+			return nil, err
+		}
+		f.Defer(conns[i].Close)
+		_, err := conns[i].Subscribe("measured", func(m *nats.Msg) { receive(i, m.Data) })
+		if err := errors.Join(err, conns[i].Flush()); err != nil {
+			return nil, err
+		}
+	}
+	return func(from int, msg []byte) error { return conns[from].Publish("measured", msg) }, nil
+}
+
+// plainMemberlist broadcasts by memberlist's own queue, at its default LAN settings.
+func plainMemberlist(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
+	var members []*plainMember
+	var lists []*memberlist.Memberlist
+	var addrs []string
+	for i := range nodes {
+		cfg, m := memberlist.DefaultLANConfig(), &plainMember{receive: func(msg []byte) { receive(i, msg) }}
+		m.RetransmitMult, m.NumNodes = cfg.RetransmitMult, func() int { return nodes }
+		cfg.Name, cfg.Delegate, cfg.LogOutput = fmt.Sprint("plain-", i), m, io.Discard
+		cfg.BindAddr, cfg.BindPort, cfg.AdvertisePort = "127.0.0.1", 0, 0
+		list, err := memberlist.Create(cfg)
+		if err != nil {
+			return nil, err
+		}
+		f.DeferErr(list.Shutdown)
+		members, lists, addrs = append(members, m), append(lists, list), append(addrs, list.LocalNode().Address())
+		if _, err := list.Join(addrs); err != nil {
+			return nil, err
+		}
+	}
+	incomplete := func(l *memberlist.Memberlist) bool { return l.NumMembers() < nodes }
+	err := pace.Until(ctx, func() bool { return !slices.ContainsFunc(lists, incomplete) })
+	return func(from int, msg []byte) error {
+		members[from].NotifyMsg(msg)
+		return nil
+	}, err
+}
+
+// plainMember passes on what is new to it, as users of memberlist's queue do.
+type plainMember struct {
+	memberlist.TransmitLimitedQueue
+	receive func([]byte)
+	seen    sync.Map
+}
+
+// NotifyMsg is part of memberlist.Delegate, as are those below.
+func (m *plainMember) NotifyMsg(msg []byte) {
+	if _, known := m.seen.LoadOrStore(string(msg), true); !known {
+		m.receive(msg)
+		m.QueueBroadcast(plainMessage(bytes.Clone(msg)))
+	}
+}
+
+func (*plainMember) NodeMeta(int) []byte           { return nil }
+func (*plainMember) LocalState(bool) []byte        { return nil }
+func (*plainMember) MergeRemoteState([]byte, bool) {}
+
+// plainMessage is a message that replaces no other.
+type plainMessage []byte
+
+func (m plainMessage) Message() []byte                     { return m }
+func (plainMessage) Invalidates(memberlist.Broadcast) bool { return false }
+func (plainMessage) UniqueBroadcast()                      {}
+func (plainMessage) Finished()                             {}
