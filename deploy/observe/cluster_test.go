@@ -35,8 +35,8 @@ func machineLost(f *fixture) (fault, fix func()) {
 	return c.Kill, func() {
 		f.nodes = []*node{a, b}
 		f.writeTargets()
-		a.set(object{"cluster.forget-after": "10s"})
-		b.set(object{"cluster.forget-after": "10s"})
+		a.command("members", "forget", "c")
+		b.command("members", "forget", "c")
 	}
 }
 

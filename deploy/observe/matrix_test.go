@@ -41,7 +41,7 @@ var matrix = []drill{
 		"RescindMemberUnreachable": "Start it again",
 	}, crash},
 	{"crash loop", advice{"RescindRestarts": "Free the disk"}, crashLoop},
-	{"machine lost", advice{"RescindStale": "cluster.forget-after"}, machineLost},
+	{"machine lost", advice{"RescindStale": "`rescind members forget NAME` against every other"}, machineLost},
 	{"majority lost", advice{
 		"RescindNotReady": "Bring back the peers",
 		"RescindStale":    "Bring back a majority",
