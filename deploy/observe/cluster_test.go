@@ -2,8 +2,6 @@
 
 package observe_test
 
-// The drills in this file break members and the ways between them.
-
 import (
 	"log/slog"
 	"net/netip"
@@ -19,6 +17,7 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/identity"
+	"rescind/internal/link"
 	"rescind/internal/natstest"
 )
 
@@ -218,16 +217,16 @@ func natsTokenChanged(f *fixture) (fault, fix func()) {
 
 func flappingBalancer(f *fixture) (fault, fix func()) {
 	broker := f.broker("")
-	balancer := natstest.NewWire(f, broker.addr)
+	balancer := natstest.NewLink(f, broker.addr)
 	a := f.add("a", object{"nats.url": "nats://" + balancer.Addr()}).start()
-	fault = func() { f.repeat(2*time.Second, func() { balancer.Cut(true); balancer.Cut(false) }) }
+	fault = func() { f.repeat(2*time.Second, func() { balancer.Break(); balancer.Mend() }) }
 	return fault, func() { a.set(object{"nats.url": broker.url()}).restart() }
 }
 
 // pair starts two nodes, and returns the only way between them.
-func (f *fixture) pair(settings object) (a, b *node, way *natstest.Wire) {
+func (f *fixture) pair(settings object) (a, b *node, way *link.Link) {
 	broker := f.broker("")
-	way = natstest.NewWire(f, broker.addr)
+	way = natstest.NewLink(f, broker.addr)
 	a = f.add("a", settings).set(object{"nats.url": broker.url()}).start()
 	b = f.add("b", settings).set(object{"nats.url": "nats://" + way.Addr()}).start()
 	return a, b, way
@@ -235,20 +234,20 @@ func (f *fixture) pair(settings object) (a, b *node, way *natstest.Wire) {
 
 func isolated(f *fixture) (fault, fix func()) {
 	_, b, way := f.pair(object{"revocations.isolated": "refuse", "cluster.forget-after": "15s"})
-	return func() { way.Cut(true); b.keepRevoking() }, func() { way.Cut(false) }
+	return func() { way.Break(); b.keepRevoking() }, way.Mend
 }
 
 // parentLost also shows that healthy followers raise no alert that is meant for members.
 func parentLost(f *fixture) (fault, fix func()) {
 	feed := f.freeAddr()
 	f.alone(object{"follow.listen": feed})
-	way := natstest.NewWire(f, feed)
+	way := natstest.NewLink(f, feed)
 	for _, name := range []string{"f1", "f2"} {
 		n := f.add(name, nil)
 		delete(n.settings, "data.dir")
 		n.set(object{"cluster.follow": way.Addr()}).start().job = "followers"
 	}
-	return func() { way.Cut(true) }, func() { way.Cut(false) }
+	return way.Break, way.Mend
 }
 
 func useInAPartition(f *fixture) (fault, fix func()) {
@@ -257,8 +256,8 @@ func useInAPartition(f *fixture) (fault, fix func()) {
 		var token string
 		use := func() bool { token = f.token(); return a.consume(token, mode) == 200 }
 		f.await("the mode to work", use) // the nodes agree on JetStream at the first strict use
-		way.Cut(true)
-		defer way.Cut(false)
+		way.Break()
+		defer way.Mend()
 		f.await("a first use", use)
 		if got := b.consume(token, mode); got != want {
 			f.Fatalf("the second use in mode %s gets %d, want %d", mode, got, want)
@@ -270,7 +269,7 @@ func useInAPartition(f *fixture) (fault, fix func()) {
 func checksInAPartition(f *fixture) (fault, fix func()) {
 	a, b, way := f.pair(object{"checks.version-wait": "5s"})
 	return func() {
-		way.Cut(true)
+		way.Break()
 		version := f.field(a.revoke(), "version")
 		for range 30 { // users, of whom each may have only so many checks waiting
 			token := f.token()
@@ -278,5 +277,5 @@ func checksInAPartition(f *fixture) (fault, fix func()) {
 				f.repeat(5*time.Second, func() { b.as(token, "GET", "/v1/check", "Rescind-Version", version) })
 			}
 		}
-	}, func() { way.Cut(false) }
+	}, way.Mend
 }
