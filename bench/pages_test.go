@@ -43,8 +43,9 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		},
 		{
 			[]string{"followers", "--followers", "3", "--rate", "100", "--duration", "100ms", "--records", "100",
-				"--rounds", "1"}, []string{"followers.spread.p50_ms", "followers.join.ratio.tcp"},
-			[]string{"followers.lost"}, nil,
+				"--rounds", "1", "--large", "0", "--herd", "2", "--delay", "5ms", "--idle", "0"},
+			[]string{"followers.region.p50_ms", "followers.spread.p50_ms", "followers.join.ratio.tcp"},
+			[]string{"followers.lost", "followers.understated"}, nil,
 		},
 		{
 			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"},

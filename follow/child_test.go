@@ -122,3 +122,12 @@ func TestNothingIsDueWhileDialing(t *testing.T) {
 		t.Errorf("Tick is due at %v, at %v", c.Next(), now.Steady)
 	}
 }
+
+// A bound of another kind speaks of other revocations, so a better proof of the old kind is void.
+func TestProofsOfAnotherKindStartAnew(t *testing.T) {
+	c := followed(t)
+	err := c.Step(at(0), &Echo{N: 1, Clock: at(0).Wall, Told: Told{Known: true, Bound: time.Minute, Kind: 7}})
+	if bound, _ := c.Staleness(at(0)); err != nil || bound < time.Minute {
+		t.Errorf("it claims to be %v behind (%v)", bound, err)
+	}
+}

@@ -112,17 +112,18 @@ func (w *world) aWhile() time.Duration {
 
 type simMember struct {
 	simNode
-	core    *gossip.Core
-	origin  gossip.Origin
-	epoch   uint64
-	inbox   []arriving
-	commit  *gossip.Commit
-	done    time.Duration
-	upAt    time.Duration
-	pending []ackedRecord
-	late    []rescind.Record // for statedEarly
-	disk    simDisk
-	copied  *simDisk // an earlier state of it
+	core     *gossip.Core
+	origin   gossip.Origin
+	epoch    uint64
+	inbox    []arriving
+	commit   *gossip.Commit
+	done     time.Duration
+	upAt     time.Duration
+	pending  []ackedRecord
+	late     []rescind.Record // for statedEarly
+	disk     simDisk
+	copied   *simDisk // an earlier state of it
+	wentBack bool     // to that, and has not recovered yet
 }
 
 type simDisk struct {
@@ -217,7 +218,10 @@ func (w *world) stepMember(m *simMember) {
 	w.workMember(m)
 	w.acknowledge(m)
 	w.publishMember(m)
-	if w.happens(10 * time.Second) {
+	// A member whose folder has gone back, and that crashes again before it has stored its past, does
+	// not know what it lacks. That is a known limit of open clusters (docs/protocol.md), not of followers.
+	m.wentBack = m.wentBack && !(m.core.Synced() && len(m.disk.records) == m.set.Len())
+	if w.happens(10*time.Second) && !m.wentBack {
 		m.down, m.upAt = true, w.aWhile()
 		w.rollBack(m)
 	}
@@ -233,7 +237,7 @@ func (w *world) stepMember(m *simMember) {
 func (w *world) rollBack(m *simMember) {
 	lacks := func(o *simMember) bool { return o != m && o.disk.frontiers[m.origin].Before(m.disk.own) }
 	if m.copied != nil && !slices.ContainsFunc(w.members, lacks) {
-		m.disk, m.copied = *m.copied, nil
+		m.disk, m.copied, m.wentBack = *m.copied, nil, true
 	}
 }
 

@@ -2,10 +2,13 @@ package follower
 
 import (
 	"context"
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/follow"
 )
 
@@ -85,4 +88,32 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 			t.Errorf("with a clock that is %v off it says that it knows: %v", off, told.Known)
 		}
 	}
+}
+
+// Nobody could tell a use that is sent again from a theft.
+func TestAUseIsAskedOnce(t *testing.T) {
+	var w writes
+	q := &question{use: new(follow.Use), answer: make(chan *follow.Receipt, 1)}
+	w.add(q)
+	w.due(follow.Now{})
+	if w.lost(); len(w.due(follow.Now{})) > 0 || !errors.Is((<-q.answer).Err(), rescind.ErrUndecided) {
+		t.Error("a use whose answer was lost is not left undecided")
+	}
+}
+
+// A follower's own clock decides nothing: it forgets only up to the time that its parent states.
+func TestForgetsByTheParentsClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := &Node{set: filter.New(filter.Options{})}
+		n.set.Merge(rescind.Record{Digest: rescind.Digest{Hi: 1, Lo: 1}, ExpiresAt: now().Wall})
+		n.standing.Store(&standing{})
+		go n.sweep(t.Context())
+		if <-time.After(10 * time.Minute); n.set.Len() != 1 {
+			t.Error("it has forgotten by its own clock")
+		}
+		n.standing.Store(&standing{told: follow.Told{Lapsing: now().Wall}})
+		if <-time.After(time.Minute); n.set.Len() != 0 {
+			t.Error("it does not forget")
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"os"
 	"slices"
 	"testing"
 	"time"
@@ -344,5 +345,34 @@ func TestHungParentHoldsNobodyUp(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Close()
+	}
+}
+
+// A follower that does not read holds up neither the feed nor another follower, and is cut.
+func TestSlowFollowerIsCut(t *testing.T) {
+	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
+	var conns [2]*Conn
+	for i := range conns {
+		c, _, err := connect(t, s.server.Addr().String(), key)
+		if err != nil {
+			t.Fatal(err)
+		}
+		await[*follow.Mark](t, c)
+		conns[i] = c
+	}
+	slow, quick := conns[0], conns[1]
+	batch := slices.Repeat([]rescind.Record{{Digest: rescind.Digest{Hi: 1, Lo: 1}}}, 1<<14)
+	const batches = 128 // 64 MiB: more than sockets and the feed hold
+	for range batches {
+		s.feed.Append(batch...)
+		await[*follow.Records](t, quick)
+	}
+	_ = slow.conn.SetReadDeadline(time.Now().Add(patience))
+	for {
+		if _, err := slow.Receive(); errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Fatal("the slow follower is still served")
+		} else if err != nil {
+			return
+		}
 	}
 }

@@ -1,5 +1,8 @@
-// Package followers is bench followers: how soon nodes that follow know what is revoked,
-// and how soon a new one is ready, beside the same bytes over bare TCP.
+// Package followers is bench follow: how soon followers know what is revoked, how soon a new one
+// is ready, and what both cost, beside the same bytes over bare TCP and NATS.
+//
+// The followers are real ones in this process. Their parent, a feed without a member around it,
+// runs in another, so that its processor time and memory can be told apart.
 package followers
 
 import (
@@ -9,122 +12,103 @@ import (
 	"fmt"
 	"time"
 
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 )
 
-// settings of one run.
-type settings struct {
-	followers int // that are told of each revocation
-	rate      int // revocations a second
-	duration  time.Duration
-	records   int // that a new follower is sent
-	rounds    int
+// run is one run: its settings, and what it has counted.
+type run struct {
+	*report.Result
+	followers, rate, records, large, herd, rounds int
+	duration, delay, idle                         time.Duration
+
+	lost, understated int
 }
 
-// Run measures the feed of one parent. Everything runs in one process, without a network
-// or a disk, so the figures are processor time.
-func Run(ctx context.Context, args []string, r *report.Result) error {
-	fs := flag.NewFlagSet("followers", flag.ContinueOnError)
-	var s settings
-	fs.IntVar(&s.followers, "followers", 100, "nodes that follow one parent")
-	fs.IntVar(&s.rate, "rate", 200, "revocations a second at the parent")
-	fs.DurationVar(&s.duration, "duration", 4*time.Second, "how long each round is")
-	fs.IntVar(&s.records, "records", 1_000_000, "live revocations that a new follower is sent")
-	fs.IntVar(&s.rounds, "rounds", 5, "rounds; the tables show medians")
-	quick := fs.Bool("quick", false, "fewer of all, three short rounds")
+// measurement is a step that has a parent of its own.
+type measurement func(ctx context.Context, f *fixture.Fixture, parent *remote) error
+
+// Run measures the feed of one parent.
+func Run(ctx context.Context, args []string, result *report.Result) error {
+	r, fs := &run{Result: result}, flag.NewFlagSet("follow", flag.ContinueOnError)
+	fs.IntVar(&r.followers, "followers", 500, "nodes that follow one parent")
+	fs.IntVar(&r.rate, "rate", 1000, "revocations a second at the parent")
+	fs.DurationVar(&r.duration, "duration", 3*time.Second, "how long each round is")
+	fs.IntVar(&r.records, "records", 1_000_000, "live revocations that a new follower is sent")
+	fs.IntVar(&r.large, "large", 10_000_000, "the same for a second, large join; 0: none")
+	fs.IntVar(&r.herd, "herd", 200, "followers that start at once; 0: none")
+	fs.DurationVar(&r.delay, "delay", 80*time.Millisecond, "of the way to a relay in another region, each way")
+	fs.DurationVar(&r.idle, "idle", 30*time.Second, "how long a follower and a member are watched at rest; 0: not")
+	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show medians")
+	quick := fs.Bool("quick", false, "three short rounds and a herd of 20; the sets keep their size")
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
 	if *quick {
-		s = settings{followers: 50, rate: 200, duration: time.Second, records: 200_000, rounds: 3}
+		r.duration, r.herd, r.idle, r.rounds = time.Second, min(r.herd, 20), min(r.idle, 5*time.Second), 3
 	}
-	if s.followers < 1 || s.rate < 1 || s.duration <= 0 || s.records < 1 || s.rounds < 1 {
+	if min(r.followers, r.rate, r.records, r.rounds, r.count()) < 1 {
 		return errors.New("use at least 1 follower, revocation, record and round, and a duration")
 	}
-	var m measured
-	for range s.rounds { // in turn, so that a noisy moment hits both
-		if err := m.round(ctx, s); err != nil {
-			return err
+	var steps report.Steps
+	add := func(name string, wanted bool, records int, measure measurement) {
+		if wanted {
+			steps.Add(name, func() error { return withParent(ctx, records, measure) })
 		}
 	}
-	m.enter(r)
-	if m.lost > 0 {
-		return fmt.Errorf("%d revocations did not reach a follower", m.lost)
+	add("propagation", true, 0, r.spread("spread", 0, watch))
+	add("bare TCP", true, 0, r.spread("tcp", 0, readTCP))
+	add("NATS", true, 0, r.spread("nats", 0, subscribe))
+	add("another region", r.delay > 0, 0, r.spread("region", r.delay, watch))
+	steps = steps.Rounds(r.rounds)
+	add("join", true, r.records, r.join("join", r.records))
+	add("large join", r.large > 0, r.large, r.join("join.large", r.large))
+	add("herd", r.herd > 0, r.records, r.joinAtOnce)
+	add("rest", r.idle > 0, 0, r.rest)
+	if err := steps.Run(ctx); err != nil {
+		return err
+	}
+	if r.show(); r.lost+r.understated > 0 {
+		return fmt.Errorf("%d revocations did not arrive, and %d claims were understated", r.lost, r.understated)
 	}
 	return nil
 }
 
-// measured has a value for each round: milliseconds from a revocation to the last follower,
-// and from the start of a follower until it is ready.
-type measured struct {
-	p50, p99, join          []float64
-	bareP50, bareP99, bytes []float64 // the same bytes over bare TCP
-	lost                    int
-}
+// count returns how many revocations a round has.
+func (r *run) count() int { return int(r.duration.Seconds() * float64(r.rate)) }
 
-func (m *measured) round(ctx context.Context, s settings) error {
-	parent, err := newParent(s.records)
-	if err != nil {
-		return err
+func (r *run) show() {
+	for _, rival := range []string{"tcp", "nats"} {
+		for _, f := range [][2]string{{"p50", "_ms"}, {"p99", "_ms"}, {"parent", "_us"}} {
+			ours := "followers.spread." + f[0]
+			r.Ratio(ours+".ratio."+rival, ours+f[1], "followers."+rival+"."+f[0]+f[1], report.Lower)
+		}
 	}
-	defer parent.close()
-	join, err := parent.join(ctx)
-	if err != nil {
-		return err
-	}
-	bytes, err := bareTransfer(s.records)
-	if err != nil {
-		return err
-	}
-	m.join, m.bytes = append(m.join, stats.Millis(join)), append(m.bytes, stats.Millis(bytes))
-	ours, err := parent.spread(ctx, s)
-	if err != nil {
-		return err
-	}
-	bare, err := bareSpread(ctx, s)
-	if err != nil {
-		return err
-	}
-	m.p50, m.p99 = append(m.p50, ours.at(0.5)), append(m.p99, ours.at(0.99))
-	m.bareP50, m.bareP99 = append(m.bareP50, bare.at(0.5)), append(m.bareP99, bare.at(0.99))
-	m.lost += ours.lost
-	return nil
-}
-
-func (m *measured) rows() []row {
-	return []row{
-		{"spread.p50", "a revocation is known to the last follower, p50", m.p50, m.bareP50},
-		{"spread.p99", "the same, p99", m.p99, m.bareP99},
-		{"join", "a new follower is ready", m.join, m.bytes},
-	}
-}
-
-// row is a figure beside that of bare TCP, in milliseconds.
-type row struct {
-	key, name  string
-	ours, bare []float64
-}
-
-func (r row) ratio() float64 { return stats.Median(stats.Ratios(r.ours, r.bare)) }
-
-func (m *measured) enter(r *report.Result) {
-	table := report.Table{Columns: []string{"", "ms", "bare TCP, ms", "ratio"}}
-	bars := report.Bars{Title: "Beside the same bytes over bare TCP", Value: report.Axis{Label: "Time", Unit: "ms", Log: true}}
-	for _, row := range m.rows() {
-		bars.Bars = append(bars.Bars, barOf(row.name, row.ours, true), barOf(row.name+": bare TCP", row.bare, false))
-		r.Set("followers."+row.key+"_ms", stats.Median(row.ours))
-		r.Set("followers."+row.key+".ratio.tcp", row.ratio())
-		table.Row(row.name, stats.Median(row.ours), stats.Median(row.bare), row.ratio())
-	}
-	r.Set("followers.lost", float64(m.lost))
-	r.HighlightZero(m.lost, "revocations that did not reach a follower")
-	r.Heading("Followers of one parent")
-	r.Bars(bars)
-	r.Table(table)
-}
-
-func barOf(name string, rounds []float64, ours bool) report.Bar {
-	low, high := stats.Quartiles(rounds)
-	return report.Bar{Name: name, Value: stats.Median(rounds), Low: low, High: high, Ours: ours}
+	r.HighlightZero(int(r.Set("followers.lost", float64(r.lost))), "revocations that did not reach a follower")
+	r.HighlightZero(int(r.Set("followers.understated", float64(r.understated))), "understated claims of staleness")
+	r.Grid(report.Grid{
+		Title:   fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
+		Caption: "Followers decrypt, keep a set and tell who watches; the others only read. All share this machine.",
+		Prefix:  "followers.*.", Bars: report.Axis{Label: "p50", Unit: "ms", Log: true},
+		Rows: []report.Label{
+			{"Rescind", "spread"}, {"bare TCP", "tcp"}, {"raw NATS", "nats"},
+			{fmt.Sprintf("Rescind, by a relay %v away", r.delay), "region"},
+		},
+		Columns: []report.Label{
+			{"p50 ms", "p50_ms"}, {"p99 ms", "p99_ms"}, {"parent's µs per revocation", "parent_us"},
+			{"claimed staleness ms", "behind_ms"}, {"long way kB/s", "kilobytes_per_second"},
+		},
+	})
+	r.Grid(report.Grid{
+		Title: "Rescind divided by the others", Prefix: "followers.spread.",
+		Rows:    []report.Label{{"bare TCP", "tcp"}, {"raw NATS", "nats"}},
+		Columns: []report.Label{{"p50", "p50.ratio.*"}, {"p99", "p99.ratio.*"}, {"parent's time", "parent.ratio.*"}},
+	})
+	r.Grid(report.Grid{
+		Title: "Until a new follower is ready", Prefix: "followers.*",
+		Rows: []report.Label{{report.Number(float64(r.records)), "join"}, {report.Number(float64(r.large)), "join.large"}},
+		Columns: []report.Label{
+			{"ms", "_ms"}, {"its processor ms", ".cpu_ms"}, {"the bytes over TCP, ms", ".tcp_ms"}, {"ratio", ".ratio.tcp"},
+		},
+	})
 }

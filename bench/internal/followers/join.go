@@ -1,0 +1,115 @@
+package followers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"runtime/debug"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/pace"
+	"rescind/bench/internal/report"
+	"rescind/bench/internal/stats"
+	"rescind/cluster"
+	"rescind/internal/layout"
+)
+
+// join measures how long a new follower takes to be ready, in turn with the same bytes over TCP.
+func (r *run) join(name string, records int) measurement {
+	return func(ctx context.Context, _ *fixture.Fixture, parent *remote) error {
+		feed, err := call[string](parent, "Listen", "feed")
+		bare, failed := call[string](parent, "Listen", "tcp")
+		figure := "followers." + name
+		for round := 0; round < r.rounds && err == nil && failed == nil; round++ {
+			debug.FreeOSMemory() // a new process has to get its pages, too
+			began, cpu := time.Now(), stats.CPU()
+			err = load(ctx, feed, records)
+			r.Sample(figure+"_ms", stats.Millis(time.Since(began)))
+			r.Sample(figure+".cpu_ms", stats.Millis(stats.CPU()-cpu))
+			began = time.Now()
+			failed = download(bare, records)
+			r.Sample(figure+".tcp_ms", stats.Millis(time.Since(began)))
+		}
+		r.Ratio(figure+".ratio.tcp", figure+"_ms", figure+".tcp_ms", report.Lower)
+		return errors.Join(err, failed)
+	}
+}
+
+// load starts a follower, and closes it once it is ready.
+func load(ctx context.Context, parent string, records int) error {
+	n, err := open(ctx, parent, "")
+	if err != nil {
+		return err
+	}
+	if held := n.Status().Revocations[rescind.ScopeJTI]; held != records {
+		err = fmt.Errorf("a follower is ready with %d of %d revocations", held, records)
+	}
+	return errors.Join(err, n.Close())
+}
+
+func download(addr string, records int) error {
+	conn, err := net.Dial("tcp", addr)
+	if err != nil {
+		return err
+	}
+	_, err = io.CopyN(io.Discard, conn, int64(records)*layout.RecordSize)
+	return errors.Join(err, conn.Close())
+}
+
+// joinAtOnce starts a herd of followers, as an autoscaler does.
+func (r *run) joinAtOnce(ctx context.Context, _ *fixture.Fixture, parent *remote) error {
+	feed, err := call[string](parent, "Listen", "feed")
+	if err != nil {
+		return err
+	}
+	resident := func() int64 {
+		u, _ := call[Usage](parent, "Usage", true) // during reports a parent that is gone
+		return int64(u.Resident)
+	}
+	var peak stats.Peak[int64]
+	before, began := resident(), time.Now()
+	defer pace.Every(50*time.Millisecond, func() { peak.See(resident() - before) })()
+	used, err := parent.during(func() error {
+		return pace.Each(ctx, r.herd, r.herd, func(int) error { return load(ctx, feed, r.records) })
+	})
+	enter := r.List(fmt.Sprintf("%d followers start at once", r.herd), "followers.herd.")
+	enter("until all are ready, ms", "ready_ms", stats.Millis(time.Since(began)))
+	enter("processor time of the parent, ms", "cpu_ms", stats.Millis(used.CPU))
+	enter("growth of its resident memory, bytes", "bytes", float64(peak.Get()))
+	return err
+}
+
+// rest watches a follower and one of three members, each in a process of its own, while nothing
+// is revoked.
+func (r *run) rest(ctx context.Context, f *fixture.Fixture, _ *remote) error {
+	nodes, err := f.Cluster(ctx, fixture.Cluster{Nodes: 2, Transports: "gossip", Change: func(_ int, c *cluster.Config) {
+		c.Followers = &cluster.Followers{Listen: "127.0.0.1:0"}
+	}})
+	if err != nil {
+		return err
+	}
+	enter := r.List("At rest", "followers.rest.")
+	for _, role := range []struct{ name, method, addr string }{
+		{"follower", "Follow", nodes[0].FollowAddr()}, {"member", "Join", nodes[0].GossipAddr()},
+	} {
+		other, err := startOther(ctx, f)
+		if err == nil {
+			_, err = call[bool](other, role.method, role.addr)
+		}
+		if err != nil {
+			return err
+		}
+		pace.Pause(ctx, r.idle/5) // a start has its aftermath
+		used, err := other.during(func() error { pace.Pause(ctx, r.idle); return ctx.Err() })
+		if err != nil {
+			return err
+		}
+		enter("a "+role.name+", percent of a core", role.name+".cpu", 100*used.CPU.Seconds()/r.idle.Seconds())
+		enter("its context switches a second", role.name+".switches", float64(used.Switches)/r.idle.Seconds())
+	}
+	return nil
+}

@@ -1,0 +1,134 @@
+//go:build unix
+
+package follower_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/link"
+	"rescind/internal/process"
+)
+
+// TestRelayProcess is the parent that TestParentHangsOrDies stops. It ends with its input.
+func TestRelayProcess(t *testing.T) {
+	if parent := os.Getenv("RELAY_OF"); parent != "" {
+		open(t, func(c *follower.Config) {
+			c.Name, c.Listen, c.Key = "relay", os.Getenv("RELAY_AT"), stream.DeriveKeys(secret, "rescind").RelayText()
+		}, parent)
+		io.Copy(io.Discard, os.Stdin)
+	}
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// refusesTruthfully waits until n refuses a token that has just been revoked. Until it does, its
+// staleness must reach back to before that.
+func refusesTruthfully(t *testing.T, n *follower.Node, id string) {
+	t.Helper()
+	revoked := time.Now()
+	await(t, id+" is refused", func() bool {
+		lag := time.Since(revoked)
+		bound, _ := n.Staleness()
+		refused := n.Check(tokenOf(id)) == rescind.Revoked
+		if !refused && bound < lag {
+			t.Fatalf("it claims to be %v behind, and has lacked %s for %v", bound, id, lag)
+		}
+		return refused
+	})
+}
+
+func TestParentHangsOrDies(t *testing.T) {
+	t.Parallel()
+	for name, fault := range map[string]func(*process.Process){
+		"SIGSTOP": func(p *process.Process) { p.Pause() }, "SIGKILL": (*process.Process).Kill,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			nodes, parents := members(t, 1)
+			addr, cmd := must(process.FreeAddr()), exec.Command(os.Args[0], "-test.run", "TestRelayProcess")
+			cmd.Env = append(os.Environ(), "RELAY_OF="+parents[0], "RELAY_AT="+addr)
+			defer must(cmd.StdinPipe()).Close()
+			relay := must(process.Start("relay", cmd))
+			defer relay.Kill()
+			spare := must(link.New(link.Config{}))
+			defer spare.Close()
+
+			n := open(t, nil, addr, spare.Addr())
+			fault(relay)
+			spare.Lead(parents[0])
+			must(nodes[0].Revoke(t.Context(), revocation("meanwhile"), rescind.AckLocal))
+			refusesTruthfully(t, n, "meanwhile")
+			await(t, "it follows the member", func() bool { return n.Status().Parent == "m1" })
+		})
+	}
+}
+
+// A balancer drops what is under way in both directions, and then ends the connection.
+func TestBalancerResets(t *testing.T) {
+	t.Parallel()
+	nodes, parents := members(t, 1)
+	balancer := must(link.New(link.Config{To: parents[0]}))
+	defer balancer.Close()
+	n := open(t, nil, balancer.Addr())
+	gone, cancel := context.WithCancel(t.Context())
+	cancel()
+	for i := range 4 {
+		down, up := fmt.Sprint("down", i), fmt.Sprint("up", i)
+		balancer.There.Set(link.Drop)
+		balancer.Back.Set(link.Drop)
+		if _, err := n.Revoke(gone, revocation(up), rescind.AckLocal); err == nil {
+			t.Fatal("there is a receipt, and no member has answered")
+		}
+		must(nodes[0].Revoke(t.Context(), revocation(down), rescind.AckLocal))
+		balancer.Break()
+		balancer.Mend()
+		refusesTruthfully(t, n, down)
+		refuses(t, nodes[0], up)
+	}
+}
+
+// However many start at once, none is ready before it holds all, and no member counts them.
+func TestHerd(t *testing.T) {
+	nodes, parents := members(t, 1)
+	must(nodes[0].Revoke(t.Context(), revocation("before"), rescind.AckLocal))
+	herd := make([]*follower.Node, 500)
+	if testing.Short() {
+		herd = herd[:50]
+	}
+	key := stream.DeriveKeys(secret, "rescind").FollowerText()
+	for i := range herd {
+		herd[i] = must(follower.Start(follower.Config{Parents: parents, Key: key, Logger: quiet}))
+		defer herd[i].Close()
+	}
+	for _, n := range herd {
+		select {
+		case <-n.Ready():
+		case <-time.After(5 * patience):
+			t.Fatalf("a follower is not ready: %+v", n.Status())
+		}
+		if v := n.Check(tokenOf("before")); v != rescind.Revoked {
+			t.Fatalf("a ready follower says %v", v)
+		}
+	}
+	receipt := must(nodes[0].Revoke(t.Context(), revocation("after"), rescind.AckAll))
+	if len(receipt.Acknowledged)+len(receipt.Missing)+len(nodes[0].Status().Members) > 0 {
+		t.Errorf("followers are counted: %+v", receipt)
+	}
+	for _, n := range herd {
+		refuses(t, n, "after")
+	}
+}
