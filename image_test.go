@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestImageHasWhatItIsBuiltFrom: the context of the image and its Dockerfile name each
+// TestImageHasWhatItIsBuiltFrom: the context of the image names each
 // folder by itself, so a new one is forgotten easily.
 func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 	read := func(path string) string {
@@ -17,7 +17,7 @@ func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 		}
 		return string(b)
 	}
-	context, steps := read(".dockerignore"), read("deploy/Dockerfile")
+	context := read(".dockerignore")
 	out, err := exec.Command("go", "list", "-deps", "./cmd/node").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
@@ -28,8 +28,8 @@ func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 			continue
 		}
 		folder, _, _ := strings.Cut(inside, "/")
-		if !strings.Contains(context, "\n!"+folder+"\n") || !strings.Contains(steps, "\nCOPY "+folder+" "+folder+"\n") {
-			t.Errorf("%s is built from %s, which .dockerignore or deploy/Dockerfile does not name", "cmd/node", folder)
+		if !strings.Contains(context, "\n!"+folder+"\n") {
+			t.Errorf("%s is built from %s, which .dockerignore does not name", "cmd/node", folder)
 		}
 	}
 }

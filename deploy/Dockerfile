@@ -6,29 +6,17 @@
 # The latest patch of the minor version that go.mod asks for.
 FROM golang:1.26 AS build
 WORKDIR /src
-# Empty folders that the unprivileged user will own. scratch has no mkdir, and a
-# new volume takes over the owner of the folder it is mounted on.
-RUN mkdir -p /out/data /out/keys
-# Modules are downloaded again only when go.mod or go.sum changes.
+# Modules are downloaded again only when go.mod or go.sum changes. The unprivileged user will own
+# the empty folders: scratch has no mkdir, and a new volume takes over its folder's owner.
 COPY go.mod go.sum ./
-RUN go mod download
-# What cmd/node is built from, and not "COPY . .": a change of the bench does not
-# rebuild the node.
-COPY *.go ./
-COPY cluster cluster
-COPY cmd cmd
-COPY filter filter
-COPY follow follow
-COPY gossip gossip
-COPY httpapi httpapi
-COPY internal internal
-COPY token token
+RUN go mod download && mkdir -p /out/data /out/keys
+# .dockerignore lets only the sources through.
+COPY . .
 ARG VERSION
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/rescind ./cmd/node
 
 # The bench, for the profile of that name in docker-compose.cluster.yml: --target bench.
 FROM build AS bench-build
-COPY bench bench
 RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/bench ./bench
 
 FROM scratch AS bench
