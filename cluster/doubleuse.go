@@ -93,14 +93,6 @@ func (u *uses) enterLocked(d rescind.Digest, o *ownUse) {
 	u.own[d] = o
 }
 
-// merge joins a record from elsewhere into the set and tells whoever watches.
-func (n *Node) merge(r rescind.Record) (joined rescind.Record, changed bool) {
-	if joined, changed = n.mergeUse(r); changed {
-		n.noticed(joined, false)
-	}
-	return joined, changed
-}
-
 // mergeUse joins a record and finds out whether it is another use of a token
 // that this node accepted. Neither the transport nor the number of times that it
 // arrives matters: one use always looks the same.

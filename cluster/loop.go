@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
-	"slices"
 	"sync"
 	"time"
 
@@ -17,16 +16,11 @@ import (
 )
 
 const (
-	// sweepEvery is the pace of the sweep: one of 256 shards, so the whole set
-	// in about ten seconds. Where the shards hold little, sweepSmall of them go
-	// together, so that a quiet node wakes up less often.
-	sweepEvery = 40 * time.Millisecond
-	sweepSmall = 25
-	smallSet   = 1 << 16
-	dropEvery  = time.Minute
-	// auditEvery is the pace of the audit, likewise: the whole set in some six
-	// minutes.
-	auditEvery = 1500 * time.Millisecond
+	// In each sweepEvery, sweepShards of the 256 shards are swept and one is audited: the whole set in
+	// ten seconds, and in four minutes.
+	sweepEvery  = time.Second
+	sweepShards = 25
+	dropEvery   = time.Minute
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
 	// scanPart is how many records one answer to a request for the state
@@ -177,26 +171,23 @@ func (n *Node) batch(c *gossip.Commit) store.Batch {
 // whole ranges, unless the clock that says so is in doubt. Now and then it looks
 // whether memory still holds what its sums say.
 func (n *Node) sweep(ctx context.Context, clock diskClock) {
-	memory, disk, audit := time.NewTicker(sweepEvery), time.NewTicker(dropEvery), time.NewTicker(auditEvery)
+	memory, disk := time.NewTicker(sweepEvery), time.NewTicker(dropEvery)
 	defer memory.Stop()
 	defer disk.Stop()
-	defer audit.Stop()
 	dropped := steady()
 	for turn, audited := uint64(0), uint64(0); ; {
 		select {
 		case <-ctx.Done():
 			return
 		case <-memory.C:
-			shards := n.paceSweep(memory)
 			now, trusted := n.lapsing()
 			if !trusted {
 				now = 0 // what was withdrawn goes all the same: peers have dropped it
 			}
-			for range shards {
+			for range sweepShards {
 				n.counters.swept.Add(uint64(n.set.Sweep(turn, now)))
 				turn++
 			}
-		case <-audit.C:
 			if !n.set.Audit(audited) {
 				n.counters.unsound.Add(1)
 				n.log.Error("a part of the set in memory is not what was put there; it is compared with the peers'")
@@ -211,17 +202,6 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 			dropped = now
 		}
 	}
-}
-
-// paceSweep sets when the next sweep of memory is due, and returns of how many shards
-// this one is.
-func (n *Node) paceSweep(next *time.Ticker) (shards int) {
-	shards = 1
-	if n.set.Len() < smallSet {
-		shards = sweepSmall
-	}
-	next.Reset(time.Duration(shards) * sweepEvery)
-	return shards
 }
 
 // loop is the part of a node that its one goroutine owns.
@@ -404,42 +384,4 @@ func (l *loop) work() {
 		l.due.Reset(r.Due - now)
 	}
 	l.orderReads(r)
-}
-
-// apply puts records of others in force.
-func (n *Node) apply(records []rescind.Record) (news int) {
-	for len(records) > 0 {
-		plain := slices.IndexFunc(records, func(r rescind.Record) bool { _, used := r.Use(); return used })
-		if plain < 0 {
-			plain = len(records)
-		}
-		n.set.MergeAll(records[:plain], func(joined rescind.Record) {
-			n.noticed(joined, false)
-			news++
-		})
-		if records = records[plain:]; len(records) > 0 { // a use is held against those of this node
-			if _, changed := n.merge(records[0]); changed {
-				news++
-			}
-			records = records[1:]
-		}
-	}
-	n.counters.applied.Add(uint64(news))
-	return news
-}
-
-// heal merges what comparisons have found to be missing, but not what this
-// node has forgotten because its time is over: a member whose clock is behind
-// may still hold that.
-func (l *loop) heal(records []rescind.Record) {
-	now, trusted := l.node.lapsing()
-	for _, rec := range records {
-		if trusted && rec.Lapsed(now) {
-			continue
-		}
-		if _, changed := l.node.merge(rec); changed {
-			l.node.counters.healed.Add(1)
-		}
-		l.node.passOn(rec)
-	}
 }

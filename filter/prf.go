@@ -35,6 +35,9 @@ import (
 // output of the function for another string. So with s blocks hashed in all,
 // nobody tells it from a random function with more than some s^2 / 2^127, and
 // the advantage against AES-128 as a pseudo-random permutation.
+//
+// This variant has not been reviewed by a cryptographer outside the project, and wants such a
+// review. docs/decisions.md says why no established keyed hash takes its place.
 type prf struct {
 	rounds [11]uint128 // the key schedule of AES-128
 	offset uint128     // of the first block

@@ -34,11 +34,11 @@ type dialed struct {
 	err  error
 }
 
-// received is a frame of a connection, or why it has ended.
+// received is the frames of a connection that came together, and why it has ended, if it has.
 type received struct {
-	conn  *stream.Conn
-	frame follow.Frame
-	err   error
+	conn   *stream.Conn
+	frames []follow.Frame
+	err    error
 }
 
 func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
@@ -72,9 +72,7 @@ func (l *link) run(ctx context.Context) {
 		case d := <-l.dialed:
 			l.connect(ctx, d)
 		case r := <-l.received:
-			if r.conn == l.conn { // else it is of one that was given up
-				l.take(r)
-			}
+			l.take(ctx, r)
 		case q := <-l.asks:
 			l.writes.add(q)
 		}
@@ -96,30 +94,42 @@ func (l *link) connect(ctx context.Context, d dialed) {
 // read hands over what a connection brings, until that ends.
 func (l *link) read(ctx context.Context, c *stream.Conn) {
 	for {
-		f, err := c.Receive()
+		r := received{conn: c}
+		for r.err == nil && (r.frames == nil || c.Buffered()) {
+			var f follow.Frame
+			if f, r.err = c.Receive(); r.err == nil {
+				r.frames = append(r.frames, f)
+			}
+		}
 		select {
-		case l.received <- received{c, f, err}:
+		case l.received <- r:
 		case <-ctx.Done():
 			return
 		}
-		if err != nil {
+		if r.err != nil {
 			return
 		}
 	}
 }
 
-func (l *link) take(r received) {
-	if r.err != nil {
+// take handles what a connection has brought, for as long as that is not given up.
+func (l *link) take(ctx context.Context, r received) {
+	for _, f := range r.frames {
+		if r.conn != l.conn {
+			return
+		}
+		if receipt, ok := f.(*follow.Receipt); ok {
+			l.writes.answered(receipt, now().Steady)
+			continue
+		}
+		_ = l.child.Step(now(), f) // it hangs up, and says why in Ready
+		l.work(ctx)
+	}
+	if r.err != nil && r.conn == l.conn {
 		l.failed(r.err)
 		l.disconnect()
 		l.child.Lost(now())
-		return
 	}
-	if receipt, ok := r.frame.(*follow.Receipt); ok {
-		l.writes.answered(receipt, now().Steady)
-		return
-	}
-	_ = l.child.Step(now(), r.frame) // it hangs up, and says why in Ready
 }
 
 // failed notes why there is no parent, and says it at a rate that does not grow. The first

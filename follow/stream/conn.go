@@ -87,6 +87,12 @@ func (c *Conn) Receive() (follow.Frame, error) {
 	return follow.Decode(*b)
 }
 
+// Buffered reports whether Receive would return a frame without waiting.
+func (c *Conn) Buffered() bool {
+	head, _ := c.in.Peek(min(4, c.in.Buffered()))
+	return len(head) == 4 && int64(binary.BigEndian.Uint32(head)) <= int64(c.in.Buffered()-4)
+}
+
 // Close ends the connection. It may be called again.
 func (c *Conn) Close() error { return c.conn.Close() }
 

@@ -14,7 +14,6 @@ import (
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/cluster"
 	"rescind/internal/layout"
 )
 
@@ -81,35 +80,4 @@ func (r *run) joinAtOnce(ctx context.Context, _ *fixture.Fixture, parent *remote
 	enter("processor time of the parent, ms", "cpu_ms", stats.Millis(used.CPU))
 	enter("growth of its resident memory, bytes", "bytes", float64(peak.Get()))
 	return err
-}
-
-// rest watches a follower and one of three members, each in a process of its own, while nothing
-// is revoked.
-func (r *run) rest(ctx context.Context, f *fixture.Fixture, _ *remote) error {
-	nodes, err := f.Cluster(ctx, fixture.Cluster{Nodes: 2, Transports: "gossip", Change: func(_ int, c *cluster.Config) {
-		c.Followers = &cluster.Followers{Listen: "127.0.0.1:0"}
-	}})
-	if err != nil {
-		return err
-	}
-	enter := r.List("At rest", "followers.rest.")
-	for _, role := range []struct{ name, method, addr string }{
-		{"follower", "Follow", nodes[0].FollowAddr()}, {"member", "Join", nodes[0].GossipAddr()},
-	} {
-		other, err := startOther(ctx, f)
-		if err == nil {
-			_, err = call[bool](other, role.method, role.addr)
-		}
-		if err != nil {
-			return err
-		}
-		pace.Pause(ctx, r.idle/5) // a start has its aftermath
-		used, err := other.during(func() error { pace.Pause(ctx, r.idle); return ctx.Err() })
-		if err != nil {
-			return err
-		}
-		enter("a "+role.name+", percent of a core", role.name+".cpu", 100*used.CPU.Seconds()/r.idle.Seconds())
-		enter("its context switches a second", role.name+".switches", float64(used.Switches)/r.idle.Seconds())
-	}
-	return nil
 }

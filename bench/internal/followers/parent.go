@@ -19,7 +19,6 @@ import (
 	"rescind/bench/internal/ids"
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
-	"rescind/cluster"
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
@@ -194,20 +193,6 @@ func (o *Other) Revoke(l Load, made *[]Made) error {
 		begun := time.Now()
 		o.send(record(len(*made), begun))
 		*made = append(*made, Made{begun, time.Now()})
-	})
-	return err
-}
-
-// Follow makes the process a follower.
-func (o *Other) Follow(parent string, _ *bool) error {
-	_, err := open(context.Background(), parent, "")
-	return err
-}
-
-// Join makes it a member.
-func (o *Other) Join(seed string, _ *bool) error {
-	_, err := o.fixture.Node(context.Background(), func(c *cluster.Config) {
-		c.Name, c.Gossip = "watched", &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{seed}}
 	})
 	return err
 }
