@@ -154,7 +154,7 @@ func (s *Set) confirmAny(k *knownIssuer, t *rescind.Token, maybe uint64, hashes 
 func (s *Set) confirm(k *knownIssuer, scope rescind.Scope, hash uint128, issuedAt rescind.Millis) bool {
 	d := hash.digest(scope, k.self.issuer())
 	table, i, ok := s.views[d.Hi>>shardShift].Load().find(d)
-	if !ok {
+	if !ok && s.filter.Load().limit > 0 { // a saturated one can't be wrong
 		s.falsePositives.Add(1)
 	}
 	return ok && table.covers(i, issuedAt)

@@ -96,6 +96,7 @@ type Child struct {
 
 	version    uint64 // of the connection
 	comparison comparison
+	sweptAt    time.Duration // sweptWithin after the latest withdrawal
 
 	ready Ready
 }
@@ -105,7 +106,7 @@ type Ready struct {
 	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed
 	Loading   bool
-	Heal      []rescind.Record // merge them, too; they are not for the feed
+	Heal      []rescind.Record // merge them, too; the feed gets those that change the set
 	Moved     bool             // publish Child.Held, if there is a feed
 	Send      []Frame
 	Dial      bool   // connect to a parent, another one each time
@@ -212,8 +213,8 @@ func (c *Child) probe(now Now) {
 	if behind, known := c.Staleness(now); known {
 		c.ready.Send = append(c.ready.Send, &Report{behind, oldest.Or(Oldest{c.cfg.Name, behind})})
 	}
-	if c.cfg.Set == nil {
-		return
+	if _, off := c.ClockOff(); off || c.cfg.Set == nil || now.Steady < c.sweptAt {
+		return // the two sides would not agree on what still counts
 	}
 	if compare := c.comparison.ask(now); compare != nil {
 		c.ready.Send = append(c.ready.Send, compare)
@@ -246,6 +247,9 @@ func (c *Child) step(now Now, f Frame) error {
 			c.ready.Apply = slices.Clip(f.Records)
 		} else {
 			c.ready.Apply = append(c.ready.Apply, f.Records...)
+		}
+		if slices.ContainsFunc(f.Records, rescind.Record.Withdraws) {
+			c.sweptAt = now.Steady + sweptWithin
 		}
 		c.ready.Loading, c.whole = c.state == Loading, false
 		c.until = now.Steady + silentFor // it is there, if the network is slow

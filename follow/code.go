@@ -17,9 +17,13 @@ var codes = [...]error{
 	1: rescind.ErrFull, 2: rescind.ErrNotReady, 3: rescind.ErrUnavailable, 4: rescind.ErrClosed, 5: rescind.ErrIsolated,
 	6: rescind.ErrUnconfirmed, 7: rescind.ErrConsumed, 8: rescind.ErrRevoked, 9: rescind.ErrStale, 10: rescind.ErrUndecided,
 	11: rescind.ErrStrictOff, 12: rescind.ErrBusy, 13: context.DeadlineExceeded, codeInvalid: nil,
+	codePending: rescind.ErrPending,
 }
 
-const codeInvalid = 14
+const (
+	codeInvalid = 14
+	codePending = 15
+)
 
 // CodeOf returns how err travels, and what is to be said beside it. nil is 0.
 func CodeOf(err error) (code Code, problem string) {
@@ -30,7 +34,8 @@ func CodeOf(err error) (code Code, problem string) {
 		return codeInvalid, invalid.Field + " " + invalid.Problem
 	}
 	for i, known := range codes {
-		if known != nil && errors.Is(err, known) {
+		// ErrPending is a kind of ErrUnavailable.
+		if known != nil && errors.Is(err, known) && (i == codePending) == errors.Is(err, rescind.ErrPending) {
 			return Code(i), strings.TrimPrefix(strings.TrimPrefix(err.Error(), known.Error()), ": ")
 		}
 	}

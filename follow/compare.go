@@ -20,6 +20,14 @@ const (
 	compareEvery = 30 * time.Second
 	lookAgain    = time.Second // after a look that found something; a parent answers no faster
 	maxResend    = 16          // shards that one Compare asks for
+
+	// Shards are sent in parts of maxResent records, one for each probe: a megabit a second. All
+	// children of a parent together get one in resendEvery.
+	maxResent   = 1 << 10
+	resendEvery = 5 * time.Millisecond
+
+	// sweptWithin is by when both sides have dropped what a withdrawal replaces.
+	sweptWithin = 30 * time.Second
 )
 
 // comparison is a child's side of it, over one connection.
@@ -73,8 +81,12 @@ func (p *Parent) compared(now time.Duration) Frame {
 		p.compare, p.compareAt = nil, now+lookAgain
 		return &Sums{p.feed.cfg.Set.ShardSums(c.From)}
 	}
+	if !p.probed || !p.feed.mayResend(now) {
+		return nil
+	}
+	p.probed = false
 	shard := c.Resend[0]
-	records, next, done := p.feed.cfg.Set.Scan(rescind.Digest{Hi: shard << shardShift, Lo: p.resentTo}, maxSent)
+	records, next, done := p.feed.cfg.Set.Scan(rescind.Digest{Hi: shard << shardShift, Lo: p.resentTo}, maxResent)
 	if p.resentTo = next.Lo; done || next.Hi>>shardShift != shard {
 		c.Resend, p.resentTo = c.Resend[1:], 0
 	}
@@ -82,4 +94,14 @@ func (p *Parent) compared(now time.Duration) Frame {
 		return r.Digest.Hi>>shardShift != shard || ranges.BucketOf(r.ExpiresAt) < c.From
 	})
 	return &Shard{records[:min(len(records), maxRecords)]}
+}
+
+func (f *Feed) mayResend(now time.Duration) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if now < f.resendAt {
+		return false
+	}
+	f.resendAt = now + resendEvery
+	return true
 }

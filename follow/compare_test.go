@@ -38,6 +38,9 @@ func talk(t *testing.T, version uint64, damage func(parents, own *filter.Set)) (
 				pass(f, p.Step(f))
 			}
 			f, _, _ := p.Next(now)
+			if e, ok := f.(*Echo); ok {
+				e.Clock = at(now).Wall
+			}
 			if quiet = f == nil; !quiet {
 				pass(f, c.Step(at(now), f))
 			}
@@ -80,5 +83,18 @@ func TestVersion1HearsNoNewFrames(t *testing.T) {
 	_, frames := talk(t, 1, func(parents, _ *filter.Set) { fill(parents, 7, 1) })
 	if got := fmt.Sprint(slices.Sorted(maps.Keys(frames))); got != "[Echo Hello Mark Probe Records Welcome]" {
 		t.Errorf("frames: %s", got)
+	}
+}
+
+// Each side drops what a withdrawal replaces in its own time, which is not a difference to mend.
+func TestNoComparisonRightAfterAWithdrawal(t *testing.T) {
+	c := followed(t)
+	c.cfg.Set, c.comparison.due = newSet(), 0
+	withdrawal := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeIss, 1, 0), IssuedBefore: rescind.Ever}
+	c.Step(at(0), &Records{[]rescind.Record{withdrawal}})
+	for _, now := range []time.Duration{sweptWithin - 1, sweptWithin} {
+		if c.probe(at(now)); c.comparison.asked != (now == sweptWithin) {
+			t.Errorf("after %v it compares: %v", now, c.comparison.asked)
+		}
 	}
 }

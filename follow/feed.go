@@ -54,6 +54,8 @@ type Feed struct {
 	taken   int           // children that are taken in
 	news    chan struct{} // closed when there is something to send
 	awaited bool          // by somebody
+
+	resendAt time.Duration // see resendEvery
 }
 
 // point is a place in the feed at which the node held what a vector says, and no

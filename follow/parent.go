@@ -56,6 +56,7 @@ type Parent struct {
 	compare   *Compare      // what is left to be answered of one
 	resentTo  uint64        // how far its first shard has been sent
 	compareAt time.Duration // when one may be answered again
+	probed    bool          // since a part of a shard was last sent
 }
 
 // NewParent returns the parent's side of a new connection to a child.
@@ -98,7 +99,7 @@ func (p *Parent) Step(f Frame) error {
 		if !p.greeted {
 			return fmt.Errorf("%w: a probe before the welcome", ErrUnexpected)
 		}
-		p.probe, p.followers = f, min(f.Followers, 1<<32)
+		p.probe, p.probed, p.followers = f, true, min(f.Followers, 1<<32)
 		return nil
 	case *Compare:
 		if !p.greeted || p.compare != nil {
@@ -178,7 +179,7 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 		p.echoAt = p.feed.ring.end // after the bound was read: all that it speaks of came before
 		p.feed.mu.Unlock()
 	}
-	if f, again, err = p.follow(now); f == nil && err == nil {
+	if f, again, err = p.follow(now); f == nil && again == 0 && err == nil {
 		f = p.compared(now) // news goes first
 	}
 	return f, again, err

@@ -144,7 +144,7 @@ func (f *simFollower) work() {
 		f.feed.Interrupt()
 	}
 	f.w.merge(&f.simNode, r.Apply, !r.Loading)
-	f.w.merge(&f.simNode, r.Heal, false)
+	f.set.MergeAll(r.Heal, func(r rescind.Record) { f.feed.Append(r) })
 	if held, whole := f.child.Held(); r.Moved {
 		f.feed.Publish(held, whole || f.w.plant == alwaysWhole)
 	}

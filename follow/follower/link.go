@@ -205,6 +205,9 @@ func (l *link) work(ctx context.Context) {
 // mended takes a record that only a comparison has brought.
 func (l *link) mended(r rescind.Record) {
 	l.noticed(r, false)
+	if l.feed != nil {
+		l.feed.Append(r)
+	}
 	if n := l.healed.Add(1); seldom.Log(n) {
 		l.cfg.Logger.Warn("a comparison with the parent has brought a revocation that was missing here",
 			"node", l.cfg.Name, "so_far", n)

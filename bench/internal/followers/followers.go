@@ -87,9 +87,10 @@ func (r *run) show() {
 	r.HighlightZero(int(r.Set("followers.lost", float64(r.lost))), "revocations that did not reach a follower")
 	r.HighlightZero(int(r.Set("followers.understated", float64(r.understated))), "understated claims of staleness")
 	r.Grid(report.Grid{
-		Title:   fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
-		Caption: "Followers decrypt, keep a set and tell who watches; the others only read. All share this machine.",
-		Prefix:  "followers.*.", Bars: report.Axis{Label: "p50", Unit: "ms", Log: true},
+		Title: fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
+		Caption: "Followers decrypt, keep a set and tell who watches; the others only read. All share this machine. " +
+			"The parent is a feed without a member: in a cluster, the members' own staleness comes on top.",
+		Prefix: "followers.*.", Bars: report.Axis{Label: "p50", Unit: "ms", Log: true},
 		Rows: []report.Label{
 			{"Rescind", "spread"}, {"bare TCP", "tcp"}, {"raw NATS", "nats"},
 			{fmt.Sprintf("Rescind, by a relay %v away", r.delay), "region"},
@@ -106,7 +107,8 @@ func (r *run) show() {
 	})
 	r.Grid(report.Grid{
 		Title: "Until a new follower is ready", Prefix: "followers.*",
-		Rows: []report.Label{{report.Number(float64(r.records)), "join"}, {report.Number(float64(r.large)), "join.large"}},
+		Caption: "Beyond a million records, the Bloom filter is completed in the seconds after that, which is not counted.",
+		Rows:    []report.Label{{report.Number(float64(r.records)), "join"}, {report.Number(float64(r.large)), "join.large"}},
 		Columns: []report.Label{
 			{"ms", "_ms"}, {"its processor ms", ".cpu_ms"}, {"the bytes over TCP, ms", ".tcp_ms"}, {"ratio", ".ratio.tcp"},
 		},

@@ -75,7 +75,7 @@ func (r *run) joinAtOnce(ctx context.Context, _ *fixture.Fixture, parent *remote
 	used, err := parent.during(func() error {
 		return pace.Each(ctx, r.herd, r.herd, func(int) error { return load(ctx, feed, r.records) })
 	})
-	enter := r.List(fmt.Sprintf("%d followers start at once", r.herd), "followers.herd.")
+	enter := r.List(fmt.Sprintf("%d followers start at once, and each ends when it is ready", r.herd), "followers.herd.")
 	enter("until all are ready, ms", "ready_ms", stats.Millis(time.Since(began)))
 	enter("processor time of the parent, ms", "cpu_ms", stats.Millis(used.CPU))
 	enter("growth of its resident memory, bytes", "bytes", float64(peak.Get()))

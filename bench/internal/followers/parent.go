@@ -87,7 +87,7 @@ func call[T any](r *remote, method string, arg any) (reply T, err error) {
 	return reply, err
 }
 
-// record returns the revocation with number i; numberOf undoes that. They expire within an hour.
+// record returns the revocation with number i; numberOf undoes that. They expire in one to two hours.
 func record(i int, now time.Time) rescind.Record {
 	random := ids.Scramble(uint64(i))
 	return rescind.Record{

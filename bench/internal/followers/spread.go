@@ -3,6 +3,7 @@ package followers
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"sync"
@@ -68,6 +69,7 @@ func (r *run) spread(kind string, delay time.Duration, add func(context.Context,
 			return err
 		}
 		var made []Made
+		before := bytesOver(way)
 		want, stop := int64(r.count()*r.followers), pace.Every(10*time.Millisecond, a.ask)
 		used, err := parent.during(func() (err error) {
 			if made, err = call[[]Made](parent, "Revoke", Load{r.count(), r.rate}); err == nil {
@@ -79,14 +81,26 @@ func (r *run) spread(kind string, delay time.Duration, add func(context.Context,
 			return err
 		}
 		prefix := "followers." + kind + "."
-		r.lost += int(want - a.arrivals.Load())
+		for _, n := range a.nodes {
+			r.lost += r.count() - n.Status().Revocations[rescind.ScopeJTI]
+		}
+		if missed := want - a.arrivals.Load(); missed > 0 {
+			r.Doubt(fmt.Sprintf("%s: %d arrivals were not seen, so its times are too good.", kind, missed))
+		}
 		r.judge(prefix, a, made)
 		r.Sample(prefix+"parent_us", float64(used.CPU.Microseconds())/float64(r.count()))
 		if way != nil {
-			r.Sample(prefix+"kilobytes_per_second", float64(way.There.Bytes()+way.Back.Bytes())/1e3/r.duration.Seconds())
+			r.Sample(prefix+"kilobytes_per_second", float64(bytesOver(way)-before)/1e3/r.duration.Seconds())
 		}
 		return nil
 	}
+}
+
+func bytesOver(way *link.Link) int64 {
+	if way == nil {
+		return 0
+	}
+	return way.There.Bytes() + way.Back.Bytes()
 }
 
 // judge holds arrivals and claims against when the revocations were made.
