@@ -49,8 +49,23 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		},
 		{
 			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"},
-			[]string{"verify.cached.es256.ratio.golang_jwt", "verify.first.hs256.ns"}, nil,
+			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
+				"verify.first.hs256.ns"}, nil,
 			[]string{"verify.first.hs256.ns"},
+		},
+		{
+			args:    []string{"start", "--records", "100", "--rounds", "1"},
+			figures: []string{"start.disk.100.s", "join.100.s", "join.follower.100.ratio.merge"},
+		},
+		{
+			args: []string{"durable", "--writers", "2", "--duration", "10ms", "--rounds", "1"},
+			figures: []string{
+				"durable.disk.ratio.raw", "durable.disk.ratio.same_batch", "durable.shared.ratio.jetstream",
+			},
+		},
+		{
+			args:    []string{"growth", "--nodes", "", "--entries", "100", "--duration", "10ms", "--rounds", "1"},
+			figures: []string{"growth.check.snapshot.p999_ns", "growth.check.comparison.per_second"},
 		},
 	} {
 		t.Run(c.args[0], func(t *testing.T) {

@@ -77,3 +77,22 @@ func children(id int) (ids []int, err error) {
 // Own returns how long this process has been running on a processor, without its
 // children.
 func Own() (time.Duration, error) { return running(os.Getpid()) }
+
+// Usage returns how long a process has been running on a processor, and how often its threads have gone to sleep,
+// and so have had to be woken. Its children do not count.
+func Usage(id int) (cpu time.Duration, wakeups int, err error) {
+	files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", id)) // the pattern is well-formed
+	if len(files) == 0 {
+		return 0, 0, fmt.Errorf("process %d has ended", id)
+	}
+	for _, f := range files {
+		b, _ := os.ReadFile(f) // the thread may have ended
+		_, rest, _ := strings.Cut(string(b), "\nvoluntary_ctxt_switches:")
+		var n int
+		if _, err := fmt.Sscan(rest, &n); err == nil {
+			wakeups += n
+		}
+	}
+	cpu, err = running(id)
+	return cpu, wakeups, err
+}

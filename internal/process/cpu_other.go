@@ -17,3 +17,9 @@ func Own() (time.Duration, error) { return CPU() }
 
 // children are not known here.
 func children(int) ([]int, error) { return nil, nil }
+
+// Usage is not known here.
+func Usage(int) (cpu time.Duration, wakeups int, err error) {
+	cpu, err = CPU()
+	return cpu, 0, err
+}

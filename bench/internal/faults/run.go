@@ -73,11 +73,7 @@ func (r *faultRun) start(ctx context.Context, f *fixture.Fixture) error {
 	var nodes []observed
 	for i, n := range r.site.remotes {
 		nodes = append(nodes, processNode{n})
-		err := r.site.nodes[i].Await(ctx, time.Minute, func(ctx context.Context) bool {
-			s, err := n.Status(ctx)
-			return err == nil && s.Ready && s.StalenessMS != nil && len(s.Members) >= faultNodes-1
-		})
-		if err != nil {
+		if err := r.site.nodes[i].Await(ctx, time.Minute, n.Formed(faultNodes)); err != nil {
 			return err
 		}
 	}

@@ -108,6 +108,7 @@ var kinds = map[string]struct {
 	"nats":             {"NATS", nil},
 	"both":             {"memberlist and NATS", nil},
 	"raw_nats":         {"raw NATS without Rescind", rawNATS},
+	"bare_udp":         {"bare UDP without Rescind", bareUDP},
 	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
 }
 
@@ -145,7 +146,8 @@ func (p *propagation) all(ctx context.Context) error {
 		fast.Rate = largeRate
 		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainGiveUp)
 		small = append(small, newSubject("raw_nats", p.nodes, p.Load))
-		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain))
+		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain),
+			newSubject("bare_udp", largeNodes, fast))
 	}
 	var steps report.Steps
 	for _, s := range slices.Concat(small, large) {
@@ -194,6 +196,7 @@ func (p *propagation) show(main *subject, small, large []*subject) {
 	}
 	if p.rivals {
 		p.ratios(large[0], large[1], report.Higher)
+		p.ratios(large[0], large[2], report.Lower)
 		p.r.Notef("The rivals carry %d bytes from one process to itself, without a disk, encryption or repairs. "+
 			"They are the floor, not a denylist. At %d nodes the rate is %d a second, but only %d for plain "+
 			"memberlist, whose queues would grow for ever.",

@@ -21,3 +21,17 @@ func TestABenchThatIsLateSaysSo(t *testing.T) {
 		}
 	}
 }
+
+// TestRivalsDeliver: each message of the floors reaches every other node, and the warm-up does not count.
+func TestRivalsDeliver(t *testing.T) {
+	l := window.Load{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, GiveUp: 30 * time.Second}
+	for _, key := range []string{"raw_nats", "bare_udp"} {
+		s := newSubject(key, 3, l)
+		if err := s.measure(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if d := s.Distribution(window.Each); d.Total() != 5*2 || d.Lost != 0 {
+			t.Errorf("%s: %d of %d arrivals are lost", key, d.Lost, d.Total())
+		}
+	}
+}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"sync"
 
@@ -68,6 +69,34 @@ func rawNATS(_ context.Context, f *fixture.Fixture, nodes int, receive func(int,
 		}
 	}
 	return func(from int, msg []byte) error { return conns[from].Publish("measured", msg) }, nil
+}
+
+// bareUDP sends a datagram to each other node, one after the other.
+func bareUDP(_ context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (_ sender, err error) {
+	var reading sync.WaitGroup
+	f.Defer(reading.Wait)
+	conns := make([]*net.UDPConn, nodes)
+	for i := range conns {
+		if conns[i], err = net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}); err != nil {
+			return nil, err
+		}
+		f.DeferErr(conns[i].Close)
+		_ = conns[i].SetReadBuffer(2 << 20) // as much as memberlist asks for; what overflows counts as lost
+		reading.Go(func() {
+			msg := make([]byte, rivalMessage)
+			for n, err := conns[i].Read(msg); err == nil; n, err = conns[i].Read(msg) {
+				receive(i, msg[:n])
+			}
+		})
+	}
+	return func(from int, msg []byte) (err error) {
+		for to, conn := range conns {
+			if to != from && err == nil {
+				_, err = conns[from].WriteTo(msg, conn.LocalAddr())
+			}
+		}
+		return err
+	}, nil
 }
 
 // plainMemberlist broadcasts by memberlist's own queue, at its default LAN settings.

@@ -178,8 +178,10 @@ type Status struct {
 	Members []Member
 
 	Transports []struct {
-		Name  string
-		First float64
+		Name     string
+		First    float64
+		Sent     float64 `json:"sent_bytes"`
+		Received float64 `json:"received_bytes"`
 	} `json:"carriers"`
 }
 
@@ -187,6 +189,14 @@ type Status struct {
 func (n *Node) Status(ctx context.Context) (s Status, err error) {
 	err = n.Administer(ctx, http.MethodGet, "/v1/cluster", "", &s)
 	return s, err
+}
+
+// Formed returns a test of whether the node is ready, in a cluster of so many, and knows how far it may be behind.
+func (n *Node) Formed(nodes int) func(context.Context) bool {
+	return func(ctx context.Context) bool {
+		s, err := n.Status(ctx)
+		return err == nil && s.Ready && s.StalenessMS != nil && len(s.Members) >= nodes-1
+	}
 }
 
 // Metric returns the value of a metric that has no labels.

@@ -35,7 +35,8 @@ var directions = []struct {
 }{
 	{"rps per_second per_core rate adds_per_second scaling2", Higher},
 	{
-		"ns us ms s seconds bytes mb allocs lost leaked violations understated negatives failed wrong refused_live " +
+		"cpu wakeups ns us ms s seconds bytes mb allocs lost leaked violations understated negatives failed wrong " +
+			"refused_live " +
 			"skipped bytes_per_entry per_million", Lower,
 	},
 }

@@ -7,6 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
+	"strconv"
+	"strings"
 )
 
 // Output is where results go.
@@ -32,6 +35,34 @@ func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 		return fmt.Errorf("there are only flags, but %q is none", fs.Arg(0))
 	}
 	return nil
+}
+
+// Numbers is a flag of whole numbers that are not negative, separated by commas. It may be empty.
+type Numbers []int
+
+// String is part of flag.Value.
+func (n Numbers) String() string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint([]int(n)), "[]"), " ", ",")
+}
+
+// Set is part of flag.Value. It sorts the numbers and keeps each once.
+func (n *Numbers) Set(list string) error {
+	var all []int
+	for part := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+		v, err := strconv.Atoi(part)
+		if err != nil || v < 0 {
+			return fmt.Errorf("%q is not a whole number from 0 up", part)
+		}
+		all = append(all, v)
+	}
+	slices.Sort(all)
+	*n = slices.Compact(all)
+	return nil
+}
+
+// Within reports whether no number is below least or above most.
+func (n Numbers) Within(least, most int) bool {
+	return !slices.ContainsFunc(n, func(v int) bool { return v < least || v > most })
 }
 
 // Write finishes r and writes the files that were asked for.

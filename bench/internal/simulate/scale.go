@@ -3,8 +3,6 @@ package simulate
 import (
 	"fmt"
 	"math/rand/v2"
-	"strconv"
-	"strings"
 	"time"
 
 	"rescind/bench/internal/report"
@@ -12,20 +10,6 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/gossiptest"
 )
-
-func parseSizes(list string) (sizes []int, err error) {
-	for part := range strings.SplitSeq(list, ",") {
-		if part == "" {
-			continue
-		}
-		n, err := strconv.Atoi(part)
-		if err != nil || n < 2 || n > 100_000 {
-			return nil, fmt.Errorf("nodes: %q is not a number from 2 to 100000", part)
-		}
-		sizes = append(sizes, n)
-	}
-	return sizes, nil
-}
 
 // scale shows the window for each size, transport and loss, from real
 // cores where the cluster is small enough, and from the model.

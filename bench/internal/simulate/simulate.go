@@ -4,6 +4,7 @@ package simulate
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -22,7 +23,8 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("simulate", flag.ContinueOnError)
 	seeds := fs.Uint64("seeds", 2000, "bad days; each has a seed of its own and replays with -first SEED -seeds 1")
 	first := fs.Uint64("first", 1, "the first seed")
-	sizes := fs.String("nodes", "10,100,1000,10000", "sizes of cluster, separated by commas; empty: none")
+	sizes := report.Numbers{10, 100, 1000, 10_000}
+	fs.Var(&sizes, "nodes", "`sizes` of cluster, separated by commas; empty: none")
 	limit := fs.Int("real", 30,
 		"up to this size, real cores run as well; beyond it the model alone. 100 takes some minutes")
 	fleet := fs.Int("followers", 10_000, "nodes that follow members by way of relays; 0: none")
@@ -34,9 +36,8 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	if *quick {
 		*seeds, *limit, *fleet = min(*seeds, 200), 10, min(*fleet, 500)
 	}
-	clusters, err := parseSizes(*sizes)
-	if err != nil {
-		return err
+	if !sizes.Within(2, 100_000) {
+		return errors.New("use clusters of 2 to 100,000 nodes")
 	}
 	r.Settings("network", fmt.Sprintf("%+v", gossiptest.LAN(0)))
 	violations, err := days(ctx, *first, *seeds)
@@ -50,7 +51,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	r.Note("A day is seconds of virtual time on 3 to 50 nodes, with loss, duplicates, delay, reordering, one-way " +
 		"cuts, crashes, old disks, clocks that are off and that jump, skipped records and slow nodes. After each " +
 		"step every promise is checked; a seed that breaks one is printed and replays.")
-	scale(clusters, *limit, r)
+	scale(sizes, *limit, r)
 	if *fleet > 0 {
 		if err := followers(ctx, *fleet, *perSecond, r); err != nil {
 			return fmt.Errorf("followers: %w", err)

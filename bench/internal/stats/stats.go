@@ -5,20 +5,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
-
-	"rescind/bench/internal/report"
 )
-
-// Median returns the median.
-func Median(values []float64) float64 { return report.Median(values) }
-
-// Quartiles returns the values below which a quarter and three quarters lie.
-func Quartiles(values []float64) (low, high float64) {
-	return Quantile(values, 0.25), Quantile(values, 0.75)
-}
-
-// Quantile returns the q-quantile of at least one value, by nearest rank.
-func Quantile(values []float64, q float64) float64 { return report.Quantile(values, q) }
 
 // Ratios divides what was measured in the same round.
 func Ratios(a, b []float64) []float64 {

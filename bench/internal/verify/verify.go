@@ -1,5 +1,5 @@
 // Package verify is bench verify: the cost of verifying a token, beside golang-jwt
-// alone.
+// alone, and of asking a node by HTTP and gRPC, beside empty handlers.
 package verify
 
 import (
@@ -17,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/filter"
 	"rescind/token"
@@ -52,7 +53,10 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
-	return s.verifiers(ctx, r)
+	if err := s.verifiers(ctx, r); err != nil {
+		return err
+	}
+	return fixture.With("", func(f *fixture.Fixture) error { return s.servers(ctx, f, r) })
 }
 
 func (s settings) verifiers(ctx context.Context, r *report.Result) error {

@@ -1,0 +1,163 @@
+// Package growth is bench growth: what a member costs as its cluster and the rate of revocations grow, and what a
+// check takes while the set is busy.
+package growth
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/report"
+	"rescind/internal/process"
+)
+
+// run is one run of bench growth.
+type run struct {
+	*report.Result
+	sizes, rates report.Numbers
+	rounds       int
+	duration     time.Duration // of each round
+	entries      int           // of the set whose checks are timed
+	program      string        // rescind
+}
+
+// Run measures clusters of processes, because nodes in one process would share their wake-ups.
+func Run(ctx context.Context, args []string, result *report.Result) error {
+	fs := flag.NewFlagSet("growth", flag.ContinueOnError)
+	r := &run{Result: result, sizes: report.Numbers{3, 10, 20, 40}, rates: report.Numbers{0, 200, 2000}}
+	fs.Var(&r.sizes, "nodes", "`sizes` of cluster, separated by commas; empty: none")
+	fs.Var(&r.rates, "rates", "`revocations` a second in all, separated by commas; 0 is at rest")
+	transports := fs.String("carriers", "both,gossip,nats", "which transports to measure")
+	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show the median of each figure")
+	fs.DurationVar(&r.duration, "duration", 3*time.Second, "how long each round is")
+	fs.IntVar(&r.entries, "entries", 1_000_000, "live revocations where checks are timed; 0: they are not")
+	fs.StringVar(&r.program, "node-program", "", fixture.ProgramUsage)
+	quick := fs.Bool("quick", false, "short rounds at full size, only with both transports together")
+	if err := r.Parse(fs, args); err != nil {
+		return err
+	}
+	if *quick {
+		r.duration, *transports = time.Second, "both"
+	}
+	if !r.sizes.Within(2, 64) || !r.rates.Within(0, 20_000) || r.rounds < 1 || r.duration <= 0 || r.entries < 0 {
+		return errors.New("use 2 to 64 nodes, up to 20,000 revocations a second, at least 1 round and a duration")
+	}
+	r.Title = "Growth"
+	if len(r.sizes) > 0 {
+		err := fixture.With("", func(f *fixture.Fixture) error { return r.clusters(ctx, f, *transports) })
+		if err != nil {
+			return err
+		}
+	}
+	if r.entries == 0 {
+		return nil
+	}
+	return fixture.With("", func(f *fixture.Fixture) error { return r.checks(ctx, f) })
+}
+
+// prefixes begin the figures of each transport.
+var prefixes = map[string]string{"both": "growth.", "gossip": "growth.gossip.", "nats": "growth.nats."}
+
+// costs are what one node takes each second.
+var costs = []report.Label{
+	{"% of a core", "cpu"}, {"wake-ups", "wakeups"}, {"bytes sent", "sent_bytes"}, {"bytes received", "received_bytes"},
+}
+
+// load is what people and figures call a rate.
+func load(rate int) report.Label {
+	if rate == 0 {
+		return report.Label{"at rest", "rest"}
+	}
+	return report.Label{fmt.Sprint(rate, "/s"), fmt.Sprint("r", rate)}
+}
+
+func point(transport string, nodes, rate int) string {
+	return fmt.Sprintf("%sn%d.%s.", prefixes[transport], nodes, load(rate)[1])
+}
+
+func (r *run) clusters(ctx context.Context, f *fixture.Fixture, transports string) (err error) {
+	var steps report.Steps
+	for transport := range strings.SplitSeq(transports, ",") {
+		if prefixes[transport] == "" {
+			return fmt.Errorf("there is no transport %q; use gossip, nats or both", transport)
+		}
+		for _, n := range r.sizes {
+			steps.Add(fmt.Sprintf("%d nodes, %s", n, transport), func() error {
+				return fixture.With("", func(f *fixture.Fixture) error { return r.cluster(ctx, f, transport, n) })
+			})
+		}
+	}
+	if r.program, err = process.NodeProgram(ctx, r.program, f.Dir); err != nil {
+		return err
+	}
+	r.Note("Each node is rescind serve in a process of its own, and takes its turn at accepting revocations by " +
+		"HTTP. Bytes are those of the transports, without the headers of IP, and the NATS server's work is not " +
+		"included. Where the machine cannot keep up with a rate, fewer are acknowledged, and the laws leave that " +
+		"point out.")
+	err = steps.Run(ctx)
+	for transport := range strings.SplitSeq(transports, ",") {
+		r.show(transport)
+	}
+	return err
+}
+
+// keptUp is the share of a rate that must have been acknowledged for a point to count in a law.
+const keptUp = 0.9
+
+// show lists the costs of one transport, and fits a line to each.
+func (r *run) show(transport string) {
+	r.Heading("Transports: " + transport)
+	g := report.Grid{Title: "What a node takes each second", Prefix: "*"}
+	g.Columns = append(costs, report.Label{"acknowledged in all", "per_second"})
+	for _, rate := range r.rates {
+		for _, n := range r.sizes {
+			g.Row(fmt.Sprintf("%d nodes, %s", n, load(rate)[0]), point(transport, n, rate))
+		}
+	}
+	r.Grid(g)
+	laws := report.Table{Title: "The laws: a + b × nodes", Columns: []string{"", "a", "b", "R²", "points"}}
+	for _, cost := range costs {
+		plot := report.Lines{
+			Title: "One node: " + cost[0], X: report.Axis{Label: "Nodes"}, Y: report.Axis{Label: cost[0]},
+		}
+		for _, rate := range r.rates {
+			line := new(report.Line)
+			for _, n := range r.sizes {
+				name := point(transport, n, rate)
+				if reached, measured := r.Figures[name+"per_second"]; measured && reached >= keptUp*float64(rate) {
+					line = plot.Add(load(rate)[0], float64(n), r.Figures[name+cost[1]])
+				}
+			}
+			if len(line.X) > 1 {
+				a, b, r2 := fit(line.X, line.Y)
+				name := prefixes[transport] + "law." + load(rate)[1] + "." + cost[1]
+				laws.Row(cost[0]+", "+line.Name, r.Set(name+".base", a), r.Set(name+".per_node", b),
+					r.Set(name+".r2", r2), len(line.X))
+			}
+		}
+		r.Lines(plot)
+	}
+	r.Table(laws)
+}
+
+// fit returns the least-squares line y = a + bx through points of at least two x, and the share of the variance of
+// y that it explains.
+func fit(x, y []float64) (a, b, r2 float64) {
+	var meanX, meanY, xx, xy, yy float64
+	for i := range x {
+		meanX += x[i] / float64(len(x))
+		meanY += y[i] / float64(len(x))
+	}
+	for i := range x {
+		dx, dy := x[i]-meanX, y[i]-meanY
+		xx, xy, yy = xx+dx*dx, xy+dx*dy, yy+dy*dy
+	}
+	if yy == 0 {
+		return meanY, 0, 1
+	}
+	return meanY - xy/xx*meanX, xy / xx, xy * xy / (xx * yy)
+}

@@ -1,0 +1,154 @@
+// Package start is bench start: how soon a node with many revocations is ready, from its own disk and from a peer,
+// and how much memory it takes on the way.
+package start
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/pace"
+	"rescind/bench/internal/report"
+	"rescind/cluster"
+)
+
+// run is one run of bench start.
+type run struct {
+	*report.Result
+	rounds   int
+	profiles string
+}
+
+// Run measures each start in a process of its own, so that the peak of memory is that of the start.
+func Run(ctx context.Context, args []string, result *report.Result) error {
+	fs := flag.NewFlagSet("start", flag.ContinueOnError)
+	r, sizes := &run{Result: result}, report.Numbers{1_000_000, 10_000_000}
+	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
+	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
+	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `folder`")
+	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	quick := fs.Bool("quick", false, "five rounds, at full size")
+	if err := r.Parse(fs, args); err != nil {
+		return err
+	}
+	if *quick {
+		r.rounds = 5
+	}
+	if r.rounds < 1 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
+		return errors.New("use at least 1 round, and 1 to 1,000,000,000 records")
+	}
+	r.Title = "Start and join"
+	r.Note("The time is from opening a node until it is ready and holds everything. Its files are in the page " +
+		"cache, and its peer shares the processors. Merging alone puts as many records into an empty set, in one " +
+		"goroutine. The peak is how far the resident memory of the process rose meanwhile.")
+	for _, n := range sizes {
+		if err := fixture.With(*dir, func(f *fixture.Fixture) error { return r.measure(ctx, f, n) }); err != nil {
+			return fmt.Errorf("%d records: %w", n, err)
+		}
+	}
+	return nil
+}
+
+func (r *run) measure(ctx context.Context, f *fixture.Fixture, n int) error {
+	own := filepath.Join(f.Dir, "own")
+	peer, err := prepare(ctx, f, own, n)
+	if err != nil {
+		return err
+	}
+	size := strconv.Itoa(n)
+	if n%1_000_000 == 0 {
+		size = fmt.Sprint(n/1_000_000, "M")
+	}
+	g := report.Grid{Title: report.Number(float64(n)) + " live revocations", Prefix: "*."}
+	g.Bars = report.Axis{Label: "Until ready", Unit: "s"}
+	g.Columns = []report.Label{
+		{"s", "s"}, {"times merging", "ratio.merge"}, {"CPU s", "cpu_s"},
+		{"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}, {"times the set", "peak.ratio.set"},
+	}
+	var steps report.Steps
+	add := func(name, figure string, o order) {
+		o.Records, o.Temp = n, f.Dir
+		g.Row(name, figure+size)
+		steps.Add(name, func() error { return r.sample(ctx, figure+size, o) })
+	}
+	add("Rescind, from its disk", "start.disk.", order{DataDir: own})
+	add("Rescind, a new member", "join.", order{Seed: peer.GossipAddr()})
+	add("Rescind, a new follower", "join.follower.", order{Parent: peer.FollowAddr()})
+	add("merging alone", "start.merge.", order{})
+	err = steps.Rounds(r.rounds).Run(ctx)
+	for _, row := range g.Rows {
+		r.Ratio(row[1]+".ratio.merge", row[1]+".s", "start.merge."+size+".s", report.Lower)
+		r.Ratio(row[1]+".peak.ratio.set", row[1]+".peak_mb", row[1]+".set_mb", report.Lower)
+	}
+	r.Grid(g)
+	return err
+}
+
+// prepare leaves n revocations in dir, and returns a peer that has started from a copy.
+func prepare(ctx context.Context, f *fixture.Fixture, dir string, n int) (*cluster.Node, error) {
+	fmt.Fprintf(os.Stderr, "revoking %d tokens\n", n)
+	err := fixture.With(f.Dir, func(f *fixture.Fixture) error {
+		node, err := f.Node(ctx, order{Records: n, DataDir: dir}.configure)
+		if err != nil {
+			return err
+		}
+		now := time.Now()
+		return pace.Each(ctx, 1024, n, func(i int) error {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: apitoken.Issuer, ID: strconv.Itoa(i)}
+			_, err := node.Revoke(ctx, rescind.Revocation{Key: key, ExpiresAt: expiry(now, i, n)}, rescind.AckLocal)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := os.CopyFS(dir+"-copy", os.DirFS(dir)); err != nil {
+		return nil, err
+	}
+	return f.Node(ctx, func(cfg *cluster.Config) {
+		cfg.DataDir, cfg.MaxRevocations, cfg.JoinTimeout = dir+"-copy", 2*n, time.Millisecond
+		cfg.Gossip, cfg.Followers = &cluster.Gossip{Bind: "127.0.0.1:0"}, &cluster.Followers{Listen: "127.0.0.1:0"}
+	})
+}
+
+// expiry spreads n revocations over a day, as if they had been made over one.
+func expiry(now time.Time, i, n int) time.Time {
+	return now.Add(apitoken.Lifetime + 24*time.Hour/time.Duration(n)*time.Duration(i))
+}
+
+// sample has a process carry out the order, and enters its figures as one round.
+func (r *run) sample(ctx context.Context, name string, o order) error {
+	if r.profiles != "" {
+		o.Profile = filepath.Join(r.profiles, name+".pprof")
+	}
+	text, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	var out bytes.Buffer
+	cmd := fixture.Self("start-node", string(text))
+	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })() // it may have ended
+	if err := cmd.Wait(); err != nil {
+		return err
+	}
+	var figures map[string]float64
+	err = json.Unmarshal(out.Bytes(), &figures)
+	for figure, value := range figures {
+		r.Sample(name+"."+figure, value)
+	}
+	return err
+}
