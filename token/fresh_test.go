@@ -109,13 +109,13 @@ func TestPlainCheckerCannotBeFresh(t *testing.T) {
 }
 
 // TestPlainRequestsPayNothing: without the headers a request allocates no more
-// than Verify and the context that carries its answer.
+// than its answer and the context that carries that.
 func TestPlainRequestsPayNothing(t *testing.T) {
 	v := newVerifier(t, nil, func(cfg *VerifierConfig) { cfg.Checker = &tracker{verdict: rescind.Valid} }, hsIssuer())
 	raw := signHS(hsHeader, payload(`"jti":"id"`))
 	plain := testing.AllocsPerRun(1000, func() { v.Verify(raw) })
 	fresh := testing.AllocsPerRun(1000, func() { v.VerifyFresh(t.Context(), raw, Freshness{}.Tighten(nil, nil)) })
-	if fresh > plain {
+	if fresh > 1 || plain > 0 && testing.CoverMode() == "" { // counters keep Verify from being inlined
 		t.Errorf("%v allocations; Verify has %v", fresh, plain)
 	}
 }

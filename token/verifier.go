@@ -159,9 +159,10 @@ func (v *Verifier) Close() {
 // Verify returns what raw, an access token, says if it may be used right now:
 // form, signature, issuer, type, audience, times and revocation are in order.
 // Otherwise the error is an *Error and matches one of the sentinels. It does no
-// I/O, and does not keep raw, which may lie in a buffer that is used again.
+// I/O, and does not keep raw, which may lie in a buffer that is used again. For a token that it
+// has seen before it allocates only the result, and nothing if the caller does not keep that.
 func (v *Verifier) Verify(raw string) (*Verified, error) {
-	return v.verify(raw, rules{})
+	return v.verifyInto(new(Verified), raw, rules{}) // inlined, so that it can be on the caller's stack
 }
 
 // Inspection says what VerifyIgnoringRevocation lets pass.
@@ -251,6 +252,10 @@ type rules struct {
 }
 
 func (v *Verifier) verify(raw string, r rules) (*Verified, error) {
+	return v.verifyInto(new(Verified), raw, r)
+}
+
+func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verified, error) {
 	a := v.cache.get(raw)
 	if a == nil {
 		var err error
@@ -273,10 +278,10 @@ func (v *Verifier) verify(raw string, r rules) (*Verified, error) {
 	if err := v.checkStanding(a, r, rescind.MillisOf(now)); err != nil {
 		return nil, err
 	}
-	verified := a.Verified
+	*verified = a.Verified
 	verified.Token.ExpiresAt = a.expiry(r)
 	verified.at, verified.leeway = now, v.config.Leeway
-	return &verified, nil
+	return verified, nil
 }
 
 // checkStanding asks the Checker and the issuer's status list. What one of them
