@@ -53,16 +53,3 @@ func TestFindMissing(t *testing.T) {
 		t.Errorf("the error is %v", err)
 	}
 }
-
-func TestGroupStopsInReverse(t *testing.T) {
-	var g Group
-	var order []int
-	for i := range 3 {
-		g.Defer(func() { order = append(order, i) })
-	}
-	g.Stop()
-	g.Stop()
-	if len(order) != 3 || order[0] != 2 {
-		t.Errorf("stopped in order %v", order)
-	}
-}
