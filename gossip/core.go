@@ -130,6 +130,7 @@ type Core struct {
 
 	synced     bool
 	founded    bool          // by the caller's word, see Found
+	wentBack   bool          // a member has said that it holds more of our past than the folder does
 	wasEchoed  bool          // a member has answered a heartbeat of this epoch
 	unaware    []*peer       // who stayed when the last member that counted this node left; until the next echo
 	met        bool          // another member was heard since the start

@@ -242,6 +242,12 @@ func (p *peer) countViews(b *Heartbeat) {
 // committed, and which of our heartbeats it had received when it sent its own.
 func (c *Core) stepEcho(now time.Duration, p *peer, v View, b *Heartbeat) {
 	p.ofUs = c.pastIn(v)
+	if c.named == nil && !c.synced && !c.wentBack && c.previous.Before(p.ofUs) {
+		// Members that are restarted no longer know where our last epoch ended, and would vouch for
+		// this node without the rest. They still hold it, so a comparison finds it.
+		c.wentBack = true
+		c.distrust(now)
+	}
 	if v.At.Epoch != c.cfg.Epoch || v.Echo == 0 || v.Echo > c.heartbeats || v.Echo+uint64(len(c.sentAt)) <= c.heartbeats {
 		return
 	}
