@@ -131,3 +131,14 @@ func TestProofsOfAnotherKindStartAnew(t *testing.T) {
 		t.Errorf("it claims to be %v behind (%v)", bound, err)
 	}
 }
+
+// In whichever order parents speak of a member's epochs, the vector holds what each has said.
+func TestVectorHoldsWhatItIsTold(t *testing.T) {
+	ended := Vector{{Origin: 1, At: gossip.Position{Epoch: 2, Seq: 10}, Based: true}}
+	begun := Vector{{Origin: 1, At: gossip.Position{Epoch: 3}, Past: gossip.Position{Epoch: 2, Seq: 8}}}
+	for _, v := range []Vector{ended.join(begun), begun.join(ended)} {
+		if !v.Holds(ended) || !v.Holds(begun) {
+			t.Errorf("%v", v)
+		}
+	}
+}

@@ -443,6 +443,16 @@ func TestSimulation(t *testing.T) {
 	t.Logf("%d revocations were spoken of by claims", claims.Load())
 }
 
+// TestSeedsThatOnceFailed: a member was ready without what its folder had lost, because the one that
+// vouched for it had been restarted; and a relay's vector said less than it held (33163).
+func TestSeedsThatOnceFailed(t *testing.T) {
+	for _, seed := range []uint64{29499, 33163, 36606, 39359, 55989} {
+		if err := newWorld(seed, noMistake).run(); err != nil {
+			t.Errorf("seed %d: %v", seed, err)
+		}
+	}
+}
+
 // TestSimulationFindsMistakes keeps the simulation able to fail.
 func TestSimulationFindsMistakes(t *testing.T) {
 	for _, plant := range []mistake{

@@ -55,6 +55,10 @@ func (v Vector) join(news []gossip.Held) Vector {
 func joinHeld(old, h gossip.Held) gossip.Held {
 	switch {
 	case h.At.Epoch < old.At.Epoch:
+		// To leave h out is not the safe side: a relay would let a child go on that lacks it.
+		if !old.Covers(pastOf(h)) {
+			old.Past = pastOf(h)
+		}
 		return old
 	case h.At.Epoch == old.At.Epoch:
 		h.At.Seq = max(h.At.Seq, old.At.Seq)
@@ -63,11 +67,16 @@ func joinHeld(old, h gossip.Held) gossip.Held {
 	case h.Based && h.Past == (gossip.Position{}):
 		return h // all that came before, wherever it ended
 	}
-	h.Past = later(h.Past, old.Past)
-	if old.Based {
-		h.Past = later(h.Past, old.At)
-	}
+	h.Past = later(h.Past, pastOf(old))
 	return h
+}
+
+// pastOf returns what h is worth once a later epoch has begun.
+func pastOf(h gossip.Held) gossip.Position {
+	if h.Based {
+		return later(h.Past, h.At)
+	}
+	return h.Past
 }
 
 func later(p, q gossip.Position) gossip.Position {
