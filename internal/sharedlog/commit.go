@@ -141,19 +141,28 @@ func (l *Log) split(records []rescind.Record) (parts []part) {
 	return parts
 }
 
-// persist publishes p until the stream has it. Attempts under one ID are one
-// message to the stream, which keeps it once.
+// persist publishes p until the stream has it under a key that is not retired. Attempts
+// under one ID are one message to the stream, which keeps it once.
 func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() error) error {
 	e := entry{origin: l.identity.Origin, at: cmp.Or(p.at, store.Position{Epoch: l.identity.Epoch}), number: p.number, records: p.records}
-	m := &nats.Msg{Subject: s.bucketSubject(p.bucket), Data: l.cfg.Keys[l.cfg.Current].Seal(e.append(nil))}
-	id := newID()
+	m := &nats.Msg{Subject: s.bucketSubject(p.bucket)}
+	key, id := -1, ""
 	return l.persuade(ctx, allowed, func(ctx context.Context) error {
+		if now := l.sealingKey(); now != key {
+			key, id, m.Data = now, newID(), l.cfg.Keys[now].Seal(e.append(nil))
+		}
 		if err := l.room(ctx, s, len(m.Data)); err != nil {
 			return err
 		}
 		age, _ := l.history.state()
+		if err := allowed(); err != nil {
+			return err // a loss was noticed meanwhile; from here on, the age tells
+		}
 		m.Header = nil // the client adds to it
-		_, err := l.send(ctx, s, m, jetstream.WithMsgID(id))
+		seq, err := l.send(ctx, s, m, jetstream.WithMsgID(id))
+		if err == nil {
+			err = l.checkNotRetired(ctx, s, key, seq)
+		}
 		switch {
 		case errors.Is(err, errDuplicate):
 			l.counters.duplicates.Add(1)

@@ -49,6 +49,9 @@ func (l *Log) compareCounts(ctx context.Context) {
 		if err := l.compareOnce(ctx, s); err != nil && ctx.Err() == nil {
 			l.log.Debug("could not compare the counts of the stream of revocations", "error", err)
 		}
+		if err := l.keepNotice(ctx, s); err != nil && ctx.Err() == nil {
+			l.log.Debug("could not check the notice of retired keys", "error", err)
+		}
 		if s.rollup.Load() {
 			l.forbidRollup(ctx, s)
 		}

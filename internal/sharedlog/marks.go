@@ -66,7 +66,7 @@ func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.written.forget(l.reader.lapsing())
 	m.written = l.written.tallies()
 	l.writing.Unlock()
-	return l.cfg.Keys[l.cfg.Current].Seal(m.append(nil))
+	return l.cfg.Keys[l.sealingKey()].Seal(m.append(nil))
 }
 
 // removeMarks removes the marks of a subject from before message seq. Where it

@@ -36,8 +36,9 @@ const (
 
 // reader is how far the stream has been read, and what that has shown.
 type reader struct {
-	next    uint64       // the first number in the stream that has not been read
-	retired atomic.Int64 // how many keys are retired at that place
+	next    uint64        // the first number in the stream that has not been read
+	taken   atomic.Uint64 // the last number that has had its effect
+	retired retirement
 
 	mu         sync.Mutex                // guards the fields below
 	positions  map[uint64]store.Position // of the origins whose last mark agrees with what was read
@@ -70,7 +71,8 @@ func (r *reader) reset(recovering bool) {
 	defer r.mu.Unlock()
 	r.recovering = recovering
 	r.next = 1
-	r.retired.Store(0)
+	r.taken.Store(0)
+	r.retired.last.Store(nil)
 	r.positions, r.origins, r.seen = map[uint64]store.Position{}, map[uint64]*origin{}, map[uint64]uint64{}
 	r.claim, r.claimAt, r.earlier = 0, 0, 0
 }
@@ -257,6 +259,9 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 	if err != nil {
 		return nil, fmt.Errorf("read the stream %s: %w", l.cfg.Stream, err)
 	}
+	if err := l.giveNotice(ctx, l.stream.Load()); err != nil {
+		l.log.Warn("could not write the notice of retired keys; it is tried again with each mark", "error", err)
+	}
 	l.trouble.set(&l.trouble.rest, nil)
 	return nil, nil
 }
@@ -391,13 +396,14 @@ func (l *Log) read(ctx context.Context, s *stream, handle func(seq uint64, e ent
 
 // take takes one message.
 func (l *Log) take(s *stream, m jetstream.Msg, seq uint64, at rescind.Millis, handle func(uint64, entry) bool, held func()) (more bool) {
+	defer l.reader.taken.Store(seq)
 	l.reader.stamped(at)
 	kind := strings.TrimPrefix(m.Subject(), s.prefix)
 	if text, records := strings.CutPrefix(kind, "r."); records {
 		return l.takeRecords(m, text, seq, handle)
 	}
 	if kind == noticeSubject {
-		l.takeNotice(s, m)
+		l.takeNotice(s, m, seq)
 		return handle(seq, entry{})
 	}
 	mark, err := l.markIn(s, m)

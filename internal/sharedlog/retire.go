@@ -4,9 +4,14 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"rescind/internal/retry"
 )
 
 // The stream outlives the cluster's keys. What was written under a key before it was retired
@@ -21,6 +26,43 @@ var errRetired = errors.New("it is encrypted with a key that was retired before 
 
 func (s *stream) notice() []byte { return appendNumbers([]byte("older keys are retired"), s.id) }
 
+// retirement is what notices have told this node.
+type retirement struct {
+	// last is the last notice before the reader's place, or nil.
+	last atomic.Pointer[readNotice]
+
+	// since holds, for each retired key, when the server got the first notice of that. It outlasts a
+	// reset of the reader, because the stream may have lost the notice. It is a time because a
+	// stream that comes back older gives its numbers again. Only the reader uses it.
+	since []time.Time
+	keys  atomic.Int64 // len(since), for writers
+}
+
+type readNotice struct {
+	key    int // that sealed it
+	seq    uint64
+	sealed []byte
+}
+
+// refuses reports whether key was retired when m, the reader's next message, was written.
+func (r *retirement) refuses(key int, m jetstream.Msg) bool {
+	if key >= len(r.since) {
+		return false
+	}
+	if last := r.last.Load(); last != nil && key < last.key {
+		return true
+	}
+	return stampOf(m).After(r.since[key])
+}
+
+func stampOf(m jetstream.Msg) time.Time {
+	meta, _ := m.Metadata() // read takes no message without
+	return meta.Timestamp
+}
+
+// sealingKey returns which of Config.Keys seals: the current one, unless others have retired it.
+func (l *Log) sealingKey() int { return max(l.cfg.Current, int(l.reader.retired.keys.Load())) }
+
 // unseal opens the next message of the stream, and returns which of Config.Keys did.
 func (l *Log) unseal(m jetstream.Msg) (plain []byte, key int, err error) {
 	for key = len(l.cfg.Keys) - 1; key >= 0; key-- {
@@ -28,30 +70,85 @@ func (l *Log) unseal(m jetstream.Msg) (plain []byte, key int, err error) {
 			break
 		}
 	}
-	if err == nil && int64(key) < l.reader.retired.Load() {
+	if err == nil && l.reader.retired.refuses(key, m) {
 		return nil, key, errRetired
 	}
 	return plain, key, err
 }
 
 // takeNotice takes a message in the subject of notices.
-func (l *Log) takeNotice(s *stream, m jetstream.Msg) {
-	switch plain, key, err := l.unseal(m); {
-	case err != nil:
-		l.skip(m, err)
-	case !bytes.Equal(plain, s.notice()):
-		l.skip(m, errMoved)
-	default:
-		l.reader.retired.Store(int64(key))
+func (l *Log) takeNotice(s *stream, m jetstream.Msg, seq uint64) {
+	plain, key, err := l.unseal(m)
+	if err == nil && !bytes.Equal(plain, s.notice()) {
+		err = errMoved
 	}
+	if err != nil {
+		l.skip(m, err)
+		return
+	}
+	if key > l.sealingKey() {
+		l.log.Error("another node has retired the cluster key that this one uses; it writes to the stream of " +
+			"revocations with the new key from now on. Restart it with the latest cluster.key")
+	}
+	r := &l.reader.retired
+	for len(r.since) < key {
+		r.since = append(r.since, stampOf(m))
+	}
+	r.last.Store(&readNotice{key, seq, m.Data()})
+	r.keys.Store(int64(len(r.since)))
+}
+
+// checkNotRetired returns nil if no notice makes others skip message seq, which this node has sealed
+// with key. That costs a request, but only while the node has a newer key that it does not use yet.
+func (l *Log) checkNotRetired(ctx context.Context, s *stream, key int, seq uint64) error {
+	if key == len(l.cfg.Keys)-1 {
+		return nil
+	}
+	if _, lost := l.history.state(); lost != nil {
+		return nil // the reader itself is writing back, and then reads what has arrived
+	}
+	ctx, cancel := l.attempt(ctx, "STREAM.MSG.GET")
+	defer cancel()
+	last, err := s.GetLastMsgForSubject(ctx, s.prefix+noticeSubject)
+	if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) {
+		return fmt.Errorf("ask for notices of retired keys: %w", l.cause(ctx, err))
+	}
+	// The last one may be junk that hides a real one, so the reader has to judge.
+	for err == nil && l.reader.taken.Load() < min(seq, last.Sequence) {
+		if !retry.Pause(ctx, retryPause) {
+			return fmt.Errorf("read the notices of retired keys: %w", context.Cause(ctx))
+		}
+	}
+	if key < l.sealingKey() {
+		return errRetired
+	}
+	return nil
 }
 
 // giveNotice writes the notice unless it has been read. Several do no harm.
 func (l *Log) giveNotice(ctx context.Context, s *stream) error {
-	if l.reader.retired.Load() >= int64(l.cfg.Retired) {
+	key := max(l.cfg.Retired, int(l.reader.retired.keys.Load()))
+	if last := l.reader.retired.last.Load(); key == 0 || last != nil && last.key >= key {
 		return nil
 	}
-	sealed := l.cfg.Keys[l.cfg.Retired].Seal(s.notice())
-	_, err := l.send(ctx, s, &nats.Msg{Subject: s.prefix + noticeSubject, Data: sealed})
+	return l.writeNotice(ctx, s, key)
+}
+
+// keepNotice writes the last notice again if it has left the stream.
+func (l *Log) keepNotice(ctx context.Context, s *stream) error {
+	last := l.reader.retired.last.Load()
+	if last == nil {
+		return nil
+	}
+	if err := l.holds(ctx, s, last.seq, s.prefix+noticeSubject, last.sealed); !errors.Is(err, errDuplicate) {
+		return err
+	}
+	l.log.Error("the notice of retired keys has left the stream of revocations and is written again; "+
+		"nodes that start will accept what those keys have written until now", "stream", l.cfg.Stream)
+	return l.writeNotice(ctx, s, last.key)
+}
+
+func (l *Log) writeNotice(ctx context.Context, s *stream, key int) error {
+	_, err := l.send(ctx, s, &nats.Msg{Subject: s.prefix + noticeSubject, Data: l.cfg.Keys[key].Seal(s.notice())})
 	return err
 }

@@ -71,7 +71,8 @@ type Config struct {
 	// KeyCheck is that of store.Options.
 	KeyCheck [16]byte
 
-	// Keys are all that the cluster has had, oldest first; one is required. Keys[Current] seals.
+	// Keys are all that the cluster has had, oldest first; one is required. Keys[Current] seals,
+	// or the next one once another node has retired it.
 	// The first Retired of them open only what was written before they were retired.
 	Keys             []Sealer
 	Current, Retired int
