@@ -3,7 +3,9 @@ package ssf
 import (
 	"log/slog"
 	"testing"
+	"time"
 
+	"rescind"
 	"rescind/internal/golden"
 )
 
@@ -20,7 +22,11 @@ func TestGoldenOutbox(t *testing.T) {
 		use(tx)
 	}
 	golden.Stored(t, func(t *testing.T, dir string) {
-		with(t, dir, func(tx *Transmitter) { ended(tx, "alice", Origin{Txn: "t1"}) })
+		with(t, dir, func(tx *Transmitter) {
+			alice := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: idp, ID: "alice"}}
+			now := time.Now() // the transmitter has no other clock, so the sample must outlive the project
+			tx.Announce(alice, rescind.Receipt{IssuedBefore: now, ExpiresAt: now.AddDate(100, 0, 0)}, Origin{Txn: "t1"})
+		})
 	}, func(t *testing.T, dir string) {
 		with(t, dir, func(tx *Transmitter) {
 			sets := poll(t, tx, "b", `{"returnImmediately":true}`).Sets

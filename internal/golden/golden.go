@@ -43,7 +43,8 @@ func Wire(t *testing.T, version int, messages [][]byte) {
 }
 
 // Stored calls read, in a subtest each, with a copy of what each release has written, and
-// with what write puts into an empty folder today.
+// with what write puts into an empty folder today. Samples are read for years: read them by a
+// fixed clock, or let nothing in them expire within a century.
 func Stored(t *testing.T, write, read func(t *testing.T, dir string)) {
 	t.Helper()
 	today := t.TempDir()
