@@ -279,8 +279,10 @@ func (c *Core) Step(now time.Duration, m Message) {
 	}
 	switch b := m.Body.(type) {
 	case *Heartbeat:
-		c.stepHeartbeat(now, at, p, b)
-		p.said = &m
+		if b.N > p.heartbeatN { // else it is late or replayed
+			c.stepHeartbeat(now, at, p, b)
+			p.said = &m
+		}
 	case *Leave:
 		p.left, p.stated = true, max(p.stated, b.Head)
 		p.settleHead() // there will be no more

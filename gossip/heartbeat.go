@@ -117,11 +117,8 @@ func (p *peer) view(now time.Duration) View {
 	return v
 }
 
-// stepHeartbeat takes p's heartbeat in its current epoch. By its date it counts as of at.
+// stepHeartbeat takes p's newest heartbeat in its current epoch. By its date it counts as of at.
 func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
-	if b.N <= p.heartbeatN {
-		return // late or replayed
-	}
 	sent, echoed := c.echoed(b)
 	if echoed {
 		at, c.met, c.answered = max(at, sent), true, true

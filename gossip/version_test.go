@@ -88,3 +88,14 @@ func TestVersionIsNegotiatedPerPeer(t *testing.T) {
 		}
 	}
 }
+
+// TestReplayedHeartbeatIsNotTheLastWord: the last one is handed on, and decides the version.
+func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
+	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
+	for _, n := range []uint64{1, 2, 1} {
+		c.Step(0, Message{From: 2, Epoch: 1, Body: &Heartbeat{N: n, Name: "n2", Newest: version}})
+	}
+	if n := c.peers[2].said.Body.(*Heartbeat).N; n != 2 {
+		t.Errorf("heartbeat %d is kept, want 2", n)
+	}
+}
