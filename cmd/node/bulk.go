@@ -59,11 +59,18 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 		}
 		switch {
 		case v.Line == 0:
-			v.Accepted, v.Failed, unconfirmed = v.Accepted+pending, v.Failed-pending, unconfirmed+pending
-			fmt.Fprintf(e.stderr, "%d lines, %d revoked, %d failed\n", v.Lines, v.Accepted, v.Failed)
+			v.Failed -= pending
+			fmt.Fprintf(e.stderr, "%d lines, %d revoked, %d failed", v.Lines, v.Accepted, v.Failed)
+			if pending > 0 {
+				fmt.Fprintf(e.stderr, ", %d pending", pending)
+			}
+			fmt.Fprintln(e.stderr)
 			switch {
 			case !v.Done || v.Failed > 0:
 				return fmt.Errorf("%d lines failed", v.Failed)
+			case pending > 0:
+				return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of them; they are lost if "+
+					"the follower stops before it reaches one. Sending the file again is harmless", pending)}
 			case unconfirmed > 0:
 				return &exitError{
 					exitUnconfirmed,

@@ -112,5 +112,8 @@ func TestRevokeAtAFollowerWithoutMembers(t *testing.T) {
 		if code := run(t.Context(), env{args, in, &out, &out}); code != exitUnconfirmed {
 			t.Errorf("%s: exit code %d, %s", what, code, out.String())
 		}
+		if what == "--file -" && !strings.Contains(out.String(), "0 revoked, 0 failed, 1 pending") {
+			t.Errorf("what is pending is not counted apart: %s", out.String())
+		}
 	}
 }

@@ -48,6 +48,7 @@ type revokeView struct {
 	Issuer, ID, Ack string // as they were typed
 	Acks            []string
 	Reason, Failure string
+	Unconfirmed     string // why Config.Revoke has failed; a Failure comes before it is called
 	Receipt         *Revoked
 	Slowest         float64 // in seconds, for the bars
 }
@@ -101,7 +102,9 @@ func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
 	done, err := d.cfg.Revoke(r, o.Name, p)
 	if err != nil {
 		f.Issuer, f.ID, f.Reason = p.Revocation.Issuer, p.Revocation.ID, p.Reason
-		d.refuse(w, o, f, err)
+		view := d.revokeView(o, f)
+		view.Unconfirmed = err.Error() // a node applies a revocation before it makes it durable
+		write(w, http.StatusUnprocessableEntity, "revoke.html", view)
 		return
 	}
 	view := d.revokeView(o, f)

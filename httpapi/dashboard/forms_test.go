@@ -1,0 +1,31 @@
+package dashboard
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+)
+
+// TestFailedRevocationMayBeInForce: only a request that has not reached the node, such as the
+// second with one ticket, is said to have revoked nothing.
+func TestFailedRevocationMayBeInForce(t *testing.T) {
+	d := newDashboard(t, newFakeNode(), t.Context())
+	d.cfg.Revoke = func(*http.Request, string, Plan) (Revoked, error) { return Revoked{}, rescind.ErrPending }
+	session := d.sessions.open(operator("o"), time.Now())
+	r := httptest.NewRequest("POST", "/", nil)
+	r.AddCookie(&http.Cookie{Name: cookie(r).Name, Value: session})
+	r.PostForm = url.Values{"plan": {d.sessions.propose(session, Plan{}, time.Now())}}
+	for _, reached := range []bool{true, false} {
+		w := httptest.NewRecorder()
+		d.revoke(w, r, operator("o"))
+		page := w.Body.String()
+		if strings.Contains(page, "may enforce it") != reached || strings.Contains(page, "revoked nothing") == reached {
+			t.Errorf("the node was reached: %t, and the page says %s", reached, page)
+		}
+	}
+}
