@@ -40,6 +40,11 @@ func (c Config) sealers(purpose string) (all []sharedlog.Sealer, err error) {
 	return all, nil
 }
 
+func (c Config) keyStatus() KeyStatus {
+	r := c.ring()
+	return KeyStatus{Change: len(r.Secrets) - 1, Step: r.Taken()}
+}
+
 // logKey says which step of a change of the key this node has taken.
 func (n *Node) logKey() {
 	if r := n.cfg.ring(); len(r.Accepted()) > 1 {

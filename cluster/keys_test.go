@@ -118,6 +118,14 @@ func changed(key []byte, steps int) []byte {
 	return key
 }
 
+func TestKeyStatus(t *testing.T) {
+	for steps, want := range []KeyStatus{{}, {1, "add"}, {1, "use"}, {1, "retire"}, {2, "add"}} {
+		if got := (Config{Key: changed(transportKeys(1)[0], steps)}).keyStatus(); got != want {
+			t.Errorf("after %d steps: %+v, want %+v", steps, got, want)
+		}
+	}
+}
+
 // TestChangedKeyShutsOutTheOldOne: revocations and consumed tokens stay, and the old key is not
 // heard, and neither reads a backup nor makes one that is restored unasked.
 func TestChangedKeyShutsOutTheOldOne(t *testing.T) {

@@ -23,6 +23,8 @@ type Status struct {
 
 	Uptime time.Duration
 
+	Key KeyStatus // zero on a follower, and until the cluster key is first changed
+
 	Ready   bool
 	Reasons []Reason // why not ready, or what else an operator should know
 
@@ -57,6 +59,12 @@ type Status struct {
 
 	Followers *FollowStats // that follow this node; nil: none may
 	Follows   *Following   // set on a follower; nil on a member
+}
+
+// KeyStatus says how far a member has got with changing the cluster key.
+type KeyStatus struct {
+	Change int    // counts the changes, from 1
+	Step   string // the last one taken in that change: "add", "use" or "retire"
 }
 
 // FilterStats is the memory of the set, and what its Bloom filter measures of itself.

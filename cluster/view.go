@@ -274,7 +274,7 @@ func (n *Node) held() map[rescind.Scope]int {
 func (n *Node) Status() Status {
 	id := n.store.Identity()
 	s := Status{
-		Cluster: n.cfg.Cluster, Name: n.cfg.Name,
+		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Key: n.cfg.keyStatus(),
 		Origin: gossip.Origin(id.Origin).String(), Epoch: id.Epoch,
 		Uptime:    steady() - n.started,
 		Ready:     n.ready.Load() && !n.clockOff.Load(),

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -30,8 +32,9 @@ func keysClusterCommand() *cobra.Command {
 		cmd := &cobra.Command{Use: step.name, Short: step.short, Args: cobra.NoArgs}
 		cmd.Long = step.short + ".\n" + step.then
 		dir := keysDir(cmd)
+		name := keysClusterName(cmd)
 		cmd.RunE = action(func(_ context.Context, e env) error {
-			if err := changeClusterKey(e, *dir, step.name); err != nil {
+			if err := changeClusterKey(e, *dir, *name, step.name); err != nil {
 				return err
 			}
 			fmt.Fprintln(e.stderr, step.then)
@@ -44,7 +47,7 @@ func keysClusterCommand() *cobra.Command {
 
 // changeClusterKey takes one step in the files of dir. It writes cluster.key last, so that a
 // step that has failed can be repeated.
-func changeClusterKey(e env, dir, step string) error {
+func changeClusterKey(e env, dir, clusterName, step string) error {
 	path := filepath.Join(dir, "cluster.key")
 	key, err := cluster.LoadKey(path)
 	if err != nil {
@@ -57,34 +60,42 @@ func changeClusterKey(e env, dir, step string) error {
 	if ring, err = ring.Step(); err != nil {
 		return err
 	}
+	feed := stream.DeriveKeys(ring.Text(), clusterName)
+	renewed := map[string]string{} // by path; nothing is written unless all files fit
 	for _, name := range []string{"follower.key", "relay.key"} {
-		if err := renewFeedKey(e, filepath.Join(dir, name), stream.DeriveKeys(ring.Text(), "rescind")); err != nil {
+		file := filepath.Join(dir, name)
+		if text, err := renewFeedKey(file, feed); err == nil {
+			renewed[file] = text
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+	}
+	for _, file := range slices.Sorted(maps.Keys(renewed)) {
+		if err := replaceKeyFile(e, file, []byte(renewed[file]+"\n")); err != nil {
 			return err
 		}
 	}
 	return replaceKeyFile(e, path, ring.Text())
 }
 
-// renewFeedKey replaces the key of a follower or a relay, if there is one of the same cluster at path.
-func renewFeedKey(e env, path string, renewed stream.Keys) error {
+// renewFeedKey returns what replaces the key of a follower or a relay at path.
+func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 	text, err := os.ReadFile(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return fmt.Errorf("read the key of followers: %w", err)
+	if err != nil {
+		return "", fmt.Errorf("read the key of followers: %w", err)
 	}
 	switch old, err := stream.ParseKeys(string(text)); {
 	case err != nil || old.Digests != renewed.Digests:
-		fmt.Fprintf(e.stderr, "kept  %s: make it again with 'rescind keys follower --cluster-name NAME'\n", path)
-		return nil
+		return "", usage("%s is not a key of this cluster: give its cluster.name with --cluster-name, "+
+			"or remove the file if no node uses it", path)
 	case old.CanListen():
-		return replaceKeyFile(e, path, []byte(renewed.RelayText()+"\n"))
+		return renewed.RelayText(), nil
 	}
-	return replaceKeyFile(e, path, []byte(renewed.FollowerText()+"\n"))
+	return renewed.FollowerText(), nil
 }
 
 func replaceKeyFile(e env, path string, content []byte) error {
-	if _, err := atomicfile.Write(path, 0o600, bytes.NewReader(content)); err != nil {
+	if _, err := atomicfile.Update(path, 0o600, bytes.NewReader(content)); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	fmt.Fprintf(e.stderr, "wrote %s\n", path)

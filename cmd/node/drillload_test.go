@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"rescind/gossip"
 )
 
 // drillLoad logs tokens out and checks tokens at every node, and fails the test on a wrong answer.
@@ -143,9 +145,23 @@ func (l *drillLoad) awaitProgress() {
 	}
 }
 
-// staleness logs the bounds that members have stated since the last call, and returns their 90th
-// percentile: the maximum tells more about how busy the machine is.
-func (l *drillLoad) staleness(phase string) time.Duration {
+// awaitFresh waits until each member has stated, for four heartbeats on end, a bound of at most
+// three. A busy machine only delays that, while heartbeats that are not understood prevent it.
+func (l *drillLoad) awaitFresh() {
+	for i := range drillMembers {
+		since := time.Now()
+		await(l.t, fmt.Sprintf("member %d stays fresh", i), func() bool {
+			if ms := l.view(i).StalenessMS; ms == nil || int64(*ms) > 3*gossip.HeartbeatEvery.Milliseconds() {
+				since = time.Now()
+			}
+			return time.Since(since) > 4*gossip.HeartbeatEvery
+		})
+	}
+}
+
+// logStaleness logs the bounds that members have stated since the last call. They depend too
+// much on how busy the machine is to be compared.
+func (l *drillLoad) logStaleness(phase string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	all := slices.Sorted(slices.Values(l.bounds))
@@ -154,5 +170,4 @@ func (l *drillLoad) staleness(phase string) time.Duration {
 	p90 := all[len(all)*9/10]
 	l.t.Logf("%s: staleness p90 %d ms, at most %d ms, unknown in %d of %d samples",
 		phase, p90.Milliseconds(), all[known-1].Milliseconds(), len(all)-known, len(all))
-	return p90
 }

@@ -241,7 +241,7 @@ the same each time. Its holder can read the digests of what is revoked, and can 
 	}
 	dir := keysDir(cmd)
 	flags := flagsOf(cmd)
-	name := flags.String("cluster-name", "rescind", "cluster.name of the members")
+	name := keysClusterName(cmd)
 	relay := flags.Bool("relay", false, "for nodes that others may follow in turn")
 	cmd.RunE = action(func(_ context.Context, e env) error {
 		keys, err := feedKeys(*dir, *name)
@@ -256,4 +256,8 @@ the same each time. Its holder can read the digests of what is revoked, and can 
 		return err
 	})
 	return cmd
+}
+
+func keysClusterName(cmd *cobra.Command) *string {
+	return flagsOf(cmd).String("cluster-name", "rescind", "cluster.name of the members")
 }

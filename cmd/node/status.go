@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"rescind/cluster"
 	"rescind/internal/readable"
 )
 
@@ -26,6 +27,7 @@ type clusterView struct {
 	UptimeMS               float64  `json:"uptime_ms"`
 	StalenessMS            *float64 `json:"staleness_ms"`
 	Bound                  string
+	Key                    cluster.KeyStatus
 	Quorum                 *quorumView
 	Members                []struct {
 		Name, State string
@@ -182,6 +184,9 @@ func statusTable(w io.Writer, v clusterView) {
 		default:
 			row(c.Name, "down: %s", strings.Join(strings.Fields(c.LastError), " "))
 		}
+	}
+	if v.Key.Change > 0 {
+		row("cluster key", "change %d, step %s", v.Key.Change, v.Key.Step)
 	}
 	if s := v.Settings; s.Digest != "" {
 		row("settings", "%s", s.Digest)

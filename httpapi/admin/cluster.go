@@ -34,9 +34,15 @@ type clusterJSON struct {
 	Comparisons comparisonsJSON `json:"comparisons"`
 	Counters    countersJSON    `json:"counters"`
 	Window      windowJSON      `json:"window"`
+	Key         keyJSON         `json:"key,omitzero"`
 	Settings    *settingsJSON   `json:"settings,omitempty"`
 	Followers   *followersJSON  `json:"followers,omitempty"` // that follow this node
 	Follows     *followingJSON  `json:"follows,omitempty"`   // of a node that is no member
+}
+
+type keyJSON struct {
+	Change int    `json:"change"`
+	Step   string `json:"step"`
 }
 
 type followersJSON struct {
@@ -178,6 +184,7 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		Epoch:       st.Epoch,
 		Version:     e.Version,
 		Settings:    newSettings(e.Settings),
+		Key:         keyJSON(st.Key),
 		UptimeMS:    wire.Millis(st.Uptime),
 		Ready:       st.Ready && !e.Draining(),
 		Draining:    e.Draining(),

@@ -17,6 +17,27 @@ import (
 // Write writes content to path and returns its size. Until it is complete, only its owner
 // can read it, and it has another name in the same folder.
 func Write(path string, mode fs.FileMode, content io.Reader) (size int64, err error) {
+	return write(path, content, func(f *os.File) error { return f.Chmod(mode) })
+}
+
+// Update is like Write, but a file that exists keeps its mode, owner and group, so that a
+// service that could read it still can. It fails if the caller may not give a file to those.
+func Update(path string, mode fs.FileMode, content io.Reader) (size int64, err error) {
+	old, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Write(path, mode, content)
+	} else if err != nil {
+		return 0, err
+	}
+	return write(path, content, func(f *os.File) error {
+		if err := chownLike(f, old); err != nil {
+			return fmt.Errorf("keep the owner and group, which may take root: %w", err)
+		}
+		return f.Chmod(old.Mode().Perm())
+	})
+}
+
+func write(path string, content io.Reader, setAccess func(*os.File) error) (size int64, err error) {
 	dir := filepath.Dir(path)
 	f, err := os.CreateTemp(dir, "."+filepath.Base(path)+"-*") // made with mode 0600
 	if err != nil {
@@ -30,7 +51,7 @@ func Write(path string, mode fs.FileMode, content io.Reader) (size int64, err er
 	if size, err = io.Copy(f, content); err != nil {
 		return 0, errors.Join(err, f.Close())
 	}
-	if err = errors.Join(f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+	if err = errors.Join(setAccess(f), f.Sync(), f.Close()); err != nil {
 		return 0, err
 	}
 	if err = os.Rename(f.Name(), path); err != nil {

@@ -115,6 +115,14 @@ func (r Ring) Due() string {
 	return "add"
 }
 
+// Taken returns the name of the last step, or "" if the key has never been changed.
+func (r Ring) Taken() string {
+	if len(r.Secrets) == 1 {
+		return ""
+	}
+	return map[string]string{"use": "add", "retire": "use", "add": "retire"}[r.Due()]
+}
+
 // Step returns the ring after the step that is due. It fails only if there is no room for a new secret.
 func (r Ring) Step() (Ring, error) {
 	switch due := r.Due(); {

@@ -115,14 +115,14 @@ func parsePrivateKey(m jwks.JWK) (*Key, error) {
 	return k, err
 }
 
-// Save writes the keys, private parts included, to path with mode 0600. The
-// file is replaced as a whole and durably, or left as it was.
+// Save writes the keys, private parts included, to path. A new file has mode 0600; one that
+// exists keeps its mode, owner and group, and is replaced as a whole and durably, or left as it was.
 func (s *KeySet) Save(path string) error {
 	b, err := s.marshal(true)
 	if err != nil {
 		return err
 	}
-	if _, err := atomicfile.Write(path, 0o600, bytes.NewReader(append(b, '\n'))); err != nil {
+	if _, err := atomicfile.Update(path, 0o600, bytes.NewReader(append(b, '\n'))); err != nil {
 		return fmt.Errorf("signing: saving keys: %w", err)
 	}
 	return nil
