@@ -151,10 +151,13 @@ func otherProtocol(f *fixture) (fault, fix func()) {
 
 func rogue(f *fixture) (fault, fix func()) {
 	start, stop := insider(f, 1, forgedLeave)
-	f.rescind("keys", "generate", "--dir", "next")
 	return start, func() {
-		// The rotation comes first here, to show that it locks the rogue out.
-		f.nodes[0].set(object{"cluster.transport-keys-file": "next/cluster.key"})
+		// The key changes before the rogue stops, to show that this locks it out.
+		a := f.nodes[0].stop()
+		for _, step := range []string{"add", "use", "retire"} {
+			f.rescind("keys", "cluster", step, "--dir", ".")
+		}
+		a.start()
 		f.awaitFiring("RescindForeignMessages")
 		stop()
 	}

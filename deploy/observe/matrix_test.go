@@ -56,7 +56,7 @@ var matrix = []drill{
 	{"wrong clock", advice{"RescindClockSkew": "Set its clock right"}, wrongClock},
 	{"half an upgrade", advice{"RescindVersionsMixed": "Finish the"}, halfAnUpgrade},
 	{"other protocol", advice{"RescindOtherProtocol": "one version"}, otherProtocol},
-	{"rogue", advice{"RescindRogueMember": "Stop that node, and rotate"}, rogue},
+	{"rogue", advice{"RescindRogueMember": "change the cluster key"}, rogue},
 	{"flood", advice{"RescindMessagesDropped": "slow down or stop the node that sends"}, flood},
 	{"NATS down", advice{
 		"RescindTransportDown":    "Bring the NATS servers back",
