@@ -8,7 +8,7 @@ import (
 	"rescind/internal/layout"
 )
 
-// A use covers its token for good, is no time, and two of them differ.
+// A use covers its token for good, is not a time, and two of them differ.
 func TestUseCoversItsToken(t *testing.T) {
 	now := rescind.MillisOf(time.Now())
 	digest := layout.MakeDigest(rescind.ScopeJTI, 1, 2)

@@ -99,7 +99,7 @@ func TestCommandsFillTheirPages(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.Contains(html, []byte("<svg")) || bytes.Contains(html, []byte("NaN")) {
-				t.Error("the page has no plot, or one of what is no number")
+				t.Error("the page has no plot, or one of what is not a number")
 			}
 		})
 	}

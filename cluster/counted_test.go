@@ -18,7 +18,7 @@ func TestBackOutOfReach(t *testing.T) {
 		r := newRigWith(t, 2, true, false, func(c *Config) { c.RefuseIsolated = refuse })
 		r.revoke(0, "before", rescind.AckAll)
 		r.revoke(1, "before too", rescind.AckAll)
-		await(t, "the frontier of the other is stored", func() bool { return r.nodes[1].view.Load().durable == 1 })
+		await(t, "the watermark of the other is stored", func() bool { return r.nodes[1].view.Load().durable == 1 })
 		r.stop(1)
 		cfg := r.cfgs[1]
 		cfg.Gossip = &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}}

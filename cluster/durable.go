@@ -15,7 +15,7 @@ import (
 // Commit has returned nil for, Load yields after a kill of every node.
 type durable interface {
 	Identity() store.Identity
-	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Frontier, error)
+	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error)
 	Commit(ctx context.Context, b store.Batch) error
 	Drop(ctx context.Context, now rescind.Millis) error
 	Stats() store.Stats
@@ -44,7 +44,7 @@ type durable interface {
 // because a write that was begun can't be taken back.
 type disk struct{ *store.Store }
 
-func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Frontier, error) {
+func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error) {
 	return d.Store.Load(now, yield)
 }
 

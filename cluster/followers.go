@@ -177,7 +177,7 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	most := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():
-		return &rescind.InvalidError{Field: "scope", Problem: "is none that this member knows; upgrade it"}
+		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
 	case r.ExpiresAt > most:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
@@ -214,7 +214,7 @@ func (f forFollowers) use(ctx context.Context, u *follow.Use) (record rescind.Re
 	case !u.Mode.Valid() || len(u.Digests) == 0 || u.Digests[0].Scope() != rescind.ScopeJTI:
 		return record, &rescind.InvalidError{
 			Field:   "mode",
-			Problem: "or the token's identifier is none that this member knows; upgrade it",
+			Problem: "or the token's identifier is unknown to this member; upgrade it",
 		}
 	case u.Mode == rescind.Strict && n.onetime == nil:
 		return record, rescind.ErrStrictOff

@@ -47,7 +47,7 @@ func (n *Node) run(ctx context.Context) {
 	}
 	lapsed := min(clock.Confirmed, rescind.MillisOf(n.cfg.Now()))
 	loader := n.set.NewLoader(n.watches.Fire) // somebody may watch since before a record was there
-	frontiers, err := n.store.Load(ctx, lapsed, loader.Add)
+	watermarks, err := n.store.Load(ctx, lapsed, loader.Add)
 	loader.Flush()
 	if err != nil {
 		if ctx.Err() == nil {
@@ -60,13 +60,13 @@ func (n *Node) run(ctx context.Context) {
 		n.fail(err)
 		return
 	}
-	members, err := n.membership(frontiers)
+	members, err := n.membership(watermarks)
 	if err != nil {
 		n.fail(err)
 		return
 	}
 	l := &loop{
-		node: n, core: n.newCore(frontiers, notes, clock.Confirmed, members), loaded: steady(), told: states{}, gaps: gaps{},
+		node: n, core: n.newCore(watermarks, notes, clock.Confirmed, members), loaded: steady(), told: states{}, gaps: gaps{},
 	}
 	if n.shared != nil {
 		l.vouchFor()
@@ -88,14 +88,14 @@ func (n *Node) run(ctx context.Context) {
 }
 
 func (n *Node) newCore(
-	frontiers []store.Frontier, notes []store.Note, confirmed rescind.Millis, members *gossip.Membership,
+	watermarks []store.Watermark, notes []store.Note, confirmed rescind.Millis, members *gossip.Membership,
 ) *gossip.Core {
 	id := n.store.Identity()
 	if n.cfg.alone() {
 		id.Key = identity.Key{} // nobody hears its heartbeats, and to sign them is most of its work at rest
 	}
-	known := make(map[gossip.Origin]gossip.Position, len(frontiers))
-	for _, f := range frontiers {
+	known := make(map[gossip.Origin]gossip.Position, len(watermarks))
+	for _, f := range watermarks {
 		known[gossip.Origin(f.Origin)] = gossip.Position(f.Position)
 	}
 	fates := make(map[gossip.Origin]gossip.Note, len(notes))
@@ -110,7 +110,7 @@ func (n *Node) newCore(
 	}
 	return gossip.New(gossip.Config{
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: n.cfg.Name,
-		Previous: gossip.Position(id.Previous), Frontiers: known, Notes: fates, Complete: id.Complete || n.shared != nil,
+		Previous: gossip.Position(id.Previous), Watermarks: known, Notes: fates, Complete: id.Complete || n.shared != nil,
 		Founder:     gossip.Origin(id.Founder),
 		ForgetAfter: n.policy.Load().ForgetAfter, Confirmed: confirmed, Members: members, MaxMembers: n.cfg.MaxMembers,
 	}, steady(), rescind.MillisOf(n.cfg.Now()))
@@ -128,7 +128,7 @@ func (n *Node) writeCommits(ctx context.Context) {
 }
 
 // write commits c. What a slow disk has let grow beyond one batch goes in
-// several; the last one holds the numbers and frontiers that say so.
+// several; the last one holds the numbers and watermarks that say so.
 func (n *Node) write(ctx context.Context, c *gossip.Commit) error {
 	b := n.batch(c)
 	for len(b.Records) > store.MaxBatch {
@@ -149,8 +149,8 @@ func (n *Node) batch(c *gossip.Commit) store.Batch {
 			b.Records[i] = joined.Join(r)
 		}
 	}
-	for o, at := range c.Frontiers {
-		b.Frontiers = append(b.Frontiers, store.Frontier{Origin: uint64(o), Position: store.Position(at)})
+	for o, at := range c.Watermarks {
+		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
 	}
 	for o, m := range c.Notes {
 		b.Notes = append(

@@ -54,7 +54,7 @@ func sorted(names []string) []string {
 
 // membership is what the core starts from where members are named: the setting and
 // what the folder keeps.
-func (n *Node) membership(frontiers []store.Frontier) (*gossip.Membership, error) {
+func (n *Node) membership(watermarks []store.Watermark) (*gossip.Membership, error) {
 	d, ok := n.store.(disk)
 	if !n.named() || !ok {
 		return nil, nil
@@ -66,7 +66,7 @@ func (n *Node) membership(frontiers []store.Frontier) (*gossip.Membership, error
 		return nil, err
 	}
 	if stored == nil {
-		m.Holds = len(frontiers) > 0 || n.set.Len() > 0 || n.store.Identity().Previous.Seq > 0
+		m.Holds = len(watermarks) > 0 || n.set.Len() > 0 || n.store.Identity().Previous.Seq > 0
 		return m, nil
 	}
 	if m.State, err = gossip.DecodeRollState(stored); err != nil {

@@ -11,7 +11,7 @@ import (
 )
 
 // Strict one-time tokens are decided by one store. Where nats.url names two
-// servers that are no cluster, there are two, and each would let a token be used.
+// servers that are not a cluster, there are two, and each would let a token be used.
 // So nodes tell each other which one they ask: its identity travels as a record
 // like any other, under a key that no token has. Records merge by maximum, so
 // whoever finds another identity than that of its own store decides nothing until

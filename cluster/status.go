@@ -45,7 +45,7 @@ type Status struct {
 
 	Transports []TransportStatus
 	Counters   Counters
-	Window     Histogram // propagation window of revocations accepted here, one sample per node and revocation
+	Window     Histogram // propagation delay of revocations accepted here, one sample per node and revocation
 
 	Accepted map[rescind.Scope]uint64 // Counters.Revoked by scope
 	Refused  Refused
@@ -118,9 +118,9 @@ type StoreStats struct {
 type MemberState string
 
 const (
-	MemberAlive  MemberState = "alive"  // heard within a few heartbeats
-	MemberSilent MemberState = "silent" // not heard for a while; it still counts
-	MemberLeft   MemberState = "left"   // left gracefully; it no longer counts
+	MemberAlive       MemberState = "alive"  // heard within a few heartbeats
+	MemberUnreachable MemberState = "silent" // not heard for a while; it still counts
+	MemberLeft        MemberState = "left"   // left gracefully; it no longer counts
 )
 
 // Member is another node as this one sees it.

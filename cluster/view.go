@@ -328,7 +328,7 @@ func (n *Node) storeStats() StoreStats {
 }
 
 func memberOf(m gossip.Member, elapsed time.Duration, durable uint64) Member {
-	state := MemberSilent
+	state := MemberUnreachable
 	switch {
 	case m.Left:
 		state = MemberLeft

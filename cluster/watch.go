@@ -33,7 +33,7 @@ type Event struct {
 	Here   bool
 
 	// Member and State are of EventMember. A member that is no longer listed is
-	// MemberForgotten.
+	// MemberRemoved.
 	Member string
 	State  MemberState
 
@@ -44,8 +44,8 @@ type Event struct {
 	Lost int
 }
 
-// MemberForgotten is a member that is no longer listed: see Config.ForgetAfter.
-const MemberForgotten MemberState = "forgotten"
+// MemberRemoved is a member that is no longer listed: see Config.ForgetAfter.
+const MemberRemoved MemberState = "forgotten"
 
 // Watch returns the events from the moment of the call, until ctx ends or the loop
 // over them is left, or the node is closed or fails, which the last event says. It
@@ -99,7 +99,7 @@ func (s states) tell(h *hub, members []gossip.Member) {
 	for origin, m := range s {
 		if !listed[origin] {
 			delete(s, origin)
-			h.publish(Event{Kind: EventMember, Member: m.Name, State: MemberForgotten})
+			h.publish(Event{Kind: EventMember, Member: m.Name, State: MemberRemoved})
 		}
 	}
 }

@@ -22,7 +22,7 @@ func ExampleSet() {
 	}
 	fmt.Println(set.Revoked(&phone), set.Revoked(&laptop))
 
-	// The same record again, from another node, is no news.
+	// The same record again, from another node, is not news.
 	_, changed := set.Merge(record)
 	fmt.Println(changed, set.Len())
 	// Output:

@@ -127,11 +127,11 @@ type simMember struct {
 }
 
 type simDisk struct {
-	records   map[rescind.Digest]rescind.Record
-	frontiers map[gossip.Origin]gossip.Position
-	notes     map[gossip.Origin]gossip.Note
-	own       gossip.Position
-	complete  bool
+	records    map[rescind.Digest]rescind.Record
+	watermarks map[gossip.Origin]gossip.Position
+	notes      map[gossip.Origin]gossip.Note
+	own        gossip.Position
+	complete   bool
 }
 
 type arriving struct {
@@ -149,7 +149,7 @@ func newWorld(seed uint64, plant mistake) *world {
 	for i := range 3 {
 		m := &simMember{origin: gossip.Origin(i + 1)}
 		m.name = fmt.Sprint("m", i+1)
-		m.disk.records, m.disk.frontiers = map[rescind.Digest]rescind.Record{}, map[gossip.Origin]gossip.Position{}
+		m.disk.records, m.disk.watermarks = map[rescind.Digest]rescind.Record{}, map[gossip.Origin]gossip.Position{}
 		m.disk.notes = map[gossip.Origin]gossip.Note{}
 		w.members, w.all = append(w.members, m), append(w.all, &m.simNode)
 		w.start(m)
@@ -175,7 +175,7 @@ func (w *world) start(m *simMember) {
 	}
 	m.core = gossip.New(gossip.Config{
 		Origin: m.origin, Epoch: m.epoch, Name: m.name, Previous: m.disk.own, Complete: m.disk.complete,
-		Frontiers: maps.Clone(m.disk.frontiers), Notes: maps.Clone(m.disk.notes), ForgetAfter: time.Hour, CompareEvery: 2 * time.Second,
+		Watermarks: maps.Clone(m.disk.watermarks), Notes: maps.Clone(m.disk.notes), ForgetAfter: time.Hour, CompareEvery: 2 * time.Second,
 	}, w.now, w.wall())
 	core := m.core
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: 16 << w.rng.IntN(6), Tell: func() Told {
@@ -227,7 +227,7 @@ func (w *world) stepMember(m *simMember) {
 	}
 	if m.copied == nil && m == w.members[0] && w.happens(5*time.Second) {
 		d := m.disk
-		d.records, d.frontiers, d.notes = maps.Clone(d.records), maps.Clone(d.frontiers), maps.Clone(d.notes)
+		d.records, d.watermarks, d.notes = maps.Clone(d.records), maps.Clone(d.watermarks), maps.Clone(d.notes)
 		m.copied = &d
 	}
 }
@@ -235,7 +235,7 @@ func (w *world) stepMember(m *simMember) {
 // rollBack replaces a member's folder by its older copy, provided that the others have stored all
 // of its stream: what only the lost folder held, nobody can promise.
 func (w *world) rollBack(m *simMember) {
-	lacks := func(o *simMember) bool { return o != m && o.disk.frontiers[m.origin].Before(m.disk.own) }
+	lacks := func(o *simMember) bool { return o != m && o.disk.watermarks[m.origin].Before(m.disk.own) }
 	if m.copied != nil && !slices.ContainsFunc(w.members, lacks) {
 		m.disk, m.copied, m.wentBack = *m.copied, nil, true
 	}
@@ -302,10 +302,10 @@ func (w *world) committed(m *simMember) {
 	for _, r := range m.commit.Records {
 		m.disk.records[r.Digest] = r.Join(m.disk.records[r.Digest])
 	}
-	maps.Copy(m.disk.frontiers, m.commit.Frontiers)
+	maps.Copy(m.disk.watermarks, m.commit.Watermarks)
 	maps.Copy(m.disk.notes, m.commit.Notes)
 	for _, o := range m.commit.Forget {
-		delete(m.disk.frontiers, o)
+		delete(m.disk.watermarks, o)
 	}
 	m.disk.complete = m.disk.complete || m.commit.Complete
 	m.disk.own = gossip.Position{Epoch: m.epoch, Seq: m.commit.Own}

@@ -139,7 +139,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 // TestStreamModel compares stream with a plain set: whatever arrives in
-// whatever order, each record is handed out once, the frontier never passes a
+// whatever order, each record is handed out once, the watermark never passes a
 // hole, and everything up to it is remembered.
 func TestStreamModel(t *testing.T) {
 	for seed := range uint64(300) {
@@ -166,20 +166,20 @@ func TestStreamModel(t *testing.T) {
 			if len(fresh) != 0 {
 				t.Fatalf("seed %d: %d records are handed out twice", seed, len(fresh))
 			}
-			frontier := uint64(0)
-			for seen[frontier+1] {
-				frontier++
+			watermark := uint64(0)
+			for seen[watermark+1] {
+				watermark++
 			}
-			if s.received != frontier {
-				t.Fatalf("seed %d: frontier %d, want %d", seed, s.received, frontier)
+			if s.received != watermark {
+				t.Fatalf("seed %d: watermark %d, want %d", seed, s.received, watermark)
 			}
 			if from, _, missing := s.gap(); missing && seen[from] {
 				t.Fatalf("seed %d: record %d is said to be missing", seed, from)
 			}
-			if frontier > 0 {
-				got, ok := s.slice(1, frontier)
-				if !ok || !reflect.DeepEqual(got, all[:frontier]) {
-					t.Fatalf("seed %d: the log does not hold 1 to %d", seed, frontier)
+			if watermark > 0 {
+				got, ok := s.slice(1, watermark)
+				if !ok || !reflect.DeepEqual(got, all[:watermark]) {
+					t.Fatalf("seed %d: the log does not hold 1 to %d", seed, watermark)
 				}
 			}
 		}

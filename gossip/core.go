@@ -18,7 +18,7 @@ const (
 	retryMost      = 2 * time.Second
 	stateRetry     = time.Second
 	aliveWithin    = 5 * HeartbeatEvery // a member not heard for longer is silent
-	persistView    = time.Second        // frontiers that moved without records of their own
+	persistView    = time.Second        // watermarks that moved without records of their own
 	// gather is how long records of others wait for the disk. Several then share
 	// an fsync, and the disk does not take the processor from news that is still
 	// on its way. Nobody's records are at risk meanwhile: they are acknowledged
@@ -53,11 +53,11 @@ type Config struct {
 	// folder is new.
 	Previous Position
 
-	// Frontiers are those of the last commit, by origins, and Notes what was kept
+	// Watermarks are those of the last commit, by origins, and Notes what was kept
 	// of their members. One without a note was present. That of this origin is
 	// kept where members are named.
-	Frontiers map[Origin]Position
-	Notes     map[Origin]Note
+	Watermarks map[Origin]Position
+	Notes      map[Origin]Note
 
 	// CompareEvery is how long after a comparison that found nothing the next
 	// one begins. 0 means 30 s.
@@ -210,9 +210,9 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 		c.named = newNamed(cfg)
 		c.previous = c.named.entry
 	}
-	for _, o := range slices.Sorted(maps.Keys(cfg.Frontiers)) {
+	for _, o := range slices.Sorted(maps.Keys(cfg.Watermarks)) {
 		if o != cfg.Origin {
-			c.restore(now, o, cfg.Frontiers[o], cfg.Notes[o])
+			c.restore(now, o, cfg.Watermarks[o], cfg.Notes[o])
 		}
 	}
 	return c

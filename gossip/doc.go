@@ -23,12 +23,12 @@
 // a gap; it asks the origin for the missing range, then others that have it,
 // and if nobody remembers it, for the whole state ([StateRequest]).
 //
-// A node's frontier in a stream is the number up to which it holds every
-// record. A frontier only counts when its base is known: a new epoch builds on
+// A node's watermark in a stream is the number up to which it holds every
+// record. A watermark only counts when its base is known: a new epoch builds on
 // everything that the origin held before, so its heartbeat names the end of its
 // previous epoch, and whoever had not followed to that end asks for the state.
-// A donor states its frontiers before it scans its records; the receiver of the
-// whole scan may therefore take these frontiers over.
+// A donor states its watermarks before it scans its records; the receiver of the
+// whole scan may therefore take these watermarks over.
 //
 // What numbers can't tell shows in sums: every half minute a node compares with
 // another one ([Compare]), and each brings the other what it lacks.

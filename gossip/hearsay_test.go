@@ -92,9 +92,9 @@ func TestForgedAcknowledgements(t *testing.T) {
 
 // TestEpochByHearsay: an epoch that others tell of is given up once its origin, in a
 // lower one, answers what this node sent since; also on the disk. A word of its that may be
-// from before is no answer.
+// from before is not an answer.
 func TestEpochByHearsay(t *testing.T) {
-	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Frontiers: map[Origin]Position{3: {1 << 62, 7}}}, 1, 0)
+	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{3: {1 << 62, 7}}}, 1, 0)
 	says := func(now time.Duration, echo uint64) {
 		c.Step(
 			now,
@@ -119,7 +119,7 @@ func TestEpochByHearsay(t *testing.T) {
 		t.Errorf("%d epochs are counted as refused", got)
 	}
 	r := c.Ready(2 * time.Second)
-	if r.Commit == nil || len(r.Commit.Forget) != 1 || len(r.Commit.Frontiers) != 0 {
+	if r.Commit == nil || len(r.Commit.Forget) != 1 || len(r.Commit.Watermarks) != 0 {
 		t.Errorf("the disk goes on saying so: %+v", r.Commit)
 	}
 

@@ -360,7 +360,7 @@ func (c *Core) progressOf(now time.Duration, p *peer) {
 	}
 }
 
-// progress draws the conclusions from frontiers that have moved.
+// progress draws the conclusions from watermarks that have moved.
 func (c *Core) progress(now time.Duration) {
 	for _, p := range c.list {
 		if p.based {
@@ -431,7 +431,7 @@ func (p *peer) lacksBase() bool {
 	return false
 }
 
-// prove settles the echoes whose head the frontier has reached.
+// prove settles the echoes whose head the watermark has reached.
 func (p *peer) prove() {
 	kept := p.pending[:0]
 	for _, e := range p.pending {

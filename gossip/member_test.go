@@ -10,7 +10,7 @@ import (
 // TestNoMemberIsNameless: of a member that is known from the disk and has not said its
 // name, people are told the origin; of one that is known by hearsay only, nothing.
 func TestNoMemberIsNameless(t *testing.T) {
-	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Frontiers: map[Origin]Position{2: {5, 3}}}, 0, 0)
+	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{2: {5, 3}}}, 0, 0)
 	c.Step(0, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []View{{Origin: 4, At: Position{7, 1}, Based: true}}}})
 	names := map[Origin]string{}
 	for _, m := range c.Members(0) {
@@ -29,7 +29,7 @@ func TestRemovedMember(t *testing.T) {
 	const wall = rescind.Millis(1_790_000_000_000)
 	cfg := Config{
 		Origin: 1, Epoch: 9, ForgetAfter: time.Hour,
-		Frontiers: map[Origin]Position{2: {5, 3}}, Notes: map[Origin]Note{2: {Name: "n2", Epoch: 5}},
+		Watermarks: map[Origin]Position{2: {5, 3}}, Notes: map[Origin]Note{2: {Name: "n2", Epoch: 5}},
 	}
 	c, now := New(cfg, 0, wall), time.Minute
 	beat := func(n uint64, sent time.Duration) Message {

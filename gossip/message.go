@@ -143,7 +143,7 @@ type StateRequest struct {
 }
 
 // StateReply answers with the records from Cursor up to before Next, or to the end
-// if Done. Views are the sender's frontiers before
+// if Done. Views are the sender's watermarks before
 // it scanned.
 type StateReply struct {
 	Cursor, Next rescind.Digest

@@ -123,7 +123,7 @@ func newNamed(cfg Config) *named {
 		n.want.Known[n.self] = n.own()
 	}
 	var kept bool
-	if n.entry, kept = cfg.Frontiers[cfg.Origin]; !kept && (n.want.Whole || len(m.State.Names) == 0) {
+	if n.entry, kept = cfg.Watermarks[cfg.Origin]; !kept && (n.want.Whole || len(m.State.Names) == 0) {
 		n.entry = cfg.Previous // of a version that did not keep it, or of a folder from before
 	}
 	n.configure(m.Names)

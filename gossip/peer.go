@@ -17,7 +17,7 @@ type peer struct {
 	name   string
 
 	// based says that everything the origin held before this epoch is held
-	// here, so that received is a frontier. It becomes true when past reaches
+	// here, so that received is a watermark. It becomes true when past reaches
 	// previous, or by a transfer of the state.
 	based    bool
 	previous Position // the end of the epoch before, as the origin states it
@@ -65,7 +65,7 @@ type peer struct {
 	// the peer had acknowledged by then is held here.
 	asOf    time.Duration
 	proven  bool   // asOf has a meaning
-	pending []echo // echoes that wait for the frontier to reach their head
+	pending []echo // echoes that wait for the watermark to reach their head
 
 	// See hearsay.go.
 	admitted   bool                      // it counts: it has echoed us, or was stored in this folder
@@ -98,14 +98,14 @@ type peer struct {
 	ranged    RangeRequest // its last request for a range
 	rangedAt  time.Duration
 
-	attempts int           // repairs asked for since the frontier last moved
+	attempts int           // repairs asked for since the watermark last moved
 	askAgain time.Duration // 0: no gap has been seen
-	askedAt  uint64        // the frontier then
+	askedAt  uint64        // the watermark then
 	askedOf  Origin        // whom
 	askedFor int           // and for how many records
 }
 
-// echo says: once the frontier reaches head, asOf may become sent.
+// echo says: once the watermark reaches head, asOf may become sent.
 type echo struct {
 	head uint64
 	sent time.Duration
@@ -154,7 +154,7 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	return true
 }
 
-// settle makes p's frontier count if what is held of its past suffices.
+// settle makes p's watermark count if what is held of its past suffices.
 func (p *peer) settle() {
 	if !p.based && p.known && p.owes == 0 && !p.past.Before(p.previous) {
 		p.based = true

@@ -9,7 +9,7 @@ import (
 // checks know, durable or not.
 type Held struct {
 	Origin Origin
-	At     Position // its epoch as far as known, and the frontier in it
+	At     Position // its epoch as far as known, and the watermark in it
 	Based  bool     // what it held before that epoch is held, too
 	Past   Position // what is held of earlier epochs; zero: where it ends has not been stated
 	Entry  Position // that of the version vector, durable or not

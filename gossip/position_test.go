@@ -63,7 +63,7 @@ func TestHeldFollowsAStream(t *testing.T) {
 // TestHeldFromDisk: what was stored covers its epoch up to there, and all
 // before.
 func TestHeldFromDisk(t *testing.T) {
-	c := New(Config{Origin: 2, Epoch: 20, Frontiers: map[Origin]Position{1: {5, 4}, 3: {6, 1}}, ForgetAfter: time.Hour}, 0, 0)
+	c := New(Config{Origin: 2, Epoch: 20, Watermarks: map[Origin]Position{1: {5, 4}, 3: {6, 1}}, ForgetAfter: time.Hour}, 0, 0)
 	if h := heldOf(t, c, 1); !h.Covers(Position{5, 4}) || !h.Covers(Position{4, 99}) || h.Covers(Position{5, 5}) {
 		t.Errorf("%+v", h)
 	}

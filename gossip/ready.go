@@ -32,11 +32,11 @@ type Outgoing struct {
 // Commit is what must become durable, atomically. Records of the same digest
 // may occur more than once.
 type Commit struct {
-	Records   []rescind.Record
-	Own       uint64 // the highest of our numbers contained in this and earlier commits
-	Frontiers map[Origin]Position
-	Notes     map[Origin]Note // to replace the stored ones
-	Forget    []Origin        // their frontiers and notes are dropped
+	Records    []rescind.Record
+	Own        uint64 // the highest of our numbers contained in this and earlier commits
+	Watermarks map[Origin]Position
+	Notes      map[Origin]Note // to replace the stored ones
+	Forget     []Origin        // their watermarks and notes are dropped
 
 	// Complete says that with this commit the folder holds all that there was when
 	// this node became ready: see Config.Complete.
@@ -101,7 +101,7 @@ func (c *Core) commit(now time.Duration) *Commit {
 		return nil
 	}
 	c.committing = &Commit{
-		Records: c.uncommitted, Own: c.own.received, Frontiers: moved, Notes: notes, Forget: c.forget,
+		Records: c.uncommitted, Own: c.own.received, Watermarks: moved, Notes: notes, Forget: c.forget,
 		Complete: completes, Founder: founder,
 	}
 	for _, p := range c.list {
@@ -138,6 +138,6 @@ func (c *Core) Advance() {
 	c.durable, c.noted = done.Own, c.noted || done.Complete
 	c.founder.noted = cmp.Or(done.Founder, c.founder.noted)
 	c.named.stored(done.Roll)
-	c.stored(done.Frontiers)
+	c.stored(done.Watermarks)
 	c.keptNotes(done.Notes)
 }

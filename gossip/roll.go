@@ -141,7 +141,7 @@ func (r *reader) roll() *Roll {
 }
 
 // RollState is what a named member keeps in its folder, beside records and
-// frontiers and in the same commits.
+// watermarks and in the same commits.
 type RollState struct {
 	Cluster ClusterID `json:"cluster"`
 

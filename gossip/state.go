@@ -8,7 +8,7 @@ import (
 
 // pull is a transfer of the state that is under way. A cursor means the same to
 // all, so any donor can go on where another stopped. views holds the lowest
-// frontier that any part was scanned behind.
+// watermark that any part was scanned behind.
 type pull struct {
 	donor    Origin
 	cursor   rescind.Digest
@@ -127,7 +127,7 @@ func (c *Core) donor(now time.Duration, except map[Origin]bool) Origin {
 	return best
 }
 
-// wouldHelp reports whether d's state would bring p's frontier forward.
+// wouldHelp reports whether d's state would bring p's watermark forward.
 func (d *peer) wouldHelp(p *peer) bool {
 	v, ok := d.views[p.origin]
 	if d == p {
@@ -181,7 +181,7 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 	c.distrust(now)
 }
 
-// lower takes the minimum of the frontiers noted so far and those of another
+// lower takes the minimum of the watermarks noted so far and those of another
 // part; a stream that either does not know drops out.
 func (u *pull) lower(views []View) {
 	next := make(map[Origin]View, len(views))

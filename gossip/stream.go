@@ -10,7 +10,7 @@ import (
 const (
 	maxAhead   = 1 << 15 // records beyond a gap
 	maxAheads  = 64      // stretches of them
-	maxPending = 8       // echoes that wait for the frontier
+	maxPending = 8       // echoes that wait for the watermark
 )
 
 // stream is one epoch of one origin as far as it is known here.
@@ -103,7 +103,7 @@ func (s *stream) remember(a stretch) {
 	s.ahead = slices.Insert(s.ahead, at, stretch{a.first, slices.Clone(a.records)})
 }
 
-// join moves stretches that have become contiguous behind the frontier.
+// join moves stretches that have become contiguous behind the watermark.
 func (s *stream) join() {
 	for len(s.ahead) > 0 && s.ahead[0].first <= s.received+1 {
 		a := s.ahead[0]
@@ -114,14 +114,14 @@ func (s *stream) join() {
 	}
 }
 
-// extend appends records right after the frontier.
+// extend appends records right after the watermark.
 func (s *stream) extend(records []rescind.Record) {
 	s.received += uint64(len(records))
 	s.head = max(s.head, s.received)
 	s.log.append(records)
 }
 
-// skip moves the frontier to seq because everything up to there is held by
+// skip moves the watermark to seq because everything up to there is held by
 // other means.
 func (s *stream) skip(seq uint64) {
 	if seq <= s.received {

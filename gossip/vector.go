@@ -5,9 +5,9 @@ import "slices"
 // The version vector of a node: for each other origin the position up to which
 // everything is held here, durably. Two rules hold for it, in every kind of cluster.
 //
-//   - W1: a position is acknowledged only once it is a frontier with a base that is
+//   - W1: a position is acknowledged only once it is a watermark with a base that is
 //     stored in a commit with the records that it covers. What is held of an epoch
-//     whose base is missing is no frontier; its origin's next epoch makes it a
+//     whose base is missing is not a watermark; its origin's next epoch makes it a
 //     hole of which nobody knows.
 //   - W2: an entry never goes back: not with a new epoch of its origin, not when a
 //     base turns out to have been too little, not with a restart.

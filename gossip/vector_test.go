@@ -30,7 +30,7 @@ func committed(c *Core, now time.Duration) (*Commit, Ready) {
 
 // TestNoAcknowledgementWithoutABase (W1): of an epoch whose base is missing nothing
 // is acknowledged, though its records are on the disk; once the base is there, the
-// frontier is stored first.
+// watermark is stored first.
 func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
 	rec := []rescind.Record{{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41}}
@@ -38,7 +38,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	c.peers[1].admitted = true // as if it had echoed us
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: rec}})
 	commit, after := committed(c, time.Second)
-	if commit == nil || len(commit.Records) != 1 || len(commit.Frontiers) != 0 {
+	if commit == nil || len(commit.Records) != 1 || len(commit.Watermarks) != 0 {
 		t.Fatalf("commit %+v", commit)
 	}
 	if at := acksIn(after, 1); at != (Position{}) {
@@ -51,7 +51,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	}
 	c.learn(time.Second, c.peers[1], View{Origin: 1, At: Position{4, 9}, Based: true})
 	commit, after = committed(c, time.Second)
-	if commit == nil || commit.Frontiers[1] != (Position{5, 1}) {
+	if commit == nil || commit.Watermarks[1] != (Position{5, 1}) {
 		t.Fatalf("with the base: commit %+v", commit)
 	}
 	if at := acksIn(after, 1); at != (Position{5, 1}) {
@@ -74,7 +74,7 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		}
 		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: Position{4, 7}}}) // it was rolled back, and has its past again
 		if restart {
-			cfg.Epoch, cfg.Frontiers = 21, map[Origin]Position{1: {5, 3}}
+			cfg.Epoch, cfg.Watermarks = 21, map[Origin]Position{1: {5, 3}}
 			c = New(cfg, time.Second, 0)
 		}
 		c.Step(time.Second, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1, Previous: Position{5, 3}}})
@@ -82,8 +82,8 @@ func TestVectorNeverGoesBack(t *testing.T) {
 			t.Errorf("restart %v: says %+v", restart, h)
 		}
 		commit, _ := committed(c, 5*time.Second)
-		if commit != nil && commit.Frontiers[1] != (Position{}) && commit.Frontiers[1].Before(Position{5, 3}) {
-			t.Errorf("restart %v: stores %v", restart, commit.Frontiers[1])
+		if commit != nil && commit.Watermarks[1] != (Position{}) && commit.Watermarks[1].Before(Position{5, 3}) {
+			t.Errorf("restart %v: stores %v", restart, commit.Watermarks[1])
 		}
 	}
 }

@@ -66,7 +66,7 @@ func TestBackchannelLogoutOfASession(t *testing.T) {
 }
 
 // Who has stolen a key logs nobody out with it once it has been revoked. That the
-// session or the subject has been revoked before is no reason to refuse.
+// session or the subject has been revoked before is not a reason to refuse.
 func TestBackchannelLogoutOfARevokedSigner(t *testing.T) {
 	r := logoutRig(t)
 	wantStatus(t, r.post("/v1/revocations", `{"scope":"sub","id":"alice"}`), http.StatusCreated)
@@ -108,29 +108,29 @@ func TestBackchannelLogoutRefuses(t *testing.T) {
 	}
 	one := func(pairs ...any) string { return sign(t, "logout+jwt", logoutClaimsOf(pairs...)) }
 	for name, raw := range map[string]string{
-		"alg none":               unsigned,
-		"wrong alg":              otherAlg,
-		"wrong aud":              one("aud", "somebody-else"),
-		"wrong iss":              one("iss", "https://other.example"),
-		"no event":               one("events", nil),
-		"wrong event":            one("events", map[string]any{"http://schemas.openid.net/event/other": map[string]any{}}),
-		"with nonce":             one("nonce", "n"),
-		"neither sid nor sub":    one("sid", nil, "sub", nil),
-		"bad signature":          good[:len(good)-6] + "AAAAAA",
-		"no aud":                 one("aud", nil),
-		"aud of access tokens":   one("aud", "api"),
-		"no jti":                 one("jti", nil),
-		"no iat":                 one("iat", nil),
-		"no exp, and old":        one("exp", nil, "iat", time.Now().Add(-5*time.Minute).Unix()),
-		"expired":                one("exp", time.Now().Add(-time.Hour).Unix()),
-		"issued in the future":   one("iat", time.Now().Add(time.Hour).Unix()),
-		"null nonce":             one("nonce", nullClaim{}),
-		"events is an array":     one("events", []string{provider.LogoutEvent}),
-		"the event is no object": one("events", map[string]any{provider.LogoutEvent: true}),
-		"an access token":        accessToken(t),
-		"typ of access tokens":   sign(t, "at+jwt", logoutClaimsOf()),
-		"a refresh token":        refresh(t),
-		"nothing like a token":   "x",
+		"alg none":                   unsigned,
+		"wrong alg":                  otherAlg,
+		"wrong aud":                  one("aud", "somebody-else"),
+		"wrong iss":                  one("iss", "https://other.example"),
+		"no event":                   one("events", nil),
+		"wrong event":                one("events", map[string]any{"http://schemas.openid.net/event/other": map[string]any{}}),
+		"with nonce":                 one("nonce", "n"),
+		"neither sid nor sub":        one("sid", nil, "sub", nil),
+		"bad signature":              good[:len(good)-6] + "AAAAAA",
+		"no aud":                     one("aud", nil),
+		"aud of access tokens":       one("aud", "api"),
+		"no jti":                     one("jti", nil),
+		"no iat":                     one("iat", nil),
+		"no exp, and old":            one("exp", nil, "iat", time.Now().Add(-5*time.Minute).Unix()),
+		"expired":                    one("exp", time.Now().Add(-time.Hour).Unix()),
+		"issued in the future":       one("iat", time.Now().Add(time.Hour).Unix()),
+		"null nonce":                 one("nonce", nullClaim{}),
+		"events is an array":         one("events", []string{provider.LogoutEvent}),
+		"the event is not an object": one("events", map[string]any{provider.LogoutEvent: true}),
+		"an access token":            accessToken(t),
+		"typ of access tokens":       sign(t, "at+jwt", logoutClaimsOf()),
+		"a refresh token":            refresh(t),
+		"nothing like a token":       "x",
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := logoutRig(t)

@@ -36,7 +36,7 @@ func TestEvents(t *testing.T) {
 	at := time.Unix(1_800_000_000, 0)
 	record := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at), ExpiresAt: rescind.MillisOf(at.Add(time.Hour))}
 	r.node.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Record: record, Here: true}
-	r.node.events <- cluster.Event{Kind: cluster.EventMember, At: at, Member: "b", State: cluster.MemberSilent, Lost: 3}
+	r.node.events <- cluster.Event{Kind: cluster.EventMember, At: at, Member: "b", State: cluster.MemberUnreachable, Lost: 3}
 	lines := bufio.NewScanner(resp.Body)
 	for _, want := range []string{
 		": subscribed", "",

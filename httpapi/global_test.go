@@ -36,19 +36,19 @@ func TestGlobalRevocation(t *testing.T) {
 		claims    jwt.MapClaims
 		want      int
 	}{
-		"iss_sub":                 {revocationType, aliceByIssuer, signed(), 204},
-		"opaque":                  {revocationType, `{"sub_id":{"format":"opaque","id":"alice"}}`, signed(), 204},
-		"an older draft":          {revocationType, strings.Replace(aliceByIssuer, "sub_id", "subject", 1), signed(), 204},
-		"email, which is no sub":  {revocationType, `{"sub_id":{"format":"email","email":"alice"}}`, signed(), 422},
-		"another format":          {revocationType, `{"sub_id":{"format":"uri","uri":"alice"}}`, signed(), 400},
-		"nobody":                  {revocationType, `{}`, signed(), 400},
-		"an empty name":           {revocationType, `{"sub_id":{"format":"opaque","id":""}}`, signed(), 400},
-		"a user of another":       {revocationType, strings.Replace(aliceByIssuer, testIssuer, "https://x", 1), signed(), 403},
-		"meant for another URL":   {revocationType, aliceByIssuer, signed("aud", "https://other.example/"), 401},
-		"of another application":  {revocationType, aliceByIssuer, signed("sub", "another-client"), 401},
-		"an access token":         {"JWT", aliceByIssuer, signed(), 401},
-		"expired":                 {revocationType, aliceByIssuer, signed("exp", 1000), 401},
-		"an issuer nobody trusts": {revocationType, aliceByIssuer, signed("iss", "https://x"), 401},
+		"iss_sub":                   {revocationType, aliceByIssuer, signed(), 204},
+		"opaque":                    {revocationType, `{"sub_id":{"format":"opaque","id":"alice"}}`, signed(), 204},
+		"an older draft":            {revocationType, strings.Replace(aliceByIssuer, "sub_id", "subject", 1), signed(), 204},
+		"email, which is not a sub": {revocationType, `{"sub_id":{"format":"email","email":"alice"}}`, signed(), 422},
+		"another format":            {revocationType, `{"sub_id":{"format":"uri","uri":"alice"}}`, signed(), 400},
+		"nobody":                    {revocationType, `{}`, signed(), 400},
+		"an empty name":             {revocationType, `{"sub_id":{"format":"opaque","id":""}}`, signed(), 400},
+		"a user of another":         {revocationType, strings.Replace(aliceByIssuer, testIssuer, "https://x", 1), signed(), 403},
+		"meant for another URL":     {revocationType, aliceByIssuer, signed("aud", "https://other.example/"), 401},
+		"of another application":    {revocationType, aliceByIssuer, signed("sub", "another-client"), 401},
+		"an access token":           {"JWT", aliceByIssuer, signed(), 401},
+		"expired":                   {revocationType, aliceByIssuer, signed("exp", 1000), 401},
+		"an issuer nobody trusts":   {revocationType, aliceByIssuer, signed("iss", "https://x"), 401},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := logoutRig(t)

@@ -31,7 +31,7 @@ func fullStatus() cluster.Status {
 		Reasons:   []cluster.Reason{{Text: "b is silent"}},
 		Staleness: cluster.Staleness{Known: true, Bound: 120 * time.Millisecond},
 		Members: []cluster.Member{
-			{Name: "b", Origin: "00000000000000bb", Epoch: 2, State: cluster.MemberSilent, Staleness: 120 * time.Millisecond, Known: true, LastHeard: time.Second, Behind: 4, Unacked: 5, ClockSkew: -1500 * time.Millisecond, ClockSkewError: 120 * time.Millisecond},
+			{Name: "b", Origin: "00000000000000bb", Epoch: 2, State: cluster.MemberUnreachable, Staleness: 120 * time.Millisecond, Known: true, LastHeard: time.Second, Behind: 4, Unacked: 5, ClockSkew: -1500 * time.Millisecond, ClockSkewError: 120 * time.Millisecond},
 			{Name: "c", Origin: "00000000000000cc", State: cluster.MemberAlive, LastHeard: 10 * time.Millisecond},
 			{Name: "d", Origin: "00000000000000dd", State: cluster.MemberLeft},
 		},
@@ -49,7 +49,7 @@ func fullStatus() cluster.Status {
 	st.Queues = []cluster.Queue{{Name: "inbox", Length: 40, Limit: 41}}
 	st.InboxBytes, st.Store.DiskBytes, st.Store.LogBytes, st.Store.SlowOperations, st.Store.BackgroundErrors = 42, 43, 44, 45, 46
 	st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered = 22, 23, 24
-	// Package transport is none of this package's imports, also not here.
+	// Package transport is not one of this package's imports, also not here.
 	st.Transports = slices.Grow(st.Transports, 2)[:2]
 	gossip, nats := &st.Transports[0], &st.Transports[1]
 	gossip.Name, gossip.Connected, gossip.Members = "gossip", true, 2

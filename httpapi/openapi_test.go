@@ -99,7 +99,7 @@ func TestOpenAPI(t *testing.T) {
 	}
 	for path := range d.Paths {
 		if _, ok := routes[path]; !ok {
-			t.Errorf("the document has %s, which is no route", path)
+			t.Errorf("the document has %s, which is not a route", path)
 		}
 	}
 	// Every reference leads somewhere.

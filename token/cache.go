@@ -36,7 +36,7 @@ type shard struct {
 // CacheStats counts the look-ups of a Verifier's cache.
 type CacheStats struct {
 	Hits   uint64 // tokens that had been verified before: no signature check
-	Misses uint64 // tokens that had not, or whose issuer's keys have changed, or that are no tokens at all
+	Misses uint64 // tokens that had not, or whose issuer's keys have changed, or that are not tokens at all
 	Tokens int    // that are remembered now
 	Bytes  int    // of memory for them, about
 }

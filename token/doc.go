@@ -12,7 +12,7 @@
 //     malleable.
 //   - The key decides the algorithm. A token is verified only with an algorithm
 //     that its issuer's allow-list, the key's type, its curve and its alg agree
-//     on. "none" is no algorithm. Keys named inside a token (jwk, jku, x5u, x5c)
+//     on. "none" is not an algorithm. Keys named inside a token (jwk, jku, x5u, x5c)
 //     are neither used nor fetched.
 //   - [Verifier.Verify] always asks the [Checker]. There is no way to leave the
 //     revocation check out by accident.

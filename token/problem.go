@@ -10,7 +10,7 @@ import (
 // Status returns the HTTP status for an error of this package, or of a node: 401
 // for a token that may not be used, 403 for one that is not enough for the route,
 // 409 for a one-time token that was used before, 503 where this node can't know or
-// can't promise, 400 for a malformed request, 500 for what is none of these. It is
+// can't promise, 400 for a malformed request, 500 for what is not one of these. It is
 // 202 for rescind.ErrUnconfirmed, because the revocation stands, and 200 for nil.
 func Status(err error) int { return problem.Of(err).Status }
 

@@ -210,7 +210,7 @@ func (v *Verifier) inspect(raw string, i Inspection) (*Verified, error) {
 // VerifyToRevoke is VerifyIgnoringRevocation for a token that is shown in order to
 // revoke with it: to log out, to report it stolen, or because it is a message that
 // ends sessions. That the token itself has been revoked, its session or its
-// subject, is no reason against that. That its key has been, or its issuer for
+// subject, is not a reason against that. That its key has been, or its issuer for
 // ever, is: whoever stole the key would log out anybody with it. The error is then
 // ErrRevoked, and ErrNotReady where this node can't know yet.
 func (v *Verifier) VerifyToRevoke(raw string, i Inspection) (*Verified, error) {

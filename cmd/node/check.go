@@ -62,7 +62,7 @@ func (c *client) check(ctx context.Context, e env, raw string) error {
 	case err != nil:
 		return err
 	case status == http.StatusOK && len(header["X-Auth-Subject"]) == 0:
-		return &exitError{exitUnreachable, errors.New("what answers is no Rescind node: it says 200 without saying whose token that is")}
+		return &exitError{exitUnreachable, errors.New("what answers is not a Rescind node: it says 200 without saying whose token that is")}
 	}
 	code, word := exitRefused, "refused"
 	switch {

@@ -227,7 +227,7 @@ func (c *client) wantsTLS(resp *http.Response, answer []byte) bool {
 // problemOf makes an error of a refusal.
 func problemOf(status int, answer []byte) error {
 	var p struct{ Title, Detail string }
-	_ = decodeAnswer(answer, &p) // what is no problem+json has neither
+	_ = decodeAnswer(answer, &p) // what is not a problem+json has neither
 	return fmt.Errorf("the node answers %d: %s", status, cmp.Or(p.Detail, p.Title, http.StatusText(status)))
 }
 

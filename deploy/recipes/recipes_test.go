@@ -193,7 +193,7 @@ func revocationsArrive(t *testing.T, s *site, url string) {
 	}
 }
 
-// get is ask for many goroutines; 0 is no answer.
+// get is ask for many goroutines; 0 is not an answer.
 func get(t *testing.T, url, raw string) int {
 	req, err := http.NewRequestWithContext(t.Context(), "GET", url, nil)
 	if err != nil {

@@ -157,7 +157,7 @@ func (s *Server) accept() {
 		s.running.Go(func() {
 			defer conn.Close()
 			child, hello := s.greet(conn)
-			s.room.Give(from, 1) // it is no stranger any more, or gone
+			s.room.Give(from, 1) // it is not a stranger any more, or gone
 			if child == nil {
 				return
 			}

@@ -74,8 +74,8 @@ func (s *Sim) checkVector(n *node) error {
 		if at.Epoch == 0 {
 			continue
 		}
-		if n.disk.frontiers[s.nodes[i].origin].Before(at) {
-			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its disk says %v", s.now, n.index, at, i, n.disk.frontiers[s.nodes[i].origin])
+		if n.disk.watermarks[s.nodes[i].origin].Before(at) {
+			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its disk says %v", s.now, n.index, at, i, n.disk.watermarks[s.nodes[i].origin])
 		}
 		for _, h := range held {
 			if h.Origin == s.nodes[i].origin && !h.Says(at) {
@@ -86,7 +86,7 @@ func (s *Sim) checkVector(n *node) error {
 	return nil
 }
 
-// checkAcks: who acknowledges has committed, the records and the frontier that says
+// checkAcks: who acknowledges has committed, the records and the watermark that says
 // so (W1 of package gossip).
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	for _, a := range acks {
@@ -96,12 +96,12 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 		}
 		at := gossip.Position{Epoch: n.disk.epoch, Seq: a.Seq}
 		switch {
-		case !peer.disk.frontiers[n.origin].Before(at):
+		case !peer.disk.watermarks[n.origin].Before(at):
 			if peer.disk.promised[n.origin].Before(at) {
 				peer.disk.promised[n.origin], peer.changed = at, true
 			}
 		case peer.rolledBack[n.origin].Before(at):
-			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its frontier there is %v", s.now, peer.index, at, n.index, peer.disk.frontiers[n.origin])
+			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its watermark there is %v", s.now, peer.index, at, n.index, peer.disk.watermarks[n.origin])
 		default:
 			continue // it had, before its folder went back
 		}

@@ -49,7 +49,7 @@ func (p *passers) proposed(key identity.Key, r rescind.Record) (batch gossip.Bod
 		heard[n.origin] = gossip.Position{Epoch: n.disk.epoch}
 	}
 	c := gossip.New(gossip.Config{
-		Origin: gossip.Origin(key.Origin()), Key: key, Epoch: uint64(dawn), ForgetAfter: time.Hour, Frontiers: heard,
+		Origin: gossip.Origin(key.Origin()), Key: key, Epoch: uint64(dawn), ForgetAfter: time.Hour, Watermarks: heard,
 	}, p.now, p.trueTime())
 	for _, n := range p.nodes {
 		c.Step(p.now, gossip.Message{

@@ -42,7 +42,7 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	found := emptyDisk()
 	id := n.folder.store.Identity()
 	found.epoch = id.Epoch
-	frontiers, err := n.folder.store.Load(0, func(r rescind.Record) {
+	watermarks, err := n.folder.store.Load(0, func(r rescind.Record) {
 		found.records[r.Digest] = r.Join(found.records[r.Digest])
 	})
 	if err != nil {
@@ -53,8 +53,8 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 		return disk{}, err
 	}
 	found.clock = cmp.Or(clock.Confirmed, n.disk.clock)
-	for _, f := range frontiers {
-		found.frontiers[gossip.Origin(f.Origin)] = gossip.Position(f.Position)
+	for _, f := range watermarks {
+		found.watermarks[gossip.Origin(f.Origin)] = gossip.Position(f.Position)
 	}
 	notes, err := n.folder.store.Notes()
 	if err != nil {
@@ -74,8 +74,8 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 		return disk{}, fmt.Errorf("the folder of n%d begins epoch %d after %v, want %d after %v", n.index, id.Epoch, id.Previous, n.disk.epoch, previous)
 	case !maps.Equal(found.notes, n.disk.notes):
 		return disk{}, fmt.Errorf("the folder of n%d has the notes %v, want %v", n.index, found.notes, n.disk.notes)
-	case !maps.Equal(found.frontiers, n.disk.frontiers):
-		return disk{}, fmt.Errorf("the folder of n%d has the frontiers %v, want %v", n.index, found.frontiers, n.disk.frontiers)
+	case !maps.Equal(found.watermarks, n.disk.watermarks):
+		return disk{}, fmt.Errorf("the folder of n%d has the watermarks %v, want %v", n.index, found.watermarks, n.disk.watermarks)
 	}
 	return found, s.checkFolder(n, found)
 }
@@ -106,8 +106,8 @@ func (n *node) commitToFolder(c *gossip.Commit) error {
 		}
 		b.Records = append(b.Records, r)
 	}
-	for o, at := range c.Frontiers {
-		b.Frontiers = append(b.Frontiers, store.Frontier{Origin: uint64(o), Position: store.Position(at)})
+	for o, at := range c.Watermarks {
+		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
 	}
 	for o, m := range c.Notes {
 		b.Notes = append(

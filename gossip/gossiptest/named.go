@@ -209,7 +209,7 @@ func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 func (s *Sim) goesBack(n *node) bool {
 	knows := func(q *node) bool {
 		for o, at := range q.disk.roll.Stated[n.name] {
-			old := n.old.frontiers[o]
+			old := n.old.watermarks[o]
 			if o == n.origin {
 				old = gossip.Position{Epoch: n.old.epoch, Seq: n.old.own}
 			}

@@ -45,7 +45,7 @@ var bugs = []bug{
 	{"an acknowledgement counts whoever has made it", "gossip/core.go", "is && !c.made(p, m, b) {", "is && b == nil {"},
 	{"records keep their numbers whoever has sent them", "gossip/core.go", "b.Records, c.numbered(p, m, b))", "b.Records, true)"},
 	{"a repair is dropped", "gossip/repair.go", "c.sendTo(holder.origin, &RangeRequest{", "_ = append([]Body(nil), &RangeRequest{"},
-	{"a frontier passes a hole", "gossip/stream.go", "if a.first == s.received+1 {", "if a.first > s.received {"},
+	{"a watermark passes a hole", "gossip/stream.go", "if a.first == s.received+1 {", "if a.first > s.received {"},
 	{"acknowledged before it is on disk", "gossip/vector.go", "return p.committed, p.past, true", "return p.at(), p.past, true"},
 	{"pruned at the expiry, without the margin", "record.go", "now.Add(-RetentionMargin)", "now"},
 	{"pruned by a clock that has jumped", "gossip/lapse.go", "min(c.wall, c.lapse.believed) + now", "c.wall + now"},

@@ -272,7 +272,7 @@ func TestManyForgottenMembers(t *testing.T) {
 		if told := len(s.nodes[i].core.Held()); told > 30 {
 			t.Errorf("n%d tells of %d streams", i, told)
 		}
-		if n := len(s.nodes[i].disk.frontiers); n < 37 {
+		if n := len(s.nodes[i].disk.watermarks); n < 37 {
 			t.Errorf("n%d remembers only %d streams on its disk", i, n)
 		}
 	}

@@ -100,27 +100,27 @@ type acked struct {
 }
 
 type disk struct {
-	records   map[rescind.Digest]rescind.Record
-	clock     rescind.Millis // by which records have lapsed in memory
-	epoch     uint64
-	own       uint64
-	frontiers map[gossip.Origin]gossip.Position
-	notes     map[gossip.Origin]gossip.Note
-	complete  bool
-	founder   gossip.Origin                     // of the cluster
-	promised  map[gossip.Origin]gossip.Position // the furthest position of each origin that was acknowledged from this disk
-	roll      gossip.RollState                  // of a named member
+	records    map[rescind.Digest]rescind.Record
+	clock      rescind.Millis // by which records have lapsed in memory
+	epoch      uint64
+	own        uint64
+	watermarks map[gossip.Origin]gossip.Position
+	notes      map[gossip.Origin]gossip.Note
+	complete   bool
+	founder    gossip.Origin                     // of the cluster
+	promised   map[gossip.Origin]gossip.Position // the furthest position of each origin that was acknowledged from this disk
+	roll       gossip.RollState                  // of a named member
 }
 
 func emptyDisk() disk {
 	return disk{
-		records: map[rescind.Digest]rescind.Record{}, frontiers: map[gossip.Origin]gossip.Position{},
+		records: map[rescind.Digest]rescind.Record{}, watermarks: map[gossip.Origin]gossip.Position{},
 		notes: map[gossip.Origin]gossip.Note{}, promised: map[gossip.Origin]gossip.Position{},
 	}
 }
 
 func (d disk) clone() disk {
-	d.records, d.frontiers, d.promised = maps.Clone(d.records), maps.Clone(d.frontiers), maps.Clone(d.promised)
+	d.records, d.watermarks, d.promised = maps.Clone(d.records), maps.Clone(d.watermarks), maps.Clone(d.promised)
 	d.notes = maps.Clone(d.notes)
 	return d
 }
@@ -150,7 +150,7 @@ type node struct {
 	startedAt  time.Duration
 	heard      []hearing // of each node, by index
 
-	rolledBack map[gossip.Origin]gossip.Position // frontiers of disks that old copies have replaced
+	rolledBack map[gossip.Origin]gossip.Position // watermarks of disks that old copies have replaced
 	own        []rescind.Record                  // of this epoch, number 1 first
 	told       uint64                            // how many of them have been acknowledged
 	lacks      []acked                           // what has been acknowledged and was not here yet
@@ -272,7 +272,7 @@ func (s *Sim) open(n *node) {
 		Name:           n.name,
 		Members:        s.membership(n),
 		Previous:       previous,
-		Frontiers:      maps.Clone(loaded.frontiers),
+		Watermarks:     maps.Clone(loaded.watermarks),
 		Notes:          maps.Clone(loaded.notes),
 		Complete:       n.disk.complete,
 		Founder:        n.disk.founder,
@@ -289,14 +289,14 @@ func (s *Sim) open(n *node) {
 }
 
 // vouchedFor lists, for each node but n, what its disk vouches for: all of its
-// own that it acknowledged, and others' streams up to its frontiers.
+// own that it acknowledged, and others' streams up to its watermarks.
 func (s *Sim) vouchedFor(n *node) (by [][]acked) {
 	for _, q := range s.nodes {
 		if q == n {
 			continue
 		}
 		by = append(by, slices.DeleteFunc(slices.Clone(s.acked), func(a acked) bool {
-			return a.node != q.index && q.disk.frontiers[origin(a.node)].Before(a.place)
+			return a.node != q.index && q.disk.watermarks[origin(a.node)].Before(a.place)
 		}))
 	}
 	return by

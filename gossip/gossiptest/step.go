@@ -240,13 +240,13 @@ func (s *Sim) persist(n *node) {
 		n.disk.records[r.Digest] = r.Join(n.disk.records[r.Digest])
 	}
 	n.disk.own = n.commit.Own
-	maps.Copy(n.disk.frontiers, n.commit.Frontiers)
+	maps.Copy(n.disk.watermarks, n.commit.Watermarks)
 	maps.Copy(n.disk.notes, n.commit.Notes)
 	if n.commit.Roll != nil {
 		n.disk.roll = *n.commit.Roll
 	}
 	for _, o := range n.commit.Forget {
-		delete(n.disk.frontiers, o)
+		delete(n.disk.watermarks, o)
 		delete(n.disk.notes, o)
 	}
 	n.disk.complete = n.disk.complete || n.commit.Complete
@@ -294,7 +294,7 @@ func (s *Sim) crash(n *node) {
 				s.lost[d] = true
 			}
 		}
-		for o, at := range n.disk.frontiers {
+		for o, at := range n.disk.watermarks {
 			if n.rolledBack[o].Before(at) {
 				n.rolledBack[o] = at
 			}

@@ -39,7 +39,7 @@ func startNATS(t *testing.T, url string, id Node, change func(*NATSConfig)) nats
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { closeNow(n) }) // an error is no failure here: a test's server may have stopped first
+	t.Cleanup(func() { closeNow(n) }) // an error is not a failure here: a test's server may have stopped first
 	return natsNode{n, in}
 }
 

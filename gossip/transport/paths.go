@@ -343,7 +343,7 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 	defer conn.Close()
 	ask.Kind = pathCheck
 	if err := m.paths.write(conn, ask); err != nil {
-		return pathMessage{}, fmt.Errorf("ask for a path check: %v", err) //nolint:errorlint // a connection that was made and ended is no refusal
+		return pathMessage{}, fmt.Errorf("ask for a path check: %v", err) //nolint:errorlint // a connection that was made and ended is not a refusal
 	}
 	report, err := m.paths.read(conn)
 	if err != nil {

@@ -41,17 +41,17 @@ const (
 // Why a message does not open. The errors of Open are these or wrap them.
 var (
 	// ErrForeignVersion: no sealed message, or one of a version unknown here.
-	ErrForeignVersion = errors.New("not sealed, or in a form unknown to this version")
+	ErrForeignVersion = errors.New("not encrypted, or in a form unknown to this version")
 
 	// ErrTruncated: too short to be a sealed message.
-	ErrTruncated = errors.New("sealed message is too short")
+	ErrTruncated = errors.New("encrypted message is too short")
 
 	// ErrTooLarge: longer than MaxMessage.
-	ErrTooLarge = fmt.Errorf("sealed message is longer than %d bytes", MaxMessage)
+	ErrTooLarge = fmt.Errorf("encrypted message is longer than %d bytes", MaxMessage)
 
 	// ErrForged: not authentic. It was sealed with another key or for another
 	// cluster, or changed or cut on its way; these can't be told apart.
-	ErrForged = errors.New("sealed message is not authentic: another key, another cluster, or damaged")
+	ErrForged = errors.New("encrypted message is not authentic: another key, another cluster, or damaged")
 )
 
 // Sealer encrypts and authenticates messages; see the package documentation
@@ -74,7 +74,7 @@ type Sealer struct {
 // or longer than 64 bytes.
 func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	if cluster == "" || len(cluster) > maxCluster {
-		return nil, fmt.Errorf("seal for cluster %.64q: its name must have 1 to %d bytes", cluster, maxCluster)
+		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, maxCluster)
 	}
 	s := &Sealer{key: key, cluster: cluster}
 	rand.Read(s.salt[:]) // never fails: the runtime ends the process instead
@@ -89,11 +89,11 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 func (s *Sealer) derive(salt [saltSize]byte) (cipher.AEAD, error) {
 	key, err := hkdf.Key(sha256.New, s.key[:], salt[:], "rescind seal 1 "+s.cluster, 32)
 	if err != nil {
-		return nil, fmt.Errorf("derive a sealing key: %w", err)
+		return nil, fmt.Errorf("derive an encryption key: %w", err)
 	}
 	block, err := aes.NewCipher(key)
 	if err != nil {
-		return nil, fmt.Errorf("derive a sealing key: %w", err)
+		return nil, fmt.Errorf("derive an encryption key: %w", err)
 	}
 	return cipher.NewGCM(block)
 }

@@ -198,7 +198,7 @@ func TestNewSealerRefusesNames(t *testing.T) {
 }
 
 func FuzzOpen(f *testing.F) {
-	s := fixedSealer(f) // fuzzing runs in several processes, which must agree on what is no forgery
+	s := fixedSealer(f) // fuzzing runs in several processes, which must agree on what is not a forgery
 	sealed := s.Seal([]byte("hello"))
 	f.Add(sealed)
 	f.Add(sealed[:Overhead])

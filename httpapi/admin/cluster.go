@@ -37,7 +37,7 @@ type clusterJSON struct {
 	Key         keyJSON         `json:"key,omitzero"`
 	Settings    *settingsJSON   `json:"settings,omitempty"`
 	Followers   *followersJSON  `json:"followers,omitempty"` // that follow this node
-	Follows     *followingJSON  `json:"follows,omitempty"`   // of a node that is no member
+	Follows     *followingJSON  `json:"follows,omitempty"`   // of a node that is not a member
 }
 
 type keyJSON struct {
@@ -162,7 +162,7 @@ type comparisonsJSON struct {
 	Unanswered uint64 `json:"unanswered"`
 }
 
-// windowJSON is the propagation window of the revocations accepted here.
+// windowJSON is the propagation delay of the revocations accepted here.
 type windowJSON struct {
 	Count   uint64       `json:"count"`
 	SumMS   float64      `json:"sum_ms"`

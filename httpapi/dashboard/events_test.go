@@ -63,7 +63,7 @@ func TestWhatDiffersIsListed(t *testing.T) {
 	if list := e.latest(); len(list) != 0 {
 		t.Fatalf("nothing has changed, and it lists %+v", list)
 	}
-	next := cluster.Status{Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberSilent}, {Name: "c", Origin: "2", State: cluster.MemberAlive}}, Transports: []transport.Status{{Name: "nats"}}}
+	next := cluster.Status{Members: []cluster.Member{{Name: "b", Origin: "1", State: cluster.MemberUnreachable}, {Name: "c", Origin: "2", State: cluster.MemberAlive}}, Transports: []transport.Status{{Name: "nats"}}}
 	e.compare(now, next, []diagnosis.Problem{{Name: "new", What: "a new problem"}, {Name: "new", What: "another of the kind"}})
 	e.compare(now, cluster.Status{Ready: true}, nil)
 	var got []string

@@ -70,7 +70,9 @@ func TestStreamSendsWhatHasChanged(t *testing.T) {
 	if first := readUntil(t, lines, "live-events", "Nothing has happened"); len(first) != len(fragments) {
 		t.Errorf("at first it sends %v; want all", first)
 	}
-	n.change(func(st *cluster.Status) { st.Members = []cluster.Member{{Name: "node-b", State: cluster.MemberSilent}} })
+	n.change(func(st *cluster.Status) {
+		st.Members = []cluster.Member{{Name: "node-b", State: cluster.MemberUnreachable}}
+	})
 	for _, name := range readUntil(t, lines, "live-members", "node-b") {
 		if name == "live-transports" {
 			t.Error("it sends what has not changed")

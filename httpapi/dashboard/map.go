@@ -56,14 +56,14 @@ func newMap(st cluster.Status, bad map[string]bool) clusterMap {
 		counts[peer.State]++
 	}
 	m.Summary = fmt.Sprintf("%s sees %d other members: %d alive, %d unreachable, %d left.", st.Name, len(st.Members),
-		counts[cluster.MemberAlive], counts[cluster.MemberSilent], counts[cluster.MemberLeft])
+		counts[cluster.MemberAlive], counts[cluster.MemberUnreachable], counts[cluster.MemberLeft])
 	return m
 }
 
 // drawn returns the members that have a place: those with a problem first.
 func drawn(members []cluster.Member) []cluster.Member {
 	var out []cluster.Member
-	for _, state := range []cluster.MemberState{cluster.MemberSilent, cluster.MemberAlive, cluster.MemberLeft} {
+	for _, state := range []cluster.MemberState{cluster.MemberUnreachable, cluster.MemberAlive, cluster.MemberLeft} {
 		for _, m := range members {
 			if m.State == state && len(out) < maxPeers {
 				out = append(out, m)

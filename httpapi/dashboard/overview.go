@@ -200,7 +200,7 @@ func reachTile(st cluster.Status) tile {
 		for _, m := range st.Members {
 			n[m.State]++
 		}
-		return tile{"Others heard", showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberSilent]) + " unreachable"}
+		return tile{"Others heard", showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable"}
 	}
 	note := fmt.Sprintf("%d are needed", q.Need)
 	if len(q.Missing) > 0 {

@@ -48,7 +48,7 @@ func TestContrast(t *testing.T) {
 func luminance(t *testing.T, hex string) float64 {
 	t.Helper()
 	if len(hex) != 6 {
-		t.Fatalf("%q is no colour", hex)
+		t.Fatalf("%q is not a colour", hex)
 	}
 	sum := 0.0
 	for i, weight := range []float64{0.2126, 0.7152, 0.0722} {

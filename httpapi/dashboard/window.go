@@ -49,9 +49,9 @@ func quantile(bounds []time.Duration, counts []uint64, q float64) (seconds float
 // windowWidth is how much time one point of the percentile plot stands for.
 const windowWidth = 10 * time.Second
 
-// windowChart draws the percentiles of the propagation window over time.
+// windowChart draws the percentiles of the propagation delay over time.
 func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
-	c := chart{ID: "window", Title: "Propagation window, live"}
+	c := chart{ID: "window", Title: "Propagation delay, live"}
 	x, y := timeAxis(now), durations(floor, top)
 	c.belowTimes(x)
 	c.besideDurations(y)
@@ -89,7 +89,7 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 // distributionChart draws which share of acknowledgements came within which
 // time: of the last minutes, and since the start.
 func distributionChart(h cluster.Histogram, lately []uint64) chart {
-	c := chart{ID: "distribution", Title: "Propagation window, distribution"}
+	c := chart{ID: "distribution", Title: "Propagation delay, distribution"}
 	x, y := durations(left, right), axis{min: 0, max: 100, from: floor, to: top}
 	var values []float64
 	var texts []string

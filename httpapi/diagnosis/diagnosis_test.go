@@ -28,7 +28,7 @@ func healthy() View {
 
 func TestProblems(t *testing.T) {
 	silent := func(v *View) {
-		v.Members[1].State, v.Members[1].LastHeard, v.Members[1].Unacked = cluster.MemberSilent, 12*time.Second, 4
+		v.Members[1].State, v.Members[1].LastHeard, v.Members[1].Unacked = cluster.MemberUnreachable, 12*time.Second, 4
 	}
 	for name, c := range map[string]struct {
 		change func(*View)
@@ -110,7 +110,7 @@ func TestProblems(t *testing.T) {
 		"more members than are listed": {func(v *View) {
 			v.Members = nil
 			for range maxMembers + 3 {
-				v.Members = append(v.Members, cluster.Member{Name: strings.Repeat("x", len(v.Members)+1), State: cluster.MemberSilent})
+				v.Members = append(v.Members, cluster.Member{Name: strings.Repeat("x", len(v.Members)+1), State: cluster.MemberUnreachable})
 			}
 		}, strings.Repeat("member-silent warning, ", maxMembers) + "members-more warning", "3 more members"},
 	} {

@@ -103,7 +103,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 			"The older one has stopped, and its folder stays closed. What only that one had accepted may be missing elsewhere.",
 			"Give the node that stopped a data folder of its own, or an empty one: never copy folders, " +
 				"use rescind backup and restore."}, true
-	case m.State == cluster.MemberSilent:
+	case m.State == cluster.MemberUnreachable:
 		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, readable.Duration(m.LastHeard))
 		if m.Unacked > 0 {
 			what += fmt.Sprintf(" It lacks %d revocations of this node, as far as known.", m.Unacked)
@@ -226,7 +226,7 @@ func transports(v View) (found []Problem) {
 			found = append(found, down("transport-down", up, c.Name+" reaches no other member", lastError(c.LastError), "Check gossip.join, gossip.bind, gossip.advertise and the firewall: UDP and TCP of that port, in both directions."))
 		case lost > v.DroppedBefore[c.Name]:
 			found = append(found, Problem{"transport-losses", Notice, fmt.Sprintf("%s lost messages: %d in the last minutes.", c.Name, lost-v.DroppedBefore[c.Name]),
-				"Nothing is lost for good: gaps are found and asked for again. Until then the window is longer.",
+				"Nothing is lost for good: gaps are found and asked for again. Until then revocations take longer to arrive.",
 				"If it goes on: this machine, or its network, is overloaded. Look at its processor and at the rate of revocations."})
 		}
 	}

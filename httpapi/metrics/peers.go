@@ -72,7 +72,7 @@ func (s *status) count() {
 	if s.Follows != nil {
 		return // it sees no members, which must not look as if there were none
 	}
-	s.states = map[cluster.MemberState]int{cluster.MemberAlive: 0, cluster.MemberSilent: 0, cluster.MemberLeft: 0}
+	s.states = map[cluster.MemberState]int{cluster.MemberAlive: 0, cluster.MemberUnreachable: 0, cluster.MemberLeft: 0}
 	s.peers, s.windows = make(map[string]peer), make(map[string]cluster.Histogram)
 	for _, m := range s.Members {
 		if _, known := s.states[m.State]; known {
@@ -100,7 +100,7 @@ func (s *status) count() {
 // stateLabel returns what state is called in metrics: as in the glossary. The name in
 // JSON is older, and programs rely on it.
 func stateLabel(state cluster.MemberState) string {
-	if state == cluster.MemberSilent {
+	if state == cluster.MemberUnreachable {
 		return "unreachable"
 	}
 	return string(state)

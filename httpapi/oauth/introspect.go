@@ -149,7 +149,7 @@ func saysNothing(err error) bool {
 }
 
 // extraClaims are those that a check does not need. They are decoded without a
-// type: a claim of an odd type is no reason to call a good token inactive.
+// type: a claim of an odd type is not a reason to call a good token inactive.
 type extraClaims struct {
 	Exp      any            `json:"exp"`
 	Iat      any            `json:"iat"`

@@ -68,7 +68,7 @@ func (e *Endpoints) endBy(
 
 // verifyForLogout judges the access token of r by the node's policy alone, save that a stale node still lets its
 // caller log out: that it may have missed another revocation, or has not got the
-// issuer's status list, is no reason to refuse this one, and refusing it would
+// issuer's status list, is not a reason to refuse this one, and refusing it would
 // leave the user logged in during a partition. For the same reason nobody has to prove that the
 // token is his: whoever else has it can end its session, and no more.
 func (e *Endpoints) verifyForLogout(r *http.Request) (*token.Verified, error) {

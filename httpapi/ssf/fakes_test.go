@@ -82,7 +82,7 @@ func plainClaims(t testing.TB, raw string) (c setClaims) {
 	hex, ok := strings.CutPrefix(raw, "secevent+jwt.")
 	var b []byte
 	if _, err := fmt.Sscanf(hex, "%x", &b); !ok || err != nil || json.Unmarshal(b, &c) != nil {
-		t.Fatalf("%q is no event token", raw)
+		t.Fatalf("%q is not an event token", raw)
 	}
 	return c
 }

@@ -21,7 +21,7 @@ const (
 
 // Errors of Poll.
 var (
-	ErrPollForm  = errors.New("ssf: the poll is no JSON object as RFC 8936 has it")
+	ErrPollForm  = errors.New("ssf: the poll is not a JSON object as RFC 8936 has it")
 	ErrTooMany   = errors.New("ssf: the receiver keeps too many polls open")
 	ErrNoOutlet  = errors.New("ssf: there is no such receiver that polls")
 	ErrNotServed = errors.New("ssf: what waits for the receiver can't be read")

@@ -138,7 +138,7 @@ func (t *Transmitter) pushOne(ctx context.Context, o *outlet, e entry) error {
 	return statusOf(resp)
 }
 
-// readRefusal reads the body of a 400, which without a code is none of RFC 8935.
+// readRefusal reads the body of a 400, which without a code is not one of RFC 8935.
 func readRefusal(body io.Reader) (refusal Refusal, ok bool) {
 	raw, err := io.ReadAll(io.LimitReader(body, maxRefusal+1))
 	if err != nil || len(raw) > maxRefusal || !bytes.HasPrefix(bytes.TrimSpace(raw), []byte("{")) {

@@ -85,7 +85,7 @@ func TestNothingGoesRound(t *testing.T) {
 		ended(tx, "alice", Origin{Issuer: "https://y.example", Txn: "t"}) // round a ring
 		ended(tx, "bob", Origin{Issuer: "https://x.example", Txn: "t"})   // of the same transaction
 		ended(tx, "carol", Origin{})
-		ended(tx, "carol", Origin{}) // again is no ring
+		ended(tx, "carol", Origin{}) // again is not a ring
 		synctest.Wait()
 		want := map[string][]string{"back": {"alice", "carol", "carol"}, "other": {"alice", "bob", "carol", "carol"}, "picky": nil}
 		txn := ""

@@ -80,7 +80,7 @@ func (w *Waiter) Receipt() rescind.Receipt {
 }
 
 // Tracker matches what becomes durable here and elsewhere with the calls
-// that wait for it, and measures the propagation window on this node's clock.
+// that wait for it, and measures the propagation delay on this node's clock.
 type Tracker struct {
 	mu      sync.Mutex
 	unsaved []*Waiter // in the order of their numbers
@@ -95,7 +95,7 @@ type Tracker struct {
 	windows  map[gossip.Origin]*timing.Histogram // of each of measured, at most maxWindows
 }
 
-// WindowBounds are the buckets of the propagation window: from well below a
+// WindowBounds are the buckets of the propagation delay: from well below a
 // LAN's round trip to where something is broken.
 var WindowBounds = []time.Duration{
 	100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond,

@@ -82,7 +82,7 @@ func upTheTree(root fs.FS, m mount, group, file string) (least int64) {
 	for dir := path.Clean("/" + group); ; dir = path.Dir(dir) {
 		text, err := fs.ReadFile(root, strings.TrimPrefix(path.Join(m.point, dir, file), "/"))
 		if err == nil {
-			n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // "max" is no number
+			n, err := strconv.ParseInt(strings.TrimSpace(string(text)), 10, 64) // "max" is not a number
 			if err == nil && n > 0 && n < unlimited {
 				least = smaller(least, n)
 			}

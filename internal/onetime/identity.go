@@ -10,7 +10,7 @@ import (
 )
 
 // Identity tells the first bucket from any other that has its name: two servers
-// that are no cluster have made one each. It is when that was made, in microseconds,
+// that are not a cluster have made one each. It is when that was made, in microseconds,
 // in the form of a time of issue. It is asked for again with each new connection,
 // which may lead to another server, and waits for one.
 func (s *Store) Identity(ctx context.Context) (rescind.Millis, error) {

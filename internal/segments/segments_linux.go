@@ -15,7 +15,7 @@ import (
 const Max = 1200
 
 // Narrow is a Control function of net. Segments on loopback stay as they
-// are. A kernel that refuses is no reason not to connect.
+// are. A kernel that refuses is not a reason not to connect.
 func Narrow(_, address string, conn syscall.RawConn) error {
 	if addr, err := netip.ParseAddrPort(address); err == nil && addr.Addr().Unmap().IsLoopback() {
 		return nil

@@ -24,7 +24,7 @@ const maxInFlight = 16
 // It tries until it has or ctx ends; see Trouble for what is in the way. A batch
 // that is too large or holds a record that is none is refused.
 //
-// Frontiers and Forget are not stored: a node without a disk begins with what the
+// Watermarks and Forget are not stored: a node without a disk begins with what the
 // stream says of others.
 func (l *Log) Commit(ctx context.Context, b store.Batch) error {
 	if err := b.Validate(); err != nil {

@@ -81,7 +81,7 @@ func entryOf(b []byte) (e entry, err error) {
 }
 
 // bucket returns the one bucket that all of e's records are of, or false: then
-// somebody has put them together who is none of us.
+// somebody has put them together who is not one of us.
 func (e entry) bucket() (bucket uint64, one bool) {
 	for i, r := range e.records {
 		if b := bucketOf(r.ExpiresAt); i == 0 {

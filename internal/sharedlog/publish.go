@@ -26,7 +26,7 @@ func newID() string {
 }
 
 // send publishes m and returns its number in the stream once it is there. An
-// answer that says "I have that already" is no acknowledgement by itself: it
+// answer that says "I have that already" is not an acknowledgement by itself: it
 // compares IDs alone. What is there must be m.
 func (l *Log) send(ctx context.Context, s *stream, m *nats.Msg, opts ...jetstream.PublishOpt) (seq uint64, err error) {
 	a := l.history.begin()

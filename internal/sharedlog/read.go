@@ -241,8 +241,8 @@ func (l *Log) Blank() bool {
 
 // Load yields every record that has not lapsed at now and was acknowledged before
 // the call, as often as it was written. It waits for the servers until ctx ends.
-// yield must not call the log. Frontiers are told by Held.
-func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Frontier, error) {
+// yield must not call the log. Watermarks are told by Held.
+func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error) {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
 		return nil, store.ErrClosed

@@ -11,7 +11,7 @@ import (
 	"rescind/internal/layout"
 )
 
-// MaxBatch bounds the records and the frontiers of one Batch, because Pebble
+// MaxBatch bounds the records and the watermarks of one Batch, because Pebble
 // holds a batch in memory and takes at most 4 GiB.
 const MaxBatch = 1 << 20
 
@@ -31,17 +31,17 @@ type Batch struct {
 	// ready: see Identity.
 	Complete bool
 
-	Founder   uint64     // the identity of an open cluster; 0: unchanged
-	Frontiers []Frontier // those that have moved
-	Roll      []byte     // what this node knows of the named members; nil: unchanged
-	Notes     []Note     // each replaces the one of its origin
-	Forget    []uint64   // origins whose frontier and note are dropped, also where this batch has one
+	Founder    uint64      // the identity of an open cluster; 0: unchanged
+	Watermarks []Watermark // those that have moved
+	Roll       []byte      // what this node knows of the named members; nil: unchanged
+	Notes      []Note      // each replaces the one of its origin
+	Forget     []uint64    // origins whose watermark and note are dropped, also where this batch has one
 }
 
 // Validate refuses what can not be stored.
 func (b Batch) Validate() error {
-	if len(b.Records) > MaxBatch || len(b.Frontiers)+len(b.Notes)+len(b.Forget) > MaxBatch {
-		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed", len(b.Records), len(b.Frontiers)+len(b.Forget), MaxBatch)
+	if len(b.Records) > MaxBatch || len(b.Watermarks)+len(b.Notes)+len(b.Forget) > MaxBatch {
+		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed", len(b.Records), len(b.Watermarks)+len(b.Forget), MaxBatch)
 	}
 	var form [layout.RecordSize]byte
 	for _, r := range b.Records {
@@ -70,14 +70,14 @@ func (b Batch) fill(to *pebble.Batch) error {
 	if b.Roll != nil {
 		errs = append(errs, to.Set(keyRoll, b.Roll, nil))
 	}
-	for _, f := range b.Frontiers {
-		errs = append(errs, to.Merge(frontierKey(f.Origin), frontierValue(f), nil))
+	for _, f := range b.Watermarks {
+		errs = append(errs, to.Merge(watermarkKey(f.Origin), watermarkValue(f), nil))
 	}
 	for _, n := range b.Notes {
 		errs = append(errs, to.Set(noteKey(n.Origin), noteValue(n), nil))
 	}
 	for _, o := range b.Forget {
-		errs = append(errs, to.Delete(frontierKey(o), nil), to.Delete(noteKey(o), nil))
+		errs = append(errs, to.Delete(watermarkKey(o), nil), to.Delete(noteKey(o), nil))
 	}
 	return errors.Join(errs...)
 }

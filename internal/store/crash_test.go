@@ -115,9 +115,9 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 				r := record(1, far+rescind.Millis(i*8+w))
 				r.IssuedBefore = rescind.Millis(1000 - i*8 - w)
 				err := s.Commit(Batch{
-					Records:   []rescind.Record{r},
-					Own:       uint64(1 + i*8 + w),
-					Frontiers: []Frontier{{7, Position{uint64(i), uint64(1000 - i)}}},
+					Records:    []rescind.Record{r},
+					Own:        uint64(1 + i*8 + w),
+					Watermarks: []Watermark{{7, Position{uint64(i), uint64(1000 - i)}}},
 				})
 				if err != nil {
 					t.Error(err)
@@ -129,9 +129,9 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 	want := record(1, far+159)
 	want.IssuedBefore = 1000
 	for _, s := range []*Store{s, open(t, fs.CrashClone(vfs.CrashCloneCfg{}))} {
-		got, frontiers, err := contents(s)
-		if err != nil || !maps.Equal(got, set{want.Digest: want}) || !slices.Equal(frontiers, []Frontier{{7, Position{19, 981}}}) {
-			t.Errorf("%v, %v, %v; want %v", got, frontiers, err, want)
+		got, watermarks, err := contents(s)
+		if err != nil || !maps.Equal(got, set{want.Digest: want}) || !slices.Equal(watermarks, []Watermark{{7, Position{19, 981}}}) {
+			t.Errorf("%v, %v, %v; want %v", got, watermarks, err, want)
 		}
 	}
 	s.Close()
@@ -140,18 +140,18 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 	}
 }
 
-func TestFrontiersAreKeptAndForgotten(t *testing.T) {
+func TestWatermarksAreKeptAndForgotten(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
-	commit(t, s, Batch{Frontiers: []Frontier{{1, Position{2, 3}}, {4, Position{5, 9}}, {8, Position{1, 1}}}})
-	commit(t, s, Batch{Frontiers: []Frontier{{4, Position{6, 1}}, {8, Position{2, 2}}}, Forget: []uint64{1, 8, 99}})
-	want := []Frontier{{4, Position{6, 1}}}
+	commit(t, s, Batch{Watermarks: []Watermark{{1, Position{2, 3}}, {4, Position{5, 9}}, {8, Position{1, 1}}}})
+	commit(t, s, Batch{Watermarks: []Watermark{{4, Position{6, 1}}, {8, Position{2, 2}}}, Forget: []uint64{1, 8, 99}})
+	want := []Watermark{{4, Position{6, 1}}}
 	if _, got, err := contents(open(t, fs.CrashClone(vfs.CrashCloneCfg{}))); err != nil || !slices.Equal(got, want) {
-		t.Errorf("frontiers %v, %v; want %v", got, err, want)
+		t.Errorf("watermarks %v, %v; want %v", got, err, want)
 	}
 	// A forgotten origin starts again from wherever it is.
-	commit(t, s, Batch{Frontiers: []Frontier{{1, Position{1, 1}}}})
-	if _, got, err := contents(s); err != nil || len(got) != 2 || got[0] != (Frontier{1, Position{1, 1}}) {
-		t.Errorf("frontiers %v, %v", got, err)
+	commit(t, s, Batch{Watermarks: []Watermark{{1, Position{1, 1}}}})
+	if _, got, err := contents(s); err != nil || len(got) != 2 || got[0] != (Watermark{1, Position{1, 1}}) {
+		t.Errorf("watermarks %v, %v", got, err)
 	}
 }

@@ -85,7 +85,7 @@ func used(t testing.TB) (want set, crashed, closed folder) {
 	write := func(from, to uint64) {
 		for i := from; i < to; i++ {
 			r := record(i, far+rescind.Millis(i*1e5))
-			commit(t, s, Batch{Records: []rescind.Record{r}, Own: i + 1, Frontiers: []Frontier{{i % 3, Position{1, i}}}})
+			commit(t, s, Batch{Records: []rescind.Record{r}, Own: i + 1, Watermarks: []Watermark{{i % 3, Position{1, i}}}})
 			want.join(r)
 		}
 	}
@@ -301,8 +301,8 @@ func TestDamagedEntries(t *testing.T) {
 		"record in another bucket": {recordKey(record(1, far)), recordValue(record(1, far*2))},
 		"record without a digest":  {append(bucketKey(bucketOf(far)), make([]byte, 16)...), recordValue(record(1, far))},
 		"long record":              {append(recordKey(record(1, far)), 0), recordValue(record(1, far))},
-		"short frontier":           {frontierKey(1)[:8], frontierValue(Frontier{})},
-		"frontier of 15 bytes":     {frontierKey(1), make([]byte, 15)},
+		"short watermark":          {watermarkKey(1)[:8], watermarkValue(Watermark{})},
+		"watermark of 15 bytes":    {watermarkKey(1), make([]byte, 15)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := open(t, vfs.NewMem())

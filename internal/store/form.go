@@ -20,7 +20,7 @@ import (
 //	o                         own number of the last commit, 8 bytes
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
 //	n                         what a named member knows of the members, opaque here
-//	f <origin 8>              frontier: epoch 8, seq 8
+//	f <origin 8>              watermark: epoch 8, seq 8
 //	g <origin 8>              note of that member: fate 1, epoch 8, heard 8, the length 2 of its leave and that if fate has withLeave, name; missing in folders of older versions
 //	q <name> NUL <number 8>   entry of a queue, see Queued
 //	r <bucket 8> <digest 16>  record: issued before 8, expires at 8
@@ -31,15 +31,15 @@ import (
 const format = 1
 
 const (
-	prefixComplete = 'c'
-	prefixFrontier = 'f'
-	prefixNote     = 'g'
-	prefixFounder  = 'i'
-	prefixSeed     = 'k'
-	prefixRoll     = 'n'
-	prefixOwn      = 'o'
-	prefixQueue    = 'q'
-	prefixRecord   = 'r'
+	prefixComplete  = 'c'
+	prefixWatermark = 'f'
+	prefixNote      = 'g'
+	prefixFounder   = 'i'
+	prefixSeed      = 'k'
+	prefixRoll      = 'n'
+	prefixOwn       = 'o'
+	prefixQueue     = 'q'
+	prefixRecord    = 'r'
 )
 
 var (
@@ -104,11 +104,11 @@ func recordOf(key, value []byte) (rescind.Record, error) {
 	return r, nil
 }
 
-func frontierKey(origin uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{prefixFrontier}, origin)
+func watermarkKey(origin uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{prefixWatermark}, origin)
 }
 
-func frontierValue(f Frontier) []byte {
+func watermarkValue(f Watermark) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, f.Epoch), f.Seq)
 }
 
@@ -150,11 +150,11 @@ func noteOf(key, value []byte) (Note, error) {
 	return n, nil
 }
 
-func frontierOf(key, value []byte) (Frontier, error) {
+func watermarkOf(key, value []byte) (Watermark, error) {
 	if len(key) != 9 || len(value) != 16 {
-		return Frontier{}, damaged("the position of a stream of %d and %d bytes", len(key), len(value))
+		return Watermark{}, damaged("the position of a stream of %d and %d bytes", len(key), len(value))
 	}
-	return Frontier{
+	return Watermark{
 		Origin:   binary.BigEndian.Uint64(key[1:]),
 		Position: Position{binary.BigEndian.Uint64(value), binary.BigEndian.Uint64(value[8:])},
 	}, nil

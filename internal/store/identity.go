@@ -15,13 +15,13 @@ import (
 // Position is a place in an origin's streams: the first Seq records of Epoch.
 type Position struct{ Epoch, Seq uint64 }
 
-// Frontier says that everything of an origin's streams up to Position is held.
-type Frontier struct {
+// Watermark says that everything of an origin's streams up to Position is held.
+type Watermark struct {
 	Origin uint64
 	Position
 }
 
-// Note is what is kept of a member beside its frontier. What Fate means is gossip's.
+// Note is what is kept of a member beside its watermark. What Fate means is gossip's.
 type Note struct {
 	Origin uint64
 	Name   string

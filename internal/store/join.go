@@ -25,7 +25,7 @@ func newJoin(key, value []byte) (pebble.ValueMerger, error) {
 	j := &join{field: 8, value: bytes.Clone(value)}
 	switch {
 	case len(key) > 0 && key[0] == prefixRecord && len(value) == 16: // each time by itself
-	case len(key) > 0 && key[0] == prefixFrontier && len(value) == 16: // the epoch before the number
+	case len(key) > 0 && key[0] == prefixWatermark && len(value) == 16: // the epoch before the number
 		j.field = 16
 	case len(key) > 0 && key[0] == prefixOwn && len(value) == 8:
 	default:

@@ -13,17 +13,17 @@ import (
 // Load yields every record that has not lapsed at now, as of the call, those of the
 // expiry bucket that ends last first: so a set that holds what withdraws an issuer need
 // not take in what that replaces. One digest may come several times, in different
-// buckets: the caller joins. It returns the frontiers of the other nodes'
+// buckets: the caller joins. It returns the watermarks of the other nodes'
 // streams as of the same moment or before: what they claim is among the records.
 //
 // It reads as much as there is and holds one block at a time. yield must not
 // call the store. After ErrCorrupt the caller must not go on with what it got,
 // since records are missing.
-func (s *Store) Load(now rescind.Millis, yield func(rescind.Record)) (frontiers []Frontier, err error) {
+func (s *Store) Load(now rescind.Millis, yield func(rescind.Record)) (watermarks []Watermark, err error) {
 	err = s.shared(func() error {
-		err := s.scan([]byte{prefixFrontier}, []byte{prefixFrontier + 1}, func(key, value []byte) error {
-			f, err := frontierOf(key, value)
-			frontiers = append(frontiers, f)
+		err := s.scan([]byte{prefixWatermark}, []byte{prefixWatermark + 1}, func(key, value []byte) error {
+			f, err := watermarkOf(key, value)
+			watermarks = append(watermarks, f)
 			return err
 		})
 		if err != nil {
@@ -44,7 +44,7 @@ func (s *Store) Load(now rescind.Millis, yield func(rescind.Record)) (frontiers 
 	if err != nil {
 		return nil, err
 	}
-	return frontiers, nil
+	return watermarks, nil
 }
 
 // Notes returns what is kept of members, by origin.

@@ -39,17 +39,17 @@ func TestDropFreesTheDisk(t *testing.T) {
 // FuzzEntries: whatever the disk says, decoding and joining end without a
 // panic, and what is read is what was written.
 func FuzzEntries(f *testing.F) {
-	r, at := record(7, far), Frontier{1, Position{2, 3}}
+	r, at := record(7, far), Watermark{1, Position{2, 3}}
 	f.Add(recordKey(r), recordValue(r), recordValue(record(8, far)))
-	f.Add(frontierKey(1), frontierValue(at), frontierValue(at))
+	f.Add(watermarkKey(1), watermarkValue(at), watermarkValue(at))
 	f.Add(keyOwn, make([]byte, 8), []byte("12345678"))
 	f.Add(keyMeta, meta{format: format, origin: 1, epoch: 1}.append(nil), []byte{})
 	f.Fuzz(func(t *testing.T, key, value, other []byte) {
 		if r, err := recordOf(key, value); err == nil && !(bytes.Equal(recordKey(r)[1:], key[1:]) && bytes.Equal(recordValue(r), value)) {
 			t.Errorf("record %x %x reads as %v", key, value, r)
 		}
-		if p, err := frontierOf(key, value); err == nil && !(bytes.Equal(frontierKey(p.Origin)[1:], key[1:]) && bytes.Equal(frontierValue(p), value)) {
-			t.Errorf("frontier %x %x reads as %v", key, value, p)
+		if p, err := watermarkOf(key, value); err == nil && !(bytes.Equal(watermarkKey(p.Origin)[1:], key[1:]) && bytes.Equal(watermarkValue(p), value)) {
+			t.Errorf("watermark %x %x reads as %v", key, value, p)
 		}
 		if m, err := metaOf(value); err == nil && !bytes.Equal(m.append(nil), value) {
 			t.Errorf("identity %x reads as %v", value, m)

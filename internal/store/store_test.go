@@ -55,10 +55,10 @@ func (m set) join(r rescind.Record) {
 }
 
 // contents returns what s holds, or Load's error.
-func contents(s *Store) (set, []Frontier, error) {
+func contents(s *Store) (set, []Watermark, error) {
 	got := set{}
-	frontiers, err := s.Load(0, got.join)
-	return got, frontiers, err
+	watermarks, err := s.Load(0, got.join)
+	return got, watermarks, err
 }
 
 func load(t testing.TB, s *Store) set {

@@ -16,7 +16,7 @@ import (
 // disk is a store as the suite knows it.
 type disk struct{ *store.Store }
 
-func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Frontier, error) {
+func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error) {
 	return d.Store.Load(now, yield)
 }
 func (d disk) Commit(_ context.Context, b store.Batch) error    { return d.Store.Commit(b) }

@@ -39,7 +39,7 @@ type OneTimeOptions struct {
 }
 
 // OneTime returns a token of subject that works once, for a link in a mail or a
-// download ticket. It is no access token: only Verifier.Consume takes it. Like a
+// download ticket. It is not an access token: only Verifier.Consume takes it. Like a
 // login it is dated later than every revocation of the subject, so "password
 // changed" ends the links that were sent before. Errors are those of Login. Safe
 // for concurrent use.

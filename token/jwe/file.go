@@ -32,7 +32,7 @@ func Load(path string) ([]Key, error) {
 	}
 	entries, err := jwks.Split(raw)
 	if err != nil || len(entries) == 0 || len(entries) > jwks.MaxKeys {
-		return nil, fmt.Errorf("token: decryption keys: %s is no JWK Set of 1 to %d keys", path, jwks.MaxKeys)
+		return nil, fmt.Errorf("token: decryption keys: %s is not a JWK Set of 1 to %d keys", path, jwks.MaxKeys)
 	}
 	keys := make([]Key, len(entries))
 	for i, entry := range entries {
@@ -49,7 +49,7 @@ func parseKey(raw jsontext.Value) (Key, error) {
 		Encryption string `json:"enc"`
 	}
 	if err := json.Unmarshal(raw, &m); err != nil {
-		return Key{}, errors.New("it is no JWK with an enc")
+		return Key{}, errors.New("it is not a JWK with an enc")
 	}
 	if err := checkDecrypts(m.JWK); err != nil {
 		return Key{}, err

@@ -37,7 +37,7 @@ func Split(raw []byte) ([]jsontext.Value, error) {
 func readJWK(raw jsontext.Value) (m JWK, err error) {
 	var members map[string]jsontext.Value
 	if err := json.Unmarshal(raw, &members); err != nil {
-		return m, errors.New("not a JWK Set: a key is no JSON object")
+		return m, errors.New("not a JWK Set: a key is not a JSON object")
 	}
 	for name := range members { // before anything else: a key that leaked is never merely malformed
 		switch lower := strings.ToLower(name); {

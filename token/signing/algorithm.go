@@ -38,7 +38,7 @@ func generatePrivate(algorithm string) (crypto.Signer, error) {
 		_, private, err := ed25519.GenerateKey(rand.Reader)
 		return private, err
 	}
-	return nil, fmt.Errorf("%.20q is none of ES256, RS256 and EdDSA", algorithm)
+	return nil, fmt.Errorf("%.20q is not one of ES256, RS256 and EdDSA", algorithm)
 }
 
 var errAlgorithm = errors.New("not a key for ES256 (P-256), RS256 (RSA) or EdDSA (Ed25519)")

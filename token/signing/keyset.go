@@ -112,7 +112,7 @@ func signerOf(pairs []*Key, now rescind.Millis) *Key {
 }
 
 // SignJWT returns claims, which are written as JSON, as a JWT of type typ, signed
-// by the key that signs now. It is for statements that are no access
+// by the key that signs now. It is for statements that are not access
 // tokens, such as answers to introspection (RFC 9701): a typ that tokens have here
 // is refused, so that no reader takes one for the other.
 func (s *KeySet) SignJWT(typ string, claims any) (string, error) {

@@ -117,7 +117,7 @@ func living(pairs []*Key, now rescind.Millis) []*Key {
 // Drop removes a key that has leaked: tokens that it signed are refused here, and
 // by other verifiers once they have fetched the key set. Revoke its kid as well,
 // see Issuer.RevokeKey, so that they refuse them at once. If it was to sign, a new
-// key signs from now on. The error is token.ErrUnknownKey if there is none of that name.
+// key signs from now on. The error is token.ErrUnknownKey if there is not one of that name.
 func (s *KeySet) Drop(kid string, now time.Time) error {
 	at := rescind.MillisOf(now)
 	s.mu.Lock()

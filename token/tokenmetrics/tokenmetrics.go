@@ -92,7 +92,7 @@ var ofVerifier = []metric[*token.Verifier]{
 		}},
 	{"token_cache_hits_total", "Tokens whose signature had been verified before and was not again.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Hits) }},
-	{"token_cache_misses_total", "Tokens that were not in the cache of verified ones, or that are none.", "",
+	{"token_cache_misses_total", "Tokens that were not in the cache of verified ones, or that are malformed.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Misses) }},
 	{"token_cache_tokens", "Tokens in the cache of verified ones.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Tokens) }},

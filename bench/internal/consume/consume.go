@@ -91,7 +91,7 @@ func (s settings) doubles(ctx context.Context, f *fixture.Fixture, r *report.Res
 	t := report.Table{
 		Title:   plot.Title,
 		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "found out"},
-		Caption: "What falls into the propagation window is used twice, and found out when the two uses meet.",
+		Caption: "What falls into the propagation delay is used twice, and found out when the two uses meet.",
 	}
 	unnoticed := 0
 	for _, d := range all {

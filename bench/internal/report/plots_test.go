@@ -46,7 +46,7 @@ func TestPlotsOfLittle(t *testing.T) {
 			&Timeline{Lines: []Line{{X: []float64{1}, Y: []float64{0}}}, Marks: []Mark{{"m", 1}}},
 		}, false},
 		{
-			"what is no number", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, math.NaN()},
+			"what is not a number", []drawable{&Lines{Lines: []Line{{X: []float64{1, 2, math.NaN()},
 				Y: []float64{math.Inf(1), 2, 3}}}}}, false,
 		},
 		{
@@ -66,7 +66,7 @@ func TestPlotsOfLittle(t *testing.T) {
 				}
 				svg := string(made.Wide + made.Narrow)
 				if strings.Contains(svg, "NaN") || strings.Contains(svg, "Inf") {
-					t.Errorf("%T draws what is no number", p)
+					t.Errorf("%T draws what is not a number", p)
 				}
 			}
 		})

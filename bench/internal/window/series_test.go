@@ -19,7 +19,7 @@ func curveOf(n int, worst time.Duration) *Curve {
 }
 
 // TestPercentilesNeedSamples: what would be the maximum by another name is no
-// figure, and what only all rounds together can tell is no figure of rounds.
+// figure, and what only all rounds together can tell is not a figure of rounds.
 func TestPercentilesNeedSamples(t *testing.T) {
 	r := report.New("propagation")
 	Series{Rounds: []*Curve{curveOf(600, 20*time.Millisecond), curveOf(600, 30*time.Millisecond)}}.Enter(r)

@@ -16,7 +16,7 @@ type Setting struct {
 	Env     string // the environment variable
 	Live    bool   // a running node applies a new value; others need a restart
 
-	Entry []Field // of the list in the value, or in the file that it names; nil: it is no list of entries
+	Entry []Field // of the list in the value, or in the file that it names; nil: it is not a list of entries
 }
 
 // Settings returns every setting in the order in which people should read them.

@@ -19,7 +19,7 @@ import (
 // Store is what both offer.
 type Store interface {
 	Identity() store.Identity
-	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Frontier, error)
+	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error)
 	Commit(ctx context.Context, b store.Batch) error
 	Drop(ctx context.Context, now rescind.Millis) error
 	Stats() store.Stats

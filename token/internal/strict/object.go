@@ -103,7 +103,7 @@ func tooDeep(raw []byte, limit int) bool {
 }
 
 // ReadString reads a string of 1 to limit bytes without NUL, the form of every
-// identifier. Null, numbers and arrays are no strings.
+// identifier. Null, numbers and arrays are not strings.
 func ReadString(dec *jsontext.Decoder, limit int) (string, error) {
 	t, err := dec.ReadToken()
 	if err != nil || t.Kind() != '"' {
