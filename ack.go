@@ -24,7 +24,9 @@ const MaxAckNodes = 10_000
 // Validate returns an *InvalidError for a number that no Ack has.
 func (a Ack) Validate() error {
 	if a < AckAll || a > MaxAckNodes {
-		return &InvalidError{Field: "ack", Problem: fmt.Sprintf("%d is not a number of other nodes; use at most %d", int(a), MaxAckNodes)}
+		return &InvalidError{
+			Field: "ack", Problem: fmt.Sprintf("%d is not a number of other nodes; use at most %d", int(a), MaxAckNodes),
+		}
 	}
 	return nil
 }
@@ -44,7 +46,10 @@ func ParseAck(s string) (Ack, error) {
 	}
 	n, err := strconv.Atoi(s)
 	if err != nil || n < 1 || n > MaxAckNodes {
-		return 0, &InvalidError{Field: "ack", Problem: fmt.Sprintf("%.40q is not local, majority, all or a number of other nodes up to %d", s, MaxAckNodes)}
+		return 0, &InvalidError{
+			Field: "ack", Problem: fmt.Sprintf("%.40q is not local, majority, all or a number of other nodes up to %d",
+				s, MaxAckNodes),
+		}
 	}
 	return Ack(n), nil
 }

@@ -18,7 +18,8 @@ func ExampleRecord_Join() {
 
 	joined := here.Join(there)
 	fmt.Println(joined == there.Join(here), joined == joined.Join(here))
-	fmt.Println("issued before", joined.IssuedBefore.Time().UTC().Format(time.TimeOnly), "until", joined.ExpiresAt.Time().UTC().Format(time.TimeOnly))
+	fmt.Println("issued before", joined.IssuedBefore.Time().UTC().Format(time.TimeOnly),
+		"until", joined.ExpiresAt.Time().UTC().Format(time.TimeOnly))
 	fmt.Println(joined.Covers(noon.Add(30*time.Second)), joined.Covers(noon.Add(2*time.Minute)))
 	// Output:
 	// true true

@@ -12,9 +12,19 @@ import (
 
 // What programs may reach that verify tokens, issue them, or run a node.
 var (
-	ofTokens  = []string{"rescind", "rescind/internal/problem", "rescind/token", "rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks", "rescind/token/statuslist"}
-	ofIssuers = slices.Concat(ofTokens, []string{"rescind/token/issuer", "rescind/token/signing", "rescind/token/tokenmetrics"})
-	ofNodes   = []string{"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip", "rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock", "rescind/internal/natslink", "rescind/internal/onetime", "rescind/internal/sharedlog", "rescind/internal/store", "rescind/internal/watch", "rescind/cluster"}
+	ofTokens = []string{
+		"rescind", "rescind/internal/problem", "rescind/token", "rescind/token/internal/fetch",
+		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks",
+		"rescind/token/statuslist",
+	}
+	ofIssuers = slices.Concat(ofTokens,
+		[]string{"rescind/token/issuer", "rescind/token/signing", "rescind/token/tokenmetrics"})
+	ofNodes = []string{
+		"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip",
+		"rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock",
+		"rescind/internal/natslink", "rescind/internal/onetime", "rescind/internal/sharedlog",
+		"rescind/internal/store", "rescind/internal/watch", "rescind/cluster",
+	}
 )
 
 // ofInterfaces are what the HTTP API is made of: a package for each interface, and
@@ -39,7 +49,9 @@ var ofInterfaces = []string{
 }
 
 // ofRevoking are what revokes for whoever asks by HTTP.
-var ofRevoking = []string{"rescind/internal/logout", "rescind/httpapi/access", "rescind/httpapi/wire", "rescind/httpapi/revoke"}
+var ofRevoking = []string{
+	"rescind/internal/logout", "rescind/httpapi/access", "rescind/httpapi/wire", "rescind/httpapi/revoke",
+}
 
 // ofMeasuring are what the bench measures and reports with. They know nothing of Rescind.
 var ofMeasuring = []string{
@@ -50,46 +62,63 @@ var ofMeasuring = []string{
 // mayImport says which of the module's packages each may reach, directly or
 // through others. What is not named here may reach none.
 var mayImport = map[string][]string{
-	"rescind/filter":                     {"rescind"},
-	"rescind/gossip":                     {"rescind"},
-	"rescind/follow":                     {"rescind", "rescind/gossip"},
-	"rescind/follow/stream":              {"rescind", "rescind/gossip", "rescind/follow"},
-	"rescind/follow/follower":            {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow", "rescind/follow/stream", "rescind/internal/clock", "rescind/internal/watch"},
-	"rescind/gossip/transport":           {},
-	"rescind/gossip/model":               {},
-	"rescind/gossip/gossiptest":          {"rescind", "rescind/gossip", "rescind/filter", "rescind/internal/store"},
-	"rescind/internal/store":             {"rescind"},
-	"rescind/token":                      {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks", "rescind/token/statuslist"},
-	"rescind/token/internal/fetch":       {},
-	"rescind/token/internal/strict":      {"rescind"},
-	"rescind/token/jwks":                 {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/strict"},
-	"rescind/token/statuslist":           {},
-	"rescind/token/jwe":                  {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
-	"rescind/token/tokengrpc":            ofTokens,
-	"rescind/cluster":                    {"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip", "rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock", "rescind/internal/natslink", "rescind/internal/onetime", "rescind/internal/sharedlog", "rescind/internal/store", "rescind/internal/watch"},
-	"rescind/cluster/faults":             {},
-	"rescind/httpapi/access":             ofTokens,
-	"rescind/httpapi/wire":               {"rescind", "rescind/internal/problem"},
-	"rescind/httpapi/sse":                {},
-	"rescind/httpapi/revoke":             slices.Concat(ofTokens, []string{"rescind/internal/logout", "rescind/httpapi/access", "rescind/httpapi/wire"}),
-	"rescind/httpapi/oauth":              slices.Concat(ofIssuers, ofRevoking),
-	"rescind/httpapi/admin":              slices.Concat(ofNodes, ofIssuers, ofRevoking, []string{"rescind/httpapi/dashboard", "rescind/httpapi/diagnosis", "rescind/httpapi/forwardauth", "rescind/httpapi/sse"}),
-	"rescind/httpapi/statuslist":         slices.Concat(ofNodes, ofTokens, []string{"rescind/httpapi/wire"}),
-	"rescind/httpapi/metrics":            slices.Concat(ofNodes, ofIssuers, ofInterfaces),
-	"rescind/httpapi/feed":               slices.Concat(ofTokens, []string{"rescind/follow", "rescind/gossip"}),
-	"rescind/httpapi/forwardauth":        ofTokens,
-	"rescind/httpapi/diagnosis":          ofNodes,
-	"rescind/httpapi/provider":           slices.Concat(ofIssuers, ofRevoking, []string{"rescind/internal/store", "rescind/httpapi/oauth", "rescind/httpapi/ssf"}),
-	"rescind/httpapi/dashboard":          slices.Concat(ofNodes, ofIssuers, []string{"rescind/httpapi/diagnosis", "rescind/httpapi/sse"}),
-	"rescind/internal/clock":             {},
-	"rescind/internal/watch":             {"rescind", "rescind/gossip"},
-	"rescind/internal/acks":              {"rescind", "rescind/gossip"},
-	"rescind/internal/netns":             {},
-	"rescind/internal/golden":            {},
-	"rescind/internal/parallel":          {},
-	"rescind/httpapi":                    slices.Concat(ofNodes, ofIssuers, ofInterfaces),
-	"rescind/httpapi/extauthz":           slices.Concat(ofTokens, []string{"rescind/httpapi/forwardauth"}),
-	"rescind/httpapi/ssf":                slices.Concat(ofTokens, []string{"rescind/internal/store", "rescind/httpapi/access", "rescind/httpapi/wire"}),
+	"rescind/filter":        {"rescind"},
+	"rescind/gossip":        {"rescind"},
+	"rescind/follow":        {"rescind", "rescind/gossip"},
+	"rescind/follow/stream": {"rescind", "rescind/gossip", "rescind/follow"},
+	"rescind/follow/follower": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow",
+		"rescind/follow/stream", "rescind/internal/clock", "rescind/internal/watch"},
+	"rescind/gossip/transport":  {},
+	"rescind/gossip/model":      {},
+	"rescind/gossip/gossiptest": {"rescind", "rescind/gossip", "rescind/filter", "rescind/internal/store"},
+	"rescind/internal/store":    {"rescind"},
+	"rescind/token": {
+		"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/names",
+		"rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks", "rescind/token/statuslist",
+	},
+	"rescind/token/internal/fetch":  {},
+	"rescind/token/internal/strict": {"rescind"},
+	"rescind/token/jwks": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
+		"rescind/token/internal/strict"},
+	"rescind/token/statuslist": {},
+	"rescind/token/jwe": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
+		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
+	"rescind/token/tokengrpc": ofTokens,
+	"rescind/cluster": {
+		"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip",
+		"rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock",
+		"rescind/internal/natslink", "rescind/internal/onetime", "rescind/internal/sharedlog",
+		"rescind/internal/store", "rescind/internal/watch",
+	},
+	"rescind/cluster/faults": {},
+	"rescind/httpapi/access": ofTokens,
+	"rescind/httpapi/wire":   {"rescind", "rescind/internal/problem"},
+	"rescind/httpapi/sse":    {},
+	"rescind/httpapi/revoke": slices.Concat(ofTokens,
+		[]string{"rescind/internal/logout", "rescind/httpapi/access", "rescind/httpapi/wire"}),
+	"rescind/httpapi/oauth": slices.Concat(ofIssuers, ofRevoking),
+	"rescind/httpapi/admin": slices.Concat(ofNodes, ofIssuers, ofRevoking, []string{
+		"rescind/httpapi/dashboard", "rescind/httpapi/diagnosis", "rescind/httpapi/forwardauth", "rescind/httpapi/sse",
+	}),
+	"rescind/httpapi/statuslist":  slices.Concat(ofNodes, ofTokens, []string{"rescind/httpapi/wire"}),
+	"rescind/httpapi/metrics":     slices.Concat(ofNodes, ofIssuers, ofInterfaces),
+	"rescind/httpapi/feed":        slices.Concat(ofTokens, []string{"rescind/follow", "rescind/gossip"}),
+	"rescind/httpapi/forwardauth": ofTokens,
+	"rescind/httpapi/diagnosis":   ofNodes,
+	"rescind/httpapi/provider": slices.Concat(ofIssuers, ofRevoking,
+		[]string{"rescind/internal/store", "rescind/httpapi/oauth", "rescind/httpapi/ssf"}),
+	"rescind/httpapi/dashboard": slices.Concat(ofNodes, ofIssuers,
+		[]string{"rescind/httpapi/diagnosis", "rescind/httpapi/sse"}),
+	"rescind/internal/clock":    {},
+	"rescind/internal/watch":    {"rescind", "rescind/gossip"},
+	"rescind/internal/acks":     {"rescind", "rescind/gossip"},
+	"rescind/internal/netns":    {},
+	"rescind/internal/golden":   {},
+	"rescind/internal/parallel": {},
+	"rescind/httpapi":           slices.Concat(ofNodes, ofIssuers, ofInterfaces),
+	"rescind/httpapi/extauthz":  slices.Concat(ofTokens, []string{"rescind/httpapi/forwardauth"}),
+	"rescind/httpapi/ssf": slices.Concat(ofTokens,
+		[]string{"rescind/internal/store", "rescind/httpapi/access", "rescind/httpapi/wire"}),
 	"rescind/cmd/node/config":            {"*"},
 	"rescind/cmd/node/tracing":           {},
 	"rescind/cmd/node":                   {"*"},
@@ -124,14 +153,18 @@ var mayImport = map[string][]string{
 	"rescind/deploy/observe":             {},
 	"rescind/deploy/recipes":             {},
 
-	"rescind/token/internal/names":     {"rescind"},
-	"rescind/token/internal/tokentest": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/strict", "rescind/token/jwks"},
-	"rescind/token/signing":            {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
-	"rescind/token/issuer":             ofIssuers,
-	"rescind/httpapi/sessions":         slices.Concat(ofIssuers, ofRevoking, []string{"rescind/httpapi/forwardauth", "rescind/httpapi/oauth", "rescind/httpapi/sse"}),
+	"rescind/token/internal/names": {"rescind"},
+	"rescind/token/internal/tokentest": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
+		"rescind/token/internal/strict", "rescind/token/jwks"},
+	"rescind/token/signing": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
+		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
+	"rescind/token/issuer": ofIssuers,
+	"rescind/httpapi/sessions": slices.Concat(ofIssuers, ofRevoking,
+		[]string{"rescind/httpapi/forwardauth", "rescind/httpapi/oauth", "rescind/httpapi/sse"}),
 
 	"rescind/gossip/transport/embedded": {},
-	"rescind/follow/followermetrics": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow", "rescind/follow/stream",
+	"rescind/follow/followermetrics": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow",
+		"rescind/follow/stream",
 		"rescind/follow/follower", "rescind/internal/clock", "rescind/internal/watch"},
 	"rescind/token/tokenmetrics":       ofIssuers,
 	"rescind/rescindtest":              slices.Concat(ofIssuers, []string{"rescind/filter"}),
@@ -148,7 +181,12 @@ var mayImport = map[string][]string{
 }
 
 // leaves are small packages of the module that reach no other but the root, and that each may reach.
-var leaves = []string{"rescind/internal/readable", "rescind/internal/ranges", "rescind/internal/layout", "rescind/internal/retry", "rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin", "rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback", "rescind/internal/seldom", "rescind/internal/atomicfile"}
+var leaves = []string{
+	"rescind/internal/readable", "rescind/internal/ranges", "rescind/internal/layout", "rescind/internal/retry",
+	"rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin",
+	"rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback",
+	"rescind/internal/seldom", "rescind/internal/atomicfile",
+}
 
 // withoutGRPC are the packages that people embed who serve HTTP only.
 var withoutGRPC = []string{"rescind", "rescind/token", "rescind/cluster", "rescind/httpapi"}
@@ -166,7 +204,8 @@ func TestImportsPointOneWay(t *testing.T) {
 		allowed := mayImport[path]
 		for dep := range strings.SplitSeq(deps, ",") {
 			ours := dep == "rescind" || strings.HasPrefix(dep, "rescind/")
-			if ours && !(dep == "rescind" && slices.Contains(leaves, path)) && !slices.Contains(leaves, dep) && !slices.Contains(allowed, dep) && !slices.Contains(allowed, "*") {
+			if ours && !(dep == "rescind" && slices.Contains(leaves, path)) && !slices.Contains(leaves, dep) &&
+				!slices.Contains(allowed, dep) && !slices.Contains(allowed, "*") {
 				t.Errorf("%s reaches %s", path, dep)
 			}
 			if strings.HasPrefix(dep, "google.golang.org/grpc") && slices.Contains(withoutGRPC, path) {
@@ -188,7 +227,8 @@ func TestImportsPointOneWay(t *testing.T) {
 // TestFollowersAreLight: whoever embeds a node that only checks doesn't get what keeps
 // revocations, nor most of the modules that this one needs.
 func TestFollowersAreLight(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}", "./follow/follower", "./token").Output()
+	out, err := exec.Command("go", "list", "-deps", "-f", "{{with .Module}}{{.Path}}{{end}}",
+		"./follow/follower", "./token").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

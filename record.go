@@ -77,7 +77,8 @@ func (r Record) Withdraws() bool {
 // issuer of s and lasts as long, so that it refuses all that s does. Another
 // withdrawal stays, in case that two issuers share their bits by chance.
 func (r Record) Replaces(s Record) bool {
-	return r.Withdraws() && s.Digest.Scope() != ScopeIss && r.Digest.Issuer() == s.Digest.Issuer() && s.ExpiresAt <= r.ExpiresAt
+	return r.Withdraws() && s.Digest.Scope() != ScopeIss && r.Digest.Issuer() == s.Digest.Issuer() &&
+		s.ExpiresAt <= r.ExpiresAt
 }
 
 // Lapsed reports whether r may be forgotten at now.

@@ -15,7 +15,8 @@ import (
 func recordGen() *rapid.Generator[rescind.Record] {
 	return rapid.Custom(func(t *rapid.T) rescind.Record {
 		return rescind.Record{
-			Digest:       layout.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"), rapid.Uint64().Draw(t, "hi"), rapid.Uint64().Draw(t, "lo")),
+			Digest: layout.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"),
+				rapid.Uint64().Draw(t, "hi"), rapid.Uint64().Draw(t, "lo")),
 			IssuedBefore: rescind.Millis(rapid.Int64Min(0).Draw(t, "before")),
 			ExpiresAt:    rescind.Millis(rapid.Int64Min(0).Draw(t, "expires")),
 		}
@@ -76,10 +77,20 @@ func TestTimes(t *testing.T) {
 		wantExpires     rescind.Millis
 		field           string
 	}{
-		"defaults of jti":           {scope: rescind.ScopeJTI, wantBefore: rescind.Ever, wantExpires: rescind.MillisOf(now.Add(life))},
-		"defaults of sub":           {scope: rescind.ScopeSub, wantBefore: rescind.MillisOf(now), wantExpires: rescind.MillisOf(now.Add(life))},
-		"fractions are rounded up":  {scope: rescind.ScopeSub, before: now.Add(-time.Nanosecond), expires: now.Add(time.Nanosecond), wantBefore: rescind.MillisOf(now), wantExpires: rescind.MillisOf(now) + 1},
-		"just expired, with leeway": {scope: rescind.ScopeJTI, expires: now.Add(-time.Second), wantBefore: rescind.Ever, wantExpires: rescind.MillisOf(now.Add(-time.Second))},
+		"defaults of jti": {
+			scope: rescind.ScopeJTI, wantBefore: rescind.Ever, wantExpires: rescind.MillisOf(now.Add(life)),
+		},
+		"defaults of sub": {
+			scope: rescind.ScopeSub, wantBefore: rescind.MillisOf(now), wantExpires: rescind.MillisOf(now.Add(life)),
+		},
+		"fractions are rounded up": {
+			scope: rescind.ScopeSub, before: now.Add(-time.Nanosecond), expires: now.Add(time.Nanosecond),
+			wantBefore: rescind.MillisOf(now), wantExpires: rescind.MillisOf(now) + 1,
+		},
+		"just expired, with leeway": {
+			scope: rescind.ScopeJTI, expires: now.Add(-time.Second), wantBefore: rescind.Ever,
+			wantExpires: rescind.MillisOf(now.Add(-time.Second)),
+		},
 		"long expired":              {scope: rescind.ScopeJTI, expires: now.Add(-time.Hour), field: "expires_at"},
 		"1970":                      {scope: rescind.ScopeJTI, expires: time.Unix(0, 0), field: "expires_at"},
 		"negative":                  {scope: rescind.ScopeJTI, expires: time.Unix(-1<<40, 0), field: "expires_at"},
@@ -90,7 +101,9 @@ func TestTimes(t *testing.T) {
 		"issued at the end of time": {scope: rescind.ScopeSub, before: time.Unix(1<<62, 0), field: "issued_before"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			before, expires, err := rescind.Revocation{Key: rescind.Key{Scope: c.scope}, IssuedBefore: c.before, ExpiresAt: c.expires}.Times(now, life)
+			before, expires, err := rescind.Revocation{
+				Key: rescind.Key{Scope: c.scope}, IssuedBefore: c.before, ExpiresAt: c.expires,
+			}.Times(now, life)
 			var invalid *rescind.InvalidError
 			if c.field != "" {
 				if !errors.As(err, &invalid) || invalid.Field != c.field {
@@ -136,7 +149,9 @@ func TestKeyValidate(t *testing.T) {
 }
 
 func TestAckTexts(t *testing.T) {
-	for text, want := range map[string]rescind.Ack{"": rescind.AckDefault, "local": rescind.AckLocal, "majority": rescind.AckMajority, "all": rescind.AckAll, "3": 3} {
+	for text, want := range map[string]rescind.Ack{
+		"": rescind.AckDefault, "local": rescind.AckLocal, "majority": rescind.AckMajority, "all": rescind.AckAll, "3": 3,
+	} {
 		got, err := rescind.ParseAck(text)
 		if err != nil || got != want || got.String() != text {
 			t.Errorf("ParseAck(%q) = %v, %v", text, got, err)

@@ -89,7 +89,9 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 	case r.ExpiresAt.IsZero():
 		expiresAt = MillisOf(now.Add(maxLifetime))
 	case r.ExpiresAt.After(now.Add(maxLifetime + MaxLeeway)):
-		return 0, 0, &InvalidError{Field: "expires_at", Problem: fmt.Sprintf("lies more than the maximum token lifetime of %v ahead", maxLifetime)}
+		return 0, 0, &InvalidError{
+			Field: "expires_at", Problem: fmt.Sprintf("lies more than the maximum token lifetime of %v ahead", maxLifetime),
+		}
 	case !r.ExpiresAt.Add(MaxLeeway).After(now):
 		return 0, 0, &InvalidError{Field: "expires_at", Problem: "lies in the past; an expired token needs no revocation"}
 	default:
@@ -101,7 +103,9 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 	case r.IssuedBefore.IsZero():
 		issuedBefore = MillisOf(now)
 	case r.IssuedBefore.After(now.Add(MaxClockSkew)):
-		return 0, 0, &InvalidError{Field: "issued_before", Problem: "lies in the future; a later login could then never succeed"}
+		return 0, 0, &InvalidError{
+			Field: "issued_before", Problem: "lies in the future; a later login could then never succeed",
+		}
 	case r.IssuedBefore.Unix() <= 0:
 		return 0, 0, &InvalidError{Field: "issued_before", Problem: "lies before 1970"}
 	default:
@@ -117,7 +121,10 @@ func (r Revocation) withdrawal(now time.Time, maxLifetime time.Duration) (issued
 	case r.Scope != ScopeIss:
 		return 0, 0, &InvalidError{Field: "withdraw", Problem: "is for scope iss"}
 	case !r.IssuedBefore.IsZero() || !r.ExpiresAt.IsZero():
-		return 0, 0, &InvalidError{Field: "withdraw", Problem: "can't stand beside issued_before or expires_at: it covers all tokens, for the maximum token lifetime"}
+		return 0, 0, &InvalidError{
+			Field: "withdraw", Problem: "can't stand beside issued_before or expires_at: it covers all tokens, " +
+				"for the maximum token lifetime",
+		}
 	}
 	return Ever, MillisOf(now.Add(maxLifetime + MaxLeeway + time.Millisecond)), nil
 }

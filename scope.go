@@ -34,7 +34,9 @@ func ParseScope(name string) (Scope, error) {
 			return Scope(s), nil
 		}
 	}
-	return 0, &InvalidError{Field: "scope", Problem: fmt.Sprintf("%.40q is not a scope; use jti, sid, sub, client_id, kid or iss", name)}
+	return 0, &InvalidError{
+		Field: "scope", Problem: fmt.Sprintf("%.40q is not a scope; use jti, sid, sub, client_id, kid or iss", name),
+	}
 }
 
 // Valid reports whether s is one of the declared scopes.

@@ -39,7 +39,10 @@ func TestRevocationsAreNoUses(t *testing.T) {
 			t.Errorf("%d passes for a use", before)
 		}
 	}
-	if _, ok := (rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore()}).Use(); ok {
+	if _, ok := (rescind.Record{
+		Digest:       layout.MakeDigest(rescind.ScopeSub, 1, 2),
+		IssuedBefore: rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore(),
+	}).Use(); ok {
 		t.Error("a subject can be used")
 	}
 }

@@ -106,7 +106,8 @@ func TestRestoreRefuses(t *testing.T) {
 		"another name": func(c *Config) { c.Cluster = "other" },
 	} {
 		other := newRigWith(t, 1, false, false, change)
-		if _, err := other.nodes[0].Restore(t.Context(), bytes.NewReader(file)); !errors.Is(err, backup.ErrOtherCluster) || other.nodes[0].Status().Total != 0 {
+		if _, err := other.nodes[0].Restore(t.Context(), bytes.NewReader(file)); !errors.Is(err,
+			backup.ErrOtherCluster) || other.nodes[0].Status().Total != 0 {
 			t.Errorf("%s: %v, %d revocations", name, err, other.nodes[0].Status().Total)
 		}
 	}
@@ -135,7 +136,9 @@ func TestBackupWhileRevoking(t *testing.T) {
 	go func() {
 		n := 0
 		for ctx.Err() == nil {
-			if _, err := r.nodes[0].Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint("token", n)}}, rescind.AckLocal); err == nil {
+			if _, err := r.nodes[0].Revoke(ctx, rescind.Revocation{
+				Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint("token", n)},
+			}, rescind.AckLocal); err == nil {
 				n++
 			}
 		}

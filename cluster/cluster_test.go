@@ -151,7 +151,8 @@ func (r *rig) revoke(i int, id string, ack rescind.Ack) rescind.Receipt {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.t.Context(), deadline)
 	defer cancel()
-	receipt, err := r.nodes[i].Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, ack)
+	receipt, err := r.nodes[i].Revoke(ctx,
+		rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, ack)
 	if err != nil {
 		r.t.Fatalf("revoke %s on node %d: %v", id, i, err)
 	}
@@ -163,7 +164,9 @@ func (r *rig) refused(id string) {
 	r.t.Helper()
 	for i, n := range r.nodes {
 		if n != nil {
-			await(r.t, fmt.Sprintf("%s refused on node %d", id, i), func() bool { return n.Check(tokenOf(id)) == rescind.Revoked })
+			await(r.t, fmt.Sprintf("%s refused on node %d", id, i), func() bool {
+				return n.Check(tokenOf(id)) == rescind.Revoked
+			})
 		}
 	}
 }
@@ -250,7 +253,8 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 	}
 	wg.Wait()
 	back := r.start(2)
-	for end := time.Now().Add(4 * deadline); !back.ready.Load(); { // asking all along takes a processor from those it waits for
+	for end := time.Now().Add(4 * deadline); !back.ready.Load(); {
+		// asking all along takes a processor from those it waits for
 		if v := back.Check(tokenOf("nobody revoked this")); v == rescind.Valid && !back.ready.Load() {
 			t.Fatal("answered valid before it was ready")
 		}
@@ -272,7 +276,9 @@ func TestComparisonHealsWhatNumbersMiss(t *testing.T) {
 	r := newRig(t, 2, true, false)
 	holder := r.nodes[0]
 	digest := holder.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "skipped"})
-	holder.set.Merge(rescind.Record{Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))})
+	holder.set.Merge(rescind.Record{
+		Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
+	})
 	r.stop(1)
 	back := r.start(1) // its first comparison begins at once
 	await(t, "healed", func() bool { return back.Check(tokenOf("skipped")) == rescind.Revoked })
@@ -322,7 +328,8 @@ func TestNATSAloneRepairs(t *testing.T) {
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	receipt, err := r.nodes[0].Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"}}, rescind.AckMajority)
+	receipt, err := r.nodes[0].Revoke(ctx,
+		rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"}}, rescind.AckMajority)
 	if !errors.Is(err, rescind.ErrUnconfirmed) || len(receipt.Missing) != 2 || receipt.Version == "" {
 		t.Errorf("receipt %+v, %v; want two missing and ErrUnconfirmed", receipt, err)
 	}
@@ -336,7 +343,8 @@ func TestLogoutEverywhereThenLogin(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 2, true, false)
 	old := tokenOf("old")
-	receipt, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"}}, rescind.AckAll)
+	receipt, err := r.nodes[0].Revoke(t.Context(),
+		rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"}}, rescind.AckAll)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -356,7 +364,9 @@ func TestFullNodeRefusesAndEvictsNothing(t *testing.T) {
 	t.Parallel()
 	n := alone(t, func(c *Config) { c.MaxRevocations = 3 })
 	for i := range 5 {
-		_, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)}}, rescind.AckDefault)
+		_, err := n.Revoke(t.Context(), rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)},
+		}, rescind.AckDefault)
 		if full := i >= 3; full != errors.Is(err, rescind.ErrFull) || !full && err != nil {
 			t.Errorf("revocation %d: %v", i, err)
 		}
@@ -388,7 +398,9 @@ func TestClosedNodeRefusesRevocations(t *testing.T) {
 	if err := errors.Join(n.Close(), n.Close()); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal); !errors.Is(err, rescind.ErrClosed) {
+	if _, err := n.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
+	}, rescind.AckLocal); !errors.Is(err, rescind.ErrClosed) {
 		t.Errorf("revoke after close: %v", err)
 	}
 	if _, err := n.Backup(t.Context(), io.Discard); !errors.Is(err, rescind.ErrClosed) {

@@ -346,10 +346,12 @@ func (c Config) checkNumbers() error {
 		number("MaxMembers", int64(c.MaxMembers), 1000),
 	}
 	if c.OneTime != nil {
-		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), onetime.MaxBuckets), number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
+		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), onetime.MaxBuckets),
+			number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
 	}
 	if c.SharedLog != nil {
-		bounds = append(bounds, number("SharedLog.Replicas", int64(c.SharedLog.Replicas), 5), number("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
+		bounds = append(bounds, number("SharedLog.Replicas", int64(c.SharedLog.Replicas), 5),
+			number("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
 	}
 	if c.Gossip != nil {
 		bounds = append(bounds, number("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))

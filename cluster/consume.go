@@ -75,7 +75,10 @@ func (n *Node) consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 }
 
 // useUp makes a use of a token, which nobody here has used or revoked, the first one.
-func (n *Node) useUp(ctx context.Context, start time.Time, record rescind.Record, use rescind.Use, session rescind.Record, mode rescind.Mode) (err error) {
+func (n *Node) useUp(
+	ctx context.Context, start time.Time, record rescind.Record, use rescind.Use, session rescind.Record,
+	mode rescind.Mode,
+) (err error) {
 	if mode == rescind.Strict {
 		err = n.claim(ctx, record, use)
 	}
@@ -153,7 +156,9 @@ func (n *Node) claim(ctx context.Context, record rescind.Record, use rescind.Use
 }
 
 // enterUse puts a use into the set, in mode Available only if there is none.
-func (n *Node) enterUse(record rescind.Record, use rescind.Use, session rescind.Record, mode rescind.Mode) (rescind.Record, error) {
+func (n *Node) enterUse(
+	record rescind.Record, use rescind.Use, session rescind.Record, mode rescind.Mode,
+) (rescind.Record, error) {
 	n.uses.mu.Lock()
 	defer n.uses.mu.Unlock()
 	held, found := n.set.Lookup(record.Digest)
@@ -208,9 +213,11 @@ func (c Config) checkOneTime() error {
 	case c.OneTime == nil:
 		return nil
 	case c.NATS == nil:
-		return errors.New("cluster: Config.OneTime needs Config.NATS: strict one-time tokens are decided by a NATS server that all nodes share")
+		return errors.New("cluster: Config.OneTime needs Config.NATS: " +
+			"strict one-time tokens are decided by a NATS server that all nodes share")
 	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.OneTime set Config.NATS.URL to the one server that all nodes share, also on the node that embeds it; nodes that each ask their own could accept one token twice")
+		return errors.New("cluster: with Config.OneTime set Config.NATS.URL to the one server that all nodes share, " +
+			"also on the node that embeds it; nodes that each ask their own could accept one token twice")
 	}
 	return nil
 }

@@ -66,7 +66,10 @@ func TestConsumeRefuses(t *testing.T) {
 	r := newRig(t, 1, false, false)
 	n := r.nodes[0]
 	revoked := oneTimeToken("revoked")
-	for _, key := range []rescind.Key{{Scope: rescind.ScopeJTI, Issuer: iss, ID: "revoked"}, {Scope: rescind.ScopeSID, Issuer: iss, ID: "session of logged out"}} {
+	for _, key := range []rescind.Key{
+		{Scope: rescind.ScopeJTI, Issuer: iss, ID: "revoked"},
+		{Scope: rescind.ScopeSID, Issuer: iss, ID: "session of logged out"},
+	} {
 		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: key}, rescind.AckLocal); err != nil {
 			t.Fatal(err)
 		}
@@ -282,7 +285,8 @@ func TestStrictHasOneWinner(t *testing.T) {
 		}
 	}
 	for _, n := range r.nodes {
-		await(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens+1 }) // and which store decides
+		// and which store decides
+		await(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens+1 })
 		refuses(t, n, oneTimeToken("a"), rescind.Strict, rescind.ErrConsumed)
 		if d := n.Status().Counters.DoubleUses; d != 0 {
 			t.Errorf("%d double uses", d)

@@ -28,7 +28,9 @@ func TestBackOutOfReach(t *testing.T) {
 		}
 		await(t, "loaded", func() bool { return n.view.Load() != nil })
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-		receipt, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal)
+		receipt, err := n.Revoke(ctx, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
+		}, rescind.AckLocal)
 		cancel()
 		switch {
 		case refuse && !errors.Is(err, rescind.ErrIsolated):
@@ -54,7 +56,8 @@ func TestMajorityOfSeeds(t *testing.T) {
 		want int
 	}{
 		{nil, 0}, {[]string{"a:1"}, 0}, {[]string{"a:1", "b:1"}, 1}, {[]string{"a:1", "a:1"}, 0},
-		{[]string{"a:1", "b:1", "c:1"}, 1}, {[]string{"a:1", "b:1", "c:1", "d:1", "e:1"}, 2}, {[]string{"dns+a:1", "dns+b:1"}, 0},
+		{[]string{"a:1", "b:1", "c:1"}, 1}, {[]string{"a:1", "b:1", "c:1", "d:1", "e:1"}, 2},
+		{[]string{"dns+a:1", "dns+b:1"}, 0},
 	} {
 		if got := (Config{Gossip: &Gossip{Join: c.join}}).majorityOfSeeds(); got != c.want {
 			t.Errorf("%v: %d, want %d", c.join, got, c.want)

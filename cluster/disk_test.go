@@ -23,7 +23,8 @@ func TestDiskTellsNoIdentifier(t *testing.T) {
 		if scope == rescind.ScopeIss {
 			key.ID = issuer
 		}
-		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: key, ExpiresAt: time.Now().Add(time.Hour)}, rescind.AckLocal); err != nil {
+		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: key, ExpiresAt: time.Now().Add(time.Hour)},
+			rescind.AckLocal); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -183,7 +183,8 @@ func (n *Node) report(ctx context.Context, d double) (ended bool) {
 	ended = true
 	if d.session.Digest != (rescind.Digest{}) {
 		if err := n.endSession(ctx, d.session); err != nil {
-			n.log.Error("could not revoke the session of a one-time token that was used twice; this is tried again", "error", err)
+			n.log.Error("could not revoke the session of a one-time token that was used twice; this is tried again",
+				"error", err)
 			ended = false
 		} else {
 			event.SessionEnded = true

@@ -79,7 +79,8 @@ func TestNATSOfTheProgram(t *testing.T) {
 		defer n.Close()
 		nodes = append(nodes, n)
 	}
-	for tick, end := time.Tick(10*time.Millisecond), time.Now().Add(time.Minute); len(nodes[0].Status().Members) == 0; <-tick {
+	for tick, end := time.Tick(10*time.Millisecond),
+		time.Now().Add(time.Minute); len(nodes[0].Status().Members) == 0; <-tick {
 		if time.Now().After(end) {
 			t.Fatalf("they do not meet: %v, %v", nodes[0].Status().Reasons, nodes[1].Status().Reasons)
 		}
@@ -102,7 +103,8 @@ func TestVirtualTime(t *testing.T) {
 			t.Errorf("%d looks at the clock a second, in %v", perSecond, n.Status().Uptime)
 		}
 		ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "i", ID: "ada"}}
-		if r, err := n.Revoke(t.Context(), ada, rescind.AckLocal); err != nil || r.IssuedBefore.UnixMilli() != now().UnixMilli() {
+		if r, err := n.Revoke(t.Context(), ada, rescind.AckLocal); err != nil ||
+			r.IssuedBefore.UnixMilli() != now().UnixMilli() {
 			t.Errorf("revoked up to %v: %v", r.IssuedBefore, err)
 		}
 	})
@@ -110,7 +112,8 @@ func TestVirtualTime(t *testing.T) {
 
 func TestFieldNamesLeaveTheUsersWordsAlone(t *testing.T) {
 	const users = "nats.users.svc, nats://nats.url:4222 and /srv/data.dir"
-	if got := withFieldNames("nats.url: " + users + "; set nats.user."); got != "Config.NATS.URL: "+users+"; set Config.NATS.User." {
+	if got := withFieldNames("nats.url: " + users + "; set nats.user."); got != "Config.NATS.URL: "+users+
+		"; set Config.NATS.User." {
 		t.Error(got)
 	}
 }

@@ -30,7 +30,9 @@ func TestOneTerminalState(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer n.Close()
-			if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "out"}}, rescind.AckLocal); err != nil {
+			if _, err := n.Revoke(t.Context(), rescind.Revocation{
+				Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "out"},
+			}, rescind.AckLocal); err != nil {
 				t.Fatal(err)
 			}
 			ended := make(chan Event, 1)
@@ -109,7 +111,10 @@ func TestOneTerminalState(t *testing.T) {
 // whoever watches.
 func TestWatchEndsWhereNothingWasLoaded(t *testing.T) {
 	t.Parallel()
-	n, err := Start(Config{Name: "a", DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"}, SharedLog: &SharedLog{DangerouslyAssumeSync: true}, Logger: quiet})
+	n, err := Start(Config{
+		Name: "a", DataDir: t.TempDir(), NATS: &NATS{URL: "nats://127.0.0.1:1"},
+		SharedLog: &SharedLog{DangerouslyAssumeSync: true}, Logger: quiet,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,8 +19,10 @@ func TestFirstTransportIsCounted(t *testing.T) {
 		}
 		c := r.nodes[1].Status().Counters
 		byNeither := c.Applied - c.FirstByGossip - c.FirstByNATS // asked for after a gap
-		if c.FirstByGossip+c.FirstByNATS == 0 || byNeither > c.Repairs || !gossip && c.FirstByGossip > 0 || !nats && c.FirstByNATS > 0 {
-			t.Errorf("%d applied: first by gossip %d, by NATS %d, after a repair at most %d", c.Applied, c.FirstByGossip, c.FirstByNATS, c.Repairs)
+		if c.FirstByGossip+c.FirstByNATS == 0 || byNeither > c.Repairs || !gossip && c.FirstByGossip > 0 ||
+			!nats && c.FirstByNATS > 0 {
+			t.Errorf("%d applied: first by gossip %d, by NATS %d, after a repair at most %d",
+				c.Applied, c.FirstByGossip, c.FirstByNATS, c.Repairs)
 		}
 		if own := r.nodes[0].Status().Counters; own.FirstByGossip+own.FirstByNATS != 0 {
 			t.Errorf("the origin counts its own: %+v", own)

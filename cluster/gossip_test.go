@@ -99,7 +99,10 @@ func TestLoneNode(t *testing.T) {
 	t.Parallel()
 	r := &rig{t: t, dir: t.TempDir(), nodes: make([]*Node, 2)}
 	for i := range r.nodes {
-		r.cfgs = append(r.cfgs, Config{Name: fmt.Sprint("n", i), DataDir: filepath.Join(r.dir, fmt.Sprint(i)), Logger: quiet, Gossip: &Gossip{Bind: "127.0.0.1:0"}})
+		r.cfgs = append(r.cfgs, Config{
+			Name: fmt.Sprint("n", i), DataDir: filepath.Join(r.dir, fmt.Sprint(i)), Logger: quiet,
+			Gossip: &Gossip{Bind: "127.0.0.1:0"},
+		})
 	}
 	first := r.start(0)
 	await(t, "loaded", func() bool { return first.accepting() == nil })

@@ -41,7 +41,9 @@ func TestRotateKeysUnderTraffic(t *testing.T) {
 				traffic.Go(func() {
 					for ; ctx.Err() == nil; revoked[i]++ {
 						patient, cancel := context.WithTimeout(context.Background(), deadline)
-						_, err := r.nodes[i].Revoke(patient, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprintf("%d-%d", i, revoked[i])}}, rescind.AckAll)
+						_, err := r.nodes[i].Revoke(patient, rescind.Revocation{
+							Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprintf("%d-%d", i, revoked[i])},
+						}, rescind.AckAll)
 						if cancel(); err != nil {
 							t.Errorf("revoke on node %d: %v", i, err)
 							return

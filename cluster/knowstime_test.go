@@ -23,7 +23,9 @@ func TestClockInDoubt(t *testing.T) {
 			c.Now = func() time.Time { return time.Now().Add(time.Duration(ahead.Load())) }
 		}
 	})
-	if _, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "gone"}}, rescind.AckAll); err != nil {
+	if _, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "gone"},
+	}, rescind.AckAll); err != nil {
 		t.Fatal(err)
 	}
 	n, everywhere := r.nodes[2], rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "alice"}}
@@ -49,7 +51,9 @@ func TestClockInDoubt(t *testing.T) {
 				t.Fatalf("%v: one of two clocks that agree is doubted", by)
 			}
 		})
-		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "y"}}, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
+		if _, err := n.Revoke(t.Context(), rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "y"},
+		}, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
 			t.Errorf("%v: a revocation is accepted: %v", by, err)
 		}
 		ahead.Store(0)

@@ -57,8 +57,10 @@ func (l *loop) stuck() []Reason {
 	if name == "" {
 		name = t.Donor.String()
 	}
-	text := fmt.Sprintf("the transfer of the revocations gets no answer: %s has been asked %d times for a part and now for %d records (%d bytes); "+
-		"small messages get through and larger ones do not, as on a path whose MTU is smaller than its ends believe, or where a firewall passes UDP and not TCP",
+	text := fmt.Sprintf("the transfer of the revocations gets no answer: "+
+		"%s has been asked %d times for a part and now for %d records (%d bytes); "+
+		"small messages get through and larger ones do not, as on a path whose MTU is smaller than its ends believe, "+
+		"or where a firewall passes UDP and not TCP",
 		name, t.Unanswered, t.Portion, t.Portion*layout.RecordSize)
 	for _, c := range l.node.transports {
 		if s := c.Status(); s.Largest > 0 && s.Largest < transport.MaxMessage {

@@ -72,7 +72,8 @@ func (n *Node) run(ctx context.Context) {
 		l.vouchFor()
 	}
 	l.publish()
-	n.log.Info("loaded", "revocations", n.set.Len(), "origin", gossip.Origin(n.store.Identity().Origin), "epoch", n.store.Identity().Epoch)
+	n.log.Info("loaded", "revocations", n.set.Len(), "origin", gossip.Origin(n.store.Identity().Origin),
+		"epoch", n.store.Identity().Epoch)
 
 	var workers sync.WaitGroup
 	workers.Go(func() { n.writeCommits(ctx) })

@@ -75,7 +75,9 @@ func TestRefusedAndWhy(t *testing.T) {
 	t.Parallel()
 	n := alone(t, func(c *Config) { c.MaxRevocations = 2 })
 	revoke := func(id string) {
-		n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}, ExpiresAt: time.Now().Add(time.Hour)}, rescind.AckLocal)
+		n.Revoke(t.Context(), rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}, ExpiresAt: time.Now().Add(time.Hour),
+		}, rescind.AckLocal)
 	}
 	revoke("")
 	revoke("a")

@@ -81,7 +81,8 @@ func (n *Node) receive(via string, sealed []byte) {
 		return
 	case errors.Is(err, gossip.ErrUnsigned):
 		if c := n.counters.unsigned.Add(1); seldom.Log(c) {
-			n.log.Warn("ignored a message that says it is from a member that has not signed it: a node that has the cluster key speaks in another's name", "so_far", c)
+			n.log.Warn("ignored a message that says it is from a member that has not signed it: "+
+				"a node that has the cluster key speaks in another's name", "so_far", c)
 		}
 		return
 	case err != nil:

@@ -37,11 +37,13 @@ func (c Config) checkMembers() error {
 		return fmt.Errorf("cluster: Config.Members does not name %s, this node: name it, or set cluster.follow: "+
 			"a node that keeps no revocations follows the members", c.Name)
 	case c.SharedLog != nil:
-		return errors.New("cluster: Config.Members does not go with SharedLog: there JetStream has the majority; leave one of them out")
+		return errors.New("cluster: Config.Members does not go with SharedLog: there JetStream has the majority; " +
+			"leave one of them out")
 	case c.RefuseIsolated:
 		return errors.New("cluster: Config.RefuseIsolated does not go with Members, whose bound is absolute: leave it out")
 	case len(c.Members) > 1 && c.alone():
-		return fmt.Errorf("cluster: Config.Members names %d nodes and there is neither Gossip nor NATS to reach them", len(c.Members))
+		return fmt.Errorf("cluster: Config.Members names %d nodes and there is neither Gossip nor NATS to reach them",
+			len(c.Members))
 	}
 	return nil
 }
@@ -120,8 +122,9 @@ func (l *loop) namedReady(v *view) (reasons []Reason, ready bool) {
 	} else if !v.synced {
 		reasons = append(reasons, Reason{ReasonSynchronising, "synchronising with a majority of the members"})
 	} else if q := v.quorum; q.Reached < q.Need {
-		reasons = append(reasons, because(ReasonNoMajority, "of %d members %d are reached and %d are a majority; missing are %s",
-			q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", ")))
+		reasons = append(reasons,
+			because(ReasonNoMajority, "of %d members %d are reached and %d are a majority; missing are %s",
+				q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", ")))
 	}
 	return reasons, v.synced
 }

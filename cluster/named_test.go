@@ -56,7 +56,8 @@ func TestNamedMajority(t *testing.T) {
 		if receipt := r.revoke(1, "b", rescind.AckMajority); !slices.Equal(receipt.Missing, []string{"n2"}) {
 			t.Errorf("missing are %v; want n2", receipt.Missing)
 		}
-		if q := r.nodes[0].Status().Quorum; q.Reached != 2 || q.Need != 2 || q.Size != 3 || !slices.Equal(q.Missing, []string{"n2"}) {
+		if q := r.nodes[0].Status().Quorum; q.Reached != 2 || q.Need != 2 || q.Size != 3 ||
+			!slices.Equal(q.Missing, []string{"n2"}) {
 			t.Errorf("quorum %+v", q)
 		}
 
@@ -72,7 +73,8 @@ func TestNamedMajority(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 		defer cancel()
 		key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "c"}
-		if _, err := r.nodes[0].Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckMajority); !errors.Is(err, rescind.ErrUnconfirmed) {
+		if _, err := r.nodes[0].Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckMajority); !errors.Is(err,
+			rescind.ErrUnconfirmed) {
 			t.Errorf("a majority of one: %v", err)
 		}
 
@@ -235,7 +237,9 @@ func TestNamedListGrowsAndShrinks(t *testing.T) {
 				r.stop(i)
 			}
 			r.start(i)
-			await(t, fmt.Sprintf("n%d ready with %v", i, names), func() bool { return r.nodes[i].Check(tokenOf("live")) == rescind.Valid })
+			await(t, fmt.Sprintf("n%d ready with %v", i, names), func() bool {
+				return r.nodes[i].Check(tokenOf("live")) == rescind.Valid
+			})
 		}
 		for _, i := range nodes {
 			await(t, "the list is in force", func() bool {
@@ -261,17 +265,21 @@ func TestMembersConfig(t *testing.T) {
 		change func(*Config)
 		want   string
 	}{
-		"two names":       {func(c *Config) { c.Members = []string{"a", "b"} }, "3 to 9"},
-		"ten names":       {func(c *Config) { c.Members = strings.Split("a,b,c,d,e,f,g,h,i,j", ",") }, "3 to 9"},
-		"twice":           {func(c *Config) { c.Members = []string{"a", "b", "a"} }, "twice"},
-		"not this one":    {func(c *Config) { c.Members = []string{"b", "c", "d"} }, "cluster.follow"},
-		"an empty name":   {func(c *Config) { c.Members = []string{"a", "", "b"} }, "0 bytes"},
-		"a shared log":    {func(c *Config) { c.SharedLog, c.NATS = &SharedLog{}, &NATS{Embed: embedded.At("127.0.0.1:0")} }, "SharedLog"},
+		"two names":     {func(c *Config) { c.Members = []string{"a", "b"} }, "3 to 9"},
+		"ten names":     {func(c *Config) { c.Members = strings.Split("a,b,c,d,e,f,g,h,i,j", ",") }, "3 to 9"},
+		"twice":         {func(c *Config) { c.Members = []string{"a", "b", "a"} }, "twice"},
+		"not this one":  {func(c *Config) { c.Members = []string{"b", "c", "d"} }, "cluster.follow"},
+		"an empty name": {func(c *Config) { c.Members = []string{"a", "", "b"} }, "0 bytes"},
+		"a shared log": {func(c *Config) {
+			c.SharedLog, c.NATS = &SharedLog{}, &NATS{Embed: embedded.At("127.0.0.1:0")}
+		}, "SharedLog"},
 		"refuse isolated": {func(c *Config) { c.RefuseIsolated = true }, "RefuseIsolated"},
 		"no transport":    {func(c *Config) { c.Gossip = nil }, "neither Gossip nor NATS"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			cfg := Config{Name: "a", DataDir: t.TempDir(), Gossip: &Gossip{Bind: "127.0.0.1:0"}, Members: []string{"a", "b", "c"}}
+			cfg := Config{
+				Name: "a", DataDir: t.TempDir(), Gossip: &Gossip{Bind: "127.0.0.1:0"}, Members: []string{"a", "b", "c"},
+			}
 			c.change(&cfg)
 			if _, err := cfg.withDefaults(); err == nil || !strings.Contains(err.Error(), c.want) {
 				t.Errorf("the error is %v; want one that says %q", err, c.want)

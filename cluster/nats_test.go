@@ -91,7 +91,9 @@ func TestNATSPendingLimitOfOne(t *testing.T) {
 // was not sent is repaired.
 func TestNATSWriteDeadline(t *testing.T) {
 	t.Parallel()
-	s, err := server.NewServer(&server.Options{Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true, WriteDeadline: 100 * time.Millisecond})
+	s, err := server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, NoSigs: true, NoLog: true, WriteDeadline: 100 * time.Millisecond,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -313,7 +313,8 @@ func (n *Node) awaitHandOver(ctx context.Context) {
 		case <-n.failed:
 			return
 		case <-ctx.Done():
-			n.log.Warn("leaving before every peer has acknowledged this node's revocations; they are on disk and spread when it is back")
+			n.log.Warn("leaving before every peer has acknowledged this node's revocations; " +
+				"they are on disk and spread when it is back")
 			return
 		}
 	}

@@ -17,7 +17,10 @@ import (
 func TestNoNumberIsNegative(t *testing.T) {
 	t.Parallel()
 	good := func() Config {
-		return Config{DataDir: t.TempDir(), Name: "a", Gossip: &Gossip{}, NATS: &NATS{URL: "nats://127.0.0.1:1"}, OneTime: &OneTime{}, SharedLog: &SharedLog{}}
+		return Config{
+			DataDir: t.TempDir(), Name: "a", Gossip: &Gossip{}, NATS: &NATS{URL: "nats://127.0.0.1:1"},
+			OneTime: &OneTime{}, SharedLog: &SharedLog{},
+		}
 	}
 	if _, err := good().withDefaults(); err != nil {
 		t.Fatal(err)
@@ -74,7 +77,9 @@ func TestTokensMustNotOutliveTheirRevocation(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for lifetime, fine := range map[time.Duration]bool{0: true, time.Hour: true, 24 * time.Hour: true, 24*time.Hour + 1: false, 90 * 24 * time.Hour: false} {
+	for lifetime, fine := range map[time.Duration]bool{
+		0: true, time.Hour: true, 24 * time.Hour: true, 24*time.Hour + 1: false, 90 * 24 * time.Hour: false,
+	} {
 		sessions, err := issuer.New(issuer.Config{Issuer: iss, Keys: keys, Checker: n, Revoker: n, SessionLifetime: lifetime})
 		if (err == nil) != fine {
 			t.Errorf("an issuer with sessions of %v: %v", lifetime, err)

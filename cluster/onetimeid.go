@@ -85,5 +85,7 @@ func (n *Node) sameStore(id rescind.Millis) error {
 	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(n.cfg.Now()) {
 		return nil
 	}
-	return fmt.Errorf("%w: another node asks another store (%x, and this one %x): nats.url must name one server, or servers that are one cluster, on all nodes; if the buckets were made anew, wait for %v", rescind.ErrUndecided, held.IssuedBefore, id, storeLives)
+	return fmt.Errorf("%w: another node asks another store (%x, and this one %x): nats.url must name one server, "+
+		"or servers that are one cluster, on all nodes; if the buckets were made anew, wait for %v",
+		rescind.ErrUndecided, held.IssuedBefore, id, storeLives)
 }

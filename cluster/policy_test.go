@@ -52,7 +52,8 @@ func TestIsolatedNodeRefuses(t *testing.T) {
 	}
 	r.nats.Shutdown()
 	await(t, "refused", func() bool {
-		_, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal)
+		_, err := r.nodes[0].Revoke(t.Context(),
+			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal)
 		return errors.Is(err, rescind.ErrIsolated)
 	})
 }
@@ -78,7 +79,9 @@ func TestClonedFolderIsNoticed(t *testing.T) {
 	}
 	t.Cleanup(func() { n.Close() })
 	await(t, "the original stops", func() bool { return original.Err() != nil })
-	if _, err := original.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
+	if _, err := original.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
+	}, rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
 		t.Errorf("a revocation at a node that has failed: %v; another node can take it", err)
 	}
 	if original.Status().Ready {

@@ -22,7 +22,8 @@ func (l *loop) decideReady(v *view) (reasons []Reason, ready bool) {
 		return nil, true
 	}
 	if others := l.core.NamedElsewhere(); others != nil {
-		return []Reason{because(ReasonNotNamed, "the members of this cluster are %s, and %s is not one of them: set cluster.follow",
+		return []Reason{because(ReasonNotNamed,
+			"the members of this cluster are %s, and %s is not one of them: set cluster.follow",
 			strings.Join(others, ","), l.node.cfg.Name)}, l.node.ready.Load()
 	}
 	if l.node.shared != nil {
@@ -30,7 +31,10 @@ func (l *loop) decideReady(v *view) (reasons []Reason, ready bool) {
 		case l.readFromLog(v):
 			return nil, true
 		case !v.synced && !l.node.shared.Whole():
-			return []Reason{{ReasonStoreLost, "the stream of revocations lacks what nodes that run have written; one of them is writing it back"}}, false
+			return []Reason{
+				{ReasonStoreLost,
+					"the stream of revocations lacks what nodes that run have written; one of them is writing it back"},
+			}, false
 		}
 	}
 	state := l.core.Standing(v.at, l.surroundings(v))
@@ -41,7 +45,8 @@ func (l *loop) decideReady(v *view) (reasons []Reason, ready bool) {
 	}
 	if state == gossip.StateOwnDisk && !l.warned {
 		l.warned = true
-		l.node.log.Warn("no peer reached within the join timeout: serving from this node's own disk, with unknown staleness", "timeout", l.node.cfg.JoinTimeout)
+		l.node.log.Warn("no peer reached within the join timeout: serving from this node's own disk, "+
+			"with unknown staleness", "timeout", l.node.cfg.JoinTimeout)
 	}
 	if reason := l.reasonFor(state); reason.Kind != "" {
 		reasons = []Reason{reason}
@@ -63,15 +68,22 @@ func (l *loop) reasonFor(s gossip.State) Reason {
 		return because(ReasonNoRoom, "the cluster has as many members as cluster.max-members allows, so this node "+
 			"is not heard there: let it follow them with cluster.follow, or start fewer members")
 	case gossip.StateForeign:
-		return because(ReasonForeignKey, "somebody is there whose key does not fit: compare cluster.key-file, cluster.transport-keys-file and cluster.name on all nodes")
+		return because(ReasonForeignKey,
+			"somebody is there whose key does not fit: compare cluster.key-file, "+
+				"cluster.transport-keys-file and cluster.name on all nodes")
 	case gossip.StateLooking:
 		return because(ReasonLooking, "looking for a peer")
 	case gossip.StateEmpty:
-		return because(ReasonEmpty, "no peer reached, and this node's folder is empty or was never complete; a seed that does not answer may have what is missing here. If this is the first node of a new cluster, say so with cluster.bootstrap: true")
+		return because(ReasonEmpty,
+			"no peer reached, and this node's folder is empty or was never complete; "+
+				"a seed that does not answer may have what is missing here. "+
+				"If this is the first node of a new cluster, say so with cluster.bootstrap: true")
 	case gossip.StateOwnDiskOnly:
 		return because(ReasonNoPeer, "no peer reached; this node knows only its own disk, and checks.on-stale is reject")
 	default:
-		return because(ReasonNoPeer, "no peer reached; this node knows only its own disk, its staleness is unknown, and it removes nothing until a peer confirms its clock")
+		return because(ReasonNoPeer,
+			"no peer reached; this node knows only its own disk, its staleness is unknown, "+
+				"and it removes nothing until a peer confirms its clock")
 	}
 }
 

@@ -21,7 +21,9 @@ func usedFolder(t *testing.T) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "before"}}, rescind.AckLocal); err != nil {
+	if _, err := n.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "before"},
+	}, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	await(t, "the folder is complete", func() bool { return n.view.Load().durable == 1 })
@@ -44,16 +46,23 @@ func TestNobodyReached(t *testing.T) {
 		known  bool
 		reason string // how the first one begins
 	}{
-		"empty, a seed refuses":             {seeds("127.0.0.1:1"), false, false, false, "no peer reached, and this node's folder is empty"},
-		"empty, a seed does not answer":     {seeds(silent), false, false, false, "no peer reached, and this node's folder is empty"},
-		"empty, reject":                     {both(seeds("127.0.0.1:1"), reject), false, false, false, "no peer reached, and this node's folder is empty"},
-		"empty, no seeds":                   {seeds(), false, true, true, ""},
-		"empty, no seeds, reject":           {both(seeds(), reject), false, true, true, ""},
-		"empty, by the operator's word":     {both(seeds("127.0.0.1:1"), bootstrap), false, true, true, "no transport is connected"},
-		"used, a seed refuses":              {seeds("127.0.0.1:1"), true, true, false, "no peer reached; this node knows only its own disk, its"},
-		"used, a seed refuses, reject":      {both(seeds("127.0.0.1:1"), reject), true, false, false, "no peer reached; this node knows only its own disk, and"},
-		"used, alone before, no seeds":      {both(seeds(), reject), true, true, true, ""},
-		"empty, NATS that can't be reached": {func(c *Config) { c.NATS = &NATS{URL: "nats://127.0.0.1:1"} }, false, false, false, "no peer reached, and this node's folder is empty"},
+		"empty, a seed refuses": {seeds("127.0.0.1:1"), false, false, false,
+			"no peer reached, and this node's folder is empty"},
+		"empty, a seed does not answer": {seeds(silent), false, false, false,
+			"no peer reached, and this node's folder is empty"},
+		"empty, reject": {both(seeds("127.0.0.1:1"), reject), false, false, false,
+			"no peer reached, and this node's folder is empty"},
+		"empty, no seeds":         {seeds(), false, true, true, ""},
+		"empty, no seeds, reject": {both(seeds(), reject), false, true, true, ""},
+		"empty, by the operator's word": {both(seeds("127.0.0.1:1"), bootstrap), false, true, true,
+			"no transport is connected"},
+		"used, a seed refuses": {seeds("127.0.0.1:1"), true, true, false,
+			"no peer reached; this node knows only its own disk, its"},
+		"used, a seed refuses, reject": {both(seeds("127.0.0.1:1"), reject), true, false, false,
+			"no peer reached; this node knows only its own disk, and"},
+		"used, alone before, no seeds": {both(seeds(), reject), true, true, true, ""},
+		"empty, NATS that can't be reached": {func(c *Config) { c.NATS = &NATS{URL: "nats://127.0.0.1:1"} }, false,
+			false, false, "no peer reached, and this node's folder is empty"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -74,7 +83,8 @@ func TestNobodyReached(t *testing.T) {
 			await(t, "it has decided", decided)
 			await(t, "it knows its staleness", func() bool { return n.Staleness().Known == c.known })
 			s := n.Status()
-			if s.Ready != c.ready || c.reason == "" && len(s.Reasons) > 0 || c.reason != "" && !strings.HasPrefix(s.Reasons[0].Text, c.reason) {
+			if s.Ready != c.ready || c.reason == "" && len(s.Reasons) > 0 ||
+				c.reason != "" && !strings.HasPrefix(s.Reasons[0].Text, c.reason) {
 				t.Errorf("ready: %v, reasons: %q", s.Ready, s.Reasons)
 			}
 			want := rescind.Unknown
@@ -138,7 +148,10 @@ func TestFirstByNATS(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { server.Shutdown() })
-	n, err := Start(Config{Name: "first", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond, NATS: &NATS{URL: server.ClientURL()}})
+	n, err := Start(Config{
+		Name: "first", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond,
+		NATS: &NATS{URL: server.ClientURL()},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -26,7 +26,9 @@ const (
 	numReasons
 )
 
-var reasonNames = [numReasons]string{"invalid", "used", "revoked", "undecided", "full", "not_ready", "isolated", "stale", "closed", "timeout", "failed"}
+var reasonNames = [numReasons]string{
+	"invalid", "used", "revoked", "undecided", "full", "not_ready", "isolated", "stale", "closed", "timeout", "failed",
+}
 
 // reasonOf says why err refused. ErrUnconfirmed is not a refusal: the revocation
 // stands.
@@ -76,8 +78,10 @@ func (r *refusals) snapshot(which ...reason) map[string]uint64 {
 func (n *Node) refused() Refused {
 	c := &n.counters
 	return Refused{
-		Revocations: c.revokeRefused.snapshot(reasonInvalid, reasonFull, reasonNotReady, reasonIsolated, reasonClosed, reasonTimeout, reasonFailed),
-		Uses: c.consumeDenied.snapshot(reasonInvalid, reasonUsed, reasonRevoked, reasonUndecided, reasonFull, reasonNotReady, reasonIsolated,
+		Revocations: c.revokeRefused.snapshot(reasonInvalid, reasonFull, reasonNotReady, reasonIsolated, reasonClosed,
+			reasonTimeout, reasonFailed),
+		Uses: c.consumeDenied.snapshot(reasonInvalid, reasonUsed, reasonRevoked, reasonUndecided, reasonFull,
+			reasonNotReady, reasonIsolated,
 			reasonStale, reasonClosed, reasonTimeout, reasonFailed),
 	}
 }

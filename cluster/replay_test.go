@@ -42,7 +42,8 @@ func TestReplayedMessages(t *testing.T) {
 	await(t, "the request to be counted", func() bool { return n.Status().Counters.Undated > before.Undated })
 	throughout(t, 500*time.Millisecond, func() {
 		if st := n.Status(); len(st.Members) != 1 || !st.Staleness.Known || n.Check(tokenOf("x")) != rescind.Valid {
-			t.Fatalf("a recorded heartbeat makes %d members, a bound of %+v, and %v", len(st.Members), st.Staleness, n.Check(tokenOf("x")))
+			t.Fatalf("a recorded heartbeat makes %d members, a bound of %+v, and %v",
+				len(st.Members), st.Staleness, n.Check(tokenOf("x")))
 		}
 	})
 	if c := n.Status().Counters; c.Replayed != before.Replayed+4 {
@@ -55,6 +56,7 @@ func TestReplayedMessages(t *testing.T) {
 	n.receive("nats", sealed)
 	await(t, "a member that is heard now", func() bool { return len(n.Status().Members) == 2 })
 	if c := n.Status().Counters; c.Duplicates != duplicates+1 || c.Replayed != before.Replayed+4 {
-		t.Errorf("what two transports bring is counted as %d duplicates and %d replays", c.Duplicates-duplicates, c.Replayed-before.Replayed-4)
+		t.Errorf("what two transports bring is counted as %d duplicates and %d replays",
+			c.Duplicates-duplicates, c.Replayed-before.Replayed-4)
 	}
 }

@@ -24,7 +24,8 @@ func TestAFullNodeTakesTheBrake(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = 3 })
 	full := func(id string) {
 		t.Helper()
-		if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeJTI, iss, id), rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
+		if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeJTI, iss, id),
+			rescind.AckLocal); !errors.Is(err, rescind.ErrFull) {
 			t.Fatalf("a full node: %v", err)
 		}
 	}
@@ -33,7 +34,8 @@ func TestAFullNodeTakesTheBrake(t *testing.T) {
 	}
 	full("one more")
 	for _, rev := range []rescind.Revocation{
-		revocationOf(rescind.ScopeKID, iss, "leaked"), revocationOf(rescind.ScopeIss, "https://rogue.example", ""), revocationOf(rescind.ScopeClientID, iss, "app"),
+		revocationOf(rescind.ScopeKID, iss, "leaked"), revocationOf(rescind.ScopeIss, "https://rogue.example", ""),
+		revocationOf(rescind.ScopeClientID, iss, "app"),
 	} {
 		if _, err := r.nodes[0].Revoke(t.Context(), rev, rescind.AckAll); err != nil {
 			t.Errorf("%v at a full node: %v", rev.Scope, err)
@@ -79,7 +81,8 @@ func TestOneIssuerTakesItsShareOnly(t *testing.T) {
 			t.Errorf("another issuer: %v", err)
 		}
 	}
-	if _, err := n.Revoke(t.Context(), revocationOf(rescind.ScopeKID, "https://rogue.example", "k"), rescind.AckLocal); err != nil {
+	if _, err := n.Revoke(t.Context(), revocationOf(rescind.ScopeKID, "https://rogue.example", "k"),
+		rescind.AckLocal); err != nil {
 		t.Errorf("its key: %v", err)
 	}
 }
@@ -111,7 +114,9 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, false, true)
 	n := r.nodes[0]
-	for _, rev := range []rescind.Revocation{revocationOf(rescind.ScopeJTI, iss, "token"), revocationOf(rescind.ScopeSID, iss, "session")} {
+	for _, rev := range []rescind.Revocation{
+		revocationOf(rescind.ScopeJTI, iss, "token"), revocationOf(rescind.ScopeSID, iss, "session"),
+	} {
 		first, err := n.Revoke(t.Context(), rev, rescind.AckAll)
 		if err != nil {
 			t.Fatal(err)
@@ -142,7 +147,8 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 		t.Fatal(err)
 	}
 	rev.ExpiresAt = rev.ExpiresAt.Add(time.Hour)
-	if again, err = n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil || again.Version == first.Version || !again.ExpiresAt.After(first.ExpiresAt) {
+	if again, err = n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil || again.Version == first.Version ||
+		!again.ExpiresAt.After(first.ExpiresAt) {
 		t.Errorf("%+v after %+v, %v", again, first, err)
 	}
 }

@@ -68,8 +68,11 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 
 // keep puts a record in force and into this node's stream, and waits for whom ack names.
 // issuer is the one that it is counted for.
-func (n *Node) keep(ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
-	if held, _ := n.set.Lookup(record.Digest); record.Withdraws() && !held.Withdraws() && len(n.set.Withdrawals()) >= maxWithdrawn {
+func (n *Node) keep(
+	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
+) (rescind.Receipt, error) {
+	if held, _ := n.set.Lookup(record.Digest); record.Withdraws() && !held.Withdraws() &&
+		len(n.set.Withdrawals()) >= maxWithdrawn {
 		return rescind.Receipt{}, fmt.Errorf("%w: %d issuers are withdrawn already; revoke this one without withdrawing it",
 			rescind.ErrFull, maxWithdrawn)
 	}

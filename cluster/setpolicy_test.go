@@ -17,7 +17,8 @@ func TestSetPolicy(t *testing.T) {
 	revoke := func(id string) error {
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		_, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, rescind.AckDefault)
+		_, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}},
+			rescind.AckDefault)
 		return err
 	}
 	set := func(p Policy) {

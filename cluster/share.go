@@ -77,7 +77,9 @@ func byToken(s rescind.Scope) bool {
 
 // acceptFrom is accept for a revocation of one issuer's. Administrators have a
 // reserve, and no issuer's share bounds them.
-func (n *Node) acceptFrom(issuer string, r rescind.Record, administrator bool) (joined rescind.Record, changed bool, err error) {
+func (n *Node) acceptFrom(issuer string, r rescind.Record, administrator bool) (
+	joined rescind.Record, changed bool, err error,
+) {
 	p := n.policy.Load()
 	limit := p.MaxRevocations * p.IssuerShare / 100
 	counted := limit > 0 && !administrator && byToken(r.Digest.Scope())

@@ -39,7 +39,8 @@ func (c Config) checkSharedLog() error {
 	case c.NATS == nil:
 		return errors.New("cluster: Config.SharedLog needs Config.NATS: the stream is on NATS servers that all nodes share")
 	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.SharedLog set Config.NATS.URL to the servers that all nodes share, also on the node that embeds one")
+		return errors.New("cluster: with Config.SharedLog set Config.NATS.URL to the servers that all nodes share, " +
+			"also on the node that embeds one")
 	}
 	return nil
 }
@@ -139,7 +140,8 @@ func troubleKind(trouble error) ReasonKind {
 		return ReasonStoreFull
 	case is(sharedlog.ErrReplaced, sharedlog.ErrLost):
 		return ReasonStoreLost
-	case is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld, sharedlog.ErrOff, sharedlog.ErrQuota, sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
+	case is(sharedlog.ErrDenied, sharedlog.ErrRefused, sharedlog.ErrTooOld, sharedlog.ErrOff, sharedlog.ErrQuota,
+		sharedlog.ErrWrongStream, sharedlog.ErrMayNotSync):
 		return ReasonStoreUnfit
 	}
 	return ReasonStoreAway

@@ -116,7 +116,9 @@ func TestAllNodesGone(t *testing.T) {
 		if v := n.Check(rescind.Token{Issuer: iss, ID: ids[0]}); v != rescind.Unknown || n.Status().Ready {
 			t.Errorf("node %d answers %v before it has read the stream", i, v)
 		}
-		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "early"}}, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
+		if _, err := n.Revoke(t.Context(), rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "early"},
+		}, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
 			t.Errorf("node %d revokes before it has read the stream: %v", i, err)
 		}
 	}
@@ -199,7 +201,10 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 		t.Fatal(err)
 	}
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "last words"}
-	rec := rescind.Record{Digest: r.nodes[0].set.Digest(key), IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))}
+	rec := rescind.Record{
+		Digest: r.nodes[0].set.Digest(key), IssuedBefore: rescind.Ever,
+		ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
+	}
 	if err := ghost.store.Commit(t.Context(), store.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
 		t.Fatal(err)
 	}
@@ -221,7 +226,8 @@ func TestStreamGoneForAWhile(t *testing.T) {
 	r.revoke(0, "before", rescind.AckAll)
 	r.nats.Shutdown()
 	revoke := func(id string) error {
-		_, err := r.nodes[0].Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, rescind.AckLocal)
+		_, err := r.nodes[0].Revoke(t.Context(),
+			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id}}, rescind.AckLocal)
 		return err
 	}
 	for _, id := range []string{"meanwhile", "at once"} {
@@ -268,8 +274,11 @@ func TestStreamOfAnotherCluster(t *testing.T) {
 func TestSharedLogSettings(t *testing.T) {
 	t.Parallel()
 	for name, cfg := range map[string]Config{
-		"no NATS":        {SharedLog: &SharedLog{}},
-		"each its own":   {SharedLog: &SharedLog{}, DataDir: "x", Gossip: &Gossip{Bind: "127.0.0.1:0"}, NATS: &NATS{Embed: embedded.At("127.0.0.1:0")}},
+		"no NATS": {SharedLog: &SharedLog{}},
+		"each its own": {
+			SharedLog: &SharedLog{}, DataDir: "x", Gossip: &Gossip{Bind: "127.0.0.1:0"},
+			NATS: &NATS{Embed: embedded.At("127.0.0.1:0")},
+		},
 		"replicas":       {SharedLog: &SharedLog{Replicas: 2}, NATS: &NATS{URL: "nats://127.0.0.1:1"}},
 		"no folder":      {SharedLog: &SharedLog{}, NATS: &NATS{Embed: embedded.At("127.0.0.1:0")}},
 		"name of stream": {SharedLog: &SharedLog{Stream: "a b"}, NATS: &NATS{URL: "nats://127.0.0.1:1"}},

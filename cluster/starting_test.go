@@ -27,7 +27,9 @@ func TestNoValidWhileLoading(t *testing.T) {
 	var b store.Batch
 	for i := range many {
 		d := n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)})
-		b.Records = append(b.Records, rescind.Record{Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))})
+		b.Records = append(b.Records, rescind.Record{
+			Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
+		})
 	}
 	if err := n.store.Commit(t.Context(), b); err != nil {
 		t.Fatal(err)
@@ -65,7 +67,10 @@ func TestNoValidWhileLoading(t *testing.T) {
 // nobody who could acknowledge. That confirms nothing.
 func TestNobodyIsNotAll(t *testing.T) {
 	t.Parallel()
-	n, err := Start(Config{Name: "new", DataDir: t.TempDir(), Logger: quiet, Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}}, JoinTimeout: time.Hour})
+	n, err := Start(Config{
+		Name: "new", DataDir: t.TempDir(), Logger: quiet,
+		Gossip: &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}}, JoinTimeout: time.Hour,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +83,9 @@ func TestNobodyIsNotAll(t *testing.T) {
 			t.Errorf("ack %v: %v", ack, err)
 		}
 	}
-	if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal); err != nil {
+	if _, err := n.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
+	}, rescind.AckLocal); err != nil {
 		t.Error(err)
 	}
 }
@@ -90,7 +97,9 @@ func TestAllOfAJoiningNode(t *testing.T) {
 	dir := t.TempDir()
 	var seeds []string
 	start := func(name string) *Node {
-		n, err := Start(Config{Name: name, DataDir: filepath.Join(dir, name), Logger: quiet, Gossip: &Gossip{Bind: "127.0.0.1:0", Join: seeds}})
+		n, err := Start(Config{
+			Name: name, DataDir: filepath.Join(dir, name), Logger: quiet, Gossip: &Gossip{Bind: "127.0.0.1:0", Join: seeds},
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -106,7 +115,8 @@ func TestAllOfAJoiningNode(t *testing.T) {
 		n := start(fmt.Sprint("new", i))
 		await(t, "loaded", func() bool { return n.accepting() == nil })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-		r, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckAll)
+		r, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}},
+			rescind.AckAll)
 		if cancel(); err == nil && len(r.Acknowledged) < 4+i || err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 			t.Errorf("acknowledged by %d of %d, missing %v: %v", len(r.Acknowledged), 4+i, r.Missing, err)
 		}

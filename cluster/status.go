@@ -34,12 +34,13 @@ type Status struct {
 	Members   []Member  // the other nodes
 	Room      int       // how many other nodes there is room for
 
-	Revocations map[rescind.Scope]int        // live revocations
-	Total       int                          // their sum
-	Max         int                          // the configured limit
-	MaxBytes    int                          // that of Filter.Bytes; 0: none
-	InForce     [rescind.ScopeIss + 1]uint64 // by scope, the revocations that came into force here since the start, accepted here or elsewhere
-	Filter      FilterStats                  // memory, and what the Bloom filter measures of itself
+	Revocations map[rescind.Scope]int // live revocations
+	Total       int                   // their sum
+	Max         int                   // the configured limit
+	MaxBytes    int                   // that of Filter.Bytes; 0: none
+	// by scope, the revocations that came into force here since the start, accepted here or elsewhere
+	InForce [rescind.ScopeIss + 1]uint64
+	Filter  FilterStats // memory, and what the Bloom filter measures of itself
 
 	Comparisons CompareStats // rounds of anti-entropy that this node has begun
 

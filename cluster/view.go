@@ -104,7 +104,8 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 	reasons = append(reasons, l.ofTransports()...)
 	reasons = append(reasons, l.merged(v.at)...)
 	if _, trouble := l.node.store.Trouble(); trouble != nil {
-		reasons = append(reasons, because(troubleKind(trouble), "revocations are not acknowledged, because they can't be made durable: %v", trouble))
+		reasons = append(reasons, because(troubleKind(trouble),
+			"revocations are not acknowledged, because they can't be made durable: %v", trouble))
 	}
 	if v.quorum != nil {
 		for _, note := range v.quorum.Notes {
@@ -114,10 +115,13 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 	if l.node.shared != nil {
 		s := l.node.shared.Stats()
 		if n := s.Skipped + s.Duplicates; n > 0 {
-			reasons = append(reasons, because(ReasonStrangers, "%d messages in the stream of revocations can't be read: nobody of this cluster wrote them there, or they are damaged", n))
+			reasons = append(reasons, because(ReasonStrangers,
+				"%d messages in the stream of revocations can't be read: nobody of this cluster wrote them there, "+
+					"or they are damaged", n))
 		}
 		if s.AllowsRollup {
-			reasons = append(reasons, because(ReasonStoreRollup, "the stream of revocations allows roll-up headers: whoever may publish there can wipe it"))
+			reasons = append(reasons, because(ReasonStoreRollup,
+				"the stream of revocations allows roll-up headers: whoever may publish there can wipe it"))
 		}
 	}
 	return reasons
@@ -279,13 +283,16 @@ func (n *Node) Status() Status {
 		Uptime:    steady() - n.started,
 		Ready:     n.ready.Load() && !n.clockOff.Load(),
 		Staleness: n.Staleness(), Bound: n.boundKind(),
-		Revocations: n.held(), Total: n.set.Len(), Max: n.policy.Load().MaxRevocations, MaxBytes: n.policy.Load().MaxBytes, Filter: n.set.Stats(),
+		Revocations: n.held(), Total: n.set.Len(), Max: n.policy.Load().MaxRevocations,
+		MaxBytes: n.policy.Load().MaxBytes, Filter: n.set.Stats(),
 		Counters: n.counters.snapshot(), Window: n.measured.window.Snapshot(),
 		Accepted: n.counters.byScope(), Refused: n.refused(),
 		StalenessSeen: n.measured.staleness.Snapshot(), Gaps: n.measured.gaps.Snapshot(),
 		Queues: n.queues(), InboxBytes: n.inbox.bytes.Load(), Store: n.storeStats(), Followers: n.followStats(),
 	}
-	s.Counters.Waits, s.Counters.WaitTimeouts, s.Counters.WaitsRefused = n.versions.Waits.Load(), n.versions.Timeouts.Load(), n.versions.Refused.Load()
+	s.Counters.Waits = n.versions.Waits.Load()
+	s.Counters.WaitTimeouts = n.versions.Timeouts.Load()
+	s.Counters.WaitsRefused = n.versions.Refused.Load()
 	for scope := range s.InForce {
 		s.InForce[scope] = n.events.inForce[scope].Load()
 	}
@@ -322,7 +329,8 @@ func (n *Node) storeStats() StoreStats {
 	st := n.store.Stats()
 	return StoreStats{
 		DiskBytes: st.DiskBytes, LogBytes: st.LogBytes, FreeBytes: st.FreeBytes, Capacity: st.Capacity, Syncs: st.Syncs,
-		SharedBytes: st.SharedBytes, SharedLimit: st.SharedLimit, Losses: st.Losses, Rewritten: st.Rewritten, Strangers: st.Skipped + st.Duplicates,
+		SharedBytes: st.SharedBytes, SharedLimit: st.SharedLimit, Losses: st.Losses, Rewritten: st.Rewritten,
+		Strangers:      st.Skipped + st.Duplicates,
 		SlowOperations: st.SlowOperations, BackgroundErrors: st.BackgroundErrors, Crowded: st.Crowded,
 	}
 }

@@ -70,7 +70,9 @@ func TestWatchTokenStop(t *testing.T) {
 	stop() // does nothing
 	told := make(chan struct{})
 	defer n.WatchToken(watched("a"), func() { close(told) })()
-	if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "a"}}, rescind.AckLocal); err != nil {
+	if _, err := n.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "a"},
+	}, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	<-told
@@ -98,7 +100,9 @@ func TestWatchTokenWhileItIsRevoked(t *testing.T) {
 			}
 		})
 		all.Go(func() {
-			if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: token.Session}}, rescind.AckLocal); err != nil {
+			if _, err := n.Revoke(t.Context(), rescind.Revocation{
+				Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: iss, ID: token.Session},
+			}, rescind.AckLocal); err != nil {
 				t.Error(err)
 			}
 		})
@@ -171,7 +175,10 @@ func BenchmarkCheckBesideWatches(b *testing.B) {
 			}
 			defer n.Close()
 			for i := range 1000 { // so that a check has something to look into
-				n.set.Merge(rescind.Record{Digest: n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)}), IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour))})
+				n.set.Merge(rescind.Record{
+					Digest:       n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)}),
+					IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
+				})
 			}
 			stops := make([]func(), 0, watches)
 			tokens := make([]rescind.Token, watches) // the caller's, so that its strings are not counted

@@ -17,17 +17,20 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 	const most, rogue = 40, "https://rogue.example"
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.MaxRevocations = most })
 	for i := range most {
-		if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeSID, rogue, fmt.Sprint(i)), rescind.AckAll); err != nil {
+		if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeSID, rogue, fmt.Sprint(i)),
+			rescind.AckAll); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if _, err := r.nodes[1].Revoke(t.Context(), revocationOf(rescind.ScopeJTI, iss, "ours"), rescind.AckAll); !errors.Is(err, rescind.ErrFull) {
+	if _, err := r.nodes[1].Revoke(t.Context(), revocationOf(rescind.ScopeJTI, iss, "ours"),
+		rescind.AckAll); !errors.Is(err, rescind.ErrFull) {
 		t.Fatal("the node is not full:", err)
 	}
 	rev := revocationOf(rescind.ScopeIss, rogue, "")
 	rev.Withdraw = true
 	receipt, err := r.nodes[0].Revoke(rescind.AsAdministrator(t.Context()), rev, rescind.AckAll)
-	if err != nil || !receipt.IssuedBefore.IsZero() || receipt.ExpiresAt.Before(time.Now().Add(r.nodes[0].cfg.MaxLifetime)) {
+	if err != nil || !receipt.IssuedBefore.IsZero() ||
+		receipt.ExpiresAt.Before(time.Now().Add(r.nodes[0].cfg.MaxLifetime)) {
 		t.Fatalf("%+v, %v", receipt, err)
 	}
 	check := func(i int) {
@@ -35,7 +38,9 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 		n := r.nodes[i]
 		await(t, fmt.Sprintf("room on node %d", i), func() bool { return n.set.Len() < most/2 })
 		future := rescind.MillisOf(time.Now().Add(time.Minute))
-		for _, token := range []rescind.Token{{Issuer: rogue, ID: "x", Session: "3"}, {Issuer: rogue, ID: "never named", IssuedAt: future}} {
+		for _, token := range []rescind.Token{
+			{Issuer: rogue, ID: "x", Session: "3"}, {Issuer: rogue, ID: "never named", IssuedAt: future},
+		} {
 			if v := n.Check(token); v != rescind.Revoked {
 				t.Errorf("node %d says %v of %+v", i, v, token)
 			}
@@ -63,7 +68,8 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 		t.Error("withdrawn again:", err)
 	}
 	before := r.nodes[0].set.Len()
-	if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeSID, rogue, "3"), rescind.AckLocal); err != nil || r.nodes[0].set.Len() != before {
+	if _, err := r.nodes[0].Revoke(t.Context(), revocationOf(rescind.ScopeSID, rogue, "3"),
+		rescind.AckLocal); err != nil || r.nodes[0].set.Len() != before {
 		t.Error("a session of it:", err, before, r.nodes[0].set.Len())
 	}
 }

@@ -16,7 +16,8 @@ func mixed(n int, shards uint64) (records []rescind.Record) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range n {
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, rng.Uint64N(shards)<<shardShift|rng.Uint64()>>shardBits, rng.Uint64()),
+			Digest: layout.MakeDigest(rescind.ScopeJTI, rng.Uint64N(shards)<<shardShift|rng.Uint64()>>shardBits,
+				rng.Uint64()),
 			IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom + rescind.Millis(rng.IntN(3_600_000)),
 		}
 		if i%7 == 0 {

@@ -87,7 +87,9 @@ func randomPRF() *prf { return newPRF([16]byte([]byte(randomString(16)))) }
 // plainHash of each, and makes sure that they write nothing else.
 func checkHash(t *testing.T, p *prf, start uint128, list ...string) {
 	t.Helper()
-	for name, f := range map[string]func(*prf, *uint128, *string, int, *uint128){"hash": hash, "hashPortable": hashPortable} {
+	for name, f := range map[string]func(*prf, *uint128, *string, int, *uint128){
+		"hash": hash, "hashPortable": hashPortable,
+	} {
 		canary := uint128{1, 2}
 		out := make([]uint128, len(list)+1)
 		out[len(list)] = canary
@@ -149,7 +151,8 @@ func TestDigestStays(t *testing.T) {
 			t.Errorf("the digest of %q is %s, not %s", id, got, want)
 		}
 	}
-	if got := fmt.Sprintf("%x", newPRF([16]byte(testKey[16:])).sumOf(record("t", 1<<50))); got != "{335c83bfa8d70154 bbd589346dac20ba 1}" {
+	if got := fmt.Sprintf("%x",
+		newPRF([16]byte(testKey[16:])).sumOf(record("t", 1<<50))); got != "{335c83bfa8d70154 bbd589346dac20ba 1}" {
 		t.Errorf("the sum of a record is %s", got)
 	}
 }

@@ -74,7 +74,9 @@ func TestQuietPlaces(t *testing.T) {
 func TestNoFalseNegativeOfQuietPairs(t *testing.T) {
 	const n = 20_000
 	s := newSet(0)
-	s.Merge(rescind.Record{Digest: s.Digest(key(rescind.ScopeKID, "old key")), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
+	s.Merge(rescind.Record{
+		Digest: s.Digest(key(rescind.ScopeKID, "old key")), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
+	})
 	var revoked atomic.Int64 // of applications 0 to revoked-1 no token may pass
 	var wg sync.WaitGroup
 	token := func(i int64) *rescind.Token {
@@ -96,7 +98,9 @@ func TestNoFalseNegativeOfQuietPairs(t *testing.T) {
 		})
 	}
 	for i := range int64(n) {
-		s.Merge(rescind.Record{Digest: s.Digest(key(rescind.ScopeClientID, token(i).ClientID)), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
+		s.Merge(rescind.Record{
+			Digest: s.Digest(key(rescind.ScopeClientID, token(i).ClientID)), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
+		})
 		revoked.Store(i + 1)
 	}
 	wg.Wait()

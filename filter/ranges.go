@@ -221,7 +221,8 @@ func (s sums) within(g ranges.Range) iter.Seq2[ranges.Bucket, ranges.Sum] {
 // covers reports whether g holds all that a shard may hold of bucket b, and
 // whether it may hold some.
 func covers(g ranges.Range, shard uint64, b ranges.Bucket) (whole, some bool) {
-	first, last := rescind.Digest{Hi: shard << shardShift}, rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
+	first := rescind.Digest{Hi: shard << shardShift}
+	last := rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
 	from, to := ranges.Bound{Bucket: b, Digest: first}, ranges.Bound{Bucket: b, Digest: last}
 	whole = !from.Less(g.From) && to.Less(g.To)
 	return whole, !to.Less(g.From) && from.Less(g.To)
@@ -266,7 +267,8 @@ func (t *table) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
 		if oneBucket && g.From.Bucket == g.To.Bucket && g.To.Digest.Hi>>shardShift == shard {
 			last = t.home(g.To.Digest.Hi)
 		}
-		for i := first; i < len(t.keys) && (i <= last || t.keys[i].low != 0); i++ { // what has been pushed behind last follows without a gap
+		for i := first; i < len(t.keys) && (i <= last || t.keys[i].low != 0); i++ {
+			// what has been pushed behind last follows without a gap
 			if t.keys[i].low == 0 {
 				continue
 			}

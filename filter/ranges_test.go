@@ -31,7 +31,9 @@ var smallBounds = rapid.Custom(func(t *rapid.T) ranges.Bound {
 			{Bucket: math.MaxInt64, Digest: rescind.Digest{Hi: math.MaxUint64, Lo: math.MaxUint64}},
 		}).Draw(t, "far")
 	}
-	b := ranges.Bound{Bucket: smallBuckets.Draw(t, "bucket") + rapid.SampledFrom([]ranges.Bucket{-1, 0, 0, 0, 1}).Draw(t, "beside")}
+	b := ranges.Bound{
+		Bucket: smallBuckets.Draw(t, "bucket") + rapid.SampledFrom([]ranges.Bucket{-1, 0, 0, 0, 1}).Draw(t, "beside"),
+	}
 	if rapid.Bool().Draw(t, "within") {
 		b.Digest = smallDigests.Draw(t, "digest")
 	}

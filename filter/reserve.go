@@ -32,7 +32,8 @@ func (c *census) takes(scope rescind.Scope, by claim) bool {
 		c.fullAt = 0
 		return true
 	}
-	if brakes>>scope&1 != 0 && c.held[rescind.ScopeKID]+c.held[rescind.ScopeIss]+c.held[rescind.ScopeClientID] < reserve(c.max) {
+	if brakes>>scope&1 != 0 &&
+		c.held[rescind.ScopeKID]+c.held[rescind.ScopeIss]+c.held[rescind.ScopeClientID] < reserve(c.max) {
 		return true
 	}
 	// Where memory is the limit, the reserve begins at what the set held when it

@@ -40,7 +40,9 @@ func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, ne
 // scanShard returns the records of one shard with second halves from one on: the
 // whole rest, if that is at most limit, else, if a part will do, those before
 // upTo.
-func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (records []rescind.Record, upTo uint64, whole bool) {
+func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
+	records []rescind.Record, upTo uint64, whole bool,
+) {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()

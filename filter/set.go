@@ -136,7 +136,8 @@ func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64)
 // hash takes a token's identifiers from where they lie: one after the other, in
 // the order of their scopes. If they no longer did, this would not compile, or
 // TestRevokedByEachScope would fail.
-var _ = [1]struct{}{}[unsafe.Offsetof(rescind.Token{}.KeyID)-unsafe.Offsetof(rescind.Token{}.ID)-unsafe.Sizeof("")*uintptr(rescind.ScopeKID-rescind.ScopeJTI)]
+var _ = [1]struct{}{}[unsafe.Offsetof(rescind.Token{}.KeyID)-unsafe.Offsetof(rescind.Token{}.ID)-unsafe.Sizeof("")*
+	uintptr(rescind.ScopeKID-rescind.ScopeJTI)]
 
 // confirmAny is confirm for the scopes in maybe.
 func (s *Set) confirmAny(k *knownIssuer, t *rescind.Token, maybe uint64, hashes []uint128) bool {
@@ -265,8 +266,8 @@ func (s *Set) SetLimits(records, bytes int) {
 }
 
 // Sweep forgets the records of one shard that have lapsed at now, or that a
-// withdrawal of their issuer replaces, and returns how many they were. turn selects the shard; 256 consecutive turns cover the
-// set. The caller's clock must not run ahead: a record is gone for good. A caller who
+// withdrawal of their issuer replaces, and returns how many they were. turn selects the shard; 256
+// consecutive turns cover the set. The caller's clock must not run ahead: a record is gone for good. A caller who
 // doubts it passes 0, so that only what is withdrawn goes.
 func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	defer s.renew(max(renewStep, s.Len()/(numShards/4))) // done in a quarter of a round

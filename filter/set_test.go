@@ -47,11 +47,14 @@ func TestModel(t *testing.T) {
 		gen := rapid.Custom(func(t *rapid.T) rescind.Record {
 			scope := rapid.SampledFrom([]rescind.Scope{rescind.ScopeJTI, rescind.ScopeSub}).Draw(t, "scope")
 			// Few prefixes and few identifiers make collisions in a shard likely.
-			d := layout.MakeDigest(scope, rapid.Uint64Range(0, 3).Draw(t, "shard")<<shardShift|rapid.SampledFrom([]uint64{1, 1<<shardShift - 1}).Draw(t, "end"), rapid.Uint64Range(0, 40).Draw(t, "id")<<20)
+			d := layout.MakeDigest(scope, rapid.Uint64Range(0, 3).Draw(t,
+				"shard")<<shardShift|rapid.SampledFrom([]uint64{1, 1<<shardShift - 1}).Draw(t, "end"),
+				rapid.Uint64Range(0, 40).Draw(t, "id")<<20)
 			return rescind.Record{
 				Digest:       d,
 				IssuedBefore: rapid.SampledFrom([]rescind.Millis{0, 5, 10, rescind.Ever}).Draw(t, "before"),
-				ExpiresAt:    now + rapid.SampledFrom([]rescind.Millis{-2_000_000, -100_000, 0, 100_000, 2_000_000, narrowSpan, 1 << 60}).Draw(t, "expires") + rescind.Millis(rapid.Int64Range(0, 2).Draw(t, "more")),
+				ExpiresAt: now + rapid.SampledFrom([]rescind.Millis{-2_000_000, -100_000, 0, 100_000, 2_000_000,
+					narrowSpan, 1 << 60}).Draw(t, "expires") + rescind.Millis(rapid.Int64Range(0, 2).Draw(t, "more")),
 			}
 		})
 		t.Repeat(map[string]func(*rapid.T){
@@ -124,7 +127,8 @@ func TestModel(t *testing.T) {
 						}
 						scanned[r.Digest] = true
 					}
-					if shared := len(records) > 0 && !slices.ContainsFunc(records, func(r rescind.Record) bool { return r.Digest.Lo != records[0].Digest.Lo }); len(records) > limit && !shared {
+					if shared := len(records) > 0 && !slices.ContainsFunc(records,
+						func(r rescind.Record) bool { return r.Digest.Lo != records[0].Digest.Lo }); len(records) > limit && !shared {
 						t.Fatalf("Scan yields %d records, more than %d", len(records), limit)
 					}
 					from = next
@@ -175,7 +179,9 @@ func TestNoFalseNegative(t *testing.T) {
 		case 2:
 			r.IssuedBefore = 1000
 		}
-		tokens = append(tokens, rescind.Token{Issuer: "https://issuer.example", ID: fmt.Sprint("token-", i), IssuedAt: 1000, ExpiresAt: r.ExpiresAt})
+		tokens = append(tokens, rescind.Token{
+			Issuer: "https://issuer.example", ID: fmt.Sprint("token-", i), IssuedAt: 1000, ExpiresAt: r.ExpiresAt,
+		})
 		records = append(records, r)
 	}
 	const now = narrowFrom + 1<<30
@@ -355,7 +361,9 @@ func TestChosenDigests(t *testing.T) {
 		if f.fill() > maxFill+0.02 {
 			t.Fatalf("%.2f of the bits are set, and the filter goes on", f.fill())
 		}
-		s.Merge(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, hi, lo), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
+		s.Merge(rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, hi, lo), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
+		})
 	}
 	if held := f.added.Load(); held >= int64(f.limit) {
 		t.Errorf("the filter was replaced at %d records, when it was full anyway", held)
@@ -368,7 +376,9 @@ func TestCrowdedDigests(t *testing.T) {
 	s := newSet(0)
 	const n = 2000
 	for i := range uint64(n) {
-		s.Merge(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3), IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom})
+		s.Merge(rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3), IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom,
+		})
 	}
 	for i := range uint64(n) {
 		if _, ok := s.Lookup(layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3)); !ok {
@@ -426,7 +436,9 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 	for _, scope := range rescind.Scopes() {
 		s.Merge(rescind.Record{Digest: s.Digest(foreign(scope)), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50})
 	}
-	token := rescind.Token{Issuer: "https://issuer.example", ID: "absent", Session: "s", Subject: "u", ClientID: "c", KeyID: "k"}
+	token := rescind.Token{
+		Issuer: "https://issuer.example", ID: "absent", Session: "s", Subject: "u", ClientID: "c", KeyID: "k",
+	}
 	if n := testing.AllocsPerRun(1000, func() { s.Revoked(&token) }); n != 0 {
 		t.Errorf("a check allocates %v times", n)
 	}
@@ -474,7 +486,9 @@ func BenchmarkRevoked(b *testing.B) {
 	}
 	const mask = 1<<10 - 1
 	verifiers := unique.Make("https://issuer.example") // as package token hands it out
-	for name, issuer := range map[string]string{"jti": verifiers.Value(), "jti, issuer from elsewhere": strings.Clone("https://issuer.example")} {
+	for name, issuer := range map[string]string{
+		"jti": verifiers.Value(), "jti, issuer from elsewhere": strings.Clone("https://issuer.example"),
+	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			t := rescind.Token{Issuer: issuer}

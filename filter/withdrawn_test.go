@@ -14,7 +14,8 @@ const rogue = "https://rogue.example"
 
 func withdrawalOf(s *Set, issuer string, expires rescind.Millis) rescind.Record {
 	return rescind.Record{
-		Digest: s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}), IssuedBefore: rescind.Ever, ExpiresAt: expires,
+		Digest: s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: issuer}), IssuedBefore: rescind.Ever,
+		ExpiresAt: expires,
 	}
 }
 
@@ -31,7 +32,9 @@ func TestWithdrawnIssuer(t *testing.T) {
 	const now, expires = rescind.Millis(1_800_000_000_000), rescind.Millis(1_800_000_600_000)
 	s := New(Options{Key: testKey, Max: 1000})
 	add := func(scope rescind.Scope, issuer, id string, until rescind.Millis) error {
-		_, _, err := s.Add(rescind.Record{Digest: s.Digest(rescind.Key{Scope: scope, Issuer: issuer, ID: id}), IssuedBefore: rescind.Ever, ExpiresAt: until})
+		_, _, err := s.Add(rescind.Record{
+			Digest: s.Digest(rescind.Key{Scope: scope, Issuer: issuer, ID: id}), IssuedBefore: rescind.Ever, ExpiresAt: until,
+		})
 		return err
 	}
 	for i := range 990 {
@@ -61,7 +64,8 @@ func TestWithdrawnIssuer(t *testing.T) {
 			t.Errorf("%+v is accepted", token)
 		}
 	}
-	if s.Revoked(&rescind.Token{Issuer: "https://honest.example", ID: "free"}) || !s.Revoked(&rescind.Token{Issuer: "https://honest.example", ID: "3"}) {
+	if s.Revoked(&rescind.Token{Issuer: "https://honest.example", ID: "free"}) ||
+		!s.Revoked(&rescind.Token{Issuer: "https://honest.example", ID: "3"}) {
 		t.Error("another issuer is judged otherwise")
 	}
 	// What comes again needs no place, and what lasts longer has one.
@@ -76,7 +80,8 @@ func TestWithdrawnIssuer(t *testing.T) {
 			t.Fatal("the sums of a shard are wrong")
 		}
 	}
-	if sweepAll(s, expires+2+rescind.Millis(rescind.RetentionMargin.Milliseconds())); s.Len() != 0 || len(s.Withdrawals()) != 0 {
+	if sweepAll(s, expires+2+rescind.Millis(rescind.RetentionMargin.Milliseconds())); s.Len() != 0 ||
+		len(s.Withdrawals()) != 0 {
 		t.Errorf("%d stay for ever, and %v", s.Len(), s.Withdrawals())
 	}
 }
@@ -95,7 +100,9 @@ func TestWithdrawnConverges(t *testing.T) {
 			r := withdrawalOf(sets[0], issuer, now+rescind.Millis(rapid.IntRange(1, 5).Draw(t, "expires"))*1000)
 			if rapid.IntRange(0, 5).Draw(t, "kind") > 0 {
 				scope := rapid.SampledFrom([]rescind.Scope{rescind.ScopeJTI, rescind.ScopeSub, rescind.ScopeKID}).Draw(t, "scope")
-				r.Digest = sets[0].Digest(rescind.Key{Scope: scope, Issuer: issuer, ID: fmt.Sprint(rapid.IntRange(0, 5).Draw(t, "id"))})
+				r.Digest = sets[0].Digest(rescind.Key{
+					Scope: scope, Issuer: issuer, ID: fmt.Sprint(rapid.IntRange(0, 5).Draw(t, "id")),
+				})
 				r.IssuedBefore = rapid.SampledFrom([]rescind.Millis{1000, 2000, rescind.Ever}).Draw(t, "before")
 			}
 			records = append(records, r)

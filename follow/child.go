@@ -139,7 +139,8 @@ func (c *Child) Connected(now Now) {
 		c.vector = nil
 	}
 	c.state, c.dialing, c.until = Greeted, false, now.Steady+greetWait
-	c.ready.Send = append(c.ready.Send, &Hello{Newest: Version, Oldest: OldestVersion, Instance: c.cfg.Instance, Name: c.cfg.Name, Vector: c.vector})
+	c.ready.Send = append(c.ready.Send,
+		&Hello{Newest: Version, Oldest: OldestVersion, Instance: c.cfg.Instance, Name: c.cfg.Name, Vector: c.vector})
 }
 
 // Lost says that the connection has ended, or that there is none. What is held stays.
@@ -341,7 +342,8 @@ func (c *Child) echo(now Now, e *Echo) error {
 	}
 	clock := time.Duration(e.Clock) * time.Millisecond
 	c.skew = [2]time.Duration{
-		clock - time.Duration(now.Wall)*time.Millisecond, clock + time.Millisecond - time.Duration(sent.Wall)*time.Millisecond,
+		clock - time.Duration(now.Wall)*time.Millisecond,
+		clock + time.Millisecond - time.Duration(sent.Wall)*time.Millisecond,
 	}
 	if e.Bound < behindFor {
 		c.freshAt = now.Steady

@@ -15,7 +15,8 @@ type Code uint8
 // travel. None is ever taken out.
 var codes = [...]error{
 	1: rescind.ErrFull, 2: rescind.ErrNotReady, 3: rescind.ErrUnavailable, 4: rescind.ErrClosed, 5: rescind.ErrIsolated,
-	6: rescind.ErrUnconfirmed, 7: rescind.ErrConsumed, 8: rescind.ErrRevoked, 9: rescind.ErrStale, 10: rescind.ErrUndecided,
+	6: rescind.ErrUnconfirmed, 7: rescind.ErrConsumed, 8: rescind.ErrRevoked, 9: rescind.ErrStale,
+	10: rescind.ErrUndecided,
 	11: rescind.ErrStrictOff, 12: rescind.ErrBusy, 13: context.DeadlineExceeded, codeInvalid: nil,
 	codePending: rescind.ErrPending,
 }

@@ -14,7 +14,9 @@ import (
 
 // talk lets a child that has been sent an empty set follow a parent for five minutes, after
 // damage has changed the sets behind their backs. It counts the frames by their type.
-func talk(t *testing.T, version uint64, damage func(parents, own *filter.Set)) (own *filter.Set, frames map[string]int) {
+func talk(t *testing.T, version uint64, damage func(parents, own *filter.Set)) (
+	own *filter.Set, frames map[string]int,
+) {
 	parents, own, frames := newSet(), newSet(), map[string]int{}
 	feed := NewFeed(FeedConfig{Set: parents, Tell: func() Told { return Told{Known: true} }})
 	feed.Publish(nil, false)

@@ -96,9 +96,10 @@ type Shard struct{ Records []rescind.Record }
 
 // Told is what a node says of itself to those that follow it.
 type Told struct {
-	Known   bool           // whether Bound has a meaning
-	Bound   time.Duration  // the node's own staleness
-	Kind    uint64         // what Bound is about: what all listed members acknowledged (0), or a majority of the list with this number
+	Known bool          // whether Bound has a meaning
+	Bound time.Duration // the node's own staleness
+	// what Bound is about: what all listed members acknowledged (0), or a majority of the list with this number
+	Kind    uint64
 	Lapsing rescind.Millis // up to when what has lapsed may be forgotten; 0: nothing may
 	Path    []uint64       // as of Welcome
 	Members []string       // names of the members

@@ -13,8 +13,12 @@ import (
 )
 
 var (
-	someRecord = rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99}
-	someHeld   = gossip.Held{Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9}}
+	someRecord = rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99,
+	}
+	someHeld = gossip.Held{
+		Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9},
+	}
 	someFrames = []Frame{
 		&Hello{Newest: 1, Oldest: 1, Instance: 1 << 63, Name: "pod", Vector: Vector{someHeld, {Origin: 6}}},
 		&Welcome{Version: 1, Name: "a", Resumed: true, Path: []uint64{1, 2}},
@@ -22,9 +26,16 @@ var (
 		&Records{[]rescind.Record{someRecord}},
 		&Mark{Loaded: true, Whole: true, Held: []gossip.Held{someHeld}},
 		&Probe{N: 7, Followers: 3},
-		&Echo{N: 7, Clock: 88, Told: Told{Known: true, Bound: 3 * time.Millisecond, Kind: 1, Lapsing: 5, Path: []uint64{9}, Members: []string{"a", "b"}}},
+		&Echo{
+			N: 7, Clock: 88, Told: Told{
+				Known: true, Bound: 3 * time.Millisecond, Kind: 1, Lapsing: 5, Path: []uint64{9}, Members: []string{"a", "b"},
+			},
+		},
 		&Write{ID: 1, Record: someRecord, Administrator: true, Ack: rescind.AckMajority, Wait: time.Second},
-		&Use{ID: 2, Digests: []rescind.Digest{someRecord.Digest}, Session: someRecord, IssuedAt: 1, ExpiresAt: 2, Mode: rescind.Strict, Wait: time.Second},
+		&Use{
+			ID: 2, Digests: []rescind.Digest{someRecord.Digest}, Session: someRecord, IssuedAt: 1, ExpiresAt: 2,
+			Mode: rescind.Strict, Wait: time.Second,
+		},
 		&Receipt{
 			ID: 1, Code: 6, Problem: "x", Record: someRecord, Version: "v", Missing: []string{"c"}, Reason: "r",
 			Acknowledged: []rescind.NodeAck{{Node: "b", After: time.Millisecond}},
@@ -76,7 +87,8 @@ func TestErrorsTravel(t *testing.T) {
 	}
 	code, problem := CodeOf(&rescind.InvalidError{Field: "ack", Problem: "is odd"})
 	err := (&Receipt{Code: code, Problem: problem}).Err()
-	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "ack" || err.Error() != "ack is odd" {
+	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "ack" ||
+		err.Error() != "ack is odd" {
 		t.Errorf("an invalid field arrives as %v", err)
 	}
 }

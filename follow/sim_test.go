@@ -175,7 +175,8 @@ func (w *world) start(m *simMember) {
 	}
 	m.core = gossip.New(gossip.Config{
 		Origin: m.origin, Epoch: m.epoch, Name: m.name, Previous: m.disk.own, Complete: m.disk.complete,
-		Watermarks: maps.Clone(m.disk.watermarks), Notes: maps.Clone(m.disk.notes), ForgetAfter: time.Hour, CompareEvery: 2 * time.Second,
+		Watermarks: maps.Clone(m.disk.watermarks), Notes: maps.Clone(m.disk.notes), ForgetAfter: time.Hour,
+		CompareEvery: 2 * time.Second,
 	}, w.now, w.wall())
 	core := m.core
 	m.feed = NewFeed(FeedConfig{Name: m.name, Set: m, Snapshots: 4, ring: 16 << w.rng.IntN(6), Tell: func() Told {
@@ -254,7 +255,9 @@ func (w *world) revoke(m *simMember) {
 	m.set.Merge(r)
 	seq := m.core.Propose([]rescind.Record{r})
 	m.feed.Append(r)
-	m.pending = append(m.pending, ackedRecord{Record: r, origin: m.origin, place: gossip.Position{Epoch: m.epoch, Seq: seq}})
+	m.pending = append(m.pending, ackedRecord{
+		Record: r, origin: m.origin, place: gossip.Position{Epoch: m.epoch, Seq: seq},
+	})
 }
 
 // merge puts records into a node's set, and tells its feed where asked.
@@ -408,7 +411,8 @@ func (w *world) converged() error {
 	}
 	for _, n := range w.all[len(w.members):] {
 		if bound, known := n.of.child.Staleness(n.of.clock()); !known || bound > most {
-			return fmt.Errorf("%s is %v behind (%v) after the calm; it is %v, path %x", n.name, bound, known, n.of.child.State(), n.of.child.told.Path)
+			return fmt.Errorf("%s is %v behind (%v) after the calm; it is %v, path %x",
+				n.name, bound, known, n.of.child.State(), n.of.child.told.Path)
 		}
 		for _, a := range w.acked {
 			if !n.set.Refuses(a.Record) {

@@ -66,14 +66,15 @@ func (f *simFollower) restart() {
 	f.child = NewChild(cfg)
 	f.child.SetParents(3)
 	child := f.child
-	f.feed = NewFeed(FeedConfig{Name: f.name, Instance: instance, Set: f, Snapshots: 4, ring: 16 << f.w.rng.IntN(6), Tell: func() Told {
-		_, told := child.Parent()
-		told.Bound, told.Known = child.Staleness(f.clock())
-		if f.w.plant == noBound {
-			told.Bound = 0
-		}
-		return told
-	}})
+	f.feed = NewFeed(FeedConfig{Name: f.name, Instance: instance, Set: f, Snapshots: 4, ring: 16 << f.w.rng.IntN(6),
+		Tell: func() Told {
+			_, told := child.Parent()
+			told.Bound, told.Known = child.Staleness(f.clock())
+			if f.w.plant == noBound {
+				told.Bound = 0
+			}
+			return told
+		}})
 }
 
 func (w *world) stepFollower(f *simFollower) error {

@@ -25,7 +25,9 @@ func examples() []Message {
 		{Origin: 6, Left: true},
 	}
 	d := records[0].Digest
-	from, middle, to := ranges.Bound{Bucket: 2_980_000}, ranges.Bound{Bucket: 2_980_000, Digest: rescind.Digest{Hi: 0x1200 << 48}}, ranges.PlaceOf(records[0])
+	from := ranges.Bound{Bucket: 2_980_000}
+	middle := ranges.Bound{Bucket: 2_980_000, Digest: rescind.Digest{Hi: 0x1200 << 48}}
+	to := ranges.PlaceOf(records[0])
 	to.Bucket = 2_980_001
 	beyond := ranges.Bound{Bucket: 2_980_005}
 	return signedBy(identity.Of([32]byte{1}),

@@ -128,7 +128,9 @@ func (c *Core) compare(now time.Duration) {
 	u.round++
 	u.with, u.last, u.hop, u.deadline = p.origin, p.origin, 0, now+compareWithin
 	u.whole = !c.synced
-	c.compares = append(c.compares, Comparison{with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole})
+	c.compares = append(c.compares, Comparison{
+		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole,
+	})
 }
 
 // comparand returns the next member after the last one, in the order of
@@ -163,7 +165,9 @@ func (c *Core) comparand(now time.Duration) (next *peer) {
 // stepCompare takes a step of p's. One without parts ends the round.
 func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 	p.portion.heed(b.Most)
-	step := Comparison{with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts, most: p.portion.answer(maxRecords)}
+	step := Comparison{
+		with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts, most: p.portion.answer(maxRecords),
+	}
 	if step.hop%2 == 1 {
 		if p.origin != c.comparing.with || b.Round != c.comparing.round || b.Hop <= c.comparing.hop {
 			return // of a round that has ended here, or by another transport again
@@ -214,7 +218,8 @@ func (c *Core) Compared(now time.Duration, s Comparison, o Outcome) {
 	case s.initiator() && len(o.reply) == 0:
 		c.endRound(now, true, cut)
 	default:
-		c.answer(s.with, &Compare{Round: s.round, Hop: s.hop + 1, Cut: cut, Most: c.asks(s.with), Parts: o.reply}, o.listed+2*len(o.reply))
+		c.answer(s.with, &Compare{Round: s.round, Hop: s.hop + 1, Cut: cut, Most: c.asks(s.with), Parts: o.reply},
+			o.listed+2*len(o.reply))
 	}
 }
 

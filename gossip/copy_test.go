@@ -25,8 +25,12 @@ func TestCopyOfAFolderIsNoticed(t *testing.T) {
 		"a later epoch has left":    {Message{From: 2, Epoch: 21, Body: &Leave{}}, true},
 		"others know a later epoch": {Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{
 			{Origin: 2, At: Position{1 << 62, 3}, Past: Position{1 << 61, 1}, Based: true, Left: true}}}}, false},
-		"others have what we had": {Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{{Origin: 2, At: Position{20, 3}}}}}, false},
-		"others have more":        {Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{{Origin: 2, At: Position{20, 4}}}}}, false},
+		"others have what we had": {Message{
+			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{{Origin: 2, At: Position{20, 3}}}},
+		}, false},
+		"others have more": {Message{
+			From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{{Origin: 2, At: Position{20, 4}}}},
+		}, false},
 	} {
 		core := New(Config{Origin: 2, Epoch: 20}, 1, 0)
 		core.Propose(make([]rescind.Record, 3))

@@ -52,7 +52,8 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	gone := c.peers[100]
 	gone.loaded = true
 	if c.dismiss(now, gone); c.Crowded().Aside != 1 || len(c.forget) != 1 {
-		t.Errorf("%d entries that are dropped are counted, and %d are taken from the disk; want 1", c.Crowded().Aside, len(c.forget))
+		t.Errorf("%d entries that are dropped are counted, and %d are taken from the disk; want 1",
+			c.Crowded().Aside, len(c.forget))
 	}
 }
 

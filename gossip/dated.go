@@ -102,7 +102,9 @@ func (c *Core) mayAsk(now time.Duration, p *peer, current, fresh bool) bool {
 
 // Replayed counts what was not answered because it may have been recorded.
 type Replayed struct {
-	Undated  uint64 // requests that are dated otherwise than now, of members that have not echoed this life, or of an earlier life of theirs
+	// requests that are dated otherwise than now, of members that have not echoed this life, or of an
+	// earlier life of theirs
+	Undated  uint64
 	Deferred uint64 // requests of members that had made this node send as much as they may
 }
 

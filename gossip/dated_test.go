@@ -52,8 +52,9 @@ func (r *replayRig) listedNow(o Origin) (Member, bool) {
 func TestReplayOfTheDead(t *testing.T) {
 	for name, b := range map[string]*Heartbeat{
 		"its own": {N: 7, Name: "dead", Head: 3, Synced: true},
-		"another's word": {N: 7, Name: "dead", Views: []View{{Origin: 2, At: Position{4, 1}, Echo: 3, Age: 20 * time.Millisecond},
-			{Origin: 3, At: Position{4, 1}, Age: ageUnknown}}},
+		"another's word": {N: 7, Name: "dead",
+			Views: []View{{Origin: 2, At: Position{4, 1}, Echo: 3, Age: 20 * time.Millisecond},
+				{Origin: 3, At: Position{4, 1}, Age: ageUnknown}}},
 	} {
 		for _, ago := range []time.Duration{2 * time.Hour, 300 * 24 * time.Hour, -2 * time.Hour} {
 			r := newReplayRig(time.Hour)
@@ -163,7 +164,9 @@ func TestOneMemberMakesANodeSendSoMuch(t *testing.T) {
 		for _, s := range out.Scans {
 			r.Scanned(s, records, rescind.Digest{}, true)
 		}
-		r.Step(r.now, Message{From: 1, Epoch: 5, Clock: r.wall, Body: &RangeRequest{Origin: 9, Epoch: 20, From: 1 + uint64(i%7), To: 8192}})
+		r.Step(r.now, Message{
+			From: 1, Epoch: 5, Clock: r.wall, Body: &RangeRequest{Origin: 9, Epoch: 20, From: 1 + uint64(i%7), To: 8192},
+		})
 		for _, o := range r.Ready(r.now).Send {
 			sent += len(o.Message.Append(nil))
 		}

@@ -41,7 +41,9 @@ func ExampleCore() {
 		}
 	}
 
-	record := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSID, 1, 2), IssuedBefore: rescind.Ever, ExpiresAt: wall.Add(time.Hour)}
+	record := rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeSID, 1, 2), IssuedBefore: rescind.Ever, ExpiresAt: wall.Add(time.Hour),
+	}
 	for _, core := range cores {
 		core.Tick(now, wall)
 	}

@@ -35,7 +35,8 @@ func TestOthersRecordsGather(t *testing.T) {
 	c.Step(20*time.Millisecond, news(3))
 	c.Ready(20 * time.Millisecond)
 	c.Propose(make([]rescind.Record, 1))
-	if own := c.Ready(20 * time.Millisecond); own.Commit == nil || len(own.Commit.Records) != 2 || own.Commit.Own != 1 || own.Due != 0 {
+	if own := c.Ready(20 * time.Millisecond); own.Commit == nil || len(own.Commit.Records) != 2 ||
+		own.Commit.Own != 1 || own.Due != 0 {
 		t.Fatalf("with one of our own: commit %+v, due %v", own.Commit, own.Due)
 	}
 	c.Advance()

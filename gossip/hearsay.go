@@ -46,7 +46,8 @@ type Refused struct {
 	Epochs    uint64 // epochs known by hearsay that their origin has contradicted, and those that no clock gives
 	Numbers   uint64 // records under numbers that their origin has not given them, or can't have reached
 	Newcomers uint64 // streams that a member told of beyond maxIntroduced
-	Acks      uint64 // acknowledgements and answers that another than their sender has made, and keys that pass for another's
+	// acknowledgements and answers that another than their sender has made, and keys that pass for another's
+	Acks uint64
 }
 
 // Refused returns the counts since the Core was made.

@@ -107,7 +107,9 @@ func (p *peer) view(now time.Duration) View {
 	// from us no longer counts it.
 	left := p.left && p.based && p.durable >= p.head
 	at, past, based := p.durableView()
-	v := View{Origin: p.origin, At: at, Past: past, Based: based, Left: left, Echo: p.heartbeatN, Age: max(0, now-p.heardAt)}
+	v := View{
+		Origin: p.origin, At: at, Past: past, Based: based, Left: left, Echo: p.heartbeatN, Age: max(0, now-p.heardAt),
+	}
 	if p.fromDisk {
 		v.Age = ageUnknown
 	}

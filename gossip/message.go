@@ -100,13 +100,15 @@ type Answer struct {
 // View is what a node holds of another origin's streams.
 type View struct {
 	Origin Origin
-	At     Position      // its epoch as far as known, and up to which number it is held durably
-	Based  bool          // everything of its earlier epochs is held too
-	Past   Position      // what is held of its earlier epochs, as far as the sender remembers
-	Left   bool          // it left gracefully in At.Epoch
-	Counts bool          // it counts in the sender's bound
-	Echo   uint64        // number of the last heartbeat received from it in At.Epoch
-	Age    time.Duration // since it was last heard, by the sender or by whom the sender has it from; ageUnknown: not since the sender was started
+	At     Position // its epoch as far as known, and up to which number it is held durably
+	Based  bool     // everything of its earlier epochs is held too
+	Past   Position // what is held of its earlier epochs, as far as the sender remembers
+	Left   bool     // it left gracefully in At.Epoch
+	Counts bool     // it counts in the sender's bound
+	Echo   uint64   // number of the last heartbeat received from it in At.Epoch
+	// since it was last heard, by the sender or by whom the sender has it from; ageUnknown: not since
+	// the sender was started
+	Age time.Duration
 }
 
 // Ack says that its sender has committed the receiver's records up to At.

@@ -406,7 +406,8 @@ func (c *Core) note(now time.Duration, p *peer) {
 		return
 	}
 	if q := c.peers[known.Origin]; q != nil && q != p && q.alive(now) && q.named.roll != nil {
-		n.refuse(p.name, fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
+		n.refuse(p.name,
+			fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
 		return
 	}
 	delete(n.refused, p.name)

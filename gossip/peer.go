@@ -68,11 +68,12 @@ type peer struct {
 	pending []echo // echoes that wait for the watermark to reach their head
 
 	// See hearsay.go.
-	admitted   bool                      // it counts: it has echoed us, or was stored in this folder
-	vouched    bool                      // a member says that it counts there
-	spoken     bool                      // its own word of the current epoch has been had in this life
-	enteredAt  time.Duration             // when its epoch was first heard of
-	denies     Position                  // its latest word of an earlier epoch, and the number of that heartbeat, while only others speak of epoch
+	admitted  bool          // it counts: it has echoed us, or was stored in this folder
+	vouched   bool          // a member says that it counts there
+	spoken    bool          // its own word of the current epoch has been had in this life
+	enteredAt time.Duration // when its epoch was first heard of
+	// its latest word of an earlier epoch, and the number of that heartbeat, while only others speak of epoch
+	denies     Position
 	stated     uint64                    // the length of its stream, by its own word
 	opened     uint64                    // likewise, when it first echoed us
 	said       *Message                  // its last heartbeat, to be handed on
@@ -145,7 +146,14 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	p.stream = stream{epoch: epoch}
 	p.spoken, p.enteredAt, p.denies, p.stated, p.opened, p.said, p.leave = false, now, Position{}, 0, 0, nil, nil
 	p.based, p.known, p.lost, p.left, p.greet = false, false, false, false, true
-	p.durable, p.heartbeatN, p.acked, p.pending, p.views, p.echoes, p.countsUs, p.synced = 0, 0, 0, nil, nil, false, false, false
+	p.durable = 0
+	p.heartbeatN = 0
+	p.acked = 0
+	p.pending = nil
+	p.views = nil
+	p.echoes = false
+	p.countsUs = false
+	p.synced = false
 	p.told, p.toldUpTo, p.toldAll, p.logged = 0, 0, false, false
 	p.endedAt, p.guide = 0, guide{}
 	p.asked, p.scannedAt, p.rangedAt = Position{}, 0, 0

@@ -36,7 +36,9 @@ func (h Held) Says(p Position) bool { return !h.Entry.Before(p) }
 func (c *Core) Held() []Held {
 	held := make([]Held, 0, len(c.list)+1)
 	for _, p := range c.list {
-		held = append(held, Held{Origin: p.origin, At: p.at(), Based: p.based, Past: p.heldPast(), Entry: later(p.entry(), p.committed)})
+		held = append(held, Held{
+			Origin: p.origin, At: p.at(), Based: p.based, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
+		})
 	}
 	for _, d := range c.departed {
 		held = append(held, Held{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
@@ -44,7 +46,10 @@ func (c *Core) Held() []Held {
 	if len(c.departed) > 0 {
 		slices.SortFunc(held, func(h, g Held) int { return cmp.Compare(h.Origin, g.Origin) })
 	}
-	own := Held{Origin: c.cfg.Origin, At: Position{c.cfg.Epoch, c.own.received}, Based: true, Past: c.previous, Entry: Position{c.cfg.Epoch, c.own.received}}
+	own := Held{
+		Origin: c.cfg.Origin, At: Position{c.cfg.Epoch, c.own.received}, Based: true, Past: c.previous,
+		Entry: Position{c.cfg.Epoch, c.own.received},
+	}
 	at, _ := slices.BinarySearchFunc(held, own.Origin, func(h Held, o Origin) int { return cmp.Compare(h.Origin, o) })
 	return slices.Insert(held, at, own)
 }

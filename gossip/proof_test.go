@@ -72,13 +72,7 @@ func TestForgedBatch(t *testing.T) {
 		change(&m, &body)
 		b.Step(2*time.Second, m)
 		if p.received != 0 || p.head != 0 || b.refused.Numbers != refused+1 {
-			t.Errorf(
-				"%s: up to %d of %d are taken, %d are refused",
-				what,
-				p.received,
-				p.head,
-				b.refused.Numbers-refused,
-			)
+			t.Errorf("%s: up to %d of %d are taken, %d are refused", what, p.received, p.head, b.refused.Numbers-refused)
 		}
 	}
 	b.Step(2*time.Second, sent)

@@ -66,7 +66,8 @@ func (c *Core) changeNote(now time.Duration) string {
 	if len(absent) == 0 {
 		return note
 	}
-	return fmt.Sprintf("%s; %s cannot be heard: start a removed one again with its old folder and its old setting, or, if so many "+
+	return fmt.Sprintf("%s; %s cannot be heard: start a removed one again with its old folder and its old setting, "+
+		"or, if so many "+
 		"folders are lost for good that no majority is left, run `rescind members accept-loss` on a member with a new folder",
 		note, strings.Join(absent, ","))
 }

@@ -29,7 +29,9 @@ func (c *Core) repair(now time.Duration) {
 		p.askedAt, p.askedOf = p.received, c.holder(now, p, p.attempts)
 		if holder := c.peers[p.askedOf]; holder != nil {
 			p.askedFor = holder.portion.size(int(min(to-from+1, maxRecords)))
-			c.sendTo(holder.origin, &RangeRequest{Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(p.askedFor) - 1})
+			c.sendTo(holder.origin, &RangeRequest{
+				Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(p.askedFor) - 1,
+			})
 		}
 		p.askAgain = now + min(retryFirst<<min(p.attempts, 10), retryMost)
 		p.attempts++
@@ -74,7 +76,9 @@ func (c *Core) stepRangeRequest(now time.Duration, p *peer, req *RangeRequest) {
 		return
 	}
 	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.portion.answer(maxRecords))-1))
-	c.answer(p.origin, &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: !ok, Records: records}, len(records))
+	c.answer(p.origin, &RangeReply{
+		Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: !ok, Records: records,
+	}, len(records))
 }
 
 func (c *Core) stepRangeReply(now time.Duration, from *peer, r *RangeReply) {

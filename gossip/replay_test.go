@@ -14,7 +14,9 @@ func TestReplayOfAnEarlierEpoch(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
 	recs := make([]rescind.Record, 4096)
 	for i := range recs {
-		recs[i] = rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i+1), 7), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41}
+		recs[i] = rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i+1), 7), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41,
+		}
 	}
 	c.Step(0, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1}})
 	old := Message{From: 2, Epoch: 5, Body: &Batch{First: 1, Head: 4096, Records: recs}}

@@ -53,7 +53,8 @@ func TestVouch(t *testing.T) {
 		t.Errorf("commit %+v before others were gathered", r.Commit)
 	}
 	r = c.Ready(now + 2*gather)
-	if r.Commit == nil || len(r.Commit.Records) != 1 || r.Commit.Watermarks[3] != (Position{7, 1}) || len(r.Commit.Watermarks) != 1 {
+	if r.Commit == nil || len(r.Commit.Records) != 1 || r.Commit.Watermarks[3] != (Position{7, 1}) ||
+		len(r.Commit.Watermarks) != 1 {
 		t.Errorf("a record of a member with a disk: commit %+v", r.Commit)
 	}
 	c.Advance()

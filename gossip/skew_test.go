@@ -39,7 +39,8 @@ func TestClocksThatJumpAlike(t *testing.T) {
 	hear(now+time.Millisecond, 1, day)
 	at, trusted := c.Lapsing(now + time.Millisecond)
 	if trusted && at > before.Add(time.Second) {
-		t.Errorf("records lapse by %v later: the member that jumped as well has confirmed the clock", time.Duration(at-before)*time.Millisecond)
+		t.Errorf("records lapse by %v later: the member that jumped as well has confirmed the clock",
+			time.Duration(at-before)*time.Millisecond)
 	}
 
 	now += HeartbeatEvery

@@ -62,7 +62,9 @@ func (c *Core) stepStateRequest(now time.Duration, p *peer, b *StateRequest) {
 	}
 	p.scanned, p.scannedAt = b.Cursor, now
 	p.portion.heed(b.Most)
-	c.scans = append(c.scans, Scan{Cursor: b.Cursor, Most: p.portion.answer(statePortion), to: p.origin, views: c.views(now)})
+	c.scans = append(c.scans, Scan{
+		Cursor: b.Cursor, Most: p.portion.answer(statePortion), to: p.origin, views: c.views(now),
+	})
 }
 
 // changeDonor goes on with another donor, or once all have been tried, with any
@@ -228,6 +230,8 @@ func earlier(p, q Position) Position {
 
 // Scanned answers s with the records found and where to go on.
 func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, done bool) {
-	records = records[:min(len(records), maxRecords)] // more would need digests that nobody's hash makes; a comparison brings the rest
-	c.answer(s.to, &StateReply{Cursor: s.Cursor, Next: next, Done: done, Views: s.views, Records: records}, len(records)+len(s.views))
+	// more would need digests that nobody's hash makes; a comparison brings the rest
+	records = records[:min(len(records), maxRecords)]
+	c.answer(s.to, &StateReply{Cursor: s.Cursor, Next: next, Done: done, Views: s.views, Records: records},
+		len(records)+len(s.views))
 }

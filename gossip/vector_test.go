@@ -33,7 +33,9 @@ func committed(c *Core, now time.Duration) (*Commit, Ready) {
 // watermark is stored first.
 func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
-	rec := []rescind.Record{{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41}}
+	rec := []rescind.Record{
+		{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
+	}
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: Position{4, 9}}})
 	c.peers[1].admitted = true // as if it had echoed us
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: rec}})
@@ -72,7 +74,8 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		if at := acksIn(after, 1); at != (Position{5, 3}) {
 			t.Fatalf("acknowledged %v", at)
 		}
-		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: Position{4, 7}}}) // it was rolled back, and has its past again
+		// it was rolled back, and has its past again
+		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: Position{4, 7}}})
 		if restart {
 			cfg.Epoch, cfg.Watermarks = 21, map[Origin]Position{1: {5, 3}}
 			c = New(cfg, time.Second, 0)

@@ -271,16 +271,19 @@ func (c *Core) foundingReason(now time.Duration) string {
 	}
 	switch {
 	case len(whole) > 0:
-		return fmt.Sprintf("this folder is new: it counts once %d other members that count have told it what they hold; %d are heard (if their folders are lost for good: rescind members accept-loss)",
+		return fmt.Sprintf("this folder is new: it counts once %d other members that count have told it what they "+
+			"hold; %d are heard (if their folders are lost for good: rescind members accept-loss)",
 			len(n.want.Names)/2+1, len(whole))
 	case n.want.Vote != 0 && n.want.Vote != n.origin:
-		return fmt.Sprintf("waiting for the member with the folder %v to found the cluster; if that folder is lost, empty this one, which holds nothing", n.want.Vote)
+		return fmt.Sprintf("waiting for the member with the folder %v to found the cluster; if that folder is lost, "+
+			"empty this one, which holds nothing", n.want.Vote)
 	}
 	missing := slices.Clone(n.want.Names)
 	missing = slices.DeleteFunc(missing, func(name string) bool {
 		return name == n.self || slices.ContainsFunc(others, func(p *peer) bool { return p.name == name })
 	})
-	return fmt.Sprintf("all folders that are heard are new, and %s must be heard before the cluster is founded (cluster.bootstrap founds it with a majority)",
+	return fmt.Sprintf("all folders that are heard are new, "+
+		"and %s must be heard before the cluster is founded (cluster.bootstrap founds it with a majority)",
 		strings.Join(missing, ","))
 }
 

@@ -75,7 +75,9 @@ func TestAdminSchemeIgnoresCase(t *testing.T) {
 
 // An empty file must not become a node whose admin token is empty.
 func TestNewRefusesWeakAdminTokens(t *testing.T) {
-	for _, weak := range []string{"", "short", "fifteen-bytes..", testAdmin + "\n", " " + testAdmin, "with blanks in the middle", "umlaut-ä-0123456789"} {
+	for _, weak := range []string{
+		"", "short", "fifteen-bytes..", testAdmin + "\n", " " + testAdmin, "with blanks in the middle", "umlaut-ä-0123456789",
+	} {
 		_, err := New(Config{Node: newFakeNode(), Verifier: newVerifier(t, newFakeNode()), AdminToken: []byte(weak)})
 		if err == nil {
 			t.Errorf("%q was accepted", weak)

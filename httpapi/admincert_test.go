@@ -42,7 +42,8 @@ func newKey(t *testing.T) crypto.Signer {
 func newAuthority(t *testing.T, name string) *authority {
 	a := &authority{t: t, key: newKey(t)}
 	a.cert = a.sign(&x509.Certificate{
-		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		Subject: pkix.Name{CommonName: name}, IsCA: true, BasicConstraintsValid: true,
+		KeyUsage:     x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		SubjectKeyId: []byte(name),
 	}, a.key.Public())
 	return a
@@ -74,7 +75,9 @@ func (a *authority) sign(c *x509.Certificate, public crypto.PublicKey) *x509.Cer
 // client returns a certificate for alice, changed as told.
 func (a *authority) client(change ...func(*x509.Certificate)) tls.Certificate {
 	key := newKey(a.t)
-	c := &x509.Certificate{Subject: pkix.Name{CommonName: "alice"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}}
+	c := &x509.Certificate{
+		Subject: pkix.Name{CommonName: "alice"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}
 	for _, f := range change {
 		f(c)
 	}
@@ -88,7 +91,8 @@ func (a *authority) revoked(next time.Time, gone ...tls.Certificate) *x509.Revoc
 	serial++
 	template := &x509.RevocationList{Number: big.NewInt(serial), ThisUpdate: next.Add(-2 * time.Hour), NextUpdate: next}
 	for _, c := range gone {
-		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries, x509.RevocationListEntry{SerialNumber: c.Leaf.SerialNumber, RevocationTime: template.ThisUpdate})
+		template.RevokedCertificateEntries = append(template.RevokedCertificateEntries,
+			x509.RevocationListEntry{SerialNumber: c.Leaf.SerialNumber, RevocationTime: template.ThisUpdate})
 	}
 	der, err := x509.CreateRevocationList(rand.Reader, template, a.cert, a.key)
 	if err != nil {
@@ -124,7 +128,11 @@ func showing(s *httptest.Server, http2 bool, shown ...tls.Certificate) *http.Cli
 	transport := c.Transport.(*http.Transport).Clone()
 	transport.TLSClientConfig.NextProtos = nil
 	if len(shown) > 0 { // also to who asks for others
-		transport.TLSClientConfig.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &shown[0], nil }
+		transport.TLSClientConfig.GetClientCertificate = func(
+			*tls.CertificateRequestInfo,
+		) (*tls.Certificate, error) {
+			return &shown[0], nil
+		}
 	}
 	if transport.ForceAttemptHTTP2 = http2; !http2 {
 		transport.Protocols = new(http.Protocols)
@@ -168,14 +176,18 @@ func spiffe(c *x509.Certificate) {
 func TestAdminsByCertificate(t *testing.T) {
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	between := &authority{t: t, key: newKey(t)}
-	between.cert = ours.sign(&x509.Certificate{Subject: pkix.Name{CommonName: "between"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}, between.key.Public())
+	between.cert = ours.sign(&x509.Certificate{
+		Subject: pkix.Name{CommonName: "between"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+	}, between.key.Public())
 	chained := between.client()
 	chained.Certificate = append(chained.Certificate, between.cert.Raw)
 	gone := ours.client()
 	base := Config{}
 	r := newRig(t, func(c *Config) {
 		c.AdminToken = nil
-		c.AdminCertificates = &AdminCertificates{Roots: []*x509.Certificate{ours.cert}, Names: []string{"cn:alice", "uri:spiffe://example/ops", "dns:ops.example"}}
+		c.AdminCertificates = &AdminCertificates{
+			Roots: []*x509.Certificate{ours.cert}, Names: []string{"cn:alice", "uri:spiffe://example/ops", "dns:ops.example"},
+		}
 		base = *c
 	})
 	admin, shared := tlsServer(t, r, r.api.AdminHandler(), true), tlsServer(t, r, r.api.Handler(), false)
@@ -184,23 +196,27 @@ func TestAdminsByCertificate(t *testing.T) {
 		cert   tls.Certificate
 		caller string // "": refused
 	}{
-		"by common name":      {ours.client(), "cn:alice"},
-		"by URI":              {ours.client(plain, spiffe), "uri:spiffe://example/ops"},
-		"by DNS name":         {ours.client(plain, func(c *x509.Certificate) { c.DNSNames = []string{"OPS.example"} }), "dns:ops.example"},
-		"by an intermediate":  {chained, "cn:alice"},
-		"nobody named":        {ours.client(plain), ""},
-		"a name in a name":    {ours.client(func(c *x509.Certificate) { c.Subject.CommonName = "alice2" }), ""},
-		"a name of a kind":    {ours.client(plain, func(c *x509.Certificate) { c.DNSNames = []string{"alice"} }), ""},
-		"expired":             {ours.client(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }), ""},
-		"not yet valid":       {ours.client(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(3 * time.Hour) }), ""},
-		"another authority":   {others.client(), ""},
-		"for servers":         {ours.client(func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth} }), ""},
+		"by common name": {ours.client(), "cn:alice"},
+		"by URI":         {ours.client(plain, spiffe), "uri:spiffe://example/ops"},
+		"by DNS name": {ours.client(plain, func(c *x509.Certificate) { c.DNSNames = []string{"OPS.example"} }),
+			"dns:ops.example"},
+		"by an intermediate": {chained, "cn:alice"},
+		"nobody named":       {ours.client(plain), ""},
+		"a name in a name":   {ours.client(func(c *x509.Certificate) { c.Subject.CommonName = "alice2" }), ""},
+		"a name of a kind":   {ours.client(plain, func(c *x509.Certificate) { c.DNSNames = []string{"alice"} }), ""},
+		"expired":            {ours.client(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }), ""},
+		"not yet valid":      {ours.client(func(c *x509.Certificate) { c.NotAfter = time.Now().Add(3 * time.Hour) }), ""},
+		"another authority":  {others.client(), ""},
+		"for servers": {ours.client(func(c *x509.Certificate) {
+			c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
+		}), ""},
 		"for nothing special": {ours.client(func(c *x509.Certificate) { c.ExtKeyUsage = nil }), ""},
 	} {
 		for _, http2 := range []bool{true, false} {
 			r.log.reset()
 			got := asked(t, showing(admin, http2, c.cert), "POST", admin.URL+"/v1/revocations")
-			if c.caller != "" && (got != 201 || !strings.Contains(r.log.String(), `"caller":"`+c.caller+`"`)) || c.caller == "" && got != 0 {
+			if c.caller != "" && (got != 201 || !strings.Contains(r.log.String(), `"caller":"`+c.caller+`"`)) ||
+				c.caller == "" && got != 0 {
 				t.Errorf("%s: %d at the admin listener, HTTP/2 %v: %s", name, got, http2, r.log)
 			}
 			want := 401
@@ -211,7 +227,8 @@ func TestAdminsByCertificate(t *testing.T) {
 			if got := asked(t, other, "POST", shared.URL+"/v1/revocations"); got != want {
 				t.Errorf("%s: %d at the shared listener, want %d", name, got, want)
 			}
-			if got := asked(t, other, "GET", shared.URL+"/v1/check", "Authorization", "Bearer "+accessToken(t, "jti", "checked")); got != 200 {
+			if got := asked(t, other, "GET", shared.URL+"/v1/check",
+				"Authorization", "Bearer "+accessToken(t, "jti", "checked")); got != 200 {
 				t.Errorf("%s: a check is answered by %d", name, got)
 			}
 		}
@@ -225,7 +242,8 @@ func TestAdminsByCertificate(t *testing.T) {
 			t.Errorf("a browser that says %s: %d, want %d", site, got, want)
 		}
 	}
-	if got := asked(t, alice, "POST", admin.URL+"/v1/revocations", "Authorization", "Bearer wrong-token-0123456789"); got != 201 {
+	if got := asked(t, alice, "POST", admin.URL+"/v1/revocations",
+		"Authorization", "Bearer wrong-token-0123456789"); got != 201 {
 		t.Errorf("with a token that is none beside a good certificate: %d", got)
 	}
 
@@ -343,14 +361,19 @@ func TestAdminCertificatesThatCannotBe(t *testing.T) {
 	ours, others := newAuthority(t, "ours"), newAuthority(t, "others")
 	roots, names := []*x509.Certificate{ours.cert}, []string{"cn:a"}
 	for name, c := range map[string]AdminCertificates{
-		"no roots":         {Names: names},
-		"no names":         {Roots: roots},
-		"a bare name":      {Roots: roots, Names: []string{"alice"}},
-		"an empty name":    {Roots: roots, Names: []string{"cn:"}},
-		"no authority":     {Roots: []*x509.Certificate{ours.client().Leaf}, Names: names},
-		"a foreign list":   {Roots: roots, Names: names, Revoked: []*x509.RevocationList{others.revoked(time.Now())}},
-		"a list too few":   {Roots: []*x509.Certificate{ours.cert, others.cert}, Names: names, Revoked: []*x509.RevocationList{ours.revoked(time.Now())}},
-		"a list and a few": {Roots: roots, Names: names, Revoked: []*x509.RevocationList{ours.revoked(time.Now()), others.revoked(time.Now())}},
+		"no roots":       {Names: names},
+		"no names":       {Roots: roots},
+		"a bare name":    {Roots: roots, Names: []string{"alice"}},
+		"an empty name":  {Roots: roots, Names: []string{"cn:"}},
+		"no authority":   {Roots: []*x509.Certificate{ours.client().Leaf}, Names: names},
+		"a foreign list": {Roots: roots, Names: names, Revoked: []*x509.RevocationList{others.revoked(time.Now())}},
+		"a list too few": {
+			Roots: []*x509.Certificate{ours.cert, others.cert}, Names: names,
+			Revoked: []*x509.RevocationList{ours.revoked(time.Now())},
+		},
+		"a list and a few": {
+			Roots: roots, Names: names, Revoked: []*x509.RevocationList{ours.revoked(time.Now()), others.revoked(time.Now())},
+		},
 	} {
 		if _, err := access.New(access.Config{AdminCertificates: &c}, nil); err == nil {
 			t.Errorf("%s: accepted", name)

@@ -40,7 +40,11 @@ func TestNamedAdmins(t *testing.T) {
 	if status(alice) != 401 || status(bob) != 401 || status(bob+"2") != 200 {
 		t.Error("not those who were named last")
 	}
-	for _, bad := range [][]Admin{{{Name: "", SHA256: sum(bob)}}, {{Name: "admin", SHA256: sum(bob)}}, {{Name: "a", SHA256: sum(bob)}, {Name: "a", SHA256: sum(alice)}}, {{Name: "a", SHA256: bob}}, {{Name: "a", SHA256: sum(bob)[1:]}}} {
+	for _, bad := range [][]Admin{
+		{{Name: "", SHA256: sum(bob)}}, {{Name: "admin", SHA256: sum(bob)}},
+		{{Name: "a", SHA256: sum(bob)}, {Name: "a", SHA256: sum(alice)}}, {{Name: "a", SHA256: bob}},
+		{{Name: "a", SHA256: sum(bob)[1:]}},
+	} {
 		err := r.api.SetAdmins(bad)
 		if err == nil || strings.Contains(err.Error(), bob) {
 			t.Errorf("%+v: %v", bad, err)
@@ -81,7 +85,8 @@ func TestRateLimits(t *testing.T) {
 func TestAdminsByScope(t *testing.T) {
 	r := newRig(t, func(c *Config) { c.AdminToken, c.AdminScope = nil, "revoke:any" })
 	operator := accessToken(t, "scope", "read revoke:any", "sub", "olga")
-	wantStatus(t, r.do("POST", "/v1/revocations", operator, "application/json", `{"scope":"jti","id":"x"}`), http.StatusCreated)
+	wantStatus(t, r.do("POST", "/v1/revocations", operator, "application/json", `{"scope":"jti","id":"x"}`),
+		http.StatusCreated)
 	if !strings.Contains(r.log.String(), `"caller":"`+testIssuer+` olga"`) {
 		t.Errorf("the audit line is %s", r.log)
 	}

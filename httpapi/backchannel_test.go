@@ -24,7 +24,8 @@ func logoutRig(t testing.TB) *rig {
 func logoutClaimsOf(pairs ...any) jwt.MapClaims {
 	c := jwt.MapClaims{
 		"iss": testIssuer, "aud": relyingParty, "iat": time.Now().Unix(), "exp": time.Now().Add(2 * time.Minute).Unix(),
-		"jti": "logout-1", "sub": "alice", "sid": "session-1", "events": map[string]any{provider.LogoutEvent: map[string]any{}},
+		"jti": "logout-1", "sub": "alice", "sid": "session-1",
+		"events": map[string]any{provider.LogoutEvent: map[string]any{}},
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] == nil {
@@ -108,12 +109,14 @@ func TestBackchannelLogoutRefuses(t *testing.T) {
 	}
 	one := func(pairs ...any) string { return sign(t, "logout+jwt", logoutClaimsOf(pairs...)) }
 	for name, raw := range map[string]string{
-		"alg none":                   unsigned,
-		"wrong alg":                  otherAlg,
-		"wrong aud":                  one("aud", "somebody-else"),
-		"wrong iss":                  one("iss", "https://other.example"),
-		"no event":                   one("events", nil),
-		"wrong event":                one("events", map[string]any{"http://schemas.openid.net/event/other": map[string]any{}}),
+		"alg none":  unsigned,
+		"wrong alg": otherAlg,
+		"wrong aud": one("aud", "somebody-else"),
+		"wrong iss": one("iss", "https://other.example"),
+		"no event":  one("events", nil),
+		"wrong event": one("events", map[string]any{
+			"http://schemas.openid.net/event/other": map[string]any{},
+		}),
 		"with nonce":                 one("nonce", "n"),
 		"neither sid nor sub":        one("sid", nil, "sub", nil),
 		"bad signature":              good[:len(good)-6] + "AAAAAA",
@@ -194,10 +197,12 @@ func TestBackchannelLogoutThatCannotBeKeptMayBeTriedAgain(t *testing.T) {
 	r := logoutRig(t)
 	raw := sign(t, "logout+jwt", logoutClaimsOf())
 	r.node.err = rescind.ErrFull
-	wantOAuthError(t, r.form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusServiceUnavailable, "temporarily_unavailable")
+	wantOAuthError(t, r.form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusServiceUnavailable,
+		"temporarily_unavailable")
 	r.node.err = nil
 	r.node.verdict = rescind.Unknown
-	wantOAuthError(t, r.form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusServiceUnavailable, "temporarily_unavailable")
+	wantOAuthError(t, r.form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusServiceUnavailable,
+		"temporarily_unavailable")
 	r.node.verdict = rescind.Stale
 	if got := r.logout(raw); got != 200 {
 		t.Errorf("answers %d", got)
@@ -207,11 +212,15 @@ func TestBackchannelLogoutThatCannotBeKeptMayBeTriedAgain(t *testing.T) {
 func TestBackchannelLogoutBadRequests(t *testing.T) {
 	r := logoutRig(t)
 	raw := sign(t, "logout+jwt", logoutClaimsOf())
-	for _, body := range []string{"", "token=" + raw, "logout_token=", "logout_token=" + raw + "&logout_token=" + raw, "logout_token=%zz"} {
+	for _, body := range []string{
+		"", "token=" + raw, "logout_token=", "logout_token=" + raw + "&logout_token=" + raw, "logout_token=%zz",
+	} {
 		wantOAuthError(t, r.form("/v1/backchannel-logout", "", body), http.StatusBadRequest, "invalid_request")
 	}
-	wantOAuthError(t, r.form("/v1/backchannel-logout?logout_token="+raw, "", "x=y"), http.StatusBadRequest, "invalid_request")
-	wantOAuthError(t, newRig(t).form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusForbidden, "access_denied")
+	wantOAuthError(t, r.form("/v1/backchannel-logout?logout_token="+raw, "", "x=y"), http.StatusBadRequest,
+		"invalid_request")
+	wantOAuthError(t, newRig(t).form("/v1/backchannel-logout", "", "logout_token="+raw), http.StatusForbidden,
+		"access_denied")
 	if strings.Contains(r.log.String(), raw) {
 		t.Error("the log tells the token")
 	}

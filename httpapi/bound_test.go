@@ -67,7 +67,8 @@ func TestCertificateAtAProxy(t *testing.T) {
 // checkingRig has a real node, checks what tokens are bound to, and takes certificates from a header.
 func checkingRig(t *testing.T, header string) *rig {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Open(t.Context(),
+		cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +79,8 @@ func checkingRig(t *testing.T, header string) *rig {
 		HS256Secret:       testKey,
 		SenderConstrained: token.BoundCheck,
 	}
-	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: node})
+	verifier, err := token.NewVerifier(t.Context(),
+		token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer}, Checker: node})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,8 @@ not json
 {"token":"x"}`)
 	want := []int{201, 400, 201, 400, 201, 400}
 	for i, one := range results {
-		if one.Line != i+1 || one.Status != want[i] || (one.Problem != nil) != (want[i] == 400) || (one.Digest == "") != (want[i] == 400) {
+		if one.Line != i+1 || one.Status != want[i] || (one.Problem != nil) != (want[i] == 400) ||
+			(one.Digest == "") != (want[i] == 400) {
 			t.Errorf("line %d: %+v", i+1, one)
 		}
 	}
@@ -63,7 +64,8 @@ not json
 		t.Errorf("problem %+v, %d revocations", results[1].Problem, len(r.node.all()))
 	}
 	r.node.err = rescind.ErrFull
-	if results, sum := bulkLines(t, r, `{"scope":"jti","id":"a"}`); results[0].Status != 503 || sum.Failed != 1 || !sum.Done {
+	if results, sum := bulkLines(t, r, `{"scope":"jti","id":"a"}`); results[0].Status != 503 ||
+		sum.Failed != 1 || !sum.Done {
 		t.Errorf("%+v %+v", results, sum)
 	}
 	r.node.err = nil
@@ -74,7 +76,8 @@ not json
 		t.Errorf("nothing: %+v", sum)
 	}
 	wantProblem(t, r.do("POST", "/v1/revocations/bulk", testAdmin, "application/json", "{}"), problem.MediaType, "")
-	wantProblem(t, r.do("POST", "/v1/revocations/bulk?ack=x", testAdmin, "application/x-ndjson", "{}"), problem.InvalidField, "ack")
+	wantProblem(t, r.do("POST", "/v1/revocations/bulk?ack=x", testAdmin, "application/x-ndjson", "{}"),
+		problem.InvalidField, "ack")
 	wantProblem(t, r.do("POST", "/v1/revocations/bulk", "", "application/x-ndjson", "{}"), problem.Admin, "")
 }
 
@@ -143,7 +146,8 @@ func TestBulkSurvivesAPanic(t *testing.T) {
 	results, sum := bulkLines(t, r, `{"scope":"jti","id":"a"}
 {"scope":"jti","id":"`+panicID+`"}
 {"scope":"jti","id":"b"}`)
-	if (sum != admin.BulkSummary{Done: true, Lines: 3, Accepted: 2, Failed: 1}) || results[1].Status != 500 || results[2].Status != 201 {
+	if (sum != admin.BulkSummary{Done: true, Lines: 3, Accepted: 2, Failed: 1}) || results[1].Status != 500 ||
+		results[2].Status != 201 {
 		t.Errorf("%+v %+v", results, sum)
 	}
 	if log := r.log.String(); !strings.Contains(log, "panic") || strings.Contains(log, "a bug") {

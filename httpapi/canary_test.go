@@ -63,7 +63,8 @@ func TestCanary(t *testing.T) {
 	signatures := []string{signature, young[strings.LastIndexByte(young, '.')+1:][:20]}
 	collect(r.do("GET", "/metrics", "", "", ""))
 	for name, text := range map[string]string{"log": r.log.String(), "answers": out.String()} {
-		for _, secret := range append(signatures, "CANARY", payload, base64.RawURLEncoding.EncodeToString([]byte("CANARY-jti"))) {
+		for _, secret := range append(signatures, "CANARY", payload,
+			base64.RawURLEncoding.EncodeToString([]byte("CANARY-jti"))) {
 			if i := strings.Index(text, secret); i >= 0 {
 				t.Errorf("%s tells %q: ...%s...", name, secret, text[max(0, i-200):min(len(text), i+80)])
 			}
@@ -77,9 +78,11 @@ func TestCanary(t *testing.T) {
 func canaryBodies(raw, odd, admin string) []string {
 	return []string{
 		`{"token":"` + raw + `"}`, `{"token":"` + odd + `"}`, `{"` + raw + `":1}`, `{"` + admin + `":1,"` + admin + `":1}`,
-		`{"scope":"` + raw + `"}`, `{"scope":"sub","id":"CANARY-sub"}`, `{"scope":"jti","id":"CANARY-jti","expires_at":"` + raw + `"}`,
+		`{"scope":"` + raw + `"}`,
+		`{"scope":"sub","id":"CANARY-sub"}`, `{"scope":"jti","id":"CANARY-jti","expires_at":"` + raw + `"}`,
 		`{"scope":"sid","id":"CANARY-sid","iss":"` + raw + `"}`, `{"token":"` + raw, `{"token":` + raw + `}`,
-		"token=" + raw, "token=" + odd, "token=" + raw + "&client_id=CANARY", "token=" + raw + "&token=" + raw, "token=%zz" + admin, raw,
+		"token=" + raw, "token=" + odd, "token=" + raw + "&client_id=CANARY", "token=" + raw + "&token=" + raw,
+		"token=%zz" + admin, raw,
 		"logout_token=" + raw, "logout_token=" + odd, "token=" + raw + "&client_id=" + admin + "&client_secret=" + raw,
 	}
 }

@@ -16,13 +16,18 @@ func TestCheckAcceptsAnyMethodAndPath(t *testing.T) {
 	r := newRig(t)
 	raw := accessToken(t)
 	for _, method := range []string{"GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "PROPFIND"} {
-		for _, path := range []string{"/v1/check", "/v1/check/", "/v1/check/a/b", "/v1/check//a/../b", "/v1/check/%2e%2e/x?token=y"} {
+		for _, path := range []string{
+			"/v1/check", "/v1/check/", "/v1/check/a/b", "/v1/check//a/../b", "/v1/check/%2e%2e/x?token=y",
+		} {
 			rec := r.do(method, path, raw, "", "")
 			wantStatus(t, rec, http.StatusOK)
 			if rec.Body.Len() > 0 {
 				t.Errorf("%s %s has a body", method, path)
 			}
-			for name, want := range map[string]string{"X-Auth-Issuer": testIssuer, "X-Auth-Subject": "alice", "X-Auth-Session": "session-1", "X-Auth-Token-Id": "token-1", "Cache-Control": "no-store"} {
+			for name, want := range map[string]string{
+				"X-Auth-Issuer": testIssuer, "X-Auth-Subject": "alice", "X-Auth-Session": "session-1",
+				"X-Auth-Token-Id": "token-1", "Cache-Control": "no-store",
+			} {
 				if got := rec.Header().Get(name); got != want {
 					t.Errorf("%s %s: %s is %q, want %q", method, path, name, got, want)
 				}
@@ -56,17 +61,18 @@ func TestCheckRefusesOddAuthorization(t *testing.T) {
 		target    string
 		challenge string
 	}{
-		"none":              {nil, "/v1/check", `Bearer realm="rescind"`},
-		"query parameter":   {nil, "/v1/check?access_token=" + raw, `Bearer realm="rescind"`},
-		"two headers":       {[]string{"Bearer " + raw, "Bearer " + raw}, "/v1/check", `error="invalid_request"`},
-		"basic":             {[]string{"Basic YTpi"}, "/v1/check", "Bearer"},
-		"scheme alone":      {[]string{"Bearer"}, "/v1/check", "Bearer"},
-		"empty token":       {[]string{"Bearer "}, "/v1/check", "Bearer"},
-		"two tokens":        {[]string{"Bearer " + raw + ", Bearer " + raw}, "/v1/check", "Bearer"},
-		"trailing text":     {[]string{"Bearer " + raw + " x"}, "/v1/check", "Bearer"},
-		"forged signature":  {[]string{"Bearer " + raw[:len(raw)-6] + "AAAAAA"}, "/v1/check", `error="invalid_token"`},
-		"not a token":       {[]string{"Bearer abc"}, "/v1/check", `error="invalid_token"`},
-		"expired":           {[]string{"Bearer " + accessToken(t, "exp", time.Now().Add(-time.Hour).Unix())}, "/v1/check", `error="invalid_token"`},
+		"none":             {nil, "/v1/check", `Bearer realm="rescind"`},
+		"query parameter":  {nil, "/v1/check?access_token=" + raw, `Bearer realm="rescind"`},
+		"two headers":      {[]string{"Bearer " + raw, "Bearer " + raw}, "/v1/check", `error="invalid_request"`},
+		"basic":            {[]string{"Basic YTpi"}, "/v1/check", "Bearer"},
+		"scheme alone":     {[]string{"Bearer"}, "/v1/check", "Bearer"},
+		"empty token":      {[]string{"Bearer "}, "/v1/check", "Bearer"},
+		"two tokens":       {[]string{"Bearer " + raw + ", Bearer " + raw}, "/v1/check", "Bearer"},
+		"trailing text":    {[]string{"Bearer " + raw + " x"}, "/v1/check", "Bearer"},
+		"forged signature": {[]string{"Bearer " + raw[:len(raw)-6] + "AAAAAA"}, "/v1/check", `error="invalid_token"`},
+		"not a token":      {[]string{"Bearer abc"}, "/v1/check", `error="invalid_token"`},
+		"expired": {[]string{"Bearer " + accessToken(t, "exp", time.Now().Add(-time.Hour).Unix())},
+			"/v1/check", `error="invalid_token"`},
 		"the admin's token": {[]string{"Bearer " + testAdmin}, "/v1/check", `error="invalid_token"`},
 	} {
 		t.Run(name, func(t *testing.T) {

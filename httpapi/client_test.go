@@ -70,30 +70,37 @@ func TestOAuthRevokeAuthenticatesClients(t *testing.T) {
 		status        int
 		code          string
 	}{
-		"basic":                           {basic("app", appSecret), []string{"token", mine}, 200, ""},
-		"basic, and the id in the form":   {basic("app", appSecret), []string{"token", mine, "client_id", "app"}, 200, ""},
-		"form":                            {"", []string{"token", mine, "client_id", "app", "client_secret", appSecret}, 200, ""},
-		"a wrong hint":                    {basic("app", appSecret), []string{"token", mine, "token_type_hint", "refresh_token"}, 200, ""},
+		"basic":                         {basic("app", appSecret), []string{"token", mine}, 200, ""},
+		"basic, and the id in the form": {basic("app", appSecret), []string{"token", mine, "client_id", "app"}, 200, ""},
+		"form": {"", []string{
+			"token", mine, "client_id", "app", "client_secret", appSecret,
+		}, 200, ""},
+		"a wrong hint": {basic("app", appSecret),
+			[]string{"token", mine, "token_type_hint", "refresh_token"}, 200, ""},
 		"a public client":                 {"", []string{"token", mobiles, "client_id", "mobile"}, 200, ""},
 		"a public client, empty password": {basic("mobile", ""), []string{"token", mobiles}, 200, ""},
 		"possession of a public client's": {"", []string{"token", mobiles}, 200, ""},
 		"possession of nobody's":          {"", []string{"token", nobodys}, 200, ""},
 		"an unknown token":                {basic("app", appSecret), []string{"token", "opaque"}, 200, ""},
 
-		"no authentication":             {"", []string{"token", mine}, 401, "invalid_client"},
-		"the id alone":                  {"", []string{"token", mine, "client_id", "app"}, 401, "invalid_client"},
-		"a wrong secret":                {basic("app", "x"), []string{"token", mine}, 401, "invalid_client"},
-		"a wrong secret in the form":    {"", []string{"token", mine, "client_id", "app", "client_secret", "x"}, 401, "invalid_client"},
-		"an empty secret":               {basic("app", ""), []string{"token", mine}, 401, "invalid_client"},
-		"an unknown client":             {basic("nobody", appSecret), []string{"token", mine}, 401, "invalid_client"},
-		"a secret for a public one":     {basic("mobile", "x"), []string{"token", mobiles}, 401, "invalid_client"},
-		"an unknown client, wrong":      {basic("nobody", "x"), []string{"token", "opaque"}, 401, "invalid_client"},
-		"an unknown client's word":      {"", []string{"token", mine, "client_id", "nobody"}, 401, "invalid_client"},
-		"a client that claims to be":    {"", []string{"token", mine, "client_id", "mobile"}, 400, "invalid_grant"},
-		"another client's token":        {basic("app", appSecret), []string{"token", mobiles}, 400, "invalid_grant"},
-		"two ways":                      {basic("app", appSecret), []string{"token", mine, "client_id", "app", "client_secret", appSecret}, 400, "invalid_request"},
-		"two names":                     {basic("app", appSecret), []string{"token", mine, "client_id", "mobile"}, 400, "invalid_request"},
-		"credentials that are not code": {"Basic " + base64.StdEncoding.EncodeToString([]byte("app:%zz")), []string{"token", mine}, 401, "invalid_client"},
+		"no authentication": {"", []string{"token", mine}, 401, "invalid_client"},
+		"the id alone":      {"", []string{"token", mine, "client_id", "app"}, 401, "invalid_client"},
+		"a wrong secret":    {basic("app", "x"), []string{"token", mine}, 401, "invalid_client"},
+		"a wrong secret in the form": {"", []string{"token", mine, "client_id", "app", "client_secret", "x"}, 401,
+			"invalid_client"},
+		"an empty secret":            {basic("app", ""), []string{"token", mine}, 401, "invalid_client"},
+		"an unknown client":          {basic("nobody", appSecret), []string{"token", mine}, 401, "invalid_client"},
+		"a secret for a public one":  {basic("mobile", "x"), []string{"token", mobiles}, 401, "invalid_client"},
+		"an unknown client, wrong":   {basic("nobody", "x"), []string{"token", "opaque"}, 401, "invalid_client"},
+		"an unknown client's word":   {"", []string{"token", mine, "client_id", "nobody"}, 401, "invalid_client"},
+		"a client that claims to be": {"", []string{"token", mine, "client_id", "mobile"}, 400, "invalid_grant"},
+		"another client's token":     {basic("app", appSecret), []string{"token", mobiles}, 400, "invalid_grant"},
+		"two ways": {basic("app", appSecret),
+			[]string{"token", mine, "client_id", "app", "client_secret", appSecret}, 400, "invalid_request"},
+		"two names": {basic("app", appSecret), []string{"token", mine, "client_id", "mobile"}, 400,
+			"invalid_request"},
+		"credentials that are not code": {"Basic " + base64.StdEncoding.EncodeToString([]byte("app:%zz")),
+			[]string{"token", mine}, 401, "invalid_client"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := r.in(t)
@@ -118,7 +125,8 @@ func TestOAuthRevokeAuthenticatesClients(t *testing.T) {
 // "app" may not pass for "mobile" by leaving its secret out.
 func TestOAuthRevokeOfAConfidentialClientsTokenByAnotherName(t *testing.T) {
 	r := newRig(t, withClients(t))
-	wantOAuthError(t, r.formAs("/oauth2/revoke", "", "token", accessToken(t), "client_id", "mobile"), http.StatusBadRequest, "invalid_grant")
+	wantOAuthError(t, r.formAs("/oauth2/revoke", "", "token", accessToken(t), "client_id", "mobile"),
+		http.StatusBadRequest, "invalid_grant")
 }
 
 func TestOAuthRevokeTellsTypesThatItDoesNotSupport(t *testing.T) {
@@ -171,7 +179,8 @@ func TestIntrospectionIsForTheAudience(t *testing.T) {
 		audience []string
 		want     bool
 	}{
-		"said nothing": {nil, true}, "one of its own": {[]string{"other", "api"}, true}, "for another": {[]string{"other"}, false},
+		"said nothing": {nil, true}, "one of its own": {[]string{"other", "api"}, true},
+		"for another": {[]string{"other"}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(cfg *Config) {
@@ -179,10 +188,12 @@ func TestIntrospectionIsForTheAudience(t *testing.T) {
 			})
 			rec := r.formAs("/oauth2/introspect", basic("rs", guestSecret), "token", accessToken(t))
 			wantStatus(t, rec, http.StatusOK)
-			if body := rec.Body.String(); c.want != strings.Contains(body, `"active":true`) || !c.want && strings.TrimSpace(body) != `{"active":false}` {
+			if body := rec.Body.String(); c.want != strings.Contains(body, `"active":true`) ||
+				!c.want && strings.TrimSpace(body) != `{"active":false}` {
 				t.Error(body)
 			}
-			if got := r.formAs("/oauth2/introspect", "Bearer "+testAdmin, "token", accessToken(t)).Body.String(); !strings.Contains(got, `"active":true`) {
+			if got := r.formAs("/oauth2/introspect", "Bearer "+testAdmin,
+				"token", accessToken(t)).Body.String(); !strings.Contains(got, `"active":true`) {
 				t.Errorf("to the operator: %s", got)
 			}
 		})
@@ -194,7 +205,8 @@ func TestClientSecretsAreRemembered(t *testing.T) {
 	r := newRig(t, withClients(t))
 	for range 2 {
 		wantStatus(t, r.formAs("/oauth2/revoke", basic("app", appSecret), "token", "x"), http.StatusOK)
-		wantOAuthError(t, r.formAs("/oauth2/revoke", basic("app", appSecret+"x"), "token", "x"), http.StatusUnauthorized, "invalid_client")
+		wantOAuthError(t, r.formAs("/oauth2/revoke", basic("app", appSecret+"x"), "token", "x"),
+			http.StatusUnauthorized, "invalid_client")
 	}
 }
 
@@ -302,19 +314,22 @@ func TestSignedIntrospection(t *testing.T) {
 			t.Fatalf("Content-Type %q", got)
 		}
 		// Read with another library's rules, and by its key as it is published.
-		parsed, err := jwt.NewParser(jwt.WithValidMethods([]string{"ES256"}), jwt.WithAudience("admin"), jwt.WithIssuer("https://rescind.example")).Parse(rec.Body.String(), keyOf(t, public))
+		parsed, err := jwt.NewParser(jwt.WithValidMethods([]string{"ES256"}), jwt.WithAudience("admin"),
+			jwt.WithIssuer("https://rescind.example")).Parse(rec.Body.String(), keyOf(t, public))
 		if err != nil {
 			t.Fatal(err)
 		}
 		claims := parsed.Claims.(jwt.MapClaims)
 		answer := claims["token_introspection"].(map[string]any)
-		if parsed.Header["typ"] != "token-introspection+jwt" || answer["active"] != active || (len(answer) > 1) != active || claims["sub"] != nil || claims["exp"] != nil {
+		if parsed.Header["typ"] != "token-introspection+jwt" || answer["active"] != active ||
+			(len(answer) > 1) != active || claims["sub"] != nil || claims["exp"] != nil {
 			t.Errorf("%v %v", parsed.Header, claims)
 		}
 		// Nobody may take the answer for a token.
 		wantStatus(t, r.do("GET", "/v1/check", rec.Body.String(), "", ""), http.StatusUnauthorized)
 	}
-	if rec := ask("x", "application/token-introspection+jwt;q=0, */*"); rec.Header().Get("Content-Type") != "application/json" {
+	if rec := ask("x",
+		"application/token-introspection+jwt;q=0, */*"); rec.Header().Get("Content-Type") != "application/json" {
 		t.Error("signed though it is not wanted")
 	}
 	unsigned := newRig(t)
@@ -331,7 +346,8 @@ func TestIntrospectionTellsTheOtherClaims(t *testing.T) {
 		all := Client{ID: "all", SecretHash: hashed(t, guestSecret), Introspect: true}
 		cfg.Clients = []Client{some, all}
 	})
-	raw := accessToken(t, "scp", []string{"read", "write"}, "roles", []string{"admin"}, "acr", "2", "active", false, "token_type", "X")
+	raw := accessToken(t, "scp", []string{"read", "write"}, "roles", []string{"admin"}, "acr", "2", "active", false,
+		"token_type", "X")
 	for client, want := range map[string]string{
 		"all": `"acr":"2"`, "some": `"roles":["admin"]`,
 	} {

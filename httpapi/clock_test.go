@@ -66,7 +66,9 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 		"sure":         func(*Config) {},
 	} {
 		r := newRig(t, func(c *Config) {
-			c.Providers = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{relyingParty}}}
+			c.Providers = map[string]provider.Settings{
+				testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{relyingParty}},
+			}
 			change(c)
 		})
 		for what, claims := range times {

@@ -110,13 +110,15 @@ func TestReadYourLogout(t *testing.T) {
 	wire.Break()
 	raw := accessToken(t, "sid", "cut")
 	version, receipt := logout(0, raw, "?ack=all&timeout=5s", http.StatusAccepted)
-	if len(receipt.Acknowledged) != 1 || receipt.Acknowledged[0].Node != "n1" || !slices.Equal(receipt.Missing, []string{"n2"}) {
+	if len(receipt.Acknowledged) != 1 || receipt.Acknowledged[0].Node != "n1" ||
+		!slices.Equal(receipt.Missing, []string{"n2"}) {
 		t.Errorf("ack=all with n2 cut off: %+v", receipt)
 	}
 	logout(0, accessToken(t, "sid", "most"), "?ack=majority&timeout=10s", http.StatusOK)
 	logout(0, accessToken(t, "sid", "one"), "?ack=1&timeout=10s", http.StatusOK)
 	logout(0, accessToken(t, "sid", "ten"), "?ack=10&timeout=5s", http.StatusAccepted)
-	if rec := rigs[0].post("/v1/revocations?ack=1&timeout=10s", `{"scope":"jti","id":"x"}`); rec.Code != http.StatusCreated {
+	if rec := rigs[0].post("/v1/revocations?ack=1&timeout=10s",
+		`{"scope":"jti","id":"x"}`); rec.Code != http.StatusCreated {
 		t.Errorf("confirmed: %d", rec.Code)
 	}
 	wantStatus(t, rigs[2].ask("/v1/check", raw), http.StatusOK) // it can't know, and serves
@@ -144,7 +146,9 @@ func TestReadYourLogout(t *testing.T) {
 // TestWaitingRequestsAreBounded: 1,000 checks with an invented version wait, the
 // next is refused at once, and nobody else notices.
 func TestWaitingRequestsAreBounded(t *testing.T) {
-	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		Name: "a", DataDir: t.TempDir(), VersionWait: time.Minute, Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,5 +172,6 @@ func TestWaitingRequestsAreBounded(t *testing.T) {
 	wantStatus(t, r.ask("/v1/check", raw), http.StatusOK)
 	hangUp()
 	wg.Wait()
-	wantLines(t, scrape(t, r), `rescind_version_waits_total 1000`, `rescind_version_wait_timeouts_total 1000`, `rescind_version_waits_refused_total 1`)
+	wantLines(t, scrape(t, r), `rescind_version_waits_total 1000`, `rescind_version_wait_timeouts_total 1000`,
+		`rescind_version_waits_refused_total 1`)
 }

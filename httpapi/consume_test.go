@@ -31,7 +31,9 @@ func (n *fakeNode) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) e
 	use := rescind.Use{At: rescind.MillisOf(time.Now()), Node: 1}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.records[key] = rescind.Record{Digest: layout.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt}
+	n.records[key] = rescind.Record{
+		Digest: layout.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt,
+	}
 	return nil
 }
 
@@ -42,7 +44,8 @@ func TestConsume(t *testing.T) {
 	raw := accessToken(t)
 	rec := r.post(consumePath, `{"token":"`+raw+`","mode":"strict"}`)
 	wantStatus(t, rec, http.StatusOK)
-	if got := decode[sessions.Consumed](t, rec.Body); got.TokenID != "token-1" || got.Subject != "alice" || got.Mode != "strict" || got.ExpiresAt.IsZero() {
+	if got := decode[sessions.Consumed](t, rec.Body); got.TokenID != "token-1" || got.Subject != "alice" ||
+		got.Mode != "strict" || got.ExpiresAt.IsZero() {
 		t.Errorf("%+v", got)
 	}
 	for _, mode := range []string{"strict", "available"} {
@@ -81,10 +84,14 @@ func TestConsumeRefuses(t *testing.T) {
 		wantProblem(t, r.post(consumePath, body), problem.InvalidField, "mode")
 	}
 	wantProblem(t, r.post(consumePath, `{"token":"`+good+`","mode":"strict","jti":"x"}`), problem.InvalidField, "jti")
-	for _, raw := range []string{"", "a.b.c", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()), accessToken(t, "iss", "https://other.example")} {
+	for _, raw := range []string{
+		"", "a.b.c", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()), accessToken(t, "iss", "https://other.example"),
+	} {
 		wantProblem(t, r.post(consumePath, `{"token":"`+raw+`","mode":"strict"}`), problem.Token, "")
 	}
-	r.node.records[rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "session-1"}] = rescind.Record{IssuedBefore: rescind.Ever}
+	r.node.records[rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "session-1"}] = rescind.Record{
+		IssuedBefore: rescind.Ever,
+	}
 	wantProblem(t, r.post(consumePath, `{"token":"`+good+`","mode":"strict"}`), problem.Token, "")
 	for err, want := range map[error]problem.Kind{
 		rescind.ErrUndecided:     problem.Undecided,
@@ -99,7 +106,8 @@ func TestConsumeRefuses(t *testing.T) {
 		r.node.err = err
 		wantProblem(t, r.post(consumePath, `{"token":"`+accessToken(t)+`","mode":"strict"}`), want, "")
 	}
-	if rec := r.do("POST", consumePath, testAdmin, "application/json", `{"mode":"strict"}`); rec.Code != http.StatusUnauthorized {
+	if rec := r.do("POST", consumePath, testAdmin,
+		"application/json", `{"mode":"strict"}`); rec.Code != http.StatusUnauthorized {
 		t.Errorf("an admin token that is no one-time token: %d", rec.Code)
 	}
 }

@@ -34,14 +34,20 @@ func TestEvents(t *testing.T) {
 		t.Fatalf("status %d, Content-Type %s", resp.StatusCode, got)
 	}
 	at := time.Unix(1_800_000_000, 0)
-	record := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at), ExpiresAt: rescind.MillisOf(at.Add(time.Hour))}
+	record := rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at),
+		ExpiresAt: rescind.MillisOf(at.Add(time.Hour)),
+	}
 	r.node.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Record: record, Here: true}
-	r.node.events <- cluster.Event{Kind: cluster.EventMember, At: at, Member: "b", State: cluster.MemberUnreachable, Lost: 3}
+	r.node.events <- cluster.Event{
+		Kind: cluster.EventMember, At: at, Member: "b", State: cluster.MemberUnreachable, Lost: 3,
+	}
 	lines := bufio.NewScanner(resp.Body)
 	for _, want := range []string{
 		": subscribed", "",
 		"event: revoked",
-		`data: {"at":"2027-01-15T08:00:00Z","scope":"sub","digest":"` + record.Digest.String() + `","issued_before":"2027-01-15T08:00:00Z","expires_at":"2027-01-15T09:00:00Z","here":true}`, "",
+		`data: {"at":"2027-01-15T08:00:00Z","scope":"sub","digest":"` + record.Digest.String() +
+			`","issued_before":"2027-01-15T08:00:00Z","expires_at":"2027-01-15T09:00:00Z","here":true}`, "",
 		"event: member",
 		`data: {"at":"2027-01-15T08:00:00Z","member":"b","state":"silent","lost":3}`, "",
 	} {

@@ -49,7 +49,9 @@ func Example() {
 		return
 	}
 	defer verifier.Close()
-	api, err := httpapi.New(httpapi.Config{Node: node, Verifier: verifier, Issuer: "https://shop.example", JWKS: keys.JWKS, Logger: quiet})
+	api, err := httpapi.New(httpapi.Config{
+		Node: node, Verifier: verifier, Issuer: "https://shop.example", JWKS: keys.JWKS, Logger: quiet,
+	})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -53,23 +53,29 @@ func outcome(e admin.Explanation, scope string) string {
 func TestExplain(t *testing.T) {
 	r := newRig(t)
 	e := r.explain(accessToken(t, "client_id", nil))
-	if e.Result != "valid" || e.Status != 200 || e.Check != "" || e.Token.Subject != "alice" || outcome(e, "sid") != string(token.NotRevoked) || outcome(e, "client_id") != string(token.Absent) {
+	if e.Result != "valid" || e.Status != 200 || e.Check != "" || e.Token.Subject != "alice" ||
+		outcome(e, "sid") != string(token.NotRevoked) || outcome(e, "client_id") != string(token.Absent) {
 		t.Errorf("%+v", e)
 	}
 	wantStatus(t, r.post("/v1/revocations", `{"scope":"sid","id":"session-1"}`), http.StatusCreated)
 	e = r.explain(accessToken(t))
-	if e.Result != "revoked" || e.Status != 401 || e.Check != "revocation" || outcome(e, "sid") != string(token.CoveredBy) || outcome(e, "sub") != string(token.NotRevoked) {
+	if e.Result != "revoked" || e.Status != 401 || e.Check != "revocation" ||
+		outcome(e, "sid") != string(token.CoveredBy) || outcome(e, "sub") != string(token.NotRevoked) {
 		t.Errorf("%+v", e)
 	}
-	wantStatus(t, r.post("/v1/revocations", `{"scope":"sub","id":"bob","issued_before":"2026-01-01T00:00:00Z"}`), http.StatusCreated)
-	if e = r.explain(accessToken(t, "sub", "bob", "sid", "session-2")); e.Result != "valid" || outcome(e, "sub") != string(token.IssuedLater) {
+	wantStatus(t, r.post("/v1/revocations", `{"scope":"sub","id":"bob","issued_before":"2026-01-01T00:00:00Z"}`),
+		http.StatusCreated)
+	if e = r.explain(accessToken(t, "sub", "bob", "sid", "session-2")); e.Result != "valid" ||
+		outcome(e, "sub") != string(token.IssuedLater) {
 		t.Errorf("%+v", e)
 	}
-	if e = r.explain(accessToken(t, "exp", time.Now().Add(-time.Hour).Unix(), "iat", time.Now().Add(-2*time.Hour).Unix())); e.Result != "expired" || outcome(e, "sid") != string(token.CoveredBy) {
+	if e = r.explain(accessToken(t, "exp", time.Now().Add(-time.Hour).Unix(), "iat",
+		time.Now().Add(-2*time.Hour).Unix())); e.Result != "expired" || outcome(e, "sid") != string(token.CoveredBy) {
 		t.Errorf("an expired token is explained, too: %+v", e)
 	}
 	odd := accessToken(t, "sub", "mallory")
-	if e = r.explain(odd[:len(odd)-4] + "AAAA"); e.Result != "invalid" || e.Check != "signature" || e.Token != nil || len(e.Scopes) != 0 {
+	if e = r.explain(odd[:len(odd)-4] + "AAAA"); e.Result != "invalid" || e.Check != "signature" || e.Token != nil ||
+		len(e.Scopes) != 0 {
 		t.Errorf("a forged token proves nothing: %+v", e)
 	}
 	r.node.verdict = rescind.Stale

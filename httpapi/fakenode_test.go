@@ -51,7 +51,9 @@ func newFakeNode() *fakeNode {
 		verdict: rescind.Valid,
 		events:  make(chan cluster.Event),
 		acks:    []rescind.NodeAck{{Node: "b", After: 1500 * time.Microsecond}, {Node: "c", After: 2250 * time.Microsecond}},
-		status:  cluster.Status{Cluster: "test", Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}, Max: 1000},
+		status: cluster.Status{
+			Cluster: "test", Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}, Max: 1000,
+		},
 	}
 }
 
@@ -85,7 +87,8 @@ func (n *fakeNode) tellLocked() {
 
 func (n *fakeNode) checkLocked(t rescind.Token) rescind.Verdict {
 	for key, rec := range n.records {
-		if key.Issuer == t.Issuer && rec.Covers(t.IssuedAt) && (key.Scope == rescind.ScopeIss || t.Value(key.Scope) == key.ID) {
+		if key.Issuer == t.Issuer && rec.Covers(t.IssuedAt) &&
+			(key.Scope == rescind.ScopeIss || t.Value(key.Scope) == key.ID) {
 			return rescind.Revoked
 		}
 	}
@@ -115,8 +118,14 @@ func (n *fakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	rec := rescind.Record{Digest: layout.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before, ExpiresAt: expires}
-	receipt := rescind.Receipt{Digest: rec.Digest, IssuedBefore: before.Time(), ExpiresAt: expires.Time(), Version: "1-1", Acknowledged: n.acks, Missing: n.missing}
+	rec := rescind.Record{
+		Digest: layout.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before,
+		ExpiresAt: expires,
+	}
+	receipt := rescind.Receipt{
+		Digest: rec.Digest, IssuedBefore: before.Time(), ExpiresAt: expires.Time(), Version: "1-1",
+		Acknowledged: n.acks, Missing: n.missing,
+	}
 	n.keep(ctx, rev, ack, rec)
 	if n.hang {
 		<-ctx.Done()

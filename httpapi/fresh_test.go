@@ -39,7 +39,8 @@ func TestCheckAskedToBeFresh(t *testing.T) {
 	raw := accessToken(t)
 	for value, want := range map[string]int{
 		"1": 200, "1s": 200, "1.5": 200, "1000ms": 200, "1h": 200, "999ms": 503, "0.5": 503, "1ns": 503,
-		"": 400, "0": 400, "0s": 400, "-1s": 400, "x": 400, "1 s": 400, "1,2": 400, "NaN": 400, "Inf": 400, "1e3": 400, "9999999h": 400, "9999999999999999999999": 400, ".": 400,
+		"": 400, "0": 400, "0s": 400, "-1s": 400, "x": 400, "1 s": 400, "1,2": 400, "NaN": 400, "Inf": 400, "1e3": 400,
+		"9999999h": 400, "9999999999999999999999": 400, ".": 400,
 	} {
 		rec := r.ask("/v1/check", raw, "Rescind-Max-Staleness", value)
 		switch want {
@@ -51,8 +52,10 @@ func TestCheckAskedToBeFresh(t *testing.T) {
 			wantProblem(t, rec, problem.InvalidField, "Rescind-Max-Staleness")
 		}
 	}
-	wantProblem(t, r.ask("/v1/check", raw, "Rescind-Max-Staleness", "1h", "Rescind-Max-Staleness", "1h"), problem.InvalidField, "Rescind-Max-Staleness")
-	wantOAuthError(t, r.introspectWith(raw, "Rescind-Max-Staleness", "0.5"), http.StatusServiceUnavailable, "temporarily_unavailable")
+	wantProblem(t, r.ask("/v1/check", raw, "Rescind-Max-Staleness", "1h", "Rescind-Max-Staleness", "1h"),
+		problem.InvalidField, "Rescind-Max-Staleness")
+	wantOAuthError(t, r.introspectWith(raw, "Rescind-Max-Staleness", "0.5"), http.StatusServiceUnavailable,
+		"temporarily_unavailable")
 	wantOAuthError(t, r.introspectWith(raw, "Rescind-Max-Staleness", "-1"), http.StatusBadRequest, "invalid_request")
 	wantStatus(t, r.introspectWith(raw, "Rescind-Max-Staleness", "2"), http.StatusOK)
 
@@ -78,7 +81,8 @@ func TestCheckWithAVersion(t *testing.T) {
 		wantProblem(t, r.ask("/v1/check", raw, "Rescind-Version", value), problem.InvalidField, "Rescind-Version")
 	}
 	wantStatus(t, r.introspectWith(raw, "Rescind-Version", "1-1"), http.StatusOK)
-	wantOAuthError(t, r.introspectWith(raw, "Rescind-Version", "behind"), http.StatusServiceUnavailable, "temporarily_unavailable")
+	wantOAuthError(t, r.introspectWith(raw, "Rescind-Version", "behind"), http.StatusServiceUnavailable,
+		"temporarily_unavailable")
 	wantOAuthError(t, r.introspectWith(raw, "Rescind-Version", "x"), http.StatusBadRequest, "invalid_request")
 
 	r.node.verdict = rescind.Revoked

@@ -14,7 +14,9 @@ import (
 )
 
 // page asks for a page of the dashboard as a browser at this machine does.
-func (r *rig) page(method, path, cookie string, form url.Values, change ...func(*http.Request)) *httptest.ResponseRecorder {
+func (r *rig) page(
+	method, path, cookie string, form url.Values, change ...func(*http.Request),
+) *httptest.ResponseRecorder {
 	r.t.Helper()
 	req := httptest.NewRequest(method, "http://127.0.0.1:8080"+path, strings.NewReader(form.Encode()))
 	req.Header.Set("Accept", "text/html,*/*;q=0.8")
@@ -30,7 +32,8 @@ func (r *rig) page(method, path, cookie string, form url.Values, change ...func(
 	}
 	rec := httptest.NewRecorder()
 	r.api.Handler().ServeHTTP(rec, req)
-	if policy := rec.Header().Get("Content-Security-Policy"); !strings.HasPrefix(policy, "default-src 'none'; script-src 'self'; style-src 'self';") {
+	if policy := rec.Header().Get("Content-Security-Policy"); !strings.HasPrefix(policy,
+		"default-src 'none'; script-src 'self'; style-src 'self';") {
 		r.t.Errorf("%s %s: the policy is %q", method, path, policy)
 	}
 	return rec
@@ -67,10 +70,12 @@ func TestDashboardNeedsASession(t *testing.T) {
 		if wantStatus(t, rec, http.StatusSeeOther); rec.Header().Get("Location") != "/" {
 			t.Errorf("%s leads to %q", path, rec.Header().Get("Location"))
 		}
-		wantStatus(t, r.page("POST", path, "rescind-8080=invented", url.Values{"token": {accessToken(t)}}), http.StatusForbidden)
+		wantStatus(t, r.page("POST", path, "rescind-8080=invented", url.Values{"token": {accessToken(t)}}),
+			http.StatusForbidden)
 	}
 	wantStatus(t, r.page("GET", "/dashboard/live", "", nil), http.StatusForbidden)
-	if body := r.page("GET", "/", "", nil).Body.String(); strings.Contains(body, "live-members") || !strings.Contains(body, "Admin token") {
+	if body := r.page("GET", "/", "", nil).Body.String(); strings.Contains(body, "live-members") ||
+		!strings.Contains(body, "Admin token") {
 		t.Errorf("a stranger sees %s", body)
 	}
 	if body := r.page("GET", "/", r.signIn(testAdmin), nil).Body.String(); !strings.Contains(body, "live-members") {
@@ -105,11 +110,16 @@ func TestSignIn(t *testing.T) {
 		status int
 		cookie []string
 	}{
-		"at this machine":     {testAdmin, func(*http.Request) {}, 303, []string{"rescind-8080=", "; Path=/", "; HttpOnly", "; SameSite=Strict"}},
-		"blanks around":       {" " + testAdmin + "\n", func(*http.Request) {}, 303, []string{"rescind-8080="}},
-		"IPv6":                {testAdmin, func(r *http.Request) { r.Host = "[::1]:8080" }, 303, []string{"rescind-8080="}},
-		"over TLS":            {testAdmin, overTLS, 303, []string{"__Host-rescind-8443=", "; Path=/", "; HttpOnly", "; Secure", "; SameSite=Strict"}},
-		"behind a TLS proxy":  {testAdmin, func(r *http.Request) { r.Host = "x.example"; r.Header.Set("Origin", "https://x.example") }, 303, []string{"__Host-rescind=", "; Secure"}},
+		"at this machine": {testAdmin, func(*http.Request) {}, 303,
+			[]string{"rescind-8080=", "; Path=/", "; HttpOnly", "; SameSite=Strict"}},
+		"blanks around": {" " + testAdmin + "\n", func(*http.Request) {}, 303, []string{"rescind-8080="}},
+		"IPv6":          {testAdmin, func(r *http.Request) { r.Host = "[::1]:8080" }, 303, []string{"rescind-8080="}},
+		"over TLS": {testAdmin, overTLS, 303,
+			[]string{"__Host-rescind-8443=", "; Path=/", "; HttpOnly", "; Secure", "; SameSite=Strict"}},
+		"behind a TLS proxy": {
+			testAdmin, func(r *http.Request) { r.Host = "x.example"; r.Header.Set("Origin", "https://x.example") },
+			303, []string{"__Host-rescind=", "; Secure"},
+		},
 		"in the clear":        {testAdmin, func(r *http.Request) { r.Host = "10.0.0.1:8080" }, 403, nil},
 		"another token":       {testAdmin + "x", func(*http.Request) {}, 403, nil},
 		"no token":            {"", func(*http.Request) {}, 403, nil},
@@ -146,7 +156,8 @@ func TestSignInIsLimited(t *testing.T) {
 	r := newRig(t)
 	limited := 0
 	for range 20 {
-		if rec := r.page("POST", "/dashboard/sign-in", "", url.Values{"token": {"guess-guess-guess-guess"}}); rec.Code == http.StatusTooManyRequests {
+		if rec := r.page("POST", "/dashboard/sign-in", "",
+			url.Values{"token": {"guess-guess-guess-guess"}}); rec.Code == http.StatusTooManyRequests {
 			limited++
 		}
 	}
@@ -225,18 +236,26 @@ func TestRevokeForm(t *testing.T) {
 		want   rescind.Key
 		says   string
 	}{
-		"token":               {url.Values{"scope": {"jti"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "token-1"}, "Revoked"},
-		"with a header":       {url.Values{"scope": {"sid"}, "token": {"Authorization: Bearer " + raw}}, 200, rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "session-1"}, "Revoked"},
-		"subject":             {url.Values{"scope": {"sub"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "alice"}, "Revoked"},
-		"client":              {url.Values{"scope": {"client_id"}, "token": {raw}}, 200, rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "app"}, "Revoked"},
-		"issuer":              {url.Values{"scope": {"iss"}}, 200, rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer}, "Revoked"},
-		"by name":             {url.Values{"scope": {"sub"}, "id": {"bob"}, "iss": {"https://other.example"}}, 200, rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://other.example", ID: "bob"}, "Revoked"},
-		"key that has none":   {url.Values{"scope": {"kid"}, "token": {raw}}, 422, rescind.Key{}, "has no kid"},
-		"nothing":             {url.Values{"scope": {"sid"}}, 422, rescind.Key{}, "give a token, or an identifier"},
-		"both":                {url.Values{"scope": {"sid"}, "token": {raw}, "id": {"x"}}, 422, rescind.Key{}, "not both"},
-		"no scope":            {url.Values{"token": {raw}}, 422, rescind.Key{}, "say what to revoke"},
-		"forged":              {url.Values{"scope": {"sub"}, "token": {raw[:len(raw)-4] + "AAAA"}}, 422, rescind.Key{}, "signature does not match"},
-		"a huge form":         {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 100<<10)}}, 422, rescind.Key{}, "longer than 64 KiB"},
+		"token": {url.Values{"scope": {"jti"}, "token": {raw}}, 200,
+			rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "token-1"}, "Revoked"},
+		"with a header": {url.Values{"scope": {"sid"}, "token": {"Authorization: Bearer " + raw}}, 200,
+			rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "session-1"}, "Revoked"},
+		"subject": {url.Values{"scope": {"sub"}, "token": {raw}}, 200,
+			rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "alice"}, "Revoked"},
+		"client": {url.Values{"scope": {"client_id"}, "token": {raw}}, 200,
+			rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "app"}, "Revoked"},
+		"issuer": {url.Values{"scope": {"iss"}}, 200,
+			rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer}, "Revoked"},
+		"by name": {url.Values{"scope": {"sub"}, "id": {"bob"}, "iss": {"https://other.example"}}, 200,
+			rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://other.example", ID: "bob"}, "Revoked"},
+		"key that has none": {url.Values{"scope": {"kid"}, "token": {raw}}, 422, rescind.Key{}, "has no kid"},
+		"nothing":           {url.Values{"scope": {"sid"}}, 422, rescind.Key{}, "give a token, or an identifier"},
+		"both":              {url.Values{"scope": {"sid"}, "token": {raw}, "id": {"x"}}, 422, rescind.Key{}, "not both"},
+		"no scope":          {url.Values{"token": {raw}}, 422, rescind.Key{}, "say what to revoke"},
+		"forged": {url.Values{"scope": {"sub"}, "token": {raw[:len(raw)-4] + "AAAA"}}, 422, rescind.Key{},
+			"signature does not match"},
+		"a huge form": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 100<<10)}}, 422, rescind.Key{},
+			"longer than 64 KiB"},
 		"an identifier of 2K": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 2000)}}, 422, rescind.Key{}, "id"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -256,7 +275,8 @@ func TestRevokeForm(t *testing.T) {
 			if len(calls) != 1 || calls[0].rev.Key != c.want {
 				t.Errorf("it revoked %+v; want %+v", calls, c.want)
 			}
-			if log := r.log.String(); !strings.Contains(log, `"caller":"admin"`) || !strings.Contains(log, `"endpoint":"/dashboard/"`) {
+			if log := r.log.String(); !strings.Contains(log, `"caller":"admin"`) ||
+				!strings.Contains(log, `"endpoint":"/dashboard/"`) {
 				t.Errorf("the audit trail says %s", log)
 			}
 		})
@@ -282,8 +302,9 @@ func TestHostileNames(t *testing.T) {
 		"check":    r.page("POST", "/dashboard/check", cookie, url.Values{"token": {hostile}}),
 		"summary":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"sub"}, "token": {hostile}}),
 		"revoked":  r.revokeByForm(cookie, url.Values{"scope": {"sub"}, "token": {hostile}}),
-		"refused":  r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"none"}, "id": {evil}, "iss": {evil}, "reason": {evil}}),
-		"sign in":  r.page("GET", "/", "", nil),
+		"refused": r.page("POST", "/dashboard/revoke", cookie,
+			url.Values{"scope": {"none"}, "id": {evil}, "iss": {evil}, "reason": {evil}}),
+		"sign in": r.page("GET", "/", "", nil),
 	}
 	for name, rec := range pages {
 		body := rec.Body.String()
@@ -301,7 +322,9 @@ func TestADashboardOfAnEmptyNode(t *testing.T) {
 	r := newRig(t)
 	r.node.status = cluster.Status{}
 	body := r.page("GET", "/", r.signIn(testAdmin), nil).Body.String()
-	for _, want := range []string{"not ready", "no logout was accepted here", "Nothing has happened", "alone by configuration"} {
+	for _, want := range []string{
+		"not ready", "no logout was accepted here", "Nothing has happened", "alone by configuration",
+	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page lacks %q:\n%s", want, body)
 		}

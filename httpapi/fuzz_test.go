@@ -19,9 +19,12 @@ import (
 // or revokes one valid key within sane times.
 func FuzzRevocationBody(f *testing.F) {
 	for _, seed := range []string{
-		`{}`, `{"scope":"jti","id":"x"}`, `{"scope":"sub","iss":"i","id":"x","issued_before":1700000000.5,"expires_at":"2030-01-01T00:00:00Z","reason":"r"}`,
-		`{"token":"a.b.c"}`, `{"scope":"iss"}`, `{"scope":"jti","id":"\u0000sha256:x"}`, `{"scope":"jti","id":"x","expires_at":1e18}`, `{"scope":"jti","id":"x"}{}`,
-		`{"id":"x","id":"y"}`, "{\"id\":\"\xff\"}", `[[[[[[[[[[`, `{"scope":{"scope":{"scope":{}}}}`, `{"token":"` + accessToken(f) + `"}`,
+		`{}`, `{"scope":"jti","id":"x"}`, `{"scope":"sub","iss":"i","id":"x","issued_before":1700000000.5,` +
+			`"expires_at":"2030-01-01T00:00:00Z","reason":"r"}`,
+		`{"token":"a.b.c"}`, `{"scope":"iss"}`, `{"scope":"jti","id":"\u0000sha256:x"}`,
+		`{"scope":"jti","id":"x","expires_at":1e18}`, `{"scope":"jti","id":"x"}{}`,
+		`{"id":"x","id":"y"}`, "{\"id\":\"\xff\"}", `[[[[[[[[[[`, `{"scope":{"scope":{"scope":{}}}}`,
+		`{"token":"` + accessToken(f) + `"}`,
 	} {
 		f.Add(seed)
 	}
@@ -61,7 +64,10 @@ func checkRevocation(t *testing.T, rev rescind.Revocation) {
 // its three answers.
 func FuzzIntrospect(f *testing.F) {
 	raw := accessToken(f)
-	for _, seed := range []string{"token=" + raw, "token=" + raw[:len(raw)-1], "token=a&token=b", "token=%zz", "token=a.b.c&token_type_hint=x", "", "token=" + strings.Repeat(".", 100)} {
+	for _, seed := range []string{
+		"token=" + raw, "token=" + raw[:len(raw)-1],
+		"token=a&token=b", "token=%zz", "token=a.b.c&token_type_hint=x", "", "token=" + strings.Repeat(".", 100),
+	} {
 		f.Add(seed)
 	}
 	r := newRig(f)
@@ -88,7 +94,8 @@ func FuzzIntrospect(f *testing.F) {
 // genuine reports whether a token was signed with the key. A fuzzing process judges
 // seeds that another one has made, at another time.
 func genuine(raw string) bool {
-	_, err := jwt.Parse(raw, func(*jwt.Token) (any, error) { return testKey, nil }, jwt.WithValidMethods([]string{"HS256"}))
+	_, err := jwt.Parse(raw, func(*jwt.Token) (any, error) { return testKey, nil },
+		jwt.WithValidMethods([]string{"HS256"}))
 	return err == nil
 }
 
@@ -97,16 +104,22 @@ func genuine(raw string) bool {
 // that began after now.
 func FuzzEventClaims(f *testing.F) {
 	for _, seed := range []string{
-		`{"format":"iss_sub","iss":"https://issuer.example","sub":"alice"}`, `{"format":"opaque","id":"x"}`, `{"format":"email","email":"a@b"}`,
-		`{"format":"complex","user":{"format":"opaque","id":"u"},"session":{"format":"opaque","id":"s"}}`, `{"user":{"user":{"user":null}}}`,
-		`null`, `[]`, `{"format":"iss_sub","iss":"https://other.example","sub":"x"}`, `{"format":"opaque","id":"\u0000"}`, `{"format":7}`,
+		`{"format":"iss_sub","iss":"https://issuer.example","sub":"alice"}`, `{"format":"opaque","id":"x"}`,
+		`{"format":"email","email":"a@b"}`,
+		`{"format":"complex","user":{"format":"opaque","id":"u"},"session":{"format":"opaque","id":"s"}}`,
+		`{"user":{"user":{"user":null}}}`,
+		`null`, `[]`, `{"format":"iss_sub","iss":"https://other.example","sub":"x"}`,
+		`{"format":"opaque","id":"\u0000"}`, `{"format":7}`,
 	} {
 		f.Add(seed, 1.7e9, sessionRevoked)
 	}
 	f.Add(`{"format":"opaque","id":"x"}`, 1e300, disabled)
 	f.Add(`{"format":"opaque","id":"x"}`, -1.0, provider.LogoutEvent)
 	r := newRig(f, func(c *Config) {
-		c.Providers, c.EmailIsSubject = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{receiver}}}, true
+		c.Providers = map[string]provider.Settings{
+			testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{receiver}},
+		}
+		c.EmailIsSubject = true
 	})
 	f.Fuzz(func(t *testing.T, subject string, at float64, kind string) {
 		r := r.in(t)
@@ -124,7 +137,8 @@ func FuzzEventClaims(f *testing.F) {
 		r.form("/v1/backchannel-logout", "", "logout_token="+sign(t, "logout+jwt", claims))
 		for _, c := range r.node.all() {
 			checkRevocation(t, c.rev)
-			if c.rev.Issuer != testIssuer || c.rev.Scope == rescind.ScopeSub && c.rev.IssuedBefore.After(time.Now().Add(time.Second)) {
+			if c.rev.Issuer != testIssuer ||
+				c.rev.Scope == rescind.ScopeSub && c.rev.IssuedBefore.After(time.Now().Add(time.Second)) {
 				t.Fatalf("%+v", c.rev)
 			}
 		}

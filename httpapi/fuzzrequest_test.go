@@ -29,20 +29,28 @@ func FuzzRequest(f *testing.F) {
 		}
 		for _, headers := range []string{
 			"",
-			"Authorization: Bearer " + forged + "\r\nX-Forwarded-For: 1.2.3.4, ::1, \xff\r\nRescind-Version: 1.2.3\r\nRescind-Max-Staleness: 1s\r\n",
+			"Authorization: Bearer " + forged +
+				"\r\nX-Forwarded-For: 1.2.3.4, ::1, \xff\r\nRescind-Version: 1.2.3\r\nRescind-Max-Staleness: 1s\r\n",
 			"Authorization: Basic c2VjcmV0Ondyb25n\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 7\r\n",
 			"Authorization: Bearer a\r\nAuthorization: Bearer b\r\nContent-Type: application/json\r\nContent-Length: 2\r\n",
-			"Cookie: rescind=x; rescind=y\r\nAccept: text/html\r\nOrigin: null\r\nSec-Fetch-Site: cross-site\r\nLast-Event-ID: 1\r\n",
-			"Traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\r\nContent-Encoding: gzip\r\nTransfer-Encoding: chunked\r\n",
+			"Cookie: rescind=x; rescind=y\r\nAccept: text/html\r\nOrigin: null\r\nSec-Fetch-Site: " +
+				"cross-site\r\nLast-Event-ID: 1\r\n",
+			"Traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\r\nContent-Encoding: " +
+				"gzip\r\nTransfer-Encoding: chunked\r\n",
 		} {
 			body := "token=a"
-			f.Add(method + " " + rt.path + "?require_aud=x&ack=all&timeout=1s&after=1 HTTP/1.1\r\nHost: h\r\n" + headers + "\r\n" + body)
+			f.Add(method + " " + rt.path + "?require_aud=x&ack=all&timeout=1s&after=1 HTTP/1.1\r\nHost: h\r\n" +
+				headers + "\r\n" + body)
 		}
 	}
-	f.Add("POST /v1/backchannel-logout HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 18\r\n\r\nlogout_token=a.b.c")
-	f.Add("POST /v1/security-events HTTP/1.1\r\nHost: h\r\nContent-Type: application/secevent+jwt\r\nContent-Length: 5\r\n\r\na.b.c")
-	f.Add("POST /dashboard/login HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 7\r\n\r\ntoken=a")
-	f.Add("POST /oauth2/revoke HTTP/1.1\r\nHost: h\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 19\r\n\r\ntoken=a&client_id=b")
+	f.Add("POST /v1/backchannel-logout HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 18\r\n\r\nlogout_token=a.b.c")
+	f.Add("POST /v1/security-events HTTP/1.1\r\nHost: h\r\nContent-Type: application/secevent+jwt\r\nContent-Length: " +
+		"5\r\n\r\na.b.c")
+	f.Add("POST /dashboard/login HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 7\r\n\r\ntoken=a")
+	f.Add("POST /oauth2/revoke HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 19\r\n\r\ntoken=a&client_id=b")
 	handler := r.api.Handler()
 	f.Fuzz(func(t *testing.T, raw string) {
 		req, err := http.ReadRequest(bufio.NewReader(strings.NewReader(raw)))
@@ -80,7 +88,8 @@ func FuzzRequest(f *testing.F) {
 // that what was revoked is what was answered.
 func FuzzBulk(f *testing.F) {
 	for _, seed := range []string{
-		"", "\n\n", `{"scope":"jti","id":"x"}`, "{\"scope\":\"jti\",\"id\":\"x\"}\r\n{}\n", "[]\nnull\n{\"scope\":\"sub\",\"id\":\"x\",\"expires_at\":1e300}",
+		"", "\n\n", `{"scope":"jti","id":"x"}`, "{\"scope\":\"jti\",\"id\":\"x\"}\r\n{}\n",
+		"[]\nnull\n{\"scope\":\"sub\",\"id\":\"x\",\"expires_at\":1e300}",
 		"{\"scope\":\"jti\",\"id\":\"\xff\"}\n", `{"token":"` + accessToken(f) + `"}`, strings.Repeat("x", 70_000) + "\n{}",
 	} {
 		f.Add(seed)
@@ -127,14 +136,18 @@ func FuzzBulk(f *testing.F) {
 // out is all that a token can do.
 func FuzzForms(f *testing.F) {
 	good := accessToken(f)
-	for _, seed := range []string{"token=" + good, "token=" + good + "&client_id=app", "token=" + good + "&client_id=other", "token=a&token=b", "%", "logout_token=" + good, "token=" + good + "&token_type_hint=refresh_token"} {
+	for _, seed := range []string{
+		"token=" + good, "token=" + good + "&client_id=app", "token=" + good + "&client_id=other",
+		"token=a&token=b", "%", "logout_token=" + good, "token=" + good + "&token_type_hint=refresh_token",
+	} {
 		f.Add(seed)
 	}
 	r := newRig(f, func(c *Config) { c.Providers = logoutsFor(relyingParty) })
 	f.Fuzz(func(t *testing.T, body string) {
 		r := r.in(t)
 		for _, target := range []string{"/oauth2/revoke", "/v1/backchannel-logout"} {
-			if rec := r.form(target, "", body); rec.Code == http.StatusInternalServerError || rec.Code == http.StatusServiceUnavailable {
+			if rec := r.form(target, "", body); rec.Code == http.StatusInternalServerError ||
+				rec.Code == http.StatusServiceUnavailable {
 				t.Fatalf("%s %q: %d %s", target, body, rec.Code, rec.Body)
 			}
 		}
@@ -150,8 +163,10 @@ func FuzzForms(f *testing.F) {
 // FuzzPollRequest sends what a receiver may: its polls are answered, or refused.
 func FuzzPollRequest(f *testing.F) {
 	for _, seed := range []string{
-		`{"returnImmediately":true}`, `{"returnImmediately":true,"maxEvents":0,"ack":["x"],"setErrs":{"y":{"err":"e","description":"\u001b[2J"}}}`,
-		`{"maxEvents":-1}`, `{"ack":null}`, `{"ack":["x","x"],"ack":[]}`, `[]`, `{"returnImmediately":true,"maxEvents":1e300}`,
+		`{"returnImmediately":true}`, `{"returnImmediately":true,"maxEvents":0,"ack":["x"],"setErrs":{"y":{"err":"e",` +
+			`"description":"\u001b[2J"}}}`,
+		`{"maxEvents":-1}`, `{"ack":null}`, `{"ack":["x","x"],"ack":[]}`, `[]`,
+		`{"returnImmediately":true,"maxEvents":1e300}`,
 	} {
 		f.Add(seed)
 	}

@@ -43,12 +43,13 @@ func TestGlobalRevocation(t *testing.T) {
 		"another format":            {revocationType, `{"sub_id":{"format":"uri","uri":"alice"}}`, signed(), 400},
 		"nobody":                    {revocationType, `{}`, signed(), 400},
 		"an empty name":             {revocationType, `{"sub_id":{"format":"opaque","id":""}}`, signed(), 400},
-		"a user of another":         {revocationType, strings.Replace(aliceByIssuer, testIssuer, "https://x", 1), signed(), 403},
-		"meant for another URL":     {revocationType, aliceByIssuer, signed("aud", "https://other.example/"), 401},
-		"of another application":    {revocationType, aliceByIssuer, signed("sub", "another-client"), 401},
-		"an access token":           {"JWT", aliceByIssuer, signed(), 401},
-		"expired":                   {revocationType, aliceByIssuer, signed("exp", 1000), 401},
-		"an issuer nobody trusts":   {revocationType, aliceByIssuer, signed("iss", "https://x"), 401},
+		"a user of another": {revocationType, strings.Replace(aliceByIssuer, testIssuer, "https://x", 1),
+			signed(), 403},
+		"meant for another URL":   {revocationType, aliceByIssuer, signed("aud", "https://other.example/"), 401},
+		"of another application":  {revocationType, aliceByIssuer, signed("sub", "another-client"), 401},
+		"an access token":         {"JWT", aliceByIssuer, signed(), 401},
+		"expired":                 {revocationType, aliceByIssuer, signed("exp", 1000), 401},
+		"an issuer nobody trusts": {revocationType, aliceByIssuer, signed("iss", "https://x"), 401},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := logoutRig(t)

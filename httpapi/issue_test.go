@@ -33,7 +33,8 @@ func newIssuingRig(t *testing.T, only issuer.Only) *rig {
 		}
 		c.Sessions, c.OnlySession = i, only
 		c.Clients = append(c.Clients, Client{ID: "backend", SecretHash: hashed(t, appSecret), Issue: true})
-		if c.Verifier, err = token.NewVerifier(t.Context(), token.VerifierConfig{Issuers: []token.TrustedIssuer{i.Trust()}, Checker: c.Node}); err != nil {
+		if c.Verifier, err = token.NewVerifier(t.Context(),
+			token.VerifierConfig{Issuers: []token.TrustedIssuer{i.Trust()}, Checker: c.Node}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(c.Verifier.Close)
@@ -60,7 +61,8 @@ type begun struct {
 // backend said of the user, it refreshes, and logging out ends it.
 func TestSessionInAnyLanguage(t *testing.T) {
 	r := newIssuingRig(t, issuer.AnyNumber)
-	rec := r.json("/v1/sessions", basic("backend", appSecret), `{"sub":"alice","client_id":"mobile","device":"phone","scope":"read write","claims":{"roles":["editor"]},"amr":["pwd"]}`)
+	rec := r.json("/v1/sessions", basic("backend", appSecret), `{"sub":"alice","client_id":"mobile","device":"phone",`+
+		`"scope":"read write","claims":{"roles":["editor"]},"amr":["pwd"]}`)
 	wantStatus(t, rec, http.StatusOK)
 	got := decode[begun](t, rec.Body)
 	if got.Session == "" || got.Type != "Bearer" || got.Refresh == "" {
@@ -91,7 +93,8 @@ func TestLogoutsOfWhoLogsInOften(t *testing.T) {
 			thief = decode[begun](t, rec.Body)
 		}
 		wantStatus(t, r.do("GET", "/v1/check", thief.Access, "", ""), http.StatusOK)
-		wantStatus(t, r.json("/v1/revocations", "Bearer "+testAdmin, `{"scope":"sub","iss":"https://own.example","id":"alice"}`), http.StatusCreated)
+		wantStatus(t, r.json("/v1/revocations", "Bearer "+testAdmin,
+			`{"scope":"sub","iss":"https://own.example","id":"alice"}`), http.StatusCreated)
 		wantStatus(t, r.do("GET", "/v1/check", thief.Access, "", ""), http.StatusUnauthorized)
 	}
 }
@@ -145,7 +148,9 @@ func passwordChanged(t *testing.T, r *rig) {
 	rec := r.json("/v1/sessions", "Bearer "+testAdmin, body)
 	wantStatus(t, rec, http.StatusOK)
 	wantStatus(t, r.do("GET", "/v1/check", decode[begun](t, rec.Body).Access, "", ""), http.StatusOK)
-	if _, err := r.node.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://own.example", ID: "alice"}, IssuedBefore: time.Now()}, rescind.AckDefault); err != nil {
+	if _, err := r.node.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://own.example", ID: "alice"}, IssuedBefore: time.Now(),
+	}, rescind.AckDefault); err != nil {
 		t.Fatal(err)
 	}
 	wantProblem(t, r.json("/v1/sessions", "Bearer "+testAdmin, body), problem.Superseded, "")

@@ -35,7 +35,10 @@ func TestUsedRatio(t *testing.T) {
 	}
 	r.node.status = cluster.Status{Total: 6, Max: 1000, Store: cluster.StoreStats{SharedBytes: 950, SharedLimit: 1000}}
 	full := r.do("GET", "/metrics", "", "", "").Body.String()
-	for _, want := range []string{"rescind_revocations_used_ratio 0.95\n", "rescind_store_stream_bytes 950\n", "rescind_store_stream_limit_bytes 1000\n"} {
+	for _, want := range []string{
+		"rescind_revocations_used_ratio 0.95\n", "rescind_store_stream_bytes 950\n",
+		"rescind_store_stream_limit_bytes 1000\n",
+	} {
 		if !strings.Contains(full, want) {
 			t.Errorf("of a stream that is nearly full the metrics lack %s", want)
 		}
@@ -79,8 +82,10 @@ func TestAnonymousRate(t *testing.T) {
 		ask     func() int
 		bounded bool
 	}{
-		"revoke":  {func() int { return from("203.0.113.1", "POST", "/oauth2/revoke", "", "token="+fresh()) }, true},
-		"public":  {func() int { return from("203.0.113.2", "POST", "/oauth2/revoke", "", "client_id=spa&token="+fresh()) }, true},
+		"revoke": {func() int { return from("203.0.113.1", "POST", "/oauth2/revoke", "", "token="+fresh()) }, true},
+		"public": {func() int {
+			return from("203.0.113.2", "POST", "/oauth2/revoke", "", "client_id=spa&token="+fresh())
+		}, true},
 		"log out": {func() int { return from("203.0.113.3", "DELETE", "/v1/session", "Bearer "+fresh(), "") }, true},
 		"a network": {func() int {
 			n++
@@ -89,13 +94,18 @@ func TestAnonymousRate(t *testing.T) {
 		"by a proxy": {func() int {
 			return from("198.51.100.77", "POST", "/oauth2/revoke", "", "token="+fresh(), "X-Forwarded-For", "203.0.113.4")
 		}, true},
-		"a proxy itself": {func() int { return from("198.51.100.77", "POST", "/oauth2/revoke", "", "token="+fresh()) }, false},
-		"private":        {func() int { return from("10.1.2.3", "POST", "/oauth2/revoke", "", "token="+fresh()) }, false},
-		"loopback":       {func() int { return from("127.0.0.1", "DELETE", "/v1/session", "Bearer "+fresh(), "") }, false},
-		"a client":       {func() int { return from("203.0.113.5", "POST", "/oauth2/revoke", basic, "token="+fresh()) }, false},
-		"a check":        {func() int { return from("203.0.113.6", "GET", "/v1/check", "Bearer "+fresh(), "") }, false},
+		"a proxy itself": {func() int {
+			return from("198.51.100.77", "POST", "/oauth2/revoke", "", "token="+fresh())
+		}, false},
+		"private":  {func() int { return from("10.1.2.3", "POST", "/oauth2/revoke", "", "token="+fresh()) }, false},
+		"loopback": {func() int { return from("127.0.0.1", "DELETE", "/v1/session", "Bearer "+fresh(), "") }, false},
+		"a client": {func() int {
+			return from("203.0.113.5", "POST", "/oauth2/revoke", basic, "token="+fresh())
+		}, false},
+		"a check": {func() int { return from("203.0.113.6", "GET", "/v1/check", "Bearer "+fresh(), "") }, false},
 		"an administrator": {func() int {
-			return from("203.0.113.7", "POST", "/v1/revocations", "Bearer "+testAdmin, `{"scope":"jti","id":"x"}`, "Content-Type", "application/json")
+			return from("203.0.113.7", "POST", "/v1/revocations", "Bearer "+testAdmin,
+				`{"scope":"jti","id":"x"}`, "Content-Type", "application/json")
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -19,7 +19,8 @@ const (
 	metricsTable = "<!-- the table is made by: go test ./httpapi -run TestMetricsAreDocumented -update-metrics -->\n"
 )
 
-var describedAs = regexp.MustCompile(`^Desc\{fqName: "(rescind_\w+)", help: (".*"), constLabels: \{\}, variableLabels: \{(.*)\}\}$`)
+var describedAs = regexp.MustCompile(`^Desc\{fqName: "(rescind_\w+)", help: (".*"), constLabels: \{\}, ` +
+	`variableLabels: \{(.*)\}\}$`)
 
 // TestMetricsAreDocumented holds the table of docs/reference/metrics.md against what the
 // node's registry holds, also what it exports only where it is configured.
@@ -40,7 +41,8 @@ func TestMetricsAreDocumented(t *testing.T) {
 		if _, err := fmt.Sscanf(m[2], "%q", &help); err != nil {
 			t.Fatal(err)
 		}
-		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n", m[1], kindOfMetric(exported, m[1]), strings.ReplaceAll(m[3], ",", ", "), help))
+		rows = append(rows, fmt.Sprintf("| `%s` | %s | %s | %s |\n",
+			m[1], kindOfMetric(exported, m[1]), strings.ReplaceAll(m[3], ",", ", "), help))
 	}
 	slices.Sort(rows)
 	table := "| metric | kind | labels | says |\n|---|---|---|---|\n" + strings.Join(rows, "")

@@ -43,7 +43,9 @@ func TestOnARealNode(t *testing.T) {
 	wantStatus(t, r.post("/v1/tokens/consume", `{"mode":"available","token":"`+oneTime+`"}`), http.StatusConflict)
 	wantStatus(t, r.do("GET", "/v1/check", oneTime, "", ""), http.StatusUnauthorized)
 	wantLines(t, scrape(t, r), `rescind_tokens_consumed_total 1`, `rescind_tokens_consume_refused_total{reason="used"} 1`)
-	wantLines(t, scrape(t, r), `rescind_revocations{scope="sid"} 1`, `rescind_revocations_accepted_total{scope="sid"} 1`, `rescind_revocations_accepted_total{scope="jti"} 2`, `rescind_staleness_bound_seconds 0`)
+	wantLines(t, scrape(t, r), `rescind_revocations{scope="sid"} 1`,
+		`rescind_revocations_accepted_total{scope="sid"} 1`, `rescind_revocations_accepted_total{scope="jti"} 2`,
+		`rescind_staleness_bound_seconds 0`)
 	wantStatus(t, r.do("GET", "/v1/cluster", testAdmin, "", ""), http.StatusOK)
 }
 
@@ -58,7 +60,10 @@ func TestBackchannelLogoutOnceInTheCluster(t *testing.T) {
 		if i > 0 {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
-		n, err := cluster.Start(cluster.Config{Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second, Logger: slog.New(slog.DiscardHandler)})
+		n, err := cluster.Start(cluster.Config{
+			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
+			Logger: slog.New(slog.DiscardHandler),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,12 +24,15 @@ func wantOAuthError(t testing.TB, rec *httptest.ResponseRecorder, status int, co
 }
 
 func TestOAuthRevokeAccessToken(t *testing.T) {
-	for _, hint := range []string{"", "&token_type_hint=access_token", "&token_type_hint=refresh_token", "&token_type_hint=nonsense"} {
+	for _, hint := range []string{
+		"", "&token_type_hint=access_token", "&token_type_hint=refresh_token", "&token_type_hint=nonsense",
+	} {
 		r := newRig(t)
 		raw, sibling := accessToken(t), accessToken(t, "jti", "token-2")
 		rec := r.form("/oauth2/revoke", "", "token="+raw+hint)
 		wantStatus(t, rec, http.StatusOK)
-		if rec.Body.Len() != 0 || rec.Header().Get("Cache-Control") != "no-store" || rec.Header().Get("Pragma") != "no-cache" {
+		if rec.Body.Len() != 0 || rec.Header().Get("Cache-Control") != "no-store" ||
+			rec.Header().Get("Pragma") != "no-cache" {
 			t.Errorf("%s %v", rec.Body, rec.Header())
 		}
 		wantStatus(t, r.do("GET", "/v1/check", raw, "", ""), http.StatusUnauthorized)
@@ -40,7 +43,8 @@ func TestOAuthRevokeAccessToken(t *testing.T) {
 
 func TestOAuthRevokeRefreshTokenEndsTheSession(t *testing.T) {
 	r := newRig(t)
-	wantStatus(t, r.form("/oauth2/revoke", "", "token="+refresh(t, "jti", "refresh-1")+"&token_type_hint=access_token"), http.StatusOK)
+	wantStatus(t, r.form("/oauth2/revoke", "",
+		"token="+refresh(t, "jti", "refresh-1")+"&token_type_hint=access_token"), http.StatusOK)
 	wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 	wantStatus(t, r.do("GET", "/v1/check", accessToken(t, "sid", "session-2"), "", ""), http.StatusOK)
 }
@@ -48,7 +52,10 @@ func TestOAuthRevokeRefreshTokenEndsTheSession(t *testing.T) {
 func TestOAuthRevokeIsSilentAboutTokensItCannotRevoke(t *testing.T) {
 	raw := accessToken(t)
 	r := newRig(t)
-	for _, token := range []string{"x", raw[:len(raw)-6] + "AAAAAA", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()), accessToken(t, "iss", "https://other.example"), strings.Repeat("a.", 9000), raw + "\n"} {
+	for _, token := range []string{
+		"x", raw[:len(raw)-6] + "AAAAAA", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()),
+		accessToken(t, "iss", "https://other.example"), strings.Repeat("a.", 9000), raw + "\n",
+	} {
 		rec := r.form("/oauth2/revoke", "", url.Values{"token": {token}}.Encode())
 		wantStatus(t, rec, http.StatusOK)
 		if rec.Body.Len() != 0 {
@@ -63,7 +70,8 @@ func TestOAuthRevokeIsSilentAboutTokensItCannotRevoke(t *testing.T) {
 // A verifier elsewhere may still accept a token that has just expired here.
 func TestOAuthRevokeTakesATokenWithinTheLeeway(t *testing.T) {
 	r := newRig(t)
-	wantStatus(t, r.form("/oauth2/revoke", "", "token="+accessToken(t, "exp", time.Now().Add(-20*time.Second).Unix())), http.StatusOK)
+	wantStatus(t, r.form("/oauth2/revoke", "", "token="+accessToken(t, "exp", time.Now().Add(-20*time.Second).Unix())),
+		http.StatusOK)
 	if len(r.node.all()) != 1 {
 		t.Error("nothing was revoked")
 	}
@@ -78,7 +86,8 @@ func TestOAuthRevokeDoesNotPromiseForTokensThatAreNotValidYet(t *testing.T) {
 
 func TestOAuthRevokeOfAnotherClientIsRefused(t *testing.T) {
 	r := newRig(t)
-	wantOAuthError(t, r.form("/oauth2/revoke", "", "client_id=thief&token="+accessToken(t)), http.StatusBadRequest, "invalid_grant")
+	wantOAuthError(t, r.form("/oauth2/revoke", "", "client_id=thief&token="+accessToken(t)), http.StatusBadRequest,
+		"invalid_grant")
 	wantStatus(t, r.form("/oauth2/revoke", "", "client_id=app&token="+accessToken(t)), http.StatusOK)
 	if len(r.node.all()) != 1 {
 		t.Error("the wrong number was revoked")
@@ -87,13 +96,17 @@ func TestOAuthRevokeOfAnotherClientIsRefused(t *testing.T) {
 
 func TestOAuthRevokeIgnoresTheURL(t *testing.T) {
 	r := newRig(t)
-	wantOAuthError(t, r.form("/oauth2/revoke?token="+accessToken(t), "", "token_type_hint=access_token"), http.StatusBadRequest, "invalid_request")
+	wantOAuthError(t, r.form("/oauth2/revoke?token="+accessToken(t), "", "token_type_hint=access_token"),
+		http.StatusBadRequest, "invalid_request")
 }
 
 func TestOAuthBadForms(t *testing.T) {
 	r := newRig(t)
 	for _, target := range []string{"/oauth2/revoke", "/oauth2/introspect"} {
-		for _, body := range []string{"", "token=", "token_type_hint=x", "token=a&token=b", "token=a&client_id=x&client_id=y", "token=%zz", "token=%ff", ";", "token=a;b"} {
+		for _, body := range []string{
+			"", "token=", "token_type_hint=x", "token=a&token=b", "token=a&client_id=x&client_id=y", "token=%zz",
+			"token=%ff", ";", "token=a;b",
+		} {
 			wantOAuthError(t, r.form(target, testAdmin, body), http.StatusBadRequest, "invalid_request")
 		}
 		wantProblem(t, r.do("GET", target, testAdmin, "", ""), problem.Method, "")
@@ -116,13 +129,16 @@ func TestOAuthRevokeUnconfirmedStands(t *testing.T) {
 
 func TestIntrospectActive(t *testing.T) {
 	r := newRig(t)
-	c := claims("scope", "read write", "username", "Alice", "nbf", time.Now().Add(-time.Minute).Unix(), "aud", []string{"api", "other"})
+	c := claims("scope", "read write",
+		"username", "Alice", "nbf", time.Now().Add(-time.Minute).Unix(), "aud", []string{"api", "other"})
 	rec := r.form("/oauth2/introspect", testAdmin, "token="+sign(t, "at+jwt", c))
 	wantStatus(t, rec, http.StatusOK)
 	body := rec.Body.String()
 	got := decode[oauth.Introspection](t, rec.Body)
-	if !got.Active || got.Scope != "read write" || got.Username != "Alice" || got.ClientID != "app" || got.TokenType != "Bearer" || got.Sub != "alice" ||
-		got.Iss != testIssuer || got.Jti != "token-1" || got.Sid != "session-1" || got.Exp != c["exp"] || got.Iat != c["iat"] || got.Nbf != c["nbf"] || string(got.Aud) != `["api","other"]` {
+	if !got.Active || got.Scope != "read write" || got.Username != "Alice" || got.ClientID != "app" ||
+		got.TokenType != "Bearer" || got.Sub != "alice" ||
+		got.Iss != testIssuer || got.Jti != "token-1" || got.Sid != "session-1" || got.Exp != c["exp"] ||
+		got.Iat != c["iat"] || got.Nbf != c["nbf"] || string(got.Aud) != `["api","other"]` {
 		t.Error(body)
 	}
 }
@@ -158,17 +174,20 @@ func TestIntrospectDoesNotGuess(t *testing.T) {
 	for _, verdict := range []rescind.Verdict{rescind.Stale, rescind.Unknown} {
 		r := newRig(t)
 		r.node.verdict = verdict
-		wantOAuthError(t, r.form("/oauth2/introspect", testAdmin, "token="+accessToken(t)), http.StatusServiceUnavailable, "temporarily_unavailable")
+		wantOAuthError(t, r.form("/oauth2/introspect", testAdmin, "token="+accessToken(t)),
+			http.StatusServiceUnavailable, "temporarily_unavailable")
 	}
 }
 
 func TestIntrospectIsForTheOperator(t *testing.T) {
 	r := newRig(t)
 	for _, bearer := range []string{"", "wrong", accessToken(t)} {
-		wantOAuthError(t, r.form("/oauth2/introspect", bearer, "token="+accessToken(t)), http.StatusUnauthorized, "invalid_client")
+		wantOAuthError(t, r.form("/oauth2/introspect", bearer, "token="+accessToken(t)), http.StatusUnauthorized,
+			"invalid_client")
 	}
 	off := newRig(t, func(c *Config) { c.AdminToken = nil })
-	wantOAuthError(t, off.form("/oauth2/introspect", testAdmin, "token="+accessToken(t)), http.StatusForbidden, "access_denied")
+	wantOAuthError(t, off.form("/oauth2/introspect", testAdmin, "token="+accessToken(t)), http.StatusForbidden,
+		"access_denied")
 }
 
 // A token that is meant for another audience is accepted elsewhere: 200 must mean
@@ -178,7 +197,8 @@ func TestOAuthRevokeTakesATokenOfAnotherAudience(t *testing.T) {
 	billing := accessToken(t, "aud", "billing")
 	wantStatus(t, r.do("GET", "/v1/check", billing, "", ""), http.StatusUnauthorized)
 	wantStatus(t, r.form("/oauth2/revoke", "", "token="+billing), http.StatusOK)
-	wantStatus(t, r.post("/v1/revocations", `{"token":"`+accessToken(t, "aud", "billing", "jti", "token-2")+`"}`), http.StatusCreated)
+	wantStatus(t, r.post("/v1/revocations", `{"token":"`+accessToken(t, "aud", "billing", "jti", "token-2")+`"}`),
+		http.StatusCreated)
 	for _, jti := range []string{"token-1", "token-2"} { // as the other audience's verifier would see it
 		wantStatus(t, r.do("GET", "/v1/check", accessToken(t, "jti", jti), "", ""), http.StatusUnauthorized)
 	}

@@ -51,7 +51,8 @@ func checkDescribed(t testing.TB, req *http.Request, rec *httptest.ResponseRecor
 	media, _, _ := strings.Cut(rec.Header().Get("Content-Type"), ";")
 	if media == "application/problem+json" {
 		var p problem.Body
-		if json.Unmarshal(rec.Body.Bytes(), &p) == nil && !slices.Contains(described().Components.Schemas.Problem.Properties.Type.Enum, p.Type) {
+		if json.Unmarshal(rec.Body.Bytes(), &p) == nil &&
+			!slices.Contains(described().Components.Schemas.Problem.Properties.Type.Enum, p.Type) {
 			t.Errorf("openapi.json lacks the problem type %s", p.Type)
 		}
 	}
@@ -71,7 +72,8 @@ func checkDescribed(t testing.TB, req *http.Request, rec *httptest.ResponseRecor
 	if _, ok := answer.Content[media]; !ok && rec.Body.Len() > 0 {
 		t.Errorf("openapi.json lacks the media type %s in status %d of %s %s", media, rec.Code, req.Method, path)
 	}
-	if _, ok := answer.Headers["Retry-After"]; !ok && rec.Header().Get("Retry-After") != "" && rec.Code == 503 && path != "/readyz" {
+	if _, ok := answer.Headers["Retry-After"]; !ok && rec.Header().Get("Retry-After") != "" && rec.Code == 503 &&
+		path != "/readyz" {
 		t.Errorf("openapi.json lacks Retry-After in status %d of %s %s", rec.Code, req.Method, path)
 	}
 }
@@ -92,7 +94,8 @@ func TestOpenAPI(t *testing.T) {
 		}
 		routes[rt.path] = rt
 		for _, method := range []string{"get", "post", "put", "patch", "delete", "options"} {
-			if _, there := d.Paths[rt.path][method]; there != takes(r.api.settings.Load().routers[everyone].listed, rt.path, strings.ToUpper(method)) {
+			if _, there := d.Paths[rt.path][method]; there != takes(r.api.settings.Load().routers[everyone].listed,
+				rt.path, strings.ToUpper(method)) {
 				t.Errorf("%s %s: in the document %v, in the routes %v", method, rt.path, there, !there)
 			}
 		}

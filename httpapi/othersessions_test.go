@@ -89,7 +89,8 @@ func TestPasswordChanged(t *testing.T) {
 	kept := decode[others](t, rec.Body).Tokens
 	r.wantLive(false, thief, here)
 	r.wantLive(true, kept, bob)
-	for _, ended := range []string{here.Refresh, thief.Refresh, "non.sen.se", "undefined", ""} { // a 401 would be about the backend
+	for _, ended := range []string{here.Refresh, thief.Refresh, "non.sen.se", "undefined", ""} {
+		// a 401 would be about the backend
 		wantProblem(t, change("a/b", `{"except":"`+ended+`"}`), problem.InvalidField, "except")
 	}
 

@@ -110,17 +110,22 @@ func TestPolledEventsEndSessions(t *testing.T) {
 	r, p := eventRig(t), newPolled(t)
 	raw := func(id string, c jwt.MapClaims) string { c["jti"] = id; return sign(t, "secevent+jwt", c) }
 	good := raw("forged", event(disabled, bySub))
-	p.offer("session", raw("session", event(sessionRevoked, object{"format": "complex", "session": object{"format": "opaque", "id": "session-7"}})))
+	p.offer("session", raw("session",
+		event(sessionRevoked, object{"format": "complex", "session": object{"format": "opaque", "id": "session-7"}})))
 	p.offer("subject", raw("subject", event(disabled, bySub)))
-	p.offer("verification", raw("verification", event(verification, nil, "events", object{verification: object{"state": "s"}})))
+	p.offer("verification",
+		raw("verification", event(verification, nil, "events", object{verification: object{"state": "s"}})))
 	p.offer("unknown", raw("unknown", event("https://example.com/other", bySub)))
 	for id, c := range map[string]struct{ raw, code string }{
-		"forged":  {good[:len(good)-6] + "AAAAAA", "invalid_key"},
-		"aud":     {raw("aud", event(disabled, bySub, "aud", "other")), "invalid_audience"},
-		"iss":     {raw("iss", event(disabled, bySub, "iss", "https://other.example")), "invalid_issuer"},
-		"name":    {raw("another", event(disabled, bySub)), "invalid_request"},
-		"access":  {accessToken(t, "jti", "access", "aud", receiver), "invalid_request"},
-		"foreign": {raw("foreign", event(disabled, object{"format": "iss_sub", "iss": "https://other.example", "sub": "bob"})), "invalid_request"},
+		"forged": {good[:len(good)-6] + "AAAAAA", "invalid_key"},
+		"aud":    {raw("aud", event(disabled, bySub, "aud", "other")), "invalid_audience"},
+		"iss":    {raw("iss", event(disabled, bySub, "iss", "https://other.example")), "invalid_issuer"},
+		"name":   {raw("another", event(disabled, bySub)), "invalid_request"},
+		"access": {accessToken(t, "jti", "access", "aud", receiver), "invalid_request"},
+		"foreign": {
+			raw("foreign", event(disabled, object{"format": "iss_sub", "iss": "https://other.example", "sub": "bob"})),
+			"invalid_request",
+		},
 		"garbage": {"x", "invalid_request"},
 		"long":    {strings.Repeat("x", 60_000), "invalid_request"},
 	} {
@@ -133,7 +138,8 @@ func TestPolledEventsEndSessions(t *testing.T) {
 	}
 	poller := r.poll(p)
 	acked, errs := p.emptied()
-	if slices.Sort(acked); !slices.Equal(acked, []string{"session", "subject", "unknown", "verification"}) || len(errs) != 8 {
+	if slices.Sort(acked); !slices.Equal(acked, []string{"session", "subject", "unknown", "verification"}) ||
+		len(errs) != 8 {
 		t.Errorf("acknowledged %q, refused %v", acked, errs)
 	}
 	poller.Close()
@@ -149,7 +155,8 @@ func TestPolledEventsEndSessions(t *testing.T) {
 			t.Errorf("the log has %q", secret)
 		}
 	}
-	if log := r.log.String(); strings.Count(log, `"endpoint":"poll"`) != 2 || !strings.Contains(log, `"remote":"`+testIssuer) {
+	if log := r.log.String(); strings.Count(log, `"endpoint":"poll"`) != 2 ||
+		!strings.Contains(log, `"remote":"`+testIssuer) {
 		t.Errorf("the audit log says\n%s", log)
 	}
 }
@@ -192,7 +199,9 @@ func TestEventsMayNameOthersWhereConfigured(t *testing.T) {
 		{"format": "complex", "session": session, "tenant": object{"format": "uri", "uri": other}},
 	}
 	r := newRig(t, func(c *Config) {
-		c.Providers = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, EventSubjects: []string{other}}}
+		c.Providers = map[string]provider.Settings{
+			testIssuer: {EventAudience: []string{receiver}, EventSubjects: []string{other}},
+		}
 	})
 	for _, subject := range about {
 		wantStatus(t, r.pushed(event(sessionRevoked, subject)), http.StatusAccepted)
@@ -209,15 +218,21 @@ func TestPollMetrics(t *testing.T) {
 	r := newRig(t, func(c *Config) {
 		c.EventPolls = func() []ssf.PollStats {
 			return []ssf.PollStats{
-				{Issuer: "https://a", Polls: 3, Failed: 2, Taken: 5, Kept: 1, Refused: map[string]uint64{"invalid_key": 4}, Last: time.Now().Add(-time.Hour)},
+				{
+					Issuer: "https://a", Polls: 3, Failed: 2, Taken: 5, Kept: 1,
+					Refused: map[string]uint64{"invalid_key": 4}, Last: time.Now().Add(-time.Hour),
+				},
 				{Issuer: "https://b"},
 			}
 		}
 	})
 	body := scrape(t, r)
-	wantLines(t, body, `rescind_event_polls_total{transmitter="https://a"} 3`, `rescind_event_poll_failures_total{transmitter="https://a"} 2`,
-		`rescind_events_polled_total{result="taken",transmitter="https://a"} 5`, `rescind_events_polled_total{result="kept",transmitter="https://a"} 1`,
-		`rescind_events_polled_total{result="invalid_key",transmitter="https://a"} 4`, `rescind_events_polled_total{result="access_denied",transmitter="https://a"} 0`,
+	wantLines(t, body, `rescind_event_polls_total{transmitter="https://a"} 3`,
+		`rescind_event_poll_failures_total{transmitter="https://a"} 2`,
+		`rescind_events_polled_total{result="taken",transmitter="https://a"} 5`,
+		`rescind_events_polled_total{result="kept",transmitter="https://a"} 1`,
+		`rescind_events_polled_total{result="invalid_key",transmitter="https://a"} 4`,
+		`rescind_events_polled_total{result="access_denied",transmitter="https://a"} 0`,
 		`rescind_event_poll_age_seconds{transmitter="https://b"} +Inf`)
 	if !strings.Contains(body, `rescind_event_poll_age_seconds{transmitter="https://a"} 3600`) {
 		t.Error(body)

@@ -38,26 +38,33 @@ func TestLogoutsOfRealProviders(t *testing.T) {
 			logout: logoutClaimsOf("exp", nil), gone: []func(*testing.T) string{without},
 		},
 		"Keycloak: one device": {
-			seen: another, logout: logoutClaimsOf(), gone: []func(*testing.T) string{withSession}, goOn: []func(*testing.T) string{another},
+			seen: another, logout: logoutClaimsOf(), gone: []func(*testing.T) string{withSession},
+			goOn: []func(*testing.T) string{another},
 		},
 		"Keycloak: log out all sessions names one of them (keycloak#22914)": {
-			ends: provider.EndsSubject, seen: withSession, logout: logoutClaimsOf(), gone: []func(*testing.T) string{withSession, another},
+			ends: provider.EndsSubject, seen: withSession, logout: logoutClaimsOf(),
+			gone: []func(*testing.T) string{withSession, another},
 		},
 		"the same, by both": {
-			ends: provider.EndsBoth, seen: withSession, logout: logoutClaimsOf("sid", "session-2"), gone: []func(*testing.T) string{withSession, another, tokenOf("sub", "bob", "sid", "session-2")},
+			ends: provider.EndsBoth, seen: withSession, logout: logoutClaimsOf("sid", "session-2"),
+			gone: []func(*testing.T) string{withSession, another, tokenOf("sub", "bob", "sid", "session-2")},
 		},
 		"the session alone, as configured": {
-			ends: provider.EndsSession, seen: without, logout: logoutClaimsOf(), gone: []func(*testing.T) string{withSession}, goOn: []func(*testing.T) string{another},
+			ends: provider.EndsSession, seen: without, logout: logoutClaimsOf(),
+			gone: []func(*testing.T) string{withSession}, goOn: []func(*testing.T) string{another},
 		},
 		"subject is configured, and only a session named": {
-			ends: provider.EndsSubject, seen: withSession, logout: logoutClaimsOf("sub", nil), gone: []func(*testing.T) string{withSession}, goOn: []func(*testing.T) string{another},
+			ends: provider.EndsSubject, seen: withSession, logout: logoutClaimsOf("sub", nil),
+			gone: []func(*testing.T) string{withSession}, goOn: []func(*testing.T) string{another},
 		},
 		"a clock that is 25 s ahead": {
-			seen: withSession, logout: logoutClaimsOf("iat", now.Add(25*time.Second).Unix(), "exp", nil), gone: []func(*testing.T) string{withSession},
+			seen: withSession, logout: logoutClaimsOf("iat", now.Add(25*time.Second).Unix(), "exp", nil),
+			gone: []func(*testing.T) string{withSession},
 		},
 		"a clock that is 15 s ahead, also in access tokens": {
-			seen: tokenOf("sid", nil, "iat", now.Add(15*time.Second).Unix()), logout: logoutClaimsOf("sid", nil, "iat", now.Add(16*time.Second).Unix()),
-			gone: []func(*testing.T) string{tokenOf("sid", nil, "iat", now.Add(15*time.Second).Unix())},
+			seen:   tokenOf("sid", nil, "iat", now.Add(15*time.Second).Unix()),
+			logout: logoutClaimsOf("sid", nil, "iat", now.Add(16*time.Second).Unix()),
+			gone:   []func(*testing.T) string{tokenOf("sid", nil, "iat", now.Add(15*time.Second).Unix())},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -65,7 +72,9 @@ func TestLogoutsOfRealProviders(t *testing.T) {
 				t.Fatal("not a logout token")
 			}
 			r := newRig(t, func(cfg *Config) {
-				cfg.Providers = map[string]provider.Settings{testIssuer: {LogoutAudience: []string{relyingParty}, LogoutEnds: c.ends}}
+				cfg.Providers = map[string]provider.Settings{
+					testIssuer: {LogoutAudience: []string{relyingParty}, LogoutEnds: c.ends},
+				}
 			})
 			if c.seen != nil {
 				r.do("GET", "/v1/check", c.seen(t), "", "")
@@ -102,18 +111,22 @@ func TestMessagesThatComeToNothingAreReported(t *testing.T) {
 		send            func(*rig)
 		finding, result string
 	}{
-		"meant for another client":      {refused, "issuer-messages-refused", "refused"},
-		"forged":                        {forged, "issuer-messages-unsigned", "refused"},
-		"names what no token has":       {empty, "issuer-messages-empty", "empty"},
-		"an event for another receiver": {func(r *rig) { r.pushed(event(disabled, bySub, "aud", "other")) }, "issuer-messages-refused", "refused"},
+		"meant for another client": {refused, "issuer-messages-refused", "refused"},
+		"forged":                   {forged, "issuer-messages-unsigned", "refused"},
+		"names what no token has":  {empty, "issuer-messages-empty", "empty"},
+		"an event for another receiver": {func(r *rig) { r.pushed(event(disabled, bySub, "aud", "other")) },
+			"issuer-messages-refused", "refused"},
 		"a stream that was disabled": {func(r *rig) {
 			const updated = "https://schemas.openid.net/secevent/ssf/event-type/stream-updated"
-			wantStatus(t, r.pushed(event(updated, bySub, "events", object{updated: object{"status": "disabled"}})), http.StatusAccepted)
+			wantStatus(t, r.pushed(event(updated, bySub, "events", object{updated: object{"status": "disabled"}})),
+				http.StatusAccepted)
 		}, "issuer-events-stopped", "ignored"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(c *Config) {
-				c.Providers = map[string]provider.Settings{testIssuer: {LogoutAudience: []string{relyingParty}, EventAudience: []string{receiver}}}
+				c.Providers = map[string]provider.Settings{
+					testIssuer: {LogoutAudience: []string{relyingParty}, EventAudience: []string{receiver}},
+				}
 			})
 			for range 20 {
 				c.send(r)
@@ -121,7 +134,8 @@ func TestMessagesThatComeToNothingAreReported(t *testing.T) {
 			if n := strings.Count(r.log.String(), "identity provider"); n == 0 || n > 5 {
 				t.Errorf("%d lines in the log:\n%s", n, r.log)
 			}
-			if page := r.do("GET", "/metrics", "", "", "").Body.String(); !strings.Contains(page, fmt.Sprintf("result=%q} 20", c.result)) {
+			if page := r.do("GET", "/metrics", "", "", "").Body.String(); !strings.Contains(page,
+				fmt.Sprintf("result=%q} 20", c.result)) {
 				t.Error("not counted")
 			}
 			if got := r.findings(); !strings.Contains(got, c.finding) {
@@ -180,7 +194,9 @@ func TestSubjectsOfRealTransmitters(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t, func(c *Config) {
-				c.Providers = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, EventSubjects: []string{testIssuer}}}
+				c.Providers = map[string]provider.Settings{
+					testIssuer: {EventAudience: []string{receiver}, EventSubjects: []string{testIssuer}},
+				}
 			})
 			wantStatus(t, r.pushed(c), http.StatusAccepted)
 			wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)

@@ -36,7 +36,9 @@ func (a *API) issuers() (all []diagnosis.Issuer) {
 
 func messagesOf(e provider.Entry) (m diagnosis.Messages) {
 	if time.Since(e.LatestAt) < inVainFor {
-		m = diagnosis.Messages{InVain: e.InVain, Reason: e.Latest.Reason, Empty: e.Latest.Result == provider.Empty, Proven: e.Latest.Proven}
+		m = diagnosis.Messages{
+			InVain: e.InVain, Reason: e.Latest.Reason, Empty: e.Latest.Result == provider.Empty, Proven: e.Latest.Proven,
+		}
 	}
 	if e.Stream != provider.StreamEnabled {
 		m.Stopped = series.Label(e.Stream)

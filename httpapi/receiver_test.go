@@ -66,7 +66,11 @@ func TestSecurityEventsEndSessions(t *testing.T) {
 	at := time.Now().Add(-10 * time.Second)
 	before, after := accessToken(t, "sid", "x", "iat", at.Unix()-1), accessToken(t, "sid", "x", "iat", at.Unix()+1)
 	draft := event(sessionRevoked, nil)
-	draft["events"] = object{sessionRevoked: object{"subject": object{"subject_type": "iss-sub", "iss": testIssuer, "sub": "alice"}, "event_timestamp": at.Unix()}}
+	draft["events"] = object{
+		sessionRevoked: object{
+			"subject": object{"subject_type": "iss-sub", "iss": testIssuer, "sub": "alice"}, "event_timestamp": at.Unix(),
+		},
+	}
 	for name, claims := range map[string]jwt.MapClaims{
 		"session-revoked of a subject": event(sessionRevoked, bySub, "iat", at.Unix()),
 		"credential-change":            event(credential, bySub, "iat", at.Unix()),
@@ -122,8 +126,11 @@ func TestOneBadEventOfSeveral(t *testing.T) {
 		wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 
 		r = eventRig(t)
-		endless := object{"format": "complex", "user": bySub, "session": object{"format": "opaque", "id": strings.Repeat("x", 5000)}}
-		rec = r.pushed(event("", nil, "sub_id", nil, "events", object{sessionRevoked: object{"subject": endless}, disabled: object{"subject": bySub}}))
+		endless := object{
+			"format": "complex", "user": bySub, "session": object{"format": "opaque", "id": strings.Repeat("x", 5000)},
+		}
+		rec = r.pushed(event("", nil, "sub_id", nil,
+			"events", object{sessionRevoked: object{"subject": endless}, disabled: object{"subject": bySub}}))
 		wantStatus(t, rec, http.StatusBadRequest)
 		wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 	}
@@ -158,7 +165,8 @@ func TestEventsOfARevokedSigner(t *testing.T) {
 
 func TestSecurityEventsThatEndNothing(t *testing.T) {
 	r := eventRig(t)
-	wantStatus(t, r.pushed(event(verification, nil, "events", object{verification: object{"state": "s"}})), http.StatusAccepted)
+	wantStatus(t, r.pushed(event(verification, nil, "events", object{verification: object{"state": "s"}})),
+		http.StatusAccepted)
 	wantStatus(t, r.pushed(event("https://example.com/other", bySub)), http.StatusAccepted)
 	if len(r.node.all()) != 0 {
 		t.Error("something was revoked")
@@ -170,25 +178,27 @@ func TestSecurityEventsAreValidated(t *testing.T) {
 	one := func(pairs ...any) string { return sign(t, "secevent+jwt", event(disabled, bySub, pairs...)) }
 	about := func(subject any) string { return sign(t, "secevent+jwt", event(disabled, subject)) }
 	for name, c := range map[string]struct{ raw, err string }{
-		"bad signature":            {good[:len(good)-6] + "AAAAAA", "invalid_key"},
-		"wrong iss":                {one("iss", "https://other.example"), "invalid_issuer"},
-		"wrong aud":                {one("aud", "other"), "invalid_audience"},
-		"no aud":                   {one("aud", nil), "invalid_audience"},
-		"no iat":                   {one("iat", nil), "invalid_request"},
-		"no jti":                   {one("jti", nil), "invalid_request"},
-		"with exp":                 {one("exp", time.Now().Add(time.Hour).Unix()), "invalid_request"},
-		"from the future":          {one("iat", time.Now().Add(time.Hour).Unix()), "invalid_request"},
-		"no events":                {one("events", nil), "invalid_request"},
-		"events is a list":         {one("events", []string{disabled}), "invalid_request"},
-		"no subject":               {one("sub_id", nil), "invalid_request"},
-		"another issuer's subject": {about(object{"format": "iss_sub", "iss": "https://other.example", "sub": "alice"}), "invalid_request"},
-		"an empty subject":         {about(object{"format": "iss_sub", "iss": testIssuer}), "invalid_request"},
-		"an unknown format":        {about(object{"format": "phone_number", "phone_number": "+1"}), "invalid_request"},
-		"an access token":          {accessToken(t, "aud", receiver), "invalid_request"},
-		"typ of access tokens":     {sign(t, "at+jwt", event(disabled, bySub)), "invalid_request"},
-		"typ JWT":                  {sign(t, "JWT", event(disabled, bySub)), "invalid_request"},
-		"a logout token":           {sign(t, "logout+jwt", logoutClaimsOf("aud", receiver)), "invalid_request"},
-		"nothing like a token":     {"x", "invalid_request"},
+		"bad signature":    {good[:len(good)-6] + "AAAAAA", "invalid_key"},
+		"wrong iss":        {one("iss", "https://other.example"), "invalid_issuer"},
+		"wrong aud":        {one("aud", "other"), "invalid_audience"},
+		"no aud":           {one("aud", nil), "invalid_audience"},
+		"no iat":           {one("iat", nil), "invalid_request"},
+		"no jti":           {one("jti", nil), "invalid_request"},
+		"with exp":         {one("exp", time.Now().Add(time.Hour).Unix()), "invalid_request"},
+		"from the future":  {one("iat", time.Now().Add(time.Hour).Unix()), "invalid_request"},
+		"no events":        {one("events", nil), "invalid_request"},
+		"events is a list": {one("events", []string{disabled}), "invalid_request"},
+		"no subject":       {one("sub_id", nil), "invalid_request"},
+		"another issuer's subject": {about(object{
+			"format": "iss_sub", "iss": "https://other.example", "sub": "alice",
+		}), "invalid_request"},
+		"an empty subject":     {about(object{"format": "iss_sub", "iss": testIssuer}), "invalid_request"},
+		"an unknown format":    {about(object{"format": "phone_number", "phone_number": "+1"}), "invalid_request"},
+		"an access token":      {accessToken(t, "aud", receiver), "invalid_request"},
+		"typ of access tokens": {sign(t, "at+jwt", event(disabled, bySub)), "invalid_request"},
+		"typ JWT":              {sign(t, "JWT", event(disabled, bySub)), "invalid_request"},
+		"a logout token":       {sign(t, "logout+jwt", logoutClaimsOf("aud", receiver)), "invalid_request"},
+		"nothing like a token": {"x", "invalid_request"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := eventRig(t)
@@ -218,7 +228,8 @@ func TestSecurityEventsOfAFastClock(t *testing.T) {
 		if len(calls) != 1 {
 			t.Fatalf("%v ahead: revoked %+v", ahead, calls)
 		}
-		if at := calls[0].rev.IssuedBefore; at.Before(before.Truncate(time.Millisecond)) || at.After(time.Now().Add(time.Second)) {
+		if at := calls[0].rev.IssuedBefore; at.Before(before.Truncate(time.Millisecond)) ||
+			at.After(time.Now().Add(time.Second)) {
 			t.Errorf("%v ahead: revokes up to %v; it is %v", ahead, at, before)
 		}
 	}
@@ -238,5 +249,7 @@ func TestSecurityEventsThatCannotBeKept(t *testing.T) {
 // An event token opens nothing.
 func TestSecurityEventsAreNoAccessTokens(t *testing.T) {
 	r := eventRig(t)
-	wantStatus(t, r.do("GET", "/v1/check", sign(t, "secevent+jwt", event(disabled, bySub, "aud", "api", "exp", time.Now().Add(time.Hour).Unix())), "", ""), http.StatusUnauthorized)
+	wantStatus(t, r.do("GET",
+		"/v1/check", sign(t, "secevent+jwt", event(disabled, bySub,
+			"aud", "api", "exp", time.Now().Add(time.Hour).Unix())), "", ""), http.StatusUnauthorized)
 }

@@ -41,7 +41,8 @@ func TestCheckRequires(t *testing.T) {
 		if rec.Code != want {
 			t.Errorf("%s answers %d, want %d: %s", target, rec.Code, want, rec.Body)
 		}
-		if want == http.StatusForbidden && !strings.Contains(rec.Header().Get("WWW-Authenticate"), `error="insufficient_scope"`) {
+		if want == http.StatusForbidden &&
+			!strings.Contains(rec.Header().Get("WWW-Authenticate"), `error="insufficient_scope"`) {
 			t.Errorf("%s: %v", target, rec.Header())
 		}
 		if want != http.StatusOK && rec.Header().Get("X-Auth-Subject") != "" {
@@ -58,7 +59,8 @@ func TestCheckJudgesTheTokenFirst(t *testing.T) {
 
 func TestCheckRequiresClaims(t *testing.T) {
 	r := newRig(t)
-	raw := accessToken(t, "groups", []string{"staff", "a:b"}, "realm_access", map[string]any{"roles": []string{"admin"}}, "https://a.example/tier", "gold", "level", 3)
+	raw := accessToken(t, "groups", []string{"staff", "a:b"},
+		"realm_access", map[string]any{"roles": []string{"admin"}}, "https://a.example/tier", "gold", "level", 3)
 	for target, want := range map[string]int{
 		"/v1/check?require_claim=groups:staff":                               200,
 		"/v1/check?require_claim=groups:staff&require_claim=level:3":         200,
@@ -115,7 +117,9 @@ func TestCheckOptional(t *testing.T) {
 		if rec.Code != 200 || c.raw != "" {
 			continue
 		}
-		for _, name := range []string{"X-Auth-Issuer", "X-Auth-Subject", "X-Auth-Session", "X-Auth-Token-Id", "X-Auth-Scope"} {
+		for _, name := range []string{
+			"X-Auth-Issuer", "X-Auth-Subject", "X-Auth-Session", "X-Auth-Token-Id", "X-Auth-Scope",
+		} {
 			if got := rec.Header().Values(name); len(got) != 1 || got[0] != "" {
 				t.Errorf("%s: %s is %q, want one empty value", c.what, name, got)
 			}
@@ -137,9 +141,17 @@ func TestCheckTakesTokensFromCookieAndQuery(t *testing.T) {
 		{"another cookie", map[string]string{"Cookie": "sessions=" + raw}, 401},
 		{"a bad bearer beside it", map[string]string{"Authorization": "Bearer x", "Cookie": "session=" + raw}, 401},
 		{"from its own site", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "same-origin"}, 200},
-		{"from another site", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "websocket"}, 401},
-		{"by a link", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "X-Forwarded-Method": "GET"}, 200},
-		{"by a form", map[string]string{"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate", "X-Forwarded-Method": "POST"}, 401},
+		{"from another site", map[string]string{
+			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "websocket",
+		}, 401},
+		{"by a link", map[string]string{
+			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
+			"X-Forwarded-Method": "GET",
+		}, 200},
+		{"by a form", map[string]string{
+			"Cookie": "session=" + raw, "Sec-Fetch-Site": "cross-site", "Sec-Fetch-Mode": "navigate",
+			"X-Forwarded-Method": "POST",
+		}, 401},
 		{"query", map[string]string{"X-Forwarded-Uri": "/ws?x=1&access_token=" + raw}, 200},
 		{"two in the query", map[string]string{"X-Forwarded-Uri": "/ws?access_token=x&access_token=" + raw}, 401},
 	} {
@@ -172,7 +184,9 @@ func TestCheckForwardsClaims(t *testing.T) {
 		"",
 		"",
 	)
-	for name, want := range map[string]string{"X-Auth-Groups": "a%2Cb,c", "X-Org": "Zo%C3%AB%20&%20Co", "X-Auth-Team": "", "X-Auth-Scope": "read write"} {
+	for name, want := range map[string]string{
+		"X-Auth-Groups": "a%2Cb,c", "X-Org": "Zo%C3%AB%20&%20Co", "X-Auth-Team": "", "X-Auth-Scope": "read write",
+	} {
 		if got := rec.Header().Values(name); len(got) != 1 || got[0] != want {
 			t.Errorf("%s is %q, want %q", name, got, want)
 		}

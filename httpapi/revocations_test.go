@@ -22,17 +22,45 @@ func TestRevocationByName(t *testing.T) {
 		body string
 		want rescind.Revocation
 	}{
-		"defaults":         {`{"scope":"jti","id":"x"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "x"}}},
-		"all members":      {`{"scope":"sub","iss":"other","id":"x","issued_before":` + unix(past) + `,"expires_at":"` + soon.UTC().Format(time.RFC3339) + `","reason":"left"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "other", ID: "x"}, IssuedBefore: past, ExpiresAt: soon}},
-		"fraction":         {`{"scope":"sub","id":"x","issued_before":` + unix(past) + `.25}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "x"}, IssuedBefore: past.Add(250 * time.Millisecond)}},
-		"long fraction":    {`{"scope":"sub","id":"x","issued_before":` + unix(past) + `.1234567891}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "x"}, IssuedBefore: past.Add(123456789)}},
-		"offset":           {`{"scope":"kid","id":"x","expires_at":"` + soon.In(time.FixedZone("", 7200)).Format(time.RFC3339) + `"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeKID, Issuer: testIssuer, ID: "x"}, ExpiresAt: soon}},
-		"client":           {`{"scope":"client_id","id":"x"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "x"}}},
-		"issuer, no id":    {`{"scope":"iss"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer}}},
-		"issuer as id":     {`{"scope":"iss","id":"other"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: "other", ID: "other"}}},
-		"longest id":       {`{"scope":"sid","id":"` + strings.Repeat("x", 1024) + `"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: strings.Repeat("x", 1024)}}},
-		"not normalised":   {`{"scope":"sid","id":"e\u0301"}`, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "e\u0301"}}},
-		"blanks around it": {" \n{\"scope\":\"jti\",\"id\":\"x\"}\r\n", rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "x"}}},
+		"defaults": {`{"scope":"jti","id":"x"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "x"},
+		}},
+		"all members": {
+			`{"scope":"sub","iss":"other","id":"x","issued_before":` + unix(past) + `,"expires_at":"` +
+				soon.UTC().Format(time.RFC3339) + `","reason":"left"}`,
+			rescind.Revocation{
+				Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: "other", ID: "x"}, IssuedBefore: past, ExpiresAt: soon,
+			},
+		},
+		"fraction": {`{"scope":"sub","id":"x","issued_before":` + unix(past) + `.25}`, rescind.Revocation{
+			Key:          rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "x"},
+			IssuedBefore: past.Add(250 * time.Millisecond),
+		}},
+		"long fraction": {`{"scope":"sub","id":"x","issued_before":` + unix(past) + `.1234567891}`,
+			rescind.Revocation{
+				Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "x"}, IssuedBefore: past.Add(123456789),
+			}},
+		"offset": {
+			`{"scope":"kid","id":"x","expires_at":"` + soon.In(time.FixedZone("", 7200)).Format(time.RFC3339) + `"}`,
+			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeKID, Issuer: testIssuer, ID: "x"}, ExpiresAt: soon},
+		},
+		"client": {`{"scope":"client_id","id":"x"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeClientID, Issuer: testIssuer, ID: "x"},
+		}},
+		"issuer, no id": {`{"scope":"iss"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: testIssuer},
+		}},
+		"issuer as id": {`{"scope":"iss","id":"other"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: "other", ID: "other"},
+		}},
+		"longest id": {`{"scope":"sid","id":"` + strings.Repeat("x", 1024) + `"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: strings.Repeat("x", 1024)},
+		}},
+		"not normalised": {`{"scope":"sid","id":"e\u0301"}`, rescind.Revocation{
+			Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: testIssuer, ID: "e\u0301"},
+		}},
+		"blanks around it": {" \n{\"scope\":\"jti\",\"id\":\"x\"}\r\n",
+			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: testIssuer, ID: "x"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newRig(t)
@@ -52,7 +80,10 @@ func TestRevocationTakesEffectAndIsAudited(t *testing.T) {
 	got := decode[revoke.Receipt](t, rec.Body)
 	wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 	log := r.log.String()
-	for _, want := range []string{`"msg":"revoked"`, `"scope":"sub"`, got.Digest, "stolen phone", `"remote":"192.0.2.1"`, `"acknowledged":2`, `"endpoint":"/v1/revocations"`} {
+	for _, want := range []string{
+		`"msg":"revoked"`, `"scope":"sub"`, got.Digest, "stolen phone",
+		`"remote":"192.0.2.1"`, `"acknowledged":2`, `"endpoint":"/v1/revocations"`,
+	} {
 		if !strings.Contains(log, want) {
 			t.Errorf("the audit line lacks %s: %s", want, log)
 		}
@@ -155,26 +186,35 @@ func TestRevocationNeedsAnIssuerWhereThereIsNoOnlyOne(t *testing.T) {
 func TestRevocationRefusesAbsurdTimes(t *testing.T) {
 	for _, field := range []string{"issued_before", "expires_at"} {
 		for _, value := range []string{
-			`0`, `-1`, `-0`, `0.5`, `1e18`, `1e9`, `1.7e9`, `1700000000.5e1`, `253402300800`, `99999999999999999999`, `9223372036854775807`, `1e999999999`,
-			`"NaN"`, `"Infinity"`, `"1700000000"`, `""`, `"tomorrow"`, `"0001-01-01T00:00:00Z"`, `"1969-12-31T23:59:59Z"`, `"2026-13-01T00:00:00Z"`, `"2026-01-01"`,
-			`"2026-01-01T00:00:00"`, `"2026-01-01T00:00:00,5Z"`, `"2026-01-01T1:00:00Z"`, `"9999-12-31T23:59:59-23:59"`, `"2026-01-01T00:00:00+24:00"`, `null`, `true`, `[]`, `{}`, `{"a":{}}`,
-			`"` + time.Now().Add(40*24*time.Hour).UTC().Format(time.RFC3339) + `"`, strconv.FormatInt(time.Now().Add(40*24*time.Hour).Unix(), 10),
+			`0`, `-1`, `-0`, `0.5`, `1e18`, `1e9`, `1.7e9`, `1700000000.5e1`, `253402300800`, `99999999999999999999`,
+			`9223372036854775807`, `1e999999999`,
+			`"NaN"`, `"Infinity"`, `"1700000000"`, `""`, `"tomorrow"`, `"0001-01-01T00:00:00Z"`,
+			`"1969-12-31T23:59:59Z"`, `"2026-13-01T00:00:00Z"`, `"2026-01-01"`,
+			`"2026-01-01T00:00:00"`, `"2026-01-01T00:00:00,5Z"`, `"2026-01-01T1:00:00Z"`,
+			`"9999-12-31T23:59:59-23:59"`, `"2026-01-01T00:00:00+24:00"`, `null`, `true`, `[]`, `{}`, `{"a":{}}`,
+			`"` + time.Now().Add(40*24*time.Hour).UTC().Format(time.RFC3339) + `"`,
+			strconv.FormatInt(time.Now().Add(40*24*time.Hour).Unix(), 10),
 		} {
 			r := newRig(t)
-			wantProblem(t, r.post("/v1/revocations", `{"scope":"sub","id":"x","`+field+`":`+value+`}`), problem.InvalidField, field)
+			wantProblem(t, r.post("/v1/revocations", `{"scope":"sub","id":"x","`+field+`":`+value+`}`),
+				problem.InvalidField, field)
 		}
 	}
 	r := newRig(t)
-	wantProblem(t, r.post("/v1/revocations", `{"scope":"jti","id":"x","expires_at":1700000000}`), problem.InvalidField, "expires_at")
+	wantProblem(t, r.post("/v1/revocations", `{"scope":"jti","id":"x","expires_at":1700000000}`),
+		problem.InvalidField, "expires_at")
 	r = newRig(t, func(c *Config) { c.MaxLifetime = time.Hour })
 	inTwoHours := strconv.FormatInt(time.Now().Add(2*time.Hour).Unix(), 10)
-	wantProblem(t, r.post("/v1/revocations", `{"scope":"jti","id":"x","expires_at":`+inTwoHours+`}`), problem.InvalidField, "expires_at")
+	wantProblem(t, r.post("/v1/revocations", `{"scope":"jti","id":"x","expires_at":`+inTwoHours+`}`),
+		problem.InvalidField, "expires_at")
 }
 
 func TestRevocationRefusesMalformedBodies(t *testing.T) {
 	for _, body := range []string{
-		``, ` `, `null`, `[]`, `"x"`, `1`, `{`, `{"scope"`, `{"scope":"jti"`, `{"scope":"jti","id":"x"}{}`, `{"scope":"jti","id":"x"} x`, `{"scope":"jti","id":"x"},`,
-		"{\"scope\":\"jti\",\"id\":\"\xff\"}", `{"scope":"jti","id":"\ud800"}`, "\xef\xbb\xbf{}", `{'scope':'jti'}`, `{"scope":"jti","id":"x",}`, "{\"scope\":\"jti\",\"id\":\"a\nb\"}", `{"id":01}`,
+		``, ` `, `null`, `[]`, `"x"`, `1`, `{`, `{"scope"`, `{"scope":"jti"`, `{"scope":"jti","id":"x"}{}`,
+		`{"scope":"jti","id":"x"} x`, `{"scope":"jti","id":"x"},`,
+		"{\"scope\":\"jti\",\"id\":\"\xff\"}", `{"scope":"jti","id":"\ud800"}`, "\xef\xbb\xbf{}", `{'scope':'jti'}`,
+		`{"scope":"jti","id":"x",}`, "{\"scope\":\"jti\",\"id\":\"a\nb\"}", `{"id":01}`,
 	} {
 		r := newRig(t)
 		rec := r.post("/v1/revocations", body)

@@ -114,7 +114,9 @@ func (f *router) table() []route {
 			"what this transmits of security events (Shared Signals)", a.answered(a.receivers.GetConfiguration)},
 		{http.MethodGet, "/healthz", "", "liveness", a.healthz},
 		{http.MethodGet, "/readyz", "", "readiness, with reasons", a.readyz},
-		{http.MethodGet, metricsPath, "", "Prometheus", func(w http.ResponseWriter, r *http.Request) { a.metrics.ServeHTTP(w, r) }},
+		{http.MethodGet, metricsPath, "", "Prometheus", func(w http.ResponseWriter, r *http.Request) {
+			a.metrics.ServeHTTP(w, r)
+		}},
 		{http.MethodGet, "/openapi.json", "", "what programs read of this (OpenAPI 3.1)", a.openapi},
 		{anyMethod, dashboardPath, "admin", "the dashboard's pages; it begins at / in a browser", a.dashboard.ServeHTTP},
 		{http.MethodGet, "/", "", "this page", f.front},

@@ -14,7 +14,9 @@ import (
 
 func TestUnknownPaths(t *testing.T) {
 	r := newRig(t)
-	for _, path := range []string{"/nothing", "/v1", "/v1/", "/v1/session/", "/v1//session", "/V1/check", "/healthz/", "/metrics/x"} {
+	for _, path := range []string{
+		"/nothing", "/v1", "/v1/", "/v1/session/", "/v1//session", "/V1/check", "/healthz/", "/metrics/x",
+	} {
 		wantProblem(t, r.do("GET", path, testAdmin, "", ""), problem.NotFound, "")
 	}
 }
@@ -53,7 +55,9 @@ func TestReadiness(t *testing.T) {
 	if got := rec.Body.String(); got != `{"ready":true,"reasons":[],"staleness_ms":0}` {
 		t.Error(got)
 	}
-	r.node.status.Ready, r.node.status.Reasons, r.node.status.Staleness = false, []cluster.Reason{{Text: "loading"}}, cluster.Staleness{}
+	r.node.status.Ready = false
+	r.node.status.Reasons = []cluster.Reason{{Text: "loading"}}
+	r.node.status.Staleness = cluster.Staleness{}
 	rec = r.do("GET", "/readyz", "", "", "")
 	wantStatus(t, rec, http.StatusServiceUnavailable)
 	if got := rec.Body.String(); got != `{"ready":false,"reasons":["loading"],"staleness_ms":null}` {
@@ -83,7 +87,9 @@ func TestIndexTellsWhatIsOff(t *testing.T) {
 	r.node.status.Ready, r.node.status.Reasons = false, []cluster.Reason{{Text: "<b>loading</b>"}}
 	rec := r.do("GET", "/", "", "", "")
 	body := rec.Body.String()
-	for _, want := range []string{"v0.0.0-test", "not ready: <b>loading</b>", "/v1/check", "off: no admin token", "off: no keys to show"} {
+	for _, want := range []string{
+		"v0.0.0-test", "not ready: <b>loading</b>", "/v1/check", "off: no admin token", "off: no keys to show",
+	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the index lacks %q:\n%s", want, body)
 		}
@@ -103,7 +109,8 @@ func TestJWKS(t *testing.T) {
 	})
 	rec := r.do("GET", "/.well-known/jwks.json", "", "", "")
 	wantStatus(t, rec, http.StatusOK)
-	if rec.Body.String() != `{"keys":[]}` || rec.Header().Get("Cache-Control") != "public, max-age=60" || rec.Header().Get("Content-Type") != "application/jwk-set+json" {
+	if rec.Body.String() != `{"keys":[]}` || rec.Header().Get("Cache-Control") != "public, max-age=60" ||
+		rec.Header().Get("Content-Type") != "application/jwk-set+json" {
 		t.Errorf("%s %v", rec.Body, rec.Header())
 	}
 }
@@ -122,7 +129,8 @@ func TestPanicsTellNothing(t *testing.T) {
 			c.JWKS = func() ([]byte, error) { panic(value) }
 		})
 		wantProblem(t, r.do("GET", "/.well-known/jwks.json", "", "", ""), problem.Unexpected, "")
-		if log := r.log.String(); strings.Contains(log, "canary") || !strings.Contains(log, inLog) || !strings.Contains(log, "TestPanicsTellNothing") {
+		if log := r.log.String(); strings.Contains(log, "canary") || !strings.Contains(log, inLog) ||
+			!strings.Contains(log, "TestPanicsTellNothing") {
 			t.Error(log)
 		}
 	}

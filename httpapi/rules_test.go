@@ -83,7 +83,8 @@ func TestReconfigure(t *testing.T) {
 	wantStatus(t, r.send(ask), http.StatusNoContent)
 
 	change(func(c *Config) { c.TrustedProxies = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")} })
-	req := newReq(t, "POST", "/oauth2/revoke", "token="+accessToken(t, "jti", "other", "sub", "bob", "sid", nil, "client_id", nil), "application/x-www-form-urlencoded")
+	req := newReq(t, "POST", "/oauth2/revoke", "token="+
+		accessToken(t, "jti", "other", "sub", "bob", "sid", nil, "client_id", nil), "application/x-www-form-urlencoded")
 	req.Header.Set("X-Forwarded-For", "203.0.113.9")
 	wantStatus(t, r.send(req), http.StatusOK)
 	if !strings.Contains(r.log.String(), "203.0.113.9") {
@@ -193,7 +194,8 @@ func TestOperatorsAtTheirOwnListenerOnly(t *testing.T) {
 		{testAdmin, "GET", "/readyz", "", "", 200, 200},
 		{scoped, "GET", "/v1/check", "", "", 200, 404},
 		{testAdmin, "POST", "/oauth2/introspect", form, "token=" + accessToken(t), 401, 200},
-		{testAdmin, "POST", consumePath, object, `{"token":"` + accessToken(t, "jti", "1") + `","mode":"available"}`, 401, 200},
+		{testAdmin, "POST", consumePath, object,
+			`{"token":"` + accessToken(t, "jti", "1") + `","mode":"available"}`, 401, 200},
 		{scoped, "POST", consumePath, object, `{"token":"` + accessToken(t, "jti", "2") + `","mode":"available"}`, 403, 200},
 	} {
 		if got := public.do(c.method, c.target, c.raw, c.contentType, c.body).Code; got != c.public {
@@ -204,12 +206,15 @@ func TestOperatorsAtTheirOwnListenerOnly(t *testing.T) {
 		}
 	}
 	// Clients and bearers are still served.
-	wantStatus(t, public.formAs("/oauth2/introspect", basic("https://rs.example/a b", guestSecret), "token", accessToken(t)), http.StatusOK)
-	wantStatus(t, public.do("POST", consumePath, accessToken(t, "jti", "own"), object, `{"mode":"available"}`), http.StatusOK)
+	wantStatus(t, public.formAs("/oauth2/introspect", basic("https://rs.example/a b", guestSecret),
+		"token", accessToken(t)), http.StatusOK)
+	wantStatus(t, public.do("POST", consumePath, accessToken(t, "jti", "own"), object, `{"mode":"available"}`),
+		http.StatusOK)
 	// Each index lists what is there.
 	for own, r := range map[string]*rig{"/v1/check": public, "/v1/revocations": admin} {
 		other := map[string]string{"/v1/check": "/v1/revocations", "/v1/revocations": "/v1/check"}[own]
-		if page := r.do("GET", "/", "", "", "").Body.String(); !strings.Contains(page, own+" ") || strings.Contains(page, other+" ") {
+		if page := r.do("GET", "/", "", "", "").Body.String(); !strings.Contains(page, own+" ") ||
+			strings.Contains(page, other+" ") {
 			t.Errorf("the index beside %s is\n%s", own, page)
 		}
 	}

@@ -62,7 +62,10 @@ func talk(t *testing.T, addr, text string) string {
 
 func TestServerIsBounded(t *testing.T) {
 	srv := NewServer("127.0.0.1:0", http.NotFoundHandler(), nil)
-	for name, d := range map[string]time.Duration{"ReadHeaderTimeout": srv.ReadHeaderTimeout, "ReadTimeout": srv.ReadTimeout, "WriteTimeout": srv.WriteTimeout, "IdleTimeout": srv.IdleTimeout} {
+	for name, d := range map[string]time.Duration{
+		"ReadHeaderTimeout": srv.ReadHeaderTimeout, "ReadTimeout": srv.ReadTimeout, "WriteTimeout": srv.WriteTimeout,
+		"IdleTimeout": srv.IdleTimeout,
+	} {
 		if d <= 0 || d > 3*time.Minute {
 			t.Errorf("%s is %v", name, d)
 		}
@@ -83,7 +86,8 @@ func TestServerClosesSlowClients(t *testing.T) {
 		t.Errorf("unfinished headers got %q", got)
 	}
 	addr = serve(t, r, func(s *http.Server) { s.ReadTimeout = 2 * time.Second }) // it counts from the connection on
-	head := "POST /v1/revocations HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 100\r\nAuthorization: Bearer " + testAdmin + "\r\n\r\n{"
+	head := "POST /v1/revocations HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: " +
+		"100\r\nAuthorization: Bearer " + testAdmin + "\r\n\r\n{"
 	if got := talk(t, addr, head); !strings.HasPrefix(got, "HTTP/1.1 408 ") || !strings.Contains(got, "body-timeout") {
 		t.Errorf("an unfinished body got %q", got)
 	}
@@ -127,7 +131,9 @@ func TestServerAnswersACheckBeforeItsBody(t *testing.T) {
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(20 * time.Second))
-	fmt.Fprintf(conn, "PUT /v1/check/upload HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\nAuthorization: Bearer %s\r\n\r\n", accessToken(t))
+	fmt.Fprintf(conn,
+		"PUT /v1/check/upload HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\nAuthorization: Bearer %s\r\n\r\n",
+		accessToken(t))
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,8 @@ func TestLogoutOfOneDevice(t *testing.T) {
 	if got.Scope != "sid" || !got.Confirmed || len(got.Acknowledged) != 2 || got.WindowMS == nil || *got.WindowMS != 2.25 {
 		t.Errorf("receipt %+v", got)
 	}
-	if got.Acknowledged[0] != (revoke.Acknowledgement{Node: "b", MS: 1.5}) || len(got.Digest) != 32 || got.ExpiresAt.IsZero() {
+	if got.Acknowledged[0] != (revoke.Acknowledgement{Node: "b", MS: 1.5}) || len(got.Digest) != 32 ||
+		got.ExpiresAt.IsZero() {
 		t.Errorf("receipt %+v", got)
 	}
 	wantStatus(t, r.do("GET", "/v1/check", raw, "", ""), http.StatusUnauthorized)
@@ -108,7 +109,8 @@ func TestAckAndTimeout(t *testing.T) {
 		r := newRig(t)
 		wantStatus(t, r.do("DELETE", "/v1/session"+query, accessToken(t), "", ""), http.StatusOK)
 		calls := r.node.all()
-		if len(calls) != 1 || calls[0].ack != want.ack || calls[0].timeout > want.timeout || calls[0].timeout < want.timeout-time.Second {
+		if len(calls) != 1 || calls[0].ack != want.ack || calls[0].timeout > want.timeout ||
+			calls[0].timeout < want.timeout-time.Second {
 			t.Errorf("%q: %+v, want %+v", query, calls, want)
 		}
 	}
@@ -193,7 +195,9 @@ func TestReceiptWithoutAcknowledgementsClaimsNoWindow(t *testing.T) {
 	r := newRig(t)
 	r.node.acks = nil
 	rec := r.do("DELETE", "/v1/session", accessToken(t), "", "")
-	if body := rec.Body.String(); !strings.Contains(body, `"window_ms":null`) || !strings.Contains(body, `"acknowledged":[]`) || !strings.Contains(body, `"missing":[]`) || !strings.Contains(body, `"issued_before":null`) {
+	if body := rec.Body.String(); !strings.Contains(body, `"window_ms":null`) ||
+		!strings.Contains(body, `"acknowledged":[]`) || !strings.Contains(body, `"missing":[]`) ||
+		!strings.Contains(body, `"issued_before":null`) {
 		t.Error(body)
 	}
 }

@@ -145,10 +145,10 @@ func (a *API) TakeEvent(ctx context.Context, e ssf.Event) error {
 
 // Reconfigure puts cfg in force while the API serves, as far as it says who may
 // do what: Issuer, Providers, EmailIsSubject,
-// TrustedProxies, Origins, Resource, ForwardAuth, AdminToken, AdminScope, Admins, AdminCertificates, Clients, AdminRate,
-// ClientRate, AnonymousRate, Signer, Name, JWKS, StatusLists and StatusTTL. All of them change at once, for
-// requests that begin afterwards. The rest of cfg is not looked at. On an error nothing has
-// changed.
+// TrustedProxies, Origins, Resource, ForwardAuth, AdminToken, AdminScope, Admins,
+// AdminCertificates, Clients, AdminRate, ClientRate, AnonymousRate, Signer, Name, JWKS,
+// StatusLists and StatusTTL. All of them change at once, for requests that begin afterwards. The
+// rest of cfg is not looked at. On an error nothing has changed.
 func (a *API) Reconfigure(cfg Config) error {
 	commit, err := a.Prepare(cfg)
 	if err == nil {

@@ -42,9 +42,10 @@ func TestARevokedSignerRevokesNothing(t *testing.T) {
 		"the dashboard": {accessToken, func(r *rig, cookie, raw string) *httptest.ResponseRecorder {
 			return r.page("POST", "/dashboard/revoke", cookie, url.Values{"scope": {"sub"}, "token": {raw}})
 		}, http.StatusUnprocessableEntity},
-		"back-channel logout": {func(t *testing.T) string { return sign(t, token.TypeLogout, logoutClaimsOf()) }, func(r *rig, _, raw string) *httptest.ResponseRecorder {
-			return r.form("/v1/backchannel-logout", "", "logout_token="+raw)
-		}, http.StatusBadRequest},
+		"back-channel logout": {func(t *testing.T) string { return sign(t, token.TypeLogout, logoutClaimsOf()) },
+			func(r *rig, _, raw string) *httptest.ResponseRecorder {
+				return r.form("/v1/backchannel-logout", "", "logout_token="+raw)
+			}, http.StatusBadRequest},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := logoutRig(t)

@@ -64,7 +64,8 @@ func statusRig(t testing.TB, n interface {
 
 // referring returns an access token that refers to an entry of a list.
 func referring(t testing.TB, uri string, index int, pairs ...any) string {
-	return accessToken(t, append([]any{"status", map[string]any{"status_list": map[string]any{"idx": index, "uri": uri}}}, pairs...)...)
+	return accessToken(t,
+		append([]any{"status", map[string]any{"status_list": map[string]any{"idx": index, "uri": uri}}}, pairs...)...)
 }
 
 // listOf verifies a Status List Token with golang-jwt and a JWK Set, and returns
@@ -72,7 +73,8 @@ func referring(t testing.TB, uri string, index int, pairs ...any) string {
 func listOf(t testing.TB, raw string, jwks []byte, uri string) (*packed.List, jwt.MapClaims) {
 	t.Helper()
 	claims := jwt.MapClaims{}
-	parsed, err := jwt.NewParser(jwt.WithValidMethods([]string{"ES256"}), jwt.WithSubject(uri), jwt.WithIssuedAt(), jwt.WithExpirationRequired()).
+	parsed, err := jwt.NewParser(jwt.WithValidMethods([]string{"ES256"}), jwt.WithSubject(uri), jwt.WithIssuedAt(),
+		jwt.WithExpirationRequired()).
 		ParseWithClaims(raw, claims, keyOf(t, jwks))
 	if err != nil || parsed.Header["typ"] != "statuslist+jwt" {
 		t.Fatalf("%v, header %v", err, parsed.Header)
@@ -119,11 +121,16 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 			t.Errorf("%v", claims)
 		}
 		wantStatus(t, r.form("/oauth2/revoke", "", "token="+referring(t, testList, 1, "jti", "t1")), http.StatusOK)
-		wantStatus(t, r.form("/oauth2/revoke", "", "token="+refresh(t, "jti", "t2", "sid", "s2", "status", map[string]any{"status_list": map[string]any{"idx": 2, "uri": testList}})), http.StatusOK)
-		wantStatus(t, r.do("DELETE", "/v1/session", referring(t, testList, 3, "jti", "t3", "sid", "s3"), "", ""), http.StatusOK)
-		wantStatus(t, r.do("DELETE", "/v1/sessions", referring(t, testList, 4, "jti", "t4", "sid", "s4", "sub", "bob"), "", ""), http.StatusOK)
-		wantStatus(t, r.post("/v1/revocations", `{"token":"`+referring(t, testList, 5, "jti", "t5", "sid", "s5", "sub", "carol")+`"}`), http.StatusCreated)
-		bulk := r.do("POST", "/v1/revocations/bulk", testAdmin, "application/x-ndjson", `{"token":"`+referring(t, testList, 6, "jti", "t6", "sid", "s6", "sub", "carol")+`"}`)
+		wantStatus(t, r.form("/oauth2/revoke", "", "token="+refresh(t, "jti", "t2", "sid", "s2", "status",
+			map[string]any{"status_list": map[string]any{"idx": 2, "uri": testList}})), http.StatusOK)
+		wantStatus(t, r.do("DELETE", "/v1/session", referring(t, testList, 3, "jti", "t3", "sid", "s3"), "", ""),
+			http.StatusOK)
+		wantStatus(t, r.do("DELETE", "/v1/sessions", referring(t, testList, 4, "jti", "t4", "sid", "s4", "sub", "bob"),
+			"", ""), http.StatusOK)
+		wantStatus(t, r.post("/v1/revocations",
+			`{"token":"`+referring(t, testList, 5, "jti", "t5", "sid", "s5", "sub", "carol")+`"}`), http.StatusCreated)
+		bulk := r.do("POST", "/v1/revocations/bulk", testAdmin, "application/x-ndjson",
+			`{"token":"`+referring(t, testList, 6, "jti", "t6", "sid", "s6", "sub", "carol")+`"}`)
 		if wantStatus(t, bulk, http.StatusOK); !strings.Contains(bulk.Body.String(), `"accepted":1`) {
 			t.Error(bulk.Body)
 		}
@@ -134,7 +141,8 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 		}
 		wantStatus(t, r.post("/v1/revocations", `{"scope":"jti","iss":"`+testList+`","id":"63"}`), http.StatusCreated)
 		// Of these the list can't tell: another list, and names that no reference belongs to.
-		wantStatus(t, r.post("/v1/revocations", `{"token":"`+referring(t, testBase+"/statuslists/other", 7, "jti", "t7", "sid", "s7", "sub", "carol")+`"}`), http.StatusCreated)
+		wantStatus(t, r.post("/v1/revocations", `{"token":"`+referring(t, testBase+"/statuslists/other", 7,
+			"jti", "t7", "sid", "s7", "sub", "carol")+`"}`), http.StatusCreated)
 		wantStatus(t, r.post("/v1/revocations", `{"scope":"sub","id":"dave"}`), http.StatusCreated)
 
 		early := r.do("GET", "/statuslists/idp", "", "", "")
@@ -148,8 +156,10 @@ func TestStatusListTellsOfRevocations(t *testing.T) {
 			t.Errorf("revoked: %v", got)
 		}
 		// By reference alone, and here at once.
-		wantStatus(t, r.do("GET", "/v1/check", referring(t, testList, 63, "jti", "new", "sid", "new", "sub", "carol"), "", ""), http.StatusUnauthorized)
-		wantStatus(t, r.do("GET", "/v1/check", referring(t, testList, 62, "jti", "new", "sid", "new", "sub", "carol"), "", ""), http.StatusOK)
+		wantStatus(t, r.do("GET", "/v1/check", referring(t, testList, 63, "jti", "new", "sid", "new", "sub", "carol"),
+			"", ""), http.StatusUnauthorized)
+		wantStatus(t, r.do("GET", "/v1/check", referring(t, testList, 62, "jti", "new", "sid", "new", "sub", "carol"),
+			"", ""), http.StatusOK)
 	})
 }
 
@@ -160,14 +170,16 @@ func TestStatusListExpiryOfEntries(t *testing.T) {
 	wantStatus(t, r.form("/oauth2/revoke", "", "token="+referring(t, testList, 1, "exp", exp.Unix())), http.StatusOK)
 	wantStatus(t, r.do("DELETE", "/v1/session", referring(t, testList, 2, "jti", "other"), "", ""), http.StatusOK)
 	calls := r.node.all()
-	if len(calls) != 4 || calls[0].rev.Key != (token.StatusReference{URI: testList, Index: 1}).Key() || calls[2].rev.Key != (token.StatusReference{URI: testList, Index: 2}).Key() {
+	if len(calls) != 4 || calls[0].rev.Key != (token.StatusReference{URI: testList, Index: 1}).Key() ||
+		calls[2].rev.Key != (token.StatusReference{URI: testList, Index: 2}).Key() {
 		t.Fatalf("%+v", calls)
 	}
 	if !calls[0].rev.ExpiresAt.Equal(exp) || !calls[2].rev.ExpiresAt.IsZero() {
 		t.Errorf("%v and %v", calls[0].rev.ExpiresAt, calls[2].rev.ExpiresAt)
 	}
 	r.node.err = rescind.ErrFull
-	wantStatus(t, r.do("DELETE", "/v1/session", referring(t, testList, 3, "jti", "third", "sid", "third"), "", ""), http.StatusServiceUnavailable)
+	wantStatus(t, r.do("DELETE", "/v1/session", referring(t, testList, 3, "jti", "third", "sid", "third"), "", ""),
+		http.StatusServiceUnavailable)
 }
 
 func TestStatusListRequests(t *testing.T) {
@@ -181,17 +193,26 @@ func TestStatusListRequests(t *testing.T) {
 	}
 	plain := get("/statuslists/idp")
 	h := plain.Header()
-	if h.Get("Content-Type") != "application/statuslist+jwt" || h.Get("Cache-Control") != "public, max-age=30" || h.Get("Access-Control-Allow-Origin") != "*" || h.Get("ETag") == "" {
+	if h.Get("Content-Type") != "application/statuslist+jwt" || h.Get("Cache-Control") != "public, max-age=30" ||
+		h.Get("Access-Control-Allow-Origin") != "*" || h.Get("ETag") == "" {
 		t.Errorf("%v", h)
 	}
-	for _, accept := range []string{"application/statuslist+jwt", "application/*", "*/*;q=0.1", "text/html, application/statuslist+jwt;q=0.9", "application/statuslist+cwt, application/statuslist+jwt"} {
+	for _, accept := range []string{
+		"application/statuslist+jwt", "application/*", "*/*;q=0.1", "text/html, application/statuslist+jwt;q=0.9",
+		"application/statuslist+cwt, application/statuslist+jwt",
+	} {
 		wantStatus(t, get("/statuslists/idp", "Accept", accept), http.StatusOK)
 	}
-	for _, accept := range []string{"application/statuslist+cwt", "application/json", "application/statuslist+jwt;q=0", "text/*"} {
+	for _, accept := range []string{
+		"application/statuslist+cwt", "application/json", "application/statuslist+jwt;q=0", "text/*",
+	} {
 		wantProblem(t, get("/statuslists/idp", "Accept", accept), problem.Accept, "")
 	}
 	wantProblem(t, get("/statuslists/idp?time=1686925000"), problem.NotHere, "")
-	for _, path := range []string{"/statuslists/", "/statuslists", "/statuslists/other", "/statuslists/idp/", "/statuslists/idp/1", "/statuslists/../statuslists/idp"} {
+	for _, path := range []string{
+		"/statuslists/", "/statuslists", "/statuslists/other", "/statuslists/idp/", "/statuslists/idp/1",
+		"/statuslists/../statuslists/idp",
+	} {
 		wantProblem(t, get(path), problem.NotFound, "")
 	}
 	zipped := get("/statuslists/idp", "Accept-Encoding", "br, gzip")
@@ -204,7 +225,8 @@ func TestStatusListRequests(t *testing.T) {
 		t.Errorf("compressed it is another list: %v", err)
 	}
 	listOf(t, string(raw), jwksOf(t, keys), testList)
-	if rec := get("/statuslists/idp", "If-None-Match", h.Get("ETag")); rec.Code != http.StatusNotModified || rec.Body.Len() > 0 {
+	if rec := get("/statuslists/idp", "If-None-Match", h.Get("ETag")); rec.Code != http.StatusNotModified ||
+		rec.Body.Len() > 0 {
 		t.Errorf("status %d, %d bytes", rec.Code, rec.Body.Len())
 	}
 	if rec := r.do("HEAD", "/statuslists/idp", "", "", ""); rec.Code != http.StatusOK {
@@ -253,7 +275,10 @@ func TestStatusListConfig(t *testing.T) {
 		},
 		"ttl too long": func(c *Config) { c.StatusTTL = 2 * time.Hour },
 	} {
-		c := Config{Node: newFakeNode(), Verifier: newVerifier(t, newFakeNode()), Signer: keys, Name: testBase, StatusLists: []statuslist.List{{Name: "a", Size: 8}}}
+		c := Config{
+			Node: newFakeNode(), Verifier: newVerifier(t, newFakeNode()), Signer: keys, Name: testBase,
+			StatusLists: []statuslist.List{{Name: "a", Size: 8}},
+		}
 		change(&c)
 		if _, err := New(c); err == nil {
 			t.Errorf("%s is accepted", name)
@@ -279,7 +304,8 @@ func relyingOn(t testing.TB, base string, transport http.RoundTripper) *token.Ve
 			Issuer: testIssuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: testKey,
 			StatusLists: []string{base + statuslist.Prefix}, StatusKeysURL: base + "/.well-known/jwks.json",
 		}},
-		DangerouslyIgnoreRevocations: true, HTTPClient: &http.Client{Transport: transport}, Logger: slog.New(slog.DiscardHandler),
+		DangerouslyIgnoreRevocations: true, HTTPClient: &http.Client{Transport: transport},
+		Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -323,7 +349,10 @@ func TestEveryNodePublishesTheSameList(t *testing.T) {
 		if i > 0 {
 			g.Join = []string{nodes[0].GossipAddr()}
 		}
-		n, err := cluster.Start(cluster.Config{Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second, Logger: slog.New(slog.DiscardHandler)})
+		n, err := cluster.Start(cluster.Config{
+			Name: string(rune('a' + i)), DataDir: t.TempDir(), Gossip: g, JoinTimeout: time.Second,
+			Logger: slog.New(slog.DiscardHandler),
+		})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -374,9 +403,11 @@ func TestLogoutWithoutTheList(t *testing.T) {
 	n := newFakeNode()
 	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{{
-			Issuer: testIssuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: testKey, StatusLists: []string{testBase + statuslist.Prefix},
+			Issuer: testIssuer, Audience: []string{"api"}, Algorithms: []string{"HS256"}, HS256Secret: testKey,
+			StatusLists: []string{testBase + statuslist.Prefix},
 		}},
-		Checker: n, HTTPClient: &http.Client{Transport: handlerTransport{http.NotFoundHandler()}}, Logger: slog.New(slog.DiscardHandler),
+		Checker: n, HTTPClient: &http.Client{Transport: handlerTransport{http.NotFoundHandler()}},
+		Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -395,7 +426,8 @@ func TestLogoutWithoutTheList(t *testing.T) {
 		}
 		<-poll.C
 	}
-	wantLines(t, scrape(t, r), `rescind_status_lists{issuer="`+testIssuer+`"} 1`, `rescind_status_lists_missing{issuer="`+testIssuer+`"} 1`)
+	wantLines(t, scrape(t, r), `rescind_status_lists{issuer="`+testIssuer+`"} 1`,
+		`rescind_status_lists_missing{issuer="`+testIssuer+`"} 1`)
 	wantStatus(t, r.form("/oauth2/introspect", testAdmin, "token="+raw), http.StatusServiceUnavailable)
 	wantStatus(t, r.do("DELETE", "/v1/session", raw, "", ""), http.StatusOK)
 	wantStatus(t, r.do("GET", "/v1/check", raw, "", ""), http.StatusUnauthorized)

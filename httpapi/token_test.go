@@ -19,7 +19,9 @@ func newTokenRig(t *testing.T) (*rig, *issuer.Issuer) {
 	}
 	var i *issuer.Issuer
 	r := newRig(t, withClients(t), func(c *Config) {
-		if i, err = issuer.New(issuer.Config{Issuer: "https://own.example", Keys: keys, Checker: c.Node, Revoker: c.Node, Logger: c.Logger}); err != nil {
+		if i, err = issuer.New(issuer.Config{
+			Issuer: "https://own.example", Keys: keys, Checker: c.Node, Revoker: c.Node, Logger: c.Logger,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		c.Sessions = i
@@ -83,16 +85,17 @@ func TestRefreshTokensAreBoundToTheirClient(t *testing.T) {
 		status int
 		code   string
 	}{
-		"without the secret":        {r.refresh("", apps), 401, "invalid_client"},
-		"by its name alone":         {r.refresh("", apps, "client_id", "app"), 401, "invalid_client"},
-		"with a wrong secret":       {r.refresh(basic("app", "wrong"), apps), 401, "invalid_client"},
-		"by another client":         {r.refresh(basic("app", appSecret), mobiles), 400, "invalid_grant"},
-		"by another public client":  {r.refresh("", apps, "client_id", "mobile"), 400, "invalid_grant"},
-		"an access token":           {r.refresh("", logIn(t, i, "mobile").AccessToken), 400, "invalid_grant"},
-		"no token":                  {r.refresh("", "nonsense"), 400, "invalid_grant"},
-		"another scope":             {r.refresh("", mobiles, "scope", "admin"), 400, "invalid_scope"},
-		"without one":               {r.formAs("/oauth2/token", "", "grant_type", "refresh_token"), 400, "invalid_request"},
-		"a password":                {r.formAs("/oauth2/token", "", "grant_type", "password", "username", "a"), 400, "unsupported_grant_type"},
+		"without the secret":       {r.refresh("", apps), 401, "invalid_client"},
+		"by its name alone":        {r.refresh("", apps, "client_id", "app"), 401, "invalid_client"},
+		"with a wrong secret":      {r.refresh(basic("app", "wrong"), apps), 401, "invalid_client"},
+		"by another client":        {r.refresh(basic("app", appSecret), mobiles), 400, "invalid_grant"},
+		"by another public client": {r.refresh("", apps, "client_id", "mobile"), 400, "invalid_grant"},
+		"an access token":          {r.refresh("", logIn(t, i, "mobile").AccessToken), 400, "invalid_grant"},
+		"no token":                 {r.refresh("", "nonsense"), 400, "invalid_grant"},
+		"another scope":            {r.refresh("", mobiles, "scope", "admin"), 400, "invalid_scope"},
+		"without one":              {r.formAs("/oauth2/token", "", "grant_type", "refresh_token"), 400, "invalid_request"},
+		"a password": {r.formAs("/oauth2/token", "", "grant_type", "password", "username", "a"), 400,
+			"unsupported_grant_type"},
 		"without a word what it is": {r.formAs("/oauth2/token", "", "refresh_token", mobiles), 400, "invalid_request"},
 	} {
 		t.Run(name, func(t *testing.T) { wantOAuthError(t, c.answer, c.status, c.code) })

@@ -35,7 +35,8 @@ func TestTokenMetrics(t *testing.T) {
 		}
 		<-poll.C
 	}
-	wantLines(t, scrape(t, r), `rescind_jwks_age_seconds{issuer="`+testIssuer+`"} +Inf`, `rescind_refreshes_total 3`, `rescind_refresh_retries_total 2`, `rescind_refresh_reuses_total 1`)
+	wantLines(t, scrape(t, r), `rescind_jwks_age_seconds{issuer="`+testIssuer+`"} +Inf`, `rescind_refreshes_total 3`,
+		`rescind_refresh_retries_total 2`, `rescind_refresh_reuses_total 1`)
 	if strings.Contains(scrape(t, newRig(t)), "rescind_refresh") {
 		t.Error("refreshes are counted where there is no issuer")
 	}

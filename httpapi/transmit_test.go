@@ -43,7 +43,10 @@ func offering(t testing.TB, change ...func(*Config)) *rig {
 		Receivers: []ssf.Receiver{
 			{Name: "poller", Audience: receiver, SHA256: hex.EncodeToString(sum[:])},
 			{Name: "origin", Audience: receiver, SHA256: strings.Repeat("00", 32), Issuer: testIssuer},
-			{Name: "pushed", Audience: receiver, Push: "https://127.0.0.1:1/", SHA256: hex.EncodeToString(make([]byte, 31)) + "07"},
+			{
+				Name: "pushed", Audience: receiver, Push: "https://127.0.0.1:1/",
+				SHA256: hex.EncodeToString(make([]byte, 31)) + "07",
+			},
 		},
 	})
 	if err != nil {
@@ -57,7 +60,9 @@ func offering(t testing.TB, change ...func(*Config)) *rig {
 	})
 	return newRig(t, append([]func(*Config){func(c *Config) {
 		c.Transmitter, c.Signer, c.Name, c.JWKS = tx, keys, ourName, keys.JWKS
-		c.Providers = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{relyingParty}}}
+		c.Providers = map[string]provider.Settings{
+			testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{relyingParty}},
+		}
 	}}, change...)...)
 }
 
@@ -91,7 +96,8 @@ func TestWhatIsRevokedIsTold(t *testing.T) {
 	wantStatus(t, r.do("DELETE", "/v1/sessions", accessToken(t, "sub", "bob", "sid", "s-2"), "", ""), http.StatusOK)
 	wantStatus(t, r.post("/v1/revocations", `{"scope":"sub","id":"carol"}`), http.StatusCreated)
 	wantStatus(t, r.post("/v1/revocations", `{"scope":"kid","id":"k"}`), http.StatusCreated) // no session: not told
-	wantStatus(t, r.do("POST", "/v1/revocations/bulk", testAdmin, "application/x-ndjson", `{"scope":"sid","id":"s-3"}`+"\n"), http.StatusOK)
+	wantStatus(t, r.do("POST", "/v1/revocations/bulk", testAdmin,
+		"application/x-ndjson", `{"scope":"sid","id":"s-3"}`+"\n"), http.StatusOK)
 	wantStatus(t, r.pushed(event(disabled, object{"format": "opaque", "id": "dave"})), http.StatusAccepted)
 	if got := r.logout(sign(t, "logout+jwt", logoutClaimsOf("sid", "s-4"))); got != http.StatusOK {
 		t.Fatal(got)
@@ -111,7 +117,8 @@ func TestWhatIsRevokedIsTold(t *testing.T) {
 	defer v.Close()
 	var all strings.Builder
 	for id, raw := range sets {
-		verified, err := v.VerifyIgnoringRevocation(raw, token.Inspection{WithoutExp: time.Hour, Types: []string{token.TypeEvent}, Audience: []string{receiver}})
+		verified, err := v.VerifyIgnoringRevocation(raw,
+			token.Inspection{WithoutExp: time.Hour, Types: []string{token.TypeEvent}, Audience: []string{receiver}})
 		if err != nil || verified.Token.ID != id {
 			t.Fatalf("%v, %s", err, raw)
 		}
@@ -130,11 +137,13 @@ func TestWhatIsRevokedIsTold(t *testing.T) {
 	if len(sets) != 6 {
 		t.Errorf("%d events", len(sets))
 	}
-	wantLines(t, scrape(t, r), `rescind_events_waiting{receiver="poller"} 6`, `rescind_events_waiting{receiver="origin"} 4`, // not of its own event and logout token
+	wantLines(t, scrape(t, r), `rescind_events_waiting{receiver="poller"} 6`,
+		`rescind_events_waiting{receiver="origin"} 4`, // not of its own event and logout token
 		`rescind_event_deliveries_total{receiver="poller",result="delivered"} 0`)
 	ids, _ := json.Marshal(map[string]any{"maxEvents": 0, "ack": keysOf(sets)})
 	wantStatus(t, r.pollAs(receiverToken, string(ids)), http.StatusOK)
-	wantLines(t, scrape(t, r), `rescind_events_waiting{receiver="poller"} 0`, `rescind_event_deliveries_total{receiver="poller",result="delivered"} 6`)
+	wantLines(t, scrape(t, r), `rescind_events_waiting{receiver="poller"} 0`,
+		`rescind_event_deliveries_total{receiver="poller",result="delivered"} 6`)
 }
 
 func keysOf(m map[string]string) (keys []string) {
@@ -151,7 +160,8 @@ func TestPollsAreForReceivers(t *testing.T) {
 		for _, raw := range []string{"", "x", testAdmin, accessToken(t)} {
 			rec := r.do("POST", path, raw, "application/json", `{}`)
 			wantProblem(t, rec, problem.Receiver, "")
-			if got := rec.Header().Get("WWW-Authenticate"); !strings.HasPrefix(got, "Bearer") || strings.Contains(got, "invalid_token") != (raw != "") {
+			if got := rec.Header().Get("WWW-Authenticate"); !strings.HasPrefix(got, "Bearer") ||
+				strings.Contains(got, "invalid_token") != (raw != "") {
 				t.Error(got)
 			}
 		}
@@ -181,7 +191,9 @@ func TestVerificationIsSent(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := own.api.cfg.Verifier.SetIssuers([]token.TrustedIssuer{{Issuer: ourName, JWKS: jwks, Algorithms: []string{"ES256"}, EventsOnly: true}}); err != nil {
+		if err := own.api.cfg.Verifier.SetIssuers([]token.TrustedIssuer{
+			{Issuer: ourName, JWKS: jwks, Algorithms: []string{"ES256"}, EventsOnly: true},
+		}); err != nil {
 			t.Fatal(err)
 		}
 		wantStatus(t, own.push(raw), http.StatusAccepted)
@@ -192,11 +204,14 @@ func TestSSFConfiguration(t *testing.T) {
 	wantProblem(t, newRig(t).do("GET", "/.well-known/ssf-configuration", "", "", ""), problem.NotFound, "")
 	rec := offering(t).do("GET", "/.well-known/ssf-configuration", "", "", "")
 	wantStatus(t, rec, http.StatusOK)
-	const want = `{"spec_version":"1_0","issuer":"https://rescind.example","jwks_uri":"https://rescind.example/.well-known/jwks.json",` +
-		`"delivery_methods_supported":["urn:ietf:rfc:8935","urn:ietf:rfc:8936"],"configuration_endpoint":"https://rescind.example/v1/security-events/stream",` +
+	const want = `{"spec_version":"1_0","issuer":"https://rescind.example",` +
+		`"jwks_uri":"https://rescind.example/.well-known/jwks.json",` +
+		`"delivery_methods_supported":["urn:ietf:rfc:8935","urn:ietf:rfc:8936"],` +
+		`"configuration_endpoint":"https://rescind.example/v1/security-events/stream",` +
 		`"status_endpoint":"https://rescind.example/v1/security-events/status",` +
 		`"verification_endpoint":"https://rescind.example/v1/security-events/verify",` +
-		`"authorization_schemes":[{"spec_urn":"urn:ietf:rfc:6749"},{"spec_urn":"urn:ietf:rfc:6750"}],"default_subjects":"ALL"}`
+		`"authorization_schemes":[{"spec_urn":"urn:ietf:rfc:6749"},{"spec_urn":"urn:ietf:rfc:6750"}],` +
+		`"default_subjects":"ALL"}`
 	if got := rec.Body.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

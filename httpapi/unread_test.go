@@ -53,7 +53,8 @@ func TestAttackBodiesNobodyMaySend(t *testing.T) {
 			for _, expect := range []string{"", "Expect: 100-continue\r\n"} {
 				for _, path := range paths {
 					t.Run(fmt.Sprintf("%s by %s %q", path, given, expect), func(t *testing.T) {
-						refusedAtOnce(t, addr, method+" "+path+" HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 1000\r\n"+header+expect+"\r\n")
+						refusedAtOnce(t, addr, method+" "+path+
+							" HTTP/1.1\r\nHost: h\r\nContent-Type: application/json\r\nContent-Length: 1000\r\n"+header+expect+"\r\n")
 					})
 				}
 			}

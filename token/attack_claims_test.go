@@ -101,7 +101,9 @@ func TestAttackFuture(t *testing.T) {
 			}
 			return signHS(hsHeader, strings.Replace(payload(more), `"iat":1800000000`, `"iat":`+issued, 1))
 		}
-		for claim, want := range map[string]error{"iat": ErrIssuedInFuture, "nbf": ErrNotYetValid, "both": ErrIssuedInFuture} {
+		for claim, want := range map[string]error{
+			"iat": ErrIssuedInFuture, "nbf": ErrNotYetValid, "both": ErrIssuedInFuture,
+		} {
 			_, err := v.Verify(at(claim, 0))
 			wantError(t, err, nil)
 			_, err = v.Verify(at(claim, time.Millisecond))
@@ -119,7 +121,9 @@ func TestAttackTokensOfATransmitter(t *testing.T) {
 	event := signHS(`{"alg":"HS256","typ":"secevent+jwt"}`, payload(""))
 	refuseAll(t, v, ErrType, map[string]string{"access token": signHS(hsHeader, payload("")), "event": event})
 	types := []string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent}
-	for typ, want := range map[string]error{"jwt": ErrType, TypeAccess: ErrType, TypeRefresh: ErrType, TypeOneTime: ErrType, TypeLogout: ErrType, TypeEvent: nil} {
+	for typ, want := range map[string]error{
+		"jwt": ErrType, TypeAccess: ErrType, TypeRefresh: ErrType, TypeOneTime: ErrType, TypeLogout: ErrType, TypeEvent: nil,
+	} {
 		_, err := v.VerifyIgnoringRevocation(signHS(`{"alg":"HS256","typ":"`+typ+`"}`, payload("")), Inspection{Types: types})
 		wantError(t, err, want)
 	}
@@ -138,7 +142,8 @@ func TestAttackAudienceAndType(t *testing.T) {
 		"the issuer":  aud(`"` + testIssuer + `"`),
 	})
 	refuseAll(t, v, ErrClaims, map[string]string{
-		"null": aud(`null`), "number": aud(`1`), "array of numbers": aud(`[1]`), "nested": aud(`[["` + testAudience + `"]]`), "object": aud(`{}`),
+		"null": aud(`null`), "number": aud(`1`), "array of numbers": aud(`[1]`),
+		"nested": aud(`[["` + testAudience + `"]]`), "object": aud(`{}`),
 	})
 	_, err := v.Verify(aud(`["x","` + testAudience + `"]`))
 	wantError(t, err, nil)

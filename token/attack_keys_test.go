@@ -21,11 +21,12 @@ func TestAttackPublicKeyAsSecretIsRefusedAtLoad(t *testing.T) {
 	block := pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der})
 	lines := strings.Split(strings.TrimSpace(string(block)), "\n")
 	for name, secret := range map[string]string{
-		"PEM":                string(block),
-		"PEM after blanks":   " \n\t" + string(block),
-		"DER":                string(der),
-		"base64 of DER":      strings.Join(lines[1:len(lines)-1], "\n"),
-		"JWK":                ` {"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}`,
+		"PEM":              string(block),
+		"PEM after blanks": " \n\t" + string(block),
+		"DER":              string(der),
+		"base64 of DER":    strings.Join(lines[1:len(lines)-1], "\n"),
+		"JWK": ` {"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU",` +
+			`"y":"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}`,
 		"SSH":                "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIKuY7zK8Ts2H5P5vXz",
 		"short":              "0123456789abcdefghijklmnopqrstu",
 		"repeated":           strings.Repeat("secret", 10),

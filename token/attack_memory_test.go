@@ -139,7 +139,8 @@ func TestAttackCanary(t *testing.T) {
 	var wrong struct {
 		X int `json:"x"`
 	}
-	if err := (*Verified)(got).Decode(&wrong); err == nil || strings.Contains(err.Error(), canary) || !errors.Is(err, ErrClaims) {
+	if err := (*Verified)(got).Decode(&wrong); err == nil || strings.Contains(err.Error(), canary) ||
+		!errors.Is(err, ErrClaims) {
 		t.Errorf("Decode: %v", err)
 	}
 }

@@ -65,7 +65,8 @@ func TestAttackKeysInHeaderAreIgnored(t *testing.T) {
 	v := newVerifier(t, nil, nil, jwksIssuer(jwksOf(jwk(&testECKey().PublicKey, "k", nil)), "ES256"))
 	member := must(jwks.Of(&evil.PublicKey, "")).X
 	refuseAll(t, v, ErrSignature, map[string]string{
-		"jwk": sign(t, "ES256", evil, `{"alg":"ES256","kid":"k","jwk":{"kty":"EC","crv":"P-256","x":"`+member+`"}}`, payload("")),
+		"jwk": sign(t, "ES256", evil,
+			`{"alg":"ES256","kid":"k","jwk":{"kty":"EC","crv":"P-256","x":"`+member+`"}}`, payload("")),
 		"jku": sign(t, "ES256", evil, `{"alg":"ES256","kid":"k","jku":"https://evil.example/jwks"}`, payload("")),
 		"x5u": sign(t, "ES256", evil, `{"alg":"ES256","kid":"k","x5u":"https://evil.example/cert"}`, payload("")),
 		"x5c": sign(t, "ES256", evil, `{"alg":"ES256","kid":"k","x5c":["AAAA"]}`, payload("")),
@@ -110,21 +111,24 @@ func TestAttackKeyID(t *testing.T) {
 	wantError(t, err, ErrUnknownKey)
 	// Two keys that fit: a token must say which.
 	other := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	v = newVerifier(t, nil, nil, jwksIssuer(jwksOf(jwk(&key.PublicKey, "k1", nil), jwk(&other.PublicKey, "k2", nil)), "ES256"))
+	v = newVerifier(t, nil, nil,
+		jwksIssuer(jwksOf(jwk(&key.PublicKey, "k1", nil), jwk(&other.PublicKey, "k2", nil)), "ES256"))
 	_, err = v.Verify(sign(t, "ES256", key, `{"alg":"ES256"}`, payload("")))
 	wantError(t, err, ErrUnknownKey)
 }
 
 func TestAttackSignatures(t *testing.T) {
 	key, rsaKey := testECKey(), testRSAKey()
-	v := newVerifier(t, nil, nil, jwksIssuer(jwksOf(jwk(&key.PublicKey, "e", nil), jwk(&rsaKey.PublicKey, "r", nil)), "ES256", "PS256", "RS256"))
+	v := newVerifier(t, nil, nil,
+		jwksIssuer(jwksOf(jwk(&key.PublicKey, "e", nil), jwk(&rsaKey.PublicKey, "r", nil)), "ES256", "PS256", "RS256"))
 	good := sign(t, "ES256", key, `{"alg":"ES256","kid":"e"}`, payload(`"jti":"id"`))
 	input := good[:strings.LastIndexByte(good, '.')]
 
 	psInput := b64([]byte(`{"alg":"PS256","kid":"r"}`)) + "." + b64([]byte(payload("")))
 	digest := sha256.Sum256([]byte(psInput))
 	salted := func(n int) string {
-		return psInput + "." + b64(must(rsa.SignPSS(rand.Reader, rsaKey, crypto.SHA256, digest[:], &rsa.PSSOptions{SaltLength: n})))
+		return psInput + "." +
+			b64(must(rsa.SignPSS(rand.Reader, rsaKey, crypto.SHA256, digest[:], &rsa.PSSOptions{SaltLength: n})))
 	}
 	refuseAll(t, v, ErrSignature, map[string]string{
 		"r = s = 0":         input + "." + b64(make([]byte, 64)),

@@ -56,7 +56,9 @@ func raw(make func(payload string) string) func(*listSite) {
 }
 
 func TestAttackStatusListForAnotherURI(t *testing.T) {
-	for _, sub := range []string{`"` + listPlace + `2"`, `"` + listAt + `/"`, `"HTTPS://issuer.example/statuslists/1"`, `["` + listAt + `"]`, ""} {
+	for _, sub := range []string{
+		`"` + listPlace + `2"`, `"` + listAt + `/"`, `"HTTPS://issuer.example/statuslists/1"`, `["` + listAt + `"]`, "",
+	} {
 		refusedList(t, lie(func(c map[string]string) { c["sub"] = sub }), nil)
 	}
 }
@@ -84,7 +86,9 @@ func TestAttackStatusListForm(t *testing.T) {
 		"none, signed":    raw(func(p string) string { return signHS(`{"alg":"none","typ":"statuslist+jwt"}`, p) }),
 		"no typ":          raw(func(p string) string { return signHS(`{"alg":"HS256"}`, p) }),
 		"an access token": raw(func(p string) string { return signHS(`{"alg":"HS256","typ":"at+jwt"}`, p) }),
-		"crit":            raw(func(p string) string { return signHS(`{"alg":"HS256","typ":"statuslist+jwt","crit":["x"],"x":1}`, p) }),
+		"crit": raw(func(p string) string {
+			return signHS(`{"alg":"HS256","typ":"statuslist+jwt","crit":["x"],"x":1}`, p)
+		}),
 		"another's key": raw(func(p string) string {
 			return sign(t, "ES256", testECKey(), `{"alg":"ES256","typ":"statuslist+jwt"}`, p)
 		}),
@@ -97,17 +101,19 @@ func TestAttackStatusListForm(t *testing.T) {
 		"members twice": raw(func(p string) string {
 			return signHS(`{"alg":"HS256","typ":"statuslist+jwt"}`, strings.Replace(p, "{", `{"sub":"x",`, 1))
 		}),
-		"another issuer":      lie(func(c map[string]string) { c["iss"] = `"https://other.example"` }),
-		"no list":             lie(func(c map[string]string) { c["status_list"] = "" }),
-		"3 bits":              lie(func(c map[string]string) { c["status_list"] = `{"bits":3,"lst":"eNrbuRgAAhcBXQ"}` }),
-		"257 bits":            lie(func(c map[string]string) { c["status_list"] = `{"bits":257,"lst":"eNrbuRgAAhcBXQ"}` }),
-		"bits as text":        lie(func(c map[string]string) { c["status_list"] = `{"bits":"1","lst":"eNrbuRgAAhcBXQ"}` }),
-		"not compressed":      lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"uaM"}` }),
-		"cut short":           lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgA"}` }),
-		"data behind":         lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQAA"}` }),
-		"standard alphabet":   lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQ=="}` }),
-		"a list as status":    lie(func(c map[string]string) { c["status_list"] = `["eNrbuRgAAhcBXQ"]` }),
-		"names in other case": lie(func(c map[string]string) { c["status_list"] = `{"Bits":1,"bits":1,"lst":"eNrbuRgAAhcBXQ"}` }),
+		"another issuer":    lie(func(c map[string]string) { c["iss"] = `"https://other.example"` }),
+		"no list":           lie(func(c map[string]string) { c["status_list"] = "" }),
+		"3 bits":            lie(func(c map[string]string) { c["status_list"] = `{"bits":3,"lst":"eNrbuRgAAhcBXQ"}` }),
+		"257 bits":          lie(func(c map[string]string) { c["status_list"] = `{"bits":257,"lst":"eNrbuRgAAhcBXQ"}` }),
+		"bits as text":      lie(func(c map[string]string) { c["status_list"] = `{"bits":"1","lst":"eNrbuRgAAhcBXQ"}` }),
+		"not compressed":    lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"uaM"}` }),
+		"cut short":         lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgA"}` }),
+		"data behind":       lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQAA"}` }),
+		"standard alphabet": lie(func(c map[string]string) { c["status_list"] = `{"bits":1,"lst":"eNrbuRgAAhcBXQ=="}` }),
+		"a list as status":  lie(func(c map[string]string) { c["status_list"] = `["eNrbuRgAAhcBXQ"]` }),
+		"names in other case": lie(func(c map[string]string) {
+			c["status_list"] = `{"Bits":1,"bits":1,"lst":"eNrbuRgAAhcBXQ"}`
+		}),
 	} {
 		t.Run(name, func(t *testing.T) { refusedList(t, serve, nil) })
 	}
@@ -158,7 +164,8 @@ func TestAttackStatusIndex(t *testing.T) {
 		defer v.Close()
 		synctest.Wait()
 		for idx, ok := range map[string]bool{
-			"0": true, "15": true, "16": false, "9007199254740991": false, "-0": false, "-1": false, "1.0": false, "1e0": false, "18446744073709551616": false,
+			"0": true, "15": true, "16": false, "9007199254740991": false, "-0": false, "-1": false, "1.0": false,
+			"1e0": false, "18446744073709551616": false,
 			`"1"`: false, "null": false, "[1]": false,
 		} {
 			_, err := v.Verify(withStatus(`{"status_list":{"idx":` + idx + `,"uri":"` + listAt + `"}}`))
@@ -170,8 +177,10 @@ func TestAttackStatusIndex(t *testing.T) {
 			}
 		}
 		for _, status := range []string{
-			`{"status_list":{"uri":"` + listAt + `"}}`, `{"status_list":{"idx":1}}`, `{"status_list":{}}`, `{"status_list":null}`, `{"status_list":"` + listAt + `"}`,
-			`{"status_list":{"idx":1,"uri":7}}`, `{"status_list":{"idx":1,"IDX":2,"uri":"` + listAt + `"}}`, `{"Status_List":{"idx":1,"uri":"` + listAt + `"}}`,
+			`{"status_list":{"uri":"` + listAt + `"}}`, `{"status_list":{"idx":1}}`, `{"status_list":{}}`,
+			`{"status_list":null}`, `{"status_list":"` + listAt + `"}`,
+			`{"status_list":{"idx":1,"uri":7}}`, `{"status_list":{"idx":1,"IDX":2,"uri":"` + listAt + `"}}`,
+			`{"Status_List":{"idx":1,"uri":"` + listAt + `"}}`,
 		} {
 			_, err := v.Verify(withStatus(status))
 			if wantError(t, err, ErrStatus); Status(err) != 401 {
@@ -199,11 +208,16 @@ func TestAttackStatusURI(t *testing.T) {
 		synctest.Wait()
 		before := s.visits("")
 		for _, uri := range []string{
-			"http://issuer.example/statuslists/1", "https://issuer.example:444/statuslists/1", "https://issuer.example/statuslists", "https://issuer.example/statuslists/",
-			"https://issuer.example.evil/statuslists/1", "https://issuer.example@evil.example/statuslists/1", "https://evil.example/https://issuer.example/statuslists/1",
-			listPlace + "../admin", listPlace + "%2e%2e/admin", listPlace + "a/../../admin", listPlace + "a//b", listPlace + `..\admin`, listPlace + "./1",
-			listPlace + "1?time=1", listPlace + "1#x", listPlace + "1?", "https://fixed.example/list/2", "https://fixed.example/list2",
-			"http://169.254.169.254/latest/meta-data", "http://127.0.0.1:6379/", "file:///etc/passwd", "gopher://issuer.example/", "//issuer.example/statuslists/1", "statuslists/1",
+			"http://issuer.example/statuslists/1", "https://issuer.example:444/statuslists/1",
+			"https://issuer.example/statuslists", "https://issuer.example/statuslists/",
+			"https://issuer.example.evil/statuslists/1", "https://issuer.example@evil.example/statuslists/1",
+			"https://evil.example/https://issuer.example/statuslists/1",
+			listPlace + "../admin", listPlace + "%2e%2e/admin", listPlace + "a/../../admin", listPlace + "a//b",
+			listPlace + `..\admin`, listPlace + "./1",
+			listPlace + "1?time=1", listPlace + "1#x", listPlace + "1?",
+			"https://fixed.example/list/2", "https://fixed.example/list2",
+			"http://169.254.169.254/latest/meta-data", "http://127.0.0.1:6379/", "file:///etc/passwd",
+			"gopher://issuer.example/", "//issuer.example/statuslists/1", "statuslists/1",
 			listPlace + "1\r\nHost: evil", listPlace + "é", listPlace + strings.Repeat("a", 900),
 		} {
 			_, err := v.Verify(withStatus(`{"status_list":{"idx":0,"uri":` + fmt.Sprintf("%q", uri) + `}}`))
@@ -223,7 +237,10 @@ func TestAttackStatusURI(t *testing.T) {
 }
 
 func TestAttackStatusListRedirect(t *testing.T) {
-	for _, to := range []string{"https://evil.example/statuslists/1", "http://169.254.169.254/", "https://issuer.example/admin", listPlace + "../admin", listAt} {
+	for _, to := range []string{
+		"https://evil.example/statuslists/1", "http://169.254.169.254/", "https://issuer.example/admin",
+		listPlace + "../admin", listAt,
+	} {
 		refusedList(t, func(s *listSite) {
 			s.redirect(listAt, to)
 			s.serve("https://evil.example/statuslists/1", func() string { return listToken(nil, nil) })
@@ -351,7 +368,8 @@ func FuzzStatusListToken(f *testing.F) {
 	f.Cleanup(v.Close)
 	lists := v.trust.Load().issuers[testIssuer].lists
 	now := rescind.MillisOf(epoch)
-	f.Add(`{"sub":"` + listAt + `","iat":1700000000,"exp":1900000000,"ttl":60,"status_list":{"bits":1,"lst":"eNrbuRgAAhcBXQ","aggregation_uri":"https://a.example"}}`)
+	f.Add(`{"sub":"` + listAt + `","iat":1700000000,"exp":1900000000,"ttl":60,"status_list":{"bits":1,` +
+		`"lst":"eNrbuRgAAhcBXQ","aggregation_uri":"https://a.example"}}`)
 	f.Add(`{"sub":"` + listAt + `","iat":1700000000.5,"status_list":{"bits":2,"lst":"eNo76fITAAPfAgc"}}`)
 	f.Add(`{"ttl":-1}`)
 	f.Fuzz(func(t *testing.T, payload string) {
@@ -359,7 +377,8 @@ func FuzzStatusListToken(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if held.list.Size() > maxListBytes || held.due < statusTTLMin || held.due > statusTTLMax || held.until > now.Add(statusMaxAge) || held.issued == 0 || held.issued > now.Add(DefaultLeeway) {
+		if held.list.Size() > maxListBytes || held.due < statusTTLMin || held.due > statusTTLMax ||
+			held.until > now.Add(statusMaxAge) || held.issued == 0 || held.issued > now.Add(DefaultLeeway) {
 			t.Fatalf("%+v of %d bytes", held, held.list.Size())
 		}
 		if held.check(uint64(held.list.Len())) == nil {

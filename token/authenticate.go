@@ -174,7 +174,8 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 		return errExpired
 	case a.claims.nbf > now.Add(leeway+r.early) && a.claims.nbf > a.claims.iat:
 		return refuse(ErrNotYetValid, "time", "the token is not valid yet")
-	case max(a.claims.iat, a.claims.nbf) > now.Add(max(leeway, rescind.MaxClockSkew)+r.early): // the issuer's clock is ahead
+	case max(a.claims.iat, a.claims.nbf) > now.Add(max(leeway, rescind.MaxClockSkew)+r.early):
+		// the issuer's clock is ahead
 		return refuse(ErrIssuedInFuture, "time", "the token was issued in the future")
 	}
 	return a.judgeHolder(r)

@@ -26,7 +26,8 @@ func BenchmarkVerify(b *testing.B) {
 			payload(`"jti":"0123456789abcdef","sid":"fedcba9876543210","client_id":"app","roles":["admin","user"]`))
 
 		b.Run(alg+"/golang-jwt", func(b *testing.B) {
-			parser := jwt.NewParser(jwt.WithValidMethods([]string{alg}), jwt.WithIssuer(testIssuer), jwt.WithAudience(testAudience),
+			parser := jwt.NewParser(jwt.WithValidMethods([]string{alg}), jwt.WithIssuer(testIssuer),
+				jwt.WithAudience(testAudience),
 				jwt.WithExpirationRequired(), jwt.WithIssuedAt(), jwt.WithTimeFunc(func() time.Time { return epoch }))
 			key := func(*jwt.Token) (any, error) { return verifyKey, nil }
 			b.ReportAllocs()

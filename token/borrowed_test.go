@@ -42,7 +42,8 @@ func TestBorrowedConfiguration(t *testing.T) {
 	alg, nextAlg := lend("HS256")
 	typ, nextType := lend("at+jwt")
 	v := newVerifier(t, nil, nil, TrustedIssuer{
-		Issuer: issuer, Audience: []string{audience}, Algorithms: []string{alg}, Types: []string{typ}, HS256Secret: []byte(testSecret),
+		Issuer: issuer, Audience: []string{audience}, Algorithms: []string{alg}, Types: []string{typ},
+		HS256Secret: []byte(testSecret),
 	})
 	nextIssuer("https://evil99.example")
 	nextAudience("https://xyz.example")

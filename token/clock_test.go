@@ -48,7 +48,9 @@ func TestNeverRefusedByAClockInDoubt(t *testing.T) {
 			rt.Fatal(err)
 		}
 		defer v.Close()
-		claims := map[string]any{"iss": testIssuer, "aud": testAudience, "sub": "alice", "jti": "a", "exp": epoch.Add(offset("exp")).Unix()}
+		claims := map[string]any{
+			"iss": testIssuer, "aud": testAudience, "sub": "alice", "jti": "a", "exp": epoch.Add(offset("exp")).Unix(),
+		}
 		for _, name := range []string{"iat", "nbf"} {
 			if rapid.Bool().Draw(rt, "with "+name) {
 				claims[name] = epoch.Add(offset(name)).Unix()
@@ -74,7 +76,9 @@ func TestNeverRefusedByAClockInDoubt(t *testing.T) {
 		_, fresh := v.VerifyFresh(t.Context(), raw, Freshness{AcceptStale: true})
 		_, inspected := v.VerifyIgnoringRevocation(raw, Inspection{})
 		_, used := v.Consume(t.Context(), n, raw, rescind.Available)
-		for what, err := range map[string]error{"Verify": verified, "VerifyFresh": fresh, "VerifyIgnoringRevocation": inspected, "Consume": used} {
+		for what, err := range map[string]error{
+			"Verify": verified, "VerifyFresh": fresh, "VerifyIgnoringRevocation": inspected, "Consume": used,
+		} {
 			if restsOnTime(err) {
 				byTime++
 			}
@@ -101,12 +105,13 @@ func TestAClockThatJumpsWhileItIsRead(t *testing.T) {
 	n := &doubter{Node: newNode(atEpoch), Knows: true}
 	n.Override = rescind.Valid
 	reads := 0
-	v, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{hsIssuer()}, Checker: n, Now: func() time.Time {
-		if reads++; reads == 1 {
-			return epoch.Add(24 * time.Hour)
-		}
-		return epoch
-	}})
+	v, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{hsIssuer()}, Checker: n,
+		Now: func() time.Time {
+			if reads++; reads == 1 {
+				return epoch.Add(24 * time.Hour)
+			}
+			return epoch
+		}})
 	if err != nil {
 		t.Fatal(err)
 	}

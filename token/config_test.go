@@ -34,12 +34,15 @@ func TestConfigMistakesAreExplained(t *testing.T) {
 		"HS without":     {issuer(func(c *TrustedIssuer) { *c = jwksIssuer(jwksOf(), "HS256") }), "go with a secret"},
 		"secret with ES": {issuer(func(c *TrustedIssuer) { c.Algorithms = []string{"HS256", "ES256"} }), "go with a secret"},
 		"two sources":    {issuer(func(c *TrustedIssuer) { c.JWKSFile = "x" }), "at most one source"},
-		"no source":      {issuer(func(c *TrustedIssuer) { c.Issuer, c.HS256Secret = "not a URL", nil }), "name a source of keys"},
-		"refresh type":   {issuer(func(c *TrustedIssuer) { c.Types = []string{"RT+JWT"} }), "not an access token"},
+		"no source": {issuer(func(c *TrustedIssuer) { c.Issuer, c.HS256Secret = "not a URL", nil }),
+			"name a source of keys"},
+		"refresh type": {issuer(func(c *TrustedIssuer) { c.Types = []string{"RT+JWT"} }), "not an access token"},
 		"plain http": {issuer(func(c *TrustedIssuer) {
 			*c = TrustedIssuer{Issuer: "i", Algorithms: []string{"ES256"}, JWKSURL: "http://issuer.example/k"}
 		}), "https"},
-		"no such file":    {issuer(func(c *TrustedIssuer) { c.HS256Secret, c.HS256SecretFile = nil, "/does/not/exist" }), "hs256-secret-file"},
+		"no such file": {issuer(func(c *TrustedIssuer) {
+			c.HS256Secret, c.HS256SecretFile = nil, "/does/not/exist"
+		}), "hs256-secret-file"},
 		"empty JWKS":      {issuer(func(c *TrustedIssuer) { *c = jwksIssuer([]byte(`{"keys":[]}`), "ES256") }), "no key"},
 		"JWKS of garbage": {issuer(func(c *TrustedIssuer) { *c = jwksIssuer([]byte(`hello`), "ES256") }), "not a JWK Set"},
 	} {

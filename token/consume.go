@@ -60,9 +60,11 @@ func ConsumeError(err error) error {
 	case errors.Is(err, rescind.ErrConsumed):
 		return refuse(ErrConsumed, "use", "the token has been used before")
 	case errors.Is(err, rescind.ErrUndecided):
-		return refuse(ErrUndecided, "use", "whether this is the first use could not be decided in time; the token may have been consumed")
+		return refuse(ErrUndecided,
+			"use", "whether this is the first use could not be decided in time; the token may have been consumed")
 	case errors.Is(err, rescind.ErrStrictOff):
-		return refuse(ErrStrictOff, "use", "strict one-time tokens are not configured here; use mode available, or set one-time.strict")
+		return refuse(ErrStrictOff,
+			"use", "strict one-time tokens are not configured here; use mode available, or set one-time.strict")
 	case errors.Is(err, rescind.ErrRevoked):
 		return verdictError(rescind.Revoked, false)
 	case errors.Is(err, rescind.ErrStale):

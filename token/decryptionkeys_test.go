@@ -30,12 +30,14 @@ func TestDecryptionKeysFromAFile(t *testing.T) {
 		}
 	}
 	secret := []byte("0123456789abcdefghijklmnopqrstuv")
-	write(0o600, decryptionJWK(testECKey(), "ECDH-ES", "A128GCM"), decryptionJWK(testRSAKey(), "RSA-OAEP-256", "A256GCM"), decryptionJWK(secret, "dir", "A256GCM"))
+	write(0o600, decryptionJWK(testECKey(), "ECDH-ES", "A128GCM"),
+		decryptionJWK(testRSAKey(), "RSA-OAEP-256", "A256GCM"), decryptionJWK(secret, "dir", "A256GCM"))
 	keys, err := jwe.Load(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(keys) != 3 || keys[0].KeyID != "d-ECDH-ES" || keys[1].Encryption != "A256GCM" || string(keys[2].Key.([]byte)) != string(secret) {
+	if len(keys) != 3 || keys[0].KeyID != "d-ECDH-ES" || keys[1].Encryption != "A256GCM" ||
+		string(keys[2].Key.([]byte)) != string(secret) {
 		t.Errorf("%+v", keys)
 	}
 	v := newVerifier(t, nil, nil, withKeys(keys...))

@@ -50,5 +50,6 @@ func (v *Verifier) open(raw string) (inner, issuer string, replicated claims, er
 
 // agree reports whether c repeats claims of o only.
 func (c *claims) agree(o *claims) bool {
-	return (c.iss == "" || c.iss == o.iss) && (c.sub == "" || c.sub == o.sub) && (c.aud == nil || slices.Equal(c.aud, o.aud))
+	return (c.iss == "" || c.iss == o.iss) && (c.sub == "" || c.sub == o.sub) &&
+		(c.aud == nil || slices.Equal(c.aud, o.aud))
 }

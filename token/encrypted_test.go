@@ -35,7 +35,8 @@ func encrypt(t testing.TB, inner string, alg, enc string, key any, extra map[str
 	for name, value := range extra {
 		o.WithHeader(jose.HeaderKey(name), value)
 	}
-	e := must(jose.NewEncrypter(jose.ContentEncryption(enc), jose.Recipient{Algorithm: jose.KeyAlgorithm(alg), Key: key}, o))
+	e := must(jose.NewEncrypter(jose.ContentEncryption(enc),
+		jose.Recipient{Algorithm: jose.KeyAlgorithm(alg), Key: key}, o))
 	return must(must(e.Encrypt([]byte(inner))).CompactSerialize())
 }
 
@@ -45,7 +46,9 @@ func encryptDir(t testing.TB, inner string, extra map[string]any) string {
 
 func TestEncryptedTokens(t *testing.T) {
 	ec := map[string]*ecdsa.PrivateKey{}
-	for name, curve := range map[string]elliptic.Curve{"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521()} {
+	for name, curve := range map[string]elliptic.Curve{
+		"P-256": elliptic.P256(), "P-384": elliptic.P384(), "P-521": elliptic.P521(),
+	} {
 		ec[name] = must(ecdsa.GenerateKey(curve, rand.Reader))
 	}
 	secret := func(n int) []byte {
@@ -109,7 +112,8 @@ func TestAttackEncryptionIsOffByDefault(t *testing.T) {
 }
 
 func TestAttackEncryptedForms(t *testing.T) {
-	v := newVerifier(t, nil, nil, withKeys(dirKey(), jwe.Key{Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: testRSAKey()}))
+	v := newVerifier(t, nil, nil,
+		withKeys(dirKey(), jwe.Key{Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: testRSAKey()}))
 	inner := signHS(hsHeader, payload(""))
 	good := strings.Split(encryptDir(t, inner, nil), ".")
 	change := func(part int, to string) string {
@@ -132,31 +136,34 @@ func TestAttackEncryptedForms(t *testing.T) {
 		t.Fatal("the bomb is too large to test anything")
 	}
 	refuseAll(t, v, ErrMalformed, map[string]string{
-		"zip":                       encryptDir(t, inner, map[string]any{"zip": "DEF"}),
-		"compression bomb":          bomb,
-		"crit":                      header(`{"alg":"dir","enc":"A128GCM","cty":"JWT","crit":["exp"]}`),
-		"PBES2 of a billion rounds": header(`{"alg":"PBES2-HS256+A128KW","enc":"A128GCM","cty":"JWT","p2s":"AAAA","p2c":1000000000}`),
-		"no cty":                    header(`{"alg":"dir","enc":"A128GCM"}`),
-		"cty of something else":     header(`{"alg":"dir","enc":"A128GCM","cty":"text/plain"}`),
-		"duplicate alg":             header(`{"alg":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
-		"ALG":                       header(`{"ALG":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
-		"kid is a number":           header(`{"alg":"dir","enc":"A128GCM","cty":"JWT","kid":1}`),
-		"header is null":            header(`null`),
-		"no header":                 change(0, ""),
-		"no initialization vector":  change(2, ""),
-		"short vector":              change(2, b64(make([]byte, 11))),
-		"no ciphertext":             change(3, ""),
-		"no tag":                    change(4, ""),
-		"short tag":                 change(4, b64(make([]byte, 4))),
-		"no encrypted key with RSA": b64([]byte(`{"alg":"RSA-OAEP-256","enc":"A128GCM","cty":"JWT"}`)) + strings.Join(append([]string{""}, good[1:]...), "."),
-		"encrypted key with dir":    change(1, b64(make([]byte, 16))),
-		"padding":                   change(2, good[2]+"="),
-		"line break":                change(3, good[3][:8]+"\n"+good[3][8:]),
-		"six parts":                 strings.Join(good, ".") + ".AA",
-		"JSON serialisation":        `{"protected":"` + good[0] + `","iv":"` + good[2] + `","ciphertext":"` + good[3] + `","tag":"` + good[4] + `"}`,
-		"a JWE inside":              encryptDir(t, strings.Join(good, "."), nil),
-		"no token inside":           encryptDir(t, "hello", nil),
-		"bare claims inside":        encryptDir(t, payload(""), nil),
+		"zip":              encryptDir(t, inner, map[string]any{"zip": "DEF"}),
+		"compression bomb": bomb,
+		"crit":             header(`{"alg":"dir","enc":"A128GCM","cty":"JWT","crit":["exp"]}`),
+		"PBES2 of a billion rounds": header(`{"alg":"PBES2-HS256+A128KW","enc":"A128GCM","cty":"JWT","p2s":"AAAA",` +
+			`"p2c":1000000000}`),
+		"no cty":                   header(`{"alg":"dir","enc":"A128GCM"}`),
+		"cty of something else":    header(`{"alg":"dir","enc":"A128GCM","cty":"text/plain"}`),
+		"duplicate alg":            header(`{"alg":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
+		"ALG":                      header(`{"ALG":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
+		"kid is a number":          header(`{"alg":"dir","enc":"A128GCM","cty":"JWT","kid":1}`),
+		"header is null":           header(`null`),
+		"no header":                change(0, ""),
+		"no initialization vector": change(2, ""),
+		"short vector":             change(2, b64(make([]byte, 11))),
+		"no ciphertext":            change(3, ""),
+		"no tag":                   change(4, ""),
+		"short tag":                change(4, b64(make([]byte, 4))),
+		"no encrypted key with RSA": b64([]byte(`{"alg":"RSA-OAEP-256","enc":"A128GCM","cty":"JWT"}`)) +
+			strings.Join(append([]string{""}, good[1:]...), "."),
+		"encrypted key with dir": change(1, b64(make([]byte, 16))),
+		"padding":                change(2, good[2]+"="),
+		"line break":             change(3, good[3][:8]+"\n"+good[3][8:]),
+		"six parts":              strings.Join(good, ".") + ".AA",
+		"JSON serialisation": `{"protected":"` + good[0] + `","iv":"` + good[2] + `","ciphertext":"` + good[3] +
+			`","tag":"` + good[4] + `"}`,
+		"a JWE inside":       encryptDir(t, strings.Join(good, "."), nil),
+		"no token inside":    encryptDir(t, "hello", nil),
+		"bare claims inside": encryptDir(t, payload(""), nil),
 	})
 	refuseAll(t, v, ErrDecryption, map[string]string{
 		"changed vector":     change(2, flip(good[2])),
@@ -218,7 +225,8 @@ func TestAttackInvalidCurve(t *testing.T) {
 	tail := ".." + b64(make([]byte, 12)) + ".AAAA." + b64(make([]byte, 16))
 	tokens := map[string]string{}
 	for name, epk := range map[string]string{
-		"off the curve": `{"kty":"EC","crv":"P-256","x":"` + b64(make([]byte, 32)) + `","y":"` + b64([]byte(strings.Repeat("\x01", 32))) + `"}`,
+		"off the curve": `{"kty":"EC","crv":"P-256","x":"` + b64(make([]byte, 32)) + `","y":"` +
+			b64([]byte(strings.Repeat("\x01", 32))) + `"}`,
 		"zero":          `{"kty":"EC","crv":"P-256","x":"` + b64(make([]byte, 32)) + `","y":"` + b64(make([]byte, 32)) + `"}`,
 		"another curve": publicJWK(must(ecdsa.GenerateKey(elliptic.P384(), rand.Reader))),
 		"not a key":     `"hello"`,
@@ -282,10 +290,12 @@ func TestDecryptionKeyMistakes(t *testing.T) {
 		"nil key":      {{Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: (*ecdsa.PrivateKey)(nil)}},
 		"public key":   {{Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: &testRSAKey().PublicKey}},
 		"RSA 1024":     {{Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: small}},
-		"P-224":        {{Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: must(ecdsa.GenerateKey(elliptic.P224(), rand.Reader))}},
-		"two halves":   {{Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: &torn}},
-		"long kid":     {{KeyID: strings.Repeat("k", 129), Algorithm: "dir", Encryption: "A128GCM", Key: testContentKey}},
-		"same kid":     {dirKey(), dirKey()},
+		"P-224": {{
+			Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: must(ecdsa.GenerateKey(elliptic.P224(), rand.Reader)),
+		}},
+		"two halves": {{Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: &torn}},
+		"long kid":   {{KeyID: strings.Repeat("k", 129), Algorithm: "dir", Encryption: "A128GCM", Key: testContentKey}},
+		"same kid":   {dirKey(), dirKey()},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := NewVerifier(
@@ -297,19 +307,25 @@ func TestDecryptionKeyMistakes(t *testing.T) {
 			}
 		})
 	}
-	if s := fmt.Sprintf("%v %+v %#v", dirKey(), dirKey(), dirKey()); strings.Contains(s, "156") || strings.Contains(s, "9c") {
+	if s := fmt.Sprintf("%v %+v %#v", dirKey(), dirKey(), dirKey()); strings.Contains(s, "156") ||
+		strings.Contains(s, "9c") {
 		t.Errorf("the key is shown: %s", s)
 	}
 }
 
 // TestRFC7520Encryption is the example of RFC 7520 section 5.6: dir, A128GCM.
 func TestRFC7520Encryption(t *testing.T) {
-	const raw = "eyJhbGciOiJkaXIiLCJraWQiOiI3N2M3ZTJiOC02ZTEzLTQ1Y2YtODY3Mi02MTdiNWI0NTI0M2EiLCJlbmMiOiJBMTI4R0NNIn0..refa467QzzKx6QAB.JW_i_f52hww_ELQPGaYyeAB6HYGcR559l9TYnSovc23XJoBcW29rHP8yZOZG7YhLpT1bjFuvZPjQS-m0IFtVcXkZXdH_lr_FrdYt9HRUYkshtrMmIUAyGmUnd9zMDB2n0cRDIHAzFVeJUDxkUwVAE7_YGRPdcqMyiBoCO-FBdE-Nceb4h3-FtBP-c_BIwCPTjb9o0SbdcdREEMJMyZBH8ySWMVi1gPD9yxi-aQpGbSv_F9N4IZAxscj5g-NJsUPbjk29-s7LJAGb15wEBtXphVCgyy53CoIKLHHeJHXex45Uz9aKZSRSInZI-wjsY0yu3cT4_aQ3i1o-tiE-F8Ios61EKgyIQ4CWao8PFMj8TTnp.vbb32Xvllea2OtmHAdccRQ"
+	const raw = "eyJhbGciOiJkaXIiLCJraWQiOiI3N2M3ZTJiOC02ZTEzLTQ1Y2YtODY3Mi02MTdiNWI0NTI0M2EiLCJlbmMiOiJBMTI4R0NNIn0.." +
+		"refa467QzzKx6QAB.JW_i_f52hww_ELQPGaYyeAB6HYGcR559l9TYnSovc23XJoBcW29rHP8yZOZG7YhLpT1bjFuvZPjQS-m0IFtVcXkZXdH_" +
+		"lr_FrdYt9HRUYkshtrMmIUAyGmUnd9zMDB2n0cRDIHAzFVeJUDxkUwVAE7_YGRPdcqMyiBoCO-FBdE-Nceb4h3-FtBP-c_BIwCPTjb9o0Sbdc" +
+		"dREEMJMyZBH8ySWMVi1gPD9yxi-aQpGbSv_F9N4IZAxscj5g-NJsUPbjk29-s7LJAGb15wEBtXphVCgyy53CoIKLHHeJHXex45Uz9aKZSRSIn" +
+		"ZI-wjsY0yu3cT4_aQ3i1o-tiE-F8Ios61EKgyIQ4CWao8PFMj8TTnp.vbb32Xvllea2OtmHAdccRQ"
 	secret, _ := strict.DecodeSegment("XctOhJAkA-pD9Lh7ZgW_2A")
 	d := jwe.Key{Algorithm: "dir", Encryption: "A128GCM", Key: secret}
 	got, err := d.Open(raw)
 	wantError(t, err, nil)
-	if !strings.HasPrefix(got, "You can trust us to stick with you") || !strings.HasSuffix(got, "We are your friends, Frodo.") {
+	if !strings.HasPrefix(got, "You can trust us to stick with you") ||
+		!strings.HasSuffix(got, "We are your friends, Frodo.") {
 		t.Errorf("got %q", got)
 	}
 	_, err = newVerifier(t, nil, nil, withKeys(d)).Verify(raw) // no cty: not a token

@@ -83,7 +83,8 @@ func (f Finding) Why() string {
 	case f.Record.IssuedBefore.Time().IsZero():
 		return "it is revoked, whenever the token was issued"
 	case f.SameSecond:
-		return "tokens that were issued up to then are revoked, and this one tells only that it was issued in the same second: have the issuer write iat with milliseconds, or set issued-at-precision"
+		return "tokens that were issued up to then are revoked, and this one tells only that it was issued in the " +
+			"same second: have the issuer write iat with milliseconds, or set issued-at-precision"
 	default:
 		return "tokens that were issued up to then are revoked, and this one was"
 	}
@@ -142,7 +143,11 @@ var steps = []Step{
 func (v *Verifier) Explain(raw string) Explanation {
 	var e Explanation
 	_, e.Err = v.verify(raw, rules{held: true})
-	verified, err := v.inspect(raw, Inspection{AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: []string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID}, AnyAudience: true})
+	verified, err := v.inspect(raw, Inspection{
+		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: []string{
+			TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID,
+		}, AnyAudience: true,
+	})
 	if err == nil {
 		e.Verified, e.Findings = verified, v.findings(verified)
 	}

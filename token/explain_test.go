@@ -34,15 +34,21 @@ func TestExplainNamesTheStep(t *testing.T) {
 		{"claims", signHS(hsHeader, `{"iss":7}`), rescind.Valid, false},
 		{"issuer", signHS(hsHeader, `{"iss":"https://elsewhere.example"}`), rescind.Valid, false},
 		{"algorithm", signHS(`{"alg":"HS512"}`, payload("")), rescind.Valid, false},
-		{"key", sign(t, "ES256", testECKey(), `{"alg":"ES256","kid":"another"}`, `{"iss":"https://keys.example"}`), rescind.Valid, false},
+		{"key", sign(t, "ES256", testECKey(), `{"alg":"ES256","kid":"another"}`, `{"iss":"https://keys.example"}`),
+			rescind.Valid, false},
 		{"signature", good[:len(good)-4] + "AAAA", rescind.Valid, false},
 		{"type", signHS(`{"alg":"HS256","typ":"logout+jwt"}`, payload("")), rescind.Valid, true},
-		{"audience", signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":"x","exp":%d}`, testIssuer, epoch.Add(time.Hour).Unix())), rescind.Valid, true},
-		{"time", at(fmt.Sprintf(`,"iat":%d,"exp":%d`, epoch.Add(-2*time.Hour).Unix(), epoch.Add(-time.Hour).Unix())), rescind.Valid, true},
+		{
+			"audience", signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":"x","exp":%d}`, testIssuer,
+				epoch.Add(time.Hour).Unix())), rescind.Valid, true,
+		},
+		{"time", at(fmt.Sprintf(`,"iat":%d,"exp":%d`, epoch.Add(-2*time.Hour).Unix(), epoch.Add(-time.Hour).Unix())),
+			rescind.Valid, true},
 		{"time", at(fmt.Sprintf(`,"iat":%d`, epoch.Unix())), rescind.Valid, true},
 		{"revocation", good, rescind.Revoked, true},
 		{"revocation", good, rescind.Stale, true},
-		{"status", signHS(hsHeader, payload(`"status":{"status_list":{"idx":1,"uri":"https://elsewhere.example/list"}}`)), rescind.Valid, true},
+		{"status", signHS(hsHeader,
+			payload(`"status":{"status_list":{"idx":1,"uri":"https://elsewhere.example/list"}}`)), rescind.Valid, true},
 	} {
 		t.Run(c.step, func(t *testing.T) {
 			n := newNode(atEpoch)
@@ -79,7 +85,8 @@ func TestExplainFindsTheEntry(t *testing.T) {
 	v := newVerifier(t, n, nil, c)
 	n.MustRevoke(t, rescind.Revocation{Key: StatusReference{listAt, 1}.Key()})
 	e := v.Explain(signHS(hsHeader, payload(`"status":{"status_list":{"idx":1,"uri":"`+listAt+`"}}`)))
-	if !errors.Is(e.Err, ErrRevoked) || !slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Name == StatusEntry && f.Covers }) {
+	if !errors.Is(e.Err, ErrRevoked) ||
+		!slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Name == StatusEntry && f.Covers }) {
 		t.Errorf("%v, %+v", e.Err, e.Findings)
 	}
 }
@@ -89,7 +96,10 @@ func TestExplainFindsEachScope(t *testing.T) {
 	for _, c := range []struct {
 		scope rescind.Scope
 		id    string
-	}{{rescind.ScopeJTI, "id"}, {rescind.ScopeSID, "s"}, {rescind.ScopeSub, "alice"}, {rescind.ScopeClientID, "app"}, {rescind.ScopeIss, ""}} {
+	}{
+		{rescind.ScopeJTI, "id"}, {rescind.ScopeSID, "s"}, {rescind.ScopeSub, "alice"}, {rescind.ScopeClientID, "app"},
+		{rescind.ScopeIss, ""},
+	} {
 		n := newNode(atEpoch)
 		v := newVerifier(t, n, nil, hsIssuer())
 		n.MustRevoke(t, rescind.Revocation{Key: rescind.Key{Scope: c.scope, Issuer: testIssuer, ID: c.id}})
@@ -160,7 +170,8 @@ func TestExplainTellsOfWholeSeconds(t *testing.T) {
 			},
 		)
 		at := float64(epoch.Unix()) + c.iat
-		e := v.Explain(signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":%q,"sub":"alice","iat":%.2f,"exp":%d}`, testIssuer, testAudience, at, epoch.Add(time.Hour).Unix())))
+		e := v.Explain(signHS(hsHeader, fmt.Sprintf(`{"iss":%q,"aud":%q,"sub":"alice","iat":%.2f,"exp":%d}`,
+			testIssuer, testAudience, at, epoch.Add(time.Hour).Unix())))
 		i := slices.IndexFunc(e.Findings, func(f Finding) bool { return f.Covers })
 		if i < 0 || strings.Contains(e.Findings[i].Why(), "same second") != c.same {
 			t.Errorf("issued at %+.2f s: %+v", c.iat, e.Findings)

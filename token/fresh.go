@@ -91,7 +91,9 @@ func (f Freshness) within(values []string) Freshness {
 	max, ok := parseStaleness(values)
 	switch {
 	case !ok:
-		f.bad = &rescind.InvalidError{Field: MaxStalenessHeader, Problem: "must be one duration such as 500ms, or a number of seconds, above 0"}
+		f.bad = &rescind.InvalidError{
+			Field: MaxStalenessHeader, Problem: "must be one duration such as 500ms, or a number of seconds, above 0",
+		}
 	case f.MaxStaleness == 0:
 		f.MaxStaleness = max
 	default:

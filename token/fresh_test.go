@@ -80,14 +80,17 @@ func TestMiddlewareWaitsForVersions(t *testing.T) {
 		"held":                      {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{"a"}, 200, "a"},
 		"lists":                     {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{"a,b", "c"}, 200, "a,b,c"},
 		"revoked by what it brings": {tracker{rescind.Valid, rescind.Revoked, nil, ""}, []string{"a"}, 401, "a"},
-		"revoked while it is late":  {tracker{rescind.Valid, rescind.Revoked, rescind.ErrBehind, ""}, []string{"a"}, 401, "a"},
-		"late":                      {tracker{rescind.Valid, rescind.Valid, rescind.ErrBehind, ""}, []string{"a"}, 503, "a"},
-		"busy":                      {tracker{rescind.Valid, rescind.Valid, rescind.ErrBusy, ""}, []string{"a"}, 503, "a"},
-		"gone":                      {tracker{rescind.Valid, rescind.Valid, context.Canceled, ""}, []string{"a"}, 503, "a"},
-		"malformed":                 {tracker{rescind.Valid, rescind.Valid, &rescind.InvalidError{Field: "version"}, ""}, []string{"a"}, 400, "a"},
-		"empty":                     {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{""}, 400, ""},
-		"revoked at once":           {tracker{rescind.Revoked, rescind.Revoked, nil, ""}, []string{"a"}, 401, ""},
-		"not ready":                 {tracker{rescind.Unknown, rescind.Valid, nil, ""}, []string{"a"}, 503, ""},
+		"revoked while it is late": {tracker{rescind.Valid, rescind.Revoked, rescind.ErrBehind, ""},
+			[]string{"a"}, 401, "a"},
+		"late": {tracker{rescind.Valid, rescind.Valid, rescind.ErrBehind, ""}, []string{"a"}, 503, "a"},
+		"busy": {tracker{rescind.Valid, rescind.Valid, rescind.ErrBusy, ""}, []string{"a"}, 503, "a"},
+		"gone": {tracker{rescind.Valid, rescind.Valid, context.Canceled, ""}, []string{"a"}, 503, "a"},
+		"malformed": {tracker{
+			rescind.Valid, rescind.Valid, &rescind.InvalidError{Field: "version"}, "",
+		}, []string{"a"}, 400, "a"},
+		"empty":           {tracker{rescind.Valid, rescind.Valid, nil, ""}, []string{""}, 400, ""},
+		"revoked at once": {tracker{rescind.Revoked, rescind.Revoked, nil, ""}, []string{"a"}, 401, ""},
+		"not ready":       {tracker{rescind.Unknown, rescind.Valid, nil, ""}, []string{"a"}, 503, ""},
 	} {
 		v := newVerifier(t, nil, func(cfg *VerifierConfig) { cfg.Checker = &c.node }, hsIssuer())
 		if got := getFresh(v, http.Header{VersionHeader: c.versions}); got != c.want || c.node.waited != c.waited {
@@ -102,7 +105,8 @@ func TestPlainCheckerCannotBeFresh(t *testing.T) {
 	v := newVerifier(t, newNode(atEpoch), nil, hsIssuer())
 	for name, want := range map[string]error{VersionHeader: rescind.ErrBehind, MaxStalenessHeader: ErrStale} {
 		f := Freshness{}.Tighten(http.Header{name: {"1"}}[VersionHeader], http.Header{name: {"1"}}[MaxStalenessHeader])
-		if _, err := v.VerifyFresh(t.Context(), signHS(hsHeader, payload(`"jti":"id"`)), f); !errors.Is(err, want) || Status(err) != 503 {
+		if _, err := v.VerifyFresh(t.Context(), signHS(hsHeader, payload(`"jti":"id"`)), f); !errors.Is(err, want) ||
+			Status(err) != 503 {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -43,7 +43,9 @@ func FuzzVerify(f *testing.F) {
 
 // FuzzClaims feeds claims past the signature, where a fuzzer can't get.
 func FuzzClaims(f *testing.F) {
-	for _, s := range []string{payload(""), payload(`"jti":"a"`), `{}`, `{"exp":1.5}`, `{"aud":["a"]}`, `{"jti":"\ud83d\ude00"}`, `{"iat":0.0009}`} {
+	for _, s := range []string{
+		payload(""), payload(`"jti":"a"`), `{}`, `{"exp":1.5}`, `{"aud":["a"]}`, `{"jti":"\ud83d\ude00"}`, `{"iat":0.0009}`,
+	} {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, s string) {
@@ -87,7 +89,10 @@ func FuzzEncrypted(f *testing.F) {
 	f.Add(`{"alg":"dir","enc":"A128GCM","cty":"application/jwt","kid":"d","iss":"x"}`, inner)
 	f.Add(`{"alg":"ECDH-ES","enc":"A128GCM","cty":"JWT","epk":{"kty":"EC","crv":"P-256","x":"AA","y":"AA"}}`, "")
 	f.Add(`{"alg":"RSA-OAEP-256","enc":"A128GCM","cty":"JWT","zip":"DEF","p2c":1e9}`, "....")
-	keys := []jwe.Key{dirKey(), {Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: testECKey()}, {Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: testRSAKey()}}
+	keys := []jwe.Key{
+		dirKey(), {Algorithm: "ECDH-ES", Encryption: "A128GCM", Key: testECKey()},
+		{Algorithm: "RSA-OAEP-256", Encryption: "A128GCM", Key: testRSAKey()},
+	}
 	v := newVerifier(f, nil, func(c *VerifierConfig) { c.CacheTokens = -1 }, withKeys(keys...))
 	block := must(aes.NewCipher(testContentKey))
 	gcm := must(cipher.NewGCM(block))

@@ -51,7 +51,10 @@ func ClaimsAs[C any](v *Verified) (C, error) {
 // jwtToken describes a token that has been verified. What was encrypted has its
 // inner header left out.
 func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {
-	t := &jwt.Token{Raw: raw, Method: jwt.GetSigningMethod(v.Algorithm), Claims: claims, Valid: true, Header: map[string]any{"alg": v.Algorithm}}
+	t := &jwt.Token{
+		Raw: raw, Method: jwt.GetSigningMethod(v.Algorithm), Claims: claims, Valid: true,
+		Header: map[string]any{"alg": v.Algorithm},
+	}
 	c, err := splitCompact(raw, len(raw))
 	if err != nil {
 		return t

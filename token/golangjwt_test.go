@@ -40,10 +40,12 @@ func TestParseWithClaims(t *testing.T) {
 		t.Fatal(err)
 	}
 	got := token.Claims.(*userClaims)
-	if !token.Valid || got != claims || claims.ID != "a" || claims.Subject != "alice" || claims.Roles[0] != "admin" || !claims.ExpiresAt.Equal(epoch.Add(time.Hour)) {
+	if !token.Valid || got != claims || claims.ID != "a" || claims.Subject != "alice" || claims.Roles[0] != "admin" ||
+		!claims.ExpiresAt.Equal(epoch.Add(time.Hour)) {
 		t.Errorf("%+v", token)
 	}
-	if token.Method != parsed.Method || token.Header["typ"] != parsed.Header["typ"] || len(token.Signature) != 32 || token.Raw != raw {
+	if token.Method != parsed.Method || token.Header["typ"] != parsed.Header["typ"] || len(token.Signature) != 32 ||
+		token.Raw != raw {
 		t.Errorf("%+v; golang-jwt has %+v", token, parsed)
 	}
 	m := jwt.MapClaims{}
@@ -61,7 +63,8 @@ func TestParseWithClaims(t *testing.T) {
 	if _, err := v.ParseWithClaims(raw, jwt.MapClaims(nil)); err == nil {
 		t.Error("a nil map is accepted")
 	}
-	if _, err := v.ParseWithClaims(signHS(hsHeader, payload(`"level":2`)), claims); !errors.Is(err, errLevel) || !errors.Is(err, jwt.ErrTokenInvalidClaims) {
+	if _, err := v.ParseWithClaims(signHS(hsHeader, payload(`"level":2`)), claims); !errors.Is(err, errLevel) ||
+		!errors.Is(err, jwt.ErrTokenInvalidClaims) {
 		t.Errorf("the program's own validation: %v", err)
 	}
 	n.MustRevoke(t, must(v.Verify(raw)).This())
@@ -77,11 +80,19 @@ func TestParseWithClaimsSpeaksGolangJWT(t *testing.T) {
 	for raw, want := range map[string][2]error{
 		"a.b":              {jwt.ErrTokenMalformed, ErrMalformed},
 		good[:len(good)-2]: {jwt.ErrTokenMalformed, ErrMalformed},
-		signHS(hsHeader, `{"iss":"https://issuer.example","aud":"https://api.example","exp":1}`): {jwt.ErrTokenExpired, ErrExpired},
-		signHS(hsHeader, payload(`"nbf":1900000000`)):                                            {jwt.ErrTokenNotValidYet, ErrNotYetValid},
-		signHS(hsHeader, `{"iss":"https://issuer.example","aud":"x","exp":1800000100}`):          {jwt.ErrTokenInvalidAudience, ErrAudience},
-		signHS(hsHeader, `{"iss":"x","exp":1800000100}`):                                         {jwt.ErrTokenInvalidIssuer, ErrUnknownIssuer},
-		good[:len(good)-5] + "AAAAA":                                                             {jwt.ErrTokenSignatureInvalid, ErrSignature},
+		signHS(hsHeader,
+			`{"iss":"https://issuer.example","aud":"https://api.example","exp":1}`): {jwt.ErrTokenExpired, ErrExpired},
+		signHS(hsHeader, payload(`"nbf":1900000000`)): {
+			jwt.ErrTokenNotValidYet, ErrNotYetValid,
+		},
+		signHS(hsHeader, `{"iss":"https://issuer.example","aud":"x","exp":1800000100}`): {
+			jwt.ErrTokenInvalidAudience, ErrAudience,
+		},
+		signHS(hsHeader, `{"iss":"x","exp":1800000100}`): {
+			jwt.ErrTokenInvalidIssuer, ErrUnknownIssuer,
+		},
+		good[:len(good)-5] +
+			"AAAAA": {jwt.ErrTokenSignatureInvalid, ErrSignature},
 	} {
 		_, err := v.ParseWithClaims(raw, new(userClaims))
 		if !errors.Is(err, want[0]) || !errors.Is(err, want[1]) {

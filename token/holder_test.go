@@ -76,7 +76,8 @@ func TestAttackStolenBoundToken(t *testing.T) {
 		changed := claims(raw)
 		maps.Copy(changed, change)
 		w := r.get("DPoP", raw, nil, r.holder.Proof(changed))
-		if challenge := w.Header().Get("WWW-Authenticate"); w.Code != http.StatusUnauthorized || !strings.HasPrefix(challenge, "DPoP ") || !strings.Contains(challenge, "algs=") {
+		if challenge := w.Header().Get("WWW-Authenticate"); w.Code != http.StatusUnauthorized ||
+			!strings.HasPrefix(challenge, "DPoP ") || !strings.Contains(challenge, "algs=") {
 			t.Errorf("a proof with %s: %d %q", name, w.Code, challenge)
 		}
 	}

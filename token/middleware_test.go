@@ -38,18 +38,29 @@ func TestMiddleware(t *testing.T) {
 		status    int
 		challenge string
 	}{
-		"good":             {[]string{"Bearer " + good}, 200, ""},
-		"lower case":       {[]string{"bearer " + good}, 200, ""},
-		"two blanks":       {[]string{"Bearer  " + good}, 200, ""},
-		"none":             {nil, 401, `Bearer realm="rescind"`},
-		"another scheme":   {[]string{"Basic YTpi"}, 401, `Bearer realm="rescind"`},
-		"no scheme":        {[]string{good}, 401, `Bearer realm="rescind"`},
-		"empty":            {[]string{"Bearer "}, 400, `Bearer realm="rescind", error="invalid_request", error_description="the Authorization header does not hold exactly one token"`},
-		"two headers":      {[]string{"Bearer " + good, "Bearer " + good}, 400, `Bearer realm="rescind", error="invalid_request", error_description="there is more than one Authorization header"`},
-		"two in one":       {[]string{"Bearer " + good + ", Bearer " + good}, 400, `Bearer realm="rescind", error="invalid_request", error_description="the Authorization header does not hold exactly one token"`},
-		"expired":          {[]string{"Bearer " + expired}, 401, `Bearer realm="rescind", error="invalid_token", error_description="the token has expired"`},
-		"malformed":        {[]string{"Bearer x"}, 401, `Bearer realm="rescind", error="invalid_token", error_description="a token has exactly three parts"`},
-		"quotes in header": {[]string{`Bearer "` + good + `"`}, 401, `Bearer realm="rescind", error="invalid_token", error_description="a part is empty or not canonical base64url"`},
+		"good":           {[]string{"Bearer " + good}, 200, ""},
+		"lower case":     {[]string{"bearer " + good}, 200, ""},
+		"two blanks":     {[]string{"Bearer  " + good}, 200, ""},
+		"none":           {nil, 401, `Bearer realm="rescind"`},
+		"another scheme": {[]string{"Basic YTpi"}, 401, `Bearer realm="rescind"`},
+		"no scheme":      {[]string{good}, 401, `Bearer realm="rescind"`},
+		"empty": {
+			[]string{"Bearer "}, 400, `Bearer realm="rescind", error="invalid_request", ` +
+				`error_description="the Authorization header does not hold exactly one token"`,
+		},
+		"two headers": {[]string{"Bearer " + good, "Bearer " + good}, 400,
+			`Bearer realm="rescind", error="invalid_request", error_description="there is more than one Authorization header"`},
+		"two in one": {[]string{"Bearer " + good + ", Bearer " + good}, 400,
+			`Bearer realm="rescind", error="invalid_request", ` +
+				`error_description="the Authorization header does not hold exactly one token"`},
+		"expired": {[]string{"Bearer " + expired}, 401,
+			`Bearer realm="rescind", error="invalid_token", error_description="the token has expired"`},
+		"malformed": {[]string{"Bearer x"}, 401,
+			`Bearer realm="rescind", error="invalid_token", error_description="a token has exactly three parts"`},
+		"quotes in header": {
+			[]string{`Bearer "` + good + `"`}, 401, `Bearer realm="rescind", error="invalid_token", ` +
+				`error_description="a part is empty or not canonical base64url"`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := get(newVerifier(t, nil, nil, hsIssuer()), nil, c.headers...)

@@ -125,7 +125,8 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	if json.Unmarshal(payload, &p) != nil || p.ID == "" || len(p.ID) > rescind.MaxIDLen {
 		return p, refuseProof("the claims of the DPoP proof can not be read")
 	}
-	if p.Method != want.method || !slices.ContainsFunc(want.urls, func(u *url.URL) bool { return sameResource(p.URL, u) }) {
+	if p.Method != want.method ||
+		!slices.ContainsFunc(want.urls, func(u *url.URL) bool { return sameResource(p.URL, u) }) {
 		return p, refuseProof("the DPoP proof is for another request")
 	}
 	sum := sha256.Sum256([]byte(want.accessToken))

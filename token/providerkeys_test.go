@@ -31,14 +31,20 @@ func TestFetchedSetsKeepTheirGoodKeys(t *testing.T) {
 		set           []byte
 		keys, skipped int
 	}{
-		"a weak key beside two good ones (open-policy-agent#3038)": {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&rs.PublicKey, "r", nil), jwk(&weak, "w", nil)), 2, 1},
-		"the same key twice":                     {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&a.PublicKey, "a", nil)), 1, 0},
-		"the same key twice, without a kid":      {jwksOf(jwk(&a.PublicKey, "", nil), jwk(&a.PublicKey, "", nil)), 1, 0},
-		"different keys under one kid":           {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&b.PublicKey, "a", nil), jwk(&rs.PublicKey, "r", nil)), 1, 2},
-		"keys of different types under one kid":  {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&rs.PublicKey, "a", nil)), 2, 0},
-		"different keys without a kid":           {jwksOf(jwk(&a.PublicKey, "", nil), jwk(&b.PublicKey, "", nil)), 2, 0},
-		"a key for encryption":                   {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&b.PublicKey, "b", func(m *jwks.JWK) { m.Use = "enc" })), 1, 0},
-		"one key under two algorithms (one kid)": {jwksOf(jwk(&rs.PublicKey, "r", func(m *jwks.JWK) { m.Algorithm = "RS256" }), jwk(&rs.PublicKey, "r", func(m *jwks.JWK) { m.Algorithm = "PS256" })), 2, 0},
+		"a weak key beside two good ones (open-policy-agent#3038)": {jwksOf(jwk(&a.PublicKey, "a", nil),
+			jwk(&rs.PublicKey, "r", nil), jwk(&weak, "w", nil)), 2, 1},
+		"the same key twice":                {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&a.PublicKey, "a", nil)), 1, 0},
+		"the same key twice, without a kid": {jwksOf(jwk(&a.PublicKey, "", nil), jwk(&a.PublicKey, "", nil)), 1, 0},
+		"different keys under one kid": {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&b.PublicKey, "a", nil),
+			jwk(&rs.PublicKey, "r", nil)), 1, 2},
+		"keys of different types under one kid": {jwksOf(jwk(&a.PublicKey, "a", nil), jwk(&rs.PublicKey, "a", nil)), 2, 0},
+		"different keys without a kid":          {jwksOf(jwk(&a.PublicKey, "", nil), jwk(&b.PublicKey, "", nil)), 2, 0},
+		"a key for encryption": {jwksOf(jwk(&a.PublicKey, "a", nil),
+			jwk(&b.PublicKey, "b", func(m *jwks.JWK) { m.Use = "enc" })), 1, 0},
+		"one key under two algorithms (one kid)": {
+			jwksOf(jwk(&rs.PublicKey, "r", func(m *jwks.JWK) { m.Algorithm = "RS256" }),
+				jwk(&rs.PublicKey, "r", func(m *jwks.JWK) { m.Algorithm = "PS256" })), 2, 0,
+		},
 	} {
 		set, err := jwks.ParseFetched(c.set)
 		if err != nil || set.Len() != c.keys || len(set.Skipped) != c.skipped {
@@ -93,16 +99,26 @@ func TestKeysAreDiscovered(t *testing.T) {
 		issuer, at, says string
 		want             error
 	}{
-		"OpenID Connect":                 {"https://as.example", "https://as.example/.well-known/openid-configuration", "https://as.example", nil},
-		"Auth0, with a slash at the end": {"https://as.example/", "https://as.example/.well-known/openid-configuration", "https://as.example/", nil},
-		"Keycloak, with a path":          {"https://as.example/realms/a", "https://as.example/realms/a/.well-known/openid-configuration", "https://as.example/realms/a", nil},
-		"RFC 8414, with a path":          {"https://as.example/a", "https://as.example/.well-known/oauth-authorization-server/a", "https://as.example/a", nil},
-		"metadata of another":            {"https://as.example", "https://as.example/.well-known/openid-configuration", "https://evil.example", ErrNotReady},
+		"OpenID Connect": {"https://as.example", "https://as.example/.well-known/openid-configuration",
+			"https://as.example", nil},
+		"Auth0, with a slash at the end": {"https://as.example/",
+			"https://as.example/.well-known/openid-configuration", "https://as.example/", nil},
+		"Keycloak, with a path": {"https://as.example/realms/a",
+			"https://as.example/realms/a/.well-known/openid-configuration", "https://as.example/realms/a", nil},
+		"RFC 8414, with a path": {"https://as.example/a",
+			"https://as.example/.well-known/oauth-authorization-server/a", "https://as.example/a", nil},
+		"metadata of another": {"https://as.example", "https://as.example/.well-known/openid-configuration",
+			"https://evil.example", ErrNotReady},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				sites := sites{c.at: []byte(`{"issuer":"` + c.says + `","jwks_uri":"` + keys + `"}`), keys: jwksOf(jwk(&testECKey().PublicKey, "k", nil))}
-				v := newVerifier(t, newNode(time.Now), func(v *VerifierConfig) { v.HTTPClient, v.Now = &http.Client{Transport: sites}, time.Now },
+				sites := sites{
+					c.at: []byte(`{"issuer":"` + c.says + `","jwks_uri":"` + keys + `"}`),
+					keys: jwksOf(jwk(&testECKey().PublicKey, "k", nil)),
+				}
+				v := newVerifier(t, newNode(time.Now), func(v *VerifierConfig) {
+					v.HTTPClient, v.Now = &http.Client{Transport: sites}, time.Now
+				},
 					TrustedIssuer{Issuer: c.issuer, Algorithms: []string{"ES256"}})
 				defer v.Close()
 				synctest.Wait()
@@ -164,10 +180,13 @@ func TestKeysWithoutAName(t *testing.T) {
 			}
 		}
 	}
-	for name, keys := range map[string][]crypto.PublicKey{"private": {ec}, "no key": {"x"}, "secret": {[]byte(testSecret)}} {
+	for name, keys := range map[string][]crypto.PublicKey{
+		"private": {ec}, "no key": {"x"}, "secret": {[]byte(testSecret)},
+	} {
 		bad := given
 		bad.PublicKeys = keys
-		if _, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{bad}, Checker: newNode(atEpoch)}); err == nil {
+		if _, err := NewVerifier(t.Context(),
+			VerifierConfig{Issuers: []TrustedIssuer{bad}, Checker: newNode(atEpoch)}); err == nil {
 			t.Errorf("%s: accepted as a public key", name)
 		}
 	}

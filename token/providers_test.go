@@ -25,8 +25,9 @@ type shape struct {
 
 var shapes = map[string]shape{
 	"Auth0": {
-		source:  "https://auth0.com/docs/secure/tokens/access-tokens/access-token-profiles",
-		claims:  `"sub":"auth0|123456","aud":["https://api.example/","https://dev.auth0.example/userinfo"],"azp":"my_client_id","scope":"openid profile read:admin"`,
+		source: "https://auth0.com/docs/secure/tokens/access-tokens/access-token-profiles",
+		claims: `"sub":"auth0|123456","aud":["https://api.example/","https://dev.auth0.example/userinfo"],` +
+			`"azp":"my_client_id","scope":"openid profile read:admin"`,
 		issuer:  func(c *TrustedIssuer) { c.Audience = []string{"https://api.example/"} },
 		subject: "auth0|123456", client: "my_client_id", scopes: []string{"openid", "profile", "read:admin"},
 	},
@@ -37,31 +38,38 @@ var shapes = map[string]shape{
 		session: "s1", subject: "auth0|1", client: "c",
 	},
 	"Okta": {
-		source:  "https://developer.okta.com/docs/api/openapi/okta-oauth/guides/overview/#access-token",
-		claims:  `"ver":1,"jti":"AT.0mP4","aud":"api://default","cid":"0oabk","uid":"00uid","scp":["openid","email"],"sub":"john.doe@example.com"`,
+		source: "https://developer.okta.com/docs/api/openapi/okta-oauth/guides/overview/#access-token",
+		claims: `"ver":1,"jti":"AT.0mP4","aud":"api://default","cid":"0oabk","uid":"00uid","scp":["openid","email"],` +
+			`"sub":"john.doe@example.com"`,
 		issuer:  func(c *TrustedIssuer) { c.ClientClaim, c.SubjectClaim = "cid", "uid" },
 		subject: "00uid", client: "0oabk", scopes: []string{"openid", "email"},
 	},
 	"Entra ID": {
-		source:  "https://learn.microsoft.com/en-us/entra/identity-platform/access-token-claims-reference",
-		claims:  `"aud":"6e74","azp":"6e75","azpacr":"0","name":"Abe","oid":"6902","scp":"access_as_user","sid":"0a1b","sub":"HKZp","tid":"fa15","uti":"fqi","ver":"2.0"`,
+		source: "https://learn.microsoft.com/en-us/entra/identity-platform/access-token-claims-reference",
+		claims: `"aud":"6e74","azp":"6e75","azpacr":"0","name":"Abe","oid":"6902","scp":"access_as_user",` +
+			`"sid":"0a1b","sub":"HKZp","tid":"fa15","uti":"fqi","ver":"2.0"`,
 		issuer:  func(c *TrustedIssuer) { c.SubjectClaim = "oid" },
 		session: "0a1b", subject: "6902", client: "6e75", scopes: []string{"access_as_user"},
 	},
 	"Cognito": {
-		source:  "https://docs.aws.amazon.com/cognito/latest/developerguide/amazon-cognito-user-pools-using-the-access-token.html",
-		claims:  `"sub":"aaaa","device_key":"d","cognito:groups":["admin"],"version":2,"client_id":"xxx","origin_jti":"o1","event_id":"e","token_use":"access","scope":"phone openid","jti":"j","username":"my-user"`,
+		source: "https://docs.aws.amazon.com/cognito/latest/developerguide/amazon-cognito-user-pools-using-the-acc" +
+			"ess-token.html",
+		claims: `"sub":"aaaa","device_key":"d","cognito:groups":["admin"],"version":2,"client_id":"xxx",` +
+			`"origin_jti":"o1","event_id":"e","token_use":"access","scope":"phone openid","jti":"j","username":"my-user"`,
 		issuer:  func(c *TrustedIssuer) { c.SessionClaim = "origin_jti" },
 		session: "o1", subject: "aaaa", client: "xxx", scopes: []string{"phone", "openid"},
 	},
 	"Keycloak": {
-		source:  "https://www.keycloak.org/docs/latest/server_admin/#_oidc_token_mappers",
-		claims:  `"jti":"j","aud":"account","sub":"f4","typ":"Bearer","azp":"web","nonce":"n","sid":"4f","acr":"1","realm_access":{"roles":["user"]},"scope":"openid email"`,
+		source: "https://www.keycloak.org/docs/latest/server_admin/#_oidc_token_mappers",
+		claims: `"jti":"j","aud":"account","sub":"f4","typ":"Bearer","azp":"web","nonce":"n","sid":"4f","acr":"1",` +
+			`"realm_access":{"roles":["user"]},"scope":"openid email"`,
 		session: "4f", subject: "f4", client: "web", scopes: []string{"openid", "email"},
 	},
 	"Supabase": {
-		source:  "https://supabase.com/docs/guides/auth/jwt-fields",
-		claims:  `"aud":"authenticated","sub":"1234","role":"authenticated","aal":"aal1","session_id":"5678","email":"a@example.com","phone":"","is_anonymous":false,"app_metadata":{"provider":"email"},"user_metadata":{},"amr":[{"method":"password","timestamp":1640991600}]`,
+		source: "https://supabase.com/docs/guides/auth/jwt-fields",
+		claims: `"aud":"authenticated","sub":"1234","role":"authenticated","aal":"aal1","session_id":"5678",` +
+			`"email":"a@example.com","phone":"","is_anonymous":false,"app_metadata":{"provider":"email"},` +
+			`"user_metadata":{},"amr":[{"method":"password","timestamp":1640991600}]`,
 		issuer:  func(c *TrustedIssuer) { c.SessionClaim = "session_id" },
 		session: "5678", subject: "1234",
 	},
@@ -73,13 +81,15 @@ var shapes = map[string]shape{
 	},
 	"Google's ID token": {
 		source: "https://developers.google.com/identity/openid-connect/openid-connect#an-id-tokens-payload",
-		claims: `"azp":"1234","aud":"1234","sub":"1076","at_hash":"HK6E","hd":"example.com","email":"j@example.com","nonce":"0394"`,
-		want:   ErrType,
+		claims: `"azp":"1234","aud":"1234","sub":"1076","at_hash":"HK6E","hd":"example.com","email":"j@example.com",` +
+			`"nonce":"0394"`,
+		want: ErrType,
 	},
 	"an ID token with nothing but a nonce": {
 		source: "https://openid.net/specs/openid-connect-core-1_0.html#IDToken",
-		claims: `"sub":"24400320","aud":"s6BhdRkqt3","nonce":"n-0S6_WzA2Mj","auth_time":1311280969,"acr":"urn:mace:incommon:iap:silver"`,
-		want:   ErrType,
+		claims: `"sub":"24400320","aud":"s6BhdRkqt3","nonce":"n-0S6_WzA2Mj","auth_time":1311280969,` +
+			`"acr":"urn:mace:incommon:iap:silver"`,
+		want: ErrType,
 	},
 	"a session that is not an identifier": {
 		source: "a mistake in the settings",
@@ -148,7 +158,9 @@ func TestDisplacedNamesStillRevoke(t *testing.T) {
 		n.MustRevoke(t, rescind.Revocation{Key: key})
 		_, err = v.Verify(raw)
 		wantError(t, err, ErrRevoked)
-		found := slices.ContainsFunc(v.Explain(raw).Findings, func(f Finding) bool { return f.Covers && strings.Contains(f.Value, key.ID) })
+		found := slices.ContainsFunc(v.Explain(raw).Findings, func(f Finding) bool {
+			return f.Covers && strings.Contains(f.Value, key.ID)
+		})
 		if explains := len(v.Explain(raw).Findings) > 0; explains && !found {
 			t.Errorf("%v: the explanation does not name it", key)
 		}

@@ -100,7 +100,9 @@ func TestSetIssuersKeepsFetchedKeys(t *testing.T) {
 			JWKSURL:    "https://issuer.example/jwks?secret=CANARY",
 		}
 		raw := freshToken(t, key, "k")
-		if err := v.SetIssuers([]TrustedIssuer{same, {Issuer: "https://second.example", Algorithms: []string{"ES256"}, JWKSURL: "https://second.example/jwks"}}); err != nil {
+		if err := v.SetIssuers([]TrustedIssuer{
+			same, {Issuer: "https://second.example", Algorithms: []string{"ES256"}, JWKSURL: "https://second.example/jwks"},
+		}); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := v.Verify(raw); err != nil {

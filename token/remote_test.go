@@ -37,7 +37,9 @@ func (o *origin) RoundTrip(r *http.Request) (*http.Response, error) {
 	if o.fail != nil {
 		return nil, o.fail
 	}
-	return &http.Response{StatusCode: o.code, Header: http.Header{}, Body: io.NopCloser(bytes.NewReader(o.body)), Request: r}, nil
+	return &http.Response{
+		StatusCode: o.code, Header: http.Header{}, Body: io.NopCloser(bytes.NewReader(o.body)), Request: r,
+	}, nil
 }
 
 func (o *origin) serve(body []byte, code int, fail error) {
@@ -79,7 +81,8 @@ func freshToken(t *testing.T, key *ecdsa.PrivateKey, kid string) string {
 func freshTokenOf(t *testing.T, issuer string, key *ecdsa.PrivateKey, kid string) string {
 	t.Helper()
 	now := rescind.MillisOf(time.Now())
-	p := `{"iss":"` + issuer + `","iat":` + string(strict.NumericDate(now)) + `,"exp":` + string(strict.NumericDate(now.Add(time.Hour))) + `}`
+	p := `{"iss":"` + issuer + `","iat":` + string(strict.NumericDate(now)) + `,"exp":` +
+		string(strict.NumericDate(now.Add(time.Hour))) + `}`
 	return sign(t, "ES256", key, `{"alg":"ES256","kid":"`+kid+`"}`, p)
 }
 
@@ -107,7 +110,8 @@ func TestRemoteKeysArriveInTheBackground(t *testing.T) {
 		wantError(t, err, nil)
 		v.Close()
 		v.Close()
-		if said := log.String(); !strings.Contains(said, "no route to host") || !strings.Contains(said, "again") || strings.Contains(said, "CANARY") {
+		if said := log.String(); !strings.Contains(said, "no route to host") || !strings.Contains(said, "again") ||
+			strings.Contains(said, "CANARY") {
 			t.Errorf("log: %s", said)
 		}
 	})
@@ -237,7 +241,8 @@ func TestKeySourcesTellTheAge(t *testing.T) {
 		o := &origin{fail: errors.New("down")}
 		v := remoteVerifier(t, o, io.Discard)
 		synctest.Wait()
-		if got := v.KeySources(); len(got) != 1 || got[0].Keys != 0 || got[0].Failures != 1 || strings.Contains(got[0].URL, "CANARY") {
+		if got := v.KeySources(); len(got) != 1 || got[0].Keys != 0 || got[0].Failures != 1 ||
+			strings.Contains(got[0].URL, "CANARY") {
 			t.Errorf("%+v", got)
 		}
 		o.serve(jwksOf(jwk(&testECKey().PublicKey, "k", nil)), http.StatusOK, nil)
@@ -247,7 +252,8 @@ func TestKeySourcesTellTheAge(t *testing.T) {
 		advance(time.Hour)
 		synctest.Wait()
 		got := v.KeySources()[0]
-		if got.Issuer != testIssuer || got.Keys != 1 || got.Age < time.Hour || got.Age > time.Hour+5*time.Second || got.Failures < 10 {
+		if got.Issuer != testIssuer || got.Keys != 1 || got.Age < time.Hour || got.Age > time.Hour+5*time.Second ||
+			got.Failures < 10 {
 			t.Errorf("%+v", got)
 		}
 	})

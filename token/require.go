@@ -58,7 +58,10 @@ func (q Requirement) Check(v *Verified) error {
 	}
 	for _, scope := range q.Scope {
 		if !slices.Contains(v.scopes, scope) {
-			return &Error{Check: "scope", Reason: "the token lacks a scope that is required here", Err: ErrScope, Scope: strings.Join(q.Scope, " ")}
+			return &Error{
+				Check: "scope", Reason: "the token lacks a scope that is required here", Err: ErrScope,
+				Scope: strings.Join(q.Scope, " "),
+			}
 		}
 	}
 	return nil

@@ -14,12 +14,16 @@ func TestRequirement(t *testing.T) {
 		require Requirement
 		want    error
 	}{
-		"nothing":             {``, Requirement{}, nil},
-		"issuer":              {``, Requirement{Issuer: []string{testIssuer, testIssuer}}, nil},
-		"other issuer":        {`"scope":"read"`, Requirement{Issuer: []string{"https://partner.example"}, Scope: []string{"read"}}, ErrIssuer},
-		"two issuers":         {``, Requirement{Issuer: []string{testIssuer, "https://partner.example"}}, ErrIssuer},
-		"part of an issuer":   {``, Requirement{Issuer: []string{testIssuer + "/"}}, ErrIssuer},
-		"issuer, then scope":  {`"scope":"read"`, Requirement{Issuer: []string{testIssuer}, Scope: []string{"admin"}}, ErrScope},
+		"nothing": {``, Requirement{}, nil},
+		"issuer":  {``, Requirement{Issuer: []string{testIssuer, testIssuer}}, nil},
+		"other issuer": {`"scope":"read"`, Requirement{
+			Issuer: []string{"https://partner.example"}, Scope: []string{"read"},
+		}, ErrIssuer},
+		"two issuers":       {``, Requirement{Issuer: []string{testIssuer, "https://partner.example"}}, ErrIssuer},
+		"part of an issuer": {``, Requirement{Issuer: []string{testIssuer + "/"}}, ErrIssuer},
+		"issuer, then scope": {`"scope":"read"`, Requirement{
+			Issuer: []string{testIssuer}, Scope: []string{"admin"},
+		}, ErrScope},
 		"audience":            {``, Requirement{Audience: []string{testAudience}}, nil},
 		"other audience":      {``, Requirement{Audience: []string{testAudience, "b"}}, ErrAudience},
 		"scope":               {`"scope":"read write"`, Requirement{Scope: []string{"write", "read"}}, nil},
@@ -32,18 +36,24 @@ func TestRequirement(t *testing.T) {
 		"a scope of odd type": {`"scope":7`, Requirement{Scope: []string{"7"}}, ErrScope},
 		"a null beside scp":   {`"scope":null,"scp":["read",7]`, Requirement{Scope: []string{"read"}}, nil},
 
-		"claim":                {`"tier":"gold"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, nil},
-		"another value":        {`"tier":"golden"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, ErrRequiredClaim},
-		"no such claim":        {``, Requirement{Claim: []ClaimValue{{"tier", ""}}}, ErrRequiredClaim},
-		"null":                 {`"tier":null`, Requirement{Claim: []ClaimValue{{"tier", "null"}}}, ErrRequiredClaim},
-		"number":               {`"level":3`, Requirement{Claim: []ClaimValue{{"level", "3"}}}, nil},
-		"truth":                {`"email_verified":true`, Requirement{Claim: []ClaimValue{{"email_verified", "true"}}}, nil},
-		"element of a list":    {`"groups":["a","b"]`, Requirement{Claim: []ClaimValue{{"groups", "b"}, {"groups", "a"}}}, nil},
+		"claim":         {`"tier":"gold"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, nil},
+		"another value": {`"tier":"golden"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, ErrRequiredClaim},
+		"no such claim": {``, Requirement{Claim: []ClaimValue{{"tier", ""}}}, ErrRequiredClaim},
+		"null":          {`"tier":null`, Requirement{Claim: []ClaimValue{{"tier", "null"}}}, ErrRequiredClaim},
+		"number":        {`"level":3`, Requirement{Claim: []ClaimValue{{"level", "3"}}}, nil},
+		"truth":         {`"email_verified":true`, Requirement{Claim: []ClaimValue{{"email_verified", "true"}}}, nil},
+		"element of a list": {`"groups":["a","b"]`, Requirement{
+			Claim: []ClaimValue{{"groups", "b"}, {"groups", "a"}},
+		}, nil},
 		"no element of a list": {`"groups":["a",["b"]]`, Requirement{Claim: []ClaimValue{{"groups", "b"}}}, ErrRequiredClaim},
-		"nested":               {`"realm_access":{"roles":["admin"]}`, Requirement{Claim: []ClaimValue{{"realm_access.roles", "admin"}}}, nil},
-		"a name with dots":     {`"https://a.example/role":"admin"`, Requirement{Claim: []ClaimValue{{"https://a.example/role", "admin"}}}, nil},
-		"an exact name first":  {`"a.b":"x","a":{"b":"y"}`, Requirement{Claim: []ClaimValue{{"a.b", "y"}}}, ErrRequiredClaim},
-		"an escaped text":      {`"tier":"g\u006fld"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, nil},
+		"nested": {`"realm_access":{"roles":["admin"]}`, Requirement{
+			Claim: []ClaimValue{{"realm_access.roles", "admin"}},
+		}, nil},
+		"a name with dots": {`"https://a.example/role":"admin"`, Requirement{
+			Claim: []ClaimValue{{"https://a.example/role", "admin"}},
+		}, nil},
+		"an exact name first": {`"a.b":"x","a":{"b":"y"}`, Requirement{Claim: []ClaimValue{{"a.b", "y"}}}, ErrRequiredClaim},
+		"an escaped text":     {`"tier":"g\u006fld"`, Requirement{Claim: []ClaimValue{{"tier", "gold"}}}, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			verified, err := v.Verify(signHS(hsHeader, payload(c.claims)))
@@ -62,7 +72,8 @@ func TestMiddlewareRequires(t *testing.T) {
 		t.Errorf("status %d: %s", w.Code, w.Body)
 	}
 	w := get(v, []Option{RequireScope("read"), RequireScope("write")}, raw)
-	const challenge = `Bearer realm="rescind", error="insufficient_scope", error_description="the token lacks a scope that is required here", scope="read write"`
+	const challenge = `Bearer realm="rescind", error="insufficient_scope", ` +
+		`error_description="the token lacks a scope that is required here", scope="read write"`
 	if w.Code != http.StatusForbidden || w.Header().Get("WWW-Authenticate") != challenge {
 		t.Errorf("status %d, %s", w.Code, w.Header().Get("WWW-Authenticate"))
 	}

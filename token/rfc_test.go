@@ -82,7 +82,9 @@ func (e joseExample) verifies(t *testing.T) (good, changed bool) {
 // Signatures in compact form verify, as the RFC says; the forms that a JWT can't
 // have are refused, although the RFC defines them for JWS.
 func TestRFCExamplesOfSignatures(t *testing.T) {
-	compact := map[string]bool{"7520 4.1": true, "7520 4.2": true, "7520 4.3": true, "7520 4.4": true, "7520 6 (inner)": true, "8037 A.4": true}
+	compact := map[string]bool{
+		"7520 4.1": true, "7520 4.2": true, "7520 4.3": true, "7520 4.4": true, "7520 6 (inner)": true, "8037 A.4": true,
+	}
 	v := newVerifier(t, nil, nil, hsIssuer())
 	seen := 0
 	for _, e := range examples(t) {
@@ -134,7 +136,9 @@ func TestRFC7520Section6InnerToken(t *testing.T) {
 // The keys of RFC 7520 section 3: public ones are taken, private and symmetric
 // ones are refused in a set of public keys.
 func TestRFCExamplesOfKeys(t *testing.T) {
-	want := map[string]string{"3.1": "", "3.2": "private", "3.3": "", "3.4": "private", "3.5": "symmetric", "3.6": "symmetric"}
+	want := map[string]string{
+		"3.1": "", "3.2": "private", "3.3": "", "3.4": "private", "3.5": "symmetric", "3.6": "symmetric",
+	}
 	seen := 0
 	for _, e := range examples(t) {
 		reason, ok := want[e.Section]
@@ -184,7 +188,9 @@ func TestRFCExamplesOfEncryption(t *testing.T) {
 // section 3.2).
 func TestRFC7519UnsecuredToken(t *testing.T) {
 	issuer := TrustedIssuer{Issuer: "joe", Algorithms: []string{"ES256"}, JWKS: []byte(`{"keys":[` + rfcESKey + `]}`)}
-	v := newVerifier(t, nil, func(c *VerifierConfig) { c.Now = func() time.Time { return time.Unix(1300815780, 0) } }, issuer)
+	v := newVerifier(t, nil, func(c *VerifierConfig) {
+		c.Now = func() time.Time { return time.Unix(1300815780, 0) }
+	}, issuer)
 	_, err := v.Verify("eyJhbGciOiJub25lIn0." + rfcClaims + ".")
 	wantError(t, err, ErrMalformed)
 	_, err = v.Verify("eyJhbGciOiJub25lIn0." + rfcClaims + ".AA")

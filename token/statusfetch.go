@@ -32,7 +32,9 @@ const (
 	statusTTLMax = time.Hour
 )
 
-var statusListDocument = fetch.Document{Name: "the status list", Accept: "application/" + TypeStatusList, MaxBytes: maxStatusTokenBytes}
+var statusListDocument = fetch.Document{
+	Name: "the status list", Accept: "application/" + TypeStatusList, MaxBytes: maxStatusTokenBytes,
+}
 
 // Start runs the loop, once, until stop is called.
 func (s *statusLists) Start(running *sync.WaitGroup) {
@@ -82,7 +84,8 @@ func (s *statusLists) add(uri string, fixed bool) *statusList {
 	defer s.mu.Unlock()
 	if s.count >= maxStatusLists {
 		if !s.full {
-			s.log.Error("tokens of the issuer refer to too many status lists; what those beyond say is unknown", "limit", maxStatusLists)
+			s.log.Error("tokens of the issuer refer to too many status lists; what those beyond say is unknown",
+				"limit", maxStatusLists)
 		}
 		s.full = true
 		return nil

@@ -129,7 +129,8 @@ func listToken(statuses map[int]statuslist.Status, change func(claims map[string
 func listTokenOf(l *statuslist.List, change func(claims map[string]string)) string {
 	now := rescind.MillisOf(time.Now())
 	c := map[string]string{
-		"sub": `"` + listAt + `"`, "iat": string(strict.NumericDate(now)), "exp": string(strict.NumericDate(now.Add(time.Hour))), "ttl": "60",
+		"sub": `"` + listAt + `"`, "iat": string(strict.NumericDate(now)),
+		"exp": string(strict.NumericDate(now.Add(time.Hour))), "ttl": "60",
 		"status_list": fmt.Sprintf(`{"bits":%d,"lst":%q}`, l.Bits(), l.Encode()),
 	}
 	if change != nil {
@@ -168,13 +169,17 @@ func TestStatusListOfTheDraft(t *testing.T) {
 	if held.due != statusTTLMax || held.issued != 1686920170_000 {
 		t.Errorf("due after %v, issued at %v", held.due, held.issued)
 	}
-	for i, want := range []error{ErrRevoked, nil, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, nil, nil, ErrRevoked, nil, ErrRevoked, ErrStatus} {
+	for i, want := range []error{
+		ErrRevoked, nil, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, ErrRevoked, ErrRevoked, ErrRevoked, nil, nil,
+		nil, ErrRevoked, nil, ErrRevoked, ErrStatus,
+	} {
 		wantError(t, held.check(uint64(i)), want)
 	}
 	if _, err := lists.read(raw, uri, rescind.MillisOf(time.Unix(2291720170, 0).Add(time.Minute))); err == nil {
 		t.Error("it is accepted after its exp")
 	}
-	if _, err := lists.read(raw[:len(raw)-2]+"_g", uri, rescind.MillisOf(epoch)); err != nil && !errors.Is(err, ErrSignature) {
+	if _, err := lists.read(raw[:len(raw)-2]+"_g", uri, rescind.MillisOf(epoch)); err != nil &&
+		!errors.Is(err, ErrSignature) {
 		t.Error(err)
 	}
 }
@@ -198,7 +203,9 @@ func TestStatusIsCheckedOnEveryUse(t *testing.T) {
 			status statuslist.Status
 			want   error
 			code   int
-		}{{statuslist.Suspended, ErrSuspended, 401}, {0, nil, 200}, {3, ErrStatus, 401}, {statuslist.Invalid, ErrRevoked, 401}} {
+		}{
+			{statuslist.Suspended, ErrSuspended, 401}, {0, nil, 200}, {3, ErrStatus, 401}, {statuslist.Invalid, ErrRevoked, 401},
+		} {
 			s.serve(listAt, func() string { return listToken(map[int]statuslist.Status{5: c.status}, nil) })
 			advance(61 * time.Second) // its ttl; the token is remembered as verified
 			synctest.Wait()
@@ -385,7 +392,9 @@ func TestReloadKeepsTheLists(t *testing.T) {
 		}
 		_, err := v.Verify(referring(listAt, 0))
 		wantError(t, err, nil)
-		if err := v.SetIssuers([]TrustedIssuer{listIssuer(func(c *TrustedIssuer) { c.StatusLists = []string{listPlace + "2"} })}); err != nil {
+		if err := v.SetIssuers([]TrustedIssuer{
+			listIssuer(func(c *TrustedIssuer) { c.StatusLists = []string{listPlace + "2"} }),
+		}); err != nil {
 			t.Fatal(err)
 		}
 		_, err = v.Verify(referring(listAt, 0))
@@ -407,7 +416,8 @@ func TestListsOfAnotherParty(t *testing.T) {
 		by := func(key *ecdsa.PrivateKey) func() string {
 			return func() string {
 				c := strings.Split(listToken(map[int]statuslist.Status{1: statuslist.Invalid}, nil), ".")
-				return sign(t, "ES256", key, `{"alg":"ES256","typ":"statuslist+jwt","kid":"s"}`, string(must(strict.Base64.DecodeString(c[1]))))
+				return sign(t, "ES256", key,
+					`{"alg":"ES256","typ":"statuslist+jwt","kid":"s"}`, string(must(strict.Base64.DecodeString(c[1]))))
 			}
 		}
 		s.serve(listAt, by(testECKey()))
@@ -447,7 +457,8 @@ func TestPublishedReference(t *testing.T) {
 		t.Errorf("%v, %v", ref, ok)
 	}
 	r, ok := verified.Published(verified.This())
-	if !ok || r.Key != (rescind.Key{Scope: rescind.ScopeJTI, Issuer: listAt, ID: "4"}) || !r.ExpiresAt.Equal(verified.Token.ExpiresAt.Time()) {
+	if !ok || r.Key != (rescind.Key{Scope: rescind.ScopeJTI, Issuer: listAt, ID: "4"}) ||
+		!r.ExpiresAt.Equal(verified.Token.ExpiresAt.Time()) {
 		t.Errorf("%+v, %v", r, ok)
 	}
 	n.MustRevoke(t, r)
@@ -463,7 +474,12 @@ func TestPublishedReference(t *testing.T) {
 		t.Error("a list that is not ours is published")
 	}
 	c.Issuer = listAt
-	if _, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{hsIssuer(), {Issuer: listAt, Algorithms: c.Algorithms, HS256Secret: c.HS256Secret}, func() TrustedIssuer { c.Issuer = "x"; return c }()}, Checker: n}); err == nil {
+	if _, err := NewVerifier(t.Context(), VerifierConfig{
+		Issuers: []TrustedIssuer{
+			hsIssuer(), {Issuer: listAt, Algorithms: c.Algorithms, HS256Secret: c.HS256Secret},
+			func() TrustedIssuer { c.Issuer = "x"; return c }(),
+		}, Checker: n,
+	}); err == nil {
 		t.Error("a name is an issuer and a list")
 	}
 }
@@ -481,7 +497,8 @@ func TestStatusListSettings(t *testing.T) {
 		"keys over http":  func(c *TrustedIssuer) { c.StatusKeysURL = "http://status.example/jwks" },
 		"empty list name": func(c *TrustedIssuer) { c.StatusLists = []string{""} },
 	} {
-		if _, err := NewVerifier(t.Context(), VerifierConfig{Issuers: []TrustedIssuer{listIssuer(change)}, Checker: newNode(time.Now)}); err == nil {
+		if _, err := NewVerifier(t.Context(),
+			VerifierConfig{Issuers: []TrustedIssuer{listIssuer(change)}, Checker: newNode(time.Now)}); err == nil {
 			t.Errorf("%s is accepted", name)
 		}
 	}

@@ -89,23 +89,25 @@ func TestKeysOfEveryIllegalShape(t *testing.T) {
 		"x a number":              strings.Replace(ecKey, `"`+ecX+`"`, "1", 1),
 		"no y":                    `"kty":"EC","crv":"P-256","x":"` + ecX + `"`,
 		"y off the curve":         strings.Replace(ecKey, ecY, ecX, 1),
-		"the point (0, 0)":        `"kty":"EC","crv":"P-256","x":"` + b64(make([]byte, 32)) + `","y":"` + b64(make([]byte, 32)) + `"`,
-		"x beyond the field":      `"kty":"EC","crv":"P-256","x":"` + b64(slices.Repeat([]byte{255}, 32)) + `","y":"` + ecY + `"`,
-		"another curve's name":    strings.Replace(ecKey, "P-256", "P-384", 1),
-		"members of two types":    ecKey + `,"n":"AQAB"`,
-		"RSA with x":              strings.Trim(rfcRSKey, "{}") + `,"x":"AQ"`,
-		"n with a zero before":    strings.Replace(strings.Trim(rfcRSKey, "{}"), n, b64(append([]byte{0}, modulus...)), 1),
-		"e with a zero before":    strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AAEAAQ", 1),
-		"e of 1":                  strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AQ", 1),
-		"e of 2":                  strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "Ag", 1),
-		"e of 0":                  strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AA", 1),
-		"no e":                    strings.Replace(strings.Trim(rfcRSKey, "{}"), `"e":"AQAB",`, "", 1),
-		"no n":                    `"kty":"RSA","e":"AQAB"`,
-		"Ed25519 of 31 bytes":     `"kty":"OKP","crv":"Ed25519","x":"` + b64(make([]byte, 31)) + `"`,
-		"Ed25519 of 33 bytes":     `"kty":"OKP","crv":"Ed25519","x":"` + b64(make([]byte, 33)) + `"`,
-		"Ed25519 with y":          edKey + `,"y":"` + ecY + `"`,
-		"Ed25519 for HS256":       edKey + `,"alg":"HS256"`,
-		"a list":                  `"kty":["EC"]`,
+		"the point (0, 0)": `"kty":"EC","crv":"P-256","x":"` + b64(make([]byte, 32)) + `","y":"` +
+			b64(make([]byte, 32)) + `"`,
+		"x beyond the field": `"kty":"EC","crv":"P-256","x":"` + b64(slices.Repeat([]byte{255}, 32)) +
+			`","y":"` + ecY + `"`,
+		"another curve's name": strings.Replace(ecKey, "P-256", "P-384", 1),
+		"members of two types": ecKey + `,"n":"AQAB"`,
+		"RSA with x":           strings.Trim(rfcRSKey, "{}") + `,"x":"AQ"`,
+		"n with a zero before": strings.Replace(strings.Trim(rfcRSKey, "{}"), n, b64(append([]byte{0}, modulus...)), 1),
+		"e with a zero before": strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AAEAAQ", 1),
+		"e of 1":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AQ", 1),
+		"e of 2":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "Ag", 1),
+		"e of 0":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AA", 1),
+		"no e":                 strings.Replace(strings.Trim(rfcRSKey, "{}"), `"e":"AQAB",`, "", 1),
+		"no n":                 `"kty":"RSA","e":"AQAB"`,
+		"Ed25519 of 31 bytes":  `"kty":"OKP","crv":"Ed25519","x":"` + b64(make([]byte, 31)) + `"`,
+		"Ed25519 of 33 bytes":  `"kty":"OKP","crv":"Ed25519","x":"` + b64(make([]byte, 33)) + `"`,
+		"Ed25519 with y":       edKey + `,"y":"` + ecY + `"`,
+		"Ed25519 for HS256":    edKey + `,"alg":"HS256"`,
+		"a list":               `"kty":["EC"]`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := []byte(`{"keys":[{` + key + `},{` + strings.Trim(rfcES512Key, "{}") + `,"kid":"good"}]}`)
@@ -122,7 +124,10 @@ func TestKeysOfEveryIllegalShape(t *testing.T) {
 			}
 		})
 	}
-	for _, set := range []string{`[]`, `null`, `{}`, `{"keys":null}`, `{"keys":{}}`, `{"keys":[null]}`, `{"keys":["EC"]}`, `{"keys":[[]]}`, `{"KEYS":[{` + ecKey + `}]}`, `{` + ecKey + `}`, ``} {
+	for _, set := range []string{
+		`[]`, `null`, `{}`, `{"keys":null}`, `{"keys":{}}`, `{"keys":[null]}`, `{"keys":["EC"]}`, `{"keys":[[]]}`,
+		`{"KEYS":[{` + ecKey + `}]}`, `{` + ecKey + `}`, ``,
+	} {
 		if _, err := jwks.ParseFetched([]byte(set)); err == nil {
 			t.Errorf("%s is accepted", set)
 		}
@@ -183,7 +188,9 @@ func TestAttackMalformedSignatures(t *testing.T) {
 		order *big.Int // of the numbers that a signature consists of; nil: it has none
 	}
 	signers := map[string]signer{"RS256": {testRSAKey(), nil}, "PS512": {testRSAKey(), nil}, "EdDSA": {ed, nil}}
-	for alg, curve := range map[string]elliptic.Curve{"ES256": elliptic.P256(), "ES384": elliptic.P384(), "ES512": elliptic.P521()} {
+	for alg, curve := range map[string]elliptic.Curve{
+		"ES256": elliptic.P256(), "ES384": elliptic.P384(), "ES512": elliptic.P521(),
+	} {
 		signers[alg] = signer{must(ecdsa.GenerateKey(curve, rand.Reader)), curve.Params().N}
 	}
 	for alg, s := range signers {
@@ -249,7 +256,8 @@ func TestAttackMalformedSignatures(t *testing.T) {
 			}
 		}
 		for name, text := range map[string]string{
-			"padded": good + "==", "blank": good + " ", "line break": good + "\n", "inside": good[:dot+5] + "\r\n" + good[dot+5:],
+			"padded": good + "==", "blank": good + " ", "line break": good + "\n",
+			"inside": good[:dot+5] + "\r\n" + good[dot+5:],
 			"base64": good[:dot+1] + "+/" + good[dot+3:], "none": good[:dot+1], "a fourth part": good + ".AAAA",
 		} {
 			if _, err := v.Verify(text); !errors.Is(err, ErrMalformed) {
@@ -278,7 +286,9 @@ func addOrder(sig []byte) []byte {
 
 // A key serves the operations that it names, and no mixture.
 func TestKeysForTwoPurposesAreSkipped(t *testing.T) {
-	for _, more := range []string{`"key_ops":["verify","encrypt"]`, `"use":"enc"`, `"use":"SIG"`, `"use":"sig","key_ops":["verify","deriveKey"]`} {
+	for _, more := range []string{
+		`"key_ops":["verify","encrypt"]`, `"use":"enc"`, `"use":"SIG"`, `"use":"sig","key_ops":["verify","deriveKey"]`,
+	} {
 		set := []byte(`{"keys":[{` + ecKey + `,` + more + `}]}`)
 		if _, err := jwks.Parse(set); !errors.Is(err, jwks.ErrForeign) {
 			t.Errorf("%s: error is %v", more, err)

@@ -212,7 +212,8 @@ func (t *trusted) verify(c compact, h header, a *jwks.Algorithm, issued rescind.
 	case t.remote != nil && t.remote.Outdated(issued):
 		return nil, nil, refuse(errKeysPending, "key", "the key is not known yet; the keys of the issuer are being fetched")
 	case err != nil && t.fileOutdated(issued):
-		return nil, nil, refuse(errKeysPending, "key", "the key is not known yet; the file with the keys is read again within seconds")
+		return nil, nil, refuse(errKeysPending,
+			"key", "the key is not known yet; the file with the keys is read again within seconds")
 	case err != nil:
 		return nil, nil, refuse(err, "key", "no key of the issuer has the kid of the token, or fits if it has none")
 	}

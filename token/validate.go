@@ -37,11 +37,8 @@ func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 	case c.MaxLifetime < 0 || c.MaxLifetime > rescind.MaxLifetimeLimit:
 		return c, fmt.Errorf("a MaxLifetime of %v; use at most %v", c.MaxLifetime, rescind.MaxLifetimeLimit)
 	case c.MaxLifetime > Remembers(c.Checker):
-		return c, fmt.Errorf(
-			"a MaxLifetime of %v; the Checker remembers revocations for %v only: raise its MaxLifetime on every node first",
-			c.MaxLifetime,
-			Remembers(c.Checker),
-		)
+		return c, fmt.Errorf("a MaxLifetime of %v; the Checker remembers revocations for %v only: "+
+			"raise its MaxLifetime on every node first", c.MaxLifetime, Remembers(c.Checker))
 	case c.MaxTokenBytes < 0 || c.MaxDepth < 0:
 		return c, errors.New("negative MaxTokenBytes or MaxDepth; they must not be negative")
 	}
@@ -66,9 +63,13 @@ func owned(list []string) []string {
 func (c TrustedIssuer) owned() TrustedIssuer {
 	c.Audience, c.Algorithms, c.Types = owned(c.Audience), owned(c.Algorithms), owned(c.Types)
 	c.StatusLists, c.PublishedLists = owned(c.StatusLists), owned(c.PublishedLists)
-	c.JWKSURL, c.JWKSFile, c.HS256SecretFile = strings.Clone(c.JWKSURL), strings.Clone(c.JWKSFile), strings.Clone(c.HS256SecretFile)
+	c.JWKSURL = strings.Clone(c.JWKSURL)
+	c.JWKSFile = strings.Clone(c.JWKSFile)
+	c.HS256SecretFile = strings.Clone(c.HS256SecretFile)
 	c.StatusKeysURL = strings.Clone(c.StatusKeysURL)
-	c.SessionClaim, c.SubjectClaim, c.ClientClaim = strings.Clone(c.SessionClaim), strings.Clone(c.SubjectClaim), strings.Clone(c.ClientClaim)
+	c.SessionClaim = strings.Clone(c.SessionClaim)
+	c.SubjectClaim = strings.Clone(c.SubjectClaim)
+	c.ClientClaim = strings.Clone(c.ClientClaim)
 	return c
 }
 

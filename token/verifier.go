@@ -204,7 +204,10 @@ func (v *Verifier) VerifyIgnoringRevocation(raw string, i Inspection) (*Inspecte
 }
 
 func (v *Verifier) inspect(raw string, i Inspection) (*Verified, error) {
-	return v.verify(raw, rules{ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.WithoutExp, early: i.Early, types: i.Types, audience: i.Audience, anyAudience: i.AnyAudience})
+	return v.verify(raw, rules{
+		ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.WithoutExp,
+		early: i.Early, types: i.Types, audience: i.Audience, anyAudience: i.AnyAudience,
+	})
 }
 
 // VerifyToRevoke is VerifyIgnoringRevocation for a token that is shown in order to

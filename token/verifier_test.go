@@ -101,7 +101,8 @@ func TestSessionFallsBackToTheToken(t *testing.T) {
 	got, err := v.Verify(signHS(hsHeader, payload("")))
 	wantError(t, err, nil)
 	r := got.Session()
-	if r.Scope != rescind.ScopeJTI || !strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) || !r.ExpiresAt.Equal(epoch.Add(time.Hour)) {
+	if r.Scope != rescind.ScopeJTI || !strings.HasPrefix(r.ID, rescind.DerivedIDPrefix) ||
+		!r.ExpiresAt.Equal(epoch.Add(time.Hour)) {
 		t.Errorf("got %+v", r)
 	}
 }
@@ -118,7 +119,8 @@ func TestTypesAndInspection(t *testing.T) {
 	if got.Type != TypeRefresh {
 		t.Errorf("type is %q", got.Type)
 	}
-	logout := signHS(`{"alg":"HS256","typ":"JWT"}`, payload(`"events":{"http://schemas.openid.net/event/backchannel-logout":{}}`))
+	logout := signHS(`{"alg":"HS256","typ":"JWT"}`,
+		payload(`"events":{"http://schemas.openid.net/event/backchannel-logout":{}}`))
 	got, err = v.VerifyIgnoringRevocation(logout, Inspection{Types: []string{TypeLogout}})
 	wantError(t, err, nil)
 	if got.Type != TypeLogout {
@@ -218,7 +220,9 @@ func TestVerifyToRevoke(t *testing.T) {
 		wantError(t, err, want)
 	}
 	for knows, want := range map[bool]error{true: nil, false: ErrNotReady} {
-		v := newVerifier(t, nil, func(c *VerifierConfig) { c.Checker = &doubter{Node: newNode(atEpoch), Knows: knows} }, trusted)
+		v := newVerifier(t, nil, func(c *VerifierConfig) {
+			c.Checker = &doubter{Node: newNode(atEpoch), Knows: knows}
+		}, trusted)
 		_, err := v.VerifyToRevoke(raw, Inspection{AllowExpired: true})
 		wantError(t, err, want)
 	}

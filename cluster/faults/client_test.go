@@ -168,7 +168,8 @@ func (c *client) fillLog(i int) error {
 			c.revoked = append(c.revoked, id)
 		}
 		c.mu.Unlock()
-		_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local", adminToken, body.Bytes(), "Content-Type", "application/x-ndjson")
+		_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local", adminToken, body.Bytes(),
+			"Content-Type", "application/x-ndjson")
 		acked, accepted := c.now(), 0
 		for results := json.NewDecoder(bytes.NewReader(answer)); ; {
 			var r struct{ Line, Status int }
@@ -224,7 +225,9 @@ func (c *client) check(i int, id string, atMost time.Duration, afterwards bool) 
 	life := c.site.life(i)
 	asked := c.now()
 	status, _ := c.do(i, http.MethodGet, "/v1/check", raw, nil, "Rescind-Max-Staleness", atMost.String())
-	answer := check{id: id, node: i, life: life, asked: asked, answered: c.now(), status: status, atMost: atMost, afterwards: afterwards}
+	answer := check{
+		id: id, node: i, life: life, asked: asked, answered: c.now(), status: status, atMost: atMost, afterwards: afterwards,
+	}
 	if c.site.life(i) != life {
 		answer.life = 0
 	}

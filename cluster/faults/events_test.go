@@ -31,7 +31,9 @@ Beside these, each with real servers:
 | what happens | what is seen | test |
 |---|---|---|
 | the link of a NATS leaf node comes and goes | both sides stay connected, their staleness says that they are parted, and nothing is missing afterwards | TestLeafNodeFlaps |
-| two of three JetStream servers of ` + "`store.kind: jetstream`" + ` end, and come back | revocations get 503 and still reach the others, checks go on, store-away is said; then all goes on without a restart | TestLogWithoutQuorum |
+| two of three JetStream servers of ` +
+	"`store.kind: jetstream`" +
+	` end, and come back | revocations get 503 and still reach the others, checks go on, store-away is said; then all goes on without a restart | TestLogWithoutQuorum |
 | NATS no longer accepts a node's credentials while it is connected | nats-login is said, with the setting; a new file is used without a restart | TestNATSLogin |
 | a link to NATS swallows everything | it is noticed within seconds and made anew | TestNATSBlackHole |
 | seeds are named by SRV records | they are joined at the ports that the records tell | TestSeedsBySRV |

@@ -207,14 +207,17 @@ func (r *run) makeFaults() {
 		lasted := time.Since(began)
 		r.site.net.heal()
 		r.site.healed(r.client)
-		r.t.Logf("%4.0f s  %s %s: %.1f s, recovered after %.1f s", began.Sub(start).Seconds(), f.name, r.how, lasted.Seconds(), (time.Since(began) - lasted).Seconds())
+		r.t.Logf("%4.0f s  %s %s: %.1f s, recovered after %.1f s",
+			began.Sub(start).Seconds(), f.name, r.how, lasted.Seconds(), (time.Since(began) - lasted).Seconds())
 	}
 }
 
 // build makes the commands under test and returns their folder.
 func build(t *testing.T) string {
 	dir := t.TempDir()
-	for out, pkg := range map[string]string{"rescind": "rescind/cmd/node", "nats-server": "github.com/nats-io/nats-server/v2"} {
+	for out, pkg := range map[string]string{
+		"rescind": "rescind/cmd/node", "nats-server": "github.com/nats-io/nats-server/v2",
+	} {
 		if text, err := exec.Command("go", "build", "-o", filepath.Join(dir, out), pkg).CombinedOutput(); err != nil {
 			t.Fatal(fmt.Errorf("build %s: %w\n%s", pkg, err, text))
 		}

@@ -52,9 +52,11 @@ func (h *history) judge() []string {
 		case http.StatusOK:
 			switch {
 			case at != 0 && c.afterwards:
-				wrong = append(wrong, fmt.Sprintf("node %d accepts %s after healing, acknowledged at %v: it is lost", c.node, c.id, at))
+				wrong = append(wrong,
+					fmt.Sprintf("node %d accepts %s after healing, acknowledged at %v: it is lost", c.node, c.id, at))
 			case at != 0 && at < c.asked-c.atMost:
-				wrong = append(wrong, fmt.Sprintf("node %d accepted %s at %v and vouched for %v, but it had been acknowledged at %v", c.node, c.id, c.asked, c.atMost, at))
+				wrong = append(wrong, fmt.Sprintf("node %d accepted %s at %v and vouched for %v, "+
+					"but it had been acknowledged at %v", c.node, c.id, c.asked, c.atMost, at))
 			}
 		default:
 			if c.afterwards && (at != 0 || !everCalled) {
@@ -63,7 +65,8 @@ func (h *history) judge() []string {
 		}
 	}
 	for _, c := range h.checks {
-		if first, ok := refused[fmt.Sprint(c.id, "|", c.node, "|", c.life)]; ok && c.status == http.StatusOK && c.asked > first {
+		if first, ok := refused[fmt.Sprint(c.id, "|", c.node, "|", c.life)]; ok && c.status == http.StatusOK &&
+			c.asked > first {
 			wrong = append(wrong, fmt.Sprintf("node %d refused %s at %v and accepted it at %v", c.node, c.id, first, c.asked))
 		}
 	}
@@ -92,6 +95,7 @@ func (h *history) String() string {
 		counts[c.status]++
 	}
 	_, acked := h.times()
-	return fmt.Sprintf("%d revocations called, %d acknowledged; %d checks: %d valid, %d refused, %d cannot know, %d unanswered",
+	return fmt.Sprintf("%d revocations called, %d acknowledged; %d checks: %d valid, %d refused, "+
+		"%d cannot know, %d unanswered",
 		len(h.revocations), len(acked), len(h.checks), counts[200], counts[401], counts[503], counts[0])
 }

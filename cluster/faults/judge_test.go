@@ -19,12 +19,17 @@ func TestJudge(t *testing.T) {
 		"refused too early":            {check{id: "a", asked: 0, answered: s / 2, status: 401}, "nobody had revoked"},
 		"refused without reason":       {check{id: "b", asked: 3 * s, answered: 3 * s, status: 401}, "nobody had revoked"},
 		"fate unknown, refused":        {check{id: "unknown", asked: 3 * s, answered: 3 * s, status: 401}, ""},
-		"fate unknown, accepted":       {check{id: "unknown", asked: 9 * s, answered: 9 * s, status: 200, afterwards: true}, ""},
-		"stale as stated":              {check{id: "a", asked: 3 * s, answered: 9 * s, status: 200, atMost: s}, ""},
-		"staler than stated":           {check{id: "a", asked: 3*s + 1, answered: 4 * s, status: 200, atMost: s}, "vouched"},
-		"lost":                         {check{id: "a", asked: 9 * s, answered: 9 * s, status: 200, atMost: time.Hour, afterwards: true}, "lost"},
-		"still not ready":              {check{id: "a", asked: 9 * s, answered: 9 * s, status: 503, afterwards: true}, "answers 503"},
-		"cannot know":                  {check{id: "a", asked: 3 * s, answered: 3 * s, status: 503}, ""},
+		"fate unknown, accepted": {check{
+			id: "unknown", asked: 9 * s, answered: 9 * s, status: 200, afterwards: true,
+		}, ""},
+		"stale as stated":    {check{id: "a", asked: 3 * s, answered: 9 * s, status: 200, atMost: s}, ""},
+		"staler than stated": {check{id: "a", asked: 3*s + 1, answered: 4 * s, status: 200, atMost: s}, "vouched"},
+		"lost": {check{
+			id: "a", asked: 9 * s, answered: 9 * s, status: 200, atMost: time.Hour, afterwards: true,
+		}, "lost"},
+		"still not ready": {check{id: "a", asked: 9 * s, answered: 9 * s, status: 503, afterwards: true},
+			"answers 503"},
+		"cannot know": {check{id: "a", asked: 3 * s, answered: 3 * s, status: 503}, ""},
 	} {
 		h := history{revocations: revoked, checks: []check{c.check}}
 		got := strings.Join(h.judge(), "; ")

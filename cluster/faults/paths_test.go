@@ -143,7 +143,10 @@ func block(protocol string) []string {
 
 var pathCases = []pathCase{
 	{name: "none", only: -1, converges: true},
-	{name: "UDP closed, TCP open", fault: [][]string{block("udp")}, only: -1, converges: true, told: "UDP to it, UDP from it"},
+	{
+		name: "UDP closed, TCP open", fault: [][]string{block("udp")}, only: -1, converges: true,
+		told: "UDP to it, UDP from it",
+	},
 	{name: "UDP closed towards the newcomer", fault: [][]string{block("udp")}, only: 1, converges: true, told: "UDP"},
 	{name: "UDP closed from the newcomer", fault: [][]string{block("udp")}, only: 0, converges: true, told: "UDP"},
 	{name: "TCP closed, UDP open", fault: [][]string{block("tcp")}, only: -1, told: "joining needs TCP"},
@@ -157,7 +160,12 @@ var pathCases = []pathCase{
 		{"ip", "addr", "flush", "dev", "eth0"},
 		{"ip", "addr", "add", "fd77::2/64", "dev", "eth0", "nodad"},
 	}, told: "is an address of IPv4, and this host has only IPv6"},
-	{name: "20 % loss", fault: [][]string{{"iptables", "-w", "-A", "INPUT", "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability", "0.2", "-j", "DROP"}}, only: -1, converges: true},
+	{
+		name: "20 % loss", fault: [][]string{
+			{"iptables", "-w", "-A", "INPUT", "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability",
+				"0.2", "-j", "DROP"},
+		}, only: -1, converges: true,
+	},
 }
 
 // pathRecords are more than fit one message of 64 KiB.
@@ -192,7 +200,8 @@ func TestPaths(t *testing.T) {
 const tableHead = `# Faults of the network
 
 What two nodes that know each other by gossip alone do when the network between them is broken from the start: one
-holds 3,000 revocations, the other is new. Made by ` + "`go test ./cluster/faults -run TestPaths -faults.paths -write-networks`" + ` in network
+holds 3,000 revocations, the other is new. Made by ` +
+	"`go test ./cluster/faults -run TestPaths -faults.paths -write-networks`" + ` in network
 namespaces; a table that is not true fails there.
 
 | the fault | the newcomer converges | its staleness is truthful | what is said |
@@ -241,13 +250,8 @@ func (c pathCase) run(t *testing.T) string {
 		t.Errorf("nobody says %q; %+v, %+v", c.told, newcomer.state(), holder.state())
 	}
 	truthful := c.truthful(t, holder, newcomer)
-	return fmt.Sprintf(
-		"| %s | %s | %s | %s |",
-		c.name,
-		yes(converged),
-		truthful,
-		strings.ReplaceAll(cmp.Or(said, "nothing"), "|", "/"),
-	)
+	return fmt.Sprintf("| %s | %s | %s | %s |",
+		c.name, yes(converged), truthful, strings.ReplaceAll(cmp.Or(said, "nothing"), "|", "/"))
 }
 
 // gossipAt is where a node listens by default.

@@ -83,7 +83,8 @@ func (s *site) mountSmall() {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
-	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=96m,mode=700", "rescind-faults", dir).CombinedOutput(); err != nil {
+	if out, err := exec.Command("mount", "-t", "tmpfs", "-o", "size=96m,mode=700", "rescind-faults",
+		dir).CombinedOutput(); err != nil {
 		s.t.Fatalf("mount a small disk: %v\n%s", err, out)
 	}
 	s.t.Cleanup(func() {
@@ -130,7 +131,8 @@ func (s *site) start(i int) {
 }
 
 func (s *site) startNATS() {
-	s.launch(&s.nats, s.net.Command(natsHost, filepath.Join(s.bin, "nats-server"), "-a", s.net.Address(natsHost), "-p", "4222"))
+	s.launch(&s.nats,
+		s.net.Command(natsHost, filepath.Join(s.bin, "nats-server"), "-a", s.net.Address(natsHost), "-p", "4222"))
 }
 
 // launch starts a process in place of one that has ended.

@@ -25,7 +25,8 @@ func adminCertificates(c *config.Config) (*httpapi.AdminCertificates, error) {
 	case !ca || !names:
 		return nil, errors.New("admin.client-ca-file and admin.client-names go together, and admin.client-crl-file with both")
 	case c.HTTP.CertFile == "":
-		return nil, errors.New("admin.client-ca-file: set http.tls-cert-file and http.tls-key-file, too; client certificates are shown by TLS")
+		return nil, errors.New("admin.client-ca-file: set http.tls-cert-file and http.tls-key-file, too; " +
+			"client certificates are shown by TLS")
 	}
 	a := &httpapi.AdminCertificates{Names: c.Admin.ClientNames}
 	err := eachPEM("admin.client-ca-file", c.Admin.ClientCAFile, "CERTIFICATE", func(der []byte) error {

@@ -34,7 +34,8 @@ func writeClient(t *testing.T, dir, name string) {
 	}
 	c := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: name},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour), ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, pair.Leaf, key.Public(), pair.PrivateKey)
 	if err != nil {
@@ -55,7 +56,8 @@ func writeClient(t *testing.T, dir, name string) {
 		t.Fatal(err)
 	}
 	for file, block := range map[string]*pem.Block{
-		name + ".pem": {Type: "CERTIFICATE", Bytes: der}, name + ".key": {Type: "PRIVATE KEY", Bytes: private}, name + ".crl": {Type: "X509 CRL", Bytes: crl},
+		name + ".pem": {Type: "CERTIFICATE", Bytes: der}, name + ".key": {Type: "PRIVATE KEY", Bytes: private},
+		name + ".crl": {Type: "X509 CRL", Bytes: crl},
 	} {
 		put(t, filepath.Join(dir, file), string(pem.EncodeToMemory(block)))
 	}
@@ -74,8 +76,10 @@ func TestOperatorByCertificateFile(t *testing.T) {
 	ended := make(chan int, 1)
 	var log lockedBuffer
 	go func() {
-		ended <- run(ctx, env{[]string{"serve", "--http.addr", addr, "--data.dir", file("data"), "--shutdown.delay", "0s", "--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
-			"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("revoked.crl"), "--admin.client-names", "cn:alice", "--admin.client-names=cn:bob"}, strings.NewReader(""), io.Discard, &log})
+		ended <- run(ctx, env{[]string{"serve", "--http.addr", addr, "--data.dir", file("data"),
+			"--shutdown.delay", "0s", "--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
+			"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("revoked.crl"),
+			"--admin.client-names", "cn:alice", "--admin.client-names=cn:bob"}, strings.NewReader(""), io.Discard, &log})
 	}()
 	defer func() {
 		stop()
@@ -85,11 +89,15 @@ func TestOperatorByCertificateFile(t *testing.T) {
 	}()
 	as := func(who string, args ...string) (int, string) {
 		var out bytes.Buffer
-		code := run(t.Context(), env{append(args, "--addr", "https://"+addr, "--ca-file", file("cert.pem"), "--cert-file", file(who+".pem"), "--key-file", file(who+".key")), nil, &out, &out})
+		code := run(t.Context(), env{
+			append(args, "--addr", "https://"+addr, "--ca-file", file("cert.pem"), "--cert-file", file(who+".pem"),
+				"--key-file", file(who+".key")), nil, &out, &out,
+		})
 		return code, out.String()
 	}
 	await(t, "ready", func() bool { code, _ := as("alice", "status"); return code == 0 })
-	if code, out := as("alice", "revoke", "--scope", "jti", "--id", "x", "--iss", "i"); code != 0 || !strings.Contains(log.String(), "caller=cn:alice") {
+	if code, out := as("alice", "revoke", "--scope", "jti", "--id", "x", "--iss", "i"); code != 0 ||
+		!strings.Contains(log.String(), "caller=cn:alice") {
 		t.Errorf("revoke exits with %d: %s", code, out)
 	}
 	if code, out := as("bob", "status"); code == 0 || !strings.Contains(out, "admin token") {
@@ -101,7 +109,9 @@ func TestOperatorByCertificateFile(t *testing.T) {
 		t.Errorf("a certificate that is revoked no longer: %d %s", code, out)
 	}
 	var out bytes.Buffer
-	if code := run(t.Context(), env{[]string{"status", "--addr", "https://" + addr, "--cert-file", file("bob.pem")}, nil, &out, &out}); code != exitUsage {
+	if code := run(t.Context(), env{
+		[]string{"status", "--addr", "https://" + addr, "--cert-file", file("bob.pem")}, nil, &out, &out,
+	}); code != exitUsage {
 		t.Errorf("a certificate without its key: %d %s", code, out.String())
 	}
 }
@@ -143,7 +153,8 @@ func TestClientCertificateFiles(t *testing.T) {
 			cfg.Admin.ClientNames = []string{c.names}
 		}
 		_, err := adminCertificates(cfg)
-		if (err == nil) != (c.want == "") || err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret words")) {
+		if (err == nil) != (c.want == "") ||
+			err != nil && (!strings.Contains(err.Error(), c.want) || strings.Contains(err.Error(), "secret words")) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}

@@ -149,6 +149,7 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 	if err := decodeAnswer(b, &done); err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
 	}
-	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s; %d more had lapsed\n", done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), done.Lapsed)
+	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s; %d more had lapsed\n",
+		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), done.Lapsed)
 	return err
 }

@@ -50,7 +50,8 @@ func newBrowser(t *testing.T, base string) *browser {
 	if path == "" {
 		t.Skipf("there is no %s on the PATH", strings.Join(browserNames, ", "))
 	}
-	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox, chromedp.WindowSize(1280, 900))
+	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
+		chromedp.WindowSize(1280, 900))
 	allocated, stop := chromedp.NewExecAllocator(t.Context(), options...)
 	t.Cleanup(stop)
 	ctx, cancel := chromedp.NewContext(allocated)
@@ -81,7 +82,8 @@ func (b *browser) watch(event any) {
 	switch e := event.(type) {
 	case *cdplog.EventEntryAdded:
 		// The status of an answer that a test asks for is not a fault of the page.
-		if e.Entry.Level == cdplog.EntryLevelError && e.Entry.Source != cdplog.EntrySourceNetwork || e.Entry.Source == cdplog.EntrySourceSecurity {
+		if e.Entry.Level == cdplog.EntryLevelError && e.Entry.Source != cdplog.EntrySourceNetwork ||
+			e.Entry.Source == cdplog.EntrySourceSecurity {
 			wrong = "log: " + e.Entry.Text
 		}
 	case *audits.EventIssueAdded:
@@ -194,7 +196,9 @@ func (b *browser) fill(selector, value string) {
 func (b *browser) size(width, height int64, theme string) {
 	b.t.Helper()
 	ask(b, chromedp.EmulateViewport(width, height))
-	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}}})
+	call(b, emulation.SetEmulatedMedia, emulation.SetEmulatedMediaParams{
+		Features: []*emulation.MediaFeature{{Name: "prefers-color-scheme", Value: theme}},
+	})
 }
 
 // fits asserts that a page is not wider than the window.

@@ -29,7 +29,8 @@ func (c *client) revokeFile(ctx context.Context, e env, path string, query url.V
 		in = bar.reading(f)
 	}
 	defer bar.end()
-	answers, err := c.stream(ctx, http.MethodPost, "/v1/revocations/bulk?"+query.Encode(), io.NopCloser(in), "application/x-ndjson")
+	answers, err := c.stream(ctx, http.MethodPost, "/v1/revocations/bulk?"+query.Encode(), io.NopCloser(in),
+		"application/x-ndjson")
 	if err != nil {
 		return err
 	}
@@ -84,5 +85,8 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 			fmt.Fprintf(e.stderr, "%d lines\n", v.Line)
 		}
 	}
-	return &exitError{exitUnreachable, fmt.Errorf("the answer breaks off; sending the file again is harmless: %w", cmp.Or(lines.Err(), io.ErrUnexpectedEOF))}
+	return &exitError{
+		exitUnreachable, fmt.Errorf("the answer breaks off; sending the file again is harmless: %w",
+			cmp.Or(lines.Err(), io.ErrUnexpectedEOF)),
+	}
 }

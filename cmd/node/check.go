@@ -25,7 +25,8 @@ With --explain an administrator is told why, step by step and scope by scope.
 
 Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not ready.`}
 	fs := flagsOf(cmd)
-	explain := fs.Bool("explain", false, "say why, step by step and scope by scope; needs the admin token, and goes to admin.addr if there is one")
+	explain := fs.Bool("explain", false,
+		"say why, step by step and scope by scope; needs the admin token, and goes to admin.addr if there is one")
 	flags := addClientFlags(fs)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		raw, err := readToken(e, operand(e))
@@ -62,7 +63,9 @@ func (c *client) check(ctx context.Context, e env, raw string) error {
 	case err != nil:
 		return err
 	case status == http.StatusOK && len(header["X-Auth-Subject"]) == 0:
-		return &exitError{exitUnreachable, errors.New("what answers is not a Rescind node: it says 200 without saying whose token that is")}
+		return &exitError{
+			exitUnreachable, errors.New("what answers is not a Rescind node: it says 200 without saying whose token that is"),
+		}
 	}
 	code, word := exitRefused, "refused"
 	switch {

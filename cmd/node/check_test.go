@@ -14,9 +14,11 @@ func TestCheckKnowsANode(t *testing.T) {
 		answer http.HandlerFunc
 		code   int
 	}{
-		"a node":           {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Auth-Subject", "") }, exitOK},
-		"a web server":     {func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("welcome")) }, exitUnreachable},
-		"a page to log in": {func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/login", http.StatusFound) }, exitRefused},
+		"a node":       {func(w http.ResponseWriter, _ *http.Request) { w.Header().Set("X-Auth-Subject", "") }, exitOK},
+		"a web server": {func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("welcome")) }, exitUnreachable},
+		"a page to log in": {func(w http.ResponseWriter, r *http.Request) {
+			http.Redirect(w, r, "/login", http.StatusFound)
+		}, exitRefused},
 	} {
 		t.Run(name, func(t *testing.T) {
 			server := httptest.NewServer(c.answer)

@@ -40,10 +40,12 @@ func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 	return clientFlags{
 		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
 		adminFile: fs.String("admin-token-file", os.Getenv("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
-		caFile:    fs.String("ca-file", os.Getenv("RESCIND_HTTP_TLS_CERT_FILE"), "file with the certificates to trust besides the system's, in PEM"),
-		certFile:  fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"), "file with an administrator's client certificate, in PEM"),
-		keyFile:   fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with its private key, in PEM"),
-		json:      fs.Bool("json", false, "print JSON"),
+		caFile: fs.String("ca-file", os.Getenv("RESCIND_HTTP_TLS_CERT_FILE"),
+			"file with the certificates to trust besides the system's, in PEM"),
+		certFile: fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"),
+			"file with an administrator's client certificate, in PEM"),
+		keyFile: fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with its private key, in PEM"),
+		json:    fs.Bool("json", false, "print JSON"),
 	}
 }
 
@@ -80,7 +82,10 @@ func (f clientFlags) client() (*client, error) {
 	if u, err := url.Parse(base); err != nil || u.Host == "" {
 		return nil, usage("--addr is %q; use host:port or a URL", *f.addr)
 	}
-	c := &client{base: strings.TrimSuffix(base, "/"), json: *f.json, http: http.Client{Timeout: 70 * time.Second, CheckRedirect: noRedirect}}
+	c := &client{
+		base: strings.TrimSuffix(base, "/"), json: *f.json,
+		http: http.Client{Timeout: 70 * time.Second, CheckRedirect: noRedirect},
+	}
 	settings, err := f.tls()
 	if err != nil {
 		return nil, err
@@ -144,7 +149,9 @@ func (c *client) do(ctx context.Context, method, path, bearer string, body any) 
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
 // exchange is do that returns the headers, too.
-func (c *client) exchange(ctx context.Context, method, path, bearer string, body any) (int, http.Header, []byte, error) {
+func (c *client) exchange(ctx context.Context, method, path, bearer string, body any) (
+	int, http.Header, []byte, error,
+) {
 	var content io.Reader
 	mediaType := ""
 	if body != nil {
@@ -171,7 +178,9 @@ func (c *client) exchange(ctx context.Context, method, path, bearer string, body
 
 // stream sends a request of the operator's whose answer is read as it comes,
 // however long that takes. The caller closes it.
-func (c *client) stream(ctx context.Context, method, path string, body io.Reader, mediaType string) (io.ReadCloser, error) {
+func (c *client) stream(
+	ctx context.Context, method, path string, body io.Reader, mediaType string,
+) (io.ReadCloser, error) {
 	c.http.Timeout = 0
 	resp, err := c.send(ctx, method, path, c.admin, body, mediaType)
 	if err != nil {
@@ -215,7 +224,8 @@ func (c *client) send(
 	return resp, nil
 }
 
-var errWantsTLS = usage("the node speaks TLS there; use --addr https://HOST:PORT, and --ca-file if its certificate is not of a public authority")
+var errWantsTLS = usage("the node speaks TLS there; use --addr https://HOST:PORT, " +
+	"and --ca-file if its certificate is not of a public authority")
 
 // wantsTLS reports whether answer is what web servers say in plain text to a client that
 // does not speak TLS. A node's own refusals are JSON.

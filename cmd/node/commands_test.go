@@ -22,7 +22,9 @@ import (
 func (s *site) rescind(i int, stdin string, args ...string) (code int, stdout, stderr string) {
 	s.t.Helper()
 	name, rest := args[0], args[1:]
-	cmd := exec.Command(binary(s.t, "rescind"), append([]string{name, "--addr", s.http[i], "--admin-token-file", filepath.Join(s.dir, "keys", "admin.token")}, rest...)...)
+	cmd := exec.Command(binary(s.t, "rescind"), append([]string{
+		name, "--addr", s.http[i], "--admin-token-file", filepath.Join(s.dir, "keys", "admin.token"),
+	}, rest...)...)
 	var out, errs bytes.Buffer
 	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = strings.NewReader(stdin), &out, &errs, s.dir
 	err := cmd.Run()
@@ -50,12 +52,15 @@ func TestCommands(t *testing.T) {
 	// from a file.
 	says(0, "revoked          sub ", "", "revoke", "--scope", "sub", "--id", "eve", "--ack", "all")
 	var receipt struct{ Acknowledged []any }
-	if out := says(0, "", ada, "revoke", "--token", "-", "--ack", "all", "--json"); json.Unmarshal([]byte(out), &receipt) != nil || len(receipt.Acknowledged) != 2 {
+	if out := says(0, "", ada, "revoke", "--token", "-", "--ack", "all", "--json"); json.Unmarshal([]byte(out),
+		&receipt) != nil || len(receipt.Acknowledged) != 2 {
 		t.Errorf("a receipt as JSON: %s", out)
 	}
 	s.expect(401, ada)
-	says(0, "2 lines, 2 revoked, 0 failed", "{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"jti\",\"id\":\"b\"}\n", "revoke", "--file", "-")
-	put(t, filepath.Join(s.dir, "lines"), strings.Repeat("{\"scope\":\"jti\",\"id\":\"c\"}\n", 50)+"{\"scope\":\"nothing\",\"id\":\"c\"}\n")
+	says(0, "2 lines, 2 revoked, 0 failed",
+		"{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"jti\",\"id\":\"b\"}\n", "revoke", "--file", "-")
+	put(t, filepath.Join(s.dir, "lines"),
+		strings.Repeat("{\"scope\":\"jti\",\"id\":\"c\"}\n", 50)+"{\"scope\":\"nothing\",\"id\":\"c\"}\n")
 	says(1, "line 51: scope", "", "revoke", "--file", "lines")
 	says(2, "no such file", "", "revoke", "--file", "gone")
 
@@ -63,12 +68,14 @@ func TestCommands(t *testing.T) {
 	says(0, "valid", ben, "check")
 	says(1, "revoked", ada, "check")
 	says(0, `"verdict":"valid"`, ben, "check", "--json")
-	if out := says(1, "SCOPE", ada, "check", "--explain"); !strings.Contains(out, "jti") || !strings.Contains(out, "revoked") {
+	if out := says(1, "SCOPE", ada, "check", "--explain"); !strings.Contains(out, "jti") ||
+		!strings.Contains(out, "revoked") {
 		t.Errorf("why: %s", out)
 	}
 	says(0, "not-revoked", ben, "check", "--explain")
 	var why struct{ Scopes []any }
-	if out := says(1, "", ada, "check", "--explain", "--json"); json.Unmarshal([]byte(out), &why) != nil || len(why.Scopes) < 4 {
+	if out := says(1, "", ada, "check", "--explain", "--json"); json.Unmarshal([]byte(out), &why) != nil ||
+		len(why.Scopes) < 4 {
 		t.Errorf("why, as JSON: %s", out)
 	}
 	says(2, "no token", "", "check")
@@ -77,7 +84,8 @@ func TestCommands(t *testing.T) {
 	says(0, "revocations  5 of", "", "status")
 	says(0, "NAME", "", "members")
 	var members struct{ Members []any }
-	if out := says(0, "", "", "members", "--json"); json.Unmarshal([]byte(out), &members) != nil || len(members.Members) != 2 {
+	if out := says(0, "", "", "members", "--json"); json.Unmarshal([]byte(out), &members) != nil ||
+		len(members.Members) != 2 {
 		t.Errorf("members as JSON: %s", out)
 	}
 
@@ -175,8 +183,9 @@ func TestCompletion(t *testing.T) {
 		return out.String()
 	}
 	for line, want := range map[string]string{
-		"ba": "backup", "check --ex": "--explain", "serve --store.k": "--store.kind", "config check --store.k": "--store.kind",
-		"keys ro": "rotate", "completion ba": "bash", "members accept": "accept-loss", "revoke --isk": "",
+		"ba": "backup", "check --ex": "--explain", "serve --store.k": "--store.kind",
+		"config check --store.k": "--store.kind",
+		"keys ro":                "rotate", "completion ba": "bash", "members accept": "accept-loss", "revoke --isk": "",
 	} {
 		answer, _, _ := strings.Cut(says(0, append([]string{"__completeNoDesc"}, strings.Fields(line)...)...), ":")
 		if got := strings.TrimSpace(answer); got != want {
@@ -196,7 +205,9 @@ func TestCompletion(t *testing.T) {
 func TestHelp(t *testing.T) {
 	var all func(c *cobra.Command, path ...string)
 	all = func(c *cobra.Command, path ...string) {
-		for _, args := range [][]string{append(slices.Clone(path), "--help"), append(slices.Clone(path), "-h"), append([]string{"help"}, path...)} {
+		for _, args := range [][]string{
+			append(slices.Clone(path), "--help"), append(slices.Clone(path), "-h"), append([]string{"help"}, path...),
+		} {
 			var out, errs bytes.Buffer
 			if code := run(t.Context(), env{args, strings.NewReader(""), &out, &errs}); code != exitOK || errs.Len() > 0 {
 				t.Errorf("%q: exit code %d, %s", args, code, errs.String())
@@ -238,7 +249,10 @@ func TestBar(t *testing.T) {
 	b := &bar{w: &out, now: func() time.Time { return now }, began: now, size: 1000}
 	r := b.reading(strings.NewReader(strings.Repeat("x", 1000)))
 	part := make([]byte, 250)
-	for _, want := range []string{"[#######.......................]  25 %, 30s left", "[###############...............]  50 %, 20s left", "[######################........]  75 %, 10s left", "[##############################] 100 %"} {
+	for _, want := range []string{
+		"[#######.......................]  25 %, 30s left", "[###############...............]  50 %, 20s left",
+		"[######################........]  75 %, 10s left", "[##############################] 100 %",
+	} {
 		now = now.Add(10 * time.Second)
 		out.Reset()
 		if _, err := r.Read(part); err != nil || !strings.Contains(out.String(), want) {

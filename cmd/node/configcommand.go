@@ -69,7 +69,9 @@ func doubts(cfg *config.Config) []string {
 		)
 	}
 	if a := cfg.Admin; a.TokenFile == "" && a.TokensFile == "" && a.ClientCAFile == "" && a.Scope == "" {
-		found = append(found, "admin.token-file is not set, nor is another way to be an administrator: nobody can revoke by name or see the node's state")
+		found = append(found,
+			"admin.token-file is not set, nor is another way to be an administrator: "+
+				"nobody can revoke by name or see the node's state")
 	}
 	if runtime.GOOS == "windows" { // whose files have no such mode
 		return found
@@ -79,11 +81,8 @@ func doubts(cfg *config.Config) []string {
 		if info, err := os.Stat(files[setting]); err == nil && info.Mode().Perm()&0o007 != 0 {
 			found = append(
 				found,
-				fmt.Sprintf(
-					"%s: every user of this machine can open %s, which holds a secret; chmod o= takes that away",
-					setting,
-					files[setting],
-				),
+				fmt.Sprintf("%s: every user of this machine can open %s, which holds a secret; "+
+					"chmod o= takes that away", setting, files[setting]),
 			)
 		}
 	}

@@ -34,7 +34,9 @@ func TestConfigCheckFindsWhatStopsServe(t *testing.T) {
 		file := filepath.Join(dir, "node.yaml")
 		put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    "+entry+"\n")
 		var out bytes.Buffer
-		code := run(t.Context(), env{[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data")}, nil, &out, &out})
+		code := run(t.Context(), env{
+			[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data")}, nil, &out, &out,
+		})
 		if (code == 0) != (says == "") || !strings.Contains(out.String(), says) {
 			t.Errorf("%s\nis answered by %d, %s", entry, code, out.String())
 		}
@@ -67,7 +69,8 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 			args = append(args, "--nats.url", "nats://127.0.0.1:1")
 		}
 		var out bytes.Buffer
-		if code := run(t.Context(), env{args, nil, &out, &out}); code == exitOK || !strings.Contains(out.String(), "no such file") {
+		if code := run(t.Context(), env{args, nil, &out, &out}); code == exitOK ||
+			!strings.Contains(out.String(), "no such file") {
 			t.Errorf("%q is answered by %d, %s", args, code, out.String())
 		}
 	}
@@ -79,7 +82,8 @@ func TestConfigCheckWarns(t *testing.T) {
 	secret := filepath.Join(dir, "secret")
 	put(t, secret, strings.Repeat("0123456789abcdef", 3))
 	file := filepath.Join(dir, "node.yaml")
-	put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    audience: [api]\n    hs256-secret-file: "+secret+"\n")
+	put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    audience: [api]\n    hs256-secret-file: "+
+		secret+"\n")
 	good := []string{"--config", file, "--gossip.join", "127.0.0.1:1", "--admin.token-file", secret}
 	for _, c := range []struct {
 		mode os.FileMode
@@ -111,9 +115,10 @@ func TestConfigCheckWarns(t *testing.T) {
 func TestConfigPrint(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "1GiB") // else the control group's limit is a setting, too
 	for line, want := range map[string]string{
-		"--changed --cluster.name 12":        "cluster:\n  name: 12 # --cluster.name\n",
-		"--json --cluster.name 12 --changed": "{\n  \"cluster.name\": {\n    \"value\": \"12\",\n    \"source\": \"--cluster.name\"\n  }\n}\n",
-		"--changed":                          "{}\n",
+		"--changed --cluster.name 12": "cluster:\n  name: 12 # --cluster.name\n",
+		"--json --cluster.name 12 --changed": "{\n  \"cluster.name\": {\n    \"value\": \"12\",\n    \"source\": " +
+			"\"--cluster.name\"\n  }\n}\n",
+		"--changed": "{}\n",
 	} {
 		var out, errs bytes.Buffer
 		code := run(t.Context(), env{append([]string{"config", "print"}, strings.Fields(line)...), nil, &out, &errs})

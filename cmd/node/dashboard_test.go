@@ -112,12 +112,14 @@ func TestDashboardInABrowser(t *testing.T) {
 		b.reads("#live-members", want)
 	}
 	for _, want := range []string{"node1", "node2", "node3", "gossip", "nats"} {
-		if !ask(b, chromedp.Evaluate[bool](fmt.Sprintf(`[...document.querySelectorAll("#live-map text")].some(e => e.textContent === %q)`, want))) {
+		if !ask(b, chromedp.Evaluate[bool](
+			fmt.Sprintf(`[...document.querySelectorAll("#live-map text")].some(e => e.textContent === %q)`, want))) {
 			t.Errorf("the map lacks %s", want)
 		}
 	}
 	cookies := call(b, network.GetCookies, network.GetCookiesParams{}).Cookies
-	if len(cookies) != 1 || !cookies[0].HTTPOnly || cookies[0].SameSite != network.CookieSameSiteStrict || cookies[0].Secure || !cookies[0].Session {
+	if len(cookies) != 1 || !cookies[0].HTTPOnly || cookies[0].SameSite != network.CookieSameSiteStrict ||
+		cookies[0].Secure || !cookies[0].Session {
 		t.Errorf("cookies %+v", cookies)
 	}
 
@@ -145,7 +147,8 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.reads("[role=status]", "node3")
 	for i := range s.services {
 		if s.status(i, phone.AccessToken) != 401 || s.status(i, laptop.AccessToken) != 200 {
-			t.Errorf("node%d: the phone gets %d and the laptop %d", i+1, s.status(i, phone.AccessToken), s.status(i, laptop.AccessToken))
+			t.Errorf("node%d: the phone gets %d and the laptop %d",
+				i+1, s.status(i, phone.AccessToken), s.status(i, laptop.AccessToken))
 		}
 	}
 	b.picture("revoke")

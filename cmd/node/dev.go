@@ -143,7 +143,9 @@ func (d *dev) start(listeners []net.Listener) (err error) {
 	}
 	defer func() { d.playground = dashboard.NewPlayground(d.players, d.log) }()
 	if d.nodes > 1 {
-		d.nats, err = embedded.Start(embedded.Config{Listen: "127.0.0.1:0", StoreDir: filepath.Join(d.dir, "nats"), Logger: d.log})
+		d.nats, err = embedded.Start(embedded.Config{
+			Listen: "127.0.0.1:0", StoreDir: filepath.Join(d.dir, "nats"), Logger: d.log,
+		})
 		if err != nil {
 			return err
 		}
@@ -202,7 +204,8 @@ func (d *dev) startNode(i int, l net.Listener) (*service, error) {
 
 func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service, error) {
 	sessions, err := issuer.New(issuer.Config{
-		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: d.keys, Checker: n, Revoker: n, Logger: d.log.With("node", name),
+		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: d.keys, Checker: n, Revoker: n,
+		Logger: d.log.With("node", name),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("start the demo issuer: %w", err)
@@ -218,7 +221,8 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service
 	return newService(n, serviceConfig{
 		listener: l, verifier: v,
 		api: httpapi.Config{
-			Issuer: demoIssuer, AdminToken: []byte(d.admin), JWKS: d.keys.JWKS, Signer: d.keys, Name: demoIssuer, Issued: sessions.Stats, Sessions: sessions,
+			Issuer: demoIssuer, AdminToken: []byte(d.admin), JWKS: d.keys.JWKS, Signer: d.keys, Name: demoIssuer,
+			Issued: sessions.Stats, Sessions: sessions,
 			Links: []dashboard.Link{{Path: dashboard.PlaygroundPath, Name: "Playground"}},
 		},
 		extra: demo{name}.handler(v, d.play), extraPrefix: "/demo/", log: d.log.With("node", name),
@@ -260,7 +264,8 @@ func (d *dev) close() error {
 
 // printGuide prints what to try.
 func (d *dev) printGuide(w io.Writer) {
-	fmt.Fprintf(w, "Rescind: %d nodes in one process, with gossip and NATS on loopback. Ctrl-C stops it.\n\n", len(d.services))
+	fmt.Fprintf(w, "Rescind: %d nodes in one process, with gossip and NATS on loopback. Ctrl-C stops it.\n\n",
+		len(d.services))
 	ports := ""
 	for i, f := range d.services {
 		fmt.Fprintf(w, "  node%d  http://%s\n", i+1, f.addr)

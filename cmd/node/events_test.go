@@ -24,17 +24,21 @@ const thirdsToken = "the-token-with-which-the-third-polls"
 
 func newEventSite(t *testing.T) *eventSite {
 	s := &eventSite{t: t, dir: t.TempDir(), addrs: freePorts(t, 3)}
-	if out, err := exec.Command(binary(t, "rescind"), "keys", "generate", "--dir", s.file("keys")).CombinedOutput(); err != nil {
+	if out, err := exec.Command(binary(t, "rescind"),
+		"keys", "generate", "--dir", s.file("keys")).CombinedOutput(); err != nil {
 		t.Fatalf("keys generate: %v\n%s", err, out)
 	}
 	own := get(t, s.file("keys/issuers.yaml"))
 	put(t, s.file("keys/first.yaml"), own)
-	transmitter := own + fmt.Sprintf("- issuer: http://%[1]s\n  events-only: true\n  events-subjects: https://demo.rescind.invalid\n  jwks-url: http://%[1]s/.well-known/jwks.json\n", s.addrs[0])
+	transmitter := own + fmt.Sprintf("- issuer: http://%[1]s\n  events-only: true\n  events-subjects: "+
+		"https://demo.rescind.invalid\n  jwks-url: http://%[1]s/.well-known/jwks.json\n", s.addrs[0])
 	put(t, s.file("keys/second.yaml"), transmitter+"  events-audience: second\n")
-	put(t, s.file("keys/third.yaml"), transmitter+"  events-audience: third\n  events-poll-url: http://"+s.addrs[0]+"/v1/security-events/poll\n  events-poll-token-file: poll.token\n")
+	put(t, s.file("keys/third.yaml"), transmitter+"  events-audience: third\n  events-poll-url: http://"+s.addrs[0]+
+		"/v1/security-events/poll\n  events-poll-token-file: poll.token\n")
 	put(t, s.file("poll.token"), thirdsToken+"\n")
-	put(t, s.file("receivers.yaml"), "- {name: second, audience: second, push: 'http://"+s.addrs[1]+"/v1/security-events'}\n"+
-		"- {name: third, audience: third, sha256: "+hashOf(t, "admin", thirdsToken)+"}\n")
+	put(t, s.file("receivers.yaml"),
+		"- {name: second, audience: second, push: 'http://"+s.addrs[1]+"/v1/security-events'}\n"+
+			"- {name: third, audience: third, sha256: "+hashOf(t, "admin", thirdsToken)+"}\n")
 	return s
 }
 
@@ -43,9 +47,13 @@ func (s *eventSite) file(name string) string { return filepath.Join(s.dir, name)
 func (s *eventSite) start(i int) {
 	s.t.Helper()
 	name := []string{"first", "second", "third"}[i]
-	args := []string{"--node.name", name, "--http.addr", s.addrs[i], "--data.dir", name, "--tokens.issuers", "keys/" + name + ".yaml", "--shutdown.delay", "0s"}
+	args := []string{
+		"--node.name", name, "--http.addr", s.addrs[i], "--data.dir", name,
+		"--tokens.issuers", "keys/" + name + ".yaml", "--shutdown.delay", "0s",
+	}
 	if i == 0 {
-		args = append(args, "--oauth.key-file", "keys/oauth.jwks", "--oauth.issuer", "http://"+s.addrs[0], "--events.receivers-file", "receivers.yaml")
+		args = append(args, "--oauth.key-file", "keys/oauth.jwks", "--oauth.issuer", "http://"+s.addrs[0],
+			"--events.receivers-file", "receivers.yaml")
 	}
 	check := exec.Command(binary(s.t, "rescind"), append([]string{"config", "check"}, args...)...)
 	check.Dir = s.dir
@@ -53,12 +61,16 @@ func (s *eventSite) start(i int) {
 		s.t.Fatalf("config check: %v\n%s", err, out)
 	}
 	s.nodes[i] = start(s.t, s.dir, binary(s.t, "rescind"), append([]string{"serve"}, args...)...)
-	await(s.t, name+" is ready", func() bool { code, _ := request(s.t, "GET", "http://"+s.addrs[i]+"/readyz", ""); return code == 200 })
+	await(s.t, name+" is ready", func() bool {
+		code, _ := request(s.t, "GET", "http://"+s.addrs[i]+"/readyz", "")
+		return code == 200
+	})
 }
 
 func (s *eventSite) mint(user string) string {
 	s.t.Helper()
-	out, err := exec.Command(binary(s.t, "rescind"), "keys", "token", "--dir", s.file("keys"), "--user", user, "--device", "phone").Output()
+	out, err := exec.Command(binary(s.t, "rescind"), "keys", "token", "--dir", s.file("keys"), "--user", user,
+		"--device", "phone").Output()
 	if err != nil {
 		s.t.Fatalf("keys token: %v", err)
 	}

@@ -19,7 +19,8 @@ func TestExpiries(t *testing.T) {
 	writeClient(t, dir, "alice")
 	args := []string{
 		"--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
-		"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("alice.crl"), "--admin.client-names", "cn:alice",
+		"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("alice.crl"),
+		"--admin.client-names", "cn:alice",
 	}
 	cfg, err := config.Loader{Args: args}.Load()
 	if err != nil {

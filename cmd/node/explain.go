@@ -62,7 +62,8 @@ func (v explanation) print(e env) error {
 		fmt.Fprint(w, "\nSCOPE\tVALUE\tOUTCOME\tISSUED BEFORE\tUNTIL\tWHY\n")
 	}
 	for _, s := range v.Scopes {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Scope, cmp.Or(s.Value, "-"), s.Outcome, instant(s.IssuedBefore), instant(s.ExpiresAt), s.Why)
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\n", s.Scope, cmp.Or(s.Value, "-"), s.Outcome, instant(s.IssuedBefore),
+			instant(s.ExpiresAt), s.Why)
 	}
 	return w.Flush()
 }

@@ -142,12 +142,11 @@ func (f *following) Status() cluster.Status {
 	}
 	switch {
 	case s.ClockOff != 0:
-		status.Reasons = append(status.Reasons, cluster.Reason{Kind: cluster.ReasonClockOff, Text: fmt.Sprintf(
-			"this machine's clock is %v off that of %s; at most %v are allowed: set it right",
-			readable.Duration(s.ClockOff.Abs()),
-			s.Parent,
-			rescind.MaxClockSkew,
-		)})
+		status.Reasons = append(status.Reasons, cluster.Reason{
+			Kind: cluster.ReasonClockOff,
+			Text: fmt.Sprintf("this machine's clock is %v off that of %s; at most %v are allowed: set it right",
+				readable.Duration(s.ClockOff.Abs()), s.Parent, rescind.MaxClockSkew),
+		})
 	case s.Trouble != "":
 		status.Reasons = append(
 			status.Reasons,

@@ -110,13 +110,15 @@ func TestServeFollows(t *testing.T) {
 			t.Errorf("%s of a follower: %d", path, status)
 		}
 	}
-	if status := command("status", "--addr", "http://"+addrs[2], "--admin-token-file", file("admin.token")); !strings.Contains(
+	if status := command("status", "--addr", "http://"+addrs[2],
+		"--admin-token-file", file("admin.token")); !strings.Contains(
 		status,
 		"relay",
 	) {
 		t.Errorf("the status of a follower does not name its parent: %s", status)
 	}
-	if status := command("status", "--addr", "http://"+addrs[1], "--admin-token-file", file("admin.token")); !strings.Contains(
+	if status := command("status", "--addr", "http://"+addrs[1],
+		"--admin-token-file", file("admin.token")); !strings.Contains(
 		status,
 		"1 of 7",
 	) {

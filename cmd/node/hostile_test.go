@@ -60,7 +60,8 @@ func (f *flood) close() {
 // endpoint where the body decides.
 func halfSent() []byte {
 	var b strings.Builder
-	b.WriteString("POST /oauth2/revoke HTTP/1.1\r\nHost: x\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 65000\r\n")
+	b.WriteString("POST /oauth2/revoke HTTP/1.1\r\nHost: x\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 65000\r\n")
 	for i := range 30 {
 		fmt.Fprintf(&b, "X-Filler-%d: %s\r\n", i, strings.Repeat("f", 1000))
 	}
@@ -74,7 +75,8 @@ func dialer(addr string) func() (net.Conn, error) {
 
 func tlsDialer(addr string) func() (net.Conn, error) {
 	return func() (net.Conn, error) {
-		return tls.DialWithDialer(&net.Dialer{Timeout: 5 * time.Second}, "tcp", addr, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
+		return tls.DialWithDialer(&net.Dialer{Timeout: 5 * time.Second}, "tcp", addr,
+			&tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1"}})
 	}
 }
 
@@ -116,7 +118,10 @@ func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s",
 	}, more...)
 	p := start(t, dir, "/bin/sh", append([]string{"-c", prepare + ` exec "$0" "$@"`, binary(t, "rescind")}, args...)...)
-	n := &openNode{process: p, http: addrs[0], admin: addrs[1], grpc: addrs[2], gossip: addrs[3], token: strings.TrimSpace(get(t, filepath.Join(keys, "admin.token")))}
+	n := &openNode{
+		process: p, http: addrs[0], admin: addrs[1], grpc: addrs[2], gossip: addrs[3],
+		token: strings.TrimSpace(get(t, filepath.Join(keys, "admin.token"))),
+	}
 	scheme := n.scheme(more)
 	await(t, "the node is ready", func() bool {
 		code, _ := insecureRequest(t, "GET", scheme+n.admin+"/readyz", "", "")
@@ -135,7 +140,8 @@ func (n *openNode) scheme(args []string) string {
 // stands fails the test unless operators get in, revoke, and the process lives.
 func (n *openNode) stands(t *testing.T, scheme, id string) {
 	t.Helper()
-	body := `{"scope":"jti","iss":"https://issuer.example","id":"` + id + `","expires_at":"` + time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"}`
+	body := `{"scope":"jti","iss":"https://issuer.example","id":"` + id + `","expires_at":"` +
+		time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"}`
 	code, answer := insecureRequest(t, "POST", scheme+n.admin+"/v1/revocations", n.token, body)
 	if code != 201 {
 		t.Errorf("an operator's revocation: %d %s", code, answer)
@@ -226,7 +232,10 @@ func TestAttackMemory(t *testing.T) {
 			args, dial := []string{}, dialer
 			if scheme == "https://" {
 				writeCertificate(t, dir, 1)
-				args, dial = []string{"--http.tls-cert-file", filepath.Join(dir, "cert.pem"), "--http.tls-key-file", filepath.Join(dir, "key.pem")}, tlsDialer
+				args = []string{
+					"--http.tls-cert-file", filepath.Join(dir, "cert.pem"), "--http.tls-key-file", filepath.Join(dir, "key.pem"),
+				}
+				dial = tlsDialer
 			}
 			n := startOpenNode(t, memoryGroup(t, limit), args...)
 			if !strings.Contains(n.out.String(), "memory.limit is not set") {
@@ -252,7 +261,10 @@ func TestAttackMemory(t *testing.T) {
 // insecureRequest is request for a node whose certificate is its own.
 func insecureRequest(t *testing.T, method, url, token, body string) (int, string) {
 	t.Helper()
-	client := &http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
+	client := &http.Client{
+		Timeout:   10 * time.Second,
+		Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true},
+	}
 	req, err := http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body))
 	if err != nil {
 		t.Fatal(err)

@@ -31,7 +31,8 @@ type hostRules struct {
 // follow takes the settings of c.
 func (h *hostCheck) follow(c *config.Config) {
 	rules := &hostRules{off: slices.ContainsFunc(c.HTTP.TrustedProxies, func(p netip.Prefix) bool {
-		return p.Addr().Unmap().IsLoopback() || p.Contains(netip.MustParseAddr("127.0.0.1")) || p.Contains(netip.IPv6Loopback())
+		return p.Addr().Unmap().IsLoopback() || p.Contains(netip.MustParseAddr("127.0.0.1")) ||
+			p.Contains(netip.IPv6Loopback())
 	})}
 	for _, known := range []string{c.OAuth.Issuer, c.Issuer.URL} {
 		if u, err := url.Parse(known); err == nil && u.Hostname() != "" {
@@ -50,7 +51,8 @@ func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !h.takes(r) {
 			http.Error(w, "this node listens on loopback, and takes requests for localhost and loopback addresses only; "+
-				"if a proxy on this host passes on other names, set http.trusted-proxies to its address", http.StatusMisdirectedRequest)
+				"if a proxy on this host passes on other names, set http.trusted-proxies to its address",
+				http.StatusMisdirectedRequest)
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -85,7 +85,8 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 	session := cmp.Or(is.SessionLifetime, cfg.Tokens.MaxLifetime)
 	return issuer.Config{
 		Issuer: is.URL, Audience: is.Audience, Keys: keys,
-		AccessLifetime: is.AccessLifetime, RefreshLifetime: cmp.Or(is.IdleTimeout, session), SessionLifetime: session, RetryGrace: is.RefreshGrace,
+		AccessLifetime: is.AccessLifetime, RefreshLifetime: cmp.Or(is.IdleTimeout, session), SessionLifetime: session,
+		RetryGrace:       is.RefreshGrace,
 		RetryInGraceOnly: !is.RetryUntilUsed, DPoPNonce: is.DPoPNonce,
 	}, nil
 }

@@ -109,7 +109,9 @@ func TestServeIssues(t *testing.T) {
 
 	// Settings that are read again take nothing away: the keys are those of the file, and
 	// what they sign is accepted.
-	for _, args := range [][]string{{"keys", "rotate", "--dir", dir, "--ahead", "0s"}, {"keys", "token", "--dir", dir, "--user", "ada"}} {
+	for _, args := range [][]string{
+		{"keys", "rotate", "--dir", dir, "--ahead", "0s"}, {"keys", "token", "--dir", dir, "--user", "ada"},
+	} {
 		out.Reset()
 		if code := run(t.Context(), env{args, nil, &out, &out}); code != 0 {
 			t.Fatal(out.String())

@@ -34,10 +34,11 @@ func keyFiles() []keyFile {
 			0o600, func(string) ([]byte, error) {
 				return []byte(base64.StdEncoding.EncodeToString(random(32)) + "\n"), nil
 			}},
-		{"follower.key", "for nodes that follow (follow.key-file); it can't pose as a member", 0o600, func(dir string) ([]byte, error) {
-			keys, err := feedKeys(dir, "rescind")
-			return []byte(keys.FollowerText() + "\n"), err
-		}},
+		{"follower.key", "for nodes that follow (follow.key-file); it can't pose as a member",
+			0o600, func(dir string) ([]byte, error) {
+				keys, err := feedKeys(dir, "rescind")
+				return []byte(keys.FollowerText() + "\n"), err
+			}},
 		{"relay.key", "the same for nodes that others may follow in turn", 0o600, func(dir string) ([]byte, error) {
 			keys, err := feedKeys(dir, "rescind")
 			return []byte(keys.RelayText() + "\n"), err
@@ -192,7 +193,8 @@ func printToken(ctx context.Context, e env, dir, user, device string, life time.
 		return err
 	}
 	sessions, err := issuer.New(issuer.Config{
-		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: keys, AccessLifetime: life, Checker: unconnected{}, Revoker: unconnected{},
+		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: keys, AccessLifetime: life, Checker: unconnected{},
+		Revoker: unconnected{},
 	})
 	if err != nil {
 		return err

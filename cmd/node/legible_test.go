@@ -24,16 +24,21 @@ func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	raw := strings.NewReplacer(`\u009b`, "\u009b", `\u202e`, "\u202e", `\u2066`, "\u2066", `\u007f`, "\x7f").Replace(string(h)) // as JSON allows
+	raw := strings.NewReplacer(`\u009b`, "\u009b", `\u202e`, "\u202e", `\u2066`, "\u2066", `\u007f`,
+		"\x7f").Replace(string(h)) // as JSON allows
 	say := func(template string) string { return strings.ReplaceAll(template, "HOSTILE", raw) }
 	answers := map[string]string{
-		"/v1/explain": say(`{"result": HOSTILE, "reason": HOSTILE, "status": 401, "steps": [{"check": HOSTILE, "asks": HOSTILE, "outcome": HOSTILE}],
+		"/v1/explain": say(
+			`{"result": HOSTILE, "reason": HOSTILE, "status": 401, "steps": [{"check": HOSTILE, "asks": HOSTILE, "outcome": HOSTILE}],
 			"scopes": [{"scope": HOSTILE, "value": HOSTILE, "outcome": HOSTILE, "why": HOSTILE}]}`),
-		"/v1/cluster": say(`{"cluster": HOSTILE, "name": HOSTILE, "version": HOSTILE, "reasons": [HOSTILE], "members": [{"name": HOSTILE, "state": HOSTILE}],
+		"/v1/cluster": say(
+			`{"cluster": HOSTILE, "name": HOSTILE, "version": HOSTILE, "reasons": [HOSTILE], "members": [{"name": HOSTILE, "state": HOSTILE}],
 			"carriers": [{"name": HOSTILE, "last_error": HOSTILE}], "settings": {"digest": HOSTILE, "failing": [HOSTILE], "need_restart": [HOSTILE]},
 			"problems": [{"severity": HOSTILE, "what": HOSTILE, "meaning": HOSTILE, "do": HOSTILE}]}`),
-		"/v1/events":      "data: " + say(`{"member": HOSTILE, "state": HOSTILE}`) + "\n\ndata: " + say(`{"scope": HOSTILE, "digest": HOSTILE}`) + "\n\n",
-		"/v1/revocations": say(`{"scope": HOSTILE, "digest": HOSTILE, "version": HOSTILE, "acknowledged": [{"node": HOSTILE}], "missing": [HOSTILE], "note": HOSTILE}`),
+		"/v1/events": "data: " + say(`{"member": HOSTILE, "state": HOSTILE}`) + "\n\ndata: " +
+			say(`{"scope": HOSTILE, "digest": HOSTILE}`) + "\n\n",
+		"/v1/revocations": say(`{"scope": HOSTILE, "digest": HOSTILE, "version": HOSTILE, "acknowledged": [{"node": ` +
+			`HOSTILE}], "missing": [HOSTILE], "note": HOSTILE}`),
 		"/v1/revocations/bulk": say(`{"line": 1, "status": 400, "problem": {"title": HOSTILE, "detail": HOSTILE}}`) + "\n" +
 			say(`{"done": true, "lines": 1, "failed": 1}`) + "\n",
 		"/v1/check": say(`{"title": HOSTILE, "detail": HOSTILE}`),
@@ -56,8 +61,9 @@ func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 	for name, args := range map[string][]string{
 		"explain": append([]string{"check", "--explain"}, admin...), "status": append([]string{"status"}, admin...),
 		"members": append([]string{"members"}, admin...), "watch": append([]string{"watch"}, admin...),
-		"revoke": append([]string{"revoke", "--scope", "jti", "--id", "x"}, admin...), "bulk": append([]string{"revoke", "--file", dir + "/bulk"}, admin...),
-		"check": {"check", "--addr", node.URL}, "healthcheck": {"healthcheck", "--addr", node.URL},
+		"revoke": append([]string{"revoke", "--scope", "jti", "--id", "x"}, admin...),
+		"bulk":   append([]string{"revoke", "--file", dir + "/bulk"}, admin...),
+		"check":  {"check", "--addr", node.URL}, "healthcheck": {"healthcheck", "--addr", node.URL},
 	} {
 		for _, more := range [][]string{nil, {"--json"}} {
 			if name == "healthcheck" && more != nil {
@@ -94,7 +100,8 @@ func TestLegibleJSONSaysTheSame(t *testing.T) {
 	if err := json.Unmarshal([]byte(raw), &before); err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(legibleJSON([]byte(raw)), &after); err != nil || before[hostile] != after[hostile] || len(after) != 1 {
+	if err := json.Unmarshal(legibleJSON([]byte(raw)), &after); err != nil || before[hostile] != after[hostile] ||
+		len(after) != 1 {
 		t.Errorf("%q after %q: %v", after, before, err)
 	}
 }

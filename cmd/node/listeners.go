@@ -21,7 +21,10 @@ func listen(cfg *config.Config, r *rooms) (l listeners, err error) {
 		key, addr string
 		listener  *net.Listener
 		room      *admission.Room
-	}{{"http.addr", cfg.HTTP.Addr, &l.http, r.http}, {"admin.addr", cfg.Admin.Addr, &l.admin, r.admin}, {"grpc.addr", cfg.GRPC.Addr, &l.grpc, r.grpc}} {
+	}{
+		{"http.addr", cfg.HTTP.Addr, &l.http, r.http}, {"admin.addr", cfg.Admin.Addr, &l.admin, r.admin},
+		{"grpc.addr", cfg.GRPC.Addr, &l.grpc, r.grpc},
+	} {
 		if one.addr == "" {
 			continue
 		}

@@ -21,7 +21,10 @@ type quorumView struct {
 
 // String says in one line which majority the node counts.
 func (q *quorumView) String() string {
-	words := []string{fmt.Sprintf("%d of %d reached, %d needed (list %d: %s)", q.Reached, q.Size, q.Need, q.List, strings.Join(q.Names, ", "))}
+	words := []string{
+		fmt.Sprintf("%d of %d reached, %d needed (list %d: %s)",
+			q.Reached, q.Size, q.Need, q.List, strings.Join(q.Names, ", ")),
+	}
 	if len(q.Before) > 0 {
 		words = append(words, "a majority of the list before is needed, too: "+strings.Join(q.Before, ", "))
 	}
@@ -47,7 +50,8 @@ func acceptLossCommand() *cobra.Command {
 	flags := addClientFlags(fs, adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		if !*yes {
-			return usage("members accept-loss: this gives up every revocation that only the lost folders held, so that tokens which were " +
+			return usage("members accept-loss: this gives up every revocation that only the lost folders held, " +
+				"so that tokens which were " +
 				"logged out may be good again; wait for the other members if their disks still exist, else say --yes")
 		}
 		return changeMembers(ctx, e, flags, "accept-loss",

@@ -23,13 +23,20 @@ func TestMemoryIsSharedOut(t *testing.T) {
 		"derived":               {[]string{"--memory.limit=428MiB"}, math.MaxInt64, 150 << 20 / 28, 150 << 20, ""},
 		"derived, from Go's":    {nil, 428 << 20, 150 << 20 / 28, 150 << 20, ""},
 		"ours goes before Go's": {[]string{"--memory.limit=428MiB"}, 1 << 40, 150 << 20 / 28, 150 << 20, ""},
-		"more than the default": {[]string{"--memory.limit=4GiB"}, math.MaxInt64, (4<<30 - 128<<20) / 2 / 28, (4<<30 - 128<<20) / 2, ""},
-		"as set, and it fits":   {[]string{"--memory.limit=4GiB", "--revocations.max=5"}, math.MaxInt64, 5, (4<<30 - 128<<20) / 2, ""},
-		"as set, too many":      {[]string{"--memory.limit=428MiB", "--revocations.max=10_000_000"}, math.MaxInt64, 0, 0, "revocations.max is 10000000, but memory.limit leaves room for 5617371: lower the one or raise the other to 663 MiB"},
-		"as set, what it says":  {[]string{"--memory.limit=663MiB", "--revocations.max=10_000_000"}, math.MaxInt64, 10_000_000, 535 << 20 / 4 * 2, ""},
-		"the default, but set":  {[]string{"--revocations.max=10000000"}, 428 << 20, 0, 0, "but GOMEMLIMIT leaves room"},
-		"small, what it says":   {[]string{"--memory.limit=162MiB", "--revocations.max=232_000"}, math.MaxInt64, 232_000, 10 << 20 / 3 * 2, ""},
-		"too little at all":     {[]string{"--memory.limit=128MiB"}, math.MaxInt64, 0, 0, "memory.limit is 128 MiB"},
+		"more than the default": {[]string{"--memory.limit=4GiB"}, math.MaxInt64, (4<<30 - 128<<20) / 2 / 28,
+			(4<<30 - 128<<20) / 2, ""},
+		"as set, and it fits": {[]string{"--memory.limit=4GiB", "--revocations.max=5"}, math.MaxInt64, 5,
+			(4<<30 - 128<<20) / 2, ""},
+		"as set, too many": {[]string{"--memory.limit=428MiB", "--revocations.max=10_000_000"}, math.MaxInt64, 0,
+			0,
+			"revocations.max is 10000000, but memory.limit leaves room for 5617371: " +
+				"lower the one or raise the other to 663 MiB"},
+		"as set, what it says": {[]string{"--memory.limit=663MiB", "--revocations.max=10_000_000"}, math.MaxInt64,
+			10_000_000, 535 << 20 / 4 * 2, ""},
+		"the default, but set": {[]string{"--revocations.max=10000000"}, 428 << 20, 0, 0, "but GOMEMLIMIT leaves room"},
+		"small, what it says": {[]string{"--memory.limit=162MiB", "--revocations.max=232_000"}, math.MaxInt64,
+			232_000, 10 << 20 / 3 * 2, ""},
+		"too little at all": {[]string{"--memory.limit=128MiB"}, math.MaxInt64, 0, 0, "memory.limit is 128 MiB"},
 	} {
 		goMemoryLimit = c.goLimit
 		cfg, err := config.Loader{Args: c.args}.Load()
@@ -63,12 +70,17 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 		says          string
 		forbidden     string
 	}{
-		"none":                      {nil, nil, 0, 0, 10_000_000, `limit: "" # default`, ""},
-		"of it nine tenths":         {nil, nil, 512 << 20, 460 << 20, 332 << 20 / 4 / 3 * 3 * 2 / 28, "limit: 460MiB # 90 % of the control group's 512MiB", ""},
-		"ours goes before it":       {[]string{"--memory.limit=428MiB"}, nil, 512 << 20, 428 << 20, 150 << 20 / 28, "limit: 428MiB # --memory.limit", ""},
-		"Go's goes before it":       {nil, []string{"GOMEMLIMIT=428MiB"}, 512 << 20, 0, 10_000_000, `limit: "" # default`, ""},
-		"too small, and it starts":  {nil, nil, 64 << 20, 57 << 20, 57 << 20 / 8 / 28, "90 % of the control group's 64MiB", ""},
-		"more than fit were wanted": {[]string{"--revocations.max=10_000_000"}, nil, 512 << 20, 0, 0, "", "revocations.max is 10000000, but the control group's memory limit leaves room for"},
+		"none": {nil, nil, 0, 0, 10_000_000, `limit: "" # default`, ""},
+		"of it nine tenths": {nil, nil, 512 << 20, 460 << 20, 332 << 20 / 4 / 3 * 3 * 2 / 28,
+			"limit: 460MiB # 90 % of the control group's 512MiB", ""},
+		"ours goes before it": {[]string{"--memory.limit=428MiB"}, nil, 512 << 20, 428 << 20, 150 << 20 / 28,
+			"limit: 428MiB # --memory.limit", ""},
+		"Go's goes before it": {nil, []string{"GOMEMLIMIT=428MiB"}, 512 << 20, 0, 10_000_000,
+			`limit: "" # default`, ""},
+		"too small, and it starts": {nil, nil, 64 << 20, 57 << 20, 57 << 20 / 8 / 28,
+			"90 % of the control group's 64MiB", ""},
+		"more than fit were wanted": {[]string{"--revocations.max=10_000_000"}, nil, 512 << 20, 0, 0,
+			"", "revocations.max is 10000000, but the control group's memory limit leaves room for"},
 	} {
 		cfg, err := config.Loader{Args: c.args, Environ: c.environ, CgroupMemory: func() int64 { return c.cgroup }}.Load()
 		if err != nil {

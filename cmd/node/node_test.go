@@ -187,7 +187,8 @@ func newSite(t *testing.T, mode string) *site { return newSiteWith(t, mode) }
 func newSiteWith(t *testing.T, mode string, extra ...string) *site {
 	addrs := func() []string { return freePorts(t, 7) }()
 	s := &site{t: t, dir: t.TempDir(), http: addrs[:3], gossip: addrs[3:6], nats: addrs[6], mode: mode, extra: extra}
-	if out, err := exec.Command(binary(t, "rescind"), "keys", "generate", "--dir", filepath.Join(s.dir, "keys")).CombinedOutput(); err != nil {
+	if out, err := exec.Command(binary(t, "rescind"),
+		"keys", "generate", "--dir", filepath.Join(s.dir, "keys")).CombinedOutput(); err != nil {
 		t.Fatalf("keys generate: %v\n%s", err, out)
 	}
 	if mode == "both" || mode == "nats" || mode == "shared log" {
@@ -210,8 +211,10 @@ func (s *site) startNATS() {
 }
 
 func (s *site) start(i int) {
-	args := []string{"serve", "--node.name", fmt.Sprint("n", i), "--http.addr", s.http[i], "--data.dir", fmt.Sprint("data", i),
-		"--cluster.key-file", "keys/cluster.key", "--admin.token-file", "keys/admin.token", "--tokens.issuers", "keys/issuers.yaml", "--shutdown.delay", "0s"}
+	args := []string{"serve", "--node.name", fmt.Sprint("n", i), "--http.addr", s.http[i],
+		"--data.dir", fmt.Sprint("data", i),
+		"--cluster.key-file", "keys/cluster.key", "--admin.token-file", "keys/admin.token", "--tokens.issuers",
+		"keys/issuers.yaml", "--shutdown.delay", "0s"}
 	if s.mode == "both" || s.mode == "gossip" || s.mode == "shared log" {
 		args = append(args, "--gossip.bind", s.gossip[i], "--gossip.join", strings.Join(s.gossip, ","))
 	}
@@ -219,7 +222,8 @@ func (s *site) start(i int) {
 		args = append(args, "--nats.url", "nats://"+s.nats)
 	}
 	if s.mode == "shared log" {
-		args = append(args, "--store.kind", "jetstream", "--store.dangerously-assume-sync", "true", "--store.max-bytes", "64MiB",
+		args = append(args,
+			"--store.kind", "jetstream", "--store.dangerously-assume-sync", "true", "--store.max-bytes", "64MiB",
 			"--node.name", fmt.Sprint("n", i, "-", s.life), "--data.dir", fmt.Sprint("data", i, "-", s.life))
 	}
 	if s.mode == "embedded" && i == 0 {
@@ -231,13 +235,17 @@ func (s *site) start(i int) {
 func (s *site) ready() {
 	s.t.Helper()
 	for i, addr := range s.http {
-		await(s.t, fmt.Sprintf("node %d is ready", i), func() bool { code, _ := request(s.t, "GET", "http://"+addr+"/readyz", ""); return code == 200 })
+		await(s.t, fmt.Sprintf("node %d is ready", i), func() bool {
+			code, _ := request(s.t, "GET", "http://"+addr+"/readyz", "")
+			return code == 200
+		})
 	}
 }
 
 func (s *site) mint(user, device string) string {
 	s.t.Helper()
-	out, err := exec.Command(binary(s.t, "rescind"), "keys", "token", "--dir", filepath.Join(s.dir, "keys"), "--user", user, "--device", device).Output()
+	out, err := exec.Command(binary(s.t, "rescind"), "keys", "token", "--dir", filepath.Join(s.dir, "keys"),
+		"--user", user, "--device", device).Output()
 	if err != nil {
 		s.t.Fatalf("keys token: %v", err)
 	}

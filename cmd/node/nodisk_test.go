@@ -106,7 +106,8 @@ func TestNodesWithoutDisks(t *testing.T) {
 // startJetStream starts a server that syncs every write.
 func (s *site) startJetStream() {
 	_, port, _ := net.SplitHostPort(s.nats)
-	settings := fmt.Sprintf("listen: 127.0.0.1:%s\njetstream { store_dir: %q, sync_interval: always, max_file_store: 1GB }\n", port, filepath.Join(s.dir, "jetstream"))
+	settings := fmt.Sprintf("listen: 127.0.0.1:%s\njetstream { store_dir: %q, sync_interval: always, "+
+		"max_file_store: 1GB }\n", port, filepath.Join(s.dir, "jetstream"))
 	put(s.t, filepath.Join(s.dir, "nats.conf"), settings)
 	s.natsServer = start(s.t, s.dir, binary(s.t, "nats-server"), "-c", "nats.conf")
 	await(s.t, "the NATS server listens", func() bool {

@@ -70,7 +70,8 @@ func (rig *reloadRig) passed(times int) {
 func (rig *reloadRig) want(t *testing.T, a, b, level string, failing ...string) {
 	t.Helper()
 	if rig.inForce != [2]string{a, b} || strings.ToLower(rig.r.config().Log.Level.String()) != level {
-		t.Errorf("in force is %q at level %v, want %q %q at %s\n%s", rig.inForce, rig.r.config().Log.Level, a, b, level, rig.log.String())
+		t.Errorf("in force is %q at level %v, want %q %q at %s\n%s",
+			rig.inForce, rig.r.config().Log.Level, a, b, level, rig.log.String())
 	}
 	if got := rig.r.status().Failing; !slices.Equal(got, failing) {
 		t.Errorf("failing is %q, want %q", got, failing)
@@ -156,13 +157,15 @@ func TestReloadNamesWhatNeedsARestart(t *testing.T) {
 		if got := rig.r.status().NeedRestart; !slices.Equal(got, []string{"data.dir", "http.addr"}) {
 			t.Errorf("a restart is needed for %v", got)
 		}
-		if log := rig.log.String(); strings.Count(log, "setting=data.dir") != 1 || strings.Count(log, "setting=http.addr") != 1 || strings.Contains(log, "setting=log.level") {
+		if log := rig.log.String(); strings.Count(log, "setting=data.dir") != 1 ||
+			strings.Count(log, "setting=http.addr") != 1 || strings.Contains(log, "setting=log.level") {
 			t.Errorf("the log:\n%s", log)
 		}
 		rig.want(t, "first", "first", "warn")
 		rig.put(t, "node.yaml", "log: {level: debug}\n")
 		rig.passed(1)
-		if got := rig.r.status().NeedRestart; got != nil || !strings.Contains(rig.log.String(), "no setting needs a restart") {
+		if got := rig.r.status().NeedRestart; got != nil ||
+			!strings.Contains(rig.log.String(), "no setting needs a restart") {
 			t.Errorf("a restart is still needed for %v", got)
 		}
 	})

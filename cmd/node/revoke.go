@@ -53,11 +53,14 @@ within --timeout than --ack asks for: it stands, and keeps spreading.`}
 	what := revokeFlags{
 		FlagSet:   fs,
 		expiresIn: fs.Duration("expires-in", 0, "in place of --expires-at: how long from now, such as 12h"),
-		withdraw:  fs.Bool("withdraw", false, "with --scope iss --iss ISSUER: refuse every token of the issuer for the maximum token lifetime, and drop its other revocations"),
-		token:     fs.String("token", "", "file with the token to revoke, - for standard input"),
-		file:      fs.String("file", "", "file with one revocation a line, as JSON for POST /v1/revocations; - for standard input"),
-		ack:       fs.String("ack", "", "local, majority, all or a number of other nodes"),
-		timeout:   fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
+		withdraw: fs.Bool("withdraw", false,
+			"with --scope iss --iss ISSUER: refuse every token of the issuer for the maximum token lifetime, "+
+				"and drop its other revocations"),
+		token: fs.String("token", "", "file with the token to revoke, - for standard input"),
+		file: fs.String("file", "",
+			"file with one revocation a line, as JSON for POST /v1/revocations; - for standard input"),
+		ack:     fs.String("ack", "", "local, majority, all or a number of other nodes"),
+		timeout: fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
 	}
 	flags := addClientFlags(fs, adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {

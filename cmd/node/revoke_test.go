@@ -46,7 +46,8 @@ func TestRevokeUnconfirmed(t *testing.T) {
 		b, _ := io.ReadAll(r.Body)
 		sent = string(b)
 		if strings.HasSuffix(r.URL.Path, "/bulk") {
-			io.WriteString(w, `{"line":1,"status":201}`+"\n"+`{"line":2,"status":202}`+"\n"+`{"done":true,"lines":2,"accepted":2,"failed":0}`+"\n")
+			io.WriteString(w, `{"line":1,"status":201}`+"\n"+`{"line":2,"status":202}`+"\n"+
+				`{"done":true,"lines":2,"accepted":2,"failed":0}`+"\n")
 			return
 		}
 		w.WriteHeader(http.StatusAccepted)

@@ -32,7 +32,8 @@ func newRooms(c *config.Config, m memory, log *slog.Logger) *rooms {
 		r.grpc = admission.NewRoom("connections to grpc.addr", plan.GRPC, log)
 		r.calls = admission.NewRoom("calls of gRPC without a message", plan.Calls, log)
 	}
-	log.Debug("what clients may take", "http", plan.HTTP, "admin", plan.Admin, "grpc", plan.GRPC, "requests", plan.Requests, "calls", plan.Calls, "gossip_bytes", plan.GossipBytes)
+	log.Debug("what clients may take", "http", plan.HTTP, "admin", plan.Admin, "grpc", plan.GRPC,
+		"requests", plan.Requests, "calls", plan.Calls, "gossip_bytes", plan.GossipBytes)
 	return r
 }
 
@@ -40,7 +41,8 @@ func (r *rooms) all() []*admission.Room {
 	if r == nil {
 		return nil
 	}
-	return slices.DeleteFunc([]*admission.Room{r.http, r.admin, r.grpc, r.requests, r.calls}, func(one *admission.Room) bool { return one == nil })
+	return slices.DeleteFunc([]*admission.Room{r.http, r.admin, r.grpc, r.requests, r.calls},
+		func(one *admission.Room) bool { return one == nil })
 }
 
 // trust says which proxies have many clients behind one address.

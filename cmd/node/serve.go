@@ -132,7 +132,9 @@ func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
 }
 
 // newServing starts the node of cfg and its servers. load reads the settings again.
-func newServing(cfg *config.Config, load func() (*config.Config, error), l listeners, log *slog.Logger, level *slog.LevelVar) (*service, error) {
+func newServing(
+	cfg *config.Config, load func() (*config.Config, error), l listeners, log *slog.Logger, level *slog.LevelVar,
+) (*service, error) {
 	api, err := apiConfig(cfg)
 	if err != nil {
 		return nil, err
@@ -178,7 +180,10 @@ func newServing(cfg *config.Config, load func() (*config.Config, error), l liste
 	}
 	var settings *reloader
 	api.Settings = func() httpapi.SettingsStatus { return settings.status() }
-	f, err := newService(n, serviceConfig{listener: l.http, admin: l.admin, grpc: l.grpc, rooms: l.rooms, expiries: valid, cert: cert, verifier: v, api: api, traces: traces, log: log})
+	f, err := newService(n, serviceConfig{
+		listener: l.http, admin: l.admin, grpc: l.grpc, rooms: l.rooms, expiries: valid, cert: cert, verifier: v,
+		api: api, traces: traces, log: log,
+	})
 	var startPolls func()
 	if err == nil {
 		startPolls, err = f.events.prepare(cfg, f.api, log)
@@ -233,8 +238,10 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 		return httpapi.Config{}, err
 	}
 	c := httpapi.Config{
-		Issuer: onlyIssuer(cfg), AdminToken: admin, Admins: admins, AdminCertificates: certificates, Clients: clients, MaxLifetime: cfg.Tokens.MaxLifetime,
-		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate), AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
+		Issuer: onlyIssuer(cfg), AdminToken: admin, Admins: admins, AdminCertificates: certificates, Clients: clients,
+		MaxLifetime:    cfg.Tokens.MaxLifetime,
+		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate),
+		AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
 		AdminScope: cfg.Admin.Scope, Origins: cfg.HTTP.Origins, Name: cfg.OAuth.Issuer, Resource: cfg.OAuth.Resource,
 	}
 	c.ForwardAuth = forwardauth.Settings{
@@ -262,7 +269,8 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 	c.StatusTTL = cfg.OAuth.StatusListTTL
 	for k, i := range cfg.Tokens.Issuers {
 		if len(i.PublishStatus) > 0 && c.Signer == nil {
-			return c, fmt.Errorf("tokens.issuers[%d].publish-status: set oauth.issuer and oauth.key-file, which name and sign the list", k)
+			return c, fmt.Errorf("tokens.issuers[%d].publish-status: set oauth.issuer and oauth.key-file, "+
+				"which name and sign the list", k)
 		}
 		for _, name := range i.PublishStatus {
 			c.StatusLists = append(c.StatusLists, statuslist.List{Name: name, Size: cfg.OAuth.StatusListSize})
@@ -289,16 +297,20 @@ func clusterConfig(cfg *config.Config, room memory, key []byte, log *slog.Logger
 	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
 	if cfg.OneTime.Strict {
 		c.OneTime = &cluster.OneTime{
-			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas, DangerouslyAssumeSync: cfg.OneTime.DangerouslyAssumeSync,
+			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas,
+			DangerouslyAssumeSync: cfg.OneTime.DangerouslyAssumeSync,
 		}
 	}
 	if cfg.Store.Kind == "jetstream" {
 		c.SharedLog = &cluster.SharedLog{
-			Stream: cfg.Store.Stream, Domain: cfg.Store.Domain, Replicas: cfg.Store.Replicas, MaxBytes: cfg.Store.MaxBytes, DangerouslyAssumeSync: cfg.Store.DangerouslyAssumeSync,
+			Stream: cfg.Store.Stream, Domain: cfg.Store.Domain, Replicas: cfg.Store.Replicas,
+			MaxBytes: cfg.Store.MaxBytes, DangerouslyAssumeSync: cfg.Store.DangerouslyAssumeSync,
 		}
 	}
 	if cfg.Gossip.Bind != "" {
-		c.Gossip = &cluster.Gossip{Bind: cfg.Gossip.Bind, Advertise: cfg.Gossip.Advertise, Join: cfg.Gossip.Join, Regional: cfg.Gossip.Regional}
+		c.Gossip = &cluster.Gossip{
+			Bind: cfg.Gossip.Bind, Advertise: cfg.Gossip.Advertise, Join: cfg.Gossip.Join, Regional: cfg.Gossip.Regional,
+		}
 	}
 	if cfg.NATS.URL != "" || cfg.NATS.Embedded != "" {
 		c.NATS = natsOf(cfg.NATS)

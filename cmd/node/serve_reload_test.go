@@ -47,7 +47,10 @@ func serveIn(t *testing.T, more string) *served {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, env{[]string{"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"), "--shutdown.delay", "0s"}, strings.NewReader(""), io.Discard, &s.log})
+		ended <- run(ctx, env{
+			[]string{"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
+				"--shutdown.delay", "0s"}, strings.NewReader(""), io.Discard, &s.log,
+		})
 	}()
 	t.Cleanup(func() {
 		stop()
@@ -105,7 +108,8 @@ func (s *served) metric(name string) string {
 
 func (s *served) token(issuer, jti string) string {
 	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": issuer, "aud": issuer, "sub": "ada", "jti": jti, "iat": time.Now().Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+		"iss": issuer, "aud": issuer, "sub": "ada", "jti": jti, "iat": time.Now().Unix(),
+		"exp": time.Now().Add(time.Hour).Unix(),
 	}).SignedString(s.secret)
 	if err != nil {
 		s.t.Error(err)
@@ -177,7 +181,8 @@ func TestServeTakesOverSettings(t *testing.T) {
 		return status == 429
 	})
 	req := func() string {
-		r, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.addr+"/v1/revocations", strings.NewReader(revocation))
+		r, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.addr+"/v1/revocations",
+			strings.NewReader(revocation))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -204,7 +209,8 @@ func TestServeTakesOverSettings(t *testing.T) {
 	}
 	put(t, s.file("clients.yaml"), "- id: server\n  secret-hash: "+hashOf(t, "client", "secret")+"\n")
 	introspect := func() int {
-		resp, err := http.PostForm("http://"+s.addr+"/oauth2/introspect", url.Values{"token": {"x"}, "client_id": {"server"}, "client_secret": {"secret"}})
+		resp, err := http.PostForm("http://"+s.addr+"/oauth2/introspect",
+			url.Values{"token": {"x"}, "client_id": {"server"}, "client_secret": {"secret"}})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -247,11 +253,14 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	if err := json.Unmarshal([]byte(answer), &view); err != nil || fmt.Sprint(view.Settings) != "{[] [gossip.bind]}" {
 		t.Errorf("the status is %+v, %v", view, err)
 	}
-	if s.metric("rescind_config_restart_required") != "1" || s.metric("rescind_config_last_reload_successful") != "1" || s.metric("rescind_config_hash") == hash {
+	if s.metric("rescind_config_restart_required") != "1" ||
+		s.metric("rescind_config_last_reload_successful") != "1" || s.metric("rescind_config_hash") == hash {
 		t.Error("the metrics don't tell")
 	}
 	var out bytes.Buffer
-	code := run(t.Context(), env{[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out})
+	code := run(t.Context(), env{
+		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out,
+	})
 	if code != 0 || !strings.Contains(out.String(), "take a restart to change: gossip.bind\n") {
 		t.Errorf("status ends with %d and prints\n%s", code, out.String())
 	}
@@ -264,7 +273,8 @@ func TestServeReloadsUnderLoad(t *testing.T) {
 	s := serveIn(t, base)
 	variants := []string{
 		base + "tokens: {issuers: [" + s.issuer("a") + "]}\nrevocations: {max: 1000}\n",
-		base + "tokens: {issuers: [" + s.issuer("b") + ", " + s.issuer("a") + "]}\nchecks: {on-stale: reject}\nlog: {level: warn}\n",
+		base + "tokens: {issuers: [" + s.issuer("b") + ", " + s.issuer("a") +
+			"]}\nchecks: {on-stale: reject}\nlog: {level: warn}\n",
 		base + "tokens: {issuers: [" + s.issuer("a") + "]}\nadmin: {}\n", // twice: broken
 	}
 	s.change(variants[0])
@@ -307,7 +317,8 @@ func TestHangupWhileStarting(t *testing.T) {
 	if err := syscall.Mkfifo(key, 0o600); err != nil { // reading it waits for who writes
 		t.Fatal(err)
 	}
-	p := start(t, dir, binary(t, "rescind"), "serve", "--cluster.key-file", key, "--http.addr", addr, "--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s")
+	p := start(t, dir, binary(t, "rescind"), "serve", "--cluster.key-file", key, "--http.addr", addr,
+		"--data.dir", filepath.Join(dir, "data"), "--shutdown.delay", "0s")
 	f, err := os.OpenFile(key, os.O_WRONLY, 0) // returns when the node reads
 	if err != nil {
 		t.Fatal(err)
@@ -325,7 +336,9 @@ func TestHangupWhileStarting(t *testing.T) {
 		resp.Body.Close()
 		return resp.StatusCode == 200
 	})
-	await(t, "the signal is obeyed", func() bool { return strings.Contains(p.out.String(), "SIGHUP: settings and files read again") })
+	await(t, "the signal is obeyed", func() bool {
+		return strings.Contains(p.out.String(), "SIGHUP: settings and files read again")
+	})
 	if err := p.end(t, os.Interrupt); err != nil {
 		t.Errorf("after SIGINT: %v", err)
 	}

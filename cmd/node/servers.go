@@ -43,7 +43,9 @@ type grpcServing struct {
 	listener net.Listener
 }
 
-func newGRPCServing(l net.Listener, api *httpapi.API, cert *certificate, calls *admission.Room, options ...grpc.ServerOption) grpcServing {
+func newGRPCServing(
+	l net.Listener, api *httpapi.API, cert *certificate, calls *admission.Room, options ...grpc.ServerOption,
+) grpcServing {
 	if cert != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(cert.config())))
 	}

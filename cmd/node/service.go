@@ -70,7 +70,10 @@ func newService(n revocations, c serviceConfig) (*service, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &service{rooms: c.rooms, expiries: c.expiries, cert: c.cert, traces: c.traces, node: n, verifier: c.verifier, api: api, events: events, log: c.log, addr: c.listener.Addr()}
+	f := &service{
+		rooms: c.rooms, expiries: c.expiries, cert: c.cert, traces: c.traces, node: n, verifier: c.verifier, api: api,
+		events: events, log: c.log, addr: c.listener.Addr(),
+	}
 	handler := api.Handler()
 	if c.admin != nil {
 		handler = api.PublicHandler()

@@ -74,7 +74,9 @@ func put(t *testing.T, path, content string) {
 func hashOf(t *testing.T, use, secret string) string {
 	t.Helper()
 	var out bytes.Buffer
-	if code := run(t.Context(), env{[]string{"keys", "hash", "--for", use}, strings.NewReader(secret + "\n"), &out, &out}); code != 0 {
+	if code := run(t.Context(), env{
+		[]string{"keys", "hash", "--for", use}, strings.NewReader(secret + "\n"), &out, &out,
+	}); code != 0 {
 		t.Fatal(out.String())
 	}
 	return strings.TrimSpace(out.String())
@@ -98,7 +100,8 @@ func TestInterfaces(t *testing.T) {
 	put(t, file("transport.keys"), get(t, file("cluster.key")))
 	args := []string{
 		"--cluster.key-file", file("cluster.key"), "--cluster.transport-keys-file", file("transport.keys"),
-		"--http.addr", addrs[0], "--admin.addr", addrs[1], "--grpc.addr", addrs[2], "--data.dir", file("data"), "--tokens.issuers", file("issuers.yaml"),
+		"--http.addr", addrs[0], "--admin.addr", addrs[1], "--grpc.addr", addrs[2], "--data.dir", file("data"),
+		"--tokens.issuers", file("issuers.yaml"),
 		"--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
 		"--admin.tokens-file", file("admins.yaml"), "--oauth.clients-file", file("clients.yaml"),
 		"--oauth.key-file", file("oauth.jwks"), "--oauth.issuer", "https://rescind.example", "--shutdown.delay", "0s",
@@ -109,7 +112,9 @@ func TestInterfaces(t *testing.T) {
 	}
 	p := start(t, dir, binary(t, "rescind"), append([]string{"serve"}, args...)...)
 
-	transport := &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true, DisableKeepAlives: true}
+	transport := &http.Transport{
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, ForceAttemptHTTP2: true, DisableKeepAlives: true,
+	}
 	client := &http.Client{Transport: transport, Timeout: 10 * time.Second}
 	ask := func(addr, path, bearer, form string) (*http.Response, string) {
 		method := "GET"
@@ -139,7 +144,8 @@ func TestInterfaces(t *testing.T) {
 	await(t, "ready", func() bool { return status(addrs[0], "/readyz", "") == 200 })
 
 	resp, body := ask(addrs[0], "/oauth2/introspect", "", "token=x")
-	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "application/token-introspection+jwt" || strings.Count(body, ".") != 2 || resp.ProtoMajor != 2 {
+	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "application/token-introspection+jwt" ||
+		strings.Count(body, ".") != 2 || resp.ProtoMajor != 2 {
 		t.Errorf("introspection answers %d %v by %s: %s", resp.StatusCode, resp.Header, resp.Proto, body)
 	}
 	for _, c := range []struct {
@@ -158,17 +164,24 @@ func TestInterfaces(t *testing.T) {
 		}
 	}
 	out.Reset()
-	if code := run(t.Context(), env{[]string{"healthcheck", "--addr", "https://" + addrs[0], "--ca-file", file("cert.pem")}, nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), env{
+		[]string{"healthcheck", "--addr", "https://" + addrs[0], "--ca-file", file("cert.pem")}, nil, &out, &out,
+	}); code != 0 {
 		t.Error(out.String())
 	}
 	put(t, file("admin"), alice)
 	out.Reset()
-	if code := run(t.Context(), env{[]string{"status", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin")}, nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), env{
+		[]string{
+			"status", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+		}, nil, &out, &out,
+	}); code != 0 {
 		t.Error(out.String())
 	}
 
 	// Envoy's interface, with the same certificate.
-	conn, err := grpc.NewClient(addrs[2], grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
+	conn, err := grpc.NewClient(addrs[2],
+		grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -189,7 +202,9 @@ func TestInterfaces(t *testing.T) {
 	key := strings.TrimSpace(get(t, file("cluster.key")))
 	const second = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE"
 	put(t, file("transport.keys"), key+"\n"+second+"\n")
-	await(t, "the transport keys are read again", func() bool { return strings.Contains(p.out.String(), `what="transport keys"`) })
+	await(t, "the transport keys are read again", func() bool {
+		return strings.Contains(p.out.String(), `what="transport keys"`)
+	})
 	put(t, file("transport.keys"), second+"\nno key at all\n")
 	await(t, "a bad line is told", func() bool { return strings.Contains(p.out.String(), "line 2 of") })
 	if strings.Contains(p.out.String(), second) || strings.Contains(p.out.String(), "no key at all") {
@@ -197,10 +212,17 @@ func TestInterfaces(t *testing.T) {
 	}
 
 	// A file of revocations, one of them wrong.
-	put(t, file("leaked"), "{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"x\",\"id\":\"b\"}\n{\"scope\":\"jti\",\"id\":\"c\"}\n")
+	put(t, file("leaked"),
+		"{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"x\",\"id\":\"b\"}\n{\"scope\":\"jti\",\"id\":\"c\"}\n")
 	out.Reset()
-	code := run(t.Context(), env{[]string{"revoke", "--file", file("leaked"), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin")}, nil, &out, &out})
-	if code != 1 || !strings.Contains(out.String(), "line 2: ") || !strings.Contains(out.String(), "3 lines, 2 revoked, 1 failed") {
+	code := run(t.Context(), env{
+		[]string{
+			"revoke", "--file", file("leaked"), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"),
+			"--admin-token-file", file("admin"),
+		}, nil, &out, &out,
+	})
+	if code != 1 || !strings.Contains(out.String(), "line 2: ") ||
+		!strings.Contains(out.String(), "3 lines, 2 revoked, 1 failed") {
 		t.Errorf("revoke --file exits with %d: %s", code, out.String())
 	}
 
@@ -209,11 +231,20 @@ func TestInterfaces(t *testing.T) {
 	var seen lockedBuffer
 	watched := make(chan int)
 	go func() {
-		watched <- run(watching, env{[]string{"watch", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin")}, nil, &seen, &seen})
+		watched <- run(watching, env{
+			[]string{
+				"watch", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+			}, nil, &seen, &seen,
+		})
 	}()
 	await(t, "the revocation is seen", func() bool { // until the watch has begun
 		var answer bytes.Buffer
-		if code := run(t.Context(), env{[]string{"revoke", "--scope", "sub", "--id", rand.Text(), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin")}, nil, &answer, &answer}); code != 0 {
+		if code := run(t.Context(), env{
+			[]string{
+				"revoke", "--scope", "sub", "--id", rand.Text(), "--addr", "https://" + addrs[1],
+				"--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+			}, nil, &answer, &answer,
+		}); code != 0 {
 			t.Fatal(answer.String())
 		}
 		return strings.Contains(seen.String(), "revoked sub") && strings.Contains(seen.String(), "accepted here")

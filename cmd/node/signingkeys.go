@@ -28,7 +28,8 @@ func keysRotateCommand() *cobra.Command {
 	}
 	flags := flagsOf(cmd)
 	dir := keysDir(cmd)
-	ahead := flags.Duration("ahead", publishAhead, "how long the new key is published before it signs; verifiers fetch keys every 10 minutes")
+	ahead := flags.Duration("ahead", publishAhead,
+		"how long the new key is published before it signs; verifiers fetch keys every 10 minutes")
 	keep := flags.Duration("keep", token.DefaultMaxLifetime, "how long old keys verify: the longest lifetime of any token")
 	algorithm := flags.String("algorithm", "", "of the new key: ES256, RS256 or EdDSA; empty: that of the latest")
 	leaked := flags.String("leaked", "", "kid of a key to drop at once; its tokens end")
@@ -64,7 +65,9 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 		return fmt.Errorf("publish the keys: %w", err)
 	}
 	if leaked != "" {
-		fmt.Fprintf(e.stderr, "rescind: nodes that don't fetch the keys again at once still trust the one that leaked; end its tokens there with\n  rescind revoke --scope kid --id %s\n", leaked)
+		fmt.Fprintf(e.stderr,
+			"rescind: nodes that don't fetch the keys again at once still trust the one that leaked; "+
+				"end its tokens there with\n  rescind revoke --scope kid --id %s\n", leaked)
 	}
 	return listKeys(e, path, false)
 }

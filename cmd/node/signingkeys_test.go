@@ -39,7 +39,8 @@ func TestKeysRotateAndList(t *testing.T) {
 		t.Fatalf("%d: %s%s", code, out, problem)
 	}
 	rotated := list()
-	if len(rotated) != 2 || rotated[0].State != "next" || rotated[1].State != "signs" || rotated[1].KeyID != first[0].KeyID || rotated[1].Until == nil {
+	if len(rotated) != 2 || rotated[0].State != "next" || rotated[1].State != "signs" ||
+		rotated[1].KeyID != first[0].KeyID || rotated[1].Until == nil {
 		t.Fatalf("%+v", rotated)
 	}
 	public, err := os.ReadFile(filepath.Join(dir, "jwks.json"))
@@ -52,7 +53,8 @@ func TestKeysRotateAndList(t *testing.T) {
 		}
 	}
 	code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", first[0].KeyID)
-	if left := list(); code != exitOK || !strings.Contains(problem, "--scope kid") || len(left) != 2 || left[1].State != "signs" || left[1].KeyID == first[0].KeyID {
+	if left := list(); code != exitOK || !strings.Contains(problem, "--scope kid") || len(left) != 2 ||
+		left[1].State != "signs" || left[1].KeyID == first[0].KeyID {
 		t.Errorf("%d: %s, left %+v", code, problem, left)
 	}
 	if code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", "nobody"); code != exitUsage {

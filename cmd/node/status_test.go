@@ -10,7 +10,9 @@ import (
 // TestStatusOfANodeInTrouble: what an operator who is paged reads first.
 func TestStatusOfANodeInTrouble(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		w.Write([]byte(`{"cluster": "shop", "name": "n1", "version": "v9", "uptime_ms": 3723004.5, "ready": false, "staleness_ms": null,
+		w.Write(
+			[]byte(
+				`{"cluster": "shop", "name": "n1", "version": "v9", "uptime_ms": 3723004.5, "ready": false, "staleness_ms": null,
 			"members": [{"state": "silent"}, {"state": "alive"}, {"state": "alive"}], "revocations": {"total": 7, "max": 9},
 			"carriers": [{"name": "gossip", "connected": true}, {"name": "nats", "connected": false, "last_error": "no\n\t* route"}],
 			"followers": {"total": 6, "most": 9, "stalest": {"name": "pod", "staleness_ms": 7000}, "connected": [
@@ -23,7 +25,9 @@ func TestStatusOfANodeInTrouble(t *testing.T) {
 	dir := t.TempDir()
 	put(t, dir+"/admin", "the-admin-token-0123456789")
 	var out strings.Builder
-	if code := run(t.Context(), env{[]string{"status", "--addr", node.URL, "--admin-token-file", dir + "/admin"}, nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), env{
+		[]string{"status", "--addr", node.URL, "--admin-token-file", dir + "/admin"}, nil, &out, &out,
+	}); code != 0 {
 		t.Fatalf("%d: %s", code, out.String())
 	}
 	const want = `node         n1 of cluster shop

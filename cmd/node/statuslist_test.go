@@ -23,18 +23,22 @@ func TestStatusLists(t *testing.T) {
 	const secret = "a secret of at least thirty-two bytes"
 	base := "http://" + addrs[0]
 	put(t, file("secret"), secret)
-	put(t, file("home.yaml"), fmt.Sprintf("- {issuer: shop, hs256-secret-file: %s, publish-status: shop}\n", file("secret")))
-	put(t, file("away.yaml"), fmt.Sprintf("- {issuer: shop, hs256-secret-file: %s, status-lists: '%s/statuslists/', status-jwks-url: '%s/.well-known/jwks.json'}\n", file("secret"), base, base))
+	put(t, file("home.yaml"),
+		fmt.Sprintf("- {issuer: shop, hs256-secret-file: %s, publish-status: shop}\n", file("secret")))
+	put(t, file("away.yaml"), fmt.Sprintf("- {issuer: shop, hs256-secret-file: %s, status-lists: '%s/statuslists/', "+
+		"status-jwks-url: '%s/.well-known/jwks.json'}\n", file("secret"), base, base))
 	home := []string{
 		"--http.addr", addrs[0], "--data.dir", file("home"), "--tokens.issuers", file("home.yaml"),
-		"--oauth.issuer", base, "--oauth.key-file", file("oauth.jwks"), "--oauth.status-list-ttl", "1s", "--shutdown.delay", "0s",
+		"--oauth.issuer", base, "--oauth.key-file", file("oauth.jwks"),
+		"--oauth.status-list-ttl", "1s", "--shutdown.delay", "0s",
 	}
 	out.Reset()
 	if code := run(t.Context(), env{append([]string{"config", "check"}, home[:6]...), nil, &out, &out}); code == 0 {
 		t.Error("a list without keys to sign it is accepted")
 	}
 	start(t, dir, binary(t, "rescind"), append([]string{"serve"}, home...)...)
-	start(t, dir, binary(t, "rescind"), "serve", "--http.addr", addrs[1], "--data.dir", file("away"), "--tokens.issuers", file("away.yaml"), "--shutdown.delay", "0s")
+	start(t, dir, binary(t, "rescind"), "serve", "--http.addr", addrs[1], "--data.dir", file("away"),
+		"--tokens.issuers", file("away.yaml"), "--shutdown.delay", "0s")
 
 	mint := func(index int) string {
 		raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
@@ -53,7 +57,9 @@ func TestStatusLists(t *testing.T) {
 	}
 	revoked, other := mint(131071), mint(0)
 	for _, addr := range addrs {
-		await(t, "both tokens are good at "+addr, func() bool { return check(addr, revoked) == 200 && check(addr, other) == 200 })
+		await(t, "both tokens are good at "+addr, func() bool {
+			return check(addr, revoked) == 200 && check(addr, other) == 200
+		})
 	}
 	if status, body := request(t, "DELETE", base+"/v1/session", revoked); status != 200 {
 		t.Fatalf("%d: %s", status, body)

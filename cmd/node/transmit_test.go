@@ -21,7 +21,8 @@ func TestTransmitting(t *testing.T) {
 	if code := run(t.Context(), env{[]string{"keys", "generate", "--dir", dir}, nil, &out, &out}); code != 0 {
 		t.Fatal(out.String())
 	}
-	put(t, file("receivers.yaml"), "- {name: a, audience: b, push: 'https://127.0.0.1:1', token-file: "+file("push.token")+"}\n")
+	put(t, file("receivers.yaml"),
+		"- {name: a, audience: b, push: 'https://127.0.0.1:1', token-file: "+file("push.token")+"}\n")
 	put(t, file("push.token"), "a-token\n")
 	load := func(args ...string) *config.Config {
 		args = append([]string{"--data.dir", file("data"), "--events.receivers-file", file("receivers.yaml")}, args...)
@@ -32,7 +33,8 @@ func TestTransmitting(t *testing.T) {
 		return cfg
 	}
 	none := load()
-	if _, err := startTransmitting(none, httpapi.Config{}, nil, slog.New(slog.DiscardHandler)); err == nil || checkFiles(none) == nil {
+	if _, err := startTransmitting(none, httpapi.Config{}, nil, slog.New(slog.DiscardHandler)); err == nil ||
+		checkFiles(none) == nil {
 		t.Error("events have no name, and nobody minds")
 	}
 	cfg := load("--oauth.key-file", file("oauth.jwks"), "--oauth.issuer", "https://one.example")

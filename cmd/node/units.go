@@ -18,12 +18,20 @@ func (f *service) units(level *slog.LevelVar) []unit {
 	return []unit{
 		{"issuers", issuerFiles, f.prepareIssuers},
 		{"admins and clients", func(c *config.Config) []string {
-			return []string{c.Admin.TokenFile, c.Admin.TokensFile, c.Admin.ClientCAFile, c.Admin.ClientCRLFile, c.OAuth.ClientsFile, c.OAuth.KeyFile}
+			return []string{
+				c.Admin.TokenFile, c.Admin.TokensFile, c.Admin.ClientCAFile, c.Admin.ClientCRLFile,
+				c.OAuth.ClientsFile, c.OAuth.KeyFile,
+			}
 		}, f.prepareAPI},
 		{"event polls", none, func(c *config.Config) (func(), error) { return f.events.prepare(c, f.api, f.log) }},
-		{"name and keys of events", func(c *config.Config) []string { return []string{c.OAuth.KeyFile} }, func(c *config.Config) (func(), error) { return f.told.prepare(c) }},
-		{"transport keys", func(c *config.Config) []string { return []string{c.Cluster.TransportKeysFile} }, f.prepareTransport},
-		{"certificate", func(c *config.Config) []string { return []string{c.HTTP.CertFile, c.HTTP.KeyFile} }, f.prepareCertificate},
+		{"name and keys of events", func(c *config.Config) []string { return []string{c.OAuth.KeyFile} },
+			func(c *config.Config) (func(), error) { return f.told.prepare(c) }},
+		{"transport keys", func(c *config.Config) []string {
+			return []string{c.Cluster.TransportKeysFile}
+		}, f.prepareTransport},
+		{"certificate", func(c *config.Config) []string {
+			return []string{c.HTTP.CertFile, c.HTTP.KeyFile}
+		}, f.prepareCertificate},
 		{"policy", none, f.preparePolicy},
 		{"log level", none, func(c *config.Config) (func(), error) { return func() { level.Set(c.Log.Level) }, nil }},
 	}

@@ -79,9 +79,13 @@ func at(t *testing.T, o any, path ...any) any {
 
 func TestChartIsClean(t *testing.T) {
 	for name, values := range map[string]string{
-		"disk": needed, "jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
-		"followers": needed + "followers: {enabled: true, secret: f, autoscaling: {enabled: true}, clients: [{podSelector: {}}]}\n",
-		"all":       needed + "serviceMonitor: {enabled: true}\npodLabels: {a: b}\npodAnnotations: {c: d}\nnetworkPolicy: {enabled: true, clients: [{podSelector: {}}]}\n",
+		"disk":      needed,
+		"jetstream": needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
+		"followers": needed +
+			"followers: {enabled: true, secret: f, autoscaling: {enabled: true}, clients: [{podSelector: {}}]}\n",
+		"all": needed +
+			"serviceMonitor: {enabled: true}\npodLabels: {a: b}\npodAnnotations: {c: d}\nnetworkPolicy: {enabled: " +
+			"true, clients: [{podSelector: {}}]}\n",
 	} {
 		if out, err := helm(t, values, "lint", "--strict", "rescind"); err != nil {
 			t.Errorf("%s: %v\n%s", name, err, out)
@@ -92,7 +96,9 @@ func TestChartIsClean(t *testing.T) {
 
 // TestProbesSpeakTLS where the node does.
 func TestProbesSpeakTLS(t *testing.T) {
-	for settings, want := range map[string]string{"": "HTTP", "settings: {http: {tls-cert-file: /tls/tls.crt, tls-key-file: /tls/tls.key}}\n": "HTTPS"} {
+	for settings, want := range map[string]string{
+		"": "HTTP", "settings: {http: {tls-cert-file: /tls/tls.crt, tls-key-file: /tls/tls.key}}\n": "HTTPS",
+	} {
 		o := render(t, needed+settings)["StatefulSet/r-rescind"]
 		for _, probe := range []string{"startupProbe", "livenessProbe", "readinessProbe"} {
 			if got := at(t, o, "spec", "template", "spec", "containers", 0, probe, "httpGet", "scheme"); got != want {
@@ -149,8 +155,9 @@ func TestGossipFindsPodsThatAreNotReady(t *testing.T) {
 func TestPodsAreNamedMembers(t *testing.T) {
 	const three = "[r-rescind-0 r-rescind-1 r-rescind-2]"
 	for values, want := range map[string]string{
-		needed: three, needed + "replicas: 2\n": "<nil>", needed + "replicas: 12\n": "<nil>", needed + "members: false\n": "<nil>",
-		needed + "settings: {cluster: {members: [a]}}\n":                                           "[a]",
+		needed: three, needed + "replicas: 2\n": "<nil>", needed + "replicas: 12\n": "<nil>",
+		needed + "members: false\n":                      "<nil>",
+		needed + "settings: {cluster: {members: [a]}}\n": "[a]",
 		needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n": "<nil>",
 	} {
 		if got := fmt.Sprint(at(t, nodeConfig(t, render(t, values)), "cluster", "members")); got != want {
@@ -162,7 +169,8 @@ func TestPodsAreNamedMembers(t *testing.T) {
 func nodeConfig(t *testing.T, objects map[string]map[string]any) map[string]any {
 	t.Helper()
 	var config map[string]any
-	if err := yaml.Unmarshal([]byte(at(t, objects["ConfigMap/r-rescind"], "data", "node.yaml").(string)), &config); err != nil {
+	if err := yaml.Unmarshal([]byte(at(t, objects["ConfigMap/r-rescind"], "data", "node.yaml").(string)),
+		&config); err != nil {
 		t.Fatal(err)
 	}
 	return config
@@ -217,8 +225,9 @@ followers: {enabled: true, secret: f}
 `
 	const fleet = needed + listeners + "followers: {enabled: true, secret: f, settings: {checks: {on-stale: reject}}}\n"
 	for name, c := range map[string]struct{ values, object string }{
-		"disk":      {needed + "settings: {checks: {on-stale: reject, max-staleness: 5s}}\n", "r-rescind"},
-		"jetstream": {needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n", "r-rescind"},
+		"disk": {needed + "settings: {checks: {on-stale: reject, max-staleness: 5s}}\n", "r-rescind"},
+		"jetstream": {needed + "store: {kind: jetstream, assumeSync: true}\nnats: {url: \"nats://nats:4222\"}\n",
+			"r-rescind"},
 		"members":   {fleet, "r-rescind"},
 		"followers": {fleet, "r-rescind-follower"},
 		"issuer":    {issuing, "r-rescind"},
@@ -232,7 +241,8 @@ followers: {enabled: true, secret: f}
 		if err := os.WriteFile(file, []byte(strings.ReplaceAll(config, "/etc/rescind/secrets", dir)), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if out, err := exec.Command(binary, "config", "check", "--config", file, "--node.name", "r-rescind-0").CombinedOutput(); err != nil {
+		if out, err := exec.Command(binary, "config", "check", "--config", file,
+			"--node.name", "r-rescind-0").CombinedOutput(); err != nil {
 			t.Errorf("%s: %v\n%s\n%s", name, err, out, config)
 		}
 	}

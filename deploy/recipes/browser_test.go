@@ -39,11 +39,8 @@ func browsers(t *testing.T, url string) {
 	}
 	resp = ask(t, "OPTIONS", url+"/v1/session", "", "", "Origin", page, "Access-Control-Request-Method", "DELETE")
 	if resp.StatusCode != 204 || resp.Header.Get("Access-Control-Allow-Origin") != page {
-		t.Errorf(
-			"the preflight of a logout is answered by %d, for %q",
-			resp.StatusCode,
-			resp.Header.Get("Access-Control-Allow-Origin"),
-		)
+		t.Errorf("the preflight of a logout is answered by %d, for %q",
+			resp.StatusCode, resp.Header.Get("Access-Control-Allow-Origin"))
 	}
 	for _, c := range []struct {
 		raw, origin, want string
@@ -86,7 +83,8 @@ func upgrades(t *testing.T, url, raw string) {
 		defer conn.Close()
 		conn.SetDeadline(time.Now().Add(10 * time.Second))
 		fmt.Fprintf(conn, "GET /socket HTTP/1.1\r\nHost: api\r\nConnection: Upgrade\r\nUpgrade: %s\r\n"+
-			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nCookie: %s\r\n\r\n", c.protocol, c.cookie)
+			"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\nCookie: %s\r\n\r\n",
+			c.protocol, c.cookie)
 		in := bufio.NewReader(conn)
 		resp, err := http.ReadResponse(in, nil)
 		if err != nil || resp.StatusCode != c.status {

@@ -114,7 +114,9 @@ func askGRPC(t testing.TB, nodes [2]string) asks {
 				set.Set(h.GetHeader().GetKey(), h.GetHeader().GetValue())
 			}
 			status := cmp.Or(int(denied.GetStatus().GetCode()), http.StatusForbidden)
-			return nil, nil, &http.Response{StatusCode: status, Header: set, Body: io.NopCloser(strings.NewReader(denied.GetBody()))}
+			return nil, nil, &http.Response{
+				StatusCode: status, Header: set, Body: io.NopCloser(strings.NewReader(denied.GetBody())),
+			}
 		}
 		for _, h := range answer.GetOkResponse().GetHeaders() {
 			set.Set(h.GetHeader().GetKey(), h.GetHeader().GetValue())
@@ -152,7 +154,9 @@ func askOne(ctx context.Context, addr string, r *http.Request) (*http.Response, 
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"Authorization", "Cookie", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Rescind-Version", "Rescind-Max-Staleness"} {
+	for _, name := range []string{
+		"Authorization", "Cookie", "Sec-Fetch-Site", "Sec-Fetch-Mode", "Rescind-Version", "Rescind-Max-Staleness",
+	} {
 		req.Header[name] = r.Header[name]
 	}
 	return http.DefaultClient.Do(req)

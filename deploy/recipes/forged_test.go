@@ -52,7 +52,9 @@ func forged(t *testing.T, p proxy, s *site) (arrived []string, sent int) {
 	addr := strings.TrimPrefix(p.start(t, "http://"+backend.Addr().String(), s.addrs()), "http://")
 	bearer := "GET / HTTP/1.1\r\nAuthorization: Bearer " + mint(t, "forger")
 	passed := 0
-	for _, request := range []string{bearer, "OPTIONS / HTTP/1.1\r\nOrigin: " + page + "\r\nAccess-Control-Request-Method: GET"} {
+	for _, request := range []string{
+		bearer, "OPTIONS / HTTP/1.1\r\nOrigin: " + page + "\r\nAccess-Control-Request-Method: GET",
+	} {
 		for _, name := range forgeries() {
 			status, names := raw(t, addr, request+"\r\n"+name+": root")
 			if sent++; status == 200 {
@@ -115,12 +117,8 @@ func tellNames(l net.Listener) {
 				}
 				fmt.Fprintln(&lines, line)
 			}
-			fmt.Fprintf(
-				conn,
-				"HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
-				lines.Len(),
-				lines.String(),
-			)
+			fmt.Fprintf(conn, "HTTP/1.1 200 OK\r\nConnection: close\r\nContent-Length: %d\r\n\r\n%s",
+				lines.Len(), lines.String())
 		}()
 	}
 }

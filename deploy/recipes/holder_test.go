@@ -37,7 +37,8 @@ func TestForwardedByClient(t *testing.T) {
 				{"GET", "http://api/other", "X-Original-Url: /other", false},
 			} {
 				proof := holder.Proof(prooftest.Claims(c.method, c.url, bound, time.Now()))
-				status, _ := raw(t, addr, fmt.Sprintf("GET / HTTP/1.1\r\nAuthorization: DPoP %s\r\nDPoP: %s\r\n%s", bound, proof, c.header))
+				status, _ := raw(t, addr,
+					fmt.Sprintf("GET / HTTP/1.1\r\nAuthorization: DPoP %s\r\nDPoP: %s\r\n%s", bound, proof, c.header))
 				if (status == 200) != c.pass {
 					t.Errorf("a proof for %s %s beside %q is answered by %d", c.method, c.url, c.header, status)
 				}

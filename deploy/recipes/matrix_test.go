@@ -30,7 +30,8 @@ func cases(t *testing.T, s *site) []matrixCase {
 		{name: "a token of 6 KiB", raw: mint(t, "a", "big", strings.Repeat("x", 4500))},
 		{name: "token in a cookie", headers: []string{"Cookie", "token=" + good}},
 		{name: "WebSocket", raw: good, headers: []string{
-			"Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key", "dGhlIHNhbXBsZSBub25jZQ==",
+			"Connection", "Upgrade", "Upgrade", "websocket", "Sec-WebSocket-Version", "13", "Sec-WebSocket-Key",
+			"dGhlIHNhbXBsZSBub25jZQ==",
 		}},
 		{
 			name:    "preflight, which has no token",
@@ -144,11 +145,16 @@ func TestMatrix(t *testing.T) {
 		titles = append(titles, p.name)
 	}
 	comparePage(t, "# What each proxy answers\n\n"+
-		"By the recipes in [deploy/recipes](../../deploy/recipes), in front of a backend that answers 200 and beside two nodes. This page is written by\n"+
-		"`go test ./deploy/recipes -run TestMatrix -update-matrix`, which asks "+strings.Join(versions, ", ")+". Nodes as processes that are killed under load, and\n"+
-		"logouts and revocations that arrive meanwhile, have tests of their own there. Some recipes [are not run](interoperability.md#proxies).\n\n"+
-		"Envoy itself can't be had where this is written: for it stands a program that asks as its two ext_authz filters do, without their health checks and timeouts.\n\n"+
-		"| request | "+strings.Join(titles, " | ")+" |\n"+strings.Repeat("|---", len(titles)+1)+"|\n"+strings.Join(rows, "\n")+"\n")
+		"By the recipes in [deploy/recipes](../../deploy/recipes), "+
+		"in front of a backend that answers 200 and beside two nodes. This page is written by\n"+
+		"`go test ./deploy/recipes -run TestMatrix -update-matrix`, which asks "+strings.Join(versions, ", ")+
+		". Nodes as processes that are killed under load, and\n"+
+		"logouts and revocations that arrive meanwhile, have tests of their own there. "+
+		"Some recipes [are not run](interoperability.md#proxies).\n\n"+
+		"Envoy itself can't be had where this is written: for it stands a program that asks as its two ext_authz "+
+		"filters do, without their health checks and timeouts.\n\n"+
+		"| request | "+strings.Join(titles, " | ")+" |\n"+strings.Repeat("|---", len(titles)+1)+"|\n"+
+		strings.Join(rows, "\n")+"\n")
 }
 
 // cells returns those of the page, by the name of the row and the number of the proxy.
@@ -175,12 +181,8 @@ func comparePage(t *testing.T, want string) {
 		write(t, matrixPage, want)
 	}
 	if got, err := os.ReadFile(matrixPage); err != nil || string(got) != want {
-		t.Errorf(
-			"%s is not what the proxies answer (%v); run: go test ./deploy/recipes -run TestMatrix -update-matrix\n%s",
-			matrixPage,
-			err,
-			want,
-		)
+		t.Errorf("%s is not what the proxies answer (%v); run: "+
+			"go test ./deploy/recipes -run TestMatrix -update-matrix\n%s", matrixPage, err, want)
 	}
 }
 

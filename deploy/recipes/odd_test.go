@@ -25,12 +25,15 @@ func TestOddRequests(t *testing.T) {
 				request string
 				pass    bool
 			}{
-				"a bad token after a good one":     {"GET / HTTP/1.1\r\nAuthorization: Bearer " + good + "\r\nAuthorization: Bearer " + bad, false},
-				"a good token after a bad one":     {"GET / HTTP/1.1\r\nAuthorization: Bearer " + bad + "\r\nAuthorization: Bearer " + good, false},
-				"two tokens in one header":         {"GET / HTTP/1.1\r\nAuthorization: Bearer " + good + ", Bearer " + bad, false},
-				"a name in capitals":               {"GET / HTTP/1.1\r\nAUTHORIZATION: BEARER " + good, true},
-				"cookies in two headers":           {"GET / HTTP/1.1\r\nCookie: a=b\r\nCookie: c=d; token=" + good, true},
-				"a token of 32 KiB":                {"GET / HTTP/1.1\r\nAuthorization: Bearer " + mint(t, "a", "big", strings.Repeat("x", 24<<10)), false},
+				"a bad token after a good one": {"GET / HTTP/1.1\r\nAuthorization: Bearer " + good +
+					"\r\nAuthorization: Bearer " + bad, false},
+				"a good token after a bad one": {"GET / HTTP/1.1\r\nAuthorization: Bearer " + bad +
+					"\r\nAuthorization: Bearer " + good, false},
+				"two tokens in one header": {"GET / HTTP/1.1\r\nAuthorization: Bearer " + good + ", Bearer " + bad, false},
+				"a name in capitals":       {"GET / HTTP/1.1\r\nAUTHORIZATION: BEARER " + good, true},
+				"cookies in two headers":   {"GET / HTTP/1.1\r\nCookie: a=b\r\nCookie: c=d; token=" + good, true},
+				"a token of 32 KiB": {"GET / HTTP/1.1\r\nAuthorization: Bearer " +
+					mint(t, "a", "big", strings.Repeat("x", 24<<10)), false},
 				"the path of a node's own":         {"GET /v1/check?optional=true HTTP/1.1", false},
 				"an absolute URL":                  {"GET http://api/v1/session/../../x HTTP/1.1", false},
 				"a logout's path in another case":  {"GET /V1/Session HTTP/1.1", false},

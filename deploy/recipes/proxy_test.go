@@ -32,7 +32,8 @@ var proxies = []proxy{
 		name: "nginx", title: "nginx", version: "1.22", files: []string{"nginx.conf"},
 		args: func(dir string) []string { return []string{"-p", dir, "-c", filepath.Join(dir, "main.conf")} },
 		wrap: func(dir string) (string, string) {
-			return "main.conf", "daemon off; pid " + dir + "/pid; error_log stderr;\nevents {}\nhttp { access_log off; include " + dir + "/nginx.conf; }\n"
+			return "main.conf", "daemon off; pid " + dir +
+				"/pid; error_log stderr;\nevents {}\nhttp { access_log off; include " + dir + "/nginx.conf; }\n"
 		},
 	},
 	{
@@ -50,7 +51,8 @@ var proxies = []proxy{
 		},
 	},
 	{
-		name: "traefik", title: "Traefik", version: "3.7.13", silent: true, files: []string{"traefik-static.yaml", "traefik.yaml"},
+		name: "traefik", title: "Traefik", version: "3.7.13", silent: true,
+		files: []string{"traefik-static.yaml", "traefik.yaml"},
 		args: func(dir string) []string {
 			return []string{"--configFile=" + filepath.Join(dir, "traefik-static.yaml")}
 		},

@@ -63,16 +63,18 @@ func answers(t *testing.T, s *site, url string) {
 		challenge bool
 		retry     bool
 	}{
-		"valid":             {raw: mint(t, "a"), status: 200},
-		"none":              {status: 401, challenge: true},
-		"forged":            {raw: mint(t, "a") + "A", status: 401, challenge: true},
-		"revoked":           {raw: mint(t, "gone"), status: 401, challenge: true},
-		"expired":           {raw: mint(t, "a", "exp", time.Now().Add(-time.Hour).Unix()), status: 401, challenge: true},
-		"another audience":  {raw: mint(t, "a", "aud", "other"), status: 401, challenge: true},
-		"not enough":        {raw: mint(t, "a", "sub", "bob"), status: 403, challenge: true},
-		"an odd version":    {raw: mint(t, "a"), headers: []string{"Rescind-Version", "odd"}, status: 400},
-		"stale":             {raw: mint(t, "a"), headers: []string{"Rescind-Max-Staleness", "1ns"}, status: 503, retry: true},
-		"revoked and stale": {raw: mint(t, "gone"), headers: []string{"Rescind-Max-Staleness", "1ns"}, status: 401, challenge: true},
+		"valid":            {raw: mint(t, "a"), status: 200},
+		"none":             {status: 401, challenge: true},
+		"forged":           {raw: mint(t, "a") + "A", status: 401, challenge: true},
+		"revoked":          {raw: mint(t, "gone"), status: 401, challenge: true},
+		"expired":          {raw: mint(t, "a", "exp", time.Now().Add(-time.Hour).Unix()), status: 401, challenge: true},
+		"another audience": {raw: mint(t, "a", "aud", "other"), status: 401, challenge: true},
+		"not enough":       {raw: mint(t, "a", "sub", "bob"), status: 403, challenge: true},
+		"an odd version":   {raw: mint(t, "a"), headers: []string{"Rescind-Version", "odd"}, status: 400},
+		"stale":            {raw: mint(t, "a"), headers: []string{"Rescind-Max-Staleness", "1ns"}, status: 503, retry: true},
+		"revoked and stale": {
+			raw: mint(t, "gone"), headers: []string{"Rescind-Max-Staleness", "1ns"}, status: 401, challenge: true,
+		},
 		"the backend's 500": {raw: mint(t, "a"), path: "/broken", status: 500},
 		"a path with dots":  {raw: mint(t, "a"), path: "/a/..%2fb//c?x=1&require_aud=other", status: 200},
 	} {
@@ -101,7 +103,10 @@ func answers(t *testing.T, s *site, url string) {
 
 // passesOn: every method and body, and of the identity only what the token says.
 func passesOn(t *testing.T, url string) {
-	identity := []string{"X-Auth-Issuer", "forged", "X-Auth-Subject", "root", "X-Auth-Session", "forged", "X-Auth-Token-Id", "forged", "X-Auth-Scope", "admin"}
+	identity := []string{
+		"X-Auth-Issuer", "forged", "X-Auth-Subject", "root", "X-Auth-Session", "forged", "X-Auth-Token-Id", "forged",
+		"X-Auth-Scope", "admin",
+	}
 	for _, method := range []string{"GET", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"} {
 		resp := ask(t, method, url+"/x", mint(t, "b", "sid", nil), "body of ten", identity...)
 		var got seen
@@ -111,7 +116,9 @@ func passesOn(t *testing.T, url string) {
 		if got.Method != method || got.Body != len("body of ten") {
 			t.Errorf("%s arrives as %s with %d bytes", method, got.Method, got.Body)
 		}
-		for name, want := range map[string]string{"X-Auth-Issuer": issuer, "X-Auth-Subject": "alice", "X-Auth-Session": "", "X-Auth-Token-Id": "b", "X-Auth-Scope": ""} {
+		for name, want := range map[string]string{
+			"X-Auth-Issuer": issuer, "X-Auth-Subject": "alice", "X-Auth-Session": "", "X-Auth-Token-Id": "b", "X-Auth-Scope": "",
+		} {
 			if values := got.Header.Values(name); len(values) > 1 || got.Header.Get(name) != want {
 				t.Errorf("%s: %s arrives as %q, want %q", method, name, values, want)
 			}
@@ -121,7 +128,8 @@ func passesOn(t *testing.T, url string) {
 	// of this connection alone.
 	resp := ask(t, "GET", url+"/x", mint(t, "b"), "", "Connection", "X-Auth-Subject, X-Auth-Token-Id")
 	var got seen
-	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil || got.Header.Get("X-Auth-Subject") != "alice" || got.Header.Get("X-Auth-Token-Id") != "b" {
+	if err := json.NewDecoder(resp.Body).Decode(&got); err != nil || got.Header.Get("X-Auth-Subject") != "alice" ||
+		got.Header.Get("X-Auth-Token-Id") != "b" {
 		t.Errorf("status %d, %v: the identity arrives as %q", resp.StatusCode, err, got.Header)
 	}
 }

@@ -42,7 +42,8 @@ func TestEnvoyRecipes(t *testing.T) {
 				t.Error(err)
 			}
 			var manager hcm.HttpConnectionManager
-			if err := config.GetStaticResources().GetListeners()[0].GetFilterChains()[0].GetFilters()[0].GetTypedConfig().UnmarshalTo(&manager); err != nil {
+			first := config.GetStaticResources().GetListeners()[0].GetFilterChains()[0].GetFilters()[0]
+			if err := first.GetTypedConfig().UnmarshalTo(&manager); err != nil {
 				t.Fatal(err)
 			}
 			if err := manager.ValidateAll(); err != nil {

@@ -63,7 +63,8 @@ func TestGoOIDCTakesOurEvents(t *testing.T) {
 	}
 	keys := oidc.NewRemoteKeySet(t.Context(), meta.JWKSURI)
 	verifier := func(audience string) *oidc.IDTokenVerifier {
-		return oidc.NewVerifier(meta.Issuer, keys, &oidc.Config{ClientID: audience, SkipExpiryCheck: true, SupportedSigningAlgs: []string{"ES256"}})
+		return oidc.NewVerifier(meta.Issuer, keys,
+			&oidc.Config{ClientID: audience, SkipExpiryCheck: true, SupportedSigningAlgs: []string{"ES256"}})
 	}
 	for audience, raw := range events {
 		verified, err := verifier(audience).Verify(t.Context(), raw)
@@ -75,7 +76,8 @@ func TestGoOIDCTakesOurEvents(t *testing.T) {
 			SubID  map[string]string         `json:"sub_id"`
 			Events map[string]map[string]any `json:"events"`
 		}
-		if err := verified.Claims(&claims); err != nil || claims.SubID["sub"] != "ada" || claims.Events["https://schemas.openid.net/secevent/caep/event-type/session-revoked"] == nil {
+		if err := verified.Claims(&claims); err != nil || claims.SubID["sub"] != "ada" ||
+			claims.Events["https://schemas.openid.net/secevent/caep/event-type/session-revoked"] == nil {
 			t.Errorf("%+v, %v", claims, err)
 		}
 		if _, err := verifier("https://other.example").Verify(t.Context(), raw); err == nil {
@@ -116,7 +118,8 @@ func newTransmitter(t *testing.T, receivers []ssf.Receiver) string {
 	}
 	t.Cleanup(tx.Close)
 	api, err := httpapi.New(httpapi.Config{
-		Node: node, Verifier: verifier, JWKS: keys.JWKS, Signer: keys, Name: server.URL, Transmitter: tx, AdminToken: []byte(adminToken),
+		Node: node, Verifier: verifier, JWKS: keys.JWKS, Signer: keys, Name: server.URL, Transmitter: tx,
+		AdminToken: []byte(adminToken),
 	})
 	if err != nil {
 		t.Fatal(err)

@@ -68,7 +68,9 @@ func newSite(t *testing.T) *site {
 	api, err := httpapi.New(httpapi.Config{
 		Node: node, Verifier: verifier, JWKS: keys.JWKS, Signer: keys, Name: s.url, Sessions: s.issuer,
 		AdminToken: []byte(adminToken), Issuer: s.url,
-		Clients: []httpapi.Client{{ID: "shop", SecretHash: string(hash)}, {ID: "orders", SecretHash: string(hash), Introspect: true}},
+		Clients: []httpapi.Client{
+			{ID: "shop", SecretHash: string(hash)}, {ID: "orders", SecretHash: string(hash), Introspect: true},
+		},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -77,7 +79,8 @@ func newSite(t *testing.T) *site {
 	mux.HandleFunc("/.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		json.NewEncoder(w).Encode(map[string]any{
 			"issuer": s.url, "jwks_uri": s.url + "/.well-known/jwks.json", "revocation_endpoint": s.url + "/oauth2/revoke",
-			"introspection_endpoint": s.url + "/oauth2/introspect", "authorization_endpoint": s.url + "/none", "token_endpoint": s.url + "/none",
+			"introspection_endpoint": s.url + "/oauth2/introspect", "authorization_endpoint": s.url + "/none",
+			"token_endpoint":                        s.url + "/none",
 			"id_token_signing_alg_values_supported": []string{"ES256"},
 		})
 	})
@@ -159,7 +162,8 @@ func TestZitadel(t *testing.T) {
 		t.Fatal(err)
 	}
 	third := s.login(t)
-	if err := rp.RevokeToken(t.Context(), stranger, third.AccessToken, ""); err == nil || s.check(t, third.AccessToken) != http.StatusOK {
+	if err := rp.RevokeToken(t.Context(), stranger, third.AccessToken, ""); err == nil ||
+		s.check(t, third.AccessToken) != http.StatusOK {
 		t.Errorf("another client revokes: %v", err)
 	}
 	wrong, err := rs.NewResourceServerClientCredentials(t.Context(), s.url, "orders", "wrong")
@@ -183,7 +187,8 @@ func TestGoOIDC(t *testing.T) {
 	if err != nil || verified.Subject != "ada" {
 		t.Errorf("%+v, %v", verified, err)
 	}
-	if _, err := provider.Verifier(&oidc.Config{ClientID: "other"}).Verify(t.Context(), s.login(t).AccessToken); err == nil {
+	if _, err := provider.Verifier(&oidc.Config{ClientID: "other"}).Verify(t.Context(),
+		s.login(t).AccessToken); err == nil {
 		t.Error("another audience is accepted")
 	}
 }

@@ -49,7 +49,9 @@ func TestKubernetesRecipes(t *testing.T) {
 			}
 		}
 	}
-	misspelt := map[string]any{"spec": map[string]any{"targetRef": map[string]any{}, "extAuth": map[string]any{"failopen": 1}}}
+	misspelt := map[string]any{
+		"spec": map[string]any{"targetRef": map[string]any{}, "extAuth": map[string]any{"failopen": 1}},
+	}
 	if got := violations(schemas["gateway.envoyproxy.io/v1alpha1 SecurityPolicy"], misspelt, ""); len(got) != 4 {
 		t.Errorf("of a resource with four mistakes it finds %q", got)
 	}
@@ -126,7 +128,8 @@ func definitions(t *testing.T, files string, to map[string]any) {
 			kind := spec["names"].(map[string]any)["kind"]
 			for _, version := range spec["versions"].([]any) {
 				version := version.(map[string]any)
-				to[fmt.Sprintf("%s/%s %s", spec["group"], version["name"], kind)] = version["schema"].(map[string]any)["openAPIV3Schema"]
+				to[fmt.Sprintf("%s/%s %s",
+					spec["group"], version["name"], kind)] = version["schema"].(map[string]any)["openAPIV3Schema"]
 			}
 		}
 	}

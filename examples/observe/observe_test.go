@@ -182,8 +182,10 @@ func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	}
 	config := filepath.Join(dir, "node.yaml")
 	cert, key, client := certificate(t, dir)
-	settings := "http: {addr: 127.0.0.1:0, tls-cert-file: " + cert + ", tls-key-file: " + key + "}\ndata: {dir: " + filepath.Join(dir, "data") + "}\n" +
-		"tokens:\n  issuers:\n    - {issuer: https://issuer.example, audience: [api], algorithms: [ES256], jwks-url: http://localhost:1/jwks,\n" +
+	settings := "http: {addr: 127.0.0.1:0, tls-cert-file: " + cert + ", tls-key-file: " + key + "}\ndata: {dir: " +
+		filepath.Join(dir, "data") + "}\n" +
+		"tokens:\n  issuers:\n    - {issuer: https://issuer.example, audience: [api], algorithms: [ES256], jwks-url: " +
+		"http://localhost:1/jwks,\n" +
 		"       status-lists: [https://localhost:1/], events-audience: [us], events-poll-url: https://localhost:1/poll,\n" +
 		"       events-poll-token-file: " + dir + "/admin.token}\n" +
 		"oauth: {issuer: https://us.example, key-file: " + dir + "/oauth.jwks}\n" +

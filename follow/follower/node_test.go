@@ -262,7 +262,8 @@ func TestRelay(t *testing.T) {
 	if most := sealed.Status().Followers.Most; most != 7 {
 		t.Errorf("it takes %d followers, want 7", most)
 	}
-	if _, err := open(t, nil, sealed.FollowAddr()).Revoke(t.Context(), revocation("refused"), rescind.AckLocal); !errors.Is(
+	if _, err := open(t, nil, sealed.FollowAddr()).Revoke(t.Context(), revocation("refused"),
+		rescind.AckLocal); !errors.Is(
 		err,
 		rescind.ErrUnavailable,
 	) {
@@ -281,7 +282,9 @@ func TestFollowerSaysWhatIsWrong(t *testing.T) {
 		"no key":          {Parents: []string{"10.0.0.1:7947"}},
 		"no port":         {Parents: []string{"127.0.0.1"}},
 		"the cluster key": {Parents: []string{"127.0.0.1:1"}, Key: "c2VjcmV0"},
-		"relay":           {Parents: []string{"127.0.0.1:1"}, Listen: "127.0.0.1:0", Key: stream.DeriveKeys(secret, "rescind").FollowerText()},
+		"relay": {
+			Parents: []string{"127.0.0.1:1"}, Listen: "127.0.0.1:0", Key: stream.DeriveKeys(secret, "rescind").FollowerText(),
+		},
 	} {
 		if n, err := follower.Start(cfg); err == nil {
 			t.Errorf("%s: it starts", name)

@@ -30,7 +30,9 @@ func TestFollowerGoesOnAtAnotherMember(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := c.Send(&follow.Hello{Newest: follow.Version, Oldest: follow.OldestVersion, Instance: 7, Vector: held}); err != nil {
+		if err := c.Send(&follow.Hello{
+			Newest: follow.Version, Oldest: follow.OldestVersion, Instance: 7, Vector: held,
+		}); err != nil {
 			t.Fatal(err)
 		}
 		f, err := c.Receive()

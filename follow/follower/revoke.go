@@ -102,18 +102,16 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 // use asks a member, once.
 func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) {
 	if s := n.standing.Load(); s.state != follow.Following {
-		return nil, fmt.Errorf("%w: no member is reachable%s; the token has not been consumed", rescind.ErrUnavailable, n.why())
+		return nil, fmt.Errorf("%w: no member is reachable%s; the token has not been consumed",
+			rescind.ErrUnavailable, n.why())
 	}
 	ctx, cancel, wait := bounded(ctx)
 	defer cancel()
 	u.Wait = wait
 	r, err := n.ask(ctx, &question{use: u})
 	if err != nil {
-		return nil, fmt.Errorf(
-			"%w: no member has answered in time%s; the token may have been consumed",
-			rescind.ErrUndecided,
-			n.why(),
-		)
+		return nil, fmt.Errorf("%w: no member has answered in time%s; the token may have been consumed",
+			rescind.ErrUndecided, n.why())
 	}
 	return r, nil
 }
@@ -137,11 +135,7 @@ func (n *Node) accepting() error {
 	case n.alive.Err() != nil:
 		return rescind.ErrClosed
 	case s.clockOff != 0: // "now" would be wrong
-		return fmt.Errorf(
-			"%w: its clock is %v off its parent's",
-			rescind.ErrNotReady,
-			s.clockOff.Abs().Round(time.Second),
-		)
+		return fmt.Errorf("%w: its clock is %v off its parent's", rescind.ErrNotReady, s.clockOff.Abs().Round(time.Second))
 	}
 	return nil
 }

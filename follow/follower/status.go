@@ -35,7 +35,8 @@ type Status struct {
 func (n *Node) Status() Status {
 	s := n.standing.Load()
 	status := Status{
-		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.told.Path), Members: s.told.Members,
+		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.told.Path),
+		Members: s.told.Members,
 		Trouble: s.trouble, ClockOff: s.clockOff, Revocations: make(map[rescind.Scope]int), Filter: n.set.Stats(),
 	}
 	status.Healed, status.Unsound = n.healed.Load(), n.unsound.Load()

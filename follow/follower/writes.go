@@ -120,7 +120,8 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 // member's disk has not answered in time.
 func passes(err error) bool {
 	for _, e := range []error{
-		rescind.ErrUnavailable, rescind.ErrNotReady, rescind.ErrClosed, rescind.ErrIsolated, rescind.ErrBusy, rescind.ErrFull, context.DeadlineExceeded,
+		rescind.ErrUnavailable, rescind.ErrNotReady, rescind.ErrClosed, rescind.ErrIsolated, rescind.ErrBusy,
+		rescind.ErrFull, context.DeadlineExceeded,
 	} {
 		if errors.Is(err, e) {
 			return true

@@ -76,7 +76,8 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 	child := follow.NewChild(follow.ChildConfig{Name: "relay", Instance: 1})
 	child.Connected(now())
 	for _, f := range []follow.Frame{
-		&follow.Welcome{Version: follow.Version}, &follow.Mark{Loaded: true}, &follow.Echo{N: 1, Told: follow.Told{Known: true}},
+		&follow.Welcome{Version: follow.Version}, &follow.Mark{Loaded: true},
+		&follow.Echo{N: 1, Told: follow.Told{Known: true}},
 	} {
 		if err := child.Step(now(), f); err != nil {
 			t.Fatal(err)

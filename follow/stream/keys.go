@@ -55,7 +55,8 @@ func DeriveKeys(key []byte, cluster string) Keys {
 
 // FollowerText returns what ParseKeys reads, for nodes that only follow.
 func (k Keys) FollowerText() string {
-	return followerPrefix + base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.parent}, nil))
+	return followerPrefix +
+		base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.parent}, nil))
 }
 
 // RelayText is FollowerText for nodes that others may follow. It is "" if k is not for such.
@@ -164,7 +165,8 @@ func (k Keys) asChild() (*tls.Config, error) {
 
 func (k Keys) asParent() (*tls.Config, error) {
 	if k.own == nil {
-		return nil, errors.New("with a follower's key nobody can follow this node; 'rescind keys follower --relay' makes one for relays")
+		return nil, errors.New("with a follower's key nobody can follow this node; " +
+			"'rescind keys follower --relay' makes one for relays")
 	}
 	own, err := settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
 	if err != nil {

@@ -56,7 +56,9 @@ func (l Limits) Resolved() (Limits, error) {
 	if l.Max < 0 || l.Snapshots < 0 || l.MaxAge < 0 || l.WritesPerSecond < 0 {
 		return l, errors.New("no limit of followers may be negative; 0 means the default")
 	}
-	l.Max, l.Snapshots, l.MaxAge = cmp.Or(l.Max, 1000), cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0)), cmp.Or(l.MaxAge, 15*time.Minute)
+	l.Max = cmp.Or(l.Max, 1000)
+	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
+	l.MaxAge = cmp.Or(l.MaxAge, 15*time.Minute)
 	return l, nil
 }
 
@@ -108,8 +110,10 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 		cfg.Logger = slog.Default()
 	}
 	s := &Server{
-		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{}, said: admission.Seldom{Period: sayingWait},
-		room: admission.NewRoom("connections to the feed that have not shown their key", strangers, cfg.Logger), writes: limiter(cfg.WritesPerSecond),
+		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{},
+		said:   admission.Seldom{Period: sayingWait},
+		room:   admission.NewRoom("connections to the feed that have not shown their key", strangers, cfg.Logger),
+		writes: limiter(cfg.WritesPerSecond),
 	}
 	s.over, s.end = context.WithCancel(context.Background())
 	s.ctx, s.stop = context.WithCancel(s.over)
@@ -192,7 +196,9 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	child := newSession(s, c, hello)
 	if !s.enter(child) {
 		s.turnedAway.Add(1)
-		_ = c.Send(&follow.Busy{After: 5 * time.Second, Reason: fmt.Sprintf("the parent has %d followers, as many as it may", s.cfg.Max)})
+		_ = c.Send(&follow.Busy{
+			After: 5 * time.Second, Reason: fmt.Sprintf("the parent has %d followers, as many as it may", s.cfg.Max),
+		})
 		return nil, nil
 	}
 	return child, hello

@@ -137,8 +137,10 @@ func (s *session) step(f follow.Frame) error {
 }
 
 var (
-	errReadOnly = fmt.Errorf("%w: this parent takes no revocations from followers; revoke at a member", rescind.ErrUnavailable)
-	errWrites   = errors.New("followers of this node write more than follow.writes-per-second allows, or this one has too much under way")
+	errReadOnly = fmt.Errorf("%w: this parent takes no revocations from followers; revoke at a member",
+		rescind.ErrUnavailable)
+	errWrites = errors.New("followers of this node write more than follow.writes-per-second allows, " +
+		"or this one has too much under way")
 )
 
 // refused says why nothing more is done for the follower now, or returns nil.

@@ -96,7 +96,9 @@ func connect(t *testing.T, address, text string) (*Conn, follow.Frame, error) {
 		return nil, nil, err
 	}
 	t.Cleanup(func() { c.Close() })
-	if err := c.Send(&follow.Hello{Newest: follow.Version, Oldest: follow.OldestVersion, Instance: 7, Name: "pod"}); err != nil {
+	if err := c.Send(&follow.Hello{
+		Newest: follow.Version, Oldest: follow.OldestVersion, Instance: 7, Name: "pod",
+	}); err != nil {
 		return nil, nil, err
 	}
 	f, err := c.Receive()
@@ -200,7 +202,8 @@ func TestFollowerCannotPoseAsParent(t *testing.T) {
 	if err != nil || k.CanListen() {
 		t.Fatalf("a follower's key can listen: %v", err)
 	}
-	if relay, err := ParseKeys(all.RelayText()); err != nil || !relay.CanListen() || relay.FollowerText() != all.FollowerText() {
+	if relay, err := ParseKeys(all.RelayText()); err != nil || !relay.CanListen() ||
+		relay.FollowerText() != all.FollowerText() {
 		t.Errorf("a relay's key can't listen: %v", err)
 	}
 	k.own = k.child[:] // the one private key that it has
@@ -283,12 +286,16 @@ func TestCloseWaitsForNobodyLong(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writes.Send(&follow.Write{ID: 1, Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute}); err != nil {
+	if err := writes.Send(&follow.Write{
+		ID: 1, Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute,
+	}); err != nil {
 		t.Fatal(err)
 	}
 	<-members.asked
 	for i := range uint64(1 << 19) { // 16 MB, which no socket takes in
-		s.set.Merge(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50})
+		s.set.Merge(rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50,
+		})
 	}
 	if _, _, err := connect(t, s.server.Addr().String(), text); err != nil {
 		t.Fatal(err)
@@ -310,7 +317,9 @@ func TestAgeEndsNothingThatIsUnderWay(t *testing.T) {
 	for end := time.Now().Add(patience); time.Now().Before(end); {
 		c, _, err := connect(t, s.server.Addr().String(), DeriveKeys(secret, "c").FollowerText())
 		if err == nil {
-			err = c.Send(&follow.Use{ID: 1, Digests: []rescind.Digest{layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second})
+			err = c.Send(&follow.Use{
+				ID: 1, Digests: []rescind.Digest{layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second,
+			})
 		}
 		for err == nil {
 			var f follow.Frame

@@ -75,7 +75,8 @@ func (s *Sim) checkVector(n *node) error {
 			continue
 		}
 		if n.disk.watermarks[s.nodes[i].origin].Before(at) {
-			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its disk says %v", s.now, n.index, at, i, n.disk.watermarks[s.nodes[i].origin])
+			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its disk says %v",
+				s.now, n.index, at, i, n.disk.watermarks[s.nodes[i].origin])
 		}
 		for _, h := range held {
 			if h.Origin == s.nodes[i].origin && !h.Says(at) {
@@ -101,13 +102,15 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 				peer.disk.promised[n.origin], peer.changed = at, true
 			}
 		case peer.rolledBack[n.origin].Before(at):
-			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its watermark there is %v", s.now, peer.index, at, n.index, peer.disk.watermarks[n.origin])
+			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its watermark there is %v",
+				s.now, peer.index, at, n.index, peer.disk.watermarks[n.origin])
 		default:
 			continue // it had, before its folder went back
 		}
 		for _, r := range n.own[:a.Seq] {
 			if !peer.disk.refuses(r) && !s.lost[r.Digest] && !s.skipped[r.Digest] {
-				return fmt.Errorf("at %v: n%d acknowledged %d records of n%d; %v is not on its disk", s.now, peer.index, a.Seq, n.index, r.Digest)
+				return fmt.Errorf("at %v: n%d acknowledged %d records of n%d; %v is not on its disk",
+					s.now, peer.index, a.Seq, n.index, r.Digest)
 			}
 		}
 	}
@@ -156,7 +159,8 @@ func (s *Sim) checkReady(n *node) error {
 			return s.checkHeard(n)
 		}
 	}
-	return fmt.Errorf("at %v: n%d has synchronised and holds less than any other node vouched for when it started", s.now, n.index)
+	return fmt.Errorf("at %v: n%d has synchronised and holds less than any other node vouched for when it started",
+		s.now, n.index)
 }
 
 // checkKept: what a node has once held it holds for as long as anybody needs it.
@@ -168,7 +172,8 @@ func (s *Sim) checkKept(n *node) error {
 	for _, a := range s.acked {
 		if !lacks[a] && !s.holds(n, a) {
 			return fmt.Errorf("at %v: n%d has forgotten %v, acknowledged by n%d at %v, %v before its time",
-				s.now, n.index, a.record.Digest, a.node, a.at, time.Duration(a.record.ExpiresAt.Add(required)-s.trueTime())*time.Millisecond)
+				s.now, n.index, a.record.Digest, a.node, a.at,
+				time.Duration(a.record.ExpiresAt.Add(required)-s.trueTime())*time.Millisecond)
 		}
 	}
 	return nil
@@ -208,7 +213,8 @@ func (s *Sim) converged() error {
 		for _, a := range s.acked {
 			stored, refused := n.disk.refuses(a.record), n.refuses(a.record)
 			if !(stored && refused) && s.required(a.record) && !s.lost[a.record.Digest] && !s.unfindable(a.record) {
-				return fmt.Errorf("n%d lacks %v, acknowledged by n%d at %v (in memory %v, on disk %v)", n.index, a.record.Digest, a.node, a.at, refused, stored)
+				return fmt.Errorf("n%d lacks %v, acknowledged by n%d at %v (in memory %v, on disk %v)",
+					n.index, a.record.Digest, a.node, a.at, refused, stored)
 			}
 		}
 	}

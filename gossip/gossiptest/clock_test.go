@@ -96,7 +96,9 @@ func TestClocksJumpTogether(t *testing.T) {
 // TestClocksThatStayAheadAreBelieved: what is the time now is for nobody in the cluster to
 // know better, and memory must be given back.
 func TestClocksThatStayAheadAreBelieved(t *testing.T) {
-	s := scenario{New(1, Options{Nodes: 3, Commit: 4 * time.Millisecond, ForgetAfter: 5 * time.Second, Believe: 5 * time.Second}), t}
+	s := scenario{
+		New(1, Options{Nodes: 3, Commit: 4 * time.Millisecond, ForgetAfter: 5 * time.Second, Believe: 5 * time.Second}), t,
+	}
 	s.run(2 * time.Second)
 	for _, n := range s.nodes {
 		n.skew = 24 * time.Hour

@@ -71,11 +71,13 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	}
 	switch {
 	case id.Epoch != n.disk.epoch || gossip.Position(id.Previous) != previous:
-		return disk{}, fmt.Errorf("the folder of n%d begins epoch %d after %v, want %d after %v", n.index, id.Epoch, id.Previous, n.disk.epoch, previous)
+		return disk{}, fmt.Errorf("the folder of n%d begins epoch %d after %v, want %d after %v",
+			n.index, id.Epoch, id.Previous, n.disk.epoch, previous)
 	case !maps.Equal(found.notes, n.disk.notes):
 		return disk{}, fmt.Errorf("the folder of n%d has the notes %v, want %v", n.index, found.notes, n.disk.notes)
 	case !maps.Equal(found.watermarks, n.disk.watermarks):
-		return disk{}, fmt.Errorf("the folder of n%d has the watermarks %v, want %v", n.index, found.watermarks, n.disk.watermarks)
+		return disk{}, fmt.Errorf("the folder of n%d has the watermarks %v, want %v",
+			n.index, found.watermarks, n.disk.watermarks)
 	}
 	return found, s.checkFolder(n, found)
 }

@@ -59,7 +59,8 @@ func (s *Sim) checkHeard(n *node) error {
 			continue
 		}
 		if at := n.heard[a.node].at; at != 0 && at < s.now && s.now-at <= heardLately && !s.holds(n, a) {
-			return fmt.Errorf("at %v: n%d has synchronised, hears n%d and lacks %v, which that had acknowledged at %v, before n%d was started at %v",
+			return fmt.Errorf("at %v: n%d has synchronised, hears n%d and lacks %v, "+
+				"which that had acknowledged at %v, before n%d was started at %v",
 				s.now, n.index, a.node, a.record.Digest, a.at, n.index, n.startedAt)
 		}
 	}

@@ -29,7 +29,8 @@ const victimOrigin = gossip.Origin(77)
 
 func newVictim() *victim {
 	v := &victim{set: filter.New(filter.Options{}), now: time.Hour, wall: 1_790_000_000_000}
-	v.core = gossip.New(gossip.Config{Origin: victimOrigin, Epoch: 5, Name: "victim", ForgetAfter: time.Hour}, v.now, v.wall)
+	v.core = gossip.New(gossip.Config{Origin: victimOrigin, Epoch: 5, Name: "victim", ForgetAfter: time.Hour},
+		v.now, v.wall)
 	for i := range 500 { // in few buckets, so that ranges begin and end amid records
 		r := rescind.Record{
 			Digest:       layout.MakeDigest(rescind.ScopeJTI, uint64(i)*0x9e3779b97f4a7c15, uint64(i)<<32),

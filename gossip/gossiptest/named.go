@@ -143,7 +143,8 @@ func (s *Sim) confirm(n *node) {
 func (s *Sim) checkBound(n *node, asOf time.Duration) error {
 	for _, a := range n.lacks {
 		if a.at < asOf {
-			return fmt.Errorf("at %v: %s (%v) claims to be complete as of %v but lacks %v, which a majority had acknowledged to n%d at %v",
+			return fmt.Errorf("at %v: %s (%v) claims to be complete as of %v but lacks %v, "+
+				"which a majority had acknowledged to n%d at %v",
 				s.now, n.name, n.origin, asOf, a.record.Digest, a.node, a.at)
 		}
 	}

@@ -110,13 +110,15 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 			s.writes(0, 3)
 			s.run(3 * time.Second)
 			q, _ := s.nodes[0].core.Quorum(s.now)
-			if said := strings.Join(q.Notes, "\n"); len(s.acked) > before || !strings.Contains(said, "n3 cannot be heard: start") {
+			if said := strings.Join(q.Notes, "\n"); len(s.acked) > before ||
+				!strings.Contains(said, "n3 cannot be heard: start") {
 				t.Errorf("%d revocations are acknowledged, want %d; %s says %q", len(s.acked), before, s.nodes[0].name, said)
 			}
 			mend(s)
 			s.run(10 * time.Second)
 			s.complete(2)
-			if q, _ := s.nodes[0].core.Quorum(s.now); q.Size != 3 || q.Before != nil || q.Blocked != "" || len(s.acked) == before {
+			if q, _ := s.nodes[0].core.Quorum(s.now); q.Size != 3 || q.Before != nil || q.Blocked != "" ||
+				len(s.acked) == before {
 				t.Errorf("after it was mended: %+v, %d revocations are acknowledged", q, len(s.acked))
 			}
 		})

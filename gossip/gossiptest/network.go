@@ -28,7 +28,10 @@ type Network struct {
 // datagram of 100 bytes, FanCost what the NATS server takes for a subscriber,
 // both as seen on two virtual cores; RTO is Linux's least.
 func LAN(loss float64) Network {
-	return Network{Median: 150 * time.Microsecond, Sigma: 0.5, SendCost: 5 * time.Microsecond, FanCost: time.Microsecond, RTO: 200 * time.Millisecond, Loss: loss}
+	return Network{
+		Median: 150 * time.Microsecond, Sigma: 0.5, SendCost: 5 * time.Microsecond, FanCost: time.Microsecond,
+		RTO: 200 * time.Millisecond, Loss: loss,
+	}
 }
 
 // OneWay draws how long a message is on its way.

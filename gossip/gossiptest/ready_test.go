@@ -14,7 +14,8 @@ const joinTimeout = time.Second
 // isReady reports whether node i answers checks, as package cluster decides it.
 func (s scenario) isReady(i int, since time.Duration) bool {
 	n := s.nodes[i]
-	return n.core != nil && n.core.Standing(s.now, gossip.Surroundings{Waited: s.now-since >= joinTimeout, OwnDisk: true}).Ready()
+	return n.core != nil &&
+		n.core.Standing(s.now, gossip.Surroundings{Waited: s.now-since >= joinTimeout, OwnDisk: true}).Ready()
 }
 
 // TestReadyHoldsAll: two empty newcomers, which get only a fifth of the time, take the state

@@ -71,7 +71,9 @@ var lies = []lie{
 	}},
 	{"answers to requests for another's records", func(s *Sim, n *node) (said []gossip.Message) {
 		for _, by := range s.nodes {
-			reply := &gossip.RangeReply{Origin: n.origin, Epoch: n.disk.epoch, From: uint64(len(n.own)) + 1, Records: s.surplus(3)}
+			reply := &gossip.RangeReply{
+				Origin: n.origin, Epoch: n.disk.epoch, From: uint64(len(n.own)) + 1, Records: s.surplus(3),
+			}
 			said = append(said, s.forged(by, by.disk.epoch, reply))
 		}
 		return said

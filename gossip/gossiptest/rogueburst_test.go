@@ -119,7 +119,9 @@ func TestRogueSaysGone(t *testing.T) {
 func TestRogueAmongNamed(t *testing.T) {
 	for name, say := range map[string]func(s scenario) *gossip.Roll{
 		"a later list": func(s scenario) *gossip.Roll { return rollOf(huge, gossip.Incarnation{}, "rogue") },
-		"a later self": func(s scenario) *gossip.Roll { return rollOf(1, gossip.Incarnation{Number: 1 << 40}, "n0", "n1", "n2") },
+		"a later self": func(s scenario) *gossip.Roll {
+			return rollOf(1, gossip.Incarnation{Number: 1 << 40}, "n0", "n1", "n2")
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
@@ -159,7 +161,8 @@ func TestRogueReplacesNobody(t *testing.T) {
 	}
 }
 
-// TestRogueUnderANameThatIsDown: a member under whose name somebody has spoken while it was down counts when it is back.
+// TestRogueUnderANameThatIsDown: a member under whose name somebody has spoken while it was down
+// counts when it is back.
 func TestRogueUnderANameThatIsDown(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)

@@ -139,7 +139,8 @@ func TestForgottenMember(t *testing.T) {
 		s.run(10 * time.Second)
 		s.complete(1)
 		if !s.known(0) || !s.known(1) {
-			t.Errorf("partition %v: staleness known %v and %v after the dead member was forgotten", partition, s.known(0), s.known(1))
+			t.Errorf("partition %v: staleness known %v and %v after the dead member was forgotten",
+				partition, s.known(0), s.known(1))
 		}
 	}
 }
@@ -169,7 +170,10 @@ func TestRestartRevivesNobody(t *testing.T) {
 // TestRolledBackFolder: a node whose disk was replaced by an old copy is not
 // ready before it has what it had acknowledged.
 func TestRolledBackFolder(t *testing.T) {
-	for _, away := range []time.Duration{0, 50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond, 250 * time.Millisecond} {
+	for _, away := range []time.Duration{
+		0, 50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond,
+		250 * time.Millisecond,
+	} {
 		s := newScenario(t, 3)
 		s.writes(0, 3)
 		s.run(time.Second)
@@ -425,7 +429,9 @@ func TestTransferIsVerified(t *testing.T) {
 		s.down(0)
 		s.up(0) // a second epoch, so that the newcomer needs its base
 		s.run(time.Second)
-		long := slices.IndexFunc(s.acked, func(a acked) bool { return a.record.ExpiresAt > s.trueTime().Add(ranges.BucketWidth) })
+		long := slices.IndexFunc(s.acked, func(a acked) bool {
+			return a.record.ExpiresAt > s.trueTime().Add(ranges.BucketWidth)
+		})
 		s.hidden = s.acked[long].record.Digest
 		s.skipped[s.hidden] = true // steps excuse it; complete does not
 		s.up(1)

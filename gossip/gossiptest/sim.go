@@ -40,19 +40,20 @@ type Options struct {
 	Rollback  float64       // of a crash: the node comes back with an old copy of its disk
 	Skew      time.Duration // of a wall clock from the true time, at most, either way
 	Step      float64       // per tick: a wall clock jumps by up to a day, and is set right within two seconds
-	StepAll   float64       // per tick: all wall clocks jump together, by minutes to years, and are set right within two seconds
-	Believe   time.Duration // of gossip.Config.BelieveAfter; 0 means one hour
-	Skip      float64       // per applied record: it is not merged, and nobody notices
-	Slow      float64       // of nodes: their commits and what they are sent take ten times as long
-	Withdraw  bool          // issuers are withdrawn now and then
-	Named     bool          // the members are named
-	Rogue     float64       // per tick: somebody who has the cluster's key says what is not true, see lies
-	Wipe      float64       // per tick: the folder of a named member is replaced by an empty one
-	Ghost     float64       // of those: the process with the old folder lives on
-	Change    float64       // per tick: the last of the named members is taken from the list, or put back
-	Replay    float64       // per tick: a message that was recorded is sent again, to whom it was sent or to anybody
-	Night     time.Duration // how long all are down after the first moments, of which messages are sent again to the end
-	Store     bool          // the nodes have the real store, on disks that lose what was not synced
+	// per tick: all wall clocks jump together, by minutes to years, and are set right within two seconds
+	StepAll  float64
+	Believe  time.Duration // of gossip.Config.BelieveAfter; 0 means one hour
+	Skip     float64       // per applied record: it is not merged, and nobody notices
+	Slow     float64       // of nodes: their commits and what they are sent take ten times as long
+	Withdraw bool          // issuers are withdrawn now and then
+	Named    bool          // the members are named
+	Rogue    float64       // per tick: somebody who has the cluster's key says what is not true, see lies
+	Wipe     float64       // per tick: the folder of a named member is replaced by an empty one
+	Ghost    float64       // of those: the process with the old folder lives on
+	Change   float64       // per tick: the last of the named members is taken from the list, or put back
+	Replay   float64       // per tick: a message that was recorded is sent again, to whom it was sent or to anybody
+	Night    time.Duration // how long all are down after the first moments, of which messages are sent again to the end
+	Store    bool          // the nodes have the real store, on disks that lose what was not synced
 }
 
 const tick = 2 * time.Millisecond
@@ -83,7 +84,8 @@ type Sim struct {
 	broken   error                           // a promise of the store's
 	recorded []delivery                      // messages of which copies are kept, see replay
 	ancient  []delivery                      // those from before the night
-	skipped  map[rescind.Digest]bool         // some node has not merged them and does not know it: comparisons must find them
+	// some node has not merged them and does not know it: comparisons must find them
+	skipped map[rescind.Digest]bool
 }
 
 type delivery struct {
@@ -107,9 +109,10 @@ type disk struct {
 	watermarks map[gossip.Origin]gossip.Position
 	notes      map[gossip.Origin]gossip.Note
 	complete   bool
-	founder    gossip.Origin                     // of the cluster
-	promised   map[gossip.Origin]gossip.Position // the furthest position of each origin that was acknowledged from this disk
-	roll       gossip.RollState                  // of a named member
+	founder    gossip.Origin // of the cluster
+	// the furthest position of each origin that was acknowledged from this disk
+	promised map[gossip.Origin]gossip.Position
+	roll     gossip.RollState // of a named member
 }
 
 func emptyDisk() disk {
@@ -154,12 +157,13 @@ type node struct {
 	own        []rescind.Record                  // of this epoch, number 1 first
 	told       uint64                            // how many of them have been acknowledged
 	lacks      []acked                           // what has been acknowledged and was not here yet
-	others     [][]acked                         // what the disk of each other node vouched for when this one started; nil once it has synchronised
-	sweeps     uint64
-	slow       bool
-	skew       time.Duration // of its wall clock
-	rightAt    time.Duration // when a clock that has jumped is set right
-	right      time.Duration // the skew then
+	// what the disk of each other node vouched for when this one started; nil once it has synchronised
+	others  [][]acked
+	sweeps  uint64
+	slow    bool
+	skew    time.Duration // of its wall clock
+	rightAt time.Duration // when a clock that has jumped is set right
+	right   time.Duration // the skew then
 }
 
 // trueTime is the true wall clock.
@@ -196,7 +200,8 @@ func New(seed uint64, opt Options) *Sim {
 	}
 	for i := range opt.Nodes {
 		n := &node{
-			index: i, key: keyOf(i, 0), origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(), slow: s.rng.Float64() < opt.Slow,
+			index: i, key: keyOf(i, 0), origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(),
+			slow:       s.rng.Float64() < opt.Slow,
 			rolledBack: map[gossip.Origin]gossip.Position{},
 		}
 		n.disk.clock = s.trueTime() // as if the cluster had run for long
@@ -255,7 +260,9 @@ func (s *Sim) open(n *node) {
 	n.set = filter.New(filter.Options{Key: [32]byte{1}})
 	lapsed := min(loaded.clock, s.wall(n))
 	// In one order, since that in which a set answers depends on it, and a seed must replay.
-	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int { return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) }) {
+	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
+		return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b))
+	}) {
 		if !r.Lapsed(lapsed) {
 			n.set.Merge(r)
 		}

@@ -103,7 +103,8 @@ func (r *spreading) revoke(n int) {
 	r.began = append(r.began, r.now)
 	r.held = append(r.held, make([]bool, r.Nodes))
 	r.cores[i].Propose([]rescind.Record{{
-		Digest: layout.MakeDigest(rescind.ScopeJTI, r.rng.Uint64(), uint64(n)<<8), IssuedBefore: rescind.Ever, ExpiresAt: dawn.Add(time.Hour),
+		Digest: layout.MakeDigest(rescind.ScopeJTI, r.rng.Uint64(), uint64(n)<<8), IssuedBefore: rescind.Ever,
+		ExpiresAt: dawn.Add(time.Hour),
 	}})
 	r.work(i)
 }

@@ -115,7 +115,8 @@ func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	}
 	n.disk.clock = lapsing
 	if n.folder != nil {
-		s.broken = errors.Join(s.broken, n.folder.store.Drop(lapsing), n.folder.store.KeepClock(store.Clock{Confirmed: lapsing}))
+		s.broken = errors.Join(s.broken, n.folder.store.Drop(lapsing),
+			n.folder.store.KeepClock(store.Clock{Confirmed: lapsing}))
 	}
 }
 

@@ -198,8 +198,9 @@ func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) 
 	if len(private) == 1 {
 		return private[0], nil
 	}
-	return netip.Addr{}, errors.New("gossip.advertise is not set and can't be derived, since gossip.bind names every interface and " +
-		describe(found, len(private)) + "; set gossip.advertise to the host:port at which other members reach this node")
+	return netip.Addr{},
+		errors.New("gossip.advertise is not set and can't be derived, since gossip.bind names every interface and " +
+			describe(found, len(private)) + "; set gossip.advertise to the host:port at which other members reach this node")
 }
 
 func describe(found []candidate, private int) string {

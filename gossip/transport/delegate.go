@@ -108,7 +108,8 @@ func (m *Memberlist) lost(member *member, state PeerState) {
 		return
 	}
 	m.streams.empty(&member.lane, true)
-	m.log.Info("gossip: a member is gone", "member", member.peer.Name, "address", member.peer.Address, "state", string(state))
+	m.log.Info("gossip: a member is gone",
+		"member", member.peer.Name, "address", member.peer.Address, "state", string(state))
 	m.changedSoon()
 }
 

@@ -108,7 +108,10 @@ func BenchmarkGuard(b *testing.B) {
 		sealed := s.Seal(msg)
 		b.ReportAllocs()
 		for i := uint64(1); b.Loop(); i++ {
-			sealed[counterAt+7], sealed[counterAt+6], sealed[counterAt+5], sealed[counterAt+4] = byte(i), byte(i>>8), byte(i>>16), byte(i>>24)
+			sealed[counterAt+7] = byte(i)
+			sealed[counterAt+6] = byte(i >> 8)
+			sealed[counterAt+5] = byte(i >> 16)
+			sealed[counterAt+4] = byte(i >> 24)
 			if g.Seen(0, sealed) != nil || g.Admit(0, sealed, true) != nil {
 				b.Fatal("seen")
 			}

@@ -56,7 +56,8 @@ func TestAttackStrangersStreams(t *testing.T) {
 	for _, conn := range open {
 		conn.Close()
 	}
-	for end := time.Now().Add(10 * time.Second); m.transport.bytes.Stats().Used+m.transport.inbound.Stats().Used > 0; runtime.Gosched() {
+	for end := time.Now().Add(10 * time.Second); m.transport.bytes.Stats().Used+
+		m.transport.inbound.Stats().Used > 0; runtime.Gosched() {
 		if time.Now().After(end) {
 			t.Fatalf("not given back: %+v, %+v", m.transport.bytes.Stats(), m.transport.inbound.Stats())
 		}

@@ -68,7 +68,8 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 			failures++
 			m.counters.fail(err)
 			if seldom.Log(failures) {
-				m.log.Warn("gossip: could not join a seed; trying again", "error", natslogin.Redact(err.Error()), "attempts", failures)
+				m.log.Warn("gossip: could not join a seed; trying again",
+					"error", natslogin.Redact(err.Error()), "attempts", failures)
 			}
 		}
 		wait := alone.NextBackOff()

@@ -16,7 +16,9 @@ import (
 func useResolver(t *testing.T, dial func(ctx context.Context) (net.Conn, error)) {
 	t.Setenv("RESCIND_TEST_RESOLVER", "replaced") // fails in a parallel test
 	before := net.DefaultResolver
-	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) }}
+	net.DefaultResolver = &net.Resolver{
+		PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) { return dial(ctx) },
+	}
 	t.Cleanup(func() { net.DefaultResolver = before })
 }
 
@@ -72,14 +74,18 @@ func answerDNS(conn net.Conn, at netip.AddrPort) {
 			return
 		}
 		q := m.Questions[0]
-		answer := dnsmessage.Message{Header: dnsmessage.Header{ID: m.ID, Response: true, Authoritative: true}, Questions: m.Questions}
+		answer := dnsmessage.Message{
+			Header: dnsmessage.Header{ID: m.ID, Response: true, Authoritative: true}, Questions: m.Questions,
+		}
 		header := dnsmessage.ResourceHeader{Name: q.Name, Class: q.Class, TTL: 1}
 		switch q.Type {
 		case dnsmessage.TypeSRV:
 			target := dnsmessage.MustNewName("node1.rescind.invalid.")
-			answer.Answers = append(answer.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.SRVResource{Port: at.Port(), Target: target}})
+			answer.Answers = append(answer.Answers,
+				dnsmessage.Resource{Header: header, Body: &dnsmessage.SRVResource{Port: at.Port(), Target: target}})
 		case dnsmessage.TypeA:
-			answer.Answers = append(answer.Answers, dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: at.Addr().As4()}})
+			answer.Answers = append(answer.Answers,
+				dnsmessage.Resource{Header: header, Body: &dnsmessage.AResource{A: at.Addr().As4()}})
 		}
 		packed, err := answer.Pack()
 		if err != nil {

@@ -107,7 +107,8 @@ func (n *NATS) options() []nats.Option {
 // identity must be told of the connection.
 func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natslogin.Identity) {
 	identity := n.cfg.Login.New()
-	options = append(options, identity.Options(&net.Dialer{Timeout: dialTimeout, Control: segments.Narrow}, n.cfg.InProcess != nil)...)
+	options = append(options,
+		identity.Options(&net.Dialer{Timeout: dialTimeout, Control: segments.Narrow}, n.cfg.InProcess != nil)...)
 	if n.cfg.InProcess != nil {
 		options = append(options, nats.InProcessServer(n.cfg.InProcess))
 	}
@@ -252,7 +253,8 @@ func (n *NATS) renewed() {
 // unusable tells that the files of the login have changed to what can't be used.
 func (n *NATS) unusable(err error) {
 	n.counters.fail(err)
-	n.log.Error("nats: the files of the login have changed and can't be used; the connection stays as it is", "error", natslogin.Redact(err.Error()))
+	n.log.Error("nats: the files of the login have changed and can't be used; the connection stays as it is",
+		"error", natslogin.Redact(err.Error()))
 }
 
 // overrun returns how many messages nats.go dropped because the handler was

@@ -72,7 +72,8 @@ func TestNATSLogin(t *testing.T) {
 			reconnects := n.Status().Reconnects
 			d.Write(2) // the same for those that only hold a secret
 			if d.Login.CertFile != "" {
-				eventually(t, "a renewed file is used while the old secret is still good", func() bool { return n.Status().Reconnects > reconnects })
+				eventually(t, "a renewed file is used while the old secret is still good",
+					func() bool { return n.Status().Reconnects > reconnects })
 			}
 			texts = append(texts, log.String())
 			for _, text := range texts {
@@ -95,7 +96,9 @@ func TestNATSCredentialsExpire(t *testing.T) {
 	d := natstest.CredsDoor(t, 3*time.Second, nil)
 	n := startNATS(t, d.URL(), 1, func(c *NATSConfig) { c.Login = d.Login })
 	eventually(t, "connected", func() bool { return n.Status().Connected })
-	eventually(t, "the end of the credentials is told", func() bool { return !n.Status().Connected && strings.Contains(n.Status().Refusal, "nats.creds-file") })
+	eventually(t, "the end of the credentials is told", func() bool {
+		return !n.Status().Connected && strings.Contains(n.Status().Refusal, "nats.creds-file")
+	})
 	if s := n.Status(); !strings.Contains(s.Refusal, "expired") {
 		t.Errorf("it does not say that they have expired: %s", s.Refusal)
 	}
@@ -112,9 +115,14 @@ func TestNATSWithoutLogin(t *testing.T) {
 			change func(*NATSConfig)
 			want   string
 		}{
-			"nothing":        {change: func(c *NATSConfig) { c.Login.CAFile = d.Login.CAFile }, want: "nats.tls-cert-file"},
-			"no authority":   {true, func(c *NATSConfig) { c.Login = d.Login; c.Login.CAFile = "" }, "nats.tls-ca-file"},
-			"another's name": {true, func(c *NATSConfig) { c.Login = d.Login; c.URL = strings.Replace(c.URL, "127.0.0.1", "localhost", 1) }, "not for the name in nats.url"},
+			"nothing":      {change: func(c *NATSConfig) { c.Login.CAFile = d.Login.CAFile }, want: "nats.tls-cert-file"},
+			"no authority": {true, func(c *NATSConfig) { c.Login = d.Login; c.Login.CAFile = "" }, "nats.tls-ca-file"},
+			"another's name": {
+				true, func(c *NATSConfig) {
+					c.Login = d.Login
+					c.URL = strings.Replace(c.URL, "127.0.0.1", "localhost", 1)
+				}, "not for the name in nats.url",
+			},
 		} {
 			if c.only && d.Login.CertFile == "" {
 				continue

@@ -166,7 +166,8 @@ func (n *NATS) awaitLoops(ctx context.Context, number uint64, subjects [numLoops
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
-			return fmt.Errorf("messages on %s do not arrive: the server does not let this node publish or subscribe there; grant %s",
+			return fmt.Errorf("messages on %s do not arrive: "+
+				"the server does not let this node publish or subscribe there; grant %s",
 				missing, Grants(n.cfg.Cluster, n.cfg.Node))
 		}
 	}

@@ -15,9 +15,17 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 	t.Parallel()
 	all := []string{"rescind.prod.all"}
 	for name, p := range map[string]*server.Permissions{
-		"publishing only":       {Publish: &server.SubjectPermission{Allow: []string{"rescind.prod.>"}}, Subscribe: &server.SubjectPermission{Deny: []string{">"}}},
-		"the subject to all":    {Publish: &server.SubjectPermission{Allow: all}, Subscribe: &server.SubjectPermission{Allow: all}},
-		"subscribing only":      {Publish: &server.SubjectPermission{Deny: []string{">"}}, Subscribe: &server.SubjectPermission{Allow: []string{"rescind.prod.>"}}},
+		"publishing only": {
+			Publish:   &server.SubjectPermission{Allow: []string{"rescind.prod.>"}},
+			Subscribe: &server.SubjectPermission{Deny: []string{">"}},
+		},
+		"the subject to all": {
+			Publish: &server.SubjectPermission{Allow: all}, Subscribe: &server.SubjectPermission{Allow: all},
+		},
+		"subscribing only": {
+			Publish:   &server.SubjectPermission{Deny: []string{">"}},
+			Subscribe: &server.SubjectPermission{Allow: []string{"rescind.prod.>"}},
+		},
 		"everything that is in": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -35,9 +43,13 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 			}
 			url := strings.Replace(s.ClientURL(), "nats://", "nats://node:secret@", 1)
 			n := startNATS(t, url, 1, nil)
-			eventually(t, "the subjects have been tried", func() bool { return n.loops.last.Load() > 0 && (n.loops.broken.Load() != nil || p == nil) })
+			eventually(t, "the subjects have been tried", func() bool {
+				return n.loops.last.Load() > 0 && (n.loops.broken.Load() != nil || p == nil)
+			})
 			if p == nil {
-				eventually(t, "every subject is proven", func() bool { return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0 })
+				eventually(t, "every subject is proven", func() bool {
+					return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0
+				})
 			}
 			st := n.Status()
 			if st.Connected != (p == nil) || st.Received != 0 {
@@ -80,7 +92,9 @@ func TestNATSRights(t *testing.T) {
 	}
 	a, b := join(1), join(2)
 	for _, n := range []natsNode{a, b} {
-		eventually(t, "every subject is proven", func() bool { return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0 })
+		eventually(t, "every subject is proven", func() bool {
+			return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0
+		})
 	}
 	a.Broadcast([]byte("to all"))
 	b.in.await(t, []byte("to all"))

@@ -192,7 +192,10 @@ func (m *Memberlist) Limit(to Node) int {
 // Status returns the transport's condition.
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())
-	s := Status{Name: m.Name(), Connected: members > 0, Alone: members == 0 && m.nobody.Load(), Address: m.Addr(), Members: members, Regional: m.cfg.Regional, Largest: m.Limit(0)}
+	s := Status{
+		Name: m.Name(), Connected: members > 0, Alone: members == 0 && m.nobody.Load(), Address: m.Addr(),
+		Members: members, Regional: m.cfg.Regional, Largest: m.Limit(0),
+	}
 	m.counters.fill(&s)
 	s.Advertised, s.Paths = m.Advertised(), m.Paths()
 	if why := m.unreached.Load(); why != nil && members == 0 {

@@ -209,7 +209,9 @@ func TestMemberlistRefusesStrangers(t *testing.T) {
 	t.Parallel()
 	a := startGossip(t, 1, nil)
 	b := startGossip(t, 2, nil, a.Addr())
-	otherKey := startGossip(t, 3, func(c *MemberlistConfig) { c.Keys = [][]byte{[]byte(strings.Repeat("k", 32))} }, a.Addr(), b.Addr())
+	otherKey := startGossip(t, 3, func(c *MemberlistConfig) {
+		c.Keys = [][]byte{[]byte(strings.Repeat("k", 32))}
+	}, a.Addr(), b.Addr())
 	otherCluster := startGossip(t, 4, func(c *MemberlistConfig) { c.Cluster = "staging" }, a.Addr(), b.Addr())
 	noKey := startGossip(t, 5, func(c *MemberlistConfig) { c.Keys = nil }, a.Addr(), b.Addr())
 	strangers := []peerNode{otherKey, otherCluster, noKey}
@@ -314,7 +316,8 @@ func TestMemberlistEveryInterface(t *testing.T) {
 func TestMemberlistLANValues(t *testing.T) {
 	m := &Memberlist{bound: netip.MustParseAddrPort("10.0.0.5:7946"), roster: newRoster()}
 	cfg := m.memberlistConfig(&presence{name: "n1", advertise: m.bound})
-	if cfg.TCPTimeout > 3*time.Second || cfg.ProbeTimeout >= cfg.ProbeInterval || cfg.EnableCompression || !cfg.GossipVerifyIncoming {
+	if cfg.TCPTimeout > 3*time.Second || cfg.ProbeTimeout >= cfg.ProbeInterval || cfg.EnableCompression ||
+		!cfg.GossipVerifyIncoming {
 		t.Errorf("settings: %+v", cfg)
 	}
 }

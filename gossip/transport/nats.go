@@ -212,7 +212,11 @@ func (n *NATS) Limit(Node) int {
 
 // Status returns the transport's condition.
 func (n *NATS) Status() Status {
-	s := Status{Name: n.Name(), Connected: n.link.up.Load() && n.loops.broken.Load() == nil, Alone: n.link.quiet() && n.loops.broken.Load() == nil && n.counters.receivedMessages.Load() == 0, Overrun: n.overrun(), Largest: n.Limit(0)}
+	s := Status{
+		Name: n.Name(), Connected: n.link.up.Load() && n.loops.broken.Load() == nil,
+		Alone:   n.link.quiet() && n.loops.broken.Load() == nil && n.counters.receivedMessages.Load() == 0,
+		Overrun: n.overrun(), Largest: n.Limit(0),
+	}
 	if server := n.link.server.Load(); server != nil {
 		s.Address = *server
 	}

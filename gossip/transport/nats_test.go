@@ -63,7 +63,8 @@ func TestNATSDelivers(t *testing.T) {
 		}
 	}
 	eventually(t, "what was sent is counted", func() bool { return a.Status().Sent == 3 })
-	if s := c.Status(); !s.Connected || s.Name != "nats" || s.Received != 6 || s.Dropped+s.Errors+s.Overrun != 0 || !strings.Contains(url, s.Address) {
+	if s := c.Status(); !s.Connected || s.Name != "nats" || s.Received != 6 || s.Dropped+s.Errors+s.Overrun != 0 ||
+		!strings.Contains(url, s.Address) {
 		t.Errorf("status of the receiver: %+v", s)
 	}
 	if a.Peers() != nil {
@@ -251,7 +252,8 @@ func TestNATSConfig(t *testing.T) {
 
 func TestSubjectToken(t *testing.T) {
 	for name, want := range map[string]string{
-		"prod": "prod", "Prod_2-x": "Prod_2-x", "a.b": "a=2eb", "a*": "a=2a", ">": "=3e", "a b": "a=20b", "a=2eb": "a=3d2eb", "ü": "=c3=bc",
+		"prod": "prod", "Prod_2-x": "Prod_2-x", "a.b": "a=2eb", "a*": "a=2a", ">": "=3e", "a b": "a=20b",
+		"a=2eb": "a=3d2eb", "ü": "=c3=bc",
 	} {
 		if got := subjectToken(name); got != want {
 			t.Errorf("subjectToken(%q) = %q, want %q", name, got, want)

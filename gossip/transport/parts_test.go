@@ -55,7 +55,8 @@ func TestChooseAdvertise(t *testing.T) {
 		{"the only one", addrs("10.0.0.5", "203.0.113.9"), "203.0.113.9", false, "10.0.0.5"},
 		{"the default route's, not the bridge's", addrs("172.17.0.1", "10.0.0.5"), "10.0.0.5", false, "10.0.0.5"},
 		{"a pod in the shared range", addrs("100.64.3.4"), "100.64.3.4", false, "100.64.3.4"},
-		{"several and no hint", addrs("172.17.0.1", "10.0.0.5", "203.0.113.9"), "203.0.113.9", false, "several of these are private: 172.17.0.1 (if1), 10.0.0.5 (if1), 203.0.113.9 (if2)"},
+		{"several and no hint", addrs("172.17.0.1", "10.0.0.5", "203.0.113.9"), "203.0.113.9", false,
+			"several of these are private: 172.17.0.1 (if1), 10.0.0.5 (if1), 203.0.113.9 (if2)"},
 		{"public only", addrs("203.0.113.9"), "203.0.113.9", false, "none of these is usable and private: 203.0.113.9"},
 		{"IPv6 unheard on an IPv4 socket", addrs("fd00::2"), "", false, "none of these is usable and private: fd00::2"},
 		{"IPv6", addrs("fd00::2"), "", true, "fd00::2"},
@@ -75,7 +76,8 @@ func TestChooseAdvertise(t *testing.T) {
 func TestAdvertiseAddress(t *testing.T) {
 	bound := netip.MustParseAddrPort("10.0.0.5:7946")
 	for setting, want := range map[string]string{
-		"": "10.0.0.5:7946", "192.0.2.1:0": "192.0.2.1:7946", "192.0.2.1:99": "192.0.2.1:99", "[2001:db8::1]:5": "[2001:db8::1]:5",
+		"": "10.0.0.5:7946", "192.0.2.1:0": "192.0.2.1:7946", "192.0.2.1:99": "192.0.2.1:99",
+		"[2001:db8::1]:5": "[2001:db8::1]:5",
 	} {
 		if got, err := advertiseAddress(t.Context(), bound, setting); err != nil || got.String() != want {
 			t.Errorf("advertise %q: %s, %v; want %s", setting, got, err, want)

@@ -302,7 +302,11 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 	_, refused := errors.AsType[*net.OpError](err)
 	switch {
 	case err == nil:
-		path.Node, path.TCPOut, path.TCPIn, path.UDPOut, path.Why = report.Node, true, report.Dial == "", report.SawUDP, report.Dial
+		path.Node = report.Node
+		path.TCPOut = true
+		path.TCPIn = report.Dial == ""
+		path.UDPOut = report.SawUDP
+		path.Why = report.Dial
 	case refused && !errors.Is(err, io.EOF): // nobody could be connected to
 		path.Why = err.Error()
 		_, path.Family = errors.AsType[*familyError](err)
@@ -343,7 +347,8 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 	defer conn.Close()
 	ask.Kind = pathCheck
 	if err := m.paths.write(conn, ask); err != nil {
-		return pathMessage{}, fmt.Errorf("ask for a path check: %v", err) //nolint:errorlint // a connection that was made and ended is not a refusal
+		return pathMessage{}, fmt.Errorf("ask for a path check: %v",
+			err) //nolint:errorlint // a connection that was made and ended is not a refusal
 	}
 	report, err := m.paths.read(conn)
 	if err != nil {
@@ -415,7 +420,8 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	case path.Whole() && before != nil && !before.Whole():
 		m.log.Info("gossip: everything gets through again", "member", path.Name, "address", path.Address)
 	case !path.Whole() && (before == nil || before.Whole()):
-		m.log.Warn("gossip: something does not get through", "member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natslogin.Redact(path.Why))
+		m.log.Warn("gossip: something does not get through",
+			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natslogin.Redact(path.Why))
 	}
 	if path.TCPIn || path.UDPIn {
 		m.unreached.Store(nil)
@@ -458,7 +464,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 		return ctx.Err() // memberlist would not stop for it
 	case err != nil: // it has another key, or speaks another version: memberlist says so
 	case !path.TCPOut && path.UDPOut:
-		text := fmt.Sprintf("TCP to %s does not get through, and UDP does; joining needs TCP of that port: %s", addr, path.Why)
+		text := fmt.Sprintf("TCP to %s does not get through, and UDP does; joining needs TCP of that port: %s",
+			addr, path.Why)
 		m.unreached.Store(&text)
 		return errors.New(text)
 	case path.Family:
@@ -467,7 +474,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	case !path.TCPOut:
 		return fmt.Errorf("%s can't be reached: %s", addr, path.Why)
 	case !path.TCPIn && !path.UDPIn:
-		text := fmt.Sprintf("%s can't reach this node at %s, which is the address that it advertises: %s; set gossip.advertise to the address at which the others reach it", addr, m.Advertised(), path.Why)
+		text := fmt.Sprintf("%s can't reach this node at %s, which is the address that it advertises: %s; "+
+			"set gossip.advertise to the address at which the others reach it", addr, m.Advertised(), path.Why)
 		m.unreached.Store(&text)
 		return errors.New(text)
 	default:
@@ -475,7 +483,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	}
 	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
 		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") { // memberlist's error wraps none
-			return fmt.Errorf("%s closed the connection: its cluster.name may be another one, or it has too many connections: %w", addr, err)
+			return fmt.Errorf("%s closed the connection: its cluster.name may be another one, "+
+				"or it has too many connections: %w", addr, err)
 		}
 		return err
 	}

@@ -35,7 +35,8 @@ func TestUnreachableMemberDoesNotJoin(t *testing.T) {
 	for advertise, why := range map[string]string{nowhere: "refused", other.Addr(): "another member answers"} {
 		lost := startGossip(t, 3, func(c *MemberlistConfig) { c.Advertise = advertise }, seed.Addr())
 		eventually(t, "it says that it is not reached", func() bool { return lost.Status().Unreached != "" })
-		if s := lost.Status(); !strings.Contains(s.Unreached, advertise) || !strings.Contains(s.Unreached, why) || s.Members != 0 || s.Advertised != advertise {
+		if s := lost.Status(); !strings.Contains(s.Unreached, advertise) || !strings.Contains(s.Unreached, why) ||
+			s.Members != 0 || s.Advertised != advertise {
 			t.Errorf("%+v", s)
 		}
 		if n := seed.Status().Members; n != 1 {

@@ -74,7 +74,9 @@ func TestRingKeepsCounters(t *testing.T) {
 
 func TestRingRefuses(t *testing.T) {
 	r := newRing(t, 1)
-	for name, keys := range map[string][][32]byte{"none": nil, "too many": ringKeys(1, 2, 3, 4, 5), "one twice": ringKeys(1, 2, 1)} {
+	for name, keys := range map[string][][32]byte{
+		"none": nil, "too many": ringKeys(1, 2, 3, 4, 5), "one twice": ringKeys(1, 2, 1),
+	} {
 		if r.Set(keys) == nil {
 			t.Errorf("%s: accepted", name)
 		}

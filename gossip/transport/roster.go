@@ -113,7 +113,10 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 		name = node.Name
 	}
 	ip, _ := netip.AddrFromSlice(node.Addr) // memberlist has checked it
-	m := &member{node: &node, addr: netip.AddrPortFrom(ip.Unmap(), node.Port), peer: Peer{Node: id, Name: name, Address: node.Address(), State: PeerAlive, Since: now}}
+	m := &member{
+		node: &node, addr: netip.AddrPortFrom(ip.Unmap(), node.Port),
+		peer: Peer{Node: id, Name: name, Address: node.Address(), State: PeerAlive, Since: now},
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.prune(now)

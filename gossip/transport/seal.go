@@ -110,7 +110,8 @@ func (s *Sealer) Seal(msg []byte) []byte {
 	binary.BigEndian.PutUint64(out[counterAt:], s.counter.Add(1))
 	var nonce [12]byte
 	copy(nonce[nonceOffset:], out[counterAt:headerSize])
-	return s.own.Seal(out, nonce[:], msg, out[:headerSize]) // #nosec G407 -- the nonce is a counter, and the key is this process's own
+	// #nosec G407 -- the nonce is a counter, and the key is this process's own
+	return s.own.Seal(out, nonce[:], msg, out[:headerSize])
 }
 
 // Open returns the content of a sealed message, in a new slice. The error is

@@ -81,7 +81,10 @@ type transport struct {
 
 // newTransport listens. data receives messages once start was called; it owns
 // them, and must not block.
-func newTransport(ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger, data func(msg []byte)) (*transport, error) {
+func newTransport(
+	ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger,
+	data func(msg []byte),
+) (*transport, error) {
 	t := &transport{
 		ctx: ctx, loopbackOnly: loopbackOnly, data: data,
 		packets: make(chan *memberlist.Packet, packetBacklog),

@@ -101,7 +101,8 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 		adminLimit:     old.adminLimit.changedTo(cfg.AdminRate, &old.stats.Admin),
 		clientLimit:    old.clientLimit.changedTo(cfg.ClientRate, &old.stats.Client),
 		anonymousLimit: old.anonymousLimit.changedTo(cfg.AnonymousRate, &old.stats.Client),
-		verifier:       cfg.Verifier, log: cmp.Or(cfg.Logger, old.log, slog.Default()), stats: old.stats, signIns: old.signIns,
+		verifier:       cfg.Verifier, log: cmp.Or(cfg.Logger, old.log, slog.Default()), stats: old.stats,
+		signIns: old.signIns,
 	}, nil
 }
 

@@ -87,7 +87,8 @@ func checkAdminToken(secret []byte) error {
 		return fmt.Errorf("httpapi: Config.AdminToken has %d bytes; use at least %d random ones", len(secret), minAdminToken)
 	}
 	if !isToken68(string(secret)) {
-		return errors.New("httpapi: Config.AdminToken can't be sent as a bearer token; use letters, digits and -._~+/ without blanks or a line end")
+		return errors.New("httpapi: Config.AdminToken can't be sent as a bearer token; use letters, " +
+			"digits and -._~+/ without blanks or a line end")
 	}
 	return nil
 }
@@ -99,9 +100,11 @@ func knownAdmins(list []Admin) ([]knownAdmin, error) {
 		digest, err := hex.DecodeString(admin.SHA256)
 		switch {
 		case admin.Name == "" || seen[admin.Name]:
-			return nil, fmt.Errorf("httpapi: admin %d is called %.80q; give each a name of its own, and none %q", i+1, admin.Name, operator)
+			return nil, fmt.Errorf("httpapi: admin %d is called %.80q; give each a name of its own, and none %q",
+				i+1, admin.Name, operator)
 		case err != nil || len(digest) != sha256.Size:
-			return nil, fmt.Errorf("httpapi: admin %.80q has no SHA-256 digest of 64 hexadecimal digits; make one with 'rescind keys hash'", admin.Name)
+			return nil, fmt.Errorf("httpapi: admin %.80q has no SHA-256 digest of 64 hexadecimal digits; "+
+				"make one with 'rescind keys hash'", admin.Name)
 		}
 		seen[admin.Name] = true
 		known[i] = knownAdmin{admin.Name, [sha256.Size]byte(digest)}
@@ -265,6 +268,7 @@ func (ru *Rules) Admin(r *http.Request) (name, challenge string, ok bool) {
 func (ru *Rules) RefusedAdmin(r *http.Request) {
 	ru.stats.RefusedAdmins.Add(1)
 	if now := time.Now().Unix(); ru.stats.refusalLogged.Swap(now) != now {
-		ru.log.LogAttrs(r.Context(), slog.LevelWarn, "admin request refused", slog.String("endpoint", r.Pattern), slog.String("remote", ru.Remote(r)))
+		ru.log.LogAttrs(r.Context(), slog.LevelWarn, "admin request refused",
+			slog.String("endpoint", r.Pattern), slog.String("remote", ru.Remote(r)))
 	}
 }

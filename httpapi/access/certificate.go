@@ -41,7 +41,9 @@ func newCertificates(c *Certificates) (*certificates, error) {
 	if c == nil {
 		return nil, nil
 	}
-	ad := &certificates{pool: x509.NewCertPool(), roots: c.Roots, names: c.Names, revoked: map[string][]*x509.RevocationList{}}
+	ad := &certificates{
+		pool: x509.NewCertPool(), roots: c.Roots, names: c.Names, revoked: map[string][]*x509.RevocationList{},
+	}
 	if len(c.Roots) == 0 || len(c.Names) == 0 {
 		return nil, errors.New("httpapi: Config.AdminCertificates needs Roots, and Names of those whom they may certify")
 	}
@@ -58,7 +60,8 @@ func newCertificates(c *Certificates) (*certificates, error) {
 	}
 	for _, list := range c.Revoked {
 		if !slices.ContainsFunc(c.Roots, func(root *x509.Certificate) bool { return list.CheckSignatureFrom(root) == nil }) {
-			return nil, fmt.Errorf("httpapi: the list of revoked certificates of %.80q is signed by none of the authorities", list.Issuer)
+			return nil, fmt.Errorf("httpapi: the list of revoked certificates of %.80q is signed by none of the "+
+				"authorities", list.Issuer)
 		}
 		ad.revoked[string(list.RawIssuer)] = append(ad.revoked[string(list.RawIssuer)], list)
 	}
@@ -96,7 +99,8 @@ func (ad *certificates) who(chain []*x509.Certificate, now time.Time) (string, e
 func (ad *certificates) verify(chain []*x509.Certificate, now time.Time) error {
 	leaf, between := chain[0], x509.NewCertPool()
 	if !slices.Contains(leaf.ExtKeyUsage, x509.ExtKeyUsageClientAuth) {
-		return errors.New("httpapi: the client certificate is not for client authentication") // to crypto/x509 one without usages is for all
+		// to crypto/x509 one without usages is for all
+		return errors.New("httpapi: the client certificate is not for client authentication")
 	}
 	for _, c := range chain[1:] {
 		between.AddCert(c)

@@ -129,7 +129,8 @@ func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
 		if client.SecretHash != "" {
 			n, err := bcrypt.Cost([]byte(client.SecretHash))
 			if err != nil {
-				return nil, fmt.Errorf("httpapi: the secret of client %.80q is not a bcrypt hash: make one with 'rescind keys hash'", client.ID)
+				return nil, fmt.Errorf("httpapi: the secret of client %.80q is not a bcrypt hash: "+
+					"make one with 'rescind keys hash'", client.ID)
 			}
 			c.cost = max(c.cost, n)
 		}

@@ -53,7 +53,9 @@ func newLimit(perSecond float64, stats *LimitStats) *limit {
 	if perSecond <= 0 {
 		return nil
 	}
-	return &limit{perSecond: rate.Limit(perSecond), burst: max(1, int(2*perSecond)), stats: stats, callers: map[string]*caller{}}
+	return &limit{
+		perSecond: rate.Limit(perSecond), burst: max(1, int(2*perSecond)), stats: stats, callers: map[string]*caller{},
+	}
 }
 
 // changedTo returns a limit of another rate: l itself, with what it remembers,

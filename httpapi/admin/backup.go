@@ -46,10 +46,12 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	control := http.NewResponseController(w)
 	records, err := archive.Backup(r.Context(), slowWriter{w, control})
 	if err != nil {
-		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "a backup breaks off", slog.String("endpoint", BackupPath), slog.Any("error", err))
+		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "a backup breaks off",
+			slog.String("endpoint", BackupPath), slog.Any("error", err))
 		panic(http.ErrAbortHandler)
 	}
-	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "backup", slog.String("endpoint", BackupPath), slog.String("caller", access.CallerOf(r)), slog.Int("revocations", records))
+	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "backup", slog.String("endpoint", BackupPath),
+		slog.String("caller", access.CallerOf(r)), slog.Int("revocations", records))
 	return nil
 }
 
@@ -93,7 +95,10 @@ func refusedBackup(err error) error {
 	}
 	for _, wrong := range []error{backup.ErrFormat, backup.ErrOtherCluster, backup.ErrTruncated, backup.ErrForged} {
 		if errors.Is(err, wrong) {
-			return &problem.Error{Kind: problem.Malformed, Detail: wrong.Error() + "; what came before that is authentic and has been merged, which is harmless"}
+			return &problem.Error{
+				Kind: problem.Malformed, Detail: wrong.Error() +
+					"; what came before that is authentic and has been merged, which is harmless",
+			}
 		}
 	}
 	return err

@@ -143,7 +143,9 @@ func (b *bulk) revoke(n int, line []byte) BulkResult {
 		p := problem.BodyOf(err)
 		return BulkResult{Line: n, Status: p.Status, Problem: &p}
 	}
-	out := BulkResult{Line: n, Status: http.StatusCreated, Digest: done.Digest.String(), Version: done.Version, Confirmed: done.Confirmed}
+	out := BulkResult{
+		Line: n, Status: http.StatusCreated, Digest: done.Digest.String(), Version: done.Version, Confirmed: done.Confirmed,
+	}
 	if !done.Confirmed {
 		out.Status = http.StatusAccepted
 	}
@@ -167,7 +169,10 @@ func (b *bulk) answer(w io.Writer) {
 		}
 	}
 	if b.failure != nil { // the body broke off, or a line was too long
-		p := problem.BodyOf(&problem.Error{Kind: problem.Malformed, Detail: "the body could not be read to its end, or a line has more than 64 KiB; what was answered stands"})
+		p := problem.BodyOf(&problem.Error{
+			Kind: problem.Malformed, Detail: "the body could not be read to its end, or a line has more than 64 KiB; " +
+				"what was answered stands",
+		})
 		b.write(out, BulkResult{Line: sum.Lines + 1, Status: http.StatusBadRequest, Problem: &p})
 	}
 	sum.Done = b.failure == nil

@@ -194,7 +194,9 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		Bound:       string(st.Bound),
 		Quorum:      newQuorum(st.Quorum),
 		Members:     membersOf(st.Members),
-		Revocations: revocationsJSON{Total: st.Total, Max: st.Max, Bytes: st.Filter.Bytes, MaxBytes: st.MaxBytes, ByScope: byScope(st.Revocations)},
+		Revocations: revocationsJSON{
+			Total: st.Total, Max: st.Max, Bytes: st.Filter.Bytes, MaxBytes: st.MaxBytes, ByScope: byScope(st.Revocations),
+		},
 		Transports:  transportsOf(st),
 		Comparisons: comparisonsJSON(st.Comparisons),
 		Counters:    countersOf(st.Counters),

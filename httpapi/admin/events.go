@@ -31,7 +31,10 @@ func newEvent(e cluster.Event) eventJSON {
 	}
 	if e.Kind == cluster.EventRevoked {
 		expires := e.Record.ExpiresAt.Time()
-		out.Scope, out.Digest, out.ExpiresAt, out.Here = e.Record.Digest.Scope().String(), e.Record.Digest.String(), &expires, e.Here
+		out.Scope = e.Record.Digest.Scope().String()
+		out.Digest = e.Record.Digest.String()
+		out.ExpiresAt = &expires
+		out.Here = e.Here
 		if before := e.Record.IssuedBefore.Time(); !before.IsZero() {
 			out.IssuedBefore = &before
 		}

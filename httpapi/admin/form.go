@@ -50,7 +50,9 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 // namedBy resolves a form: by name as in the API, where only is the issuer that
 // may be left out, or by that claim of a token that the scope matches. before is as
 // in revoke.
-func (e *Endpoints) namedBy(only string, f dashboard.Form) (rev rescind.Revocation, before []rescind.Revocation, err error) {
+func (e *Endpoints) namedBy(only string, f dashboard.Form) (
+	rev rescind.Revocation, before []rescind.Revocation, err error,
+) {
 	if f.Token == "" {
 		set := func(s string) wire.Text { return wire.Text{Value: s, Set: s != ""} }
 		rev, err = byName(only, &revocationRequest{Scope: set(f.Scope.String()), Iss: set(f.Issuer), ID: set(f.ID)})
@@ -61,7 +63,10 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (rev rescind.Revocati
 	case err != nil && problem.OfNode(err):
 		return rev, nil, rescind.ErrNotReady
 	case err != nil:
-		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "was refused: " + token.Reason(err) + "; to revoke all the same, name the identifier and its issuer"}
+		return rev, nil, &rescind.InvalidError{
+			Field: "token", Problem: "was refused: " + token.Reason(err) +
+				"; to revoke all the same, name the identifier and its issuer",
+		}
 	case f.Scope == rescind.ScopeJTI && revoke.Expired(&verified.Token, time.Now()):
 		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
 	}
@@ -81,7 +86,9 @@ func revocationBy(v *token.Verified, scope rescind.Scope) (rescind.Revocation, e
 	}
 	rev := rescind.Revocation{Key: rescind.Key{Scope: scope, Issuer: v.Token.Issuer, ID: v.Token.Value(scope)}}
 	if rev.ID == "" {
-		return rev, &rescind.InvalidError{Field: "token", Problem: "has no " + scope.String() + "; choose something else to revoke"}
+		return rev, &rescind.InvalidError{
+			Field: "token", Problem: "has no " + scope.String() + "; choose something else to revoke",
+		}
 	}
 	return rev, nil
 }

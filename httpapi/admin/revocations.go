@@ -79,14 +79,20 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 // token of anybody.
 func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, before []rescind.Revocation, err error) {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
-		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "can't stand beside scope, iss, id, issued_before, expires_at or withdraw; it says all of them"}
+		return rev, nil, &rescind.InvalidError{
+			Field: "token", Problem: "can't stand beside scope, iss, id, issued_before, expires_at or withdraw; " +
+				"it says all of them",
+		}
 	}
 	verified, err := e.Verify(req.Token.Value)
 	if err != nil && problem.OfNode(err) {
 		return rev, nil, rescind.ErrNotReady
 	}
 	if err != nil {
-		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "was refused: " + token.Reason(err) + "; to revoke it all the same, name its scope, iss and id"}
+		return rev, nil, &rescind.InvalidError{
+			Field: "token", Problem: "was refused: " + token.Reason(err) +
+				"; to revoke it all the same, name its scope, iss and id",
+		}
 	}
 	if revoke.Expired(&verified.Token, time.Now()) {
 		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
@@ -97,11 +103,15 @@ func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, bef
 
 func byName(only string, req *revocationRequest) (rescind.Revocation, error) {
 	if !req.Scope.Set {
-		return rescind.Revocation{}, &rescind.InvalidError{Field: "scope", Problem: "is missing; name a scope and an id, or send a token"}
+		return rescind.Revocation{}, &rescind.InvalidError{
+			Field: "scope", Problem: "is missing; name a scope and an id, or send a token",
+		}
 	}
 	scope, err := rescind.ParseScope(req.Scope.Value)
 	if err != nil {
-		return rescind.Revocation{}, &rescind.InvalidError{Field: "scope", Problem: "must be jti, sid, sub, client_id, kid or iss"}
+		return rescind.Revocation{}, &rescind.InvalidError{
+			Field: "scope", Problem: "must be jti, sid, sub, client_id, kid or iss",
+		}
 	}
 	iss, err := issuerOf(only, scope, req)
 	if err != nil {
@@ -135,5 +145,7 @@ func issuerOf(only string, scope rescind.Scope, req *revocationRequest) (string,
 	if only != "" {
 		return only, nil
 	}
-	return "", &rescind.InvalidError{Field: "iss", Problem: "is missing, and this node does not have exactly one issuer configured"}
+	return "", &rescind.InvalidError{
+		Field: "iss", Problem: "is missing, and this node does not have exactly one issuer configured",
+	}
 }

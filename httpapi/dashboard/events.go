@@ -68,7 +68,9 @@ func (e *events) follow(ctx context.Context, n Node) {
 				listed, second = 0, s
 			}
 			if listed == burst {
-				e.add(event{At: ev.At, Kind: "more", What: "more revocations came within a second than are listed; the charts count them all"})
+				e.add(event{
+					At: ev.At, Kind: "more", What: "more revocations came within a second than are listed; the charts count them all",
+				})
 				break
 			}
 			listed++
@@ -101,7 +103,9 @@ type seen struct {
 }
 
 func newSeen(st cluster.Status, problems []diagnosis.Problem) *seen {
-	s := &seen{ready: st.Ready, members: map[string]cluster.Member{}, transports: map[string]bool{}, problems: map[string]string{}}
+	s := &seen{
+		ready: st.Ready, members: map[string]cluster.Member{}, transports: map[string]bool{}, problems: map[string]string{},
+	}
 	for _, m := range st.Members {
 		s.members[m.Origin] = m
 	}

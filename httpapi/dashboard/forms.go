@@ -183,7 +183,8 @@ func verdictOf(err error) (verdict, class, reason string) {
 	}
 	switch token.Status(err) {
 	case http.StatusOK:
-		return "Accepted: 200", "alive", "no revocation known here covers it, and form, signature, claims and times are in order"
+		return "Accepted: 200",
+			"alive", "no revocation known here covers it, and form, signature, claims and times are in order"
 	case http.StatusServiceUnavailable:
 		return "Not known right now: 503", "one-way", reason
 	default:

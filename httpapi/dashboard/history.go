@@ -68,7 +68,10 @@ type history struct {
 }
 
 func (h *history) take(at time.Time, st cluster.Status) {
-	s := sample{at: at, inForce: st.InForce, window: st.Window.Counts, counters: st.Counters, lost: lostBy(st), staleness: st.Staleness, peers: peersOf(st)}
+	s := sample{
+		at: at, inForce: st.InForce, window: st.Window.Counts, counters: st.Counters, lost: lostBy(st),
+		staleness: st.Staleness, peers: peersOf(st),
+	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if n := len(h.samples); n > 0 && !at.After(h.samples[n-1].at) {

@@ -18,7 +18,9 @@ import (
 func statusAfter(seconds int) cluster.Status {
 	st := cluster.Status{Staleness: cluster.Staleness{Known: true, Bound: time.Duration(seconds) * time.Millisecond}}
 	st.InForce[rescind.ScopeSID] = uint64(2 * seconds)
-	st.Window = cluster.Histogram{Bounds: []time.Duration{time.Millisecond, 4 * time.Millisecond}, Counts: []uint64{0, uint64(2 * seconds), 0}}
+	st.Window = cluster.Histogram{
+		Bounds: []time.Duration{time.Millisecond, 4 * time.Millisecond}, Counts: []uint64{0, uint64(2 * seconds), 0},
+	}
 	st.Counters.Healed = uint64(seconds)
 	st.Members = []cluster.Member{
 		{Name: "b", Origin: "2", Known: true, Staleness: st.Staleness.Bound},
@@ -110,7 +112,8 @@ func TestLinesPartAtGaps(t *testing.T) {
 	var c chart
 	nan := math.NaN()
 	c.line("c1", []float64{1, 2, 3, 4, 5, 6}, []float64{1, 1, nan, 7, nan, 9})
-	if len(c.Lines) != 1 || c.Lines[0].Points != "1,1 2,1" || len(c.Dots) != 2 || c.Dots[0] != (dot{"c1", 4, 7}) || c.Dots[1] != (dot{"c1", 6, 9}) {
+	if len(c.Lines) != 1 || c.Lines[0].Points != "1,1 2,1" || len(c.Dots) != 2 || c.Dots[0] != (dot{"c1", 4, 7}) ||
+		c.Dots[1] != (dot{"c1", 6, 9}) {
 		t.Errorf("%+v", c)
 	}
 }
@@ -155,7 +158,10 @@ func TestStalenessOfEachMember(t *testing.T) {
 	status := func(i int) cluster.Status {
 		st := cluster.Status{Staleness: cluster.Staleness{Known: true, Bound: time.Second}}
 		for m, name := range []string{"g", "f", "e", "d", "c", "b", "a", "gone"} {
-			st.Members = append(st.Members, cluster.Member{Name: name, Origin: "of " + name, State: cluster.MemberAlive, Known: true, Staleness: time.Duration(m+1) * time.Millisecond})
+			st.Members = append(st.Members, cluster.Member{
+				Name: name, Origin: "of " + name, State: cluster.MemberAlive, Known: true,
+				Staleness: time.Duration(m+1) * time.Millisecond,
+			})
 		}
 		st.Members[7].State = cluster.MemberLeft
 		st.Members[0].Known = i < 30 // the partner of g fell silent
@@ -166,7 +172,10 @@ func TestStalenessOfEachMember(t *testing.T) {
 	}
 	now := start.Add(59 * time.Second)
 	c := stalenessChart(now, h.bins(now, rateWidth, int(span/rateWidth)), status(59))
-	want := []legend{{"c2", "this node", "1.0 s"}, {"c1", "a", "7 ms"}, {"c3", "b", "6 ms"}, {"c4", "c", "5 ms"}, {"c5", "d", "4 ms"}, {"c6", "g", "unknown"}}
+	want := []legend{
+		{"c2", "this node", "1.0 s"}, {"c1", "a", "7 ms"}, {"c3", "b", "6 ms"}, {"c4", "c", "5 ms"},
+		{"c5", "d", "4 ms"}, {"c6", "g", "unknown"},
+	}
 	if !slices.Equal(c.Legend, want) {
 		t.Errorf("legend %v;\nwant %v", c.Legend, want)
 	}
@@ -192,7 +201,8 @@ func TestShow(t *testing.T) {
 		"2 min 5 s": readable.Duration(125 * time.Second),
 		"3 h 0 min": readable.Duration(3 * time.Hour),
 		"5 days":    readable.Duration(121 * time.Hour),
-		"-":         showSeconds(math.NaN()), "10\u00a0000\u00a0000": showCount(10_000_000), "999": showCount(999), "1.5 KiB": showBytes(1536), "12\u00a0346": showNumber(12345.6), "0.33": showNumber(1.0 / 3),
+		"-":         showSeconds(math.NaN()), "10\u00a0000\u00a0000": showCount(10_000_000), "999": showCount(999),
+		"1.5 KiB": showBytes(1536), "12\u00a0346": showNumber(12345.6), "0.33": showNumber(1.0 / 3),
 		"abc…": short("abcdef", 4), "äöüß": short("äöüß", 4),
 	} {
 		if got != want {

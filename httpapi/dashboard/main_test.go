@@ -27,7 +27,10 @@ type fakeNode struct {
 }
 
 func newFakeNode() *fakeNode {
-	return &fakeNode{status: cluster.Status{Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}}, events: make(chan cluster.Event, 1000), watched: make(chan struct{}, 100)}
+	return &fakeNode{
+		status: cluster.Status{Name: "a", Ready: true, Staleness: cluster.Staleness{Known: true}},
+		events: make(chan cluster.Event, 1000), watched: make(chan struct{}, 100),
+	}
 }
 
 func (n *fakeNode) Status() cluster.Status {

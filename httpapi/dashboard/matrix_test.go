@@ -17,7 +17,9 @@ func TestMatrix(t *testing.T) {
 	b, c := heard("b"), heard("c")
 	b.Unacked, b.Lags = 2, map[string]cluster.Lag{"c": {Records: 7, Unheard: true}}
 	c.Behind, c.Lags = 3, map[string]cluster.Lag{"b": {Earlier: true}}
-	members := []cluster.Member{b, c, {Name: "d", State: cluster.MemberUnreachable}, {Name: "e", State: cluster.MemberLeft}}
+	members := []cluster.Member{
+		b, c, {Name: "d", State: cluster.MemberUnreachable}, {Name: "e", State: cluster.MemberLeft},
+	}
 	var got strings.Builder
 	for _, row := range matrixOf(cluster.Status{Name: "a", Members: members}).Rows {
 		got.WriteString("\n" + row.Name)

@@ -28,7 +28,9 @@ type head struct {
 
 func (d *Dashboard) head(title, operator string) head {
 	st := d.cfg.Node.Status()
-	return head{Title: title, Node: st.Name, Cluster: st.Cluster, Version: d.cfg.Version, Operator: operator, Links: d.cfg.Links}
+	return head{
+		Title: title, Node: st.Name, Cluster: st.Cluster, Version: d.cfg.Version, Operator: operator, Links: d.cfg.Links,
+	}
 }
 
 // overview is the first page, and the way in.
@@ -108,7 +110,10 @@ type scopeRow struct {
 // look gathers the state of this moment.
 func (d *Dashboard) look(now time.Time) state {
 	st := d.cfg.Node.Status()
-	s := state{Now: now, Ready: st.Ready, Draining: d.cfg.Draining(), Problems: d.problems(st), Transports: st.Transports, Events: d.events.latest()}
+	s := state{
+		Now: now, Ready: st.Ready, Draining: d.cfg.Draining(), Problems: d.problems(st), Transports: st.Transports,
+		Events: d.events.latest(),
+	}
 	windows := d.history.bins(now, windowWidth, int(span/windowWidth))
 	rates := d.history.bins(now, rateWidth, int(span/rateWidth))
 	s.Window = windowChart(now, st.Window.Bounds, windows)
@@ -172,7 +177,8 @@ func tiles(st cluster.Status) (first, internals []tile) {
 	}
 	batch := ""
 	if st.Counters.Commits > 0 {
-		batch = fmt.Sprintf("%.1f revocations in each, all synced", float64(st.Counters.Revoked+st.Counters.Applied)/float64(st.Counters.Commits))
+		batch = fmt.Sprintf("%.1f revocations in each, all synced",
+			float64(st.Counters.Revoked+st.Counters.Applied)/float64(st.Counters.Commits))
 	}
 	first = []tile{
 		reachTile(st),
@@ -181,10 +187,15 @@ func tiles(st cluster.Status) (first, internals []tile) {
 		{"Accepted here", showCount(st.Counters.Revoked), showCount(st.Counters.Applied) + " came from other nodes"},
 	}
 	return first, []tile{
-		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill), showCount(st.Filter.FalsePositives) + " false positives, each put right by the exact table"},
+		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill),
+			showCount(st.Filter.FalsePositives) + " false positives, each put right by the exact table"},
 		{"Memory of the set", showBytes(st.Filter.Bytes), perRecord},
 		{"Commits to disk", showCount(st.Counters.Commits), batch},
-		{"Repairs", showCount(st.Counters.Repairs), fmt.Sprintf("gaps asked for; comparisons: %d equal, %d different, %d unanswered", st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered)},
+		{
+			"Repairs", showCount(st.Counters.Repairs),
+			fmt.Sprintf("gaps asked for; comparisons: %d equal, %d different, %d unanswered",
+				st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered),
+		},
 		{"Up for", readable.Duration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
 	}
 }
@@ -200,7 +211,9 @@ func reachTile(st cluster.Status) tile {
 		for _, m := range st.Members {
 			n[m.State]++
 		}
-		return tile{"Others heard", showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable"}
+		return tile{
+			"Others heard", showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
+		}
 	}
 	note := fmt.Sprintf("%d are needed", q.Need)
 	if len(q.Missing) > 0 {

@@ -40,7 +40,9 @@ type answerView struct {
 
 func (p *Playground) show(w http.ResponseWriter, status int, failure error) {
 	view := p.look()
-	view.head = head{Title: "Playground", Node: "dev", Live: PlaygroundPath + "/live", Links: []Link{{"/", "Overview of this node"}}}
+	view.head = head{
+		Title: "Playground", Node: "dev", Live: PlaygroundPath + "/live", Links: []Link{{"/", "Overview of this node"}},
+	}
 	if failure != nil {
 		view.Failure = failure.Error()
 		view.Live = "" // what was said stays

@@ -59,7 +59,8 @@ func rateChart(now time.Time, bins []bin) chart {
 		c.Summary = c.Empty
 		return c
 	}
-	c.Summary = "In the last 10 minutes: " + strings.Join(words, ", ") + fmt.Sprintf("; at most %s a second.", showNumber(peak))
+	c.Summary = "In the last 10 minutes: " + strings.Join(words, ", ") + fmt.Sprintf("; at most %s a second.",
+		showNumber(peak))
 	return c
 }
 

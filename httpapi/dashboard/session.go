@@ -182,7 +182,9 @@ func exposed(r *http.Request) bool {
 // signIn takes the admin token and answers with a cookie.
 func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	if exposed(r) {
-		d.signInPage(w, http.StatusForbidden, "This page came without TLS over a network, where others can read along. That token should be replaced. Use https, or reach this node by its loopback address, e.g. through ssh -L.")
+		d.signInPage(w, http.StatusForbidden,
+			"This page came without TLS over a network, where others can read along. That token should be replaced. "+
+				"Use https, or reach this node by its loopback address, e.g. through ssh -L.")
 		return
 	}
 	operator, err := d.cfg.Admit(r, strings.TrimSpace(r.PostFormValue("token")))

@@ -63,7 +63,9 @@ func showStaleness(bound time.Duration, known bool) string {
 // stalest returns at most n of the members that count, by name: those that this
 // node knows least of.
 func stalest(members []cluster.Member, n int) []cluster.Member {
-	counting := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool { return m.State == cluster.MemberLeft })
+	counting := slices.DeleteFunc(slices.Clone(members), func(m cluster.Member) bool {
+		return m.State == cluster.MemberLeft
+	})
 	behind := func(m cluster.Member) time.Duration {
 		if !m.Known {
 			return math.MaxInt64

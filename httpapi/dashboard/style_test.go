@@ -33,8 +33,10 @@ func TestContrast(t *testing.T) {
 			{"accent", "card", 4.5}, {"accent", "page", 4.5}, {"on-accent", "accent", 4.5},
 			{"good", "good-soft", 4.5}, {"warn", "warn-soft", 4.5}, {"bad", "bad-soft", 4.5}, {"off", "off-soft", 4.5},
 			{"text", "good-soft", 4.5}, {"text", "warn-soft", 4.5}, {"text", "bad-soft", 4.5}, {"text", "off-soft", 4.5},
-			{"good", "card", 3}, {"warn", "card", 3}, {"bad", "card", 3}, {"off", "card", 3}, {"good", "track", 3}, {"bad", "track", 3},
-			{"c1", "card", 3}, {"c2", "card", 3}, {"c3", "card", 3}, {"c4", "card", 3}, {"c5", "card", 3}, {"c6", "card", 3}, {"c1", "track", 3},
+			{"good", "card", 3}, {"warn", "card", 3}, {"bad", "card", 3}, {"off", "card", 3}, {"good", "track", 3},
+			{"bad", "track", 3},
+			{"c1", "card", 3}, {"c2", "card", 3}, {"c3", "card", 3}, {"c4", "card", 3}, {"c5", "card", 3},
+			{"c6", "card", 3}, {"c1", "track", 3},
 		} {
 			a, b := luminance(t, colours[pair.front]), luminance(t, colours[pair.back])
 			if got := (max(a, b) + 0.05) / (min(a, b) + 0.05); got < pair.least {

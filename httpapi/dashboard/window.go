@@ -81,7 +81,8 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 		c.Summary = c.Empty
 		return c
 	}
-	c.Summary = fmt.Sprintf("Of %d acknowledgements in the last 10 minutes, half came within %s, 95 %% within %s, 99 %% within %s.",
+	c.Summary = fmt.Sprintf("Of %d acknowledgements in the last 10 minutes, half came within %s, 95 %% within %s, "+
+		"99 %% within %s.",
 		n, c.Legend[0].Value, c.Legend[1].Value, c.Legend[2].Value)
 	return c
 }

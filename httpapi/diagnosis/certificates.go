@@ -29,7 +29,8 @@ func (c Certificate) Soon(now time.Time) bool {
 // What the end of each file does, by its setting.
 var (
 	expiredMeans = map[string]string{
-		"http.tls-cert-file":    "Clients that check certificates can't connect to this node: neither services that ask it, nor operators.",
+		"http.tls-cert-file": "Clients that check certificates can't connect to this node: " +
+			"neither services that ask it, nor operators.",
 		"admin.client-ca-file":  "Operators whose certificate is of that authority are not let in.",
 		"admin.client-crl-file": "A list that is out of date lets nobody in: no operator gets in by certificate.",
 	}

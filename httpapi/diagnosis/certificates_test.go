@@ -16,16 +16,18 @@ func TestCertificatesAreSaidBeforeTheyExpire(t *testing.T) {
 		life, left time.Duration
 		want, says string
 	}{
-		"fresh":                {"http.tls-cert-file", 90 * day, 60 * day, "", ""},
-		"15 days":              {"http.tls-cert-file", 90 * day, 15 * day, "", ""},
-		"13 days":              {"http.tls-cert-file", 90 * day, 13 * day, "certificate-expires warning", "13 days more, until 2026-12-12"},
+		"fresh":   {"http.tls-cert-file", 90 * day, 60 * day, "", ""},
+		"15 days": {"http.tls-cert-file", 90 * day, 15 * day, "", ""},
+		"13 days": {"http.tls-cert-file", 90 * day, 13 * day, "certificate-expires warning",
+			"13 days more, until 2026-12-12"},
 		"one of a day, fresh":  {"http.tls-cert-file", day, 20 * time.Hour, "", ""},
 		"one of a day, at end": {"http.tls-cert-file", day, 7 * time.Hour, "certificate-expires warning", "can't connect"},
-		"expired":              {"http.tls-cert-file", 90 * day, -time.Second, "certificate-expired critical", "out of date since 2026-11-28"},
-		"authority":            {"admin.client-ca-file", 900 * day, 0, "certificate-expired critical", "not let in"},
-		"list":                 {"admin.client-crl-file", 7 * day, -day, "certificate-expired critical", "lets nobody in"},
-		"list of a week":       {"admin.client-crl-file", 7 * day, 5 * day, "", ""},
-		"another":              {"new.file", 90 * day, day, "certificate-expires warning", "refused"},
+		"expired": {"http.tls-cert-file", 90 * day, -time.Second, "certificate-expired critical",
+			"out of date since 2026-11-28"},
+		"authority":      {"admin.client-ca-file", 900 * day, 0, "certificate-expired critical", "not let in"},
+		"list":           {"admin.client-crl-file", 7 * day, -day, "certificate-expired critical", "lets nobody in"},
+		"list of a week": {"admin.client-crl-file", 7 * day, 5 * day, "", ""},
+		"another":        {"new.file", 90 * day, day, "certificate-expires warning", "refused"},
 	} {
 		v := healthy()
 		v.Now = now

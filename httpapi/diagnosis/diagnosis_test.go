@@ -18,7 +18,10 @@ func healthy() View {
 		Total: 10, Max: 1000,
 		Members: []cluster.Member{
 			{Name: "b", State: cluster.MemberAlive, Known: true, Staleness: 200 * time.Millisecond},
-			{Name: "c", State: cluster.MemberAlive, Known: true, Staleness: 300 * time.Millisecond, ClockSkew: 20 * time.Millisecond, ClockSkewError: time.Millisecond},
+			{
+				Name: "c", State: cluster.MemberAlive, Known: true, Staleness: 300 * time.Millisecond,
+				ClockSkew: 20 * time.Millisecond, ClockSkewError: time.Millisecond,
+			},
 			{Name: "b", State: cluster.MemberLeft},
 		},
 		Transports: []transport.Status{{Name: "gossip", Connected: true, Members: 2}, {Name: "nats", Connected: true}},
@@ -35,9 +38,10 @@ func TestProblems(t *testing.T) {
 		want   string // names and severities, the worst first
 		says   string // in one of the texts
 	}{
-		"nothing":   {func(*View) {}, "", ""},
-		"draining":  {func(v *View) { v.Draining = true }, "draining notice", "told to stop"},
-		"not ready": {func(v *View) { v.Ready, v.Reasons = false, says(cluster.ReasonLooking, "looking for a peer") }, "not-ready critical", "not ready: looking for a peer."},
+		"nothing":  {func(*View) {}, "", ""},
+		"draining": {func(v *View) { v.Draining = true }, "draining notice", "told to stop"},
+		"not ready": {func(v *View) { v.Ready, v.Reasons = false, says(cluster.ReasonLooking, "looking for a peer") },
+			"not-ready critical", "not ready: looking for a peer."},
 		"no peer": {func(v *View) {
 			v.Members = nil
 			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
@@ -45,50 +49,83 @@ func TestProblems(t *testing.T) {
 		"a silent peer": {func(v *View) {
 			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
 		}, "staleness-unknown critical", "not every member"},
-		"stale":                  {func(v *View) { v.Staleness.Bound = 61 * time.Second }, "stale critical", "1 min 1 s behind"},
-		"silent":                 {silent, "member-silent warning", "c has been unreachable for 12.0 s. It lacks 4 revocations"},
-		"silent and stale":       {func(v *View) { silent(v); v.Staleness.Bound = time.Minute }, "stale critical, member-silent warning", ""},
-		"one way":                {func(v *View) { v.Members[0].Staleness = 20 * time.Second }, "member-one-way warning", "b is heard, but has confirmed nothing of this node for 20.0 s"},
-		"one way from the start": {func(v *View) { v.Members[0].Known = false }, "member-one-way warning", "b is heard, and has confirmed nothing yet"},
-		"just started":           {func(v *View) { v.Members[0].Known, v.Uptime = false, time.Second }, "", ""},
-		"same name":              {func(v *View) { v.Members[0].Name = "c" }, "members-same-name warning", "Give each node a node.name and a data folder of its own; all keep one cluster.name"},
-		"the same as this one":   {func(v *View) { v.Members[0].Name = v.Name }, "members-same-name warning", "2 members are called a."},
-		"clock of another":       {func(v *View) { v.Members[1].ClockSkew = -4 * time.Second }, "clock-skew warning", "c is 4.0 s behind this"},
-		"clock far off":          {func(v *View) { v.Members[1].ClockSkew = time.Minute }, "clock-skew critical", "c is 1 min 0 s ahead of this"},
-		"own clock off":          {func(v *View) { v.Reasons = says(cluster.ReasonClockOff, "this machine's watch is 40s off") }, "clock-off critical", "takes no revocations"},
-		"another version":        {func(v *View) { v.Reasons = says(cluster.ReasonOtherVersion, "a node that speaks another tongue") }, "other-version critical", "Finish the upgrade"},
-		"something else":         {func(v *View) { v.Reasons = says("", "a new reason") }, "reason warning", "says: a new reason."},
+		"stale": {func(v *View) { v.Staleness.Bound = 61 * time.Second }, "stale critical",
+			"1 min 1 s behind"},
+		"silent": {silent, "member-silent warning",
+			"c has been unreachable for 12.0 s. It lacks 4 revocations"},
+		"silent and stale": {func(v *View) { silent(v); v.Staleness.Bound = time.Minute },
+			"stale critical, member-silent warning", ""},
+		"one way": {func(v *View) { v.Members[0].Staleness = 20 * time.Second },
+			"member-one-way warning", "b is heard, but has confirmed nothing of this node for 20.0 s"},
+		"one way from the start": {func(v *View) { v.Members[0].Known = false }, "member-one-way warning",
+			"b is heard, and has confirmed nothing yet"},
+		"just started": {func(v *View) { v.Members[0].Known, v.Uptime = false, time.Second }, "", ""},
+		"same name": {func(v *View) { v.Members[0].Name = "c" }, "members-same-name warning",
+			"Give each node a node.name and a data folder of its own; all keep one cluster.name"},
+		"the same as this one": {func(v *View) { v.Members[0].Name = v.Name }, "members-same-name warning",
+			"2 members are called a."},
+		"clock of another": {func(v *View) { v.Members[1].ClockSkew = -4 * time.Second }, "clock-skew warning",
+			"c is 4.0 s behind this"},
+		"clock far off": {func(v *View) { v.Members[1].ClockSkew = time.Minute }, "clock-skew critical",
+			"c is 1 min 0 s ahead of this"},
+		"own clock off": {
+			func(v *View) { v.Reasons = says(cluster.ReasonClockOff, "this machine's watch is 40s off") },
+			"clock-off critical", "takes no revocations",
+		},
+		"another version": {
+			func(v *View) { v.Reasons = says(cluster.ReasonOtherVersion, "a node that speaks another tongue") },
+			"other-version critical", "Finish the upgrade",
+		},
+		"something else": {func(v *View) { v.Reasons = says("", "a new reason") }, "reason warning",
+			"says: a new reason."},
 		"a full stream": {func(v *View) {
 			v.Reasons = says(cluster.ReasonStoreFull, "revocations are not acknowledged: the stream is full")
 		}, "store-full critical", "nats stream edit --max-bytes"},
-		"a stream that lost something": {func(v *View) { v.Reasons = says(cluster.ReasonStoreLost, "it is older") }, "store-lost critical", "Do not stop the nodes"},
+		"a stream that lost something": {func(v *View) { v.Reasons = says(cluster.ReasonStoreLost, "it is older") },
+			"store-lost critical", "Do not stop the nodes"},
 		"a stream without an answer": {func(v *View) {
 			v.Ready, v.Reasons = false, says(cluster.ReasonStoreAway, "waiting for the stream of revocations")
 		}, "not-ready critical", "majority of the stream's replicas"},
-		"near the limit":           {func(v *View) { v.Total = 800 }, "near-limit warning", "and its limit is 1000: 80 %"},
-		"full":                     {func(v *View) { v.Total = 1000 }, "full-limit critical", "refused here by 503"},
-		"a stream near its limit":  {func(v *View) { v.Store.SharedBytes, v.Store.SharedLimit = 85, 100 }, "near-store warning", "nats stream edit"},
-		"no limit":                 {func(v *View) { v.Max = 0 }, "", ""},
-		"near the limit of memory": {func(v *View) { v.Filter.Bytes, v.MaxBytes = 90, 100 }, "near-memory warning", "memory.limit"},
-		"out of memory":            {func(v *View) { v.Filter.Bytes, v.MaxBytes = 101, 100 }, "full-memory critical", "in 101 bytes"},
-		"gossip misses some":       {func(v *View) { v.Transports[0].Members = 1 }, "members-inconsistent notice", "it reaches 1 of 2"},
-		"gossip within a region":   {func(v *View) { v.Transports[0].Members, v.Transports[0].Regional = 1, true }, "", ""},
-		"a folder in use twice":    {func(v *View) { v.Members[0].Copied = true }, "identity-conflict critical", "never copy folders"},
+		"near the limit": {func(v *View) { v.Total = 800 }, "near-limit warning", "and its limit is 1000: 80 %"},
+		"full":           {func(v *View) { v.Total = 1000 }, "full-limit critical", "refused here by 503"},
+		"a stream near its limit": {func(v *View) { v.Store.SharedBytes, v.Store.SharedLimit = 85, 100 },
+			"near-store warning", "nats stream edit"},
+		"no limit": {func(v *View) { v.Max = 0 }, "", ""},
+		"near the limit of memory": {func(v *View) { v.Filter.Bytes, v.MaxBytes = 90, 100 }, "near-memory warning",
+			"memory.limit"},
+		"out of memory": {func(v *View) { v.Filter.Bytes, v.MaxBytes = 101, 100 }, "full-memory critical",
+			"in 101 bytes"},
+		"gossip misses some": {func(v *View) { v.Transports[0].Members = 1 }, "members-inconsistent notice",
+			"it reaches 1 of 2"},
+		"gossip within a region": {func(v *View) { v.Transports[0].Members, v.Transports[0].Regional = 1, true }, "", ""},
+		"a folder in use twice": {func(v *View) { v.Members[0].Copied = true }, "identity-conflict critical",
+			"never copy folders"},
 		"NATS refuses the login": {func(v *View) {
-			v.Transports[1].Connected, v.Transports[1].Refusal = false, "the NATS server refuses the credentials in nats.user and nats.password-file"
+			v.Transports[1].Connected = false
+			v.Transports[1].Refusal = "the NATS server refuses the credentials in nats.user and nats.password-file"
 		}, "nats-login warning", "nats.password-file"},
-		"NATS down": {func(v *View) { v.Transports[1].Connected, v.Transports[1].LastError = false, "no route" }, "transport-down warning", "NATS can't be reached (no route)"},
+		"NATS down": {func(v *View) { v.Transports[1].Connected, v.Transports[1].LastError = false, "no route" },
+			"transport-down warning", "NATS can't be reached (no route)"},
 		"a long error": {func(v *View) {
 			v.Transports[1].Connected, v.Transports[1].LastError = false, "one\n\t* two "+strings.Repeat("x", 300)
 		}, "transport-down warning", "NATS can't be reached (one * two " + strings.Repeat("x", 150) + "...)"},
-		"gossip down":           {func(v *View) { v.Transports[0].Connected = false }, "transport-down warning", "gossip reaches no other member"},
-		"both down":             {func(v *View) { v.Transports[0].Connected, v.Transports[1].Connected = false, false }, "transport-down critical, transport-down critical", "No transport works"},
-		"alone so far":          {func(v *View) { v.Members, v.Transports[0].Connected = nil, false }, "", ""},
-		"losses":                {func(v *View) { v.Transports[0].Overrun = 7 }, "transport-losses notice", "gossip lost messages: 7"},
-		"losses of long ago":    {func(v *View) { v.Transports[0].Dropped, v.DroppedBefore = 7, map[string]uint64{"gossip": 7} }, "", ""},
-		"wrong key":             {func(v *View) { v.Counters.Refused++ }, "foreign-messages warning", "not encrypted with this cluster's key, or are of another cluster: 1 in the last"},
-		"memory":                {func(v *View) { v.Counters.Unsound = 1 }, "unsound critical", "test its memory"},
-		"healed":                {func(v *View) { v.Counters.Healed += 2 }, "healed notice", "another node: 2 in the last minutes."},
+		"gossip down": {func(v *View) { v.Transports[0].Connected = false }, "transport-down warning",
+			"gossip reaches no other member"},
+		"both down": {
+			func(v *View) { v.Transports[0].Connected, v.Transports[1].Connected = false, false },
+			"transport-down critical, transport-down critical", "No transport works",
+		},
+		"alone so far": {func(v *View) { v.Members, v.Transports[0].Connected = nil, false }, "", ""},
+		"losses": {func(v *View) { v.Transports[0].Overrun = 7 }, "transport-losses notice",
+			"gossip lost messages: 7"},
+		"losses of long ago": {func(v *View) {
+			v.Transports[0].Dropped, v.DroppedBefore = 7, map[string]uint64{"gossip": 7}
+		}, "", ""},
+		"wrong key": {func(v *View) { v.Counters.Refused++ }, "foreign-messages warning",
+			"not encrypted with this cluster's key, or are of another cluster: 1 in the last"},
+		"memory": {func(v *View) { v.Counters.Unsound = 1 }, "unsound critical", "test its memory"},
+		"healed": {func(v *View) { v.Counters.Healed += 2 }, "healed notice",
+			"another node: 2 in the last minutes."},
 		"malformed":             {func(v *View) { v.Counters.Malformed = 1 }, "malformed warning", ""},
 		"too stale for a route": {func(v *View) { v.Counters.TooStale = 1 }, "too-stale warning", ""},
 		"waits":                 {func(v *View) { v.Counters.WaitTimeouts = 1 }, "version-waits warning", ""},
@@ -101,16 +138,26 @@ func TestProblems(t *testing.T) {
 		"keys skipped": {func(v *View) {
 			v.Issuers = []Issuer{{Name: "idp", Fetched: true, Keys: 2, KeysSkipped: 1, SkippedReason: "it has 1024 bits"}}
 		}, "issuer-keys-skipped warning", "idp publishes keys that can't be used: 1; of the first, it has 1024 bits."},
-		"no keys":                 {func(v *View) { v.Issuers = []Issuer{{Name: "idp", Fetched: true}} }, "issuer-keys-missing critical", "refused by 503"},
-		"keys on their way":       {func(v *View) { v.Uptime, v.Issuers = time.Second, []Issuer{{Name: "idp", Fetched: true}} }, "", ""},
-		"old keys":                {func(v *View) { v.Issuers = []Issuer{{Fetched: true, Keys: 1, KeysAge: 2 * time.Hour}} }, "issuer-keys-old warning", "2 h 0 min"},
-		"an issuer in order":      {func(v *View) { v.Issuers = []Issuer{{Fetched: true, Keys: 1, KeysAge: time.Minute}, {Keys: 1}} }, "", ""},
-		"any audience":            {func(v *View) { v.Issuers = []Issuer{{Name: "idp", AnyAudience: true}} }, "issuer-any-audience notice", "Set audience"},
+		"no keys": {func(v *View) { v.Issuers = []Issuer{{Name: "idp", Fetched: true}} },
+			"issuer-keys-missing critical", "refused by 503"},
+		"keys on their way": {func(v *View) {
+			v.Uptime, v.Issuers = time.Second, []Issuer{{Name: "idp", Fetched: true}}
+		}, "", ""},
+		"old keys": {
+			func(v *View) { v.Issuers = []Issuer{{Fetched: true, Keys: 1, KeysAge: 2 * time.Hour}} },
+			"issuer-keys-old warning", "2 h 0 min",
+		},
+		"an issuer in order": {func(v *View) {
+			v.Issuers = []Issuer{{Fetched: true, Keys: 1, KeysAge: time.Minute}, {Keys: 1}}
+		}, "", ""},
+		"any audience": {func(v *View) { v.Issuers = []Issuer{{Name: "idp", AnyAudience: true}} },
+			"issuer-any-audience notice", "Set audience"},
 		"counters of a last life": {func(v *View) { v.Counters = cluster.Counters{} }, "", ""},
 		"more members than are listed": {func(v *View) {
 			v.Members = nil
 			for range maxMembers + 3 {
-				v.Members = append(v.Members, cluster.Member{Name: strings.Repeat("x", len(v.Members)+1), State: cluster.MemberUnreachable})
+				v.Members = append(v.Members,
+					cluster.Member{Name: strings.Repeat("x", len(v.Members)+1), State: cluster.MemberUnreachable})
 			}
 		}, strings.Repeat("member-silent warning, ", maxMembers) + "members-more warning", "3 more members"},
 	} {
@@ -151,7 +198,8 @@ func TestEachReasonHasAdvice(t *testing.T) {
 		}
 		v := healthy()
 		v.Reasons = says(kind, "words")
-		if found := Problems(v); !a.said && (len(found) != 1 || found[0].Name != string(kind) || found[0].Severity != a.severity) {
+		if found := Problems(v); !a.said &&
+			(len(found) != 1 || found[0].Name != string(kind) || found[0].Severity != a.severity) {
 			t.Errorf("%s: %+v", kind, found)
 		}
 	}

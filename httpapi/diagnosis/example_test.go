@@ -18,7 +18,8 @@ func ExampleProblems() {
 		return
 	}
 	defer os.RemoveAll(dir)
-	node, err := cluster.Open(context.Background(), cluster.Config{Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Open(context.Background(),
+		cluster.Config{Name: "api-1", DataDir: dir, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		fmt.Println(err)
 		return

@@ -50,7 +50,8 @@ func issuers(v View) (found []Problem) {
 		if i.AnyAudience {
 			found = append(found, Problem{"issuer-any-audience", Notice,
 				fmt.Sprintf("Tokens of %s are accepted whoever they are meant for.", i.Name),
-				"A token that a user gave to another service opens this one, too, and so does an ID token that nothing marks as one.",
+				"A token that a user gave to another service opens this one, too, " +
+					"and so does an ID token that nothing marks as one.",
 				"Set audience in its entry of tokens.issuers to what aud holds in the tokens for your services."})
 		}
 	}
@@ -69,15 +70,18 @@ func (i Issuer) messages(kind string, m Messages) (found []Problem) {
 		found = append(found, Problem{"issuer-messages-empty", Warning,
 			fmt.Sprintf("The %s of %s end nothing: %s.", kind, i.Name, m.Reason),
 			"Who logs out there stays logged in here.",
-			"Have the issuer put the claim into access tokens, or name it by session-claim or subject-claim in tokens.issuers; or set logout-ends to subject."})
+			"Have the issuer put the claim into access tokens, " +
+				"or name it by session-claim or subject-claim in tokens.issuers; or set logout-ends to subject."})
 	case m.InVain > 0 && m.Proven:
 		found = append(found, Problem{"issuer-messages-refused", Warning,
-			fmt.Sprintf("All %s of %s are refused since one was applied, or since the start: %d; the last because %s.", kind, i.Name, m.InVain, m.Reason),
+			fmt.Sprintf("All %s of %s are refused since one was applied, or since the start: %d; the last because %s.",
+				kind, i.Name, m.InVain, m.Reason),
 			"Who logs out there stays logged in here.",
 			"Compare its entry in tokens.issuers with what it sends, above all the audience."})
 	case m.InVain > 0:
 		found = append(found, Problem{"issuer-messages-unsigned", Notice,
-			fmt.Sprintf("All %s in the name of %s are refused since one was applied, or since the start: %d; the last because %s.", kind, i.Name, m.InVain, m.Reason),
+			fmt.Sprintf("All %s in the name of %s are refused since one was applied, or since the start: %d; "+
+				"the last because %s.", kind, i.Name, m.InVain, m.Reason),
 			"Somebody tries to log users out, or the issuer signs by a key or an algorithm that is not accepted here.",
 			"Compare algorithms and keys in its entry of tokens.issuers with how it signs these messages."})
 	}

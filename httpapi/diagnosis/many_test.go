@@ -9,8 +9,10 @@ import (
 
 func TestNoIssuerHidesBehindOthers(t *testing.T) {
 	v := healthy()
-	v.Issuers = append(slices.Repeat([]Issuer{{AnyAudience: true}}, 50), Issuer{Logouts: Messages{InVain: 1, Proven: true}})
-	if said := fmt.Sprint(Problems(v)); !strings.Contains(said, "issuer-messages-refused") || !strings.Contains(said, "19 more") {
+	v.Issuers = append(slices.Repeat([]Issuer{{AnyAudience: true}}, 50),
+		Issuer{Logouts: Messages{InVain: 1, Proven: true}})
+	if said := fmt.Sprint(Problems(v)); !strings.Contains(said, "issuer-messages-refused") ||
+		!strings.Contains(said, "19 more") {
 		t.Error(said)
 	}
 }

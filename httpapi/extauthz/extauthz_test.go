@@ -31,7 +31,8 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/cockroachdb/pebble/v2/vfs.(*diskHealthCheckingFS).startTickerLocked.func1"))
+	goleak.VerifyTestMain(m,
+		goleak.IgnoreAnyFunction("github.com/cockroachdb/pebble/v2/vfs.(*diskHealthCheckingFS).startTickerLocked.func1"))
 }
 
 const issuer = "https://issuer.example"
@@ -81,8 +82,9 @@ func newRig(t testing.TB) *rig {
 func mint(t testing.TB, pairs ...any) string {
 	t.Helper()
 	claims := jwt.MapClaims{
-		"iss": issuer, "sub": "alice", "sid": "s", "jti": "j", "aud": []string{"api", "b"}, "scope": "read write", "groups": []string{"x"},
-		"iat": time.Now().Add(-time.Minute).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+		"iss": issuer, "sub": "alice", "sid": "s", "jti": "j", "aud": []string{"api", "b"}, "scope": "read write",
+		"groups": []string{"x"},
+		"iat":    time.Now().Add(-time.Minute).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
 	}
 	for i := 0; i < len(pairs); i += 2 {
 		if pairs[i+1] == nil {
@@ -102,7 +104,9 @@ func mint(t testing.TB, pairs ...any) string {
 func (r *rig) ask(t *testing.T, headers, extensions map[string]string) *auth.CheckResponse {
 	t.Helper()
 	answer, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: &auth.AttributeContext{
-		Request:           &auth.AttributeContext_Request{Http: &auth.AttributeContext_HttpRequest{Method: "POST", Path: "/orders", Headers: headers}},
+		Request: &auth.AttributeContext_Request{
+			Http: &auth.AttributeContext_HttpRequest{Method: "POST", Path: "/orders", Headers: headers},
+		},
 		ContextExtensions: extensions,
 	}})
 	if err != nil {
@@ -127,7 +131,8 @@ func deniedHeader(answer *auth.CheckResponse, name string) string {
 
 func TestCheckAccepts(t *testing.T) {
 	r := newRig(t)
-	answer := r.ask(t, bearer(mint(t, "sid", nil)), map[string]string{"require_aud": "api b", "require_scope": "read", "virtual_host": "x"})
+	answer := r.ask(t, bearer(mint(t, "sid", nil)),
+		map[string]string{"require_aud": "api b", "require_scope": "read", "virtual_host": "x"})
 	if answer.GetStatus().GetCode() != int32(codes.OK) {
 		t.Fatalf("%v", answer)
 	}
@@ -160,7 +165,10 @@ func TestCheckRemovesForgedIdentities(t *testing.T) {
 		name := "x" + string(separator) + "auth-subject"
 		headers[name], want = "root", append(want, name)
 	}
-	headers["x-auth-subject"], headers["x-auth-session"], headers["x-auth-roles"], headers["accept"] = "root", "s", "admin", "*/*"
+	headers["x-auth-subject"] = "root"
+	headers["x-auth-session"] = "s"
+	headers["x-auth-roles"] = "admin"
+	headers["accept"] = "*/*"
 	want = append(want, "x-auth-roles", "X-Auth-Session")
 	ok := r.ask(t, headers, nil).GetOkResponse()
 	for _, name := range want {
@@ -196,7 +204,9 @@ func TestCheckOptional(t *testing.T) {
 
 func TestCheckRefuses(t *testing.T) {
 	r := newRig(t)
-	if _, err := r.node.Revoke(t.Context(), rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: issuer, ID: "gone"}}, rescind.AckLocal); err != nil {
+	if _, err := r.node.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: issuer, ID: "gone"},
+	}, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
 	good := mint(t)
@@ -207,11 +217,12 @@ func TestCheckRefuses(t *testing.T) {
 		code                codes.Code
 		status              int
 	}{
-		"none":             {nil, nil, codes.Unauthenticated, 401},
-		"revoked":          {bearer(mint(t, "jti", "gone")), nil, codes.Unauthenticated, 401},
-		"expired":          {bearer(mint(t, "exp", time.Now().Add(-time.Hour).Unix())), nil, codes.Unauthenticated, 401},
-		"forged":           {bearer(good + "A"), nil, codes.Unauthenticated, 401},
-		"two tokens":       {map[string]string{"authorization": "Bearer " + good + ",Bearer " + good}, nil, codes.Unauthenticated, 401},
+		"none":    {nil, nil, codes.Unauthenticated, 401},
+		"revoked": {bearer(mint(t, "jti", "gone")), nil, codes.Unauthenticated, 401},
+		"expired": {bearer(mint(t, "exp", time.Now().Add(-time.Hour).Unix())), nil, codes.Unauthenticated, 401},
+		"forged":  {bearer(good + "A"), nil, codes.Unauthenticated, 401},
+		"two tokens": {map[string]string{"authorization": "Bearer " + good + ",Bearer " + good}, nil,
+			codes.Unauthenticated, 401},
 		"another audience": {bearer(good), map[string]string{"require_aud": "api other"}, codes.Unauthenticated, 401},
 		"missing scope":    {bearer(good), map[string]string{"require_scope": "admin"}, codes.PermissionDenied, 403},
 		"missing claim":    {bearer(good), map[string]string{"require_claim": "groups:y"}, codes.PermissionDenied, 403},
@@ -221,7 +232,8 @@ func TestCheckRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			answer := r.ask(t, c.headers, c.extensions)
 			denied := answer.GetDeniedResponse()
-			if codes.Code(answer.GetStatus().GetCode()) != c.code || int(denied.GetStatus().GetCode()) != c.status || !strings.Contains(denied.GetBody(), "urn:rescind:problem:") {
+			if codes.Code(answer.GetStatus().GetCode()) != c.code || int(denied.GetStatus().GetCode()) != c.status ||
+				!strings.Contains(denied.GetBody(), "urn:rescind:problem:") {
 				t.Errorf("%v", answer)
 			}
 			if got := deniedHeader(answer, "WWW-Authenticate") != ""; got != (c.status == 401 || c.status == 403) {
@@ -242,9 +254,12 @@ func TestCheckReadsRawHeaders(t *testing.T) {
 	r := newRig(t)
 	raw := &core.HeaderValue{Key: "authorization", RawValue: []byte("Bearer " + mint(t))}
 	for n, want := range map[int]codes.Code{0: codes.Unauthenticated, 1: codes.OK, 2: codes.Unauthenticated} {
-		answer, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: &auth.AttributeContext{Request: &auth.AttributeContext_Request{
-			Http: &auth.AttributeContext_HttpRequest{HeaderMap: &core.HeaderMap{Headers: slices.Repeat([]*core.HeaderValue{raw}, n)}},
-		}}})
+		answer, err := r.auth.Check(t.Context(),
+			&auth.CheckRequest{Attributes: &auth.AttributeContext{Request: &auth.AttributeContext_Request{
+				Http: &auth.AttributeContext_HttpRequest{
+					HeaderMap: &core.HeaderMap{Headers: slices.Repeat([]*core.HeaderValue{raw}, n)},
+				},
+			}}})
 		if err != nil || codes.Code(answer.GetStatus().GetCode()) != want {
 			t.Errorf("%d headers: %v %v", n, answer, err)
 		}
@@ -255,7 +270,8 @@ func TestCheckReadsRawHeaders(t *testing.T) {
 func TestCheckAnswersAnything(t *testing.T) {
 	r := newRig(t)
 	for _, req := range []*auth.CheckRequest{{}, {Attributes: &auth.AttributeContext{}}} {
-		if answer, err := r.auth.Check(t.Context(), req); err != nil || codes.Code(answer.GetStatus().GetCode()) != codes.Unauthenticated {
+		if answer, err := r.auth.Check(t.Context(), req); err != nil ||
+			codes.Code(answer.GetStatus().GetCode()) != codes.Unauthenticated {
 			t.Errorf("%v %v", answer, err)
 		}
 	}
@@ -264,7 +280,9 @@ func TestCheckAnswersAnything(t *testing.T) {
 func TestHealthAndReflection(t *testing.T) {
 	r := newRig(t)
 	client := grpc_health_v1.NewHealthClient(r.conn)
-	for service, want := range map[string]codes.Code{"": codes.OK, "envoy.service.auth.v3.Authorization": codes.OK, "other": codes.NotFound} {
+	for service, want := range map[string]codes.Code{
+		"": codes.OK, "envoy.service.auth.v3.Authorization": codes.OK, "other": codes.NotFound,
+	} {
 		answer, err := client.Check(t.Context(), &grpc_health_v1.HealthCheckRequest{Service: service})
 		if status.Code(err) != want || want == codes.OK && answer.Status != grpc_health_v1.HealthCheckResponse_SERVING {
 			t.Errorf("%q: %v %v", service, answer, err)
@@ -276,7 +294,9 @@ func TestHealthAndReflection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []grpc_health_v1.HealthCheckResponse_ServingStatus{grpc_health_v1.HealthCheckResponse_SERVING, grpc_health_v1.HealthCheckResponse_NOT_SERVING} {
+	for _, want := range []grpc_health_v1.HealthCheckResponse_ServingStatus{
+		grpc_health_v1.HealthCheckResponse_SERVING, grpc_health_v1.HealthCheckResponse_NOT_SERVING,
+	} {
 		answer, err := watch.Recv()
 		if err != nil || answer.Status != want {
 			t.Fatalf("%v %v", answer, err)
@@ -287,7 +307,9 @@ func TestHealthAndReflection(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := stream.Send(&reflection.ServerReflectionRequest{MessageRequest: &reflection.ServerReflectionRequest_ListServices{}}); err != nil {
+	if err := stream.Send(&reflection.ServerReflectionRequest{
+		MessageRequest: &reflection.ServerReflectionRequest_ListServices{},
+	}); err != nil {
 		t.Fatal(err)
 	}
 	listed, err := stream.Recv()
@@ -337,7 +359,9 @@ func TestPanicEndsItsCallOnly(t *testing.T) {
 			t.Errorf("the log says %s", said)
 		}
 	}()
-	answer, err := survive(t.Context(), nil, nil, func(context.Context, any) (any, error) { panic("a bug with eyJ-canary") })
+	answer, err := survive(t.Context(), nil, nil, func(context.Context, any) (any, error) {
+		panic("a bug with eyJ-canary")
+	})
 	if answer != nil || status.Code(err) != codes.Internal {
 		t.Errorf("%v, %v", answer, err)
 	}

@@ -20,7 +20,8 @@ import (
 // judges seeds that another one has made, at another time.
 func genuine(authorization string) bool {
 	_, raw, _ := strings.Cut(authorization, " ")
-	_, err := jwt.Parse(strings.TrimSpace(raw), func(*jwt.Token) (any, error) { return secret, nil }, jwt.WithValidMethods([]string{"HS256"}))
+	_, err := jwt.Parse(strings.TrimSpace(raw), func(*jwt.Token) (any, error) { return secret, nil },
+		jwt.WithValidMethods([]string{"HS256"}))
 	return err == nil
 }
 
@@ -47,11 +48,18 @@ func FuzzCheck(f *testing.F) {
 		{},
 		of(nil, nil),
 		of(bearer(good), nil),
-		of(bearer(good), map[string]string{"require_scope": "read", "require_aud": "api", "require_iss": issuer, "require_claim": "groups:x"}),
+		of(bearer(good), map[string]string{
+			"require_scope": "read", "require_aud": "api", "require_iss": issuer, "require_claim": "groups:x",
+		}),
 		of(bearer(good), map[string]string{"require_nothing": "x"}),
 		of(map[string]string{"authorization": "Basic eA==", "rescind-version": "1.2.3", "rescind-max-staleness": "1s"}, nil),
 		{Request: &auth.AttributeContext_Request{Http: &auth.AttributeContext_HttpRequest{
-			HeaderMap: &core.HeaderMap{Headers: []*core.HeaderValue{nil, {Key: "authorization", RawValue: []byte("Bearer " + good)}, {Key: "authorization", RawValue: []byte("Bearer \xff")}}},
+			HeaderMap: &core.HeaderMap{
+				Headers: []*core.HeaderValue{
+					nil, {Key: "authorization", RawValue: []byte("Bearer " + good)},
+					{Key: "authorization", RawValue: []byte("Bearer \xff")},
+				},
+			},
 		}}},
 	} {
 		f.Add(ask(seed))

@@ -76,7 +76,9 @@ func (s *stranger) begin(method string, more ...hpack.HeaderField) (stream uint3
 	}
 	stream, sent = s.next, s.buf.Len()
 	s.next += 2
-	return stream, sent, s.framer.WriteHeaders(http2.HeadersFrameParam{StreamID: stream, BlockFragment: s.buf.Bytes(), EndHeaders: true})
+	return stream, sent, s.framer.WriteHeaders(http2.HeadersFrameParam{
+		StreamID: stream, BlockFragment: s.buf.Bytes(), EndHeaders: true,
+	})
 }
 
 // ended reads until the server ends the stream.
@@ -146,7 +148,10 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 	room := admission.NewRoom("calls", 1000, slog.New(slog.DiscardHandler))
 	server := newGRPCServer(readyAPI{}, calls{room, 300 * time.Millisecond}, nil)
 	addr := listen(t, server.Serve, server.Stop)
-	for _, method := range []string{checkMethod, "/grpc.health.v1.Health/Watch", "/grpc.health.v1.Health/Check", "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo"} {
+	for _, method := range []string{
+		checkMethod, "/grpc.health.v1.Health/Watch", "/grpc.health.v1.Health/Check",
+		"/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+	} {
 		s := dialStranger(t, addr)
 		stream, _, err := s.begin(method)
 		if err != nil {
@@ -198,10 +203,11 @@ func TestAttackAbsurdCalls(t *testing.T) {
 		method string
 		more   []hpack.HeaderField
 	}{
-		"many headers":   {checkMethod, many},
-		"a long method":  {"/" + strings.Repeat("m", 4000), nil},
-		"long encodings": {checkMethod, []hpack.HeaderField{{Name: "grpc-accept-encoding", Value: strings.Repeat("gzip,", 500)}}},
-		"too large":      {checkMethod, slices.Repeat([]hpack.HeaderField{large}, 9)},
+		"many headers":  {checkMethod, many},
+		"a long method": {"/" + strings.Repeat("m", 4000), nil},
+		"long encodings": {checkMethod,
+			[]hpack.HeaderField{{Name: "grpc-accept-encoding", Value: strings.Repeat("gzip,", 500)}}},
+		"too large": {checkMethod, slices.Repeat([]hpack.HeaderField{large}, 9)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := dialStranger(t, addr)

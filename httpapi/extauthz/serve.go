@@ -129,7 +129,9 @@ func (h *health) now(service string) (*grpc_health_v1.HealthCheckResponse, error
 }
 
 // Check says how it is now.
-func (h *health) Check(_ context.Context, r *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+func (h *health) Check(_ context.Context, r *grpc_health_v1.HealthCheckRequest) (
+	*grpc_health_v1.HealthCheckResponse, error,
+) {
 	return h.now(r.GetService())
 }
 

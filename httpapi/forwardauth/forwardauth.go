@@ -93,7 +93,10 @@ type Request struct {
 
 // AskedHeaders are the headers that are looked at, by their canonical names.
 func AskedHeaders() []string {
-	return []string{"Authorization", token.VersionHeader, token.MaxStalenessHeader, "Cookie", fetchSite, fetchMode, forwardedMethod, forwardedURI, forwardedHost, forwardedProto, dpop}
+	return []string{
+		"Authorization", token.VersionHeader, token.MaxStalenessHeader, "Cookie", fetchSite, fetchMode,
+		forwardedMethod, forwardedURI, forwardedHost, forwardedProto, dpop,
+	}
 }
 
 // Authorize returns the token of a request that may pass, or nil where it has none

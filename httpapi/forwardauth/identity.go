@@ -48,7 +48,8 @@ func ValidHeader(name string) bool {
 // taken are headers that a claim can't be passed on in.
 var taken = []string{
 	headerIssuer, headerSubject, headerSession, headerTokenID, headerScope,
-	"Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Cookie", "Date", "Host",
+	"Authorization", "Cache-Control", "Connection", "Content-Encoding", "Content-Length", "Content-Type", "Cookie",
+	"Date", "Host",
 	"Keep-Alive", "Location", "Proxy-Authenticate", "Proxy-Authorization", "Retry-After", "Set-Cookie", "Te", "Trailer",
 	"Transfer-Encoding", "Upgrade", "Vary", "Www-Authenticate", "X-Content-Type-Options", "X-Forwarded-For",
 }

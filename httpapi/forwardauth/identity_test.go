@@ -47,8 +47,9 @@ func TestClaimsInHeaders(t *testing.T) {
 func TestHeadersForClaims(t *testing.T) {
 	for name, want := range map[string]bool{
 		"X-Auth-Roles": true, "x-tenant": true, "Remote-Groups": true, "X-Auth-Id2": true,
-		"": false, "X-": false, "X--Y": false, "X_Auth_Roles": false, "X-Rölle": false, "X-Auth-Subject": false, "x-auth-subject": false,
-		"Connection": false, "content-length": false, "X Y": false, "X-Y:": false, strings.Repeat("a", 65): false,
+		"": false, "X-": false, "X--Y": false, "X_Auth_Roles": false, "X-Rölle": false, "X-Auth-Subject": false,
+		"x-auth-subject": false,
+		"Connection":     false, "content-length": false, "X Y": false, "X-Y:": false, strings.Repeat("a", 65): false,
 	} {
 		if ValidHeader(name) != want {
 			t.Errorf("%q: %v", name, !want)
@@ -63,7 +64,9 @@ func TestHeadersForClaims(t *testing.T) {
 			t.Errorf("%s is taken", what)
 		}
 	}
-	if a, err := New(Config{Settings: Settings{Claims: map[string]map[string]string{"i": {"a": "X-Y"}, "j": {"b": "x-y"}}}}); err != nil || len(a.forwarded) != 1 {
+	if a, err := New(Config{
+		Settings: Settings{Claims: map[string]map[string]string{"i": {"a": "X-Y"}, "j": {"b": "x-y"}}},
+	}); err != nil || len(a.forwarded) != 1 {
 		t.Errorf("two issuers can't share a header: %v", err)
 	}
 }

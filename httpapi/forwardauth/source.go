@@ -68,7 +68,9 @@ func holderOf(r Request) token.Holder {
 	scheme, _, _ := strings.Cut(h.Get("Authorization"), " ")
 	u := *originalURL(h)
 	u.Host, u.Scheme = h.Get(forwardedHost), h.Get(forwardedProto)
-	return token.Holder{Scheme: scheme, Proofs: h[dpop], Method: h.Get(forwardedMethod), URL: &u, Certificate: derOf(r.Certificate)}
+	return token.Holder{
+		Scheme: scheme, Proofs: h[dpop], Method: h.Get(forwardedMethod), URL: &u, Certificate: derOf(r.Certificate),
+	}
 }
 
 // certificateIn returns what the proxy tells of the client's certificate. Of two headers one is

@@ -50,11 +50,15 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 	w.Header()["Pragma"] = NoCache
 	ru := e.Access
 	if !ru.Clients() && !ru.Administrators {
-		problem.WriteOAuthError(w, http.StatusForbidden, "access_denied", "introspection is off here: this node has no clients, and operators may ask at the listener of the admin endpoints only")
+		problem.WriteOAuthError(w, http.StatusForbidden,
+			"access_denied",
+			"introspection is off here: this node has no clients, "+
+				"and operators may ask at the listener of the admin endpoints only")
 		return nil
 	}
 	if !ru.Clients() && !ru.Open() {
-		problem.WriteOAuthError(w, http.StatusForbidden, "access_denied", "introspection is off: this node was started without an admin token and without clients")
+		problem.WriteOAuthError(w, http.StatusForbidden,
+			"access_denied", "introspection is off: this node was started without an admin token and without clients")
 		return nil
 	}
 	form, caller, err := e.introspector(w, r)
@@ -66,7 +70,8 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 		problem.Accept.Write(w, err.Error())
 		return nil
 	}
-	verified, err := e.Verifier.VerifyHeld(r.Context(), form.Get("token"), token.FreshnessOf(r.Header), token.Holder{Elsewhere: true})
+	verified, err := e.Verifier.VerifyHeld(r.Context(), form.Get("token"), token.FreshnessOf(r.Header),
+		token.Holder{Elsewhere: true})
 	switch {
 	case err == nil && caller.forIt(verified):
 		out := introspectionOf(verified)
@@ -91,12 +96,15 @@ type introspecting struct {
 
 // forIt reports whether a token is meant for who asks, as far as that is known.
 func (c introspecting) forIt(verified *token.Verified) bool {
-	return len(c.audience) == 0 || slices.ContainsFunc(verified.Audience, func(aud string) bool { return slices.Contains(c.audience, aud) })
+	return len(c.audience) == 0 ||
+		slices.ContainsFunc(verified.Audience, func(aud string) bool { return slices.Contains(c.audience, aud) })
 }
 
-// introspector returns the form and who asks. Without a form it has answered. An operator is known by a header, and of any other the body is
-// not read.
-func (e *Endpoints) introspector(w http.ResponseWriter, r *http.Request) (form url.Values, caller introspecting, err error) {
+// introspector returns the form and who asks. Without a form it has answered. An operator is known
+// by a header, and of any other the body is not read.
+func (e *Endpoints) introspector(w http.ResponseWriter, r *http.Request) (
+	form url.Values, caller introspecting, err error,
+) {
 	_, _, basic := r.BasicAuth()
 	headers := len(r.Header["Authorization"])
 	ru := e.Access

@@ -35,7 +35,8 @@ func (e *Endpoints) answerFormat(r *http.Request) (answerFunc, error) {
 	switch {
 	case signed && e.Signer != nil:
 		return e.answerSigned, nil
-	case !signed || wire.Accepts(accept, "application/json") || wire.Accepts(accept, "application/*") || wire.Accepts(accept, "*/*"):
+	case !signed || wire.Accepts(accept, "application/json") || wire.Accepts(accept, "application/*") ||
+		wire.Accepts(accept, "*/*"):
 		return answerPlain, nil
 	}
 	return nil, errNotSigned

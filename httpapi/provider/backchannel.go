@@ -17,7 +17,8 @@ import (
 func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if !e.Messages.TakesLogouts() {
-		problem.WriteOAuthError(w, http.StatusForbidden, "access_denied", "this node is configured with no audience of logout tokens")
+		problem.WriteOAuthError(w, http.StatusForbidden,
+			"access_denied", "this node is configured with no audience of logout tokens")
 		return nil
 	}
 	form, err := oauth.Form(w, r, "logout_token")
@@ -50,7 +51,9 @@ func (e *Endpoints) actOnLogout(w http.ResponseWriter, r *http.Request, asked Lo
 		return err
 	}
 	for _, rev := range append(asked.Revocations, asked.Used) {
-		if _, err := e.Revoke(w, r, logout.Request{Revocation: rev, Reason: "back-channel logout", Origin: asked.Origin}); err != nil {
+		if _, err := e.Revoke(w, r, logout.Request{
+			Revocation: rev, Reason: "back-channel logout", Origin: asked.Origin,
+		}); err != nil {
 			return err
 		}
 	}

@@ -94,7 +94,8 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 // openEvents validates the token of e, by all but what its events say.
 func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c eventClaims, err error) {
 	verified, err = r.verifier.VerifyToRevoke(e.Raw, token.Inspection{
-		WithoutExp: rescind.MaxLifetimeLimit, Early: rescind.MaxClockSkew, Types: []string{token.TypeEvent}, Audience: r.eventAudiences,
+		WithoutExp: rescind.MaxLifetimeLimit, Early: rescind.MaxClockSkew, Types: []string{token.TypeEvent},
+		Audience: r.eventAudiences,
 	})
 	if err != nil {
 		if m.Signed = signed(err); cannotKnow(err) {
@@ -125,7 +126,8 @@ func eventCode(err error) string {
 	for code, sentinels := range map[string][]error{
 		"invalid_issuer":   {token.ErrUnknownIssuer},
 		"invalid_audience": {token.ErrAudience},
-		"invalid_key":      {token.ErrUnknownKey, token.ErrSignature, token.ErrAlgorithm, token.ErrDecryption, token.ErrRevoked},
+		"invalid_key": {token.ErrUnknownKey, token.ErrSignature, token.ErrAlgorithm, token.ErrDecryption,
+			token.ErrRevoked},
 	} {
 		for _, sentinel := range sentinels {
 			if errors.Is(err, sentinel) {

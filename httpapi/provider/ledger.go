@@ -88,7 +88,9 @@ func (l *Ledger) Note(log *slog.Logger, o Outcome) {
 	defer l.mu.Unlock()
 	e := l.entryLocked(o.Issuer, o.Kind)
 	e.Count[o.Result]++
-	attrs := []any{"issuer", cmp.Or(o.Issuer, "unknown"), "kind", string(o.Kind), "result", string(o.Result), "reason", o.Reason}
+	attrs := []any{
+		"issuer", cmp.Or(o.Issuer, "unknown"), "kind", string(o.Kind), "result", string(o.Result), "reason", o.Reason,
+	}
 	switch o.Result {
 	case Applied:
 		e.InVain = 0
@@ -103,7 +105,8 @@ func (l *Ledger) Note(log *slog.Logger, o Outcome) {
 		e.Latest, e.LatestAt = o, time.Now()
 	}
 	e.warned.Do(func() {
-		log.Warn("a message of an identity provider came to nothing", append(attrs, "signed", o.Proven, "since-the-last-good-one", e.InVain)...)
+		log.Warn("a message of an identity provider came to nothing",
+			append(attrs, "signed", o.Proven, "since-the-last-good-one", e.InVain)...)
 	})
 }
 

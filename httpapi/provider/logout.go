@@ -49,7 +49,8 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 		return l, &problem.Error{Kind: problem.Malformed, Detail: detail}
 	}
 	verified, err := r.verifier.VerifyToRevoke(raw, token.Inspection{
-		WithoutExp: logoutLifetime, Early: rescind.MaxClockSkew, Types: []string{token.TypeLogout}, Audience: r.logoutAudiences,
+		WithoutExp: logoutLifetime, Early: rescind.MaxClockSkew, Types: []string{token.TypeLogout},
+		Audience: r.logoutAudiences,
 	})
 	if err != nil {
 		if l.Signed = signed(err); cannotKnow(err) {

@@ -83,7 +83,8 @@ func NewReader(v *token.Verifier, settings map[string]Settings, emailIsSubject b
 	r := &Reader{verifier: v, settings: settings, emailIsSubject: emailIsSubject}
 	for issuer, s := range settings {
 		if !s.LogoutEnds.Valid() {
-			return nil, fmt.Errorf("provider: logouts of %.80q end %.20q; use session, subject or both, or leave it out", issuer, s.LogoutEnds)
+			return nil, fmt.Errorf("provider: logouts of %.80q end %.20q; use session, subject or both, "+
+				"or leave it out", issuer, s.LogoutEnds)
 		}
 		r.logoutAudiences = append(r.logoutAudiences, s.LogoutAudience...)
 		r.eventAudiences = append(r.eventAudiences, s.EventAudience...)

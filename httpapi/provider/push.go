@@ -20,13 +20,16 @@ import (
 // harmless and answered alike.
 func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	if !p.Messages.TakesEvents() {
-		wire.Write(w, http.StatusForbidden, ssf.Refusal{Code: "access_denied", Description: "this node is configured with no audience of security events"})
+		wire.Write(w, http.StatusForbidden, ssf.Refusal{
+			Code: "access_denied", Description: "this node is configured with no audience of security events",
+		})
 		return nil
 	}
 	body, err := wire.Read(w, r, "application/secevent+jwt")
 	if err == nil {
 		var version string
-		version, err = p.actOnEvent(r.Context(), ssf.Event{Raw: strings.TrimSpace(string(body))}, p.Asked(r, logout.Request{}))
+		version, err = p.actOnEvent(r.Context(), ssf.Event{Raw: strings.TrimSpace(string(body))},
+			p.Asked(r, logout.Request{}))
 		if version != "" {
 			w.Header().Set(token.VersionHeader, version)
 		}
@@ -80,7 +83,9 @@ func (p *Endpoints) noteEvents(e ssf.Event, asked Events, err error) {
 // eventFault makes a Refusal of an error that is the event's fault.
 func eventFault(err error) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
-		return &ssf.Refusal{Code: "invalid_request", Description: "the event can not be acted upon: " + invalid.Field + " " + invalid.Problem}
+		return &ssf.Refusal{
+			Code: "invalid_request", Description: "the event can not be acted upon: " + invalid.Field + " " + invalid.Problem,
+		}
 	}
 	return err
 }

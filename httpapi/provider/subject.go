@@ -62,7 +62,8 @@ func (r *Reader) named(teller string, s *subject) ([]names, error) {
 	case s.format() == "email":
 		return nil, refusal("invalid_request", "subjects are not named by email here")
 	default:
-		return nil, refusal("invalid_request", "the subject must be iss_sub, opaque, email, jwt_id, aliases, or complex with one of these")
+		return nil, refusal("invalid_request",
+			"the subject must be iss_sub, opaque, email, jwt_id, aliases, or complex with one of these")
 	}
 	var all []names
 	for _, owner := range r.owners(teller) {

@@ -26,7 +26,9 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	}
 	for name, values := range query {
 		if name != "ack" && name != "timeout" {
-			return ack, 0, &rescind.InvalidError{Field: wire.PlainName(name), Problem: "is not a parameter of this request; there are ack and timeout"}
+			return ack, 0, &rescind.InvalidError{
+				Field: wire.PlainName(name), Problem: "is not a parameter of this request; there are ack and timeout",
+			}
 		}
 		if len(values) > 1 {
 			return ack, 0, &rescind.InvalidError{Field: name, Problem: "is there twice"}
@@ -34,7 +36,9 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	}
 	ack, err = rescind.ParseAck(query.Get("ack"))
 	if err != nil || query.Has("ack") && ack == rescind.AckDefault {
-		return ack, 0, &rescind.InvalidError{Field: "ack", Problem: "must be local, majority, all or a number of other nodes up to 10000"}
+		return ack, 0, &rescind.InvalidError{
+			Field: "ack", Problem: "must be local, majority, all or a number of other nodes up to 10000",
+		}
 	}
 	if query.Has("timeout") {
 		timeout, err = ParseWait(query.Get("timeout"))
@@ -49,7 +53,9 @@ func ParseWait(s string) (time.Duration, error) {
 	}
 	d, err := time.ParseDuration(s)
 	if err != nil || d <= 0 || d > MaxWait {
-		return 0, &rescind.InvalidError{Field: "timeout", Problem: "must be a duration such as 500ms, or a number of seconds, above 0 and at most 60s"}
+		return 0, &rescind.InvalidError{
+			Field: "timeout", Problem: "must be a duration such as 500ms, or a number of seconds, above 0 and at most 60s",
+		}
 	}
 	return d, nil
 }

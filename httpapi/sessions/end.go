@@ -24,7 +24,9 @@ func (e *Endpoints) EndSession(w http.ResponseWriter, r *http.Request) error {
 func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	return e.endBy(w, r, func(v *token.Verified) (rescind.Revocation, error) {
 		if v.Token.Subject == "" {
-			return rescind.Revocation{}, &rescind.InvalidError{Field: "sub", Problem: "is missing in this token, which names no account to log out; use DELETE /v1/session"}
+			return rescind.Revocation{}, &rescind.InvalidError{
+				Field: "sub", Problem: "is missing in this token, which names no account to log out; use DELETE /v1/session",
+			}
 		}
 		return v.Subject(), nil
 	})
@@ -58,7 +60,9 @@ func (e *Endpoints) endBy(
 	if err != nil {
 		return err
 	}
-	out, err := e.Revoke(w, r, logout.Request{Revocation: rev, Before: revoke.InList(verified, rev), Ack: ack, Timeout: timeout})
+	out, err := e.Revoke(w, r, logout.Request{
+		Revocation: rev, Before: revoke.InList(verified, rev), Ack: ack, Timeout: timeout,
+	})
 	if err != nil {
 		return err
 	}
@@ -77,7 +81,8 @@ func (e *Endpoints) verifyForLogout(r *http.Request) (*token.Verified, error) {
 		return nil, err
 	}
 	verified, err := e.Verifier.Verify(raw)
-	if errors.Is(err, token.ErrStale) || errors.Is(err, token.ErrHolder) || errors.Is(err, token.ErrNotReady) && errors.Is(err, token.ErrStatus) {
+	if errors.Is(err, token.ErrStale) || errors.Is(err, token.ErrHolder) ||
+		errors.Is(err, token.ErrNotReady) && errors.Is(err, token.ErrStatus) {
 		return e.Verifier.VerifyToRevoke(raw, token.Inspection{})
 	}
 	return verified, err

@@ -48,7 +48,8 @@ func (i idempotent) Consume(ctx context.Context, t rescind.Token, mode rescind.M
 		ID: fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q%q%q", t.Issuer, t.ID, i.key))),
 	}
 	err := i.node.Consume(ctx, t, mode)
-	if errors.Is(err, rescind.ErrConsumed) && i.node.Check(rescind.Token{Issuer: won.Issuer, ID: won.ID}) == rescind.Revoked {
+	if errors.Is(err, rescind.ErrConsumed) &&
+		i.node.Check(rescind.Token{Issuer: won.Issuer, ID: won.ID}) == rescind.Revoked {
 		t.ID = "" // its session or subject may have been revoked since
 		return token.VerdictError(i.node.Check(t))
 	}

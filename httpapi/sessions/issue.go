@@ -70,7 +70,10 @@ func (e *Endpoints) claimsOfSession(q *sessionRequest) (map[string]any, error) {
 		name  string
 		value any
 		set   bool
-	}{{"device", q.Device.Value, q.Device.Set}, {"scope", q.Scope.Value, q.Scope.Set}, {"acr", q.ACR.Value, q.ACR.Set}, {"amr", q.AMR, q.AMR != nil}} {
+	}{
+		{"device", q.Device.Value, q.Device.Set}, {"scope", q.Scope.Value, q.Scope.Set},
+		{"acr", q.ACR.Value, q.ACR.Set}, {"amr", q.AMR, q.AMR != nil},
+	} {
 		if !c.set {
 			continue
 		}

@@ -120,7 +120,8 @@ func (e *Endpoints) consume(
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), consumeTimeout)
 	defer cancel()
 	v, err := e.Verifier.Consume(ctx, consumer, raw, mode)
-	if status := token.Status(err); status != http.StatusUnauthorized && status != http.StatusConflict { // those are noise, and anybody can make it
+	if status := token.Status(err); status != http.StatusUnauthorized && status != http.StatusConflict {
+		// those are noise, and anybody can make it
 		e.Log.LogAttrs(r.Context(), slog.LevelInfo, "one-time token", slog.String("endpoint", r.Pattern),
 			slog.String("remote", e.Access.Remote(r)), slog.String("mode", mode.String()), slog.Int("status", status))
 	}
@@ -128,7 +129,8 @@ func (e *Endpoints) consume(
 		return err
 	}
 	out := Consumed{
-		Mode: mode.String(), Issuer: v.Token.Issuer, Subject: v.Token.Subject, Session: v.Token.Session, ClientID: v.Token.ClientID,
+		Mode: mode.String(), Issuer: v.Token.Issuer, Subject: v.Token.Subject, Session: v.Token.Session,
+		ClientID:  v.Token.ClientID,
 		ExpiresAt: v.Token.ExpiresAt.Time(), Claims: v.Claims(),
 	}
 	if !strings.HasPrefix(v.Token.ID, rescind.DerivedIDPrefix) {

@@ -94,7 +94,9 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	switch {
 	case err != nil:
 	case byToken && req.At.Set:
-		err = &rescind.InvalidError{Field: "at", Problem: "can't stand beside a refresh token in except: the other sessions end now"}
+		err = &rescind.InvalidError{
+			Field: "at", Problem: "can't stand beside a refresh token in except: the other sessions end now",
+		}
 	case byToken:
 		err = e.keepOne(w, r, subject, req.Except.Value,
 			issuer.RefreshOptions{DangerouslyWithoutProof: true}, logout.Request{Reason: req.Reason.Value, Origin: newPassword})

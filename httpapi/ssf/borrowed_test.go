@@ -33,11 +33,14 @@ func TestBorrowedAnnouncement(t *testing.T) {
 		if scope == rescind.ScopeSID {
 			same = a.Subject.Session.ID == "alice" && a.Subject.Tenant.URI == "https://idp.example"
 		}
-		if !same || a.rev.ID != "alice" || a.rev.Issuer != "https://idp.example" || a.Txn != "txn-1" || a.from.Issuer != "https://who.example" {
+		if !same || a.rev.ID != "alice" || a.rev.Issuer != "https://idp.example" || a.Txn != "txn-1" ||
+			a.from.Issuer != "https://who.example" {
 			t.Errorf("%s: %+v, %+v, %+v", scope, a.Subject, a.rev, a.from)
 		}
 	}
-	tx := &Transmitter{wake: make(chan struct{}, 1), ctx: context.Background(), outlets: []*outlet{{Receiver: pollBy("name")}}}
+	tx := &Transmitter{
+		wake: make(chan struct{}, 1), ctx: context.Background(), outlets: []*outlet{{Receiver: pollBy("name")}},
+	}
 	name, b1 := lend("name")
 	state, b2 := lend("state")
 	self, b3 := lend("https://us.example")

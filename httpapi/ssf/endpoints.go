@@ -105,7 +105,8 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	// The server's own deadline may be meant for answers that don't wait.
-	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(pollDeadline)); err != nil && !errors.Is(err, http.ErrNotSupported) {
+	if err := http.NewResponseController(w).SetWriteDeadline(time.Now().Add(pollDeadline)); err != nil &&
+		!errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
 	ctx, cancel := context.WithCancel(r.Context())

@@ -108,7 +108,8 @@ func (p *pusher) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
-	if r.Method != "POST" || r.Header.Get("Content-Type") != "application/secevent+jwt" || r.Header.Get("Accept") != "application/json" {
+	if r.Method != "POST" || r.Header.Get("Content-Type") != "application/secevent+jwt" ||
+		r.Header.Get("Accept") != "application/json" {
 		p.t.Errorf("%s %v", r.Method, r.Header)
 	}
 	c := plainClaims(p.t, string(body))
@@ -130,9 +131,14 @@ func (p *pusher) all() ([]setClaims, []time.Duration) {
 }
 
 // start runs a transmitter to receivers until it is closed.
-func startTransmitter(t testing.TB, log Log, rt http.RoundTripper, change func(*TransmitterConfig), receivers ...Receiver) *Transmitter {
+func startTransmitter(
+	t testing.TB, log Log, rt http.RoundTripper, change func(*TransmitterConfig), receivers ...Receiver,
+) *Transmitter {
 	t.Helper()
-	c := TransmitterConfig{Issuer: us, Signer: plain{}, Receivers: receivers, Log: log, Client: &http.Client{Transport: rt}, Logger: slog.New(slog.DiscardHandler)}
+	c := TransmitterConfig{
+		Issuer: us, Signer: plain{}, Receivers: receivers, Log: log, Client: &http.Client{Transport: rt},
+		Logger: slog.New(slog.DiscardHandler),
+	}
 	if change != nil {
 		change(&c)
 	}

@@ -25,15 +25,18 @@ func (a answering) RoundTrip(*http.Request) (*http.Response, error) {
 // taken than were asked for, and only what was taken is acknowledged.
 func FuzzPollAnswer(f *testing.F) {
 	for _, seed := range []string{
-		`{"sets":{}}`, `{"sets":{"a":"x.y.z","b":7,"":"x"},"moreAvailable":true}`, `{"sets":null}`, `{"sets":{"a":"x","a":"y"}}`, `[`, `{"sets":[]}`,
-		`{"sets":{"1":"","2":"","3":"","4":"","5":""}}`, "{\"sets\":{\"\xff\":\"x\"}}", `{"sets":{"` + strings.Repeat("n", 2000) + `":"x"}}`,
+		`{"sets":{}}`, `{"sets":{"a":"x.y.z","b":7,"":"x"},"moreAvailable":true}`, `{"sets":null}`,
+		`{"sets":{"a":"x","a":"y"}}`, `[`, `{"sets":[]}`,
+		`{"sets":{"1":"","2":"","3":"","4":"","5":""}}`, "{\"sets\":{\"\xff\":\"x\"}}",
+		`{"sets":{"` + strings.Repeat("n", 2000) + `":"x"}}`,
 	} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body string) {
 		var taken atomic.Int64
 		s, err := Stream{
-			Issuer: "https://tx.example", URL: "https://tx.example/poll", MaxEvents: 3, Wait: time.Minute, Logger: slog.New(slog.DiscardHandler),
+			Issuer: "https://tx.example", URL: "https://tx.example/poll", MaxEvents: 3, Wait: time.Minute,
+			Logger: slog.New(slog.DiscardHandler),
 			Client: &http.Client{Transport: answering{body}},
 			Take:   func(context.Context, Event) error { taken.Add(1); return nil },
 		}.withDefaults()

@@ -63,7 +63,9 @@ func TestHostileReceivers(t *testing.T) {
 		receivers = append(receivers, Receiver{Name: strings.ReplaceAll(name, " ", "-"), Audience: "a", Push: server.URL})
 	}
 	defer close(release) // before the servers close
-	tx, err := NewTransmitter(TransmitterConfig{Issuer: us, Signer: plain{}, Receivers: receivers, Log: newMemLog(), Logger: slog.New(slog.DiscardHandler)})
+	tx, err := NewTransmitter(TransmitterConfig{
+		Issuer: us, Signer: plain{}, Receivers: receivers, Log: newMemLog(), Logger: slog.New(slog.DiscardHandler),
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

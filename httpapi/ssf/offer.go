@@ -44,7 +44,8 @@ func (t *Transmitter) Poll(ctx context.Context, name string, request []byte) (an
 		return nil, ErrNoOutlet
 	}
 	var poll pollRequest
-	if json.Unmarshal(request, &poll) != nil || jsontext.Value(request).Kind() != jsontext.KindBeginObject || poll.MaxEvents != nil && *poll.MaxEvents < 0 {
+	if json.Unmarshal(request, &poll) != nil || jsontext.Value(request).Kind() != jsontext.KindBeginObject ||
+		poll.MaxEvents != nil && *poll.MaxEvents < 0 {
 		return nil, ErrPollForm
 	}
 	if err := t.settle(o, &poll); err != nil {

@@ -33,29 +33,39 @@ func TestRequestsOfRFC8936(t *testing.T) {
 			}
 			ids[c.SubID.Sub] = id
 		}
-		if again := poll(t, tx, "b", `{}`); !slices.Equal(slices.Sorted(maps.Keys(again.Sets)), slices.Sorted(maps.Keys(first.Sets))) {
+		if again := poll(t, tx, "b", `{}`); !slices.Equal(slices.Sorted(maps.Keys(again.Sets)),
+			slices.Sorted(maps.Keys(first.Sets))) {
 			t.Error("what is not acknowledged must be offered again")
 		}
 		// 2.4.2, with names that are unknown
-		if a := poll(t, tx, "b", fmt.Sprintf(`{"ack":[%q,%q,"1-x","","zz",%q],"maxEvents":0}`, ids["one"], rfcOne, ids["one"])); len(a.Sets) != 0 {
+		if a := poll(t, tx, "b", fmt.Sprintf(`{"ack":[%q,%q,"1-x","","zz",%q],"maxEvents":0}`, ids["one"], rfcOne,
+			ids["one"])); len(a.Sets) != 0 {
 			t.Errorf("%+v", a)
 		}
 		if s := tx.Stats()[0]; s.Delivered != 1 || s.Queued != 2 {
 			t.Errorf("%+v", s)
 		}
 		// 2.4.3
-		if a := poll(t, tx, "b", fmt.Sprintf(`{"ack":[%q],"returnImmediately":false,"maxEvents":1}`, ids["two"])); len(a.Sets) != 1 || a.Sets[ids["three"]] == "" || a.MoreAvailable {
+		if a := poll(t, tx,
+			"b", fmt.Sprintf(`{"ack":[%q],"returnImmediately":false,"maxEvents":1}`, ids["two"])); len(a.Sets) != 1 ||
+			a.Sets[ids["three"]] == "" || a.MoreAvailable {
 			t.Errorf("%+v", a)
 		}
 		// 2.4.4
-		a := poll(t, tx, "b", fmt.Sprintf(`{"ack":[%q],"setErrs":{%q:{"err":"authentication_failed","description":"The SET could not be authenticated"}},"returnImmediately":true}`, rfcOther, ids["three"]))
-		if s := tx.Stats()[0]; len(a.Sets) != 0 || s.Refused["authentication_failed"] != 1 || s.Delivered != 2 || s.Queued != 0 || s.Bytes != 0 {
+		a := poll(t, tx,
+			"b", fmt.Sprintf(`{"ack":[%q],"setErrs":{%q:{"err":"authentication_failed","description":"The SET could `+
+				`not be authenticated"}},"returnImmediately":true}`, rfcOther, ids["three"]))
+		if s := tx.Stats()[0]; len(a.Sets) != 0 || s.Refused["authentication_failed"] != 1 || s.Delivered != 2 ||
+			s.Queued != 0 || s.Bytes != 0 {
 			t.Errorf("%+v %+v", a, s)
 		}
 		if body, _ := tx.Poll(t.Context(), "b", []byte(`{"returnImmediately":true}`)); string(body) != `{"sets":{}}` {
 			t.Errorf("%s", body)
 		}
-		for _, request := range []string{``, `[]`, `null`, `"x"`, `{"ack":"x"}`, `{"ack":["a"],"ack":["b"]}`, `{"maxEvents":-1}`, `{"maxEvents":"7"}`, `{"setErrs":["x"]}`, `{`} {
+		for _, request := range []string{
+			``, `[]`, `null`, `"x"`, `{"ack":"x"}`, `{"ack":["a"],"ack":["b"]}`, `{"maxEvents":-1}`,
+			`{"maxEvents":"7"}`, `{"setErrs":["x"]}`, `{`,
+		} {
 			if _, err := tx.Poll(t.Context(), "b", []byte(request)); !errors.Is(err, ErrPollForm) {
 				t.Errorf("%s: %v", request, err)
 			}

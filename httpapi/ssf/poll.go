@@ -92,7 +92,8 @@ func (p *Poller) takeAll(ctx context.Context, ids []string, answer *pollResponse
 		}
 	}
 	if refused != nil {
-		p.log.Warn("security events were refused, and the refusal is reported to the transmitter", "events", len(p.errs), "one-of-them", refused)
+		p.log.Warn("security events were refused, and the refusal is reported to the transmitter",
+			"events", len(p.errs), "one-of-them", refused)
 	}
 	if kept != nil {
 		return fresh, fmt.Errorf("take a security event: %w", kept)

@@ -212,8 +212,11 @@ func (p *Poller) sayGoodbye() {
 	ctx, cancel := context.WithTimeout(context.Background(), farewell)
 	defer cancel()
 	none := 0
-	if _, err := p.exchange(ctx, pollRequest{MaxEvents: &none, ReturnImmediately: true, Ack: p.acks, SetErrs: p.errs}); err != nil {
-		p.log.Warn("the last security events were taken but not acknowledged; they will come again, which is harmless", "error", err)
+	if _, err := p.exchange(ctx, pollRequest{
+		MaxEvents: &none, ReturnImmediately: true, Ack: p.acks, SetErrs: p.errs,
+	}); err != nil {
+		p.log.Warn("the last security events were taken but not acknowledged; they will come again, which is harmless",
+			"error", err)
 	}
 }
 

@@ -43,8 +43,10 @@ func TestPollsOfRFC8936(t *testing.T) {
 		polls, _ := f.seen()
 		for i, want := range []string{
 			`{"maxEvents":100}`, // 2.4.1, with a bound
-			`{"maxEvents":100,"ack":["` + rfcOther + `"],"setErrs":{"` + rfcOne + `":{"err":"authentication_failed","description":"The SET could not be authenticated"}}}`, // 2.4.4
-			`{"maxEvents":100,"ack":["` + rfcOther + `"],"setErrs":{"` + rfcOne + `":{"err":"authentication_failed","description":"The SET could not be authenticated"}}}`, // told again
+			`{"maxEvents":100,"ack":["` + rfcOther + `"],"setErrs":{"` + rfcOne +
+				`":{"err":"authentication_failed","description":"The SET could not be authenticated"}}}`, // 2.4.4
+			`{"maxEvents":100,"ack":["` + rfcOther + `"],"setErrs":{"` + rfcOne +
+				`":{"err":"authentication_failed","description":"The SET could not be authenticated"}}}`, // told again
 		} {
 			got, err := json.Marshal(polls[i])
 			if err != nil || string(got) != want {
@@ -56,7 +58,8 @@ func TestPollsOfRFC8936(t *testing.T) {
 		}
 		p.Close()
 		polls, _ = f.seen() // 2.4.2 says goodbye
-		if got, _ := json.Marshal(polls[len(polls)-1]); !strings.HasPrefix(string(got), `{"maxEvents":0,"returnImmediately":true,"ack":["`+rfcOther) {
+		if got, _ := json.Marshal(polls[len(polls)-1]); !strings.HasPrefix(string(got),
+			`{"maxEvents":0,"returnImmediately":true,"ack":["`+rfcOther) {
 			t.Errorf("goodbye %s", got)
 		}
 	})
@@ -281,13 +284,14 @@ func TestStreamsAreValidated(t *testing.T) {
 // TestErrorsTellNoSecret: the URL may have one in its query.
 func TestErrorsTellNoSecret(t *testing.T) {
 	var log strings.Builder
-	polling(t, func(int, *http.Request, pollRequest) *http.Response { return nil }, func(p *Poller, f *transmitter, k *taker) {
-		time.Sleep(5 * time.Minute)
-		p.Close()
-		if got := log.String(); strings.Contains(got, "secret") || !strings.Contains(got, "deadline") {
-			t.Error(got)
-		}
-	}, func(s *Stream) { s.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
+	polling(t, func(int, *http.Request, pollRequest) *http.Response { return nil },
+		func(p *Poller, f *transmitter, k *taker) {
+			time.Sleep(5 * time.Minute)
+			p.Close()
+			if got := log.String(); strings.Contains(got, "secret") || !strings.Contains(got, "deadline") {
+				t.Error(got)
+			}
+		}, func(s *Stream) { s.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 }
 
 // TestStatsAreACopy.

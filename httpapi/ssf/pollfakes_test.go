@@ -38,7 +38,8 @@ func (f *transmitter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := json.Unmarshal(body, &poll, json.RejectUnknownMembers(true)); err != nil {
 		f.t.Errorf("poll %s: %v", body, err)
 	}
-	if r.Method != "POST" || r.Header.Get("Content-Type") != "application/json" || r.Header.Get("Accept") != "application/json" {
+	if r.Method != "POST" || r.Header.Get("Content-Type") != "application/json" ||
+		r.Header.Get("Accept") != "application/json" {
 		f.t.Errorf("%s %v", r.Method, r.Header)
 	}
 	f.mu.Lock()
@@ -108,7 +109,10 @@ func (k *taker) all() []string {
 }
 
 // polling runs test with a poller of a fake transmitter, in virtual time.
-func polling(t *testing.T, answer func(n int, r *http.Request, poll pollRequest) *http.Response, test func(p *Poller, f *transmitter, k *taker), change ...func(*Stream)) {
+func polling(
+	t *testing.T, answer func(n int, r *http.Request, poll pollRequest) *http.Response,
+	test func(p *Poller, f *transmitter, k *taker), change ...func(*Stream),
+) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &transmitter{t: t, answer: answer, began: time.Now()}
 		k := &taker{fails: map[string]error{

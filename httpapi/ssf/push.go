@@ -68,7 +68,8 @@ func (t *Transmitter) push(ctx context.Context, o *outlet) {
 			failures++
 			atOnce = 1
 			if seldom.Log(failures) {
-				t.log.Warn("revocations can't be delivered to a receiver; they wait", "receiver", o.Name, "error", err, "failures", failures)
+				t.log.Warn("revocations can't be delivered to a receiver; they wait",
+					"receiver", o.Name, "error", err, "failures", failures)
 			}
 			retry.Pause(ctx, max(pauses.NextBackOff(), retryAfter(err)))
 		}

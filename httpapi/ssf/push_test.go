@@ -44,7 +44,8 @@ func TestWhatIsPushed(t *testing.T) {
 			t.Errorf("%s", sub)
 		}
 		sub, _ = json.Marshal(got[1].SubID)
-		if string(sub) != `{"format":"complex","session":{"format":"opaque","id":"s-1"},"tenant":{"format":"uri","uri":"https://idp.example"}}` {
+		if string(sub) != `{"format":"complex","session":{"format":"opaque","id":"s-1"},"tenant":{"format":"uri",`+
+			`"uri":"https://idp.example"}}` {
 			t.Errorf("%s", sub)
 		}
 		if at := got[0].Events[sessionRevoked]["event_timestamp"]; at != float64(now.Add(-90*time.Second).Unix()) {
@@ -67,15 +68,21 @@ func TestAReceiverThatFailsIsTriedAgain(t *testing.T) {
 		again bool
 		code  string
 	}{
-		"429":                    {func() *http.Response { return reply(429, "", "Retry-After", "9") }, true, ""},
-		"500":                    {func() *http.Response { return reply(500, strings.Repeat("x", 1<<20)) }, true, ""},
-		"200":                    {func() *http.Response { return reply(200, "") }, true, ""},
-		"a redirect":             {func() *http.Response { return reply(308, "", "Location", "https://elsewhere.example/") }, true, ""},
-		"no answer":              {func() *http.Response { return nil }, true, ""},
-		"400 that says nothing":  {func() *http.Response { return refusal("") }, true, ""},
-		"400 without a code":     {func() *http.Response { return refusal(`{"description":"x"}`) }, true, ""},
-		"400 of a huge body":     {func() *http.Response { return refusal(`{"err":"invalid_key"}` + strings.Repeat(" ", maxRefusal)) }, true, ""},
-		"400 with a code":        {func() *http.Response { return refusal(`{"err":"invalid_key","description":"who?"}`) }, false, "invalid_key"},
+		"429": {func() *http.Response { return reply(429, "", "Retry-After", "9") }, true, ""},
+		"500": {func() *http.Response { return reply(500, strings.Repeat("x", 1<<20)) }, true, ""},
+		"200": {func() *http.Response { return reply(200, "") }, true, ""},
+		"a redirect": {func() *http.Response {
+			return reply(308, "", "Location", "https://elsewhere.example/")
+		}, true, ""},
+		"no answer":             {func() *http.Response { return nil }, true, ""},
+		"400 that says nothing": {func() *http.Response { return refusal("") }, true, ""},
+		"400 without a code":    {func() *http.Response { return refusal(`{"description":"x"}`) }, true, ""},
+		"400 of a huge body": {func() *http.Response {
+			return refusal(`{"err":"invalid_key"}` + strings.Repeat(" ", maxRefusal))
+		}, true, ""},
+		"400 with a code": {func() *http.Response {
+			return refusal(`{"err":"invalid_key","description":"who?"}`)
+		}, false, "invalid_key"},
 		"400 with its own words": {func() *http.Response { return refusal(`{"err":"drop table"}`) }, false, "other"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -186,12 +193,15 @@ func TestPushErrorsTellNoSecret(t *testing.T) {
 		p := &pusher{t: t, answer: func(int, setClaims, *http.Request) *http.Response { return nil }}
 		r := pushTo("a")
 		r.Token = func() (string, error) { return "push-secret", nil }
-		tx := startTransmitter(t, newMemLog(), p, func(c *TransmitterConfig) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) }, r)
+		tx := startTransmitter(t, newMemLog(), p, func(c *TransmitterConfig) {
+			c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		}, r)
 		ended(tx, "alice", Origin{})
 		time.Sleep(time.Hour)
 		tx.Close()
 	})
-	if got := log.String(); !strings.Contains(got, "deadline") || strings.Contains(got, "in-the-url") || strings.Contains(got, "push-secret") || strings.Contains(got, "alice") {
+	if got := log.String(); !strings.Contains(got, "deadline") || strings.Contains(got, "in-the-url") ||
+		strings.Contains(got, "push-secret") || strings.Contains(got, "alice") {
 		t.Error(got)
 	}
 }

@@ -64,7 +64,8 @@ func CheckReceivers(list []Receiver) error {
 		digest, err := hex.DecodeString(r.SHA256)
 		switch {
 		case !receiverNames.MatchString(r.Name) || seen[r.Name]:
-			return fmt.Errorf("ssf: receiver %d is called %.80q; give each a name of its own, of letters, digits, - and _", i+1, r.Name)
+			return fmt.Errorf("ssf: receiver %d is called %.80q; give each a name of its own, of letters, "+
+				"digits, - and _", i+1, r.Name)
 		case r.Audience == "":
 			return fmt.Errorf("ssf: receiver %s has no audience", r.Name)
 		case (r.Push == "" || r.CreatesStream) && r.SHA256 == "" && r.Client == "":
@@ -74,7 +75,8 @@ func CheckReceivers(list []Receiver) error {
 		case r.Client != "" && slices.ContainsFunc(list[:i], r.sameClient):
 			return fmt.Errorf("ssf: receiver %s is the same client as another; a poll could be from either", r.Name)
 		case r.SHA256 != "" && (err != nil || len(digest) != sha256.Size):
-			return fmt.Errorf("ssf: the sha256 of receiver %s has not 64 hexadecimal digits; make one with 'rescind keys hash'", r.Name)
+			return fmt.Errorf("ssf: the sha256 of receiver %s has not 64 hexadecimal digits; "+
+				"make one with 'rescind keys hash'", r.Name)
 		case r.SHA256 != "" && tokens[string(digest)]:
 			return fmt.Errorf("ssf: receiver %s has the same token as another; a poll could be from either", r.Name)
 		case r.Push == "" && r.TokenFile != "":

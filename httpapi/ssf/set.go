@@ -42,7 +42,9 @@ func subjectOf(k rescind.Key) *subject {
 	case rescind.ScopeSub:
 		return &subject{Format: "iss_sub", Iss: k.Issuer, Sub: k.ID}
 	case rescind.ScopeSID:
-		return &subject{Format: "complex", Session: &subject{Format: "opaque", ID: k.ID}, Tenant: &subject{Format: "uri", URI: k.Issuer}}
+		return &subject{
+			Format: "complex", Session: &subject{Format: "opaque", ID: k.ID}, Tenant: &subject{Format: "uri", URI: k.Issuer},
+		}
 	}
 	return nil
 }

@@ -58,7 +58,10 @@ func TestStatusHoldsOnEveryNode(t *testing.T) {
 		}
 		told, other := start(), start()
 		set := func(to status) {
-			if _, err := told.change(t.Context(), told.outlets[0], func(s *stream) error { s.status = to; return nil }); err != nil {
+			if _, err := told.change(t.Context(), told.outlets[0], func(s *stream) error {
+				s.status = to
+				return nil
+			}); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -131,7 +131,10 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 		if err != nil {
 			return nil, err
 		}
-		o := &outlet{Receiver: r, queue: q, polls: make(chan struct{}, pollsAtOnce), stats: ReceiverStats{Name: r.Name, Refused: map[string]uint64{}}}
+		o := &outlet{
+			Receiver: r, queue: q, polls: make(chan struct{}, pollsAtOnce),
+			stats: ReceiverStats{Name: r.Name, Refused: map[string]uint64{}},
+		}
 		if r.SHA256 != "" {
 			o.digest, _ = hex.DecodeString(r.SHA256) // CheckReceivers has looked at it
 		}
@@ -259,14 +262,16 @@ func (t *Transmitter) intake() {
 		t.pending, t.held, t.lost = nil, 0, 0
 		t.mu.Unlock()
 		if lost > 0 {
-			t.log.Error("revocations come faster than they can be written for their receivers; some are not delivered", "dropped", lost)
+			t.log.Error("revocations come faster than they can be written for their receivers; some are not delivered",
+				"dropped", lost)
 			for _, o := range t.outlets {
 				o.count(func(s *ReceiverStats) { s.Dropped += lost })
 			}
 		}
 		if err := t.store(all); err != nil {
 			if failures++; seldom.Log(failures) {
-				t.log.Error("revocations can't be written for their receivers, and are not delivered", "error", err, "failures", failures)
+				t.log.Error("revocations can't be written for their receivers, and are not delivered",
+					"error", err, "failures", failures)
 			}
 		}
 	}
@@ -303,7 +308,8 @@ func (t *Transmitter) store(all []announcement) error {
 		}
 		if dropped > 0 {
 			o.count(func(s *ReceiverStats) { s.Dropped += uint64(dropped) })
-			t.log.Error("revocations are not delivered to a receiver: the oldest were dropped, because too much waits or the disk failed", "receiver", o.Name, "dropped", dropped)
+			t.log.Error("revocations are not delivered to a receiver: the oldest were dropped, "+
+				"because too much waits or the disk failed", "receiver", o.Name, "dropped", dropped)
 		}
 		failure = errors.Join(failure, err)
 	}

@@ -87,7 +87,9 @@ func TestNothingGoesRound(t *testing.T) {
 		ended(tx, "carol", Origin{})
 		ended(tx, "carol", Origin{}) // again is not a ring
 		synctest.Wait()
-		want := map[string][]string{"back": {"alice", "carol", "carol"}, "other": {"alice", "bob", "carol", "carol"}, "picky": nil}
+		want := map[string][]string{
+			"back": {"alice", "carol", "carol"}, "other": {"alice", "bob", "carol", "carol"}, "picky": nil,
+		}
 		txn := ""
 		for name, subs := range want {
 			var got []string
@@ -140,7 +142,8 @@ func TestALogThatFails(t *testing.T) {
 		log.fail(errors.New("the disk is full"))
 		ended(tx, "lost", Origin{})
 		synctest.Wait()
-		if _, err := tx.Poll(t.Context(), "b", []byte(`{"returnImmediately":true,"ack":["1-x"]}`)); !errors.Is(err, ErrNotServed) {
+		if _, err := tx.Poll(t.Context(), "b", []byte(`{"returnImmediately":true,"ack":["1-x"]}`)); !errors.Is(err,
+			ErrNotServed) {
 			t.Error(err)
 		}
 		log.fail(nil)
@@ -186,15 +189,16 @@ func TestAnnouncingNeverWaits(t *testing.T) {
 
 func TestReceiversAreValidated(t *testing.T) {
 	for name, list := range map[string][]Receiver{
-		"no name":            {{Audience: "a", SHA256: strings.Repeat("0", 64)}},
-		"a bad name":         {{Name: "a b", Audience: "a", SHA256: strings.Repeat("0", 64)}},
-		"twice":              {pollBy("a"), pollBy("a")},
-		"no audience":        {{Name: "a", SHA256: strings.Repeat("0", 64)}},
-		"no way":             {{Name: "a", Audience: "a"}},
-		"no digest":          {{Name: "a", Audience: "a", SHA256: "00"}},
-		"plain http":         {{Name: "a", Audience: "a", Push: "http://a.example"}},
-		"two with one token": {{Name: "a", Audience: "a", SHA256: strings.Repeat("0", 64)}, {Name: "b", Audience: "a", SHA256: strings.Repeat("0", 64)}},
-		"a token file":       {{Name: "a", Audience: "a", SHA256: strings.Repeat("0", 64), TokenFile: "f"}},
+		"no name":     {{Audience: "a", SHA256: strings.Repeat("0", 64)}},
+		"a bad name":  {{Name: "a b", Audience: "a", SHA256: strings.Repeat("0", 64)}},
+		"twice":       {pollBy("a"), pollBy("a")},
+		"no audience": {{Name: "a", SHA256: strings.Repeat("0", 64)}},
+		"no way":      {{Name: "a", Audience: "a"}},
+		"no digest":   {{Name: "a", Audience: "a", SHA256: "00"}},
+		"plain http":  {{Name: "a", Audience: "a", Push: "http://a.example"}},
+		"two with one token": {{Name: "a", Audience: "a", SHA256: strings.Repeat("0", 64)},
+			{Name: "b", Audience: "a", SHA256: strings.Repeat("0", 64)}},
+		"a token file": {{Name: "a", Audience: "a", SHA256: strings.Repeat("0", 64), TokenFile: "f"}},
 	} {
 		if err := CheckReceivers(list); err == nil {
 			t.Errorf("%s is accepted", name)

@@ -12,7 +12,9 @@ type Refusal struct {
 func (r *Refusal) Error() string { return r.Description }
 
 // Codes are those that RFC 8935, section 2.4, registers.
-var Codes = []string{"invalid_request", "invalid_key", "invalid_issuer", "invalid_audience", "authentication_failed", "access_denied"}
+var Codes = []string{
+	"invalid_request", "invalid_key", "invalid_issuer", "invalid_audience", "authentication_failed", "access_denied",
+}
 
 // pollRequest is what a recipient sends (RFC 8936, section 2.2). Members that are
 // left out have their defaults: no bound, and wait for events.

@@ -195,7 +195,8 @@ func (p *Publisher) Get(w http.ResponseWriter, r *http.Request) error {
 }
 
 func acceptable(values []string) bool {
-	return len(values) == 0 || wire.Accepts(values, mediaType) || wire.Accepts(values, "application/*") || wire.Accepts(values, "*/*")
+	return len(values) == 0 || wire.Accepts(values, mediaType) || wire.Accepts(values, "application/*") ||
+		wire.Accepts(values, "*/*")
 }
 
 // serve answers with the list, which caches may keep for fresh.
@@ -292,5 +293,7 @@ func newDocument(raw string, now time.Time) *document {
 	z.Write([]byte(raw)) // a buffer takes everything
 	z.Close()
 	sum := sha256.Sum256([]byte(raw))
-	return &document{raw: []byte(raw), zipped: zipped.Bytes(), etag: base64.RawURLEncoding.EncodeToString(sum[:12]), made: now}
+	return &document{
+		raw: []byte(raw), zipped: zipped.Bytes(), etag: base64.RawURLEncoding.EncodeToString(sum[:12]), made: now,
+	}
 }

@@ -10,7 +10,8 @@ import (
 )
 
 func BenchmarkList(b *testing.B) {
-	node, err := cluster.Open(b.Context(), cluster.Config{Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	node, err := cluster.Open(b.Context(),
+		cluster.Config{Name: "a", DataDir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -41,7 +41,10 @@ func Decode(body []byte, dst any) error {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the JSON breaks off before its end"}
 	}
 	// The decoder's own words may quote the body, where a token may be.
-	return &problem.Error{Kind: problem.Malformed, Field: pointerField(err), Detail: "the body is not valid JSON in UTF-8, or goes on after the object"}
+	return &problem.Error{
+		Kind: problem.Malformed, Field: pointerField(err),
+		Detail: "the body is not valid JSON in UTF-8, or goes on after the object",
+	}
 }
 
 func unknownMember(at jsontext.Pointer) error {

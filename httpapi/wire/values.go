@@ -59,7 +59,9 @@ type Instant struct {
 	Set   bool
 }
 
-var errInstant = &rescind.InvalidError{Problem: "must be a time in RFC 3339 or a plain number of seconds since 1970, before the year 10000"}
+var errInstant = &rescind.InvalidError{
+	Problem: "must be a time in RFC 3339 or a plain number of seconds since 1970, before the year 10000",
+}
 
 // UnmarshalJSONFrom reads a time. It lies after 1970 and before the year
 // 10000, so that no arithmetic on it overflows and it never equals the zero

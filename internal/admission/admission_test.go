@@ -184,7 +184,12 @@ func TestHandlerBoundsHTTP2(t *testing.T) {
 	r := NewRoom("requests", 2, slog.New(slog.DiscardHandler))
 	hold := make(chan struct{})
 	var begun sync.WaitGroup
-	server := httptest.NewUnstartedServer(r.Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { begun.Done(); <-hold })))
+	server := httptest.NewUnstartedServer(r.Handler(http.HandlerFunc(func(
+		http.ResponseWriter, *http.Request,
+	) {
+		begun.Done()
+		<-hold
+	})))
 	server.EnableHTTP2 = true
 	server.StartTLS()
 	defer server.Close()
@@ -219,7 +224,8 @@ func TestPlanFitsTheProcess(t *testing.T) {
 				if conns := p.HTTP + p.Admin + p.GRPC; files > 0 && conns > files-min(keptFiles, files/2) {
 					t.Errorf("%+v with %d files: %d connections", u, files, conns)
 				}
-				if p.HTTP < leastConnections || u.GRPC && p.Calls < leastConnections || u.Gossip && p.GossipBytes < leastGossipBytes || !u.Admin && p.Admin > 0 {
+				if p.HTTP < leastConnections || u.GRPC && p.Calls < leastConnections ||
+					u.Gossip && p.GossipBytes < leastGossipBytes || !u.Admin && p.Admin > 0 {
 					t.Errorf("%+v: %+v", u, p)
 				}
 				worst := (p.HTTP+p.Admin)*connectionBytes + p.GRPC*grpcBytes + p.Calls*callBytes + p.Requests*requestBytes
@@ -237,27 +243,35 @@ func TestPlanFitsTheProcess(t *testing.T) {
 
 // TestCgroupMemory reads what kernels and container runtimes show.
 func TestCgroupMemory(t *testing.T) {
-	v1 := "31 23 0:28 / /sys/fs/cgroup rw - tmpfs tmpfs rw\n35 31 0:32 / /sys/fs/cgroup/memory rw,relatime shared:9 - cgroup cgroup rw,memory\n"
+	v1 := "31 23 0:28 / /sys/fs/cgroup rw - tmpfs tmpfs rw\n35 31 0:32 / /sys/fs/cgroup/memory rw,relatime shared:9 - " +
+		"cgroup cgroup rw,memory\n"
 	v2 := "29 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n"
 	for name, c := range map[string]struct {
 		own, mounts string
 		files       map[string]string
 		want        int64
 	}{
-		"no Linux":                   {"", "", nil, 0},
-		"2, no limit":                {"0::/a\n", v2, map[string]string{"a/memory.max": "max\n"}, 0},
-		"2, its own":                 {"0::/a/b\n", v2, map[string]string{"a/b/memory.max": "1073741824\n", "a/memory.max": "max\n"}, 1 << 30},
-		"2, its slice":               {"0::/a/b\n", v2, map[string]string{"a/b/memory.max": "max\n", "a/memory.max": "536870912\n"}, 512 << 20},
-		"2, the least":               {"0::/a/b\n", v2, map[string]string{"a/b/memory.max": "1073741824\n", "a/memory.max": "536870912\n"}, 512 << 20},
+		"no Linux":    {"", "", nil, 0},
+		"2, no limit": {"0::/a\n", v2, map[string]string{"a/memory.max": "max\n"}, 0},
+		"2, its own": {"0::/a/b\n", v2,
+			map[string]string{"a/b/memory.max": "1073741824\n", "a/memory.max": "max\n"}, 1 << 30},
+		"2, its slice": {"0::/a/b\n", v2,
+			map[string]string{"a/b/memory.max": "max\n", "a/memory.max": "536870912\n"}, 512 << 20},
+		"2, the least": {"0::/a/b\n", v2,
+			map[string]string{"a/b/memory.max": "1073741824\n", "a/memory.max": "536870912\n"}, 512 << 20},
 		"2, a container's namespace": {"0::/\n", v2, map[string]string{"memory.max": "268435456\n"}, 256 << 20},
 		"2, the host's path":         {"0::/docker/0123\n", v2, map[string]string{"memory.max": "268435456\n"}, 256 << 20},
 		"2, a mounted part": {"0::/kubepods/pod1/c\n", "29 23 0:26 /kubepods/pod1 /sys/fs/cgroup ro - cgroup2 cgroup2 rw\n",
 			map[string]string{"c/memory.max": "268435456\n"}, 256 << 20},
-		"1":                  {"4:memory:/x/y\n3:cpuset:/\n0::/\n", v1, map[string]string{"memory/x/y/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
-		"1, in a container":  {"4:memory:/docker/0123\n", v1, map[string]string{"memory/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
-		"1, no limit":        {"4:memory:/x\n", v1, map[string]string{"memory/x/memory.limit_in_bytes": "9223372036854771712\n"}, 0},
-		"1, two controllers": {"4:cpu,memory:/x\n", v1, map[string]string{"memory/x/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
-		"garbage":            {"nonsense\n0::/../..\n", v2 + "nonsense - \n", map[string]string{"memory.max": "-5\n"}, 0},
+		"1": {"4:memory:/x/y\n3:cpuset:/\n0::/\n", v1,
+			map[string]string{"memory/x/y/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
+		"1, in a container": {"4:memory:/docker/0123\n", v1,
+			map[string]string{"memory/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
+		"1, no limit": {"4:memory:/x\n", v1,
+			map[string]string{"memory/x/memory.limit_in_bytes": "9223372036854771712\n"}, 0},
+		"1, two controllers": {"4:cpu,memory:/x\n", v1,
+			map[string]string{"memory/x/memory.limit_in_bytes": "209715200\n"}, 200 << 20},
+		"garbage": {"nonsense\n0::/../..\n", v2 + "nonsense - \n", map[string]string{"memory.max": "-5\n"}, 0},
 	} {
 		root := fstest.MapFS{}
 		if c.own != "" {

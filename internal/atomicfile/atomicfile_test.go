@@ -35,7 +35,8 @@ func TestWriteOfHalfAFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	broken := errors.New("broken")
-	if _, err := Write(path, 0o600, io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken))); !errors.Is(err, broken) {
+	if _, err := Write(path, 0o600,
+		io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken))); !errors.Is(err, broken) {
 		t.Errorf("the error is %v", err)
 	}
 	got, err := os.ReadFile(path)

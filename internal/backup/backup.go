@@ -126,7 +126,9 @@ func (b *Writer) frame(kind byte, content []byte) error {
 // Read hands the records of a backup to take, a frame at a time and each only
 // after it has proved authentic. It returns when the backup was made and how many
 // records it holds. After an error what was taken is authentic, and not all.
-func Read(r io.Reader, sealer Sealer, keyCheck [16]byte, take func([]rescind.Record) error) (at rescind.Millis, records uint64, err error) {
+func Read(r io.Reader, sealer Sealer, keyCheck [16]byte, take func([]rescind.Record) error) (
+	at rescind.Millis, records uint64, err error,
+) {
 	in := bufio.NewReaderSize(r, 64<<10)
 	head := make([]byte, headerSize)
 	if n, err := io.ReadFull(in, head); err != nil {
@@ -184,7 +186,8 @@ func readFrame(in io.Reader, sealer Sealer, name []byte, number uint64) (kind by
 	if errors.Is(err, ErrRetired) {
 		return 0, nil, err
 	}
-	if err != nil || len(plain) < frameHead || !bytes.Equal(plain[:nameSize], name) || binary.BigEndian.Uint64(plain[nameSize:]) != number {
+	if err != nil || len(plain) < frameHead || !bytes.Equal(plain[:nameSize], name) ||
+		binary.BigEndian.Uint64(plain[nameSize:]) != number {
 		return 0, nil, ErrForged
 	}
 	kind, content = plain[frameHead-1], plain[frameHead:]

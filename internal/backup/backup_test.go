@@ -85,7 +85,8 @@ func TestEveryCutIsFound(t *testing.T) {
 	whole := file(t, 2, 3)
 	for n := range whole {
 		got, _, count, err := read(bytes.NewReader(whole[:n]))
-		if want := ErrTruncated; n > 0 && !errors.Is(err, want) || n == 0 && !errors.Is(err, ErrFormat) || len(got) != int(count) {
+		if want := ErrTruncated; n > 0 && !errors.Is(err, want) || n == 0 && !errors.Is(err, ErrFormat) ||
+			len(got) != int(count) {
 			t.Errorf("cut at %d of %d: %v", n, len(whole), err)
 		}
 	}
@@ -141,7 +142,8 @@ func TestRefusals(t *testing.T) {
 		t.Errorf("another key under the same check: %v", err)
 	}
 	down := errors.New("down")
-	if _, _, err := Read(bytes.NewReader(one), key(1), [16]byte{7}, func([]rescind.Record) error { return down }); !errors.Is(err, down) {
+	if _, _, err := Read(bytes.NewReader(one), key(1), [16]byte{7},
+		func([]rescind.Record) error { return down }); !errors.Is(err, down) {
 		t.Errorf("who takes them fails: %v", err)
 	}
 	if _, _, _, err := read(iotest.TimeoutReader(bytes.NewReader(one))); err == nil || errors.Is(err, ErrTruncated) {

@@ -8,7 +8,8 @@ import (
 func TestKey(t *testing.T) {
 	k, other := New(), New()
 	again := Of(k.Seed())
-	if again.Origin() != k.Origin() || again.Public() != k.Public() || k.Origin() != OriginOf(k.Public()) || k.Origin() == 0 {
+	if again.Origin() != k.Origin() || again.Public() != k.Public() || k.Origin() != OriginOf(k.Public()) ||
+		k.Origin() == 0 {
 		t.Errorf("the key of the same seed speaks for %x, want %x", again.Origin(), k.Origin())
 	}
 	if other.Origin() == k.Origin() {

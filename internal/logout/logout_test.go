@@ -43,18 +43,32 @@ func TestRevoke(t *testing.T) {
 		ack                rescind.Ack
 		timeout, wantsWait time.Duration
 	}{
-		"stands":              {confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, wantsWait: 2 * time.Second},
-		"stands, unconfirmed": {fails: map[string]error{"secret": rescind.ErrUnconfirmed}, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, timeout: time.Minute, wantsWait: time.Minute},
-		"refused":             {fails: map[string]error{"secret": rescind.ErrFull}, asked: []string{"first", "secret"}, lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait},
-		"refused before":      {fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first"}, lines: []string{"revocation not accepted"}, wantsWait: 2 * time.Second},
+		"stands": {
+			confirmed: true, stands: true, asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"},
+			wantsWait: 2 * time.Second,
+		},
+		"stands, unconfirmed": {
+			fails: map[string]error{"secret": rescind.ErrUnconfirmed}, stands: true,
+			asked: []string{"first", "secret"}, lines: []string{"revoked", "revoked"}, timeout: time.Minute,
+			wantsWait: time.Minute,
+		},
+		"refused": {
+			fails: map[string]error{"secret": rescind.ErrFull}, asked: []string{"first", "secret"},
+			lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
+		},
+		"refused before": {
+			fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first"},
+			lines: []string{"revocation not accepted"}, wantsWait: 2 * time.Second,
+		},
 	} {
 		var log bytes.Buffer
 		n, told := &node{fails: c.fails}, 0
-		s := &Service{Node: n, AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)), Announce: func(_ rescind.Revocation, _ rescind.Receipt, from Origin) {
-			if told++; from.Txn != "t" {
-				t.Errorf("%s: the origin is %+v", name, from)
-			}
-		}}
+		s := &Service{Node: n, AckTimeout: 2 * time.Second, Log: slog.New(slog.NewTextHandler(&log, nil)),
+			Announce: func(_ rescind.Revocation, _ rescind.Receipt, from Origin) {
+				if told++; from.Txn != "t" {
+					t.Errorf("%s: the origin is %+v", name, from)
+				}
+			}}
 		gone, cancel := context.WithCancel(t.Context())
 		cancel() // the client has hung up, and is logged out all the same
 		out, err := s.Revoke(gone, Request{

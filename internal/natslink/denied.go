@@ -55,7 +55,9 @@ type attempt struct {
 // Attempt returns a context for one request, which ends after timeout, or with a
 // *DeniedError as its cause when the server denies a subject that contains one
 // of about, or a subscription: answers come by one. cancel must be called.
-func (l *Link) Attempt(ctx context.Context, timeout time.Duration, about ...string) (inner context.Context, cancel context.CancelFunc) {
+func (l *Link) Attempt(ctx context.Context, timeout time.Duration, about ...string) (
+	inner context.Context, cancel context.CancelFunc,
+) {
 	timed, expire := context.WithTimeout(ctx, timeout)
 	inner, end := context.WithCancelCause(timed)
 	a := &l.attempts
@@ -95,7 +97,8 @@ func (l *Link) denied(err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, one := range a.open {
-		if d.Verb == "subscribe" || slices.ContainsFunc(one.about, func(about string) bool { return strings.Contains(d.Subject, about) }) {
+		if d.Verb == "subscribe" ||
+			slices.ContainsFunc(one.about, func(about string) bool { return strings.Contains(d.Subject, about) }) {
 			one.cancel(d)
 		}
 	}

@@ -120,7 +120,8 @@ func (l *Link) renewed() {
 }
 
 func (l *Link) unusable(err error) {
-	l.cfg.Logger.Error("the files of the login at NATS have changed and can't be used; the connection stays as it is", "for", l.cfg.Name, "error", err)
+	l.cfg.Logger.Error("the files of the login at NATS have changed and can't be used; the connection stays as it is",
+		"for", l.cfg.Name, "error", err)
 }
 
 // Close ends the connection. Requests that are under way fail.

@@ -68,13 +68,17 @@ type way struct{ setting, value string }
 
 // ways are those in which a node may log in, of which it uses one.
 func (l Login) ways() []way {
-	return []way{{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile}, {"nats.user", l.User}}
+	return []way{
+		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
+		{"nats.user", l.User},
+	}
 }
 
 // files are all that are in use, with the names of their settings.
 func (l Login) files() (used []way) {
 	for _, f := range []way{
-		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile}, {"nats.password-file", l.PasswordFile},
+		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
+		{"nats.password-file", l.PasswordFile},
 		{"nats.tls-ca-file", l.CAFile}, {"nats.tls-cert-file", l.CertFile}, {"nats.tls-key-file", l.KeyFile},
 	} {
 		if f.value != "" {
@@ -93,12 +97,14 @@ func (l Login) read() error {
 	}
 	if l.CredsFile != "" {
 		if err := checkCreds(l.CredsFile); err != nil {
-			return fmt.Errorf("nats.creds-file: the file must hold a user's JWT and seed, as `nsc generate creds` writes them: %w", err)
+			return fmt.Errorf("nats.creds-file: the file must hold a user's JWT and seed, "+
+				"as `nsc generate creds` writes them: %w", err)
 		}
 	}
 	if l.NKeyFile != "" {
 		if _, err := nats.NkeyOptionFromSeed(l.NKeyFile); err != nil {
-			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), as `nk -gen user` writes it: %w", err)
+			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), "+
+				"as `nk -gen user` writes it: %w", err)
 		}
 	}
 	for _, f := range []way{{"nats.token-file", l.TokenFile}, {"nats.password-file", l.PasswordFile}} {

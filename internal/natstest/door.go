@@ -114,9 +114,14 @@ func write(t testing.TB, path, text string) {
 	}
 }
 
-func plainDoor(t testing.TB, name string, change func(*server.Options), login func(dir string) natslogin.Login, accept func(*server.Options, string)) *Door {
+func plainDoor(
+	t testing.TB, name string, change func(*server.Options), login func(dir string) natslogin.Login,
+	accept func(*server.Options, string),
+) *Door {
 	dir := t.TempDir()
-	d := &Door{Name: name, Login: login(dir), Secret: func(g int) string { return fmt.Sprintf("hunter%d-%s", g, "s3cret") }}
+	d := &Door{
+		Name: name, Login: login(dir), Secret: func(g int) string { return fmt.Sprintf("hunter%d-%s", g, "s3cret") },
+	}
 	d.Write = func(g int) { write(t, filepath.Join(dir, "secret"), d.Secret(g)+"\n") }
 	d.open(t, change, func(o *server.Options, g int) { accept(o, d.Secret(g)) })
 	return d
@@ -145,7 +150,10 @@ func keys(t testing.TB, prefix nkeys.PrefixByte) func(generation int) (pair nkey
 func nkeyDoor(t testing.TB, change func(*server.Options)) *Door {
 	file := filepath.Join(t.TempDir(), "user.nk")
 	users := keys(t, nkeys.PrefixByteUser)
-	d := &Door{Name: "nkey", Login: natslogin.Login{NKeyFile: file}, Secret: func(g int) string { _, _, seed := users(g); return seed }}
+	d := &Door{
+		Name: "nkey", Login: natslogin.Login{NKeyFile: file},
+		Secret: func(g int) string { _, _, seed := users(g); return seed },
+	}
 	d.Write = func(g int) { write(t, file, d.Secret(g)) }
 	d.open(t, change, func(o *server.Options, g int) {
 		_, public, _ := users(g)
@@ -164,7 +172,10 @@ func CredsDoor(t testing.TB, lifetime time.Duration, change func(*server.Options
 	account, accountPublic, _ := accounts(0)
 	stranger, _, _ := accounts(Wrong)
 	users := keys(t, nkeys.PrefixByteUser)
-	d := &Door{Name: "credentials", Login: natslogin.Login{CredsFile: file}, Secret: func(g int) string { _, _, seed := users(g); return seed }}
+	d := &Door{
+		Name: "credentials", Login: natslogin.Login{CredsFile: file},
+		Secret: func(g int) string { _, _, seed := users(g); return seed },
+	}
 	d.Write = func(g int) {
 		_, public, seed := users(g)
 		claims := jwt.NewUserClaims(public)
@@ -201,7 +212,10 @@ func CredsDoor(t testing.TB, lifetime time.Duration, change func(*server.Options
 		t.Fatal(err)
 	}
 	d.open(t, change, func(o *server.Options, _ int) {
-		o.TrustedKeys, o.AccountResolver, o.SystemAccount, o.NoSystemAccount = []string{operatorPublic}, resolver, systemPublic, false
+		o.TrustedKeys = []string{operatorPublic}
+		o.AccountResolver = resolver
+		o.SystemAccount = systemPublic
+		o.NoSystemAccount = false
 	})
 	accepted := 1
 	d.Accept = func(g int) {
@@ -231,13 +245,16 @@ type authority struct {
 func newAuthority(t testing.TB) *authority {
 	a := &authority{}
 	a.cert, a.key, a.pem, _ = a.issue(t, &x509.Certificate{
-		Subject: pkix.Name{CommonName: "authority of a test"}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
+		Subject: pkix.Name{CommonName: "authority of a test"}, IsCA: true, BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageCertSign,
 	})
 	return a
 }
 
 // issue signs a certificate; an authority that has none yet, its own.
-func (a *authority) issue(t testing.TB, template *x509.Certificate) (cert *x509.Certificate, key *ecdsa.PrivateKey, certPEM, keyPEM string) {
+func (a *authority) issue(t testing.TB, template *x509.Certificate) (
+	cert *x509.Certificate, key *ecdsa.PrivateKey, certPEM, keyPEM string,
+) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -258,7 +275,8 @@ func (a *authority) issue(t testing.TB, template *x509.Certificate) (cert *x509.
 	if err1 != nil || err2 != nil {
 		t.Fatal(err1, err2)
 	}
-	return cert, key, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}))
+	return cert, key, string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
+		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: b}))
 }
 
 // certDoor is a server with a certificate of a private authority, which knows its
@@ -267,7 +285,10 @@ func certDoor(t testing.TB, change func(*server.Options)) *Door {
 	dir := t.TempDir()
 	servers, clients := newAuthority(t), newAuthority(t)
 	in := func(name string) string { return filepath.Join(dir, name) }
-	d := &Door{Name: "client certificate", Login: natslogin.Login{CAFile: in("ca.pem"), CertFile: in("cert.pem"), KeyFile: in("key.pem")}}
+	d := &Door{
+		Name:  "client certificate",
+		Login: natslogin.Login{CAFile: in("ca.pem"), CertFile: in("cert.pem"), KeyFile: in("key.pem")},
+	}
 	write(t, in("ca.pem"), servers.pem)
 	made := map[int]string{}
 	d.Secret = func(g int) string { return made[g] }
@@ -281,7 +302,8 @@ func certDoor(t testing.TB, change func(*server.Options)) *Door {
 		write(t, in("key.pem"), key)
 	}
 	_, serverKey, serverPEM, _ := servers.issue(t, &x509.Certificate{
-		Subject: pkix.Name{CommonName: "nats"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+		Subject: pkix.Name{CommonName: "nats"}, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)},
+		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	})
 	block, _ := pem.Decode([]byte(serverPEM))
 	pool := x509.NewCertPool()

@@ -64,7 +64,10 @@ func NewTrio(t testing.TB) *Trio {
 			ServerName: fmt.Sprint("s", i), Host: "127.0.0.1", Port: server.RANDOM_PORT,
 			// What the servers tell each other of their addresses leads nowhere:
 			// every way leads through a wire.
-			Cluster:   server.ClusterOpts{Name: "trio", Host: "127.0.0.1", Port: server.RANDOM_PORT, Advertise: "127.0.0.1:1", NoAdvertise: true, PoolSize: -1},
+			Cluster: server.ClusterOpts{
+				Name: "trio", Host: "127.0.0.1", Port: server.RANDOM_PORT, Advertise: "127.0.0.1:1",
+				NoAdvertise: true, PoolSize: -1,
+			},
 			Routes:    routes,
 			JetStream: true, StoreDir: filepath.Join(dir, fmt.Sprint(i)), SyncAlways: true,
 			NoSigs: true, NoLog: true,

@@ -125,7 +125,8 @@ func (n *Network) Deafen(host int, from ...int) error {
 
 // Thin drops a share of what comes to a host.
 func (n *Network) Thin(host int, share float64) error {
-	return run(n.Command(host, "iptables", "-w", "-A", "INPUT", "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability", fmt.Sprint(share), "-j", "DROP"))
+	return run(n.Command(host, "iptables", "-w", "-A", "INPUT", "-i", "eth0", "-m", "statistic", "--mode", "random",
+		"--probability", fmt.Sprint(share), "-j", "DROP"))
 }
 
 // Slow delays what leaves a host: with netem where the kernel has it, else with a
@@ -134,7 +135,8 @@ func (n *Network) Slow(host int) (how string, err error) {
 	if n.Command(host, "tc", "qdisc", "add", "dev", "eth0", "root", "netem", "delay", "100ms", "50ms").Run() == nil {
 		return "netem", nil
 	}
-	return "tbf", run(n.Command(host, "tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", "400ms"))
+	return "tbf", run(n.Command(host,
+		"tc", "qdisc", "add", "dev", "eth0", "root", "tbf", "rate", "256kbit", "burst", "4kb", "latency", "400ms"))
 }
 
 // Heal takes every fault off every link.

@@ -69,9 +69,11 @@ func (s *Store) check(ctx context.Context, kv jetstream.KeyValue) error {
 	config := status.Config()
 	switch {
 	case config.Metadata[spreadOver] != strconv.Itoa(s.cfg.Buckets):
-		return fmt.Errorf("%w: it is one of %q, and one-time.buckets is %d here; use the same number on every node", ErrWrongBucket, config.Metadata[spreadOver], s.cfg.Buckets)
+		return fmt.Errorf("%w: it is one of %q, and one-time.buckets is %d here; use the same number on every node",
+			ErrWrongBucket, config.Metadata[spreadOver], s.cfg.Buckets)
 	case config.Storage != jetstream.FileStorage || config.TTL != 0 || config.LimitMarkerTTL == 0:
-		return fmt.Errorf("%w: it must be kept in files, without an expiry of its own, with limit markers; delete it and let a node make it", ErrWrongBucket)
+		return fmt.Errorf("%w: it must be kept in files, without an expiry of its own, with limit markers; "+
+			"delete it and let a node make it", ErrWrongBucket)
 	}
 	return nil
 }

@@ -100,7 +100,9 @@ func (s *Store) request(ctx context.Context) (context.Context, context.CancelFun
 }
 
 // attempt puts mine if nothing is there and returns what is there.
-func (s *Store) attempt(ctx context.Context, d rescind.Digest, mine []byte, expires rescind.Millis) (held []byte, err error) {
+func (s *Store) attempt(
+	ctx context.Context, d rescind.Digest, mine []byte, expires rescind.Millis,
+) (held []byte, err error) {
 	ctx, cancel := s.request(ctx)
 	defer cancel()
 	defer func() { err = s.cause(ctx, err) }()
@@ -146,7 +148,9 @@ func newClaim(use rescind.Use) []byte {
 }
 
 func useOf(claim []byte) rescind.Use {
-	r := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim))}
+	r := rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim)),
+	}
 	use, _ := r.Use() // the zero Use if somebody else wrote it
 	return use
 }

@@ -80,7 +80,9 @@ func (h *history) claim(s *Store, client, token int) outcome {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.count[out]++
-	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: token, Output: out, Call: int64(call), Return: int64(back)})
+	h.ops = append(h.ops, porcupine.Operation{
+		ClientId: client, Input: token, Output: out, Call: int64(call), Return: int64(back),
+	})
 	return out
 }
 
@@ -103,7 +105,9 @@ func TestNeverTwoWinners(t *testing.T) {
 		stores[i] = openStore(t, c.URLs(i%3), 2, 3)
 	}
 	h := &history{start: time.Now()}
-	natstest.Await(t, "the buckets", func() bool { return h.claim(stores[0], 0, -1) != unknown && h.claim(stores[0], 0, -2) != unknown })
+	natstest.Await(t, "the buckets", func() bool {
+		return h.claim(stores[0], 0, -1) != unknown && h.claim(stores[0], 0, -2) != unknown
+	})
 
 	ctx, stop := context.WithTimeout(t.Context(), *faultFor)
 	defer stop()
@@ -194,7 +198,9 @@ func TestNoQuorumNoWinner(t *testing.T) {
 	others := openStore(t, c.URLs(1)[:2*len("nats://127.0.0.1:00000")+1], 1, 3)
 	h := &history{start: time.Now()}
 	natstest.Await(t, "the bucket", func() bool { return h.claim(all, 0, 0) != unknown })
-	natstest.Await(t, "the same bucket elsewhere", func() bool { return h.claim(alone, 0, 0) == lost && h.claim(others, 0, 0) == lost })
+	natstest.Await(t, "the same bucket elsewhere", func() bool {
+		return h.claim(alone, 0, 0) == lost && h.claim(others, 0, 0) == lost
+	})
 	c.Isolate(0, true)
 	natstest.Await(t, "a majority of two", func() bool { return h.claim(others, 1, 1) != unknown })
 	if out := h.claim(alone, 2, 1); out == won {

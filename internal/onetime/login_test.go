@@ -64,9 +64,12 @@ func TestLogin(t *testing.T) {
 func nodeRights() *server.Permissions {
 	allow := []string{"$JS.API.INFO"}
 	for _, bucket := range []string{"rescind-onetime-test-0", "rescind-onetime-test-1"} {
-		allow = append(allow, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.CREATE.KV_"+bucket, "$JS.API.DIRECT.GET.KV_"+bucket+".>", "$KV."+bucket+".>")
+		allow = append(allow, "$JS.API.STREAM.INFO.KV_"+bucket, "$JS.API.STREAM.CREATE.KV_"+bucket,
+			"$JS.API.DIRECT.GET.KV_"+bucket+".>", "$KV."+bucket+".>")
 	}
-	return &server.Permissions{Publish: &server.SubjectPermission{Allow: allow}, Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>"}}}
+	return &server.Permissions{
+		Publish: &server.SubjectPermission{Allow: allow}, Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>"}},
+	}
 }
 
 // TestRights: a user with the rights that the documentation lists can do all that
@@ -74,7 +77,8 @@ func nodeRights() *server.Permissions {
 func TestRights(t *testing.T) {
 	try := func(rights *server.Permissions) error {
 		s, err := server.NewServer(&server.Options{
-			ServerName: "test", Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), SyncAlways: true, NoSigs: true, NoLog: true,
+			ServerName: "test", Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),
+			SyncAlways: true, NoSigs: true, NoLog: true,
 			Users: []*server.User{{Username: "node", Password: "secret", Permissions: rights}},
 		})
 		if err != nil {
@@ -104,7 +108,8 @@ func TestRights(t *testing.T) {
 	for _, missing := range slices.Concat(nodeRights().Publish.Allow, nodeRights().Subscribe.Allow) {
 		rights := nodeRights()
 		without := func(s string) bool { return s == missing }
-		rights.Publish.Allow, rights.Subscribe.Allow = slices.DeleteFunc(rights.Publish.Allow, without), slices.DeleteFunc(rights.Subscribe.Allow, without)
+		rights.Publish.Allow = slices.DeleteFunc(rights.Publish.Allow, without)
+		rights.Subscribe.Allow = slices.DeleteFunc(rights.Subscribe.Allow, without)
 		if len(rights.Subscribe.Allow) == 0 {
 			rights.Subscribe.Allow = []string{"nothing"}
 		}

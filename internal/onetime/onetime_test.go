@@ -34,7 +34,8 @@ func use(node int) rescind.Use {
 func single(t testing.TB, name string) *server.Server {
 	t.Helper()
 	s, err := server.NewServer(&server.Options{
-		ServerName: name, Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(), SyncAlways: true, NoSigs: true, NoLog: true,
+		ServerName: name, Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: t.TempDir(),
+		SyncAlways: true, NoSigs: true, NoLog: true,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -174,7 +175,8 @@ func TestOpenRefuses(t *testing.T) {
 		"no cluster": func(c *Config) { c.Cluster = "" }, "no name of a bucket": func(c *Config) { c.Cluster = "a.b" },
 		"no URL":       func(c *Config) { c.URL = "" },
 		"two replicas": func(c *Config) { c.Replicas = 2 }, "negative buckets": func(c *Config) { c.Buckets = -1 },
-		"too many buckets": func(c *Config) { c.Buckets = MaxBuckets + 1 }, "no URL at all": func(c *Config) { c.URL = "://" },
+		"too many buckets": func(c *Config) { c.Buckets = MaxBuckets + 1 },
+		"no URL at all":    func(c *Config) { c.URL = "://" },
 	} {
 		c := good
 		change(&c)

@@ -95,7 +95,9 @@ func (c *Config) validate() error {
 
 // ErrMayNotSync: the server is not known to sync what it acknowledges, see
 // Config.DangerouslyAssumeSync.
-var ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), and without that a power failure can give a one-time token a second use; configure it so and say so with one-time.dangerously-assume-sync, or use the embedded server of a node")
+var ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), " +
+	"and without that a power failure can give a one-time token a second use; " +
+	"configure it so and say so with one-time.dangerously-assume-sync, or use the embedded server of a node")
 
 // Store is a client of the shared store. Its methods are safe for concurrent
 // use.
@@ -118,7 +120,9 @@ func Open(cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("one-time tokens: %w", err)
 	}
 	s := &Store{cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), buckets: make([]jetstream.KeyValue, cfg.Buckets)}
-	conn, err := natslink.Dial(natslink.Config{URL: cfg.URL, Login: cfg.Login, Name: "rescind one-time tokens", Logger: s.log})
+	conn, err := natslink.Dial(natslink.Config{
+		URL: cfg.URL, Login: cfg.Login, Name: "rescind one-time tokens", Logger: s.log,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("one-time tokens: %w", err)
 	}

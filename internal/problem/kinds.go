@@ -71,28 +71,48 @@ var (
 	SlowBody     = badRequest("body-timeout", "The body did not arrive in time", http.StatusRequestTimeout)
 	Accept       = badRequest("not-acceptable", "Not acceptable", http.StatusNotAcceptable)
 
-	NotFound = Kind{Name: "not-found", Title: "Not found", Status: http.StatusNotFound, OAuth: invalidRequest, GRPC: CodeNotFound}
-	Method   = Kind{Name: "method-not-allowed", Title: "Method not allowed", Status: http.StatusMethodNotAllowed, OAuth: invalidRequest, GRPC: CodeUnimplemented}
-	NotHere  = Kind{Name: "not-implemented", Title: "Not implemented", Status: http.StatusNotImplemented, OAuth: invalidRequest, GRPC: CodeUnimplemented}
-	TooMany  = Kind{Name: "too-many-requests", Title: "Too many requests", Status: http.StatusTooManyRequests, Retry: time.Second, OAuth: unavailable, GRPC: CodeResourceExhausted,
+	NotFound = Kind{
+		Name: "not-found", Title: "Not found", Status: http.StatusNotFound, OAuth: invalidRequest, GRPC: CodeNotFound,
+	}
+	Method = Kind{
+		Name: "method-not-allowed", Title: "Method not allowed", Status: http.StatusMethodNotAllowed,
+		OAuth: invalidRequest, GRPC: CodeUnimplemented,
+	}
+	NotHere = Kind{
+		Name: "not-implemented", Title: "Not implemented", Status: http.StatusNotImplemented, OAuth: invalidRequest,
+		GRPC: CodeUnimplemented,
+	}
+	TooMany = Kind{Name: "too-many-requests", Title: "Too many requests", Status: http.StatusTooManyRequests,
+		Retry: time.Second, OAuth: unavailable, GRPC: CodeResourceExhausted,
 		Detail: "this caller makes more requests a second than this node is configured to take from one"}
 
 	// GrantType is a token request of a kind that is not served.
-	GrantType = Kind{Title: "Unsupported grant type", Status: http.StatusBadRequest, OAuth: "unsupported_grant_type", GRPC: CodeUnimplemented,
+	GrantType = Kind{Title: "Unsupported grant type", Status: http.StatusBadRequest, OAuth: "unsupported_grant_type",
+		GRPC:   CodeUnimplemented,
 		Detail: "this endpoint takes grant_type=refresh_token only"}
 
 	// StrictOff: the request asks for what this node is not configured for.
-	StrictOff = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest, OAuth: invalidRequest, GRPC: CodeFailedPrecondition,
+	StrictOff = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest,
+		OAuth: invalidRequest, GRPC: CodeFailedPrecondition,
 		Detail: "strict one-time tokens are not configured here; use mode available, or set one-time.strict"}
 )
 
 // Faults of the token, or of its lack.
 var (
-	Token   = Kind{Name: "invalid-token", Title: "Unauthorized", Status: http.StatusUnauthorized, Bearer: "invalid_token", OAuth: invalidGrant, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated}
-	NoToken = Kind{Name: Token.Name, Title: Token.Title, Status: Token.Status, OAuth: invalidRequest, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated}
+	Token = Kind{
+		Name: "invalid-token", Title: "Unauthorized", Status: http.StatusUnauthorized, Bearer: "invalid_token",
+		OAuth: invalidGrant, OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
+	}
+	NoToken = Kind{
+		Name: Token.Name, Title: Token.Title, Status: Token.Status, OAuth: invalidRequest,
+		OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
+	}
 
 	// OtherType is a token that is genuine, and of a type that is not taken here.
-	OtherType = Kind{Name: Token.Name, Title: Token.Title, Status: Token.Status, Bearer: Token.Bearer, OAuth: "unsupported_token_type", OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated}
+	OtherType = Kind{
+		Name: Token.Name, Title: Token.Title, Status: Token.Status, Bearer: Token.Bearer,
+		OAuth: "unsupported_token_type", OAuthStatus: http.StatusBadRequest, GRPC: CodeUnauthenticated,
+	}
 
 	// Proof is a token that is bound to a key, and not shown with a good proof of having it
 	// (RFC 9449 section 7.1).
@@ -106,10 +126,16 @@ var (
 		GRPC:        CodeUnauthenticated,
 	}
 
-	Header = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest, Bearer: invalidRequest, OAuth: invalidRequest, GRPC: CodeUnauthenticated}
+	Header = Kind{
+		Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest, Bearer: invalidRequest,
+		OAuth: invalidRequest, GRPC: CodeUnauthenticated,
+	}
 	// OtherIssuer is a token that is good, of an issuer whose tokens the route does
 	// not take. RFC 6750 has one code for tokens that are not enough.
-	OtherIssuer = Kind{Name: "other-issuer", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope", OAuth: accessDenied, GRPC: CodePermissionDenied}
+	OtherIssuer = Kind{
+		Name: "other-issuer", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope",
+		OAuth: accessDenied, GRPC: CodePermissionDenied,
+	}
 
 	// OtherClaim is a token that is good, without a claim that the route requires.
 	OtherClaim = Kind{
@@ -121,7 +147,10 @@ var (
 		GRPC:   CodePermissionDenied,
 	}
 
-	Scope = Kind{Name: "insufficient-scope", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope", OAuth: "invalid_scope", OAuthStatus: http.StatusBadRequest, GRPC: CodePermissionDenied}
+	Scope = Kind{
+		Name: "insufficient-scope", Title: "Forbidden", Status: http.StatusForbidden, Bearer: "insufficient_scope",
+		OAuth: "invalid_scope", OAuthStatus: http.StatusBadRequest, GRPC: CodePermissionDenied,
+	}
 
 	// Target is a request for a token for an audience that its session is not for (RFC 8707).
 	Target = Kind{
@@ -148,14 +177,23 @@ var (
 		OAuth: invalidRequest, GRPC: CodeAlreadyExists,
 	}
 
-	Consumed = Kind{Name: "consumed", Title: "Token used before", Status: http.StatusConflict, OAuth: invalidGrant, OAuthStatus: http.StatusBadRequest, GRPC: CodeAlreadyExists}
+	Consumed = Kind{
+		Name: "consumed", Title: "Token used before", Status: http.StatusConflict, OAuth: invalidGrant,
+		OAuthStatus: http.StatusBadRequest, GRPC: CodeAlreadyExists,
+	}
 )
 
 // Who asks is not known here, or may not.
 var (
-	Admin    = Kind{Name: "admin-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client", GRPC: CodeUnauthenticated}
-	Receiver = Kind{Name: "receiver-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client", GRPC: CodeUnauthenticated}
-	Feed     = Kind{
+	Admin = Kind{
+		Name: "admin-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client",
+		GRPC: CodeUnauthenticated,
+	}
+	Receiver = Kind{
+		Name: "receiver-token-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client",
+		GRPC: CodeUnauthenticated,
+	}
+	Feed = Kind{
 		Name:   "feed-token-needed",
 		Title:  "Unauthorized",
 		Status: http.StatusUnauthorized,
@@ -163,13 +201,19 @@ var (
 		GRPC:   CodeUnauthenticated,
 		Detail: "readers of the feed show the token that follows from a follower's key",
 	}
-	AdminOff = Kind{Name: "admin-disabled", Title: "Admin endpoints are off", Status: http.StatusForbidden, OAuth: accessDenied, GRPC: CodePermissionDenied}
+	AdminOff = Kind{
+		Name: "admin-disabled", Title: "Admin endpoints are off", Status: http.StatusForbidden, OAuth: accessDenied,
+		GRPC: CodePermissionDenied,
+	}
 
-	InvalidClient = Kind{Name: "client-needed", Title: "Unauthorized", Status: http.StatusUnauthorized, OAuth: "invalid_client", GRPC: CodeUnauthenticated,
+	InvalidClient = Kind{Name: "client-needed", Title: "Unauthorized", Status: http.StatusUnauthorized,
+		OAuth: "invalid_client", GRPC: CodeUnauthenticated,
 		Detail: "the client must authenticate, by HTTP Basic or in the form"}
-	OtherClient = Kind{Title: "Issued to another client", Status: http.StatusBadRequest, OAuth: invalidGrant, GRPC: CodePermissionDenied,
+	OtherClient = Kind{Title: "Issued to another client", Status: http.StatusBadRequest, OAuth: invalidGrant,
+		GRPC:   CodePermissionDenied,
 		Detail: "the token was issued to another client"}
-	MayNot = Kind{Name: "client-may-not", Title: "Forbidden", Status: http.StatusForbidden, OAuth: accessDenied, GRPC: CodePermissionDenied,
+	MayNot = Kind{Name: "client-may-not", Title: "Forbidden", Status: http.StatusForbidden, OAuth: accessDenied,
+		GRPC:   CodePermissionDenied,
 		Detail: "this client may not introspect"}
 )
 
@@ -188,9 +232,11 @@ var (
 	Busy = passing("busy", "Too many requests wait", time.Second,
 		"as many requests as are allowed wait already")
 	Full = passing("full", "Revocation limit reached", time.Minute,
-		"the node holds as many live revocations as it, or as one issuer, may have; it never evicts one, so room comes with expiry or a higher revocations.max")
+		"the node holds as many live revocations as it, or as one issuer, may have; it never evicts one, "+
+			"so room comes with expiry or a higher revocations.max")
 	FullStore = passing("full", "Revocation limit reached", time.Minute,
-		"the stream that the cluster keeps its revocations in is full; the revocation is in force where it has arrived, but not durable. Room comes with expiry, or once an operator raises the limit of the stream")
+		"the stream that the cluster keeps its revocations in is full; the revocation is in force where it has "+
+			"arrived, but not durable. Room comes with expiry, or once an operator raises the limit of the stream")
 	NotReady = passing("not-ready", "Node not ready", time.Second,
 		"the node has not loaded and synchronised yet")
 	Closing = passing("closing", "Node is shutting down", time.Second,
@@ -201,7 +247,8 @@ var (
 		"no member has answered; this follower has applied the revocation and sends it on later, "+
 			"unless it ends first: sending it again is harmless")
 	Unstored = passing("unavailable", "Store of revocations does not answer", 5*time.Second,
-		"the store of revocations does not answer, or has failed; the revocation is in force where it has arrived, but not durable: send it again")
+		"the store of revocations does not answer, or has failed; the revocation is in force where it has arrived, "+
+			"but not durable: send it again")
 	Timeout = passing("not-accepted-in-time", "Not accepted in time", time.Second,
 		"the node could not finish this in time; it may be or not be done, and sending a revocation again is harmless")
 )
@@ -209,11 +256,15 @@ var (
 // Unconfirmed is a revocation that stands, and of which fewer nodes than asked for
 // have said so. It is not a failure over HTTP. gRPC has no code for it but this one,
 // which says that it may have been done.
-var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than asked for", Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable, GRPC: CodeDeadlineExceeded,
-	Detail: "the revocation is durable on this node and is spreading, but fewer nodes than asked for acknowledged it in time; nothing is rolled back"}
+var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than asked for",
+	Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable,
+	GRPC: CodeDeadlineExceeded,
+	Detail: "the revocation is durable on this node and is spreading, " +
+		"but fewer nodes than asked for acknowledged it in time; nothing is rolled back"}
 
 // Unexpected is what has no row. RFC 7009 has clients try again after a 503.
-var Unexpected = Kind{Name: "internal", Title: "Internal error", Status: http.StatusInternalServerError, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable, GRPC: CodeInternal,
+var Unexpected = Kind{Name: "internal", Title: "Internal error", Status: http.StatusInternalServerError,
+	OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable, GRPC: CodeInternal,
 	Detail: "the request could not be handled"}
 
 // Success is the kind of nil.
@@ -224,13 +275,17 @@ func badRequest(name, title string, status int) Kind {
 }
 
 func passing(name, title string, retry time.Duration, detail string) Kind {
-	return Kind{Name: name, Title: title, Status: http.StatusServiceUnavailable, Retry: retry, OAuth: unavailable, GRPC: CodeUnavailable, Detail: detail}
+	return Kind{
+		Name: name, Title: title, Status: http.StatusServiceUnavailable, Retry: retry, OAuth: unavailable,
+		GRPC: CodeUnavailable, Detail: detail,
+	}
 }
 
 // Kinds returns all kinds that a problem can be of.
 func Kinds() []Kind {
 	return []Kind{
-		InvalidField, Malformed, TooLarge, MediaType, SlowBody, Accept, NotFound, Method, NotHere, TooMany, GrantType, StrictOff,
+		InvalidField, Malformed, TooLarge, MediaType, SlowBody, Accept, NotFound, Method, NotHere, TooMany,
+		GrantType, StrictOff,
 		Target, StreamExists,
 		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,

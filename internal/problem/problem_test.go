@@ -28,20 +28,30 @@ var sentinels = map[string]error{
 	"rescind.ErrPending": rescind.ErrPending,
 	"rescind.ErrClosed":  rescind.ErrClosed, "rescind.ErrIsolated": rescind.ErrIsolated,
 	"rescind.ErrUnconfirmed": rescind.ErrUnconfirmed,
-	"rescind.ErrBehind":      rescind.ErrBehind, "rescind.ErrConsumed": rescind.ErrConsumed, "rescind.ErrRevoked": rescind.ErrRevoked,
-	"rescind.ErrStale": rescind.ErrStale, "rescind.ErrUndecided": rescind.ErrUndecided, "rescind.ErrStrictOff": rescind.ErrStrictOff,
-	"rescind.ErrBusy": rescind.ErrBusy,
+	"rescind.ErrBehind":      rescind.ErrBehind, "rescind.ErrConsumed": rescind.ErrConsumed,
+	"rescind.ErrRevoked": rescind.ErrRevoked,
+	"rescind.ErrStale":   rescind.ErrStale, "rescind.ErrUndecided": rescind.ErrUndecided,
+	"rescind.ErrStrictOff": rescind.ErrStrictOff,
+	"rescind.ErrBusy":      rescind.ErrBusy,
 
 	"context.DeadlineExceeded": context.DeadlineExceeded, "context.Canceled": context.Canceled,
 
-	"problem.ErrNoToken": ErrNoToken, "problem.ErrRequest": ErrRequest, "problem.ErrMalformed": ErrMalformed, "problem.ErrTooLarge": ErrTooLarge,
-	"problem.ErrAlgorithm": ErrAlgorithm, "problem.ErrUnknownKey": ErrUnknownKey, "problem.ErrSignature": ErrSignature, "problem.ErrDecryption": ErrDecryption,
-	"problem.ErrClaims": ErrClaims, "problem.ErrUnknownIssuer": ErrUnknownIssuer, "problem.ErrAudience": ErrAudience, "problem.ErrType": ErrType,
-	"problem.ErrExpired": ErrExpired, "problem.ErrNotYetValid": ErrNotYetValid, "problem.ErrIssuedInFuture": ErrIssuedInFuture,
-	"problem.ErrLifetime": ErrLifetime, "problem.ErrHolder": ErrHolder, "problem.ErrProof": ErrProof, "problem.ErrScope": ErrScope, "problem.ErrIssuer": ErrIssuer, "problem.ErrRequiredClaim": ErrRequiredClaim, "problem.ErrSuspended": ErrSuspended, "problem.ErrStatus": ErrStatus,
+	"problem.ErrNoToken": ErrNoToken, "problem.ErrRequest": ErrRequest, "problem.ErrMalformed": ErrMalformed,
+	"problem.ErrTooLarge":  ErrTooLarge,
+	"problem.ErrAlgorithm": ErrAlgorithm, "problem.ErrUnknownKey": ErrUnknownKey, "problem.ErrSignature": ErrSignature,
+	"problem.ErrDecryption": ErrDecryption,
+	"problem.ErrClaims":     ErrClaims, "problem.ErrUnknownIssuer": ErrUnknownIssuer, "problem.ErrAudience": ErrAudience,
+	"problem.ErrType":    ErrType,
+	"problem.ErrExpired": ErrExpired, "problem.ErrNotYetValid": ErrNotYetValid,
+	"problem.ErrIssuedInFuture": ErrIssuedInFuture,
+	"problem.ErrLifetime":       ErrLifetime, "problem.ErrHolder": ErrHolder, "problem.ErrProof": ErrProof,
+	"problem.ErrScope": ErrScope, "problem.ErrIssuer": ErrIssuer, "problem.ErrRequiredClaim": ErrRequiredClaim,
+	"problem.ErrSuspended": ErrSuspended, "problem.ErrStatus": ErrStatus,
 	"problem.ErrTarget": ErrTarget,
-	"problem.ErrReused": ErrReused, "problem.ErrNotReady": ErrNotReady, "problem.ErrTooSoon": ErrTooSoon, "problem.ErrSuperseded": ErrSuperseded,
-	"problem.ErrInvalidClient": ErrInvalidClient, "problem.ErrTooManyTries": ErrTooManyTries, "problem.ErrOtherClient": ErrOtherClient, "problem.ErrMayNot": ErrMayNot,
+	"problem.ErrReused": ErrReused, "problem.ErrNotReady": ErrNotReady, "problem.ErrTooSoon": ErrTooSoon,
+	"problem.ErrSuperseded":    ErrSuperseded,
+	"problem.ErrInvalidClient": ErrInvalidClient, "problem.ErrTooManyTries": ErrTooManyTries,
+	"problem.ErrOtherClient": ErrOtherClient, "problem.ErrMayNot": ErrMayNot,
 }
 
 // declared returns the names of the Err variables of a file, and what each is
@@ -107,7 +117,8 @@ func checkAnswers(t *testing.T, name string, err error) {
 	if (k.Retry > 0) != passing {
 		t.Errorf("%s: %d and Retry-After %v", name, k.Status, k.Retry)
 	}
-	if (k.GRPC == CodeUnavailable) != (k.Status == http.StatusServiceUnavailable) || k.GRPC == CodeOK || k.GRPC == CodeInternal {
+	if (k.GRPC == CodeUnavailable) != (k.Status == http.StatusServiceUnavailable) || k.GRPC == CodeOK ||
+		k.GRPC == CodeInternal {
 		t.Errorf("%s: %d and the gRPC code %d", name, k.Status, k.GRPC)
 	}
 	if (k.GRPC == CodeUnauthenticated) != (k.Status == http.StatusUnauthorized || k == Header) {
@@ -116,7 +127,8 @@ func checkAnswers(t *testing.T, name string, err error) {
 	w := httptest.NewRecorder()
 	Write(w, err, "realm")
 	var body Body
-	if json.Unmarshal(w.Body.Bytes(), &body) != nil || w.Code != k.Status || body.Status != k.Status || body.Title == "" || body.Type != k.Type() {
+	if json.Unmarshal(w.Body.Bytes(), &body) != nil || w.Code != k.Status || body.Status != k.Status ||
+		body.Title == "" || body.Type != k.Type() {
 		t.Errorf("%s: %d %s", name, w.Code, w.Body)
 	}
 	if want := k.Bearer != "" || k == NoToken || k == InvalidClient; (w.Header().Get("WWW-Authenticate") != "") != want {
@@ -133,7 +145,8 @@ func checkOAuth(t *testing.T, name string, err error, k Kind) {
 	w := httptest.NewRecorder()
 	WriteOAuth(w, err)
 	var body OAuthBody
-	if json.Unmarshal(w.Body.Bytes(), &body) != nil || body.Error == "" || w.Code < 400 || w.Code == http.StatusInternalServerError {
+	if json.Unmarshal(w.Body.Bytes(), &body) != nil || body.Error == "" || w.Code < 400 ||
+		w.Code == http.StatusInternalServerError {
 		t.Errorf("%s at an OAuth endpoint: %d %s", name, w.Code, w.Body)
 	}
 	if (w.Code == http.StatusServiceUnavailable) != (k.Status == http.StatusServiceUnavailable || k == Unconfirmed) {

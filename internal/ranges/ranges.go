@@ -44,7 +44,8 @@ var End = Bound{Bucket: math.MaxInt64}
 
 // Compare returns -1, 0 or 1 as b lies before, at or behind o.
 func (b Bound) Compare(o Bound) int {
-	return cmp.Or(cmp.Compare(b.Bucket, o.Bucket), cmp.Compare(b.Digest.Hi, o.Digest.Hi), cmp.Compare(b.Digest.Lo, o.Digest.Lo))
+	return cmp.Or(cmp.Compare(b.Bucket, o.Bucket), cmp.Compare(b.Digest.Hi, o.Digest.Hi),
+		cmp.Compare(b.Digest.Lo, o.Digest.Lo))
 }
 
 // Less reports whether b lies before o.

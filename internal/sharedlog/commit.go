@@ -144,7 +144,10 @@ func (l *Log) split(records []rescind.Record) (parts []part) {
 // persist publishes p until the stream has it under a key that is not retired. Attempts
 // under one ID are one message to the stream, which keeps it once.
 func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() error) error {
-	e := entry{origin: l.identity.Origin, at: cmp.Or(p.at, store.Position{Epoch: l.identity.Epoch}), number: p.number, records: p.records}
+	e := entry{
+		origin: l.identity.Origin, at: cmp.Or(p.at, store.Position{Epoch: l.identity.Epoch}), number: p.number,
+		records: p.records,
+	}
 	m := &nats.Msg{Subject: s.bucketSubject(p.bucket)}
 	key, id := -1, ""
 	return l.persuade(ctx, allowed, func(ctx context.Context) error {

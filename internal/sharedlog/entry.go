@@ -129,7 +129,8 @@ func (m mark) append(b []byte) []byte {
 
 // markOf reads what append wrote, and nothing else.
 func markOf(b []byte) (m mark, err error) {
-	if len(b) < markHeader || b[0] != markVersion || (len(b)-markHeader)%tallySize != 0 || len(b) > markHeader+maxTallies*tallySize {
+	if len(b) < markHeader || b[0] != markVersion || (len(b)-markHeader)%tallySize != 0 ||
+		len(b) > markHeader+maxTallies*tallySize {
 		return m, errEntry
 	}
 	n := func(i int) uint64 { return binary.BigEndian.Uint64(b[1+8*i:]) }

@@ -194,8 +194,13 @@ func TestStrangers(t *testing.T) {
 	storetest.Commit(t, l, batch(1))
 	js := admin(t, p.url())
 	prefix := l.stream.Load().prefix
-	good := entry{origin: 7, at: store.Position{Epoch: 7}, number: 1, records: []rescind.Record{storetest.Record(9, storetest.Far)}}.append(nil)
-	for _, m := range []string{"", "noise", "sealed", "sealed\x01", "sealed" + string(good[:len(good)-1]), "sealed\x02" + string(good[1:]), "sealed" + string(make([]byte, 65))} {
+	good := entry{
+		origin: 7, at: store.Position{Epoch: 7}, number: 1, records: []rescind.Record{storetest.Record(9, storetest.Far)},
+	}.append(nil)
+	for _, m := range []string{
+		"", "noise", "sealed", "sealed\x01", "sealed" + string(good[:len(good)-1]), "sealed\x02" + string(good[1:]),
+		"sealed" + string(make([]byte, 65)),
+	} {
 		for _, subject := range []string{"r.1", "r.x", "m.y", "z.z.z"} {
 			if _, err := js.Publish(t.Context(), prefix+subject, []byte(m)); err != nil {
 				t.Fatal(err)
@@ -480,8 +485,12 @@ func TestSettingsThatCantWork(t *testing.T) {
 
 // FuzzEntry: what is read is what was written, and nothing else is read.
 func FuzzEntry(f *testing.F) {
-	f.Add(mark{stream: 9, origin: 1, at: store.Position{Epoch: 2, Seq: 3}, number: 4, written: []tally{{5, 6}}}.append(nil))
-	f.Add(entry{origin: 1, at: store.Position{Epoch: 2}, records: []rescind.Record{storetest.Record(1, storetest.Far)}}.append(nil))
+	f.Add(mark{
+		stream: 9, origin: 1, at: store.Position{Epoch: 2, Seq: 3}, number: 4, written: []tally{{5, 6}},
+	}.append(nil))
+	f.Add(entry{
+		origin: 1, at: store.Position{Epoch: 2}, records: []rescind.Record{storetest.Record(1, storetest.Far)},
+	}.append(nil))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		e, err := entryOf(b)
 		if err == nil && string(e.append(nil)) != string(b) {

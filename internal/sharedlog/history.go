@@ -10,7 +10,8 @@ import (
 // Errors that say that the stream lacks what it had acknowledged.
 var (
 	// ErrLost: messages are gone that nobody of the cluster has dropped.
-	ErrLost = errors.New("the stream of revocations lacks messages that it had acknowledged: its server came back with an older copy, or somebody purged it")
+	ErrLost = errors.New("the stream of revocations lacks messages that it had acknowledged: " +
+		"its server came back with an older copy, or somebody purged it")
 
 	// errSuperseded: a message was sent before it was noticed that some are gone.
 	errSuperseded = errors.New("the stream was found to be older meanwhile")
@@ -130,5 +131,6 @@ func (l *Log) lose(age uint64, err error) {
 	}
 	l.counters.losses.Add(1)
 	l.trouble.set(&l.trouble.lost, err)
-	l.log.Error("the stream of revocations has lost something; nothing is acknowledged until it is written back", "stream", l.cfg.Stream, "error", err)
+	l.log.Error("the stream of revocations has lost something; nothing is acknowledged until it is written back",
+		"stream", l.cfg.Stream, "error", err)
 }

@@ -105,7 +105,9 @@ func (r *reader) expected() map[uint64]uint64 {
 }
 
 // lacking returns a live bucket of which the stream has too little, and how much.
-func lacking(expected map[uint64]uint64, info *jetstream.StreamInfo, s *stream, lapsed func(uint64) bool) (bucket, missing uint64) {
+func lacking(
+	expected map[uint64]uint64, info *jetstream.StreamInfo, s *stream, lapsed func(uint64) bool,
+) (bucket, missing uint64) {
 	for b, n := range expected {
 		if have := info.State.Subjects[s.bucketSubject(b)]; have < n && !lapsed(b) && n-have > missing {
 			bucket, missing = b, n-have
@@ -126,7 +128,8 @@ func (l *Log) forbidRollup(ctx context.Context, s *stream) {
 	ctx, cancel := l.attempt(ctx, "STREAM.UPDATE")
 	defer cancel()
 	if _, err := l.js.UpdateStream(ctx, c); err != nil {
-		l.log.Warn("the stream of revocations allows roll-up headers: whoever may publish there can wipe it. It could not be forbidden (nats stream edit --no-allow-rollup)", "stream", l.cfg.Stream, "error", l.cause(ctx, err))
+		l.log.Warn("the stream of revocations allows roll-up headers: whoever may publish there can wipe it. It could "+
+			"not be forbidden (nats stream edit --no-allow-rollup)", "stream", l.cfg.Stream, "error", l.cause(ctx, err))
 		return
 	}
 	s.rollup.Store(false)
@@ -173,7 +176,9 @@ func (c *contents) lacks(holding iter.Seq[rescind.Record], now rescind.Millis) (
 
 // recover reads the stream from the beginning and returns once it lacks nothing
 // that this node holds, or ctx ends.
-func (l *Log) recover(ctx context.Context, age uint64, handle func(entry), holding iter.Seq[rescind.Record], held func()) error {
+func (l *Log) recover(
+	ctx context.Context, age uint64, handle func(entry), holding iter.Seq[rescind.Record], held func(),
+) error {
 	s := l.stream.Load()
 	l.reader.reset(true)
 	there := &contents{seed: maphash.MakeSeed()}
@@ -208,7 +213,8 @@ func (l *Log) recover(ctx context.Context, age uint64, handle func(entry), holdi
 			continue
 		}
 		l.log.Warn("writing back what the stream of revocations has lost", "records", len(missing))
-		if err := l.persistAll(ctx, s, l.number(l.split(missing)), l.own.Load(), func() error { return ctx.Err() }); err != nil {
+		if err := l.persistAll(ctx, s, l.number(l.split(missing)), l.own.Load(),
+			func() error { return ctx.Err() }); err != nil {
 			return err
 		}
 		l.counters.rewritten.Add(uint64(len(missing)))

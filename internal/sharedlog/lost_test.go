@@ -175,7 +175,8 @@ func TestPurge(t *testing.T) {
 			}
 		},
 		"a bucket": func(t *testing.T, s jetstream.Stream, known *stream) {
-			if err := s.Purge(t.Context(), jetstream.WithPurgeSubject(known.bucketSubject(bucketOf(storetest.Far)))); err != nil {
+			if err := s.Purge(t.Context(),
+				jetstream.WithPurgeSubject(known.bucketSubject(bucketOf(storetest.Far)))); err != nil {
 				t.Fatal(err)
 			}
 		},
@@ -274,7 +275,10 @@ func TestIDsOfOthers(t *testing.T) {
 		t.Errorf("%d of 50 acknowledged records are there", len(got))
 	}
 
-	m := &nats.Msg{Subject: s.bucketSubject(bucketOf(storetest.Far)), Data: plain{}.Seal(entry{origin: 7, at: store.Position{Epoch: 7}, records: batch(99).Records}.append(nil))}
+	m := &nats.Msg{
+		Subject: s.bucketSubject(bucketOf(storetest.Far)),
+		Data:    plain{}.Seal(entry{origin: 7, at: store.Position{Epoch: 7}, records: batch(99).Records}.append(nil)),
+	}
 	for subject, data := range map[string][]byte{m.Subject: []byte("junk"), s.prefix + "r.1": m.Data} {
 		id := newID()
 		if _, err := js.Publish(t.Context(), subject, data, jetstream.WithMsgID(id)); err != nil {
@@ -318,7 +322,9 @@ func TestRollup(t *testing.T) {
 		info, err := made.Info(t.Context())
 		return err == nil && !info.Config.AllowRollup && !m.Stats().AllowsRollup
 	})
-	wipe := &nats.Msg{Subject: m.stream.Load().prefix + "r.1", Header: nats.Header{jetstream.MsgRollup: {jetstream.MsgRollupAll}}}
+	wipe := &nats.Msg{
+		Subject: m.stream.Load().prefix + "r.1", Header: nats.Header{jetstream.MsgRollup: {jetstream.MsgRollupAll}},
+	}
 	if _, err := js.PublishMsg(t.Context(), wipe); err == nil {
 		t.Error("a message that removes all others was taken")
 	}
@@ -372,7 +378,9 @@ func TestTenant(t *testing.T) {
 				if left--; left < 0 {
 					return false
 				}
-				for _, subject := range []string{old.Subject, prefix + "r.1", prefix + "w", prefix + "m." + fmt.Sprintf("%016x", s.members[0].identity.Origin)} {
+				for _, subject := range []string{
+					old.Subject, prefix + "r.1", prefix + "w", prefix + "m." + fmt.Sprintf("%016x", s.members[0].identity.Origin),
+				} {
 					m := nats.NewMsg(subject)
 					if m.Data = old.Data; ttl {
 						m.Header.Set(jetstream.MsgTTLHeader, "1s")

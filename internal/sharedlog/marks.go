@@ -62,7 +62,9 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 // sealMark returns what this node says of itself now.
 func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.writing.Lock()
-	m := mark{stream: s.id, origin: l.identity.Origin, at: store.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()}, number: n}
+	m := mark{
+		stream: s.id, origin: l.identity.Origin, at: store.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()}, number: n,
+	}
 	l.written.forget(l.reader.lapsing())
 	m.written = l.written.tallies()
 	l.writing.Unlock()

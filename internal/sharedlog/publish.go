@@ -15,7 +15,8 @@ import (
 
 // errDuplicate: the stream says that it has a message already, and what it has is
 // another one under the same ID.
-var errDuplicate = errors.New("somebody else has written into the stream of revocations under the ID of a message of this node")
+var errDuplicate = errors.New("somebody else has written into the stream of revocations under the ID of a " +
+	"message of this node")
 
 // newID returns an ID that nobody can guess. Whoever reads the subjects sees it
 // with the message, and may use it for junk from then on: see send.
@@ -81,5 +82,6 @@ func (l *Log) holds(ctx context.Context, s *stream, seq uint64, subject string, 
 // the last of its subject than was expected.
 func wrongLast(err error) bool {
 	var api *jetstream.APIError
-	return errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence || api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)
+	return errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence ||
+		api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)
 }

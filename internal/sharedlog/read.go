@@ -347,7 +347,9 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 }
 
 // followOn reads on until something is in the way.
-func (l *Log) followOn(ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func()) error {
+func (l *Log) followOn(
+	ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func(),
+) error {
 	ctx, age, done, lost := l.history.watch(ctx)
 	defer done()
 	handle := func(e entry) {
@@ -395,7 +397,9 @@ func (l *Log) read(ctx context.Context, s *stream, handle func(seq uint64, e ent
 }
 
 // take takes one message.
-func (l *Log) take(s *stream, m jetstream.Msg, seq uint64, at rescind.Millis, handle func(uint64, entry) bool, held func()) (more bool) {
+func (l *Log) take(
+	s *stream, m jetstream.Msg, seq uint64, at rescind.Millis, handle func(uint64, entry) bool, held func(),
+) (more bool) {
 	defer l.reader.taken.Store(seq)
 	l.reader.stamped(at)
 	kind := strings.TrimPrefix(m.Subject(), s.prefix)
@@ -516,7 +520,8 @@ func (l *Log) skip(m jetstream.Msg, err error) {
 		return
 	}
 	if n := l.counters.skipped.Add(1); seldom.Log(n) {
-		l.log.Error("a message in the stream of revocations can't be read and is skipped: nobody of this cluster wrote it there, or it is damaged", "subject", m.Subject(), "error", err, "so_far", n)
+		l.log.Error("a message in the stream of revocations can't be read and is skipped: "+
+			"nobody of this cluster wrote it there, or it is damaged", "subject", m.Subject(), "error", err, "so_far", n)
 	}
 }
 

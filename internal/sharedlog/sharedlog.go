@@ -23,16 +23,20 @@ import (
 // Errors that callers can tell apart with errors.Is.
 var (
 	// ErrFull: the stream has reached its limit and refuses what is new.
-	ErrFull = errors.New("the stream of revocations is full; raise its limit (nats stream edit) and store.max-bytes, or wait until some have lapsed")
+	ErrFull = errors.New("the stream of revocations is full; raise its limit (nats stream edit) and store.max-bytes, " +
+		"or wait until some have lapsed")
 
 	// ErrMayNotSync: the servers are not known to sync what they acknowledge.
-	ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), and without that a power failure can take acknowledged revocations; configure it so and say so with store.dangerously-assume-sync")
+	ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), " +
+		"and without that a power failure can take acknowledged revocations; " +
+		"configure it so and say so with store.dangerously-assume-sync")
 
 	// ErrWrongStream: the stream could not keep the promise.
 	ErrWrongStream = errors.New("the stream does not fit")
 
 	// ErrReplaced: the stream that this node has read is gone.
-	ErrReplaced = errors.New("the stream of revocations was deleted or made anew: what it held is in the nodes' memory only; take a backup of one, restart them and restore it")
+	ErrReplaced = errors.New("the stream of revocations was deleted or made anew: " +
+		"what it held is in the nodes' memory only; take a backup of one, restart them and restore it")
 )
 
 // Sealer encrypts and authenticates what is stored. It must open what it sealed
@@ -105,7 +109,8 @@ func (c *Config) validate() error {
 	c.MarkEvery, c.Logger = cmp.Or(c.MarkEvery, DefaultMarkEvery), cmp.Or(c.Logger, slog.Default())
 	switch {
 	case !names.MatchString(c.Cluster), !names.MatchString(c.Stream):
-		return fmt.Errorf("the names of the cluster %.80q and the stream %.80q; use letters, digits, - and _", c.Cluster, c.Stream)
+		return fmt.Errorf("the names of the cluster %.80q and the stream %.80q; use letters, digits, - and _",
+			c.Cluster, c.Stream)
 	case c.URL == "":
 		return errors.New("no URL; the log needs NATS servers that all nodes share")
 	case c.Replicas != 1 && c.Replicas != 3 && c.Replicas != 5:
@@ -155,7 +160,9 @@ func Open(cfg Config) (*Log, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("the shared log: %w", err)
 	}
-	link, err := natslink.Dial(natslink.Config{URL: cfg.URL, Login: cfg.Login, Name: "rescind revocations", Logger: cfg.Logger})
+	link, err := natslink.Dial(natslink.Config{
+		URL: cfg.URL, Login: cfg.Login, Name: "rescind revocations", Logger: cfg.Logger,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("the shared log: %w", err)
 	}

@@ -106,7 +106,8 @@ func (l *Log) unmake(ctx context.Context) {
 	ctx, cancel := l.attempt(ctx, "STREAM.DELETE")
 	defer cancel()
 	if err := l.js.DeleteStream(ctx, l.cfg.Stream); err != nil {
-		l.log.Warn("the server made another stream than it was asked for, and it can't be deleted: do that by hand", "stream", l.cfg.Stream, "error", l.cause(ctx, err))
+		l.log.Warn("the server made another stream than it was asked for, and it can't be deleted: do that by hand",
+			"stream", l.cfg.Stream, "error", l.cause(ctx, err))
 	}
 }
 
@@ -115,7 +116,8 @@ func (l *Log) checkSyncing() error {
 	switch {
 	case !l.link.IsConnected():
 		return cmp.Or(l.refused(), errors.New("there is no connection to NATS"))
-	case !l.cfg.DangerouslyAssumeSync && (l.cfg.SyncingServer == "" || l.link.ConnectedServerName() != l.cfg.SyncingServer):
+	case !l.cfg.DangerouslyAssumeSync &&
+		(l.cfg.SyncingServer == "" || l.link.ConnectedServerName() != l.cfg.SyncingServer):
 		return ErrMayNotSync
 	default:
 		return nil
@@ -126,15 +128,16 @@ func (l *Log) newStream() jetstream.StreamConfig {
 	var id [8]byte
 	rand.Read(id[:]) // never fails
 	return jetstream.StreamConfig{
-		Name:        l.cfg.Stream,
-		Description: "revocations of the Rescind cluster " + l.cfg.Cluster + "; what is deleted here is lost when its nodes restart",
-		Subjects:    []string{l.subjects() + hex.EncodeToString(id[:]) + ".>"},
-		Storage:     jetstream.FileStorage,
-		Replicas:    l.cfg.Replicas,
-		MaxBytes:    l.cfg.MaxBytes,
-		Discard:     jetstream.DiscardNew,
-		Duplicates:  2 * time.Minute,
-		Metadata:    map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:])},
+		Name: l.cfg.Stream,
+		Description: "revocations of the Rescind cluster " + l.cfg.Cluster +
+			"; what is deleted here is lost when its nodes restart",
+		Subjects:   []string{l.subjects() + hex.EncodeToString(id[:]) + ".>"},
+		Storage:    jetstream.FileStorage,
+		Replicas:   l.cfg.Replicas,
+		MaxBytes:   l.cfg.MaxBytes,
+		Discard:    jetstream.DiscardNew,
+		Duplicates: 2 * time.Minute,
+		Metadata:   map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:])},
 	}
 }
 
@@ -163,12 +166,14 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 		return nil, fmt.Errorf("%w: its subjects are %.200q", ErrWrongStream, c.Subjects)
 	}
 	for what, wrong := range map[string]bool{
-		"it must be kept in files":                                c.Storage != jetstream.FileStorage,
-		"it must refuse what is new when it is full":              c.Discard != jetstream.DiscardNew,
-		"it must not drop by age or number of messages":           c.MaxAge != 0 || c.MaxMsgs > 0 || c.MaxMsgsPerSubject > 0 || c.Retention != jetstream.LimitsPolicy,
-		"it must take messages of any size":                       c.MaxMsgSize > 0,
-		"it must answer what it has taken":                        c.NoAck,
-		"it must be nobody's mirror and take nothing from others": c.Mirror != nil || len(c.Sources) > 0 || c.Sealed || c.SubjectTransform != nil,
+		"it must be kept in files":                   c.Storage != jetstream.FileStorage,
+		"it must refuse what is new when it is full": c.Discard != jetstream.DiscardNew,
+		"it must not drop by age or number of messages": c.MaxAge != 0 || c.MaxMsgs > 0 ||
+			c.MaxMsgsPerSubject > 0 || c.Retention != jetstream.LimitsPolicy,
+		"it must take messages of any size": c.MaxMsgSize > 0,
+		"it must answer what it has taken":  c.NoAck,
+		"it must be nobody's mirror and take nothing from others": c.Mirror != nil || len(c.Sources) > 0 || c.Sealed ||
+			c.SubjectTransform != nil,
 	} {
 		if wrong {
 			return nil, fmt.Errorf("%w: %s", ErrWrongStream, what)

@@ -59,7 +59,8 @@ func (l *Log) cause(ctx context.Context, err error) error {
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabledForAccount):
 		return fmt.Errorf("%w for the account of this node's NATS user; enable it there", ErrOff)
 	case errors.Is(err, jetstream.ErrJetStreamNotEnabled), errors.Is(err, nats.ErrNoResponders):
-		return fmt.Errorf("%w at the NATS server %s%s; enable it (jetstream {}), or set store.domain if it is in a domain behind a leaf node (%w)", ErrOff, l.link.ConnectedServerName(), l.inDomain(), err)
+		return fmt.Errorf("%w at the NATS server %s%s; enable it (jetstream {}), or set store.domain if it is in a "+
+			"domain behind a leaf node (%w)", ErrOff, l.link.ConnectedServerName(), l.inDomain(), err)
 	case errors.As(err, &api):
 		return refusal(api)
 	}
@@ -104,7 +105,8 @@ func refusal(api *jetstream.APIError) error {
 	case codeStreams:
 		return fmt.Errorf("%w: %s; it must allow one stream more", ErrQuota, api.Description)
 	case codeNoPeers, codeReplicas:
-		return fmt.Errorf("%w: %s; store.replicas needs as many servers with JetStream and room for store.max-bytes", ErrQuota, api.Description)
+		return fmt.Errorf("%w: %s; store.replicas needs as many servers with JetStream and room for store.max-bytes",
+			ErrQuota, api.Description)
 	}
 	return api
 }
@@ -150,7 +152,8 @@ func (l *Log) checkAccount(ctx context.Context) error {
 	}
 	most, used := account.Limits.MaxStore, account.ReservedStore
 	if need := uint64(l.cfg.MaxBytes); most >= 0 && used+need > uint64(most) {
-		return fmt.Errorf("%w: it may hold %d bytes, of which %d are taken, and store.max-bytes is %d; raise the one or lower the other", ErrQuota, most, used, need)
+		return fmt.Errorf("%w: it may hold %d bytes, of which %d are taken, and store.max-bytes is %d; "+
+			"raise the one or lower the other", ErrQuota, most, used, need)
 	}
 	if n := account.Limits.MaxStreams; n >= 0 && account.Streams >= n {
 		return fmt.Errorf("%w: it may hold %d streams and does", ErrQuota, n)

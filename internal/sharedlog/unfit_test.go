@@ -47,7 +47,10 @@ func waitsFor(t testing.TB, cfg Config) error {
 	done := make(chan error, 1)
 	go func() { _, err := l.Load(ctx, 0, func(rescind.Record) {}); done <- err }()
 	var why error
-	await(t, "a reason", func() bool { why = troubled(l); return why != nil && !strings.Contains(why.Error(), "no connection") })
+	await(t, "a reason", func() bool {
+		why = troubled(l)
+		return why != nil && !strings.Contains(why.Error(), "no connection")
+	})
 	cancel()
 	<-done
 	return why
@@ -61,7 +64,8 @@ func nodeRights() *server.Permissions {
 			"rescind.test.log.>", "$JS.API.INFO",
 			"$JS.API.STREAM.INFO." + stream, "$JS.API.STREAM.CREATE." + stream, "$JS.API.STREAM.UPDATE." + stream,
 			"$JS.API.STREAM.PURGE." + stream, "$JS.API.STREAM.MSG.GET." + stream,
-			"$JS.API.CONSUMER.CREATE." + stream + ".>", "$JS.API.CONSUMER.INFO." + stream + ".>", "$JS.API.CONSUMER.DELETE." + stream + ".>",
+			"$JS.API.CONSUMER.CREATE." + stream + ".>", "$JS.API.CONSUMER.INFO." + stream + ".>",
+			"$JS.API.CONSUMER.DELETE." + stream + ".>",
 			"$JS.API.CONSUMER.MSG.NEXT." + stream + ".>",
 		}},
 		Subscribe: &server.SubjectPermission{Allow: []string{"_INBOX.>"}},
@@ -124,7 +128,8 @@ func TestRights(t *testing.T) {
 // once it has passed the node goes on.
 func TestServersThatDoNotFit(t *testing.T) {
 	off := inProcess(t, func(o *server.Options) { o.JetStream = false })
-	if why := waitsFor(t, config(off.ClientURL())); !errors.Is(why, ErrOff) || !strings.Contains(why.Error(), "jetstream {}") {
+	if why := waitsFor(t, config(off.ClientURL())); !errors.Is(why, ErrOff) ||
+		!strings.Contains(why.Error(), "jetstream {}") {
 		t.Errorf("JetStream off: %v", why)
 	}
 	elsewhere := inProcess(t, func(o *server.Options) { o.JetStreamDomain = "hub" })
@@ -222,7 +227,8 @@ func TestDeniedIsToldFromOthers(t *testing.T) {
 	if !errors.Is((&Log{link: &natslink.Link{}}).cause(contextDenied(d), context.Canceled), ErrDenied) {
 		t.Error("what was denied is not told")
 	}
-	if err := (&Log{link: &natslink.Link{}}).cause(t.Context(), context.DeadlineExceeded); !errors.Is(err, context.DeadlineExceeded) {
+	if err := (&Log{link: &natslink.Link{}}).cause(t.Context(), context.DeadlineExceeded); !errors.Is(err,
+		context.DeadlineExceeded) {
 		t.Error(err)
 	}
 }

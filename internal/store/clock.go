@@ -67,6 +67,8 @@ func (s *Store) Clock() (c Clock, err error) {
 func (s *Store) KeepClock(c Clock) error {
 	s.measureSpace() // here, since this is called each minute and may wait for the disk
 	return s.shared(func() error {
-		return s.write("store the clock", func(b *pebble.Batch) error { return b.Set(keyClock, c.append(nil), nil) }, pebble.NoSync)
+		return s.write("store the clock", func(b *pebble.Batch) error {
+			return b.Set(keyClock, c.append(nil), nil)
+		}, pebble.NoSync)
 	})
 }

@@ -41,7 +41,8 @@ type Batch struct {
 // Validate refuses what can not be stored.
 func (b Batch) Validate() error {
 	if len(b.Records) > MaxBatch || len(b.Watermarks)+len(b.Notes)+len(b.Forget) > MaxBatch {
-		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed", len(b.Records), len(b.Watermarks)+len(b.Forget), MaxBatch)
+		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed",
+			len(b.Records), len(b.Watermarks)+len(b.Forget), MaxBatch)
 	}
 	var form [layout.RecordSize]byte
 	for _, r := range b.Records {

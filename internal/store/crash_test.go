@@ -130,7 +130,8 @@ func TestCommitsOfOneDigestJoin(t *testing.T) {
 	want.IssuedBefore = 1000
 	for _, s := range []*Store{s, open(t, fs.CrashClone(vfs.CrashCloneCfg{}))} {
 		got, watermarks, err := contents(s)
-		if err != nil || !maps.Equal(got, set{want.Digest: want}) || !slices.Equal(watermarks, []Watermark{{7, Position{19, 981}}}) {
+		if err != nil || !maps.Equal(got, set{want.Digest: want}) ||
+			!slices.Equal(watermarks, []Watermark{{7, Position{19, 981}}}) {
 			t.Errorf("%v, %v, %v; want %v", got, watermarks, err, want)
 		}
 	}

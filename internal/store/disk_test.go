@@ -96,10 +96,14 @@ func TestDiskIsGivenBack(t *testing.T) {
 // kinds are all operations that can fail.
 var kinds = map[string]errorfs.OpKind{
 	"create": errorfs.OpCreate, "link": errorfs.OpLink, "open": errorfs.OpOpen, "open the folder": errorfs.OpOpenDir,
-	"remove": errorfs.OpRemove, "remove all": errorfs.OpRemoveAll, "rename": errorfs.OpRename, "reuse": errorfs.OpReuseForWrite,
-	"make a folder": errorfs.OpMkdirAll, "list": errorfs.OpList, "stat": errorfs.OpStat, "disk usage": errorfs.OpGetDiskUsage,
-	"preallocate": errorfs.OpFilePreallocate, "close": errorfs.OpFileClose, "read": errorfs.OpFileRead, "read at": errorfs.OpFileReadAt,
-	"write": errorfs.OpFileWrite, "write at": errorfs.OpFileWriteAt, "fstat": errorfs.OpFileStat, "sync": errorfs.OpFileSync,
+	"remove": errorfs.OpRemove, "remove all": errorfs.OpRemoveAll, "rename": errorfs.OpRename,
+	"reuse":         errorfs.OpReuseForWrite,
+	"make a folder": errorfs.OpMkdirAll, "list": errorfs.OpList, "stat": errorfs.OpStat,
+	"disk usage":  errorfs.OpGetDiskUsage,
+	"preallocate": errorfs.OpFilePreallocate, "close": errorfs.OpFileClose, "read": errorfs.OpFileRead,
+	"read at": errorfs.OpFileReadAt,
+	"write":   errorfs.OpFileWrite, "write at": errorfs.OpFileWriteAt, "fstat": errorfs.OpFileStat,
+	"sync":      errorfs.OpFileSync,
 	"sync data": errorfs.OpFileSyncData, "sync to": errorfs.OpFileSyncTo, "flush": errorfs.OpFileFlush,
 }
 
@@ -210,7 +214,8 @@ func TestDamageIsCalledDamage(t *testing.T) {
 						t.Fatal(err)
 					}
 				}
-				s, err := Open(dir, Options{Logger: quiet, FS: vfs.Default}) // unwatched: where Open fails, Pebble leaves files open
+				// unwatched: where Open fails, Pebble leaves files open
+				s, err := Open(dir, Options{Logger: quiet, FS: vfs.Default})
 				if err == nil {
 					var got set
 					got, _, err = contents(s)

@@ -14,7 +14,8 @@
 // # Failures
 //
 //	what happens                         what the store does
-//	a write or sync fails (EIO, ENOSPC)  Commit returns ErrFailed, for ever; reads go on; the process goes on; all that was acknowledged is there after a restart
+//	a write or sync fails (EIO, ENOSPC)  Commit returns ErrFailed, for ever; reads go on; the process goes on;
+//	                                     all that was acknowledged is there after a restart
 //	a file can't even be looked at       the same
 //	no file can be opened (EMFILE,       Commit waits until the process has closed some, tries again, and says so
 //	ENFILE)

@@ -86,7 +86,10 @@ var errFenced = errors.New("an earlier write failed")
 const mergeCategory = "pebble-compaction"
 
 func newFence(disk vfs.FS, dir string, onTrip func(error)) *fence {
-	f := &fence{FS: disk, onTrip: onTrip, scratch: vfs.NewMem(), released: make(chan struct{}), giveUp: make(chan struct{}), syncs: timing.New(SyncBounds)}
+	f := &fence{
+		FS: disk, onTrip: onTrip, scratch: vfs.NewMem(), released: make(chan struct{}), giveUp: make(chan struct{}),
+		syncs: timing.New(SyncBounds),
+	}
 	if err := f.scratch.MkdirAll(dir, 0o700); err != nil {
 		f.trip(err) // it is memory: this does not happen
 	}
@@ -138,7 +141,9 @@ func (f *fence) create(name string, category vfs.DiskWriteCategory, op func() (v
 	})
 	if file != nil {
 		f.madeDurable(name)
-		return &fencedFile{File: file, fence: f, name: name, size: f.usage.file(name), table: isTable(name), log: isLog(name)}, nil
+		return &fencedFile{
+			File: file, fence: f, name: name, size: f.usage.file(name), table: isTable(name), log: isLog(name),
+		}, nil
 	}
 	if category == mergeCategory {
 		if f.opened.Load() {

@@ -38,7 +38,8 @@ func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	switch {
 	case err == nil:
 		return lock, nil
-	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.EACCES), strings.Contains(err.Error(), "lock held by current process"):
+	case errors.Is(err, syscall.EAGAIN), errors.Is(err, syscall.EACCES),
+		strings.Contains(err.Error(), "lock held by current process"):
 		return nil, fmt.Errorf("%w: %w", ErrLocked, err)
 	default:
 		return nil, fmt.Errorf("lock the folder: %w", err)

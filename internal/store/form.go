@@ -21,7 +21,8 @@ import (
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
 //	n                         what a named member knows of the members, opaque here
 //	f <origin 8>              watermark: epoch 8, seq 8
-//	g <origin 8>              note of that member: fate 1, epoch 8, heard 8, the length 2 of its leave and that if fate has withLeave, name; missing in folders of older versions
+//	g <origin 8>              note of that member: fate 1, epoch 8, heard 8, the length 2 of its leave and that
+//	                          if fate has withLeave, name; missing in folders of older versions
 //	q <name> NUL <number 8>   entry of a queue, see Queued
 //	r <bucket 8> <digest 16>  record: issued before 8, expires at 8
 //

@@ -31,7 +31,8 @@ func TestDropFreesTheDisk(t *testing.T) {
 	if m := s.db.Metrics(); m.Total().TablesSize > 10_000 {
 		t.Errorf("tables of %d bytes remain", m.Total().TablesSize)
 	}
-	if before.Commits != 50 || before.Syncs.Count() < 50 || before.Syncs.Sum <= 0 || before.DiskBytes < 1e6 || before.Failed != nil {
+	if before.Commits != 50 || before.Syncs.Count() < 50 || before.Syncs.Sum <= 0 || before.DiskBytes < 1e6 ||
+		before.Failed != nil {
 		t.Errorf("stats %+v", before)
 	}
 }
@@ -45,10 +46,12 @@ func FuzzEntries(f *testing.F) {
 	f.Add(keyOwn, make([]byte, 8), []byte("12345678"))
 	f.Add(keyMeta, meta{format: format, origin: 1, epoch: 1}.append(nil), []byte{})
 	f.Fuzz(func(t *testing.T, key, value, other []byte) {
-		if r, err := recordOf(key, value); err == nil && !(bytes.Equal(recordKey(r)[1:], key[1:]) && bytes.Equal(recordValue(r), value)) {
+		if r, err := recordOf(key, value); err == nil &&
+			!(bytes.Equal(recordKey(r)[1:], key[1:]) && bytes.Equal(recordValue(r), value)) {
 			t.Errorf("record %x %x reads as %v", key, value, r)
 		}
-		if p, err := watermarkOf(key, value); err == nil && !(bytes.Equal(watermarkKey(p.Origin)[1:], key[1:]) && bytes.Equal(watermarkValue(p), value)) {
+		if p, err := watermarkOf(key, value); err == nil &&
+			!(bytes.Equal(watermarkKey(p.Origin)[1:], key[1:]) && bytes.Equal(watermarkValue(p), value)) {
 			t.Errorf("watermark %x %x reads as %v", key, value, p)
 		}
 		if m, err := metaOf(value); err == nil && !bytes.Equal(m.append(nil), value) {

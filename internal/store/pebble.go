@@ -77,7 +77,9 @@ func openError(err error) error {
 	if err == nil {
 		return nil
 	}
-	for _, words := range []string{"format major version", "unknown format version", "merger name from file", "comparer name from file"} {
+	for _, words := range []string{
+		"format major version", "unknown format version", "merger name from file", "comparer name from file",
+	} {
 		if strings.Contains(err.Error(), words) {
 			return fmt.Errorf("%w: %w", ErrFormat, err)
 		}

@@ -37,7 +37,8 @@ func (s *Store) Enqueue(entries []Queued) error {
 	}
 	for _, e := range entries {
 		if !queueNames.MatchString(e.Queue) || len(e.Value) > MaxQueued {
-			return fmt.Errorf("enqueue %d bytes in %.80q; use letters, digits, - and _, and at most %d bytes", len(e.Value), e.Queue, MaxQueued)
+			return fmt.Errorf("enqueue %d bytes in %.80q; use letters, digits, - and _, and at most %d bytes",
+				len(e.Value), e.Queue, MaxQueued)
 		}
 	}
 	return s.shared(func() error {

@@ -30,7 +30,10 @@ func TestQueuesSurviveACrash(t *testing.T) {
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	commit(t, s, Batch{Records: []rescind.Record{record(1, far)}})
-	err := s.Enqueue([]Queued{{"a", 2, []byte("two")}, {"a", 1, []byte("one")}, {"a", 1 << 40, []byte("far")}, {"aa", 1, []byte("other")}, {"a-", 3, nil}})
+	err := s.Enqueue([]Queued{
+		{"a", 2, []byte("two")}, {"a", 1, []byte("one")}, {"a", 1 << 40, []byte("far")}, {"aa", 1, []byte("other")},
+		{"a-", 3, nil},
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +66,10 @@ func TestQueuesSurviveACrash(t *testing.T) {
 
 func TestQueuesAreBounded(t *testing.T) {
 	s := open(t, vfs.NewMem())
-	for _, e := range []Queued{{"", 1, nil}, {"a b", 1, nil}, {"a\x00", 1, nil}, {strings.Repeat("a", 65), 1, nil}, {"a", 1, make([]byte, MaxQueued+1)}} {
+	for _, e := range []Queued{
+		{"", 1, nil}, {"a b", 1, nil}, {"a\x00", 1, nil}, {strings.Repeat("a", 65), 1, nil},
+		{"a", 1, make([]byte, MaxQueued+1)},
+	} {
 		if err := s.Enqueue([]Queued{{"a", 1, []byte("good")}, e}); err == nil || errors.Is(err, ErrFailed) {
 			t.Errorf("%.20q, %d bytes: %v", e.Queue, len(e.Value), err)
 		}

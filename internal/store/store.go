@@ -22,7 +22,8 @@ var (
 
 	// ErrOtherCluster: the folder was written under another cluster name or key,
 	// whose digests mean nothing here.
-	ErrOtherCluster = errors.New("the folder belongs to another cluster name or cluster key; use the one that it was made with, or an empty folder")
+	ErrOtherCluster = errors.New("the folder belongs to another cluster name or cluster key; " +
+		"use the one that it was made with, or an empty folder")
 
 	// ErrFormat: the folder was written by a version that this one can't read.
 	ErrFormat = errors.New("the folder was written by another version of the software")
@@ -139,11 +140,13 @@ func (s *Store) open(fs vfs.FS, opt Options) (err error) {
 		return err
 	}
 	s.fence = newFence(fs, s.dir, func(cause error) {
-		s.log.Error("store: a write failed; no more revocations are accepted until a restart", "error", cause.Error()) // the text: Pebble's errors print stacks
+		// the text: Pebble's errors print stacks
+		s.log.Error("store: a write failed; no more revocations are accepted until a restart", "error", cause.Error())
 	})
 	s.fence.onCrowd = func(cause error) {
 		if muted, ok := s.crowds.Allow(time.Now()); ok {
-			s.log.Warn("store: the process has too many files open; the store waits for some to be closed", "error", cause.Error(), "muted", muted)
+			s.log.Warn("store: the process has too many files open; the store waits for some to be closed",
+				"error", cause.Error(), "muted", muted)
 		}
 	}
 	if err := s.fence.usage.begin(fs, s.dir); err != nil {

@@ -25,7 +25,9 @@ var quiet = slog.New(slog.DiscardHandler)
 const far = rescind.Millis(4e12)
 
 func record(n uint64, expires rescind.Millis) rescind.Record {
-	return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
+	return rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires,
+	}
 }
 
 func open(t testing.TB, fs vfs.FS) *Store {
@@ -145,14 +147,16 @@ func TestOpenRefusals(t *testing.T) {
 		key     [16]byte
 		want    error
 	}{
-		"another key":             {func(*Store) error { return nil }, [16]byte{1}, ErrOtherCluster},
-		"a newer format":          {set(keyMeta, newer.append(nil)), [16]byte{}, ErrFormat},
-		"no epoch left":           {set(keyMeta, last.append(nil)), [16]byte{}, ErrCorrupt},
-		"nobody":                  {set(keyMeta, nobody.append(nil)), [16]byte{}, ErrCorrupt},
-		"a short identity":        {set(keyMeta, fine.append(nil)[:39]), [16]byte{}, ErrCorrupt},
-		"an empty identity":       {set(keyMeta, nil), [16]byte{}, ErrCorrupt},
-		"a short number":          {set(keyOwn, []byte{1}), [16]byte{}, ErrCorrupt},
-		"records but no identity": {func(s *Store) error { return s.db.Delete(keyMeta, pebble.Sync) }, [16]byte{}, ErrCorrupt},
+		"another key":       {func(*Store) error { return nil }, [16]byte{1}, ErrOtherCluster},
+		"a newer format":    {set(keyMeta, newer.append(nil)), [16]byte{}, ErrFormat},
+		"no epoch left":     {set(keyMeta, last.append(nil)), [16]byte{}, ErrCorrupt},
+		"nobody":            {set(keyMeta, nobody.append(nil)), [16]byte{}, ErrCorrupt},
+		"a short identity":  {set(keyMeta, fine.append(nil)[:39]), [16]byte{}, ErrCorrupt},
+		"an empty identity": {set(keyMeta, nil), [16]byte{}, ErrCorrupt},
+		"a short number":    {set(keyOwn, []byte{1}), [16]byte{}, ErrCorrupt},
+		"records but no identity": {func(s *Store) error {
+			return s.db.Delete(keyMeta, pebble.Sync)
+		}, [16]byte{}, ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
 			fs := vfs.NewMem()
@@ -172,7 +176,8 @@ func TestOpenRefusals(t *testing.T) {
 func TestNewerPebbleIsRefused(t *testing.T) {
 	fs := vfs.NewMem()
 	open(t, fs).Close()
-	if f, err := fs.Create("data/marker.format-version.999999.999", vfs.WriteCategoryUnspecified); err != nil || f.Close() != nil {
+	if f, err := fs.Create("data/marker.format-version.999999.999", vfs.WriteCategoryUnspecified); err != nil ||
+		f.Close() != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open("data", Options{Logger: quiet, FS: fs}); !errors.Is(err, ErrFormat) {

@@ -11,7 +11,9 @@ import (
 
 func TestBounds(t *testing.T) {
 	h := New([]time.Duration{time.Millisecond, time.Second})
-	for _, d := range []time.Duration{-1, 0, time.Millisecond, time.Millisecond + 1, time.Second, time.Second + 1, time.Hour} {
+	for _, d := range []time.Duration{
+		-1, 0, time.Millisecond, time.Millisecond + 1, time.Second, time.Second + 1, time.Hour,
+	} {
 		h.Observe(d)
 	}
 	s := h.Snapshot()

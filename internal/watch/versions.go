@@ -96,7 +96,10 @@ func parseVersions(list string) ([]Version, error) {
 	for s := range strings.SplitSeq(list, ",") {
 		v, ok := parseVersion(strings.Trim(s, " \t"))
 		if !ok || len(versions) == maxVersions {
-			return nil, &rescind.InvalidError{Field: "version", Problem: fmt.Sprintf("must be the version of a receipt, or up to %d separated by commas", maxVersions)}
+			return nil, &rescind.InvalidError{
+				Field:   "version",
+				Problem: fmt.Sprintf("must be the version of a receipt, or up to %d separated by commas", maxVersions),
+			}
 		}
 		versions = append(versions, v)
 	}

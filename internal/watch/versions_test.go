@@ -22,16 +22,22 @@ func TestVersionsHaveOneForm(t *testing.T) {
 		t.Errorf("%s is read as %v, %v", v, got, ok)
 	}
 	good := "00000000000000ab.12.3"
-	for _, list := range []string{good, good + "," + good, " " + good + "\t, " + good, strings.Repeat(good+",", 7) + good} {
+	for _, list := range []string{
+		good, good + "," + good, " " + good + "\t, " + good, strings.Repeat(good+",", 7) + good,
+	} {
 		if _, err := parseVersions(list); err != nil {
 			t.Errorf("%q: %v", list, err)
 		}
 	}
 	for _, list := range []string{
-		"", ",", good + ",", "," + good, strings.Repeat(good+",", 8) + good, strings.Repeat(",", 1<<20), strings.Repeat("9", 1<<20),
-		"x", "ab.12.3", "00000000000000AB.12.3", "00000000000000ab.12", "00000000000000ab.12.", "00000000000000ab..3", "00000000000000ab.12.3.4",
-		"00000000000000ab.012.3", "00000000000000ab.+12.3", "00000000000000ab.12.-3", "00000000000000ab.1_2.3", "0x000000000000ab.12.3",
-		"00000000000000ab.12.18446744073709551616", "10000000000000000ab.12.3", good + " " + good, good + "\n", good + "\x00", "００000000000000ab.12.3",
+		"", ",", good + ",", "," + good, strings.Repeat(good+",", 8) + good, strings.Repeat(",", 1<<20),
+		strings.Repeat("9", 1<<20),
+		"x", "ab.12.3", "00000000000000AB.12.3", "00000000000000ab.12", "00000000000000ab.12.", "00000000000000ab..3",
+		"00000000000000ab.12.3.4",
+		"00000000000000ab.012.3", "00000000000000ab.+12.3", "00000000000000ab.12.-3", "00000000000000ab.1_2.3",
+		"0x000000000000ab.12.3",
+		"00000000000000ab.12.18446744073709551616", "10000000000000000ab.12.3", good + " " + good, good + "\n",
+		good + "\x00", "００000000000000ab.12.3",
 	} {
 		_, err := parseVersions(list)
 		if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "version" ||
@@ -66,8 +72,10 @@ func versionOf(o gossip.Origin, epoch, seq uint64) string {
 func TestInventedVersionsCostTheBoundedWait(t *testing.T) {
 	const most = 1<<64 - 1
 	for name, v := range map[string]string{
-		"number of the future": versionOf(1, 5, 11), "last number": versionOf(1, 5, most), "epoch of the future": versionOf(1, 6, 0), "last epoch": versionOf(1, most, most),
-		"unknown origin": versionOf(2, 1, 1), "origin 0": versionOf(0, 0, 0), "one of two": versionOf(1, 5, 10) + "," + versionOf(2, 5, 1),
+		"number of the future": versionOf(1, 5, 11), "last number": versionOf(1, 5, most),
+		"epoch of the future": versionOf(1, 6, 0), "last epoch": versionOf(1, most, most),
+		"unknown origin": versionOf(2, 1, 1), "origin 0": versionOf(0, 0, 0),
+		"one of two": versionOf(1, 5, 10) + "," + versionOf(2, 5, 1),
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

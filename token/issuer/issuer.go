@@ -162,7 +162,10 @@ func New(c Config) (*Issuer, error) {
 	if err := c.validate(); err != nil {
 		return nil, fmt.Errorf("issuer: Config: %w", err)
 	}
-	i := &Issuer{config: c, spread: spread, rotating: make(map[string]chan struct{}), claimed: make(map[string]claim), contested: make(map[string]claim)}
+	i := &Issuer{
+		config: c, spread: spread, rotating: make(map[string]chan struct{}), claimed: make(map[string]claim),
+		contested: make(map[string]claim),
+	}
 	v, err := token.NewVerifier(context.Background(), token.VerifierConfig{
 		Issuers:     []token.TrustedIssuer{i.Trust()},
 		Checker:     c.Checker,
@@ -200,11 +203,8 @@ func (c Config) validate() error {
 	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime || c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
 	case c.SessionLifetime > token.Remembers(c.Checker):
-		return fmt.Errorf(
-			"a SessionLifetime of %v; the Checker remembers revocations for %v only: raise its MaxLifetime on every node first",
-			c.SessionLifetime,
-			token.Remembers(c.Checker),
-		)
+		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+
+			"raise its MaxLifetime on every node first", c.SessionLifetime, token.Remembers(c.Checker))
 	case c.RetryGrace > MaxRetryGrace:
 		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
 	}

@@ -81,14 +81,18 @@ type modelPair struct {
 }
 
 func newModel(inGraceOnly bool) *model {
-	m := &model{inGraceOnly: inGraceOnly, now: epoch, keys: must(signing.Generate()), cut: map[string]rescind.Millis{}, loginCut: map[string]rescind.Millis{}, clientCut: map[[2]string]rescind.Millis{}}
+	m := &model{
+		inGraceOnly: inGraceOnly, now: epoch, keys: must(signing.Generate()), cut: map[string]rescind.Millis{},
+		loginCut: map[string]rescind.Millis{}, clientCut: map[[2]string]rescind.Millis{},
+	}
 	clock := func() time.Time { return m.now }
 	n := newNode(clock)
 	m.node = n
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	c := Config{
 		Issuer: testIssuer, Keys: m.keys, Checker: n, Revoker: n, Now: clock, Logger: quiet,
-		AccessLifetime: modelAccess, RefreshLifetime: modelRefresh, SessionLifetime: modelSession, RetryInGraceOnly: inGraceOnly,
+		AccessLifetime: modelAccess, RefreshLifetime: modelRefresh, SessionLifetime: modelSession,
+		RetryInGraceOnly: inGraceOnly,
 	}
 	m.issuers = [2]*Issuer{must(New(c)), must(New(c))}
 	m.verifier = must(token.NewVerifier(context.Background(), token.VerifierConfig{

@@ -49,7 +49,9 @@ func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) 
 	case subject == "":
 		return "", &rescind.InvalidError{Field: "sub", Problem: "must not be empty"}
 	case o.Lifetime < time.Second || o.Lifetime > i.config.SessionLifetime:
-		return "", &rescind.InvalidError{Field: "lifetime", Problem: fmt.Sprintf("must be from 1s to %v", i.config.SessionLifetime)}
+		return "", &rescind.InvalidError{
+			Field: "lifetime", Problem: fmt.Sprintf("must be from 1s to %v", i.config.SessionLifetime),
+		}
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("issuer: minting a one-time token: %w", ctx.Err())
 	}

@@ -15,7 +15,8 @@ import (
 func TestOneTimeTokenWorksOnce(t *testing.T) {
 	w := newWorld(t, nil)
 	c := tokentest.NewConsumer(w.node)
-	raw := must(w.issuer.OneTime(t.Context(), "alice", OneTimeOptions{ClientID: "mail", Claims: map[string]any{"purpose": "reset"}}))
+	raw := must(w.issuer.OneTime(t.Context(),
+		"alice", OneTimeOptions{ClientID: "mail", Claims: map[string]any{"purpose": "reset"}}))
 	if _, err := w.verifier.Verify(raw); !errors.Is(err, token.ErrType) {
 		t.Errorf("as an access token: %v", err)
 	}
@@ -29,7 +30,8 @@ func TestOneTimeTokenWorksOnce(t *testing.T) {
 	got, err := token.ClaimsAs[struct {
 		Purpose string `json:"purpose"`
 	}](v)
-	if err != nil || got.Purpose != "reset" || v.Token.Subject != "alice" || v.Token.ClientID != "mail" || v.Token.Session != "" {
+	if err != nil || got.Purpose != "reset" || v.Token.Subject != "alice" || v.Token.ClientID != "mail" ||
+		v.Token.Session != "" {
 		t.Errorf("%+v, %+v, %v", v.Token, got, err)
 	}
 	_, err = w.verifier.Consume(t.Context(), c, raw, rescind.Available)
@@ -70,7 +72,8 @@ func TestOneTimeTokensEnd(t *testing.T) {
 func TestOneTimeRefusesNonsense(t *testing.T) {
 	w := newWorld(t, nil)
 	for name, o := range map[string]OneTimeOptions{
-		"too long": {Lifetime: token.DefaultMaxLifetime + time.Second}, "negative": {Lifetime: -1}, "own claim": {Claims: map[string]any{"jti": "x"}},
+		"too long": {Lifetime: token.DefaultMaxLifetime + time.Second}, "negative": {Lifetime: -1},
+		"own claim": {Claims: map[string]any{"jti": "x"}},
 	} {
 		if raw, err := w.issuer.OneTime(t.Context(), "alice", o); err == nil {
 			t.Errorf("%s: %s", name, raw)
@@ -81,7 +84,8 @@ func TestOneTimeRefusesNonsense(t *testing.T) {
 	}
 	c := w.issuer.Trust()
 	c.Types = []string{token.TypeOneTime}
-	if _, err := token.NewVerifier(t.Context(), token.VerifierConfig{Issuers: []token.TrustedIssuer{c}, Checker: w.node}); err == nil {
+	if _, err := token.NewVerifier(t.Context(),
+		token.VerifierConfig{Issuers: []token.TrustedIssuer{c}, Checker: w.node}); err == nil {
 		t.Error("one-time tokens can be made access tokens")
 	}
 }
@@ -91,7 +95,8 @@ func TestConsumeErrors(t *testing.T) {
 	raw := must(w.issuer.OneTime(t.Context(), "alice", OneTimeOptions{}))
 	for err, want := range map[error]int{
 		rescind.ErrConsumed: 409, rescind.ErrRevoked: 401, rescind.ErrUndecided: 503, rescind.ErrStrictOff: 400,
-		rescind.ErrStale: 503, rescind.ErrNotReady: 503, rescind.ErrFull: 503, errors.New("disk"): 500, context.DeadlineExceeded: 503,
+		rescind.ErrStale: 503, rescind.ErrNotReady: 503, rescind.ErrFull: 503, errors.New("disk"): 500,
+		context.DeadlineExceeded: 503,
 	} {
 		_, got := w.verifier.Consume(t.Context(), &tokentest.Consumer{Node: w.node, Fail: err}, raw, rescind.Strict)
 		if token.Status(got) != want {

@@ -132,7 +132,9 @@ func TestRefreshWhenRevokingFails(t *testing.T) {
 func TestRefreshWhileTheNodeCannotKnow(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})
-	for verdict, want := range map[rescind.Verdict]error{rescind.Stale: token.ErrStale, rescind.Unknown: token.ErrNotReady} {
+	for verdict, want := range map[rescind.Verdict]error{
+		rescind.Stale: token.ErrStale, rescind.Unknown: token.ErrNotReady,
+	} {
 		w.node.Override = verdict
 		_, err := w.issuer.Refresh(t.Context(), p.RefreshToken)
 		wantError(t, err, want)

@@ -30,11 +30,14 @@ func (w *world) peer(t *testing.T) *Issuer {
 
 func TestRetryWithinTheGraceGivesTheSameTokens(t *testing.T) {
 	w := newWorld(t, func(c *Config) { c.RetryInGraceOnly = true })
-	p := w.login(t, LoginOptions{ClientID: "app", Claims: map[string]any{"b": map[string]any{"y": 1.50, "x": "é"}, "a": []int{1}}})
+	p := w.login(t, LoginOptions{
+		ClientID: "app", Claims: map[string]any{"b": map[string]any{"y": 1.50, "x": "é"}, "a": []int{1}},
+	})
 	w.now = w.now.Add(time.Minute)
 	next := w.refresh(t, p)
 	records := fmt.Sprint(w.node.Records)
-	for _, after := range []time.Duration{0, time.Millisecond, 9 * time.Second, 990 * time.Millisecond} { // 9,991 ms in all
+	for _, after := range []time.Duration{0, time.Millisecond, 9 * time.Second, 990 * time.Millisecond} {
+		// 9,991 ms in all
 		w.now = w.now.Add(after)
 		w.retry(t, w.issuer, p, next)
 		w.retry(t, w.peer(t), p, next)

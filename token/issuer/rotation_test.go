@@ -28,12 +28,14 @@ import (
 type kms struct{ crypto.Signer }
 
 func TestKeysInAKMS(t *testing.T) {
-	old, next := kms{must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}, kms{must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}
+	old := kms{must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}
+	next := kms{must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))}
 	keys := must(signing.New(signing.External{Signer: old, KeyID: "old"}))
 	w := newWorld(t, func(c *Config) { c.Keys = keys })
 	pair := must(w.issuer.Login(t.Context(), "alice", LoginOptions{}))
 	first := must(w.issuer.Refresh(t.Context(), pair.RefreshToken))
-	if err := keys.SetKeys(signing.External{Signer: old, KeyID: "old"}, signing.External{Signer: next, From: w.now.Add(time.Millisecond)}); err != nil {
+	if err := keys.SetKeys(signing.External{Signer: old, KeyID: "old"},
+		signing.External{Signer: next, From: w.now.Add(time.Millisecond)}); err != nil {
 		t.Fatal(err)
 	}
 	w.now = w.now.Add(time.Second)
@@ -84,7 +86,9 @@ func (b broken) Sign(io.Reader, []byte, crypto.SignerOpts) ([]byte, error) {
 }
 
 func TestBrokenKMSFailsALogin(t *testing.T) {
-	for _, answer := range [][]byte{nil, {}, []byte("garbage"), {0x30, 6, 2, 1, 0, 2, 1, 0}, {0x30, 6, 2, 1, 0xff, 2, 1, 1}} {
+	for _, answer := range [][]byte{
+		nil, {}, []byte("garbage"), {0x30, 6, 2, 1, 0, 2, 1, 0}, {0x30, 6, 2, 1, 0xff, 2, 1, 1},
+	} {
 		keys := must(signing.New(signing.External{Signer: broken{testECKey(), answer}}))
 		w := newWorld(t, func(c *Config) { c.Keys = keys })
 		if pair, err := w.issuer.Login(t.Context(), "alice", LoginOptions{}); err == nil {
@@ -111,7 +115,8 @@ func TestRotationUnderLoadLogsNobodyOut(t *testing.T) {
 		keys := must(signing.Generate())
 		n := newNode(time.Now)
 		issuer := must(New(Config{
-			Issuer: testIssuer, Audience: []string{testAudience}, Keys: keys, Checker: n, Revoker: n, SessionLifetime: sessionLife,
+			Issuer: testIssuer, Audience: []string{testAudience}, Keys: keys, Checker: n, Revoker: n,
+			SessionLifetime: sessionLife,
 		}))
 		local := must(
 			token.NewVerifier(t.Context(), token.VerifierConfig{Issuers: []token.TrustedIssuer{issuer.Trust()}, Checker: n}),
@@ -240,7 +245,9 @@ func TestARevokedSigningKeyUsesNothingUp(t *testing.T) {
 	_, others := pairOf(w.issuer.LogoutOthers(t.Context(), p.RefreshToken, RefreshOptions{}, 0))
 	_, login := w.issuer.Login(t.Context(), "alice", LoginOptions{Only: OnePerSubject})
 	_, link := w.issuer.OneTime(t.Context(), "alice", OneTimeOptions{})
-	for name, err := range map[string]error{"refresh": refresh, "log out others": others, "login": login, "one-time": link} {
+	for name, err := range map[string]error{
+		"refresh": refresh, "log out others": others, "login": login, "one-time": link,
+	} {
 		if !errors.Is(err, token.ErrNotReady) || token.Status(err) != http.StatusServiceUnavailable {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -329,7 +336,8 @@ func TestTheNextKeyIsReadHereLater(t *testing.T) {
 		_, err = v.Verify(p.AccessToken)
 		wantError(t, err, nil)
 		unknown := must(must(signing.Generate()).Signer(0).Sign(token.TypeAccess, map[string]any{
-			"iss": testIssuer, "sub": "alice", "iat": time.Now().Add(-rescind.MaxClockSkew - 3*time.Second).Unix(), "exp": time.Now().Add(time.Hour).Unix(),
+			"iss": testIssuer, "sub": "alice", "iat": time.Now().Add(-rescind.MaxClockSkew - 3*time.Second).Unix(),
+			"exp": time.Now().Add(time.Hour).Unix(),
 		}))
 		_, err = v.Verify(unknown)
 		wantError(t, err, token.ErrUnknownKey)

@@ -276,7 +276,9 @@ func TestLoginOptionMistakes(t *testing.T) {
 func TestStalenessOfAClientSession(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{ClientID: "tv", Only: OnePerClient})
-	for verdict, want := range map[rescind.Verdict]error{rescind.Stale: token.ErrStale, rescind.Unknown: token.ErrNotReady} {
+	for verdict, want := range map[rescind.Verdict]error{
+		rescind.Stale: token.ErrStale, rescind.Unknown: token.ErrNotReady,
+	} {
 		w.node.Override = verdict
 		_, err := w.verifier.Verify(p.AccessToken)
 		wantError(t, err, want)

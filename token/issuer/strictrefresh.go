@@ -25,7 +25,8 @@ func (i *Issuer) claim(ctx context.Context, v *token.Verified) error {
 		return nil
 	}
 	err := i.config.StrictRefresh.Consume(ctx, rescind.Token{
-		Issuer: v.Token.Issuer, ID: derivedID("strict refresh", v.Token.ID), IssuedAt: v.Token.IssuedAt, ExpiresAt: v.Token.ExpiresAt,
+		Issuer: v.Token.Issuer, ID: derivedID("strict refresh", v.Token.ID), IssuedAt: v.Token.IssuedAt,
+		ExpiresAt: v.Token.ExpiresAt,
 	}, rescind.Strict)
 	switch {
 	case err == nil:

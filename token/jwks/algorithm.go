@@ -58,7 +58,8 @@ func AllowList(names []string) (map[string]*Algorithm, error) {
 		case strings.EqualFold(name, "none"):
 			return nil, fmt.Errorf("algorithms: none is not a signature and is never allowed")
 		case !ok:
-			return nil, fmt.Errorf("algorithms: %.20q is not supported; use RS, PS, ES or HS with 256, 384 or 512, or EdDSA", name)
+			return nil, fmt.Errorf("algorithms: %.20q is not supported; use RS, PS, ES or HS with 256, "+
+				"384 or 512, or EdDSA", name)
 		}
 		allowed[name] = a
 	}

@@ -171,7 +171,8 @@ func CheckRSA(k *rsa.PublicKey) error {
 	case bits > maxRSABits:
 		return fmt.Errorf("the RSA key has %d bits; at most %d are allowed", bits, maxRSABits)
 	case bits > manyRSABits && k.E > maxLargeExponent:
-		return fmt.Errorf("the RSA exponent of a key of %d bits is %d; beyond %d bits at most %d is allowed", bits, k.E, manyRSABits, maxLargeExponent)
+		return fmt.Errorf("the RSA exponent of a key of %d bits is %d; beyond %d bits at most %d is allowed",
+			bits, k.E, manyRSABits, maxLargeExponent)
 	case k.N.Bit(0) == 0:
 		return errors.New("the RSA modulus is even")
 	case k.E < 3 || k.E%2 == 0:

@@ -25,7 +25,9 @@ const (
 	refreshGap = 10 * time.Second
 )
 
-var keySetDocument = fetch.Document{Name: "the key set", Accept: "application/jwk-set+json, application/json", MaxBytes: MaxBytes}
+var keySetDocument = fetch.Document{
+	Name: "the key set", Accept: "application/jwk-set+json, application/json", MaxBytes: MaxBytes,
+}
 
 // Remote keeps a key set up to date from a URL. Readers load good; only run
 // stores it, and never nil: the last good set stays.

@@ -39,7 +39,8 @@ func CheckSecret(secret []byte, allowed map[string]*Algorithm) error {
 	}
 	switch {
 	case len(secret) < need:
-		return fmt.Errorf("the HMAC secret has %d bytes; the allowed algorithms need at least %d random ones", len(secret), need)
+		return fmt.Errorf("the HMAC secret has %d bytes; the allowed algorithms need at least %d random ones",
+			len(secret), need)
 	case looksPublic(secret):
 		return errors.New("the HMAC secret is a key or certificate; anybody who knows the public key could sign tokens")
 	case slices.Contains(knownSecrets, string(secret)):
@@ -55,7 +56,8 @@ func CheckSecret(secret []byte, allowed map[string]*Algorithm) error {
 func looksPublic(secret []byte) bool {
 	s := bytes.TrimFunc(secret, unicode.IsSpace)
 	switch {
-	case bytes.Contains(s, []byte("-----BEGIN")), bytes.HasPrefix(s, []byte("ssh-")), bytes.HasPrefix(s, []byte("ecdsa-sha2-")):
+	case bytes.Contains(s, []byte("-----BEGIN")), bytes.HasPrefix(s, []byte("ssh-")),
+		bytes.HasPrefix(s, []byte("ecdsa-sha2-")):
 		return true
 	case bytes.HasPrefix(s, []byte("{")) && jsontext.Value(s).IsValid():
 		return true

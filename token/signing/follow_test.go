@@ -27,7 +27,8 @@ func TestFollowAKeyFile(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			if err := keys.Follow(ctx, path, Rotation{Every: 24 * time.Hour, Ahead: time.Hour}, slog.New(slog.DiscardHandler)); err != nil {
+			if err := keys.Follow(ctx, path, Rotation{Every: 24 * time.Hour, Ahead: time.Hour},
+				slog.New(slog.DiscardHandler)); err != nil {
 				t.Error(err)
 			}
 		})
@@ -72,7 +73,8 @@ func TestAKeyFileThatCanNotBeRead(t *testing.T) {
 		wg.Go(func() { _ = keys.Follow(ctx, path, Rotation{}, slog.New(slog.NewTextHandler(&log, nil))) })
 		advance(time.Minute)
 		synctest.Wait()
-		if issued := rescind.MillisOf(time.Now()); !keys.Outdated(issued.Add(-20*time.Second)) || keys.Outdated(issued.Add(-time.Minute)) {
+		if issued := rescind.MillisOf(time.Now()); !keys.Outdated(issued.Add(-20*time.Second)) ||
+			keys.Outdated(issued.Add(-time.Minute)) {
 			t.Error("clocks may differ by 30 s, and no more")
 		}
 

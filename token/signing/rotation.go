@@ -41,12 +41,8 @@ func (r Rotation) withDefaults() (Rotation, error) {
 		r.Keep = DefaultKeep
 	}
 	if r.Every < 0 || r.Ahead < 0 || r.Keep < 0 || r.Every != 0 && r.Ahead >= r.Every {
-		return r, fmt.Errorf(
-			"signing: Rotation: Every %v, Ahead %v, Keep %v; none may be negative, and Ahead must be less than Every",
-			r.Every,
-			r.Ahead,
-			r.Keep,
-		)
+		return r, fmt.Errorf("signing: Rotation: Every %v, Ahead %v, Keep %v; none may be negative, "+
+			"and Ahead must be less than Every", r.Every, r.Ahead, r.Keep)
 	}
 	return r, nil
 }

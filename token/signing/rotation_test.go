@@ -137,7 +137,8 @@ func TestDropALeakedKey(t *testing.T) {
 	if err := keys.Drop(leaked, epoch); err != nil {
 		t.Fatal(err)
 	}
-	if got := states(keys, epoch); got != "next signs" || keys.Keys(epoch)[0].KeyID == leaked || keys.Keys(epoch)[1].KeyID == leaked {
+	if got := states(keys, epoch); got != "next signs" || keys.Keys(epoch)[0].KeyID == leaked ||
+		keys.Keys(epoch)[1].KeyID == leaked {
 		t.Errorf("%s", got)
 	}
 	if err := keys.Drop(leaked, epoch); !errors.Is(err, problem.ErrUnknownKey) {

@@ -34,7 +34,8 @@ func Example() {
 		Issuers: []token.TrustedIssuer{{
 			Issuer:     "https://login.example",
 			Algorithms: []string{"ES256"},
-			JWKS:       []byte(`{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU","y":"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}]}`),
+			JWKS: []byte(`{"keys":[{"kty":"EC","crv":"P-256","x":"f83OJ3D2xF1Bg8vub9tLe1gHMzV76e8Tus9uPHvRVEU",` +
+				`"y":"x_FEzRu9m36HLN_tue659LNpXW6pCyStikYjKIWI5a0"}]}`),
 		}},
 	})
 	if err != nil {
@@ -52,9 +53,10 @@ func Example() {
 
 	// A call without a token.
 	guard := tokengrpc.UnaryServerInterceptor(verifier, options...)
-	_, err = guard(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "/shop.Orders/List"}, func(context.Context, any) (any, error) {
-		return "orders", nil
-	})
+	_, err = guard(ctx, nil, &grpc.UnaryServerInfo{FullMethod: "/shop.Orders/List"},
+		func(context.Context, any) (any, error) {
+			return "orders", nil
+		})
 	fmt.Println(err)
 	// Output:
 	// rpc error: code = Unauthenticated desc = a bearer token is required

@@ -44,7 +44,9 @@ type health struct {
 	ended chan error
 }
 
-func (h *health) Check(ctx context.Context, _ *grpc_health_v1.HealthCheckRequest) (*grpc_health_v1.HealthCheckResponse, error) {
+func (h *health) Check(ctx context.Context, _ *grpc_health_v1.HealthCheckRequest) (
+	*grpc_health_v1.HealthCheckResponse, error,
+) {
 	claims, err := token.ClaimsFrom[struct {
 		Subject string `json:"sub"`
 	}](ctx)
@@ -280,7 +282,8 @@ func TestCode(t *testing.T) {
 	if Code(nil) != codes.OK || Code(errors.New("disk")) != codes.Internal || Code(rescind.ErrFull) != codes.Unavailable {
 		t.Error("wrong codes")
 	}
-	if got := statusError(errors.New("secret detail")).Error(); got != "rpc error: code = Internal desc = the request could not be handled" {
+	if got := statusError(errors.New("secret detail")).Error(); got != "rpc error: "+
+		"code = Internal desc = the request could not be handled" {
 		t.Errorf("got %q", got)
 	}
 }

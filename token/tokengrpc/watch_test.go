@@ -65,7 +65,8 @@ func TestEndWithToken(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		stream, err := conn.NewStream(withBearer(t, "Bearer "+r.tokens.AccessToken), &grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/test.Idle/Idle")
+		stream, err := conn.NewStream(withBearer(t, "Bearer "+r.tokens.AccessToken),
+			&grpc.StreamDesc{ServerStreams: true, ClientStreams: true}, "/test.Idle/Idle")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -103,7 +104,8 @@ func TestOptions(t *testing.T) {
 	}{
 		"optional, no token":    {Optional(), nil, codes.OK},
 		"optional, a bad token": {Optional(), []string{"authorization", "Bearer x"}, codes.Unauthenticated},
-		"from other metadata":   {TokenFrom(token.Bearer, token.FromHeader("X-Key")), []string{"x-key", r.tokens.AccessToken}, codes.OK},
+		"from other metadata": {TokenFrom(token.Bearer, token.FromHeader("X-Key")),
+			[]string{"x-key", r.tokens.AccessToken}, codes.OK},
 		"from there alone":      {TokenFrom(token.FromHeader("X-Key")), good, codes.Unauthenticated},
 		"an error of one's own": {answer(status.Error(codes.NotFound, "")), nil, codes.NotFound},
 		"nil opens nothing":     {answer(nil), nil, codes.Unauthenticated},

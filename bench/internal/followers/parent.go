@@ -208,7 +208,9 @@ type Usage struct {
 func (*Other) Usage(_ bool, u *Usage) error {
 	var used syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
-	*u = Usage{time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw), report.ProcBytes("self/status", "VmRSS")}
+	*u = Usage{
+		time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw), report.ProcBytes("self/status", "VmRSS"),
+	}
 	return err
 }
 

@@ -133,7 +133,8 @@ func origins() codec {
 				u, err := url.Parse(s)
 				if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
 					s != strings.ToLower(u.Scheme+"://"+u.Host) {
-					return errors.New("origins as browsers send them, such as https://app.example: in lower case, without a path or a final slash")
+					return errors.New("origins as browsers send them, such as https://app.example: in lower case, " +
+						"without a path or a final slash")
 				}
 			}
 			c.HTTP.Origins = all
@@ -199,7 +200,8 @@ func natsURLs(s string) (string, error) {
 			return "", errors.New("nats://host:port (or tls, ws, wss), several separated by commas")
 		}
 		if u.User != nil {
-			return "", errors.New("a URL without user and password; they belong in nats.user and nats.password-file, nats.token-file or nats.creds-file")
+			return "", errors.New("a URL without user and password; they belong in nats.user and nats.password-file, " +
+				"nats.token-file or nats.creds-file")
 		}
 		urls = append(urls, part)
 	}

@@ -156,14 +156,17 @@ func amongCounts(field func(*Config) *int, want string, ok func(int) bool) codec
 
 // between is a number from least to most.
 func between(field func(*Config) *int, least, most int) codec {
-	return amongCounts(field, fmt.Sprintf("a number from %d to %d", least, most), func(n int) bool { return n >= least && n <= most })
+	return amongCounts(field, fmt.Sprintf("a number from %d to %d", least, most), func(n int) bool {
+		return n >= least && n <= most
+	})
 }
 
 // maxStatusListSize is that of package httpapi.
 const maxStatusListSize = 1 << 24
 
 func statusListSize() codec {
-	return amongCounts(func(c *Config) *int { return &c.OAuth.StatusListSize }, fmt.Sprintf("a multiple of 8 from 8 to %d", maxStatusListSize),
+	return amongCounts(func(c *Config) *int { return &c.OAuth.StatusListSize },
+		fmt.Sprintf("a multiple of 8 from 8 to %d", maxStatusListSize),
 		func(n int) bool { return n >= 8 && n%8 == 0 && n <= maxStatusListSize })
 }
 

@@ -15,17 +15,24 @@ import (
 
 func TestKubernetesVariables(t *testing.T) {
 	for _, pair := range []string{
-		"RESCIND_SERVICE_HOST=10.0.0.1", "RESCIND_SERVICE_PORT=8080", "RESCIND_SERVICE_PORT_HTTP=8080", "RESCIND_PORT=tcp://10.0.0.1:8080",
-		"RESCIND_PORT_8080_TCP=tcp://10.0.0.1:8080", "RESCIND_PORT_8080_TCP_PROTO=tcp", "RESCIND_PORT_8080_TCP_PORT=8080", "RESCIND_PORT_8080_TCP_ADDR=10.0.0.1",
-		"RESCIND_GOSSIP_SERVICE_HOST=10.0.0.1", "RESCIND_GOSSIP_SERVICE_PORT=7946", "RESCIND_GOSSIP_SERVICE_PORT_GOSSIP_UDP=7946",
-		"RESCIND_A_B_PORT=udp://10.0.0.1:7946", "RESCIND_GOSSIP_PORT_7946_UDP=udp://10.0.0.1:7946", "RESCIND_GOSSIP_PORT_7946_UDP_ADDR=10.0.0.1",
+		"RESCIND_SERVICE_HOST=10.0.0.1", "RESCIND_SERVICE_PORT=8080", "RESCIND_SERVICE_PORT_HTTP=8080",
+		"RESCIND_PORT=tcp://10.0.0.1:8080",
+		"RESCIND_PORT_8080_TCP=tcp://10.0.0.1:8080", "RESCIND_PORT_8080_TCP_PROTO=tcp",
+		"RESCIND_PORT_8080_TCP_PORT=8080", "RESCIND_PORT_8080_TCP_ADDR=10.0.0.1",
+		"RESCIND_GOSSIP_SERVICE_HOST=10.0.0.1", "RESCIND_GOSSIP_SERVICE_PORT=7946",
+		"RESCIND_GOSSIP_SERVICE_PORT_GOSSIP_UDP=7946",
+		"RESCIND_A_B_PORT=udp://10.0.0.1:7946", "RESCIND_GOSSIP_PORT_7946_UDP=udp://10.0.0.1:7946",
+		"RESCIND_GOSSIP_PORT_7946_UDP_ADDR=10.0.0.1",
 		"PATH=/bin", "RESCINDED=1", "rescind_x=1",
 	} {
 		if _, err := load(nil, []string{pair}, ""); err != nil {
 			t.Errorf("%s: %v", pair, err)
 		}
 	}
-	for _, pair := range []string{"RESCIND_HTTP_PORT=80", "RESCIND_PORT=80", "RESCIND_PORT_TCP=1", "RESCIND_SERVICE=x", "RESCIND_SERVICE_NAME=x", "RESCIND_=x", "RESCIND_SERVICE_HOST=db", "RESCIND_SERVICE_PORT=http"} {
+	for _, pair := range []string{
+		"RESCIND_HTTP_PORT=80", "RESCIND_PORT=80", "RESCIND_PORT_TCP=1", "RESCIND_SERVICE=x", "RESCIND_SERVICE_NAME=x",
+		"RESCIND_=x", "RESCIND_SERVICE_HOST=db", "RESCIND_SERVICE_PORT=http",
+	} {
 		if _, err := load(nil, []string{pair}, ""); err == nil {
 			t.Errorf("%s is accepted", pair)
 		}
@@ -38,20 +45,36 @@ func TestDerivedValues(t *testing.T) {
 		get  func(*Config) string
 		want string
 	}{
-		"gossip on when seeds are given": {[]string{"--gossip.join=127.0.0.1:1"}, func(c *Config) string { return c.Gossip.Bind }, "127.0.0.1:7946"},
-		"and beyond loopback with a key": {[]string{"--gossip.join=node1", "--cluster.key-file=k"}, func(c *Config) string { return c.Gossip.Bind }, "0.0.0.0:7946"},
-		"a bare IPv6 host":               {[]string{"--gossip.bind=::1"}, func(c *Config) string { return c.Gossip.Bind }, "[::1]:7946"},
-		"a bracketed one":                {[]string{"--gossip.bind=[::1]"}, func(c *Config) string { return c.Gossip.Bind }, "[::1]:7946"},
-		"repeated seeds":                 {[]string{"--gossip.join=127.0.0.1:1", "--gossip.join", "dns+localhost"}, func(c *Config) string { return strings.Join(c.Gossip.Join, " ") }, "127.0.0.1:1 dns+localhost:7946"},
-		"the last of a repeated flag":    {[]string{"--data.dir=a", "--data.dir=b"}, func(c *Config) string { return c.Data.Dir }, "b"},
-		"embedded alone":                 {[]string{"--nats.embedded"}, func(c *Config) string { return c.NATS.Embedded }, "127.0.0.1:4222"},
-		"embedded before a flag":         {[]string{"--nats.embedded", "--data.dir=b"}, func(c *Config) string { return c.NATS.Embedded + c.Data.Dir }, "127.0.0.1:4222b"},
-		"embedded at its URL":            {[]string{"--nats.embedded=true", "--nats.url=nats://127.0.0.1:99"}, func(c *Config) string { return c.NATS.Embedded }, "127.0.0.1:99"},
-		"embedded at a URL without port": {[]string{"--nats.embedded=true", "--nats.url=nats://[::1]"}, func(c *Config) string { return c.NATS.Embedded }, "[::1]:4222"},
-		"advertised at the bound port":   {[]string{"--gossip.bind=127.0.0.1:99", "--gossip.advertise=::1"}, func(c *Config) string { return c.Gossip.Advertise }, "[::1]:99"},
-		"advertised at a port":           {[]string{"--gossip.bind=127.0.0.1:99", "--gossip.advertise=127.0.0.1:98"}, func(c *Config) string { return c.Gossip.Advertise }, "127.0.0.1:98"},
-		"advertised, bound at any port":  {[]string{"--gossip.bind=127.0.0.1:0", "--gossip.advertise=127.0.0.1"}, func(c *Config) string { return c.Gossip.Advertise }, "127.0.0.1:7946"},
-		"off":                            {nil, func(c *Config) string { return c.Gossip.Bind + c.NATS.Embedded + c.NATS.URL }, ""},
+		"gossip on when seeds are given": {[]string{"--gossip.join=127.0.0.1:1"},
+			func(c *Config) string { return c.Gossip.Bind }, "127.0.0.1:7946"},
+		"and beyond loopback with a key": {[]string{"--gossip.join=node1", "--cluster.key-file=k"},
+			func(c *Config) string { return c.Gossip.Bind }, "0.0.0.0:7946"},
+		"a bare IPv6 host": {[]string{"--gossip.bind=::1"},
+			func(c *Config) string { return c.Gossip.Bind }, "[::1]:7946"},
+		"a bracketed one": {[]string{"--gossip.bind=[::1]"},
+			func(c *Config) string { return c.Gossip.Bind }, "[::1]:7946"},
+		"repeated seeds": {[]string{"--gossip.join=127.0.0.1:1", "--gossip.join", "dns+localhost"},
+			func(c *Config) string { return strings.Join(c.Gossip.Join, " ") }, "127.0.0.1:1 dns+localhost:7946"},
+		"the last of a repeated flag": {[]string{"--data.dir=a", "--data.dir=b"},
+			func(c *Config) string { return c.Data.Dir }, "b"},
+		"embedded alone": {[]string{"--nats.embedded"},
+			func(c *Config) string { return c.NATS.Embedded }, "127.0.0.1:4222"},
+		"embedded before a flag": {[]string{"--nats.embedded", "--data.dir=b"}, func(c *Config) string {
+			return c.NATS.Embedded + c.Data.Dir
+		}, "127.0.0.1:4222b"},
+		"embedded at its URL": {[]string{"--nats.embedded=true", "--nats.url=nats://127.0.0.1:99"},
+			func(c *Config) string { return c.NATS.Embedded }, "127.0.0.1:99"},
+		"embedded at a URL without port": {[]string{"--nats.embedded=true", "--nats.url=nats://[::1]"},
+			func(c *Config) string { return c.NATS.Embedded }, "[::1]:4222"},
+		"advertised at the bound port": {[]string{"--gossip.bind=127.0.0.1:99", "--gossip.advertise=::1"},
+			func(c *Config) string { return c.Gossip.Advertise }, "[::1]:99"},
+		"advertised at a port": {[]string{"--gossip.bind=127.0.0.1:99", "--gossip.advertise=127.0.0.1:98"},
+			func(c *Config) string { return c.Gossip.Advertise }, "127.0.0.1:98"},
+		"advertised, bound at any port": {[]string{"--gossip.bind=127.0.0.1:0", "--gossip.advertise=127.0.0.1"},
+			func(c *Config) string { return c.Gossip.Advertise }, "127.0.0.1:7946"},
+		"off": {nil, func(c *Config) string {
+			return c.Gossip.Bind + c.NATS.Embedded + c.NATS.URL
+		}, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := c.get(mustLoad(t, c.args, nil, "")); got != c.want {
@@ -71,7 +94,8 @@ tokens:
 `)
 	want := []Issuer{
 		{TrustedIssuer: token.TrustedIssuer{
-			Issuer: "a", Audience: []string{"one"}, Algorithms: []string{"RS256", "PS256", "ES256", "ES384", "EdDSA"}, JWKSURL: "http://[::1]:1/jwks",
+			Issuer: "a", Audience: []string{"one"}, Algorithms: []string{"RS256", "PS256", "ES256", "ES384", "EdDSA"},
+			JWKSURL: "http://[::1]:1/jwks",
 		}},
 		{
 			TrustedIssuer: token.TrustedIssuer{
@@ -95,7 +119,9 @@ tokens:
 
 func TestIssuersFile(t *testing.T) {
 	path := write(t, "issuers.json", "[\n\t{\"issuer\": \"a\", \"audience\": \"x\\ty\",\n\t\"jwks-file\": \"f\"}]")
-	for _, l := range []Loader{{Args: []string{"--tokens.issuers", path}}, {Environ: []string{"RESCIND_TOKENS_ISSUERS=" + path}}} {
+	for _, l := range []Loader{
+		{Args: []string{"--tokens.issuers", path}}, {Environ: []string{"RESCIND_TOKENS_ISSUERS=" + path}},
+	} {
 		c, err := l.Load()
 		if err != nil {
 			t.Fatal(err)
@@ -105,13 +131,18 @@ func TestIssuersFile(t *testing.T) {
 		}
 	}
 	path = write(t, "bad.yaml", "- issuer: a\n  jwks-file: f\n  aud: b\n")
-	if _, err := (Loader{Args: []string{"--tokens.issuers", path}}).Load(); err == nil || !strings.Contains(err.Error(), "bad.yaml:3") {
+	if _, err := (Loader{Args: []string{"--tokens.issuers", path}}).Load(); err == nil ||
+		!strings.Contains(err.Error(), "bad.yaml:3") {
 		t.Error(err)
 	}
 }
 
 func TestPrint(t *testing.T) {
-	c := mustLoad(t, []string{"--gossip.join=localhost,127.0.0.1:2"}, []string{"RESCIND_LOG_LEVEL=warn"}, "tokens:\n  leeway: 1m\n  issuers:\n    - {issuer: x, audience: [a, b], logout-audience: rp, events-audience: [e], events-poll-url: 'https://z', events-poll-token-file: f, events-subjects: [s], events-only: true, jwks-file: y, status-lists: https://x/l/, status-jwks-url: https://s/k, accept-unknown-status: true, publish-status: x}\n")
+	c := mustLoad(t, []string{"--gossip.join=localhost,127.0.0.1:2"}, []string{"RESCIND_LOG_LEVEL=warn"},
+		"tokens:\n  leeway: 1m\n  issuers:\n    - {issuer: x, audience: [a, b], logout-audience: rp, events-audience: "+
+			"[e], events-poll-url: 'https://z', events-poll-token-file: f, events-subjects: [s], events-only: true, "+
+			"jwks-file: y, status-lists: https://x/l/, status-jwks-url: https://s/k, accept-unknown-status: true, "+
+			"publish-status: x}\n")
 	got := print(t, c)
 	for _, want := range []string{
 		"node:\n  name: \"\" # default\ncluster:\n  name: rescind # default\n", // sections as people write them
@@ -160,7 +191,8 @@ func TestClusterKey(t *testing.T) {
 		base64.StdEncoding.EncodeToString(raw): true, base64.RawStdEncoding.EncodeToString(raw): true,
 		base64.URLEncoding.EncodeToString(raw): true, " " + base64.RawURLEncoding.EncodeToString(raw) + "\r\n": true,
 		base64.StdEncoding.EncodeToString(raw[1:]): false, base64.StdEncoding.EncodeToString(append(raw, 1)): false,
-		base64.StdEncoding.EncodeToString(raw) + "=": false, strings.Repeat("A", 42) + "F": false, "": false, string(raw): false,
+		base64.StdEncoding.EncodeToString(raw) + "=": false, strings.Repeat("A", 42) + "F": false, "": false,
+		string(raw): false,
 	} {
 		var c Config
 		c.Cluster.KeyFile = write(t, "cluster.key", content)
@@ -194,7 +226,8 @@ func checkSecretError(t *testing.T, err error, key, path, content string) {
 		return
 	}
 	text := err.Error()
-	if !strings.Contains(text, key) || !strings.Contains(text, path) || len(content) > 8 && strings.Contains(text, content[:8]) {
+	if !strings.Contains(text, key) || !strings.Contains(text, path) ||
+		len(content) > 8 && strings.Contains(text, content[:8]) {
 		t.Errorf("with %q: %v", content, err)
 	}
 }

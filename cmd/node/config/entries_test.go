@@ -76,7 +76,8 @@ func parsed(t *testing.T, text string) *yaml.Node {
 // its hash belongs, or a file that is not YAML at all.
 func TestSecretsInListsAreNotRepeated(t *testing.T) {
 	for _, content := range []string{
-		"hunter2", "- hunter2", "- {id: a, hunter2: b}", "- {id: a, introspect: hunter2}", "- {id: a, secret-hash: {hunter2: a}}",
+		"hunter2", "- hunter2", "- {id: a, hunter2: b}", "- {id: a, introspect: hunter2}",
+		"- {id: a, secret-hash: {hunter2: a}}",
 		"- *hunter2", "hunter2: [", "- !hunter2 x", "- {id: a, secret-hash: [hunter2]}", "%hunter2\n---\n",
 	} {
 		c := Config{read: func(string) ([]byte, error) { return []byte(content), nil }}

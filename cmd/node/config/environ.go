@@ -9,7 +9,8 @@ import (
 
 // injected matches what Kubernetes sets in every container for each Service of
 // the namespace whose name is rescind or begins with rescind-.
-var injected = regexp.MustCompile(`^RESCIND_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$`)
+var injected = regexp.MustCompile(
+	`^RESCIND_([A-Z0-9_]+_)?(SERVICE_HOST|SERVICE_PORT(_[A-Z0-9_]+)?|PORT_[0-9]+_(TCP|UDP|SCTP)(_[A-Z]+)?)$`)
 
 // injectedPort matches one more.
 var injectedPort = regexp.MustCompile(`^RESCIND_([A-Z0-9_]+_)?PORT$`)

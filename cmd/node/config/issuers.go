@@ -240,10 +240,12 @@ func (r *issuerReader) status(key string, i *Issuer, n *yaml.Node) {
 	}
 	for _, name := range i.PublishStatus {
 		if !listNames.MatchString(name) {
-			r.badField(key, "publish-status", name, n, "use names of 1 to 64 letters, digits, -, _ and dots, with no dot at the beginning")
+			r.badField(key, "publish-status", name, n,
+				"use names of 1 to 64 letters, digits, -, _ and dots, with no dot at the beginning")
 		}
 		if other, again := r.published[name]; again {
-			r.badField(key, "publish-status", name, n, "use each name once; an entry of a list belongs to one issuer, and "+other+" has it already")
+			r.badField(key, "publish-status", name, n,
+				"use each name once; an entry of a list belongs to one issuer, and "+other+" has it already")
 		}
 		r.published[name] = i.Issuer
 	}

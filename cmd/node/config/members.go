@@ -32,7 +32,8 @@ func (r *reading) namedMembers(c *Config) {
 	bad := func(key, want string) { r.bad(key, r.values[key], want) }
 	if c.Node.Name != "" && !slices.Contains(c.Cluster.Members, c.Node.Name) {
 		bad("cluster.members",
-			"name this node ("+c.Node.Name+") too, or leave it out and set cluster.follow: a node that keeps no revocations follows the members")
+			"name this node ("+c.Node.Name+
+				") too, or leave it out and set cluster.follow: a node that keeps no revocations follows the members")
 	}
 	if c.Store.Kind == "jetstream" {
 		bad("cluster.members", "leave it out with store.kind: jetstream, where JetStream has the majority")

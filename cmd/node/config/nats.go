@@ -57,7 +57,8 @@ func (r *reading) oneLogin(c *Config) {
 	n := c.NATS
 	var given []string
 	for _, w := range []struct{ key, value string }{
-		{"nats.creds-file", n.CredsFile}, {"nats.nkey-file", n.NKeyFile}, {"nats.token-file", n.TokenFile}, {"nats.user", n.User},
+		{"nats.creds-file", n.CredsFile}, {"nats.nkey-file", n.NKeyFile}, {"nats.token-file", n.TokenFile},
+		{"nats.user", n.User},
 	} {
 		if w.value != "" {
 			given = append(given, w.key)

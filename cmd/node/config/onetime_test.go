@@ -3,7 +3,10 @@ package config
 import "testing"
 
 func TestOneTimeSettings(t *testing.T) {
-	cfg, err := load([]string{"--one-time.strict=true", "--one-time.buckets=16", "--one-time.replicas=3", "--nats.url=nats://127.0.0.1:4222", "--one-time.on-double-use=end-session"}, nil, "")
+	cfg, err := load([]string{
+		"--one-time.strict=true", "--one-time.buckets=16", "--one-time.replicas=3", "--nats.url=nats://127.0.0.1:4222",
+		"--one-time.on-double-use=end-session",
+	}, nil, "")
 	if err != nil {
 		t.Fatal(err)
 	}

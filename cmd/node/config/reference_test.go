@@ -21,7 +21,8 @@ func TestReferencePage(t *testing.T) {
 		}
 	}
 	if got, err := os.ReadFile(path); err != nil || string(got) != want {
-		t.Errorf("%s is not what the settings are (%v); run: go test ./cmd/node/config -run TestReferencePage -update-reference", path, err)
+		t.Errorf("%s is not what the settings are (%v); run: "+
+			"go test ./cmd/node/config -run TestReferencePage -update-reference", path, err)
 	}
 }
 
@@ -31,8 +32,10 @@ func referencePage() string {
 
 <!-- made by: go test ./cmd/node/config -run TestReferencePage -update-reference -->
 
-Each setting is a key in the YAML file, nested below its section, an environment variable and a flag: ` + "`http.addr`" + ` is
-` + "`--http.addr`" + ` and ` + "`RESCIND_HTTP_ADDR`" + `. A flag beats the environment, which beats the file, which beats the default.
+Each setting is a key in the YAML file, nested below its section, an environment variable and a flag: ` +
+		"`http.addr`" + ` is
+` + "`--http.addr`" + ` and ` + "`RESCIND_HTTP_ADDR`" +
+		`. A flag beats the environment, which beats the file, which beats the default.
 ` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set.
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 

@@ -19,11 +19,13 @@ func TestNeedRestart(t *testing.T) {
 			t.Errorf("a change of %s is not seen: %v", s.Key, keys)
 		}
 		begins := strings.HasPrefix(s.Key, "http.tls-") // TLS begins
-		if restart := slices.Contains(standard.NeedRestart(changed), s.Key); restart == s.Live && !begins || begins && !restart {
+		if restart := slices.Contains(standard.NeedRestart(changed), s.Key); restart == s.Live && !begins ||
+			begins && !restart {
 			t.Errorf("%s is live: %v, and needs a restart: %v", s.Key, s.Live, restart)
 		}
 	}
-	one, other := mustLoad(t, []string{"--http.tls-cert-file=a"}, nil, ""), mustLoad(t, []string{"--http.tls-cert-file=b"}, nil, "")
+	one := mustLoad(t, []string{"--http.tls-cert-file=a"}, nil, "")
+	other := mustLoad(t, []string{"--http.tls-cert-file=b"}, nil, "")
 	if got := one.NeedRestart(other); got != nil {
 		t.Errorf("another certificate needs a restart: %v", got)
 	}

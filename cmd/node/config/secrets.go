@@ -55,12 +55,14 @@ func (c *Config) TransportKeys() (all [][]byte, err error) {
 		line++
 		key, ok := keys.Decode(strings.TrimSpace(text))
 		if !ok {
-			return nil, fmt.Errorf("cluster.transport-keys-file: line %d of %s is not a key; each line must be 32 bytes in base64, as `rescind keys generate` makes them", line, c.Cluster.TransportKeysFile)
+			return nil, fmt.Errorf("cluster.transport-keys-file: line %d of %s is not a key; each line must be 32 "+
+				"bytes in base64, as `rescind keys generate` makes them", line, c.Cluster.TransportKeysFile)
 		}
 		all = append(all, key)
 	}
 	if all == nil {
-		return nil, fmt.Errorf("cluster.transport-keys-file: %s holds no key; write one, or leave the setting out", c.Cluster.TransportKeysFile)
+		return nil, fmt.Errorf("cluster.transport-keys-file: %s holds no key; write one, or leave the setting out",
+			c.Cluster.TransportKeysFile)
 	}
 	return all, nil
 }
@@ -76,7 +78,8 @@ func (c *Config) AdminToken() ([]byte, error) {
 		return nil, err
 	}
 	if len(b) < minAdminToken || bytes.ContainsFunc(b, unprintable) {
-		return nil, fmt.Errorf("admin.token-file: %s does not hold a token; it must be at least %d printable ASCII characters without spaces, as `rescind keys generate` makes them", c.Admin.TokenFile, minAdminToken)
+		return nil, fmt.Errorf("admin.token-file: %s does not hold a token; it must be at least %d printable ASCII "+
+			"characters without spaces, as `rescind keys generate` makes them", c.Admin.TokenFile, minAdminToken)
 	}
 	return b, nil
 }

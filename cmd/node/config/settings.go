@@ -106,7 +106,8 @@ func table() []setting {
 		row("grpc.addr", "", text(func(c *Config) *string { return &c.GRPC.Addr }, optional(listenAddr)),
 			"host:port at which Envoy asks by gRPC (ext_authz); empty: none").own(),
 		row("oauth.clients-file", "", text(func(c *Config) *string { return &c.OAuth.ClientsFile }, anyText),
-			"YAML file with the list of clients of the OAuth endpoints; read again when it changes").live().own().of(described(clientFields)),
+			"YAML file with the list of clients of the OAuth endpoints; read again when it changes").live().own().of(
+			described(clientFields)),
 		row("oauth.issuer", "", text(func(c *Config) *string { return &c.OAuth.Issuer }, optional(issuerURL)),
 			"URL under which clients know this node: the iss of what oauth.key-file signs, and without "+
 				"issuer.url the issuer in its metadata; empty: metadata name http.addr").live(),

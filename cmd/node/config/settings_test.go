@@ -16,50 +16,79 @@ import (
 // good holds, for each key, three values that are accepted; neighbours differ
 // once read. They need no other setting.
 var good = map[string][3]string{
-	"node.name": {"a", "b", "c"}, "cluster.name": {"x", "y-1", "z_2"}, "cluster.key-file": {"k1", "k2", "k3"}, "cluster.transport-keys-file": {"t1", "t2", "t3"},
-	"cluster.members": {"a", "b,a, c", "e,f,g,h,i"},
-	"cluster.follow":  {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost:4"},
-	"follow.listen":   {"127.0.0.1:1", "127.0.0.1:2", "[::1]:0"}, "follow.key-file": {"k1", "k2", "k3"}, "follow.max": {"1", "2", "3_000"}, "follow.snapshots": {"1", "2", "3"},
-	"follow.max-age": {"1s", "5m", "1h"}, "follow.writes": {"refuse", "allow", "refuse"}, "follow.writes-per-second": {"1", "2", "3_000"},
-	"cluster.join-timeout": {"1s", "2s", "3m"}, "cluster.forget-after": {"11s", "2h", "3h"}, "cluster.bootstrap": {"true", "false", "true"}, "cluster.max-members": {"3", "10", "1000"},
-	"http.addr": {"127.0.0.1:1", "0.0.0.0:2", ":3"}, "http.cors-origins": {"https://a.example", "http://localhost:3000, https://b.example", "https://c.example:8443"},
+	"node.name": {"a", "b", "c"}, "cluster.name": {"x", "y-1", "z_2"}, "cluster.key-file": {"k1", "k2", "k3"},
+	"cluster.transport-keys-file": {"t1", "t2", "t3"},
+	"cluster.members":             {"a", "b,a, c", "e,f,g,h,i"},
+	"cluster.follow":              {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost:4"},
+	"follow.listen":               {"127.0.0.1:1", "127.0.0.1:2", "[::1]:0"}, "follow.key-file": {"k1", "k2", "k3"},
+	"follow.max": {"1", "2", "3_000"}, "follow.snapshots": {"1", "2", "3"},
+	"follow.max-age": {"1s", "5m", "1h"}, "follow.writes": {"refuse", "allow", "refuse"},
+	"follow.writes-per-second": {"1", "2", "3_000"},
+	"cluster.join-timeout":     {"1s", "2s", "3m"}, "cluster.forget-after": {"11s", "2h", "3h"},
+	"cluster.bootstrap": {"true", "false", "true"}, "cluster.max-members": {"3", "10", "1000"},
+	"http.addr":            {"127.0.0.1:1", "0.0.0.0:2", ":3"},
+	"http.cors-origins":    {"https://a.example", "http://localhost:3000, https://b.example", "https://c.example:8443"},
 	"http.trusted-proxies": {"10.0.0.0/8", "127.0.0.1, ::1", "fd00::/8"}, "admin.token-file": {"t1", "t2", "t3"},
-	"http.client-rate": {"1", "2", "3_0"}, "http.tls-cert-file": {"f1", "f2", "f3"}, "http.tls-key-file": {"f1", "f2", "f3"},
+	"http.client-rate": {"1", "2", "3_0"}, "http.tls-cert-file": {"f1", "f2", "f3"},
+	"http.tls-key-file":     {"f1", "f2", "f3"},
 	"events.receivers-file": {"r1", "r2", "r3"}, "events.queue-bytes": {"1", "2", "3_000"},
-	"admin.tokens-file": {"t1", "t2", "t3"}, "admin.client-ca-file": {"f1", "f2", "f3"}, "admin.client-crl-file": {"f1", "f2", "f3"}, "admin.client-names": {"cn:a", "dns:b.example, uri:spiffe://c/d", "cn:e f"}, "admin.rate": {"1", "2", "30"}, "admin.scope": {"a", "b", "c"}, "admin.addr": {"127.0.0.1:1", ":2", "0.0.0.0:3"},
-	"events.email": {"subject", "refuse", "subject"}, "events.poll-wait": {"1s", "90s", "5m"}, "events.poll-max": {"1", "2", "500"},
+	"admin.tokens-file": {"t1", "t2", "t3"}, "admin.client-ca-file": {"f1", "f2", "f3"},
+	"admin.client-crl-file": {"f1", "f2", "f3"},
+	"admin.client-names":    {"cn:a", "dns:b.example, uri:spiffe://c/d", "cn:e f"}, "admin.rate": {"1", "2", "30"},
+	"admin.scope": {"a", "b", "c"}, "admin.addr": {"127.0.0.1:1", ":2", "0.0.0.0:3"},
+	"events.email": {"subject", "refuse", "subject"}, "events.poll-wait": {"1s", "90s", "5m"},
+	"events.poll-max":     {"1", "2", "500"},
 	"issuer.rotate-every": {"24h", "48h", "72h"},
 	"issuer.dpop-nonce":   {"true", "false", "true"},
 	"oauth.resource":      {"https://a", "https://b/c", "https://d"},
-	"grpc.addr":           {"127.0.0.1:1", ":2", "0.0.0.0:3"}, "oauth.clients-file": {"c1", "c2", "c3"}, "oauth.issuer": {"https://a", "https://b/c", "http://127.0.0.1:8080"}, "oauth.key-file": {"k1", "k2", "k3"},
+	"grpc.addr":           {"127.0.0.1:1", ":2", "0.0.0.0:3"}, "oauth.clients-file": {"c1", "c2", "c3"},
+	"oauth.issuer": {"https://a", "https://b/c", "http://127.0.0.1:8080"}, "oauth.key-file": {"k1", "k2", "k3"},
 	"oauth.status-list-size": {"8", "1_048_576", "16777216"}, "oauth.status-list-ttl": {"1s", "90s", "1h"},
 	"gossip.bind": {"127.0.0.1:1", "127.0.0.2", "[::1]:0"}, "gossip.advertise": {"localhost", "::1", "127.0.0.1:6"},
 	"gossip.regional": {"true", "false", "true"},
 	"gossip.join":     {"127.0.0.1:1", "dns+localhost:2, 127.0.0.1:3", "localhost"},
 	"nats.url":        {"nats://127.0.0.1:1", "tls://localhost", "ws://127.0.0.1:3,wss://[::1]:4"},
 	"nats.embedded":   {"true", "127.0.0.1:7", "false"}, "nats.creds-file": {"c1", "c2", "c3"},
-	"nats.nkey-file": {"n1", "n2", "n3"}, "nats.token-file": {"t1", "t2", "t3"}, "nats.user": {"a", "b", "c"}, "nats.password-file": {"p1", "p2", "p3"},
-	"nats.tls-ca-file": {"f1", "f2", "f3"}, "nats.tls-cert-file": {"f1", "f2", "f3"}, "nats.tls-key-file": {"f1", "f2", "f3"},
-	"data.dir": {"d1", "/d 2", "~"}, "tokens.issuers": {"i1.yaml", "i2.yaml", "i3.yaml"},
+	"nats.nkey-file": {"n1", "n2", "n3"}, "nats.token-file": {"t1", "t2", "t3"}, "nats.user": {"a", "b", "c"},
+	"nats.password-file": {"p1", "p2", "p3"},
+	"nats.tls-ca-file":   {"f1", "f2", "f3"}, "nats.tls-cert-file": {"f1", "f2", "f3"},
+	"nats.tls-key-file": {"f1", "f2", "f3"},
+	"data.dir":          {"d1", "/d 2", "~"}, "tokens.issuers": {"i1.yaml", "i2.yaml", "i3.yaml"},
 	"tokens.leeway": {"0s", "1s", "60s"}, "tokens.max-lifetime": {"1m", "90m", "43920h"},
-	"memory.limit": {"1MiB", "3GiB", "1537KiB"}, "revocations.max": {"1", "2", "3_000"}, "revocations.issuer-share": {"1", "100", "3_0"}, "revocations.ack": {"majority", "all", "3"}, "revocations.isolated": {"refuse", "accept", "refuse"},
-	"checks.on-stale": {"reject", "serve", "reject"}, "checks.max-staleness": {"1ns", "2s", "3s"}, "checks.version-wait": {"1ms", "2s", "1m"},
+	"memory.limit": {"1MiB", "3GiB", "1537KiB"}, "revocations.max": {"1", "2", "3_000"},
+	"revocations.issuer-share": {"1", "100", "3_0"}, "revocations.ack": {"majority", "all", "3"},
+	"revocations.isolated": {"refuse", "accept", "refuse"},
+	"checks.on-stale":      {"reject", "serve", "reject"}, "checks.max-staleness": {"1ns", "2s", "3s"},
+	"checks.version-wait": {"1ms", "2s", "1m"},
 	"checks.token-cookie": {"a", "__Host-token", "b.c"}, "checks.token-query": {"access_token", "t", "x-y"},
 	"checks.certificate-header": {"Client-Cert", "X-Cert", "c"},
-	"one-time.strict":           {"true", "false", "true"}, "one-time.buckets": {"1", "16", "64"}, "one-time.replicas": {"3", "5", "1"},
-	"issuer.url": {"https://a.example", "https://b.example/x", "https://c.example"}, "issuer.keys-file": {"k1", "k2", "k3"}, "issuer.audience": {"a", "b, c", "d,e"},
-	"issuer.access-lifetime": {"1m", "5m", "10m"}, "issuer.idle-timeout": {"1h", "2h", "3h"}, "issuer.session-lifetime": {"24h", "48h", "72h"}, "issuer.refresh-grace": {"1s", "5s", "1m"},
-	"issuer.retry-until-used": {"false", "true", "false"}, "issuer.refresh-mode": {"strict", "available", "strict"}, "issuer.single-session": {"subject", "client", "off"},
-	"issuer.algorithm": {"RS256", "EdDSA", "ES256"}, "issuer.single-session-mode": {"strict", "available", "strict"},
+	"one-time.strict":           {"true", "false", "true"}, "one-time.buckets": {"1", "16", "64"},
+	"one-time.replicas": {"3", "5", "1"},
+	"issuer.url":        {"https://a.example", "https://b.example/x", "https://c.example"},
+	"issuer.keys-file":  {"k1", "k2", "k3"}, "issuer.audience": {"a", "b, c", "d,e"},
+	"issuer.access-lifetime": {"1m", "5m", "10m"}, "issuer.idle-timeout": {"1h", "2h", "3h"},
+	"issuer.session-lifetime": {"24h", "48h", "72h"}, "issuer.refresh-grace": {"1s", "5s", "1m"},
+	"issuer.retry-until-used": {"false", "true", "false"}, "issuer.refresh-mode": {"strict", "available", "strict"},
+	"issuer.single-session": {"subject", "client", "off"},
+	"issuer.algorithm":      {"RS256", "EdDSA", "ES256"}, "issuer.single-session-mode": {"strict", "available", "strict"},
 	"issuer.claims-max-bytes":          {"1KiB", "6KiB", "1B"},
-	"one-time.dangerously-assume-sync": {"true", "false", "true"}, "one-time.on-double-use": {"end-session", "report", "end-session"},
-	"store.kind": {"jetstream", "disk", "jetstream"}, "store.stream": {"a", "b", "c"}, "store.domain": {"a", "b", "c"}, "store.replicas": {"3", "5", "1"},
+	"one-time.dangerously-assume-sync": {"true", "false", "true"},
+	"one-time.on-double-use":           {"end-session", "report", "end-session"},
+	"store.kind":                       {"jetstream", "disk", "jetstream"}, "store.stream": {"a", "b", "c"},
+	"store.domain":    {"a", "b", "c"},
+	"store.replicas":  {"3", "5", "1"},
 	"store.max-bytes": {"1MiB", "512MiB", "30GiB"}, "store.dangerously-assume-sync": {"true", "false", "true"},
-	"shutdown.delay": {"0s", "1s", "100h"}, "tracing.otlp-endpoint": {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"}, "log.level": {"debug", "warn", "error"}, "log.format": {"json", "text", "json"},
+	"shutdown.delay":        {"0s", "1s", "100h"},
+	"tracing.otlp-endpoint": {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"},
+	"log.level":             {"debug", "warn", "error"}, "log.format": {"json", "text", "json"},
 }
 
 // needs are variables without which a setting is refused.
-var needs = map[string][]string{"follow.key-file": {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"}, "cluster.members": {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "one-time.strict": {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "store.kind": {"RESCIND_NATS_URL=nats://127.0.0.1:1"}}
+var needs = map[string][]string{
+	"follow.key-file": {"RESCIND_CLUSTER_FOLLOW=127.0.0.1:1"},
+	"cluster.members": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
+	"one-time.strict": {"RESCIND_NATS_URL=nats://127.0.0.1:1"}, "store.kind": {"RESCIND_NATS_URL=nats://127.0.0.1:1"},
+}
 
 // load reads settings with a file system that holds file as node.yaml and the
 // issuer lists of good. With an empty file no --config is given.
@@ -117,7 +146,9 @@ func checkPrecedence(t *rapid.T, s Setting) {
 	}
 	if rapid.Bool().Draw(t, "flag") {
 		want, source = values[2], "--"+s.Key
-		args = rapid.SampledFrom([][]string{{"--" + s.Key, want}, {"--" + s.Key + "=" + want}, {"-" + s.Key, want}}).Draw(t, "form")
+		args = rapid.SampledFrom([][]string{
+			{"--" + s.Key, want}, {"--" + s.Key + "=" + want}, {"-" + s.Key, want},
+		}).Draw(t, "form")
 	}
 	got, err := load(args, append(environ, needs[s.Key]...), file)
 	if err != nil {
@@ -170,7 +201,10 @@ func TestRoundTrip(t *testing.T) {
 // back.
 func TestPrintAnyText(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
-		text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{"null", "~", "true", "a: b", "# x", "a\nb\n", "\n", " a", "- a", "*a", "&a", "!a b", "<<", "a\x00", "\ufeff", "0x1", "\u2028", "'\"", "%", "@", "\t"})).Draw(rt, "text")
+		text := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{
+			"null", "~", "true", "a: b", "# x", "a\nb\n", "\n", " a", "- a", "*a", "&a", "!a b",
+			"<<", "a\x00", "\ufeff", "0x1", "\u2028", "'\"", "%", "@", "\t",
+		})).Draw(rt, "text")
 		c := settled(mustLoad(t, []string{"--node.name=" + text, "--nats.creds-file=" + text}, nil, ""))
 		again := settled(mustLoad(t, nil, nil, print(t, &c)))
 		if !reflect.DeepEqual(c, again) {
@@ -217,7 +251,10 @@ func TestHelpNamesEverySetting(t *testing.T) {
 
 // TestAnyFile: no file makes the reader panic.
 func TestAnyFile(t *testing.T) {
-	part := rapid.SampledFrom([]string{"tokens:", "issuers:", "gossip:", "join:", "\n", "  ", "- ", "[", "]", "{", "}", "a", ": ", "&a ", "*a", "!!int ", "? ", "---\n", "...\n", "# x", "\t", "\"", "<<", "|", "null", "\x00", "%YAML 1.1"})
+	part := rapid.SampledFrom([]string{
+		"tokens:", "issuers:", "gossip:", "join:", "\n", "  ", "- ", "[", "]", "{", "}", "a", ": ", "&a ",
+		"*a", "!!int ", "? ", "---\n", "...\n", "# x", "\t", "\"", "<<", "|", "null", "\x00", "%YAML 1.1",
+	})
 	rapid.Check(t, func(t *rapid.T) {
 		file := strings.Join(rapid.SliceOfN(part, 1, 20).Draw(t, "file"), "")
 		c, err := load(nil, nil, file)

@@ -24,7 +24,8 @@ func TestTransportKeys(t *testing.T) {
 		first + "\n\n" + first: "line 2 of keys is not a key",
 		first[:20]:             "line 1 of keys is not a key",
 	} {
-		if keys, err := load(content); keys != nil || err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
+		if keys, err := load(content); keys != nil || err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "secret") {
 			t.Errorf("%q: %x, %v", content, keys, err)
 		}
 	}

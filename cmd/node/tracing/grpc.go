@@ -27,7 +27,8 @@ func (t *Tracer) ServerOptions() []grpc.ServerOption {
 func (t *Tracer) call(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	method := strings.TrimPrefix(info.FullMethod, "/")
-	ctx, span := t.start(ctx, transport(md), method, attribute.String("rpc.system.name", "grpc"), attribute.String("rpc.method", method))
+	ctx, span := t.start(ctx, transport(md), method, attribute.String("rpc.system.name", "grpc"),
+		attribute.String("rpc.method", method))
 	defer span.End()
 	resp, err := next(ctx, req)
 	code := status.Code(err)

@@ -47,7 +47,8 @@ func Open(endpoint, node, version string, log *slog.Logger) (*Tracer, error) {
 		return nil, fmt.Errorf("tracing: send spans to %s: %w", endpoint, err)
 	}
 	who, err := resource.New(context.Background(), resource.WithTelemetrySDK(), resource.WithAttributes(
-		attribute.String("service.name", "rescind"), attribute.String("service.version", version), attribute.String("service.instance.id", node),
+		attribute.String("service.name", "rescind"), attribute.String("service.version", version),
+		attribute.String("service.instance.id", node),
 	), resource.WithFromEnv())
 	if err != nil && !errors.Is(err, resource.ErrPartialResource) {
 		return nil, fmt.Errorf("tracing: describe this service: %w", err)
@@ -86,7 +87,9 @@ func (t *Tracer) Close(ctx context.Context) error {
 // start begins the span of a request whose headers are in from. Of the caller's
 // context only the two identifiers and the flag are taken over: tracestate is text
 // of the caller's choice.
-func (t *Tracer) start(ctx context.Context, from propagation.TextMapCarrier, name string, attributes ...attribute.KeyValue) (context.Context, trace.Span) {
+func (t *Tracer) start(
+	ctx context.Context, from propagation.TextMapCarrier, name string, attributes ...attribute.KeyValue,
+) (context.Context, trace.Span) {
 	caller := trace.SpanContextFromContext(propagation.TraceContext{}.Extract(context.Background(), from))
 	if caller.IsValid() {
 		ctx = trace.ContextWithRemoteSpanContext(ctx, caller.WithTraceState(trace.TraceState{}))
@@ -108,7 +111,8 @@ func (t *Tracer) Handler(next http.Handler) http.Handler {
 		if !slices.Contains(methods, method) {
 			method = "_OTHER"
 		}
-		ctx, span := t.start(r.Context(), propagation.HeaderCarrier(r.Header), method, attribute.String("http.request.method", method))
+		ctx, span := t.start(r.Context(), propagation.HeaderCarrier(r.Header), method,
+			attribute.String("http.request.method", method))
 		answer := &answer{ResponseWriter: w}
 		r = r.WithContext(ctx)
 		defer func() {

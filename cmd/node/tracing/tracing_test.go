@@ -76,7 +76,8 @@ func TestSpanOfARequest(t *testing.T) {
 	if want := "http.request.method=GET http.route=/v1/check http.response.status_code=503"; attributes(s) != want {
 		t.Errorf("attributes %s, want %s", attributes(s), want)
 	}
-	if s.SpanContext.TraceID().String() != traceID || s.Parent.SpanID().String() != "00f067aa0ba902b7" || !s.Parent.IsRemote() {
+	if s.SpanContext.TraceID().String() != traceID || s.Parent.SpanID().String() != "00f067aa0ba902b7" ||
+		!s.Parent.IsRemote() {
 		t.Errorf("not the caller's trace: %v under %v", s.SpanContext, s.Parent)
 	}
 	if !inside.Equal(s.SpanContext) {
@@ -92,7 +93,8 @@ func TestSpanOfNoEndpoint(t *testing.T) {
 	r.Header.Set("Traceparent", "00-"+secret)
 	h.ServeHTTP(httptest.NewRecorder(), r)
 	s := only(t, spans)
-	if want := "http.request.method=_OTHER http.response.status_code=200"; s.Name != "_OTHER" || attributes(s) != want || s.Parent.IsValid() {
+	if want := "http.request.method=_OTHER http.response.status_code=200"; s.Name != "_OTHER" ||
+		attributes(s) != want || s.Parent.IsValid() {
 		t.Errorf("%q %s under %v", s.Name, attributes(s), s.Parent)
 	}
 }
@@ -126,9 +128,10 @@ func TestSpanEndsWithAPanic(t *testing.T) {
 
 func TestSpanOfACall(t *testing.T) {
 	const method = "/envoy.service.auth.v3.Authorization/Check"
-	denied := &auth.CheckResponse{HttpResponse: &auth.CheckResponse_DeniedResponse{DeniedResponse: &auth.DeniedHttpResponse{
-		Status: &envoytype.HttpStatus{Code: 401}, Body: secret,
-	}}}
+	denied := &auth.CheckResponse{HttpResponse: &auth.CheckResponse_DeniedResponse{
+		DeniedResponse: &auth.DeniedHttpResponse{
+			Status: &envoytype.HttpStatus{Code: 401}, Body: secret,
+		}}}
 	for _, c := range []struct {
 		resp   any
 		err    error

@@ -88,7 +88,8 @@ func Start(cfg Config) (*Server, error) {
 			return nil, fmt.Errorf("nats.embedded %q: %w", cfg.Listen, err)
 		}
 		if !bind.IP.IsLoopback() && !cfg.AllowRemote {
-			return nil, fmt.Errorf("nats.embedded %s is not a loopback address, and the server would let everybody in; allow it explicitly, or run a NATS server with authentication", bind)
+			return nil, fmt.Errorf("nats.embedded %s is not a loopback address, and the server would let everybody "+
+				"in; allow it explicitly, or run a NATS server with authentication", bind)
 		}
 		// 0 would mean NATS's own default port.
 		opts.Port = cmp.Or(bind.Port, server.RANDOM_PORT)

@@ -22,7 +22,8 @@ func dropAgainstAMap(t *testing.T, b Backend) {
 		width := b.BucketWidth.Milliseconds()
 		now, latest := rescind.Millis(1e12), rescind.Millis(0)
 		for range rapid.IntRange(1, 30).Draw(t, "steps") {
-			r := Record(rapid.Uint64Range(0, 9).Draw(t, "n"), now+rescind.Millis(rapid.Int64Range(-6*width, 6*width).Draw(t, "expires")))
+			r := Record(rapid.Uint64Range(0, 9).Draw(t, "n"),
+				now+rescind.Millis(rapid.Int64Range(-6*width, 6*width).Draw(t, "expires")))
 			r.IssuedBefore = now + rescind.Millis(rapid.Int64Range(-9, 9).Draw(t, "issued"))
 			model.Join(r) // as callers must: a store may join within a bucket only
 			Commit(t, s, store.Batch{Records: []rescind.Record{model[r.Digest]}})
@@ -84,7 +85,10 @@ func dropAtTheBorder(t *testing.T, b Backend) {
 	for _, c := range []struct {
 		now  rescind.Millis
 		want int
-	}{{-1 << 63, 3}, {-1, 3}, {0, 3}, {margin - 1, 3}, {last, 3}, {last + margin, 3}, {last + margin + 1, 1}, {0, 1}, {last + margin + width, 1}, {last + margin + width + 1, 0}, {rescind.Ever, 0}} {
+	}{
+		{-1 << 63, 3}, {-1, 3}, {0, 3}, {margin - 1, 3}, {last, 3}, {last + margin, 3}, {last + margin + 1, 1}, {0, 1},
+		{last + margin + width, 1}, {last + margin + width + 1, 0}, {rescind.Ever, 0},
+	} {
 		if err := s.Drop(context.Background(), c.now); err != nil {
 			t.Fatal(err)
 		}

@@ -65,7 +65,9 @@ const Far = rescind.Millis(4e12)
 
 // Record returns record number n.
 func Record(n uint64, expires rescind.Millis) rescind.Record {
-	return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires}
+	return rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: expires,
+	}
 }
 
 // Set joins records by their digests.
@@ -209,7 +211,8 @@ func commitsOfOneDigestJoin(t *testing.T, b Backend) {
 			for i := range 20 {
 				r := Record(1, Far+rescind.Millis(i*8+w))
 				r.IssuedBefore = rescind.Millis(1000 - i*8 - w)
-				if err := s.Commit(context.Background(), store.Batch{Records: []rescind.Record{r}, Own: uint64(1 + i*8 + w)}); err != nil {
+				if err := s.Commit(context.Background(),
+					store.Batch{Records: []rescind.Record{r}, Own: uint64(1 + i*8 + w)}); err != nil {
 					t.Error(err)
 				}
 			}
@@ -241,7 +244,8 @@ func badBatchesAreRefused(t *testing.T, b Backend) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if err := s.Commit(context.Background(), store.Batch{Forget: make([]uint64, store.MaxBatch+1)}); err == nil || errors.Is(err, store.ErrFailed) {
+	if err := s.Commit(context.Background(), store.Batch{Forget: make([]uint64, store.MaxBatch+1)}); err == nil ||
+		errors.Is(err, store.ErrFailed) {
 		t.Errorf("too large: %v", err)
 	}
 	Commit(t, s, store.Batch{Records: []rescind.Record{Record(2, rescind.Ever)}})
@@ -279,7 +283,9 @@ func closed(t *testing.T, b Backend) {
 		t.Error(err)
 	}
 	_, err := s.Load(context.Background(), 0, func(rescind.Record) {})
-	for what, err := range map[string]error{"commit": s.Commit(context.Background(), store.Batch{}), "drop": s.Drop(context.Background(), Far), "load": err} {
+	for what, err := range map[string]error{
+		"commit": s.Commit(context.Background(), store.Batch{}), "drop": s.Drop(context.Background(), Far), "load": err,
+	} {
 		if !errors.Is(err, store.ErrClosed) {
 			t.Errorf("%s: %v", what, err)
 		}
