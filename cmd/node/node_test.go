@@ -50,7 +50,8 @@ func binary(t *testing.T, name string) string {
 			return
 		}
 		for out, pkg := range map[string]string{"rescind": ".", "nats-server": "github.com/nats-io/nats-server/v2"} {
-			if text, err := exec.Command("go", "build", "-o", filepath.Join(built.dir, out), pkg).CombinedOutput(); err != nil {
+			if text, err := exec.Command("go", "build", "-ldflags=-s -w",
+				"-o", filepath.Join(built.dir, out), pkg).CombinedOutput(); err != nil {
 				built.err = fmt.Errorf("build %s: %w\n%s", pkg, err, text)
 			}
 		}

@@ -209,7 +209,8 @@ func TestMemoryLimit(t *testing.T) {
 func TestNodeTakesTheSettings(t *testing.T) {
 	dir := t.TempDir()
 	binary := filepath.Join(dir, "rescind")
-	if out, err := exec.Command("go", "build", "-o", binary, "rescind/cmd/node").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-ldflags=-s -w",
+		"-o", binary, "rescind/cmd/node").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	if out, err := exec.Command(binary, "keys", "generate", "--dir", dir).CombinedOutput(); err != nil {

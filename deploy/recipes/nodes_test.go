@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/parallel"
 	"rescind/internal/process"
 )
 
@@ -23,6 +24,7 @@ const atMost = 3 * time.Second
 // TestHungNodes: a node that accepts and never answers costs a request at most a delay,
 // and two of them a 503.
 func TestHungNodes(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -174,6 +176,7 @@ func TestRestart(t *testing.T) {
 // other one goes as soon as it is back, as in an upgrade. Until a proxy has noticed both, it
 // knows of no node that answers.
 func TestReplacedNodes(t *testing.T) {
+	t.Parallel()
 	for _, p := range proxies {
 		t.Run(p.name, func(t *testing.T) {
 			t.Parallel()
@@ -259,4 +262,9 @@ func underLoad(t *testing.T, url string, do func(answered func())) (int64, time.
 	close(done)
 	workers.Wait()
 	return asked.Load(), time.Duration(slowest.Load())
+}
+
+func TestMain(m *testing.M) {
+	parallel.Tests(3)
+	m.Run()
 }

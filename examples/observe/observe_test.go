@@ -175,7 +175,7 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 func scrapeNodes(t *testing.T) map[string]map[string]bool {
 	dir := t.TempDir()
 	rescind := filepath.Join(dir, "rescind")
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", rescind, "./cmd/node")
+	build := exec.CommandContext(t.Context(), "go", "build", "-ldflags=-s -w", "-o", rescind, "./cmd/node")
 	build.Dir = "../.."
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

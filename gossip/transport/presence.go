@@ -28,7 +28,8 @@ type presence struct {
 }
 
 // addressEvery is the time between looks at the address that others are told.
-const addressEvery = 5 * time.Second
+// Tests shorten it.
+var addressEvery = 5 * time.Second
 
 // appear takes part under a new name, at an address.
 func (m *Memberlist) appear(at netip.AddrPort) error {
