@@ -151,13 +151,17 @@ func otherProtocol(f *fixture) (fault, fix func()) {
 
 func rogue(f *fixture) (fault, fix func()) {
 	start, stop := insider(f, 1, forgedLeave)
+	a := f.nodes[0]
+	b := f.add("b", object{"nats.url": a.settings["nats.url"]}).start() // after a restart, a bound takes a peer
 	return start, func() {
 		// The key changes before the rogue stops, to show that this locks it out.
-		a := f.nodes[0].stop()
+		a.stop()
+		b.stop()
 		for _, step := range []string{"add", "use", "retire"} {
 			f.rescind("keys", "cluster", step, "--dir", ".")
 		}
 		a.start()
+		b.start()
 		f.awaitFiring("RescindForeignMessages")
 		stop()
 	}
