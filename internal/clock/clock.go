@@ -10,8 +10,9 @@ var processStart = time.Now()
 // Go's own clock can be before the start of the process only where it is virtual, in a bubble of
 // testing/synctest. Timers go by that clock then, so deadlines must, too.
 func Steady() time.Duration {
-	if time.Since(processStart) < 0 {
-		return time.Duration(time.Now().UnixNano())
+	now := time.Now()
+	if now.Before(processStart) {
+		return time.Duration(now.UnixNano())
 	}
-	return system()
+	return system(now)
 }

@@ -6,4 +6,4 @@ import "time"
 
 // system reads Go's monotonic clock, which on this system may stop while the
 // machine is suspended. Rescind states its staleness bound for Linux only.
-func system() time.Duration { return time.Since(processStart) + time.Second }
+func system(now time.Time) time.Duration { return now.Sub(processStart) + time.Second }
