@@ -1,7 +1,7 @@
 // Package followers is bench follow: how soon followers know what is revoked, how soon a new one
 // is ready, and what both cost, beside the same bytes over bare TCP and NATS.
 //
-// The followers are real ones in this process. Their parent, a feed without a member around it,
+// The followers are in this process. Their parent, a feed without a member around it,
 // runs in another, so that its processor time and memory can be told apart.
 package followers
 
@@ -19,8 +19,8 @@ import (
 // run is one run: its settings, and what it has counted.
 type run struct {
 	*report.Result
-	followers, rate, records, large, herd, rounds int
-	duration, delay, idle                         time.Duration
+	followers, whole, rate, records, large, herd, rounds int
+	duration, delay, idle                                time.Duration
 
 	lost, understated int
 }
@@ -32,6 +32,7 @@ type measurement func(ctx context.Context, f *fixture.Fixture, parent *remote) e
 func Run(ctx context.Context, args []string, result *report.Result) error {
 	r, fs := &run{Result: result}, flag.NewFlagSet("follow", flag.ContinueOnError)
 	fs.IntVar(&r.followers, "followers", 500, "nodes that follow one parent")
+	fs.IntVar(&r.whole, "whole", 10, "how many of them keep a set; the others only speak the protocol")
 	fs.IntVar(&r.rate, "rate", 1000, "revocations a second at the parent")
 	fs.DurationVar(&r.duration, "duration", 3*time.Second, "how long each round is")
 	fs.IntVar(&r.records, "records", 1_000_000, "live revocations that a new follower is sent")
@@ -56,10 +57,10 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 			steps.Add(name, func() error { return withParent(ctx, records, measure) })
 		}
 	}
-	add("propagation", true, 0, r.spread("spread", 0, watch))
+	add("propagation", true, 0, r.spread("spread", 0, r.follow))
 	add("bare TCP", true, 0, r.spread("tcp", 0, readTCP))
 	add("NATS", true, 0, r.spread("nats", 0, subscribe))
-	add("another region", r.delay > 0, 0, r.spread("region", r.delay, watch))
+	add("another region", r.delay > 0, 0, r.spread("region", r.delay, r.follow))
 	steps = steps.Rounds(r.rounds)
 	add("join", true, r.records, r.join("join", r.records))
 	add("large join", r.large > 0, r.large, r.join("join.large", r.large))
@@ -88,8 +89,8 @@ func (r *run) show() {
 	r.HighlightZero(int(r.Set("followers.understated", float64(r.understated))), "understated claims of staleness")
 	r.Grid(report.Grid{
 		Title: fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
-		Caption: "Followers decrypt, keep a set and tell who watches; the others only read. All share this machine. " +
-			"The parent is a feed without a member: in a cluster, the members' own staleness comes on top.",
+		Caption: fmt.Sprintf("All share this machine, so only %d followers keep a set; the rest decrypt, decode and "+
+			"probe. The parent is a feed without a member: a cluster's own staleness comes on top.", r.whole),
 		Prefix: "followers.*.", Bars: report.Axis{Label: "p50", Unit: "ms", Log: true},
 		Rows: []report.Label{
 			{"Rescind", "spread"}, {"bare TCP", "tcp"}, {"raw NATS", "nats"},

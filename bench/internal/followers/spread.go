@@ -17,7 +17,10 @@ import (
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
+	"rescind/follow"
 	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/clock"
 	"rescind/internal/layout"
 	"rescind/internal/link"
 )
@@ -145,7 +148,48 @@ func relay(ctx context.Context, f *fixture.Fixture, parent string, delay time.Du
 	return way, n.FollowAddr(), nil
 }
 
-// watch adds a follower to the audience.
+// follow adds a follower to the audience.
+func (r *run) follow(ctx context.Context, a *audience, addr string) error {
+	if len(a.nodes) < r.whole {
+		return watch(ctx, a, addr)
+	}
+	dialer, err := stream.NewDialer([]string{addr}, keys)
+	if err != nil {
+		return err
+	}
+	conn, err := dialer.Dial(ctx)
+	if err != nil {
+		return err
+	}
+	a.Defer(func() { _ = conn.Close() })
+	child := follow.NewChild(follow.ChildConfig{Instance: 2})
+	now := func() follow.Now { return follow.Now{Steady: clock.Steady(), Wall: rescind.MillisOf(time.Now())} }
+	step := func() error {
+		ready := child.Ready()
+		for _, record := range ready.Apply {
+			a.arrived(record.Digest)
+		}
+		if len(ready.Send) > 0 {
+			_ = conn.Send(ready.Send...) // Receive fails, too
+		}
+		frame, err := conn.Receive()
+		if err == nil {
+			err = child.Step(now(), frame)
+			child.Tick(now())
+		}
+		return err
+	}
+	for child.Connected(now()); err == nil && !child.Loaded(); {
+		err = step()
+	}
+	a.reading.Go(func() {
+		for step() == nil {
+		}
+	})
+	return err
+}
+
+// watch adds one that keeps a set.
 func watch(ctx context.Context, a *audience, addr string) error {
 	n, err := open(ctx, addr, "")
 	if err != nil {

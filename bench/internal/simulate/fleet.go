@@ -21,7 +21,7 @@ const (
 	underRelay    = 500                    // followers
 	fleetLive     = 100_000                // revocations that each newcomer loads
 	frameOverhead = 66                     // bytes of TLS, TCP and IP
-	recordCost    = 500 * time.Nanosecond  // to send one record of a snapshot: half of what bench followers measures
+	recordCost    = 100 * time.Nanosecond  // to send one record of a snapshot, as bench follow measures it
 	memberHears   = gossip.HeartbeatEvery  // how often members prove to each other how far they are behind
 	fleetOrigin   = gossip.Origin(1) << 32 // all revocations count as one stream
 )
