@@ -26,7 +26,7 @@ func (n *Node) apply(records []rescind.Record) (news int) {
 			records = records[1:]
 		}
 	}
-	n.counters.applied.Add(uint64(news))
+	n.counters.Applied.Add(uint64(news))
 	return news
 }
 
@@ -40,7 +40,7 @@ func (l *loop) heal(records []rescind.Record) {
 			continue
 		}
 		if _, changed := l.node.merge(rec); changed {
-			l.node.counters.healed.Add(1)
+			l.node.counters.Healed.Add(1)
 		}
 		l.node.passOn(rec)
 	}

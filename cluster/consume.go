@@ -42,11 +42,11 @@ func (n *Node) countUse(err error) error {
 	}
 	switch {
 	case err == nil:
-		n.counters.consumed.Add(1)
+		n.counters.Consumed.Add(1)
 	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked):
-		n.counters.consumeRefused.Add(1)
+		n.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
-		if c := n.counters.consumeUndecided.Add(1); seldom.Log(c) {
+		if c := n.counters.ConsumeUndecided.Add(1); seldom.Log(c) {
 			n.log.Warn("a strict one-time token could not be decided about", "error", err, "so_far", c)
 		}
 	}

@@ -129,7 +129,7 @@ func (n *Node) meetLocked(r rescind.Record, other rescind.Use) {
 	o.met = append(o.met, other)
 	if !o.counted && other.IssuedBefore() < o.use.IssuedBefore() {
 		o.counted = true
-		n.counters.doubleUses.Add(1)
+		n.counters.DoubleUses.Add(1)
 	}
 	if len(n.uses.doubles) == maxDoubles {
 		o.met = o.met[:len(o.met)-1] // it is found again when it arrives again

@@ -186,11 +186,11 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 				now = 0 // what was withdrawn goes all the same: peers have dropped it
 			}
 			for range sweepShards {
-				n.counters.swept.Add(uint64(n.set.Sweep(turn, now)))
+				n.counters.Swept.Add(uint64(n.set.Sweep(turn, now)))
 				turn++
 			}
 			if !n.set.Audit(audited) {
-				n.counters.unsound.Add(1)
+				n.counters.Unsound.Add(1)
 				n.log.Error("a part of the set in memory is not what was put there; it is compared with the peers'")
 			}
 			audited++
@@ -252,7 +252,7 @@ func (l *loop) run(ctx context.Context) {
 				<-ctx.Done()
 				return
 			}
-			l.node.counters.commits.Add(1)
+			l.node.counters.Commits.Add(1)
 			l.core.Advance()
 			l.node.acks.Durable(l.core.Durable())
 		case o := <-l.node.orders:
@@ -340,7 +340,7 @@ func (l *loop) propose(p *proposal) {
 	for i, q := range waiting {
 		l.node.acks.Enter(q.waiter, last-uint64(len(waiting)-1-i))
 	}
-	l.node.counters.revoked.Add(uint64(len(waiting)))
+	l.node.counters.Revoked.Add(uint64(len(waiting)))
 }
 
 // step takes m and whatever else has arrived.

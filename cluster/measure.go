@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"reflect"
 	"sync/atomic"
 	"time"
 
@@ -80,12 +81,8 @@ func (g gaps) look(now time.Duration, members []gossip.Member, ended *timing.His
 
 // counters count since the node was opened.
 type counters struct {
-	revoked, applied, repairs, stateRequests, swept, refused, malformed, dropped, commits atomic.Uint64
-	tooStale                                                                              atomic.Uint64
-	consumed, consumeRefused, consumeUndecided, doubleUses                                atomic.Uint64
-	healed, unsound, otherVersion, nextVersion, readsDropped, compareBytes                atomic.Uint64
-	firstByGossip, firstByNATS                                                            atomic.Uint64
-	duplicates, replayed, unsigned                                                        atomic.Uint64
+	Counts[atomic.Uint64]
+	nextVersion atomic.Uint64 // only paces the log
 
 	accepted [layout.NumScopes]atomic.Uint64 // parts of revoked, by scope
 
@@ -96,9 +93,9 @@ type counters struct {
 // else did.
 func (c *counters) first(via string, records int) {
 	if via == "gossip" {
-		c.firstByGossip.Add(uint64(records))
+		c.FirstByGossip.Add(uint64(records))
 	} else {
-		c.firstByNATS.Add(uint64(records))
+		c.FirstByNATS.Add(uint64(records))
 	}
 }
 
@@ -115,25 +112,18 @@ func (c *counters) byScope() map[rescind.Scope]uint64 {
 func (c *counters) sent(b gossip.Body, bytes int) {
 	switch b.(type) {
 	case *gossip.RangeRequest:
-		c.repairs.Add(1)
+		c.Repairs.Add(1)
 	case *gossip.StateRequest:
-		c.stateRequests.Add(1)
+		c.StateRequests.Add(1)
 	case *gossip.Compare, *gossip.Supply:
-		c.compareBytes.Add(uint64(bytes))
+		c.CompareBytes.Add(uint64(bytes))
 	}
 }
 
-func (c *counters) snapshot() Counters {
-	return Counters{
-		Revoked: c.revoked.Load(), Applied: c.applied.Load(), Repairs: c.repairs.Load(),
-		StateRequests: c.stateRequests.Load(), Swept: c.swept.Load(), Refused: c.refused.Load(), Unsigned: c.unsigned.Load(),
-		Malformed: c.malformed.Load(), Dropped: c.dropped.Load(), Commits: c.commits.Load(),
-		TooStale: c.tooStale.Load(),
-		Consumed: c.consumed.Load(), ConsumeRefused: c.consumeRefused.Load(),
-		ConsumeUndecided: c.consumeUndecided.Load(), DoubleUses: c.doubleUses.Load(),
-		Healed: c.healed.Load(), Unsound: c.unsound.Load(), OtherVersion: c.otherVersion.Load(),
-		ReadsDropped: c.readsDropped.Load(), CompareBytes: c.compareBytes.Load(),
-		FirstByGossip: c.firstByGossip.Load(), FirstByNATS: c.firstByNATS.Load(),
-		Duplicates: c.duplicates.Load(), Replayed: c.replayed.Load(),
+func (c *counters) snapshot() (now Counters) {
+	from, to := reflect.ValueOf(&c.Counts).Elem(), reflect.ValueOf(&now).Elem()
+	for i := range from.NumField() {
+		to.Field(i).SetUint(from.Field(i).Addr().Interface().(*atomic.Uint64).Load())
 	}
+	return now
 }

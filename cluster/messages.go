@@ -75,18 +75,18 @@ func (n *Node) receive(via string, sealed []byte) {
 		}
 		return
 	case errors.Is(err, gossip.ErrVersion):
-		n.counters.otherVersion.Add(1)
+		n.counters.OtherVersion.Add(1)
 		n.lastOther.Store(int64(steady()))
 		n.refuse("a node of another version; upgrade the older ones", err)
 		return
 	case errors.Is(err, gossip.ErrUnsigned):
-		if c := n.counters.unsigned.Add(1); seldom.Log(c) {
+		if c := n.counters.Unsigned.Add(1); seldom.Log(c) {
 			n.log.Warn("ignored a message that says it is from a member that has not signed it: "+
 				"a node that has the cluster key speaks in another's name", "so_far", c)
 		}
 		return
 	case err != nil:
-		n.counters.malformed.Add(1)
+		n.counters.Malformed.Add(1)
 		n.log.Debug("ignored a message that could not be understood", "error", err)
 		return
 	}
@@ -101,7 +101,7 @@ func (n *Node) receive(via string, sealed []byte) {
 		n.counters.first(via, n.apply(b.Records))
 	}
 	if !n.inbox.put(arrival{m, int64(len(plain))}) {
-		n.counters.dropped.Add(1)
+		n.counters.Dropped.Add(1)
 	}
 }
 
@@ -117,16 +117,16 @@ func pathOf(via string) int {
 // be; else somebody sends what it has recorded, or the network doubles datagrams.
 func (n *Node) again(err error) {
 	if errors.Is(err, transport.ErrDuplicate) {
-		n.counters.duplicates.Add(1)
+		n.counters.Duplicates.Add(1)
 		return
 	}
-	if c := n.counters.replayed.Add(1); seldom.Log(c) {
+	if c := n.counters.Replayed.Add(1); seldom.Log(c) {
 		n.log.Warn("ignored a message that has come before: somebody replays it, or the network doubles it", "so_far", c)
 	}
 }
 
 func (n *Node) refuse(what string, err error) {
-	if c := n.counters.refused.Add(1); seldom.Log(c) {
+	if c := n.counters.Refused.Add(1); seldom.Log(c) {
 		n.log.Warn("ignored "+what, "error", err, "so_far", c)
 	}
 }

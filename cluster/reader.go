@@ -41,7 +41,7 @@ func (l *loop) orderReads(r gossip.Ready) {
 		select {
 		case to <- o:
 		default:
-			l.node.counters.readsDropped.Add(1)
+			l.node.counters.ReadsDropped.Add(1)
 		}
 	}
 	for _, s := range r.Scans {

@@ -65,7 +65,7 @@ func (l *loop) vouchFor() {
 func (n *Node) follow(ctx context.Context) {
 	n.shared.Follow(ctx, func(r rescind.Record) {
 		if _, changed := n.merge(r); changed {
-			n.counters.applied.Add(1)
+			n.counters.Applied.Add(1)
 		}
 		n.passOn(r)
 	}, n.holding, func() {

@@ -171,49 +171,59 @@ type Staleness struct {
 }
 
 // Counters count since the node was opened.
-type Counters struct {
-	Revoked       uint64 // revocations accepted here
-	Applied       uint64 // records received from others that changed the local set
-	Repairs       uint64 // ranges asked for because of a gap
-	StateRequests uint64 // chunks of full state asked for
-	Swept         uint64 // records forgotten after their expiry
-	Refused       uint64 // messages that were not encrypted with our key, or of another cluster or version
-	Unsigned      uint64 // sealed messages that were not signed by whom they said they were from
-	ForgedAcks    uint64 // acknowledgements and answers in the name of a member that has not made them
-	Epochs        uint64 // epochs that a member told of another, which contradicted it
-	Numbers       uint64 // numbers that a member has not given to records, or that its stream can't have reached
-	Newcomers     uint64 // members that one told of beyond those that it may
-	Malformed     uint64 // sealed messages that could not be understood
-	Dropped       uint64 // messages that came faster than they could be taken
-	Commits       uint64 // synced writes to the store
-	Waits         uint64 // calls of WaitFor that had to wait
-	WaitTimeouts  uint64 // those of them that ended before the version was there
-	WaitsRefused  uint64 // calls of WaitFor that were refused because too many waited
-	TooStale      uint64 // bounds on the staleness, of a route or a request, that could not be met
-	Healed        uint64 // records that were missing here and that only a comparison found
-	Unsound       uint64 // parts of the set in memory that were found corrupted
-	OtherVersion  uint64 // messages of nodes that speak another version
-	TurnedAway    uint64 // messages of nodes for which there was no room
-	Crowded       uint64 // streams of members that there was no room to remember
-	Copies        uint64 // times that a member said that another process runs from a copy of its data folder
-	ReadsDropped  uint64 // requests of others to read the set that found no room
-	CompareBytes  uint64 // sent for comparisons, before the seal
-	FirstByGossip uint64 // of Applied, those that memberlist brought in a batch before anything else did
-	FirstByNATS   uint64 // of Applied, those that NATS did
-	Duplicates    uint64 // messages that a second transport brought, too
-	Replayed      uint64 // messages that came before by the same transport, or too late to tell
-	Undated       uint64 // requests that were not answered because they may have been recorded long ago
-	Deferred      uint64 // requests of members that had made this node send as much as they may
+type Counters = Counts[uint64]
 
-	Consumed         uint64 // one-time tokens used here
-	ConsumeRefused   uint64 // uses refused here because the token was used or revoked
-	ConsumeUndecided uint64 // strict uses of which nobody could say whether they are the first
-	DoubleUses       uint64 // tokens used here although another node had used them earlier; see DoubleUse
+// Counts is the table of a node's counters. A row is all that Status and /v1/cluster need of one.
+type Counts[T any] struct {
+	Revoked       T `json:"revoked"`        // revocations accepted here
+	Applied       T `json:"applied"`        // records received from others that changed the local set
+	Repairs       T `json:"repairs"`        // ranges asked for because of a gap
+	StateRequests T `json:"state_requests"` // chunks of full state asked for
+	Swept         T `json:"swept"`          // records forgotten after their expiry
+	// messages that were not encrypted with our key, or of another cluster or version
+	Refused  T `json:"refused"`
+	Unsigned T `json:"unsigned"` // sealed messages that were not signed by whom they said they were from
+	// acknowledgements and answers in the name of a member that has not made them
+	ForgedAcks T `json:"forged_acks"`
+	Epochs     T `json:"epochs"` // epochs that a member told of another, which contradicted it
+	// numbers that a member has not given to records, or that its stream can't have reached
+	Numbers      T `json:"numbers"`
+	Newcomers    T `json:"newcomers"`           // members that one told of beyond those that it may
+	Malformed    T `json:"malformed"`           // sealed messages that could not be understood
+	Dropped      T `json:"dropped"`             // messages that came faster than they could be taken
+	Commits      T `json:"commits"`             // synced writes to the store
+	Waits        T `json:"waits"`               // calls of WaitFor that had to wait
+	WaitTimeouts T `json:"wait_timeouts"`       // those of them that ended before the version was there
+	WaitsRefused T `json:"waits_refused"`       // calls of WaitFor that were refused because too many waited
+	TooStale     T `json:"too_stale"`           // bounds on the staleness, of a route or a request, that could not be met
+	Healed       T `json:"healed"`              // records that were missing here and that only a comparison found
+	Unsound      T `json:"unsound"`             // parts of the set in memory that were found corrupted
+	OtherVersion T `json:"other_version"`       // messages of nodes that speak another version
+	TurnedAway   T `json:"turned_away"`         // messages of nodes for which there was no room
+	Crowded      T `json:"streams_crowded_out"` // streams of members that there was no room to remember
+	// times that a member said that another process runs from a copy of its data folder
+	Copies       T `json:"copies"`
+	ReadsDropped T `json:"reads_dropped"` // requests of others to read the set that found no room
+	CompareBytes T `json:"compare_bytes"` // sent for comparisons, before the seal
+	// of Applied, those that memberlist brought in a batch before anything else did
+	FirstByGossip T `json:"first_by_gossip"`
+	FirstByNATS   T `json:"first_by_nats"` // of Applied, those that NATS did
+	Duplicates    T `json:"duplicates"`    // messages that a second transport brought, too
+	Replayed      T `json:"replayed"`      // messages that came before by the same transport, or too late to tell
+	// requests that were not answered because they may have been recorded long ago
+	Undated  T `json:"undated"`
+	Deferred T `json:"deferred"` // requests of members that had made this node send as much as they may
+
+	Consumed         T `json:"consumed"`          // one-time tokens used here
+	ConsumeRefused   T `json:"consume_refused"`   // uses refused here because the token was used or revoked
+	ConsumeUndecided T `json:"consume_undecided"` // strict uses of which nobody could say whether they are the first
+	// tokens used here although another node had used them earlier; see DoubleUse
+	DoubleUses T `json:"double_uses"`
 }
 
 // FirstBy returns how many revocations the transport called name brought first.
-func (c Counters) FirstBy(name string) uint64 {
-	return map[string]uint64{"gossip": c.FirstByGossip, "nats": c.FirstByNATS}[name]
+func (c Counts[T]) FirstBy(name string) T {
+	return map[string]T{"gossip": c.FirstByGossip, "nats": c.FirstByNATS}[name]
 }
 
 // Histogram is a snapshot of durations in fixed buckets: upper bounds, ascending;

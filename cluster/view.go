@@ -231,7 +231,7 @@ func (n *Node) FreshWithin(max time.Duration) bool {
 	if n.within(max) {
 		return true
 	}
-	n.counters.tooStale.Add(1)
+	n.counters.TooStale.Add(1)
 	return false
 }
 

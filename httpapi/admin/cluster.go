@@ -14,30 +14,30 @@ import (
 // clusterJSON is a [cluster.Status] as operators read it. Durations carry
 // their unit in the name, and are null where nothing has been measured.
 type clusterJSON struct {
-	Cluster     string          `json:"cluster"`
-	Identity    string          `json:"identity"`
-	Name        string          `json:"name"`
-	Origin      string          `json:"origin"`
-	Epoch       uint64          `json:"epoch"`
-	Version     string          `json:"version"`
-	UptimeMS    float64         `json:"uptime_ms"`
-	Ready       bool            `json:"ready"`
-	Draining    bool            `json:"draining"`
-	Reasons     []string        `json:"reasons"`
-	Problems    []problemJSON   `json:"problems"`
-	StalenessMS *float64        `json:"staleness_ms"`
-	Members     []memberJSON    `json:"members"`
-	Bound       string          `json:"bound"` // what the staleness is about: majority or listed
-	Quorum      *quorumJSON     `json:"quorum"`
-	Revocations revocationsJSON `json:"revocations"`
-	Transports  []transportJSON `json:"carriers"`
-	Comparisons comparisonsJSON `json:"comparisons"`
-	Counters    countersJSON    `json:"counters"`
-	Window      windowJSON      `json:"window"`
-	Key         keyJSON         `json:"key,omitzero"`
-	Settings    *settingsJSON   `json:"settings,omitempty"`
-	Followers   *followersJSON  `json:"followers,omitempty"` // that follow this node
-	Follows     *followingJSON  `json:"follows,omitempty"`   // of a node that is not a member
+	Cluster     string           `json:"cluster"`
+	Identity    string           `json:"identity"`
+	Name        string           `json:"name"`
+	Origin      string           `json:"origin"`
+	Epoch       uint64           `json:"epoch"`
+	Version     string           `json:"version"`
+	UptimeMS    float64          `json:"uptime_ms"`
+	Ready       bool             `json:"ready"`
+	Draining    bool             `json:"draining"`
+	Reasons     []string         `json:"reasons"`
+	Problems    []problemJSON    `json:"problems"`
+	StalenessMS *float64         `json:"staleness_ms"`
+	Members     []memberJSON     `json:"members"`
+	Bound       string           `json:"bound"` // what the staleness is about: majority or listed
+	Quorum      *quorumJSON      `json:"quorum"`
+	Revocations revocationsJSON  `json:"revocations"`
+	Transports  []transportJSON  `json:"carriers"`
+	Comparisons comparisonsJSON  `json:"comparisons"`
+	Counters    cluster.Counters `json:"counters"`
+	Window      windowJSON       `json:"window"`
+	Key         keyJSON          `json:"key,omitzero"`
+	Settings    *settingsJSON    `json:"settings,omitempty"`
+	Followers   *followersJSON   `json:"followers,omitempty"` // that follow this node
+	Follows     *followingJSON   `json:"follows,omitempty"`   // of a node that is not a member
 }
 
 type keyJSON struct {
@@ -132,29 +132,6 @@ type revocationsJSON struct {
 	ByScope  map[string]int `json:"by_scope"`
 }
 
-type countersJSON struct {
-	Revoked       uint64 `json:"revoked"`
-	Applied       uint64 `json:"applied"`
-	Repairs       uint64 `json:"repairs"`
-	StateRequests uint64 `json:"state_requests"`
-	Swept         uint64 `json:"swept"`
-	Refused       uint64 `json:"refused"`
-	Malformed     uint64 `json:"malformed"`
-	Dropped       uint64 `json:"dropped"`
-	Commits       uint64 `json:"commits"`
-	Waits         uint64 `json:"waits"`
-	WaitTimeouts  uint64 `json:"wait_timeouts"`
-	WaitsRefused  uint64 `json:"waits_refused"`
-	TooStale      uint64 `json:"too_stale"`
-	Healed        uint64 `json:"healed"`
-	Unsound       uint64 `json:"unsound"`
-	OtherVersion  uint64 `json:"other_version"`
-	TurnedAway    uint64 `json:"turned_away"`
-	Crowded       uint64 `json:"streams_crowded_out"`
-	ReadsDropped  uint64 `json:"reads_dropped"`
-	CompareBytes  uint64 `json:"compare_bytes"`
-}
-
 // comparisonsJSON counts the comparisons that the node began.
 type comparisonsJSON struct {
 	Equal      uint64 `json:"equal"`
@@ -199,7 +176,7 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 		},
 		Transports:  transportsOf(st),
 		Comparisons: comparisonsJSON(st.Comparisons),
-		Counters:    countersOf(st.Counters),
+		Counters:    st.Counters,
 		Window:      windowOf(st.Window),
 		Followers:   followersOf(st.Followers),
 		Follows:     (*followingJSON)(st.Follows),
@@ -233,31 +210,6 @@ func membersOf(members []cluster.Member) []memberJSON {
 		})
 	}
 	return out
-}
-
-func countersOf(n cluster.Counters) countersJSON {
-	return countersJSON{
-		Revoked:       n.Revoked,
-		Applied:       n.Applied,
-		Repairs:       n.Repairs,
-		StateRequests: n.StateRequests,
-		Swept:         n.Swept,
-		Refused:       n.Refused,
-		Malformed:     n.Malformed,
-		Dropped:       n.Dropped,
-		Commits:       n.Commits,
-		Waits:         n.Waits,
-		WaitTimeouts:  n.WaitTimeouts,
-		WaitsRefused:  n.WaitsRefused,
-		TooStale:      n.TooStale,
-		Healed:        n.Healed,
-		Unsound:       n.Unsound,
-		OtherVersion:  n.OtherVersion,
-		TurnedAway:    n.TurnedAway,
-		Crowded:       n.Crowded,
-		ReadsDropped:  n.ReadsDropped,
-		CompareBytes:  n.CompareBytes,
-	}
 }
 
 // byScope lists every scope, also those that hold nothing.
