@@ -6,11 +6,11 @@
 // allocation. [Node.Revoke] returns once the revocation is on this node's disk
 // and on as many others as asked for.
 //
-// A node composes four parts that know nothing of each other: a filter.Set
-// answers checks, a gossip.Core decides what to tell whom, transports (memberlist
-// and NATS) move the core's sealed messages, and a store keeps records: a
-// store.Store on disk, or a sharedlog.Log in a JetStream stream that nodes without
-// disks share. One goroutine, the loop, owns the core:
+// A node composes four parts that know nothing of each other. A filter.Set answers
+// checks. A gossip.Core decides what to send to whom. Transports (memberlist and NATS)
+// carry the core's encrypted messages. A store keeps records: a store.Store on disk, or a
+// sharedlog.Log in a JetStream stream that nodes without disks share. One goroutine, the
+// loop, owns the core:
 //
 //	Revoke ──► filter ──► loop ──► transports ──► other nodes
 //	                      │  ▲
@@ -21,6 +21,6 @@
 // elsewhere refuses tokens here as soon as its message arrives, and is
 // acknowledged when it is on disk.
 //
-// [Node.Consume] lets a one-time token be used once: in mode available this node's
-// set decides alone, in mode strict it asks an onetime.Store first.
+// [Node.Consume] lets a one-time token be used once. In mode available, this node's set
+// decides alone. In mode strict, the node asks a onetime.Store first.
 package cluster

@@ -1,5 +1,6 @@
-// Package httpapi is the HTTP interface of one Rescind node. What its endpoints do is in a
-// package for each kind of caller; this one configures them and leads requests there.
+// Package httpapi is the HTTP interface of one Rescind node. The endpoints are
+// implemented in one package for each kind of caller. This package configures them and
+// routes requests to them.
 //
 // It guarantees:
 //   - A token that the node knows to be revoked is always answered by 401, and
@@ -7,16 +8,16 @@
 //     refresh token away on a 401.
 //   - A receipt (201 or 200) says that the revocation is durable here and on as
 //     many nodes as were asked for. 202 says that it is durable here.
-//   - No token, secret or identifier is written to a log, a metric or a
-//     problem, save the name of the operator or client who revokes.
-//   - Admin endpoints and introspection are closed unless an admin token, or
-//     somebody else who may use them, is configured. Tokens count in the
-//     Authorization header only.
+//   - No token, secret or identifier is written to a log, a metric or a problem, except
+//     the name of the administrator or client who revokes.
+//   - Admin endpoints and introspection are closed unless an admin token or another
+//     authorised caller is configured. Tokens are accepted only in the Authorization
+//     header.
 //
-// Requests are bounded: 64 KiB of body, uncompressed, of the stated media type;
-// JSON without unknown or duplicate members. What operators send in bulk, and a
-// backup, is read as it arrives, a bounded piece at a time. Errors are RFC 9457 problems, at
-// the OAuth endpoints the errors of RFC 6749.
+// Requests are bounded: 64 KiB of body, uncompressed, of the stated media type; JSON
+// without unknown or duplicate members. Bulk uploads and backups are read as they arrive,
+// in bounded pieces. Errors are RFC 9457 problems, except that the OAuth endpoints return
+// RFC 6749 errors.
 package httpapi
 
 import (

@@ -1,6 +1,6 @@
-// Package token answers "may this JWT be used right now?" in one call:
-// signature, claims and revocation. It also wraps net/http handlers. Who issues
-// tokens finds package issuer below it, and the keys that sign them in signing.
+// Package token answers "may this JWT be used right now?" in one call: signature, claims
+// and revocation. It also wraps net/http handlers. To issue tokens, see the subpackage
+// issuer. The subpackage signing holds the signing keys.
 //
 // # What it guarantees
 //
@@ -16,16 +16,17 @@
 //     are neither used nor fetched.
 //   - [Verifier.Verify] always asks the [Checker]. There is no way to leave the
 //     revocation check out by accident.
-//   - Verifying does no I/O and waits for nothing: keys come from a snapshot that
-//     a background loop renews. Only who presents the version of a revocation
-//     is held up until the node has it, within a bound ([Verifier.VerifyFresh]).
-//   - Where an issuer has status lists (draft-ietf-oauth-status-list), what they
-//     say is judged on every use, also of a token that is remembered; they are
-//     fetched by background loops, within bounds, from the issuer's own URLs.
+//   - Verifying does no I/O and waits for nothing: keys come from a snapshot that a
+//     background loop renews. A caller waits only if it presents the version of a
+//     revocation. It then waits, for a bounded time, until the node has that revocation
+//     ([Verifier.VerifyFresh]).
+//   - If an issuer has status lists (draft-ietf-oauth-status-list), they are checked on
+//     every use, even for a cached token. They are fetched by background loops, within
+//     bounds, from the issuer's own URLs.
 //   - "Cannot know" is not "invalid". [ErrStale] and [ErrNotReady] become 503,
 //     everything else 401, since clients throw their refresh token away on 401.
-//   - A one-time token works once ([Verifier.Consume]), as far as the mode that
-//     the caller chooses promises.
+//   - A one-time token works once ([Verifier.Consume]), within the guarantees of the mode
+//     that the caller chooses.
 //   - Encrypting a token gives it no second identity. It is off unless an issuer
 //     has [TrustedIssuer].DecryptionKeys; passwords (PBES2) and compression are
 //     never accepted.
@@ -33,11 +34,11 @@
 //
 // # What it costs
 //
-// On top of the signature check, a token of 400 bytes costs less than five
-// microseconds and 2 kB of garbage, a third of what golang-jwt spends; one that
-// was seen before costs a quarter of a microsecond in all (BenchmarkVerify, AMD
-// EPYC, Go 1.26). Before the signature is known to be good, at most
-// [VerifierConfig].MaxTokenBytes are decoded, once, into no maps.
+// On top of the signature check, a token of 400 bytes costs less than five microseconds
+// and 2 kB of garbage, a third of what golang-jwt spends; one that was seen before costs
+// a quarter of a microsecond in all (BenchmarkVerify, AMD EPYC, Go 1.26). Before the
+// signature is verified, at most [VerifierConfig].MaxTokenBytes are decoded. They are
+// decoded once, without building maps.
 //
 // # Sources
 //

@@ -1,5 +1,6 @@
-// Package followermetrics shows an embedded follower to Prometheus, under the names that /metrics
-// of a node has, so that the alert rules fit. It links nothing of what members need.
+// Package followermetrics exports an embedded follower's metrics to Prometheus. It uses
+// the same names as a node's /metrics, so the alert rules apply. It links in no code that
+// only members need.
 package followermetrics
 
 import (

@@ -1,7 +1,7 @@
-// Package extauthz lets Envoy ask about tokens by gRPC: the external
-// authorization filter (envoy.service.auth.v3.Authorization/Check). The answers
-// are those of /v1/check, and count there. It is a package of its own so that who
-// embeds httpapi alone does not compile Envoy's API.
+// Package extauthz lets Envoy ask about tokens by gRPC: the external authorization filter
+// (envoy.service.auth.v3.Authorization/Check). It gives the same answers as /v1/check,
+// and they are counted together. It is a separate package so that programs that embed
+// only httpapi do not compile Envoy's API.
 package extauthz
 
 import (

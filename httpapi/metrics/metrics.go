@@ -3,8 +3,8 @@
 // A metric is one row of a table: its name, what it says, its labels, and where its
 // value comes from. docs/reference/metrics.md is made from these tables.
 //
-// It guarantees that names from the network make a bounded number of series, and that what
-// is unknown is +Inf or absent, and never 0.
+// It guarantees that names received from the network create a bounded number of series.
+// An unknown value is +Inf or absent, never 0.
 package metrics
 
 import (

@@ -1,8 +1,8 @@
-// Package jwe opens tokens that an issuer encrypts for this service: a JWS nested in a JWE
-// (RFC 7519 section 11.2) in Compact Serialization (RFC 7516 section 7.1).
+// Package jwe decrypts tokens that an issuer encrypts for this service: a JWS nested in a
+// JWE (RFC 7519 section 11.2) in Compact Serialization (RFC 7516 section 7.1).
 //
-// It guarantees that every form but the one canonical one of the supported algorithms is
-// refused before any cryptography, and that all failures to decrypt look alike.
+// It accepts only the canonical form of the supported algorithms, and refuses anything
+// else before doing any cryptography. All decryption failures look alike.
 package jwe
 
 import (

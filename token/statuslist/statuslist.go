@@ -2,10 +2,9 @@
 // of many tokens, of 1, 2, 4 or 8 bits each, packed from the least significant
 // bit, compressed and written as text (draft-ietf-oauth-status-list-20 section 4).
 //
-// [Parse] takes what a stranger sends: the caller bounds what a list may occupy,
-// and nothing is unpacked beyond that. It accepts one spelling of the text only,
-// and no data behind the list. Neither fetching nor signatures are here; see
-// package token.
+// [Parse] handles untrusted input. The caller limits the size of a list, and nothing is
+// unpacked beyond that. Parse accepts only one encoding of the text, and no trailing
+// data. Package token handles fetching and signatures.
 //
 // A list of 2^20 tokens of 1 bit occupies 128 KiB; reading a status is an access
 // to one byte.

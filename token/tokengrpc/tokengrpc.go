@@ -1,6 +1,6 @@
 // Package tokengrpc lets gRPC calls through only with a bearer token that a
-// [token.Verifier] accepts: what [token.Middleware] does for HTTP. It is a
-// package of its own so that who serves HTTP only does not compile gRPC.
+// [token.Verifier] accepts, as [token.Middleware] does for HTTP. It is a separate package
+// so that HTTP-only programs do not compile gRPC.
 //
 // # What it guarantees
 //
@@ -10,19 +10,18 @@
 //     invalid, expired or revoked. codes.Unavailable means that this node can't
 //     know now, and that trying again may help: clients must not throw their
 //     refresh token away over it.
-//   - A stream is judged again with every message that it receives or sends: a
-//     session that is logged out, or a token that expires, ends its streams with
-//     the next message. That costs as much as a token that comes again, well
-//     below a microsecond; with [token.VerifierConfig].CacheTokens negative, a
-//     signature check. A stream on which nothing moves is not interrupted, unless
-//     [EndWithToken] is given.
+//   - A stream's token is checked again with every message sent or received. After a
+//     logout or expiry, the stream ends at its next message. This costs as much as
+//     verifying a cached token, well below a microsecond. If
+//     [token.VerifierConfig].CacheTokens is negative, it costs a signature check. An idle
+//     stream is not interrupted, unless [EndWithToken] is given.
 //   - No error holds a token or the value of a claim.
 //
-// The token is read from the metadata "authorization" (RFC 6750 section 2.1).
-// With "rescind-version" and "rescind-max-staleness" a call may ask for more than
-// the options do: see [token.VersionHeader] and [token.MaxStalenessHeader]. What
-// can't be read there is codes.InvalidArgument. A stream waits for its version
-// once, at its beginning; its bound holds for every message.
+// The token is read from the metadata "authorization" (RFC 6750 section 2.1). With
+// "rescind-version" and "rescind-max-staleness" a call may ask for more than the options
+// do: see [token.VersionHeader] and [token.MaxStalenessHeader]. A malformed value results
+// in codes.InvalidArgument. A stream waits for its version once, at its beginning; its
+// bound holds for every message.
 package tokengrpc
 
 import (

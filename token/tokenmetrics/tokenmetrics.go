@@ -1,5 +1,6 @@
-// Package tokenmetrics shows verifiers and issuers to Prometheus, under the names that /metrics
-// of a node has. It is a package of its own, so that only its users compile the client library.
+// Package tokenmetrics exports the metrics of verifiers and issuers to Prometheus, under
+// the same names as a node's /metrics. It is a package of its own, so that only its users
+// compile the client library.
 package tokenmetrics
 
 import (
