@@ -1,7 +1,7 @@
 // Package rescind is the vocabulary of Rescind, which logs JWTs out: what a
 // revocation is, how two of them merge, what a check answers, and which errors
 // callers can tell apart. It does nothing by itself; package cluster runs a
-// node, package token verifies and issues tokens.
+// node, package token verifies tokens, and package token/issuer issues them.
 //
 // A [Revocation] says: until ExpiresAt, reject every token of Issuer whose
 // claim named by Scope equals ID and that was issued at or before

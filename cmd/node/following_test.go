@@ -110,19 +110,13 @@ func TestServeFollows(t *testing.T) {
 			t.Errorf("%s of a follower: %d", path, status)
 		}
 	}
-	if status := command("status", "--addr", "http://"+addrs[2],
-		"--admin-token-file", file("admin.token")); !strings.Contains(
-		status,
-		"relay",
-	) {
-		t.Errorf("the status of a follower does not name its parent: %s", status)
-	}
-	if status := command("status", "--addr", "http://"+addrs[1],
-		"--admin-token-file", file("admin.token")); !strings.Contains(
-		status,
-		"1 of 7",
-	) {
-		t.Errorf("the relay does not take the followers that it may: %s", status)
+	for _, c := range []struct{ command, addr, want string }{
+		{"status", addrs[2], "relay, at depth 2"}, {"status", addrs[1], "1 of 7"}, {"members", addrs[2], "A follower"},
+	} {
+		said := command(c.command, "--addr", "http://"+c.addr, "--admin-token-file", file("admin.token"))
+		if !strings.Contains(said, c.want) {
+			t.Errorf("%s does not say %q: %s", c.command, c.want, said)
+		}
 	}
 	await(t, "the member shows the tree", func() bool {
 		status := command("status", "--addr", "http://"+addrs[0], "--admin-token-file", file("admin.token"))

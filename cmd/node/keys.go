@@ -112,7 +112,7 @@ func generateKeys(e env, dir, algorithm string) error {
 		return fmt.Errorf("make %s: %w", issuerFile, err)
 	}
 	by := keys.Signer(rescind.Ever).Algorithm()
-	fmt.Fprintf(e.stderr, "there %s: signs tokens by %s; the value of issuer.keys-file\n", signs, by)
+	fmt.Fprintf(e.stderr, "ready %s: signs tokens by %s; the value of issuer.keys-file\n", signs, by)
 	for _, f := range keyFiles() {
 		path := filepath.Join(dir, f.name)
 		if _, err := os.Stat(path); err == nil {
@@ -131,7 +131,7 @@ func generateKeys(e env, dir, algorithm string) error {
 	if _, err := keysFor(filepath.Join(dir, oauthFile), signing.RS256); err != nil {
 		return fmt.Errorf("make %s: %w", oauthFile, err)
 	}
-	fmt.Fprintf(e.stderr, "there %s: signs introspection; the value of oauth.key-file\n", filepath.Join(dir, oauthFile))
+	fmt.Fprintf(e.stderr, "ready %s: signs introspection; the value of oauth.key-file\n", filepath.Join(dir, oauthFile))
 	return nil
 }
 

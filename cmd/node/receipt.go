@@ -35,7 +35,7 @@ func (r receiptView) print(to io.Writer) error {
 	w := tabwriter.NewWriter(to, 0, 8, 2, ' ', 0)
 	fmt.Fprintf(w, "revoked\t%s %s\nissued before\t%s\nuntil\t%s\nversion\t%s\n",
 		r.Scope, r.Digest, before, r.ExpiresAt.Format(time.RFC3339), r.Version)
-	fmt.Fprintf(w, "acknowledged by\t%s\n", cmp.Or(strings.Join(nodes, ", "), "this node"))
+	fmt.Fprintf(w, "acknowledged by\t%s\n", cmp.Or(strings.Join(nodes, ", "), "the member that accepted it"))
 	if !r.Confirmed { // else nobody waited for the others
 		fmt.Fprintf(w, "missing\t%s\n", cmp.Or(strings.Join(r.Missing, ", "), "-"))
 	}

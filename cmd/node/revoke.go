@@ -45,7 +45,8 @@ func revokeCommand() *cobra.Command {
 		Long: `Revokes what is named, a token, or each line of a file, on a running node, from where it spreads.
 
 Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 revoked, but fewer nodes have confirmed it
-within --timeout than --ack asks for: it stands, and keeps spreading.`}
+within --timeout than --ack asks for: it stands, and keeps spreading. A follower that reaches no
+member also causes 5, and holds the revocation only in memory: repeat the command until it exits with 0.`}
 	fs := flagsOf(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])
@@ -174,6 +175,9 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	if status != http.StatusCreated && status != http.StatusAccepted {
 		var p struct{ Type string }
 		if decodeAnswer(answer, &p) == nil && p.Type == typePending {
+			if c.json {
+				fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
+			}
 			return &exitError{exitUnconfirmed, problemOf(status, answer)}
 		}
 		return problemOf(status, answer)

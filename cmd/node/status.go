@@ -157,7 +157,7 @@ func statusTable(w io.Writer, v clusterView) {
 	row("staleness", "%s", millis(v.StalenessMS))
 	if f := v.Follows; f != nil {
 		row("revocations", "%d", v.Revocations.Total)
-		row(f.State, "%s, %d relays from a member", cmp.Or(f.Parent, "nobody yet"), f.Relays)
+		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "nobody yet"), f.Relays+1)
 		row("members", "%s", cmp.Or(strings.Join(f.Members, ", "), "unknown"))
 	} else {
 		row("revocations", "%d of %d", v.Revocations.Total, v.Revocations.Max)
@@ -235,6 +235,11 @@ func membersCommand() *cobra.Command {
 }
 
 func membersTable(w io.Writer, v clusterView) {
+	if f := v.Follows; f != nil {
+		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only their names; ask one of them for more.\n",
+			strings.Join(f.Members, "\n"))
+		return
+	}
 	if q := v.Quorum; q != nil {
 		defer fmt.Fprintf(w, "\n%s\n", q)
 	}

@@ -6,7 +6,7 @@
 //		Parents: []string{"dns+rescind-members:7947"},
 //		Key:     os.Getenv("RESCIND_FOLLOWER_KEY"),
 //	})
-//	verifier, err := token.NewVerifier(token.VerifierConfig{Checker: revocations, ...})
+//	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{Checker: revocations, ...})
 //
 // [Node] has the methods of cluster.Node that an API needs. Check answers from this
 // process's memory, and Staleness states how far that may be behind. The members store

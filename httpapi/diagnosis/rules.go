@@ -43,10 +43,14 @@ func reach(v View) []Problem {
 			"Start the others, or let this node reach them: check gossip.join, nats.url, " +
 				"the cluster key and the firewall. A single node is configured without gossip and NATS."}}
 	case v.Staleness.Bound > StaleAfter:
+		where := "The table below shows which members are unreachable."
+		if v.Follows != nil {
+			where = "Its parents are unreachable or behind themselves: run 'rescind status' there."
+		}
 		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", readable.Duration(v.Staleness.Bound)),
 			"Logouts that others accepted within that time may not be known here. Under checks.on-stale: reject, " +
 				"checks get 503 beyond checks.max-staleness.",
-			"The table below shows which members are unreachable. As soon as they are reachable again, " +
+			where + " As soon as they are reachable again, " +
 				"this node catches up by itself."}}
 	}
 	return nil

@@ -31,7 +31,7 @@ type Acknowledgement struct {
 	MS   float64 `json:"ms"`
 }
 
-const unconfirmedNote = "the revocation is durable on this node and goes on spreading, " +
+const unconfirmedNote = "the revocation is durable on the member that accepted it and goes on spreading, " +
 	"but fewer nodes than asked for acknowledged it in time; nothing is rolled back"
 
 // NewReceipt shows a receipt; confirmed is false where fewer nodes than asked for have

@@ -259,7 +259,7 @@ var (
 var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than asked for",
 	Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable,
 	GRPC: CodeDeadlineExceeded,
-	Detail: "the revocation is durable on this node and is spreading, " +
+	Detail: "the revocation is durable on the member that accepted it and is spreading, " +
 		"but fewer nodes than asked for acknowledged it in time; nothing is rolled back"}
 
 // Unexpected is what has no row. RFC 7009 has clients try again after a 503.
