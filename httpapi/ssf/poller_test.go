@@ -82,7 +82,7 @@ func TestEventsAreAcknowledgedOnceTaken(t *testing.T) {
 			t.Errorf("%d polls: no pause after an event that could not be taken", len(polls))
 		}
 		k.fail("full", nil)
-		time.Sleep(time.Second)
+		time.Sleep(retryMin)
 		synctest.Wait()
 		polls, at := f.seen()
 		if len(polls) != 3 || at[1] < retryMin/2 || at[2] != at[1] {
@@ -160,7 +160,7 @@ func TestOneKeptEventHoldsUpNoOther(t *testing.T) {
 		time.Sleep(10 * time.Minute)
 		_, at := f.seen()
 		for i := 1; i < len(at); i++ {
-			if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMin*11/10 {
+			if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMin {
 				t.Fatalf("poll %d after %v", i, gap)
 			}
 		}
@@ -177,7 +177,7 @@ func TestFailuresBackOff(t *testing.T) {
 				t.Errorf("%d polls in a day", n)
 			}
 			for i := 1; i < len(at); i++ {
-				if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMax*11/10 {
+				if gap := at[i] - at[i-1]; gap < retryMin/2 || gap > retryMax {
 					t.Errorf("gap %v", gap)
 				}
 			}

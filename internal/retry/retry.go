@@ -16,11 +16,11 @@ import (
 // back together.
 const spread = 0.1
 
-// Backoff returns pauses that double from first up to most, each give or take a tenth. It is
+// Backoff returns pauses that double from first up to most, each shortened by up to a fifth. It is
 // not safe for concurrent use.
 func Backoff(first, most time.Duration) backoff.BackOff {
 	return &backoff.ExponentialBackOff{
-		InitialInterval: first, MaxInterval: most, Multiplier: 2, RandomizationFactor: spread,
+		InitialInterval: first * 9 / 10, MaxInterval: most * 9 / 10, Multiplier: 2, RandomizationFactor: spread,
 	}
 }
 
