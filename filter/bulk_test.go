@@ -1,8 +1,10 @@
 package filter
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"slices"
+	"sync"
 	"testing"
 
 	"rescind"
@@ -32,6 +34,9 @@ func mixed(n int, shards uint64) (records []rescind.Record) {
 }
 
 func TestLoadingEqualsMerging(t *testing.T) {
+	if testing.Short() {
+		t.Skip("has one goroutine, and takes a minute under the race detector")
+	}
 	records, want := mixed(maxSorted+5000, 100), newSet(0)
 	for _, r := range records {
 		want.Merge(r)
@@ -73,6 +78,36 @@ func TestChecksAreExactWhileLoading(t *testing.T) {
 	}
 	if rate := falsePositives(s); rate > designRate {
 		t.Errorf("once loaded, its filter says maybe of %v", rate)
+	}
+}
+
+// What MergeAll has told of is found at once, beside another writer and the end of the loading.
+func TestMergeAllBesideOthers(t *testing.T) {
+	s, ids := New(Options{Key: testKey, Loading: true}), map[rescind.Digest]string{}
+	var records []rescind.Record
+	for i := range 2 * minRun * numShards {
+		r := record(fmt.Sprint(i), narrowFrom)
+		records, ids[r.Digest] = append(records, r), fmt.Sprint(i)
+	}
+	slices.SortFunc(records, byPlace)
+	var writers sync.WaitGroup
+	for half := range slices.Chunk(records, len(records)/2) {
+		writers.Go(func() {
+			s.MergeAll(half, func(r rescind.Record) {
+				if s.Len() > len(records)/4 {
+					s.Loaded()
+				}
+				if k := key(rescind.ScopeJTI, ids[r.Digest]); !s.Revoked(&rescind.Token{Issuer: k.Issuer, ID: k.ID}) {
+					t.Errorf("%s is not found", k.ID)
+				}
+			})
+		})
+	}
+	writers.Wait()
+	for turn := range uint64(numShards) {
+		if !s.Audit(turn) {
+			t.Errorf("shard %d is unsound", turn)
+		}
 	}
 }
 

@@ -359,6 +359,9 @@ func TestHungParentHoldsNobodyUp(t *testing.T) {
 
 // A follower that does not read holds up neither the feed nor another follower, and is cut.
 func TestSlowFollowerIsCut(t *testing.T) {
+	if testing.Short() {
+		t.Skip("sends 64 MiB")
+	}
 	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
 	var conns [2]*Conn
 	for i := range conns {

@@ -8,16 +8,12 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"golang.org/x/net/dns/dnsmessage"
 )
 
 // useResolver replaces the resolver of this process until the test ends, which may therefore not be parallel.
 func useResolver(t *testing.T, dial func(ctx context.Context) (net.Conn, error)) {
-	usual := addressEvery
-	addressEvery = time.Second
-	t.Cleanup(func() { addressEvery = usual })
 	t.Setenv("RESCIND_TEST_RESOLVER", "replaced") // fails in a parallel test
 	before := net.DefaultResolver
 	net.DefaultResolver = &net.Resolver{

@@ -22,6 +22,7 @@ const patience = 30 * time.Second
 // for a probe under way, which ends by its own time-out: one second, times up
 // to eight on a busy machine. goleak's own retries are shorter.
 func TestMain(m *testing.M) {
+	addressEvery = time.Second
 	parallel.Tests(6)
 	code := m.Run()
 	deadline := time.Now().Add(15 * time.Second)
