@@ -53,7 +53,7 @@ x-bench: &bench
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  tmpfs: [/tmp]
+  tmpfs: ["/tmp:uid=65532,gid=65532"]
   volumes: ["keys:/keys:ro"]
   depends_on:
     node1: {condition: service_healthy}

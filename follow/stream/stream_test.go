@@ -2,6 +2,7 @@ package stream
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"io"
 	"log/slog"
@@ -359,9 +360,6 @@ func TestHungParentHoldsNobodyUp(t *testing.T) {
 
 // A follower that does not read holds up neither the feed nor another follower, and is cut.
 func TestSlowFollowerIsCut(t *testing.T) {
-	if testing.Short() {
-		t.Skip("sends 64 MiB")
-	}
 	s, key := newSite(t, nil), DeriveKeys(secret, "c").FollowerText()
 	var conns [2]*Conn
 	for i := range conns {
@@ -373,8 +371,9 @@ func TestSlowFollowerIsCut(t *testing.T) {
 		conns[i] = c
 	}
 	slow, quick := conns[0], conns[1]
+	slow.conn.(*tls.Conn).NetConn().(*net.TCPConn).SetReadBuffer(1 << 20)
 	batch := slices.Repeat([]rescind.Record{{Digest: rescind.Digest{Hi: 1, Lo: 1}}}, 1<<14)
-	const batches = 128 // 64 MiB: more than sockets and the feed hold
+	const batches = 40 // 20 MiB: more than sockets and the feed hold
 	for range batches {
 		s.feed.Append(batch...)
 		await[*follow.Records](t, quick)
