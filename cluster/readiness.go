@@ -112,7 +112,6 @@ func (l *loop) becomeReady() {
 	if l.node.ready.Load() || l.node.alive.Err() != nil {
 		return
 	}
-	l.node.set.Loaded()
 	l.node.ready.Store(true)
 	if l.node.alive.Err() != nil {
 		l.node.ready.Store(false) // it ended meanwhile, see terminate

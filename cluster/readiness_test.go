@@ -78,7 +78,7 @@ func TestNobodyReached(t *testing.T) {
 			t.Cleanup(func() { n.Close() })
 			decided := func() bool {
 				s := n.Status()
-				return s.Ready || len(s.Reasons) > 0 && strings.HasPrefix(s.Reasons[0].Text, "no peer reached")
+				return s.Ready || !c.ready && len(s.Reasons) > 0 && strings.HasPrefix(s.Reasons[0].Text, "no peer reached")
 			}
 			await(t, "it has decided", decided)
 			await(t, "it knows its staleness", func() bool { return n.Staleness().Known == c.known })

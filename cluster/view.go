@@ -78,6 +78,9 @@ func (l *loop) publish() {
 	l.tellLimits(now, v.members)
 	v.reasons = append(append(reasons, l.stuck()...), l.warnings(v)...)
 	l.node.clockOff.Store(v.clockOff)
+	if ready && !l.node.ready.Load() {
+		l.node.set.Loaded() // before the view, which readiness must follow at once
+	}
 	l.feedFollowers(v)
 	if before := l.node.view.Swap(v); before != nil && (before.met != v.met || before.counted != v.counted) {
 		l.node.acks.Again()
