@@ -317,6 +317,11 @@ func TestStreamMadeAnew(t *testing.T) {
 	if err := l.Commit(ctx, batch(2)); err == nil {
 		t.Error("a commit into a stream made anew was acknowledged")
 	}
+	if err := l.compareOnce(t.Context(), l.stream.Load()); !errors.Is(err, ErrReplaced) && l.unlessLost() == nil {
+		t.Errorf("the counts of another stream were compared: %v", err)
+	}
+	age, _ := l.history.state()
+	l.lose(age, ErrLost) // a stream that is being deleted can look like one that was purged
 	await(t, "the same trouble", func() bool { return errors.Is(troubled(l), ErrReplaced) })
 	storetest.Commit(t, other, batch(3))
 }

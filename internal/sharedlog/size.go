@@ -3,6 +3,7 @@ package sharedlog
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -76,6 +77,9 @@ func (l *Log) look(ctx context.Context, s *stream) (*jetstream.StreamInfo, error
 	info, err := s.Info(ctx, jetstream.WithSubjectFilter(s.prefix+"r.*"))
 	if err != nil {
 		return nil, fmt.Errorf("ask for the state of the stream: %w", l.cause(ctx, err))
+	}
+	if !slices.Contains(info.Config.Subjects, s.prefix+">") {
+		return nil, ErrReplaced // it was asked for by name; another stream has lost nothing of ours
 	}
 	l.size.set(info, l.cfg.Steady())
 	return info, nil

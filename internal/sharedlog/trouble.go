@@ -54,8 +54,8 @@ func (t *trouble) tell(field *error, err error, since time.Duration) {
 func (l *Log) Trouble() (changed <-chan struct{}, err error) {
 	l.trouble.mu.Lock()
 	defer l.trouble.mu.Unlock()
-	if errors.Is(l.trouble.rest, ErrReplaced) { // the cause of whatever a commit meets
-		return l.trouble.changed, cmp.Or(l.trouble.lost, l.trouble.rest)
+	if errors.Is(l.trouble.rest, ErrReplaced) { // the cause of whatever else is wrong
+		return l.trouble.changed, l.trouble.rest
 	}
 	return l.trouble.changed, cmp.Or(l.trouble.lost, l.trouble.commit, l.trouble.rest)
 }
