@@ -110,6 +110,7 @@ var mayImport = map[string][]string{
 	"rescind/httpapi/dashboard": slices.Concat(ofNodes, ofIssuers,
 		[]string{"rescind/httpapi/diagnosis", "rescind/httpapi/sse"}),
 	"rescind/internal/clock":    {},
+	"rescind/internal/tuning":   {},
 	"rescind/internal/watch":    {"rescind", "rescind/gossip"},
 	"rescind/internal/acks":     {"rescind", "rescind/gossip"},
 	"rescind/internal/netns":    {},
@@ -185,7 +186,7 @@ var leaves = []string{
 	"rescind/internal/readable", "rescind/internal/ranges", "rescind/internal/layout", "rescind/internal/retry",
 	"rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin",
 	"rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback",
-	"rescind/internal/seldom", "rescind/internal/atomicfile",
+	"rescind/internal/seldom", "rescind/internal/atomicfile", "rescind/internal/stages",
 }
 
 // withoutGRPC are the packages that people embed who serve HTTP only.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/acks"
 	"rescind/internal/identity"
+	"rescind/internal/stages"
 	"rescind/internal/store"
 )
 
@@ -21,6 +23,8 @@ const (
 	sweepEvery  = time.Second
 	sweepShards = 25
 	dropEvery   = time.Minute
+	// newsFirst is how long a revocation has to reach the wire, watches and followers before a tick.
+	newsFirst = time.Millisecond
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
 	// scanPart is how many records one answer to a request for the state
@@ -46,9 +50,7 @@ func (n *Node) run(ctx context.Context) {
 		return
 	}
 	lapsed := min(clock.Confirmed, rescind.MillisOf(n.cfg.Now()))
-	loader := n.set.NewLoader(n.watches.Fire) // somebody may watch since before a record was there
-	watermarks, err := n.store.Load(ctx, lapsed, loader.Add)
-	loader.Flush()
+	watermarks, err := n.load(ctx, lapsed)
 	if err != nil {
 		if ctx.Err() == nil {
 			n.fail(fmt.Errorf("load the revocations: %w", err))
@@ -86,6 +88,16 @@ func (n *Node) run(ctx context.Context) {
 	l.run(ctx)
 	close(n.commits)
 	workers.Wait()
+}
+
+// load fills the set from the store. Somebody may watch a token since before its record was there.
+func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Watermark, error) {
+	if d, ok := n.store.(disk); ok {
+		return d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.watches.Fire) })
+	}
+	loader := n.set.NewLoader(n.watches.Fire)
+	defer loader.Flush()
+	return n.store.Load(ctx, lapsed, loader.Add)
 }
 
 func (n *Node) newCore(
@@ -145,6 +157,7 @@ func (n *Node) write(ctx context.Context, c *gossip.Commit) error {
 // disk keeps the join whatever the order of writes.
 func (n *Node) batch(c *gossip.Commit) store.Batch {
 	b := store.Batch{Own: c.Own, Records: c.Records, Complete: c.Complete, Founder: uint64(c.Founder)}
+	b.Filling = !n.ready.Load() && !c.Complete
 	for i, r := range b.Records {
 		if joined, ok := n.set.Lookup(r.Digest); ok {
 			b.Records[i] = joined.Join(r)
@@ -218,7 +231,8 @@ type loop struct {
 	told      states        // to whoever watches
 	due       *time.Timer   // when the core has a commit
 	clock     *time.Timer   // when the next tick is due
-	ticked    time.Duration // when the last one was
+	tickFrom  time.Duration // when it may be at the earliest
+	putOff    bool          // it has been, for news
 	looked    time.Duration // at the staleness bound
 	limited   time.Duration // when the transports were asked for their limits
 	gaps      gaps
@@ -235,6 +249,7 @@ func (l *loop) run(ctx context.Context) {
 		if l.core.Full() {
 			proposals = nil // their callers wait for the disk
 		}
+		news := false
 		select {
 		case <-ctx.Done():
 			l.core.Leave()
@@ -242,8 +257,10 @@ func (l *loop) run(ctx context.Context) {
 			return
 		case p := <-proposals:
 			l.propose(p)
+			news = true
 		case m := <-l.node.inbox.messages:
 			l.step(m)
+			_, news = m.Body.(*gossip.Batch)
 		case o := <-l.node.readers.done:
 			o.deliver()
 		case err := <-l.node.committed:
@@ -252,9 +269,7 @@ func (l *loop) run(ctx context.Context) {
 				<-ctx.Done()
 				return
 			}
-			l.node.counters.Commits.Add(1)
-			l.core.Advance()
-			l.node.acks.Durable(l.core.Durable())
+			l.advance()
 		case o := <-l.node.orders:
 			o.done <- o.do(l.core)
 		case <-l.due.C: // work asks the core
@@ -263,7 +278,7 @@ func (l *loop) run(ctx context.Context) {
 		case <-l.clock.C:
 		}
 		l.work()
-		if err := l.tick(); err != nil {
+		if err := l.tick(news); err != nil {
 			l.node.fail(err)
 			<-ctx.Done()
 			return
@@ -274,13 +289,18 @@ func (l *loop) run(ctx context.Context) {
 // tick lets the core do what is due and publishes what follows. It is called after each
 // event, and does so at once, but at most once in gossip.TickWithin: what happens sooner
 // waits for the clock. While nothing happens, only the core's next deadline wakes the node.
-func (l *loop) tick() error {
+//
+// A tick takes longer than passing on a revocation, so after news it is put off, once.
+func (l *loop) tick(news bool) error {
 	now := steady()
-	if next := l.ticked + gossip.TickWithin; l.ticked != 0 && now < next {
-		l.clock.Reset(next - now)
+	if news && !l.putOff {
+		l.tickFrom, l.putOff = max(l.tickFrom, now+newsFirst), true
+	}
+	if now < l.tickFrom {
+		l.clock.Reset(l.tickFrom - now)
 		return nil
 	}
-	l.ticked = now
+	l.tickFrom, l.putOff = now+gossip.TickWithin, false
 	l.core.SetForgetAfter(l.node.policy.Load().ForgetAfter)
 	l.core.Tick(now, rescind.MillisOf(l.node.cfg.Now()))
 	l.publish()
@@ -318,8 +338,26 @@ func (l *loop) superseded(copied bool) error {
 		l.node.store.BeginAbove(l.core.Reached()))
 }
 
+// advance releases the callers whose records the last commit has made durable.
+func (l *loop) advance() {
+	before := l.core.Durable()
+	l.node.counters.Commits.Add(1)
+	l.core.Advance()
+	l.node.acks.Durable(l.core.Durable())
+	if l.core.Durable() > before+1 && !l.core.Full() {
+		// Busy callers come back at once. Without them, every commit would hold half of the callers.
+		runtime.Gosched()
+		select {
+		case p := <-l.node.proposals:
+			l.propose(p)
+		default:
+		}
+	}
+}
+
 // propose takes p and whatever else is waiting, as one batch.
 func (l *loop) propose(p *proposal) {
+	stages.Mark(l.node.cfg.Name, stages.Taken)
 	waiting := []*proposal{p}
 	for len(waiting) < drain {
 		select {
@@ -364,6 +402,7 @@ func (l *loop) step(m arrival) {
 func (l *loop) work() {
 	now := steady()
 	r := l.core.Ready(now)
+	r.Send = slices.DeleteFunc(r.Send, l.askAhead)
 	l.node.apply(r.Apply)
 	l.node.passOn(r.Apply...)
 	l.heal(r.Heal)
@@ -375,14 +414,26 @@ func (l *loop) work() {
 		l.node.move(out)
 	}
 	if r.Commit != nil {
-		// What was just handed to the transports goes first: it takes
-		// microseconds until it is on the wire, and the disk keeps this
-		// processor for longer.
-		runtime.Gosched()
+		// A single revocation goes first: it is on the wire in microseconds, and the disk keeps this
+		// processor for longer. Where several wait, the disk is what they wait for.
+		if r.Commit.Own == l.core.Durable()+1 {
+			runtime.Gosched()
+		}
 		l.node.commits <- r.Commit // never blocks: one is under way at most
 	}
 	if r.Due != 0 {
 		l.due.Reset(r.Due - now)
 	}
 	l.orderReads(r)
+}
+
+// askAhead sends a request for the next part of a transfer, and reports whether out was one. The donor
+// then scans while this node merges the last part.
+func (l *loop) askAhead(out gossip.Outgoing) bool {
+	_, asks := out.Message.Body.(*gossip.StateRequest)
+	if asks {
+		l.node.move(out)
+		runtime.Gosched() // to the transport
+	}
+	return asks
 }

@@ -9,6 +9,7 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/seldom"
+	"rescind/internal/stages"
 )
 
 // Bounds of what waits for the loop.
@@ -53,6 +54,7 @@ func (b inbox) taken(a arrival) { b.bytes.Add(-a.bytes) }
 // receive takes a message from a transport. It never blocks: what does not fit
 // is dropped, and repaired later.
 func (n *Node) receive(via string, sealed []byte) {
+	stages.Mark(n.cfg.Name, stages.Arrived)
 	path := pathOf(via)
 	if err := n.guard.Seen(path, sealed); err != nil {
 		n.again(err) // a second copy is not worth opening
@@ -98,7 +100,9 @@ func (n *Node) receive(via string, sealed []byte) {
 	// News takes effect at once. The core will say the same a little later, and
 	// records may be applied any number of times.
 	if b, ok := m.Body.(*gossip.Batch); ok {
+		stages.Mark(n.cfg.Name, stages.Opened)
 		n.counters.first(via, n.apply(b.Records))
+		stages.Mark(n.cfg.Name, stages.Applied)
 	}
 	if !n.inbox.put(arrival{m, int64(len(plain))}) {
 		n.counters.Dropped.Add(1)
@@ -141,6 +145,9 @@ func (n *Node) move(out gossip.Outgoing) {
 		return
 	}
 	sealed := n.sealer.Seal(plain)
+	if _, ok := out.Message.Body.(*gossip.Batch); ok {
+		stages.Mark(n.cfg.Name, stages.Encrypted)
+	}
 	if out.To == 0 {
 		for _, c := range n.transports {
 			c.Broadcast(sealed)

@@ -10,6 +10,7 @@ import (
 	"rescind/gossip"
 	"rescind/internal/acks"
 	"rescind/internal/layout"
+	"rescind/internal/stages"
 	"rescind/internal/watch"
 )
 
@@ -71,8 +72,7 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 func (n *Node) keep(
 	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	if held, _ := n.set.Lookup(record.Digest); record.Withdraws() && !held.Withdraws() &&
-		len(n.set.Withdrawals()) >= maxWithdrawn {
+	if n.withdrawsTooMany(record) {
 		return rescind.Receipt{}, fmt.Errorf("%w: %d issuers are withdrawn already; revoke this one without withdrawing it",
 			rescind.ErrFull, maxWithdrawn)
 	}
@@ -80,6 +80,7 @@ func (n *Node) keep(
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
+	stages.Mark(n.cfg.Name, stages.Merged)
 	if ack == rescind.AckDefault {
 		ack = n.policy.Load().Ack
 	}
@@ -88,7 +89,9 @@ func (n *Node) keep(
 	// first proposal may still be under way.
 	w := n.waiterFor(start, ack)
 	if changed || !n.repeats.answers(record, w) {
-		w = n.waiterFor(start, ack)
+		if !changed {
+			w = n.waiterFor(start, ack) // answers has written into the first
+		}
 		if err := n.propose(ctx, record, w); err != nil {
 			return rescind.Receipt{}, err
 		}
@@ -109,6 +112,15 @@ func (n *Node) keep(
 		At:     gossip.Position{Epoch: id.Epoch, Seq: w.Number()},
 	}.String()
 	return receipt, err
+}
+
+// withdrawsTooMany reports whether r would withdraw one issuer more than may be.
+func (n *Node) withdrawsTooMany(r rescind.Record) bool {
+	if !r.Withdraws() {
+		return false
+	}
+	held, _ := n.set.Lookup(r.Digest)
+	return !held.Withdraws() && len(n.set.Withdrawals()) >= maxWithdrawn
 }
 
 func (n *Node) waiterFor(start time.Time, ack rescind.Ack) *acks.Waiter {
@@ -226,6 +238,11 @@ func (n *Node) listed() map[gossip.Origin]string {
 func (n *Node) await(ctx context.Context, w *acks.Waiter) error {
 	if err := n.awaitDisk(ctx, w); err != nil {
 		return err
+	}
+	select {
+	case <-w.Confirmed: // spares a timer, and wins against a context that has ended
+		return nil
+	default:
 	}
 	if _, bounded := ctx.Deadline(); !bounded {
 		var cancel context.CancelFunc

@@ -73,28 +73,23 @@ func (f *blocked) at(hi uint64) *block {
 	return (*block)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(f.blocks)), i*(blockBits/8)))
 }
 
-// mayHold returns 1 if a digest with this hash may have been added, else 0. It
-// looks at all words: where it would stop at the first bit that is not set,
-// the processor could not guess.
-func (f *blocked) mayHold(h uint128) uint64 {
-	b := f.at(h.hi)
-	return b.probe(0, h.lo) & b.probe(1, h.lo) & b.probe(2, h.lo) & b.probe(3, h.lo) & 1
-}
+// mayHold returns 1 if a digest with this hash may have been added, else 0.
+func (f *blocked) mayHold(h uint128) uint64 { return f.at(h.hi).has(h.lo) }
 
 // mayHoldEach is mayHold for several: bit i+1 is the answer for hashes[i].
 func (f *blocked) mayHoldEach(hashes []uint128) (maybe uint64) {
 	for i := len(hashes) - 1; i >= 0; i-- {
-		h := &hashes[i]
-		b := f.at(h.hi)
-		maybe = maybe<<1 | b.probe(0, h.lo)&b.probe(1, h.lo)&b.probe(2, h.lo)&b.probe(3, h.lo)&1
+		maybe = maybe<<1 | f.at(hashes[i].hi).has(hashes[i].lo)
 	}
 	return maybe << 1
 }
 
-// probe returns word i with the bit in the lowest place that lo, the second
-// half of a hash, selects there.
-func (b *block) probe(i int, lo uint64) uint64 {
-	return atomic.LoadUint64(&b[i]) >> selected(i, lo)
+// has returns 1 if the bits that lo selects are set, else 0. It looks at all words: where it would
+// stop at the first bit that is not set, the processor could not guess. It spells [selected] out,
+// or the compiler would not inline it.
+func (b *block) has(lo uint64) uint64 {
+	return (atomic.LoadUint64(&b[0]) >> (lo >> 58)) & (atomic.LoadUint64(&b[1]) >> (lo >> 52 & 63)) &
+		(atomic.LoadUint64(&b[2]) >> (lo >> 46 & 63)) & (atomic.LoadUint64(&b[3]) >> (lo >> 40 & 63)) & 1
 }
 
 // selected returns which bit of word i lo selects. It reads the top 24 bits,

@@ -54,6 +54,9 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 		}
 	}
 	s.census.addAll(counted)
+	if v == emptyView && shard > 0 && s.renewal.held.Load() {
+		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer brings one shard after the other, in parts
+	}
 	v = v.withRoom(shard, more)
 	s.publish(shard, v)
 	for i, r := range records {
@@ -66,10 +69,21 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	for i, r := range records {
 		if inserted[i] {
 			s.remember(r.Digest)
-			w.add(s.summing, r)
 		}
 	}
+	w.addAll(s.summing, records, inserted)
 	return inserted
+}
+
+// sizeOf returns how many records a shard holds, or none if somebody is writing to it.
+func (s *Set) sizeOf(shard uint64) need {
+	w := &s.writers[shard]
+	if !w.mu.TryLock() {
+		return need{}
+	}
+	defer w.mu.Unlock()
+	v := s.views[shard].Load()
+	return need{v.narrow.used, v.wide.used}
 }
 
 // Loaded ends Options.Loading. It builds the Bloom filter of up to a million records, in some
@@ -82,7 +96,7 @@ func (s *Set) Loaded() {
 // maxSorted is how many records a Loader gathers: 8 MiB.
 const maxSorted = 1 << 18
 
-// Loader merges records that come in any order, such as a disk's, shard by shard. It is not safe
+// Loader merges records that come in any order, such as a log's, shard by shard. It is not safe
 // for concurrent use.
 type Loader struct {
 	set     *Set

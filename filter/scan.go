@@ -50,9 +50,8 @@ func (s *Set) scanShard(shard, from uint64, limit int, partly bool) (
 	rest, last := 0, uint64(0)
 	for _, keys := range [][]slot{v.narrow.keys, v.wide.keys} {
 		for _, k := range keys {
-			if last = max(last, k.low); k.low >= max(from, 1) {
-				rest++
-			}
+			_, before := bits.Sub64(k.low, max(from, 1), 0) // a branch would be guessed wrong every other time
+			rest, last = rest+1-int(before), max(last, k.low)
 		}
 	}
 	if rest <= limit {
@@ -88,7 +87,7 @@ func (v *view) before(shard, from, to uint64, limit int, records []rescind.Recor
 	records, from = slices.Grow(records, limit), max(from, 1) // 0 is an empty slot
 	for _, t := range []*table{&v.narrow, &v.wide} {
 		for i, k := range t.keys {
-			if k.low >= from && k.low <= to && len(records) < limit {
+			if k.low-from <= to-from && from <= to && len(records) < limit {
 				records = append(records, t.record(shard, i))
 			}
 		}

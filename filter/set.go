@@ -115,7 +115,10 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	f := s.filter.Load()
 	var hashes [rescind.ScopeSub]uint128 // by scope, from 1 on
 	hash(s.prf, &k.start, &t.ID, len(hashes), &hashes[0])
-	maybe := f.mayHoldEach(hashes[:]) & held
+	jti, sid, sub := &hashes[0], &hashes[1], &hashes[2] // a loop would take a tenth longer
+	maybe := held & (f.at(jti.hi).has(jti.lo)<<rescind.ScopeJTI |
+		f.at(sid.hi).has(sid.lo)<<rescind.ScopeSID |
+		f.at(sub.hi).has(sub.lo)<<rescind.ScopeSub)
 	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
 }
 

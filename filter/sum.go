@@ -2,6 +2,7 @@ package filter
 
 import (
 	"encoding/binary"
+	"slices"
 	"unsafe"
 
 	"rescind"
@@ -12,14 +13,24 @@ import (
 // sumOf returns the sum of one record. A set keeps its sums incrementally: they
 // follow each record that comes or goes.
 func (p *prf) sumOf(r rescind.Record) ranges.Sum {
-	var b [layout.RecordSize]byte
+	var b summand
+	return p.one(&p.start, b.set(r)).sum()
+}
+
+// summand is a record as it is hashed.
+type summand [layout.RecordSize]byte
+
+// set makes b the summand of r. The string is b itself.
+func (b *summand) set(r rescind.Record) string {
 	binary.LittleEndian.PutUint64(b[0:], r.Digest.Hi)
 	binary.LittleEndian.PutUint64(b[8:], r.Digest.Lo)
 	binary.LittleEndian.PutUint64(b[16:], uint64(r.IssuedBefore))
 	binary.LittleEndian.PutUint64(b[24:], uint64(r.ExpiresAt))
-	hash := p.one(&p.start, unsafe.String(&b[0], len(b)))
-	return ranges.Sum{Hi: hash.hi, Lo: hash.lo, Count: 1}
+	return unsafe.String(&b[0], len(b))
 }
+
+// sum returns the sum of the one record whose hash is b.
+func (b uint128) sum() ranges.Sum { return ranges.Sum{Hi: b.hi, Lo: b.lo, Count: 1} }
 
 // sums holds the sum of each bucket of one shard that is not empty.
 type sums map[ranges.Bucket]ranges.Sum
@@ -34,8 +45,53 @@ type tally struct {
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
 
 func (t *tally) add(p *prf, r rescind.Record) {
-	b, sum := ranges.BucketOf(r.ExpiresAt), p.sumOf(r)
-	t.sums[b], t.total, t.soonest = t.sums[b].Plus(sum), t.total.Plus(sum), min(t.soonest, r.ExpiresAt)
+	t.addSum(bucketSum{ranges.BucketOf(r.ExpiresAt), p.sumOf(r)})
+	t.soonest = min(t.soonest, r.ExpiresAt)
+}
+
+// addAll is add for the chosen ones among many records. It hashes several at a time, which the
+// processor overlaps, and gathers the sums of each bucket before it goes to the map.
+func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
+	const together = 32
+	var (
+		summands [together]summand
+		strings  [together]string
+		hashes   [together]uint128
+		gathered [256]bucketSum // at the bucket modulo the length
+	)
+	for part := range slices.Chunk(records, together) {
+		for i, r := range part {
+			strings[i] = summands[i].set(r)
+		}
+		hash(p, &p.start, &strings[0], len(part), &hashes[0])
+		for i, r := range part {
+			if !chosen[i] {
+				continue
+			}
+			b := ranges.BucketOf(r.ExpiresAt)
+			g := &gathered[uint8(b)]
+			if g.bucket != b {
+				t.addSum(*g)
+				*g = bucketSum{bucket: b}
+			}
+			g.sum, t.soonest = g.sum.Plus(hashes[i].sum()), min(t.soonest, r.ExpiresAt)
+		}
+		chosen = chosen[len(part):]
+	}
+	for _, g := range gathered {
+		t.addSum(g)
+	}
+}
+
+type bucketSum struct {
+	bucket ranges.Bucket
+	sum    ranges.Sum
+}
+
+func (t *tally) addSum(s bucketSum) {
+	if s.sum.Count > 0 {
+		t.sums[s.bucket], t.total = t.sums[s.bucket].Plus(s.sum), t.total.Plus(s.sum)
+	}
 }
 
 func (t *tally) remove(p *prf, r rescind.Record) {

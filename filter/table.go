@@ -68,7 +68,9 @@ func newTable(n, spill int) table {
 	if n == 0 {
 		return table{}
 	}
-	return table{keys: make([]slot, n+n/7+1+spill), limit: n, spill: spill}
+	t := table{keys: make([]slot, n+n/7+1+spill), limit: n, spill: spill}
+	clear(t.keys) // fresh pages that are read before they are written cost two page faults each
+	return t
 }
 
 // home returns the slot that a record prefers.

@@ -122,6 +122,8 @@ func (n need) and(r rescind.Record) need {
 	return need{n.narrow, n.wide + 1}
 }
 
+func (n need) atLeast(m need) need { return need{max(n.narrow, m.narrow), max(n.wide, m.wide)} }
+
 // withRoom returns a view of the same records with room for more. A table that has room already
 // is shared with v, into which nothing may be inserted any more.
 func (v *view) withRoom(shard uint64, more need) *view {

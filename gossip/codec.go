@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"rescind"
@@ -289,6 +290,7 @@ func appendBool(b []byte, v bool) []byte {
 
 func appendRecords(b []byte, records []rescind.Record) []byte {
 	b = binary.AppendUvarint(b, uint64(len(records)))
+	b = slices.Grow(b, len(records)*layout.RecordSize+tagSize)
 	for _, r := range records {
 		b = r.Append(b)
 	}

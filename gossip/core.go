@@ -36,6 +36,10 @@ const (
 	// applied and not remembered, so that they are asked for again, and transfers
 	// of the state and proposals pause.
 	maxUncommitted = 1 << 17
+	// A new member gathers the parts of a large transfer, up to so many records or for so long: a disk takes
+	// one sorted table at a fraction of the cost of many small writes.
+	transferCommit = maxUncommitted / 2
+	transferGather = 100 * time.Millisecond
 	maxScans       = 4 // requests for the state that wait for the caller
 	// maxBatch bounds a batch; the transports decide how it travels.
 	maxBatch = 4096
@@ -533,7 +537,11 @@ func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind
 func (c *Core) Full() bool { return len(c.uncommitted) >= maxUncommitted }
 
 func (c *Core) take(records []rescind.Record) {
-	c.apply = append(c.apply, records...)
+	if c.apply == nil {
+		c.apply = slices.Clip(records) // spares the copy of a part of the state
+	} else {
+		c.apply = append(c.apply, records...)
+	}
 	c.uncommitted = append(c.uncommitted, records...)
 }
 

@@ -111,11 +111,11 @@ type Replayed struct {
 // Replayed returns the counts since the Core was made.
 func (c *Core) Replayed() Replayed { return c.replay }
 
-// What one member may make this node send in answers: more than a transfer of the state
-// takes on two processors (some 17 MB/s), and far less than a network.
+// What one member may make this node send in answers: the state of 12 M records as fast as it can take
+// them, and in the long run far less than a network carries.
 const (
 	answerRate  = 32 << 20 // bytes a second
-	answerBurst = 64 << 20
+	answerBurst = 384 << 20
 )
 
 // allowance is a bucket of bytes that fills at answerRate up to answerBurst. What was sent

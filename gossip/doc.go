@@ -42,7 +42,8 @@
 //  1. merge Ready.Apply into the set that checks are answered from, and of
 //     Ready.Heal what has not lapsed;
 //  2. send Ready.Send (this may run beside the commit: a revocation that is
-//     known too early harms nobody, an acknowledgement too early does);
+//     known too early harms nobody, an acknowledgement too early does). A
+//     [StateRequest] claims nothing, and may go before the merge;
 //  3. start Ready.Commit, if any, and call Advance once it is durable. One
 //     commit is under way at a time; if it fails, the Core must not be used
 //     again. At Ready.Due, if set, take Ready again;

@@ -11,6 +11,8 @@ const (
 	minPortion = 16
 	// statePortion is asked for at first: about 256 KiB.
 	statePortion = 8192
+	// largePart is from how many records on a part is taken for one of a large transfer.
+	largePart = statePortion / 8
 )
 
 // portion is how many records are asked of a member at a time. It halves with

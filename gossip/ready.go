@@ -10,7 +10,7 @@ import (
 // Ready is what the caller has to do, in the order that the package comment
 // states.
 type Ready struct {
-	Apply    []rescind.Record
+	Apply    []rescind.Record // must not be changed
 	Heal     []rescind.Record // to merge as well: what comparisons have found to be missing
 	Send     []Outgoing
 	Commit   *Commit
@@ -115,12 +115,15 @@ func (c *Core) commit(now time.Duration) *Commit {
 // gathering reports whether what waits for the disk goes on waiting, and since
 // when it may not. Records of our own, for which a caller waits, never do.
 func (c *Core) gathering(now time.Duration, bare bool) bool {
-	if bare || c.own.received > c.handed || c.Full() {
+	if bare || c.own.received > c.handed || len(c.uncommitted) >= transferCommit {
 		c.gatherUntil = 0
 		return false
 	}
 	if c.gatherUntil == 0 {
 		c.gatherUntil = now + gather
+		if c.pull != nil && !c.synced && len(c.uncommitted) >= largePart {
+			c.gatherUntil = now + transferGather
+		}
 	}
 	if now >= c.gatherUntil {
 		c.gatherUntil = 0

@@ -156,6 +156,9 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 	if p.logged { // what it claims to hold is in the log, by it or by whoever wrote it
 		c.apply = append(c.apply, r.Records...)
 	} else {
+		if len(c.uncommitted) == 0 && len(r.Records) >= largePart && !c.synced {
+			c.uncommitted = make([]rescind.Record, 0, transferCommit+statePortion)
+		}
 		c.take(r.Records)
 	}
 	c.pull.lower(r.Views)

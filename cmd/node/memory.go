@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
-	"os"
 	"runtime/debug"
 
 	"rescind/cmd/node/config"
@@ -90,18 +89,11 @@ func (m memory) log(c *config.Config, log *slog.Logger) {
 // goMemoryLimit is what GOMEMLIMIT says, or math.MaxInt64.
 var goMemoryLimit = debug.SetMemoryLimit(-1)
 
-// keepTo has the garbage collector keep to the limit, and run when the heap has
-// grown by half instead of doubled, unless GOGC says otherwise or GOMEMLIMIT does
-// its work. Nearly all of a node's memory is tables without pointers, which a
-// collection passes over: it costs 2 ms with 100 M revocations, and the process
-// needs that much less room to grow.
+// keepTo has the garbage collector keep to the limit.
 func (m memory) keepTo() {
 	limit := m.limit
 	if limit == 0 {
 		limit = math.MaxInt64
 	}
 	debug.SetMemoryLimit(limit)
-	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
-		debug.SetGCPercent(50)
-	}
 }

@@ -9,7 +9,6 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
-	"runtime"
 	"slices"
 	"strings"
 	"syscall"
@@ -23,6 +22,7 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
 	"rescind/internal/admission"
+	"rescind/internal/tuning"
 	"rescind/token"
 	"rescind/token/signing"
 
@@ -100,15 +100,11 @@ func runServe(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
+	tuning.Starting()
+	defer tuning.Ready() // also if it never gets ready
 	f, err := newServing(cfg, func() (*config.Config, error) { return loadConfig(e) }, listeners, log, level)
 	if err != nil {
 		return errors.Join(err, listeners.close())
-	}
-	if os.Getenv("GOMAXPROCS") == "" {
-		// An fsync keeps one of Go's processors, for up to 10 ms where the process is
-		// idle otherwise. Checks shall not wait for it, least of all where there is
-		// only one.
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
 	}
 	log.Info("serving", "http", listeners.http.Addr().String(), "gossip", f.node.GossipAddr(), "version", buildVersion())
 	return f.run(ctx, func() time.Duration { return f.reloader.config().Shutdown.Delay }, hangup)

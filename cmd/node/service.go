@@ -17,6 +17,7 @@ import (
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
 	"rescind/internal/retry"
+	"rescind/internal/tuning"
 	"rescind/token"
 )
 
@@ -139,6 +140,13 @@ func (f *service) run(ctx context.Context, delay func() time.Duration, hangup <-
 	defer stopWatching()
 	running.Go(func() { f.api.Run(watching) })
 	running.Go(func() { f.issues.run(watching) })
+	running.Go(func() {
+		select {
+		case <-f.node.Ready():
+			tuning.Ready()
+		case <-watching.Done():
+		}
+	})
 	reloading, stopReloading := context.WithCancel(context.Background())
 	defer stopReloading()
 	var reloads sync.WaitGroup

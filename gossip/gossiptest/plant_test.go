@@ -77,8 +77,8 @@ var bugs = []bug{
 		"p.based, p.known, p.lost, p.left, p.greet = true,"},
 	{"a commit returns before the sync", "internal/store/commit.go", `s.write("commit", b.fill, pebble.Sync)`,
 		`s.write("commit", b.fill, pebble.NoSync)`},
-	{"the disk drops a bucket too early", "internal/store/commit.go", "bucketKey(0), lapsedEnd(now)",
-		"bucketKey(0), lapsedEnd(now.Add(2*BucketWidth+rescind.RetentionMargin))"},
+	{"the disk drops a bucket too early", "internal/store/commit.go", "end := firstLive(now)",
+		"end := firstLive(now.Add(2*BucketWidth+rescind.RetentionMargin))"},
 	{"an epoch keeps the number of the one before",
 		"internal/store/identity.go", "b.Set(keyOwn, make([]byte, 8), nil)", "b.Merge(keyOwn, make([]byte, 8), nil)"},
 }

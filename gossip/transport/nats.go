@@ -69,6 +69,7 @@ type NATS struct {
 	cfg    NATSConfig
 	log    *slog.Logger
 	conn   *nats.Conn
+	all    string // the subject of broadcasts
 	queue  chan publication
 	queued atomic.Int64 // bytes of the messages in queue
 
@@ -115,7 +116,7 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	n := &NATS{
-		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()),
+		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: subjectAll(cfg.Cluster),
 		queue: make(chan publication, maxPublications), stop: stop,
 		says: seldom.Limiter{Period: 5 * time.Second},
 	}
@@ -139,7 +140,7 @@ func (n *NATS) Peers() []Peer { return nil }
 // Broadcast publishes msg to every other member. It never blocks; what finds
 // the queue full or the connection lost is dropped and counted. Nobody may
 // modify msg afterwards.
-func (n *NATS) Broadcast(msg []byte) { n.enqueue(subjectAll(n.cfg.Cluster), msg) }
+func (n *NATS) Broadcast(msg []byte) { n.enqueue(n.all, msg) }
 
 // Send publishes msg to one member. It returns false, at once, if there is no
 // connection, the server does not take messages of that size, or the queue is

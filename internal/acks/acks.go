@@ -73,10 +73,12 @@ func (w *Waiter) Number() uint64 {
 func (w *Waiter) Receipt() rescind.Receipt {
 	w.Mu.Lock()
 	defer w.Mu.Unlock()
-	return rescind.Receipt{
-		Acknowledged: slices.Clone(w.By),
-		Missing:      slices.Sorted(maps.Values(w.Missing)),
+	r := rescind.Receipt{Acknowledged: slices.Clone(w.By)}
+	for _, name := range w.Missing {
+		r.Missing = append(r.Missing, name)
 	}
+	slices.Sort(r.Missing)
+	return r
 }
 
 // Tracker matches what becomes durable here and elsewhere with the calls

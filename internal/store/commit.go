@@ -31,6 +31,11 @@ type Batch struct {
 	// ready: see Identity.
 	Complete bool
 
+	// Filling says that the node is not ready, and that a transfer may bring much more. Tables are not
+	// compacted until a batch comes without it, or very many wait. After a crash during the commit, the
+	// records of such a batch may be there without the rest.
+	Filling bool
+
 	Founder    uint64      // the identity of an open cluster; 0: unchanged
 	Watermarks []Watermark // those that have moved
 	Roll       []byte      // what this node knows of the named members; nil: unchanged
@@ -55,10 +60,7 @@ func (b Batch) Validate() error {
 
 // fill writes b into a batch of Pebble's.
 func (b Batch) fill(to *pebble.Batch) error {
-	var errs []error
-	for _, r := range b.Records {
-		errs = append(errs, to.Merge(recordKey(r), recordValue(r), nil))
-	}
+	errs := []error{fillRecords(to, b.Records)}
 	if b.Own > 0 {
 		errs = append(errs, to.Merge(keyOwn, binary.BigEndian.AppendUint64(nil, b.Own), nil))
 	}
@@ -83,6 +85,34 @@ func (b Batch) fill(to *pebble.Batch) error {
 	return errors.Join(errs...)
 }
 
+func fillRecords(to *pebble.Batch, records []rescind.Record) error {
+	var e entry
+	if len(records) >= minSorted {
+		records = inKeyOrder(records)
+	}
+	for _, r := range records {
+		key, value := e.set(prefixRecord, r)
+		err := to.Merge(key, value, nil)
+		if err == nil && r.Withdraws() {
+			key, value = e.set(prefixWithdrawal, r)
+			err = to.Set(key, value, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func withdrawals(records []rescind.Record) (found []rescind.Record) {
+	for _, r := range records {
+		if r.Withdraws() {
+			found = append(found, r)
+		}
+	}
+	return found
+}
+
 // Commit makes b durable: once it returns nil, b survives a crash as a whole.
 // Commits may run at once, also of one digest, and then share an fsync.
 //
@@ -93,7 +123,15 @@ func (s *Store) Commit(b Batch) error {
 	if err := b.Validate(); err != nil {
 		return err
 	}
-	err := s.shared(func() error { return s.write("commit", b.fill, pebble.Sync) })
+	err := s.shared(func() error {
+		if postponed := s.compactions.before(b); postponed && len(b.Records) >= minTable {
+			if err := s.ingest(b.Records); err != nil {
+				return err
+			}
+			b.Records = withdrawals(b.Records) // for their second key
+		}
+		return s.write("commit", b.fill, pebble.Sync)
+	})
 	if err == nil {
 		s.counters.commits.Add(1)
 	}
@@ -106,13 +144,16 @@ func (s *Store) Commit(b Batch) error {
 // those of Commit.
 func (s *Store) Drop(now rescind.Millis) error {
 	return s.shared(func() error {
-		start, end := bucketKey(0), lapsedEnd(now)
-		some, err := s.any(start, end)
+		end := firstLive(now)
+		some, err := s.any(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end))
 		if err != nil || !some { // a range deletion a minute of nothing would add up
 			return err
 		}
 		return s.write("drop lapsed revocations", func(b *pebble.Batch) error {
-			return b.DeleteRange(start, end, nil)
+			return errors.Join(
+				b.DeleteRange(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end), nil),
+				b.DeleteRange(bucketKey(prefixWithdrawal, 0), bucketKey(prefixWithdrawal, end), nil),
+			)
 		}, pebble.NoSync)
 	})
 }
@@ -140,20 +181,24 @@ func (s *Store) shared(f func() error) error {
 	return f()
 }
 
-// write commits what fill puts into a batch. The fence is asked before, so that
-// nothing is tried after a failure, and after, because Pebble does not know of
-// failures: the fence learns of one before any commit that it may concern
-// returns.
+// write commits what fill puts into a batch.
 func (s *Store) write(what string, fill func(*pebble.Batch) error, sync *pebble.WriteOptions) error {
+	return s.fenced(what, func() error {
+		batch := s.db.NewBatch()
+		if err := fill(batch); err != nil {
+			return errors.Join(err, batch.Close())
+		}
+		return errors.Join(batch.Commit(sync), batch.Close())
+	})
+}
+
+// fenced runs a write. The fence is asked before, so that nothing is tried after a failure, and after,
+// because Pebble does not know of failures: the fence learns of one before any commit that it may
+// concern returns.
+func (s *Store) fenced(what string, write func() error) error {
 	err := s.fence.err()
 	if err == nil {
-		err = guard(func() error {
-			batch := s.db.NewBatch()
-			if err := fill(batch); err != nil {
-				return errors.Join(err, batch.Close())
-			}
-			return errors.Join(batch.Commit(sync), batch.Close())
-		})
+		err = guard(write)
 		if err != nil {
 			s.fence.trip(err)
 		}

@@ -5,7 +5,7 @@
 //
 // A batch for which Commit has returned nil survives kill -9 and loss of power,
 // as a whole; one for which Commit has not returned nil is there as a whole or
-// not at all. Values of one key join instead of replacing one another, so commits
+// not at all (but see Batch.Filling). Values of one key join instead of replacing one another, so commits
 // may overlap and land in any order. Every Open starts an epoch that this folder
 // has not used, and that epoch is on disk before Open returns. Lapsed records
 // leave the disk by whole expiry buckets, never early and up to [BucketWidth]

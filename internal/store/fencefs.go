@@ -55,9 +55,17 @@ func (f *fence) OpenDir(name string) (vfs.File, error) {
 	return &fencedFile{File: dir, fence: f, name: name}, nil
 }
 
+// Link returns its error: Pebble links only tables that it ingests, and copies one where that fails, as
+// on a file system without hard links.
 func (f *fence) Link(from, to string) error {
-	f.do(func() error { return f.FS.Link(from, to) })
-	return nil
+	if f.err() != nil {
+		return errFenced
+	}
+	err := f.FS.Link(from, to)
+	if err == nil {
+		f.usage.rename(from, to) // the first name is about to go
+	}
+	return err
 }
 
 func (f *fence) Rename(from, to string) error {

@@ -25,6 +25,7 @@ import (
 //	                          if fate has withLeave, name; missing in folders of older versions
 //	q <name> NUL <number 8>   entry of a queue, see Queued
 //	r <bucket 8> <digest 16>  record: issued before 8, expires at 8
+//	w <bucket 8> <digest 16>  a record that withdraws an issuer, once more; missing in folders of older versions
 //
 // All numbers are big-endian. A record whose expiry moves to a later bucket is
 // written again there; the old one stays until its bucket goes, which is
@@ -32,15 +33,16 @@ import (
 const format = 1
 
 const (
-	prefixComplete  = 'c'
-	prefixWatermark = 'f'
-	prefixNote      = 'g'
-	prefixFounder   = 'i'
-	prefixSeed      = 'k'
-	prefixRoll      = 'n'
-	prefixOwn       = 'o'
-	prefixQueue     = 'q'
-	prefixRecord    = 'r'
+	prefixComplete   = 'c'
+	prefixWatermark  = 'f'
+	prefixNote       = 'g'
+	prefixFounder    = 'i'
+	prefixSeed       = 'k'
+	prefixRoll       = 'n'
+	prefixOwn        = 'o'
+	prefixQueue      = 'q'
+	prefixRecord     = 'r'
+	prefixWithdrawal = 'w'
 )
 
 var (
@@ -64,24 +66,34 @@ func bucketOf(t rescind.Millis) uint64 {
 	return uint64(max(t, 0)) / uint64(BucketWidth.Milliseconds())
 }
 
-// bucketKey is where bucket starts.
-func bucketKey(bucket uint64) []byte {
-	return binary.BigEndian.AppendUint64([]byte{prefixRecord}, bucket)
+// The lengths of a record's key and of the part that names its bucket.
+const (
+	bucketKeyLen = 1 + 8
+	recordKeyLen = bucketKeyLen + 16
+)
+
+// bucketKey is where a bucket of records or of withdrawals starts.
+func bucketKey(prefix byte, bucket uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte{prefix}, bucket)
 }
 
-// lapsedEnd is where the first bucket starts that may hold a record which has
-// not lapsed at now: all before it is dead.
-func lapsedEnd(now rescind.Millis) []byte {
+// firstLive returns the first bucket that may hold a record which has not lapsed at now.
+func firstLive(now rescind.Millis) uint64 {
 	margin := rescind.Millis(rescind.RetentionMargin.Milliseconds())
 	if now < margin { // the subtraction could wrap round and everything look lapsed
-		return bucketKey(0)
+		return 0
 	}
-	return bucketKey(bucketOf(now - margin))
+	return bucketOf(now - margin)
 }
 
-func recordKey(r rescind.Record) []byte { return r.Digest.Append(bucketKey(bucketOf(r.ExpiresAt))) }
+// entry is the key of a record, followed by its value.
+type entry [bucketKeyLen + layout.RecordSize]byte
 
-func recordValue(r rescind.Record) []byte { return r.Append(nil)[16:] }
+// set makes e the entry of r, and returns its parts.
+func (e *entry) set(prefix byte, r rescind.Record) (key, value []byte) {
+	r.Append(binary.BigEndian.AppendUint64(append(e[:0], prefix), bucketOf(r.ExpiresAt)))
+	return e[:recordKeyLen], e[recordKeyLen:]
+}
 
 // damaged says what was found that this software does not write.
 func damaged(what string, args ...any) error {
@@ -89,11 +101,11 @@ func damaged(what string, args ...any) error {
 }
 
 func recordOf(key, value []byte) (rescind.Record, error) {
-	if len(key) != 25 || len(value) != 16 {
+	if len(key) != recordKeyLen || len(value) != 16 {
 		return rescind.Record{}, damaged("a record of %d and %d bytes", len(key), len(value))
 	}
 	var b [layout.RecordSize]byte
-	copy(b[:16], key[9:])
+	copy(b[:16], key[bucketKeyLen:])
 	copy(b[16:], value)
 	r, err := layout.RecordOf(b[:])
 	if err != nil {

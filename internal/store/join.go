@@ -17,12 +17,14 @@ var joins = &pebble.Merger{Name: "rescind.join", Merge: newJoin}
 type join struct {
 	// field is how many bytes are compared at a time. Numbers are big-endian
 	// and not negative, so that their order is that of their bytes.
-	field int
-	value []byte
+	field uint8
+	size  uint8    // of value
+	value [16]byte // not a slice: a join is allocated for every record that is read
 }
 
 func newJoin(key, value []byte) (pebble.ValueMerger, error) {
-	j := &join{field: 8, value: bytes.Clone(value)}
+	j := &join{field: 8}
+	j.size = uint8(copy(j.value[:], value))
 	switch {
 	case len(key) > 0 && key[0] == prefixRecord && len(value) == 16: // each time by itself
 	case len(key) > 0 && key[0] == prefixWatermark && len(value) == 16: // the epoch before the number
@@ -35,10 +37,10 @@ func newJoin(key, value []byte) (pebble.ValueMerger, error) {
 }
 
 func (j *join) merge(value []byte) error {
-	if len(value) != len(j.value) {
-		return damaged("values of %d and %d bytes under one key", len(j.value), len(value))
+	if len(value) != int(j.size) {
+		return damaged("values of %d and %d bytes under one key", j.size, len(value))
 	}
-	for i := 0; i < len(value); i += j.field {
+	for i := uint8(0); i < j.size; i += j.field {
 		if v := value[i : i+j.field]; bytes.Compare(v, j.value[i:i+j.field]) > 0 {
 			copy(j.value[i:], v)
 		}
@@ -49,4 +51,4 @@ func (j *join) merge(value []byte) error {
 func (j *join) MergeNewer(value []byte) error { return j.merge(value) }
 func (j *join) MergeOlder(value []byte) error { return j.merge(value) }
 
-func (j *join) Finish(bool) ([]byte, io.Closer, error) { return j.value, nil, nil }
+func (j *join) Finish(bool) ([]byte, io.Closer, error) { return j.value[:j.size], nil, nil }

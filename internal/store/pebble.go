@@ -55,7 +55,9 @@ func (s *Store) openPebble(memTable uint64) (db *pebble.DB, err error) {
 		}
 		// Pebble's own scheduler looks ten times a second whether more compactions may run
 		// than before. Here at most one does, so the end of that one is when to look.
-		opts.Experimental.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+		s.compactions.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
+		opts.Experimental.CompactionScheduler = &s.compactions
+		opts.Experimental.DisableIngestAsFlushable = func() bool { return true } // logs hold only batches
 		db, err = pebble.Open(s.dir, opts)
 		return err
 	})
@@ -114,6 +116,7 @@ func (s *Store) events() *pebble.EventListener {
 		},
 		DataCorruption: func(i pebble.DataCorruptionInfo) { s.fence.trip(fmt.Errorf("%w: %s", ErrCorrupt, i)) },
 		DiskSlow:       s.diskSlow,
+		FlushEnd:       func(pebble.FlushInfo) { s.compactions.tables.Add(1) },
 	}
 }
 

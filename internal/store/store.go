@@ -84,6 +84,8 @@ type Store struct {
 	counters counters
 	space    atomic.Pointer[vfs.DiskUsage] // nil: not known
 
+	compactions compactions
+
 	// mu is held shared by every call that uses db and alone by Close, which so
 	// waits for calls in progress.
 	mu     sync.RWMutex

@@ -264,6 +264,6 @@ func ExampleStore_Load() {
 	s.Load(0, func(r rescind.Record) { fmt.Println(r.ExpiresAt.Time().Format(time.DateTime)) })
 	s.Close()
 	// Output:
-	// 2096-10-02 08:06:40
 	// 2096-10-02 07:06:40
+	// 2096-10-02 08:06:40
 }

@@ -3,6 +3,8 @@ package watch
 import (
 	"cmp"
 	"context"
+	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
@@ -77,7 +79,11 @@ type Version struct {
 	At     gossip.Position
 }
 
-func (v Version) String() string { return fmt.Sprintf("%s.%d.%d", v.Origin, v.At.Epoch, v.At.Seq) }
+func (v Version) String() string {
+	b := hex.AppendEncode(make([]byte, 0, 64), binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(v.Origin)))
+	b = strconv.AppendUint(append(b, '.'), v.At.Epoch, 10)
+	return string(strconv.AppendUint(append(b, '.'), v.At.Seq, 10))
+}
 
 // parseVersion reads what String writes, in that one form only.
 func parseVersion(s string) (v Version, ok bool) {

@@ -109,6 +109,8 @@ var kinds = map[string]struct {
 	"both":             {"memberlist and NATS", nil},
 	"raw_nats":         {"raw NATS without Rescind", rawNATS},
 	"bare_udp":         {"bare UDP without Rescind", bareUDP},
+	"synced_nats":      {"raw NATS with fsync", rival(rawNATS).synced},
+	"synced_udp":       {"bare UDP with fsync", rival(bareUDP).synced},
 	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
 }
 
@@ -145,9 +147,9 @@ func (p *propagation) all(ctx context.Context) error {
 		fast, plain := p.Load, p.Load
 		fast.Rate = largeRate
 		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainGiveUp)
-		small = append(small, newSubject("raw_nats", p.nodes, p.Load))
+		small = append(small, newSubject("raw_nats", p.nodes, p.Load), newSubject("synced_nats", p.nodes, p.Load))
 		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain),
-			newSubject("bare_udp", largeNodes, fast))
+			newSubject("bare_udp", largeNodes, fast), newSubject("synced_udp", largeNodes, fast))
 	}
 	var steps report.Steps
 	for _, s := range slices.Concat(small, large) {
@@ -158,6 +160,9 @@ func (p *propagation) all(ctx context.Context) error {
 		p.show(main, small, large)
 		return p.twoClocks(ctx, main.key)
 	})
+	for _, transport := range p.transports {
+		steps.Add("where the time goes, "+transport, func() error { return p.trace(ctx, transport) })
+	}
 	if p.rivals {
 		steps.Add("other sizes and rates", func() error { return p.scaling(ctx, main) })
 		steps.Add("messages lost on purpose", func() error { return p.repaired(ctx) })
@@ -191,13 +196,17 @@ func (p *propagation) show(main *subject, small, large []*subject) {
 		if s.key == "both" {
 			showFirsts(p.r, s.Series)
 		} else if s.key == "nats" && p.rivals {
-			p.ratios(s, small[len(small)-1], report.Lower)
+			for _, rival := range small[len(p.transports):] {
+				p.ratios(s, rival, report.Lower)
+			}
 		}
 	}
 	if p.rivals {
 		p.ratios(large[0], large[1], report.Higher)
 		p.ratios(large[0], large[2], report.Lower)
-		p.r.Notef("The rivals carry %d bytes from one process to itself, without a disk, encryption or repairs. "+
+		p.ratios(large[0], large[3], report.Lower)
+		p.r.Notef("The rivals carry %d bytes from one process to itself, without encryption or repairs, "+
+			"and without a disk unless their name says so. "+
 			"They are the floor, not a denylist. At %d nodes the rate is %d a second, but only %d for plain "+
 			"memberlist, whose queues would grow for ever.",
 			rivalMessage, largeNodes, largeRate, plainRate)

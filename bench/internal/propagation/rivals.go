@@ -2,18 +2,22 @@ package propagation
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/pace"
@@ -49,6 +53,60 @@ func (connect rival) measure(ctx context.Context, nodes int, l window.Load) (*wi
 		})
 	})
 	return &window.Curve{GiveUp: c.GiveUp, Trips: c.Trips[warmUp:]}, err
+}
+
+// synced adds the least that durability takes: the sender appends each message to a file and syncs it
+// after sending, and each receiver does so for what has come within a millisecond. No arrival waits for
+// that, but it takes the same processors.
+func (connect rival) synced(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (
+	sender, error,
+) {
+	ctx, stop := context.WithCancel(ctx)
+	var writing errgroup.Group
+	f.DeferErr(writing.Wait)
+	f.Defer(stop)
+	pending := make([]chan time.Duration, nodes) // how long the next write may wait
+	for i := range pending {
+		pending[i] = make(chan time.Duration, 1)
+		writing.Go(func() error { return keepSyncing(ctx, f.Dir, pending[i]) })
+	}
+	write := func(node int, within time.Duration) {
+		select {
+		case pending[node] <- within:
+		default: // it shares the next sync
+		}
+	}
+	send, err := connect(ctx, f, nodes, func(to int, msg []byte) {
+		receive(to, msg)
+		write(to, time.Millisecond)
+	})
+	return func(from int, msg []byte) error {
+		defer write(from, 0)
+		return send(from, msg)
+	}, err
+}
+
+func keepSyncing(ctx context.Context, dir string, pending chan time.Duration) error {
+	file, err := os.CreateTemp(dir, "log")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case within := <-pending:
+			time.Sleep(within)
+		}
+		if len(pending) > 0 {
+			<-pending // it has come meanwhile
+		}
+		_, err := file.Write(make([]byte, rivalMessage))
+		if err := cmp.Or(err, file.Sync()); err != nil {
+			return err
+		}
+	}
 }
 
 // rawNATS gives each node a TCP connection to a server in this process. Like a node, it does not hear itself.

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"runtime/pprof"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/internal/layout"
+	"rescind/internal/tuning"
 )
 
 // order tells a process how to come by its revocations. Without DataDir, Seed or Parent it only merges.
@@ -42,9 +42,7 @@ func RunNode(ctx context.Context, args []string, _ *report.Result) error {
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &o) != nil {
 		return errors.New("only bench start starts this command")
 	}
-	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(50) // as rescind serve does
-	}
+	tuning.Starting() // as rescind serve does
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return fixture.With(o.Temp, func(f *fixture.Fixture) error {

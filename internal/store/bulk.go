@@ -1,0 +1,152 @@
+package store
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"math"
+	"math/bits"
+	"slices"
+	"sync/atomic"
+
+	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"rescind"
+)
+
+// This file makes it cheap to commit many records, as a new member does.
+
+// From minSorted records on a batch is sorted, so that Pebble need not search its skip list from the top for
+// each. From minTable on, one of a transfer becomes a table of its own.
+const (
+	minSorted = 1 << 10
+	minTable  = 1 << 14
+)
+
+// inKeyOrder returns a copy of records in the order of their keys, those of one key joined.
+func inKeyOrder(records []rescind.Record) []rescind.Record {
+	order, sorted := roughOrder(records), make([]rescind.Record, len(records))
+	for i, k := range order {
+		sorted[i] = records[k%MaxBatch]
+	}
+	joined := sorted[:0]
+	for from, to := 0, 0; from < len(order); from = to {
+		for to++; to < len(order) && order[to]/MaxBatch == order[from]/MaxBatch; to++ {
+		}
+		if to-from > 1 {
+			slices.SortFunc(sorted[from:to], compareKeys)
+		}
+		joined = append(joined, sorted[from])
+		for _, r := range sorted[from+1 : to] {
+			if last := &joined[len(joined)-1]; compareKeys(*last, r) == 0 {
+				*last = last.Join(r)
+			} else {
+				joined = append(joined, r)
+			}
+		}
+	}
+	return joined
+}
+
+func compareKeys(a, b rescind.Record) int {
+	if x, y := bucketOf(a.ExpiresAt), bucketOf(b.ExpiresAt); x != y {
+		return cmp.Compare(x, y)
+	}
+	return cmp.Or(cmp.Compare(a.Digest.Hi, b.Digest.Hi), cmp.Compare(a.Digest.Lo, b.Digest.Lo))
+}
+
+// roughOrder returns rank*MaxBatch + index for each record, in ascending order. The rank is the first 44 bits
+// in which keys can differ, so few records share one. It is a radix sort: comparing takes several times as long.
+func roughOrder(records []rescind.Record) []uint64 {
+	const digit = 1 << 11
+	keys, spare := make([]uint64, len(records)), make([]uint64, len(records))
+	first, last := uint64(math.MaxUint64), uint64(0)
+	for i := range records {
+		bucket := bucketOf(records[i].ExpiresAt)
+		first, last = min(first, bucket), max(last, bucket)
+	}
+	bucketBits := uint(bits.Len64(last - first))
+	for i := range records {
+		key := (bucketOf(records[i].ExpiresAt)-first)<<(64-bucketBits) | records[i].Digest.Hi>>bucketBits
+		keys[i] = key/MaxBatch*MaxBatch + uint64(i)
+	}
+	for shift := bits.Len(MaxBatch - 1); shift < 64; shift += bits.Len(digit - 1) {
+		var next [digit + 1]int // where the next key with each digit goes
+		for _, k := range keys {
+			next[k>>shift%digit+1]++
+		}
+		for d := range digit {
+			next[d+1] += next[d]
+		}
+		for _, k := range keys {
+			spare[next[k>>shift%digit]] = k
+			next[k>>shift%digit]++
+		}
+		keys, spare = spare, keys
+	}
+	return keys
+}
+
+// ingest makes records durable as one sorted table, which passes Pebble's log and memory by.
+func (s *Store) ingest(records []rescind.Record) error {
+	// Pebble removes a file of such a name when it opens the folder, if a crash has left it.
+	path := s.fs.PathJoin(s.dir, fmt.Sprintf("temporary.%06d.dbtmp", s.compactions.tables.Add(1)))
+	return s.fenced("commit a table", func() error {
+		file, err := s.fence.Create(path, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			return err
+		}
+		table := sstable.NewWriter(objstorageprovider.NewFileWritable(file), sstable.WriterOptions{
+			TableFormat: s.db.TableFormat(), MergerName: joins.Name,
+			// The compaction that follows makes blocks as usual.
+			BlockSize: 32 << 10, Compression: sstable.NoCompression,
+		})
+		var e entry
+		for _, r := range inKeyOrder(records) {
+			if err = table.Merge(e.set(prefixRecord, r)); err != nil {
+				break
+			}
+		}
+		if err := cmp.Or(err, table.Close(), s.fence.err()); err != nil { // Close syncs
+			return err
+		}
+		return s.db.Ingest(context.Background(), []string{path})
+	})
+}
+
+// maxPostponed bounds the tables whose compaction is postponed, far below the number at which
+// Pebble stops writes, and below openFiles. They hold some 13 M records.
+const maxPostponed = 192
+
+// compactions postpones Pebble's compactions while the folder is filled. Every table of a transfer
+// overlaps every other, so that they would write all that has come again and again, and take
+// the processor from a node that is not ready yet.
+type compactions struct {
+	pebble.CompactionScheduler
+
+	postponed atomic.Bool
+	tables    atomic.Int64 // written since the folder was opened
+}
+
+// TrySchedule is part of pebble.CompactionScheduler. Once refused, Pebble waits to be given a turn.
+func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+	if c.postponed.Load() {
+		return false, nil
+	}
+	return c.CompactionScheduler.TrySchedule()
+}
+
+// before is told of a batch that is about to be committed.
+func (c *compactions) before(b Batch) (postpone bool) {
+	postpone = b.Filling && c.tables.Load() < maxPostponed
+	if c.postponed.Swap(postpone) && !postpone {
+		if free, turn := c.CompactionScheduler.TrySchedule(); free {
+			turn.Done() // which passes the turn on to what waits
+		}
+	}
+	return postpone
+}
