@@ -131,6 +131,22 @@ func TestCheckSendsEmptyHeadersForMissingClaims(t *testing.T) {
 	}
 }
 
+// TestCheckAllocations pins what a known token costs beside net/http: the verified token, and the values of the
+// identity headers. Requests do not share those, so a middleware may change them.
+func TestCheckAllocations(t *testing.T) {
+	h, w := newRig(t).api.Handler(), &nullWriter{header: make(http.Header)}
+	req := httptest.NewRequest("GET", "/v1/check", nil)
+	req.Header.Set("Authorization", "Bearer "+accessToken(t))
+	req.Header.Set("X-Forwarded-Uri", "/orders?page=2")
+	got := testing.AllocsPerRun(200, func() {
+		clear(w.header)
+		h.ServeHTTP(w, req)
+	})
+	if got > 2 || w.status != http.StatusOK {
+		t.Errorf("status %d with %v allocations; at most 2 are allowed", w.status, got)
+	}
+}
+
 func BenchmarkCheck(b *testing.B) {
 	r := newRig(b)
 	h := r.api.Handler()

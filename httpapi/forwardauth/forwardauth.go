@@ -103,13 +103,18 @@ func AskedHeaders() []string {
 // and the route does without. Its answers are counted. See [Authorizer.Deny] for
 // errors.
 func (a *Authorizer) Authorize(ctx context.Context, r Request) (*token.Verified, error) {
-	return a.Verifier.Observe(ctx, func() (*token.Verified, error) { return a.authorize(ctx, r) })
+	return a.Verifier.Observe(ctx, func() (*token.Verified, error) {
+		return a.authorize(ctx, r.Header, r.Certificate, r.Terms)
+	})
 }
 
-func (a *Authorizer) authorize(ctx context.Context, r Request) (*token.Verified, error) {
-	raw, err := a.tokenOf(r.Header)
+// authorize takes the fields of a Request one by one: in a struct, termsOf would escape to the heap with the others.
+func (a *Authorizer) authorize(
+	ctx context.Context, h http.Header, certificate string, termsOf func() (Terms, error),
+) (*token.Verified, error) {
+	raw, err := a.tokenOf(h)
 	if errors.Is(err, token.ErrNoToken) {
-		if terms, bad := r.Terms(); bad == nil && terms.Optional {
+		if terms, bad := termsOf(); bad == nil && terms.Optional {
 			return nil, nil
 		}
 	}
@@ -119,13 +124,13 @@ func (a *Authorizer) authorize(ctx context.Context, r Request) (*token.Verified,
 	verified, err := a.Verifier.VerifyHeld(
 		ctx,
 		raw,
-		token.Freshness{}.Tighten(r.Header[token.VersionHeader], r.Header[token.MaxStalenessHeader]),
-		holderOf(r),
+		token.Freshness{}.Tighten(h[token.VersionHeader], h[token.MaxStalenessHeader]),
+		holderOf(h, certificate),
 	)
 	if err != nil {
 		return nil, err
 	}
-	terms, err := r.Terms()
+	terms, err := termsOf()
 	if err != nil {
 		return nil, err
 	}
@@ -138,10 +143,10 @@ func (a *Authorizer) authorize(ctx context.Context, r Request) (*token.Verified,
 // ServeHTTP answers a proxy. It takes any method, because some of them repeat the
 // client's, and never reads the body, which may be the client's upload.
 func (a *Authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	verified, err := a.Authorize(
-		r.Context(),
-		Request{Header: r.Header, Certificate: a.certificateIn(r.Header), Terms: func() (Terms, error) { return TermsOf(r) }},
-	)
+	verified, err := a.Verifier.Observe(r.Context(), func() (*token.Verified, error) {
+		terms := func() (Terms, error) { return TermsOf(r) }
+		return a.authorize(r.Context(), r.Header, a.certificateIn(r.Header), terms)
+	})
 	if err != nil {
 		a.Deny(r.Context(), w, err)
 		return

@@ -57,20 +57,24 @@ func ownSite(h http.Header) bool {
 // SetOriginal says in h what the original request was, for those who know it by another
 // way than headers.
 func SetOriginal(h http.Header, method, host, uri string) {
-	h[forwardedMethod], h[forwardedHost], h[forwardedURI] = []string{method}, []string{host}, []string{uri}
+	values := []string{method, host, uri}
+	h[forwardedMethod], h[forwardedHost], h[forwardedURI] = values[0:1:1], values[1:2:2], values[2:3:3]
 	delete(h, forwardedProto) // whatever the client has sent
 }
 
 // holderOf returns what the original request shows of who sent it. A proof is for the URL that
 // the client knows: the proxy must say which host that has, and may say the scheme.
-func holderOf(r Request) token.Holder {
-	h := r.Header
+func holderOf(h http.Header, certificate string) token.Holder {
 	scheme, _, _ := strings.Cut(h.Get("Authorization"), " ")
-	u := *originalURL(h)
-	u.Host, u.Scheme = h.Get(forwardedHost), h.Get(forwardedProto)
-	return token.Holder{
-		Scheme: scheme, Proofs: h[dpop], Method: h.Get(forwardedMethod), URL: &u, Certificate: derOf(r.Certificate),
+	holder := token.Holder{Scheme: scheme, Proofs: h[dpop], Method: h.Get(forwardedMethod)}
+	if len(holder.Proofs) > 0 { // only a proof is compared with the URL
+		holder.URL = originalURL(h)
+		holder.URL.Host, holder.URL.Scheme = h.Get(forwardedHost), h.Get(forwardedProto)
 	}
+	if certificate != "" {
+		holder.Certificate = derOf(certificate)
+	}
+	return holder
 }
 
 // certificateIn returns what the proxy tells of the client's certificate. Of two headers one is
