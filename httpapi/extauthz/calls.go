@@ -2,6 +2,7 @@ package extauthz
 
 import (
 	"context"
+	"net/netip"
 	"sync"
 	"time"
 
@@ -50,7 +51,11 @@ type calls struct {
 type begun struct {
 	once  sync.Once
 	timer *time.Timer
-	give  func()
+	room  *admission.Room
+	from  netip.Addr
+
+	// unwatch keeps the end of the call from starting a goroutine that has nothing left to do.
+	unwatch func() bool
 }
 
 type begunKey struct{}
@@ -58,7 +63,7 @@ type begunKey struct{}
 func (b *begun) done() {
 	b.once.Do(func() {
 		b.timer.Stop()
-		b.give()
+		b.room.Give(b.from, 1)
 	})
 }
 
@@ -75,9 +80,9 @@ func (c calls) tap(ctx context.Context, info *tap.Info) (context.Context, error)
 		return nil, status.Error(codes.Unavailable, "too many calls have begun and not sent their message")
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	b := &begun{give: func() { c.room.Give(from, 1) }}
+	b := &begun{room: c.room, from: from}
 	b.timer = time.AfterFunc(c.within, cancel)
-	context.AfterFunc(ctx, b.done) // grpc-go ends the context of each call
+	b.unwatch = context.AfterFunc(ctx, b.done) // grpc-go ends the context of each call
 	return context.WithValue(ctx, begunKey{}, b), nil
 }
 
@@ -115,11 +120,12 @@ func trim(info *tap.Info) error {
 // arrived says that the message of the call of ctx is here.
 func arrived(ctx context.Context) {
 	if b, ok := ctx.Value(begunKey{}).(*begun); ok {
+		b.unwatch()
 		b.done()
 	}
 }
 
-// stream tells arrived of the first message of a stream, and survives it.
+// stream tells arrived of the first message of a stream, and survives a panic.
 func (c calls) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
 	defer recovered(s.Context(), &err)
 	return handler(srv, begunStream{s})

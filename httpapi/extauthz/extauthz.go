@@ -15,12 +15,9 @@ import (
 	envoytype "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	rpc "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc/codes"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/types/known/structpb"
 
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/problem"
-	"rescind/token"
 )
 
 // ClaimsKey is the key of the claims in the dynamic metadata of an accepted
@@ -59,7 +56,9 @@ func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.Check
 	identity := http.Header{}
 	authorizer.Identify(identity, verified)
 	answer := accepted(identity, forged(authorizer, original))
-	answer.DynamicMetadata = metadataOf(verified)
+	if verified != nil {
+		answer.DynamicMetadata = metadataOf(verified.Claims())
+	}
 	return answer, nil
 }
 
@@ -115,10 +114,18 @@ func forged(authorizer *forwardauth.Authorizer, r *auth.AttributeContext_HttpReq
 // accepted sets the identity headers. It removes those that the token has no value for,
 // and whatever else the client sent that could be taken for one.
 func accepted(identity http.Header, forged []string) *auth.CheckResponse {
-	ok := &auth.OkHttpResponse{}
+	var all struct { // the messages of the answer, in one allocation
+		answer auth.CheckResponse
+		status rpc.Status
+		kind   auth.CheckResponse_OkResponse
+		ok     auth.OkHttpResponse
+	}
+	ok := &all.ok
+	ok.Headers = make([]*core.HeaderValueOption, 0, len(identity))
+	headers := make([]header, len(identity))
 	for name, values := range identity {
 		if values[0] != "" {
-			ok.Headers = append(ok.Headers, header(name, values[0]))
+			ok.Headers = append(ok.Headers, headers[len(ok.Headers)].set(name, values[0]))
 		} else {
 			ok.HeadersToRemove = append(ok.HeadersToRemove, name)
 		}
@@ -129,20 +136,9 @@ func accepted(identity http.Header, forged []string) *auth.CheckResponse {
 		}
 	}
 	slices.Sort(ok.HeadersToRemove)
-	return &auth.CheckResponse{
-		Status:       &rpc.Status{Code: int32(codes.OK)},
-		HttpResponse: &auth.CheckResponse_OkResponse{OkResponse: ok},
-	}
-}
-
-// metadataOf is nil where there is no token, and for claims that a protobuf Struct can't
-// hold.
-func metadataOf(verified *token.Verified) *structpb.Struct {
-	claims := new(structpb.Struct)
-	if verified == nil || protojson.Unmarshal(verified.Claims(), claims) != nil {
-		return nil
-	}
-	return &structpb.Struct{Fields: map[string]*structpb.Value{ClaimsKey: structpb.NewStructValue(claims)}}
+	all.status.Code, all.kind.OkResponse = int32(codes.OK), ok
+	all.answer.Status, all.answer.HttpResponse = &all.status, &all.kind
+	return &all.answer
 }
 
 // denied passes on the answer that /v1/check gives.
@@ -153,7 +149,7 @@ func denied(refusal forwardauth.Denial, code problem.Code) *auth.CheckResponse {
 	}
 	for name, values := range refusal.Header {
 		if name != "Content-Length" { // Envoy counts for itself
-			out.Headers = append(out.Headers, header(name, values[0]))
+			out.Headers = append(out.Headers, new(header).set(name, values[0]))
 		}
 	}
 	return &auth.CheckResponse{
@@ -162,9 +158,14 @@ func denied(refusal forwardauth.Denial, code problem.Code) *auth.CheckResponse {
 	}
 }
 
-func header(name, value string) *core.HeaderValueOption {
-	return &core.HeaderValueOption{
-		Header:       &core.HeaderValue{Key: name, Value: value},
-		AppendAction: core.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
-	}
+// header holds both messages that set a header, so that all headers of an answer fit in one allocation.
+type header struct {
+	option core.HeaderValueOption
+	field  core.HeaderValue
+}
+
+func (h *header) set(name, value string) *core.HeaderValueOption {
+	h.field.Key, h.field.Value = name, value
+	h.option.Header, h.option.AppendAction = &h.field, core.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD
+	return &h.option
 }

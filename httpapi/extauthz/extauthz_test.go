@@ -47,7 +47,7 @@ type rig struct {
 	auth auth.AuthorizationClient
 }
 
-func newRig(t testing.TB) *rig {
+func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	t.Helper()
 	quiet := slog.New(slog.NewTextHandler(io.Discard, nil))
 	node, err := cluster.Open(t.Context(), cluster.Config{Name: "a", DataDir: t.TempDir(), Logger: quiet})
@@ -66,7 +66,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	server := NewGRPCServer(api, nil)
+	server := NewGRPCServer(api, nil, options...)
 	pipe := bufconn.Listen(1 << 16)
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(pipe) }()
@@ -359,7 +359,7 @@ func TestPanicEndsItsCallOnly(t *testing.T) {
 			t.Errorf("the log says %s", said)
 		}
 	}()
-	answer, err := survive(t.Context(), nil, nil, func(context.Context, any) (any, error) {
+	answer, err := unary(t.Context(), nil, nil, func(context.Context, any) (any, error) {
 		panic("a bug with eyJ-canary")
 	})
 	if answer != nil || status.Code(err) != codes.Internal {

@@ -42,6 +42,10 @@ const (
 	// of a message that nobody reads.
 	streamWindow     = 64 << 10
 	connectionWindow = 256 << 10
+
+	// workers is how many goroutines stay to serve calls: a new one has to grow its stack on each call.
+	// It is not a limit, since a call that finds them all busy gets a goroutine of its own.
+	workers = 16
 )
 
 // NewGRPCServer returns a server that answers Envoy, with health by readiness and
@@ -50,6 +54,8 @@ const (
 // seconds for its message, and a connection at most 128 calls at one time: without
 // these bounds, one connection with 3 MB of repeated headers on calls that stay open
 // took a gigabyte.
+//
+// The server has goroutines from the start: stop it even if it has never served.
 func NewGRPCServer(api API, room *admission.Room, options ...grpc.ServerOption) *grpc.Server {
 	if room == nil {
 		room = admission.NewRoom("gRPC calls", standardCalls, nil)
@@ -63,7 +69,7 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
 		grpc.ConnectionTimeout(handshakeWithin),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: maxIdle}),
-		grpc.UnaryInterceptor(survive),
+		grpc.UnaryInterceptor(unary), grpc.NumStreamWorkers(workers),
 	}, c.options(), options)...)
 	auth.RegisterAuthorizationServer(server, NewServer(api))
 	grpc_health_v1.RegisterHealthServer(server, &health{api: api})
@@ -71,12 +77,16 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 	return server
 }
 
-// survive makes of a panic an error of that call, as net/http does: Envoy then
-// refuses the request, and the node goes on.
-func survive(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (answer any, err error) {
+// unary is the outermost interceptor. It turns a panic into an error of that call, as net/http does: Envoy then
+// refuses the request, and the node keeps serving.
+func unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (answer any, err error) {
 	arrived(ctx)
 	defer recovered(ctx, &err)
-	return handler(ctx, req)
+	answer, err = handler(ctx, req)
+	if check, ok := answer.(*auth.CheckResponse); ok {
+		return preEncoded(check), err
+	}
+	return answer, err
 }
 
 // recovered is deferred: it makes of a panic the error of a call.
