@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -19,60 +20,92 @@ import (
 const (
 	tokenSecret = "a secret of tokens that is long enough for HS256"
 
-	revokeEvery = 20 * time.Millisecond
-	checkEvery  = 4 * time.Millisecond
-	keepLive    = 50 // tokens that nobody ever revokes
+	keepLive = 50 // tokens that nobody ever revokes
+
+	// One token in so many outlives the run, to show that old records survive while those around them expire.
+	lastingEvery = 200
 )
+
+// load says how hard a site is driven.
+type load struct {
+	revokeEvery, checkEvery time.Duration
+	rest                    time.Duration // between two faults, after the first round
+}
+
+var (
+	fullLoad   = load{revokeEvery: 20 * time.Millisecond, checkEvery: 4 * time.Millisecond}
+	gentleLoad = load{revokeEvery: 500 * time.Millisecond, checkEvery: 50 * time.Millisecond, rest: 5 * time.Second}
+)
+
+// token is one that the client has minted. Its revocation expires with it.
+type token struct {
+	id, raw string
+	expires time.Time
+}
+
+// request returns the line that revokes it.
+func (t token) request() []byte {
+	return fmt.Appendf(nil, `{"scope":"jti","iss":%q,"id":%q,"expires_at":%d}`+"\n", issuer, t.id, t.expires.Unix())
+}
 
 // client revokes and checks, and keeps a history. Its requests enter each node
 // by the loopback of the node's own namespace.
 type client struct {
 	site  *site
+	load  load
 	start time.Time
+	never time.Time // an expiry that the run does not reach
 	http  [nodes]*http.Client
 
 	mu      sync.Mutex // guards the fields below
 	history history
 	minted  int
-	tokens  map[string]string // by id
-	revoked []string          // ids whose revocation was called, oldest first
-	live    []string
+	revoked []token // whose revocation was called and that await their audit, oldest first
+	lasting []token // the same, for those that outlive the run
+	live    []token
 }
 
-func newClient(t *testing.T, s *site) *client {
-	c := &client{site: s, start: time.Now(), tokens: map[string]string{}}
+func newClient(t *testing.T, s *site, l load) *client {
+	c := &client{site: s, load: l, start: time.Now(), never: time.Now().Add(*runFor + 24*time.Hour)}
 	for i := range nodes {
 		transport := &http.Transport{
 			MaxIdleConnsPerHost: 64,
-			DialContext:         func(ctx context.Context, _, addr string) (net.Conn, error) { return s.net.Dial(ctx, i, addr) },
+			DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+				return s.net.Dial(ctx, i, addr)
+			},
 		}
 		// Longer than a pause of 10 s: an answer that comes late counts too.
 		c.http[i] = &http.Client{Transport: transport, Timeout: 15 * time.Second}
 		t.Cleanup(transport.CloseIdleConnections)
 	}
-	for range keepLive {
-		c.live = append(c.live, c.mint())
+	for i := range keepLive {
+		id := fmt.Sprint("live", i)
+		c.live = append(c.live, token{id, tokenOf(id, c.never), c.never})
 	}
 	return c
 }
 
 func (c *client) now() time.Duration { return time.Since(c.start) }
 
-// mint makes a token and returns its id.
-func (c *client) mint() string {
+// mint makes a token that is about to be revoked.
+func (c *client) mint() token {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.minted++
-	id := fmt.Sprint("t", c.minted)
-	c.tokens[id] = tokenOf(id)
-	return id
+	id, expires, list := fmt.Sprint("t", c.minted), time.Now().Add(*lifetime), &c.revoked
+	if c.minted%lastingEvery == 0 {
+		expires, list = c.never, &c.lasting
+	}
+	t := token{id, tokenOf(id, expires), expires.Truncate(time.Second)}
+	*list = append(*list, t)
+	return t
 }
 
 // tokenOf returns a token of the site's issuer.
-func tokenOf(id string) string {
+func tokenOf(id string, expires time.Time) string {
 	now := time.Now()
 	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": issuer, "sub": "user-" + id, "jti": id, "iat": now.Unix(), "exp": now.Add(24 * time.Hour).Unix(),
+		"iss": issuer, "sub": "user-" + id, "jti": id, "iat": now.Unix(), "exp": expires.Unix(),
 	}).SignedString([]byte(tokenSecret))
 	if err != nil {
 		panic(err) // only for a key of the wrong type
@@ -110,7 +143,7 @@ func (c *client) do(i int, method, path, bearer string, body []byte, headers ...
 func (c *client) run(ctx context.Context) {
 	var calls sync.WaitGroup
 	defer calls.Wait()
-	revoke, check := time.NewTicker(revokeEvery), time.NewTicker(checkEvery)
+	revoke, check := time.NewTicker(c.load.revokeEvery), time.NewTicker(c.load.checkEvery)
 	defer revoke.Stop()
 	defer check.Stop()
 	for {
@@ -130,69 +163,53 @@ var bounds = []time.Duration{600 * time.Millisecond, time.Second, 2 * time.Secon
 
 // revoke revokes a new token, once. An answer of 201 or 202 acknowledges it.
 func (c *client) revoke() {
-	id, node := c.mint(), rand.N(nodes)
+	t, node := c.mint(), rand.N(nodes)
 	ack := []string{"local", "1", "majority"}[rand.N(3)]
-	body := fmt.Appendf(nil, `{"scope":"jti","iss":%q,"id":%q}`, issuer, id)
 	called := c.now()
-	c.mu.Lock()
-	c.revoked = append(c.revoked, id)
-	c.mu.Unlock()
-	status, _ := c.do(node, http.MethodPost, "/v1/revocations?timeout=2s&ack="+ack, adminToken, body)
-	r := revocation{id: id, node: node, called: called}
+	status, _ := c.do(node, http.MethodPost, "/v1/revocations?timeout=2s&ack="+ack, adminToken, t.request())
+	r := revocation{id: t.id, node: node, called: called, unbounded: !c.site.kind.covers(ack, status)}
 	if status == http.StatusCreated || status == http.StatusAccepted {
 		r.acked = c.now()
 	}
 	c.note(r)
 }
 
-// fillLog revokes through node i until it fails to: a disk that is full still
-// has room in the log that is open, up to 16 MiB. Of what was acknowledged it
-// puts one in a thousand into the history, with a token, to be checked like the
-// others; all would take minutes.
+// fillLog revokes through node i until it fails to: a disk that is full may still have room in the log that is open.
 func (c *client) fillLog(i int) error {
-	const lines, sample = 5000, 1000
-	for part := range 400 {
-		var body bytes.Buffer
-		ids := map[int]string{}
-		for line := range lines {
-			id := fmt.Sprint("ballast-", part, "-", line)
-			if line%sample == 0 {
-				id = c.mint()
-				ids[line+1] = id
-			}
-			fmt.Fprintf(&body, `{"scope":"jti","iss":%q,"id":%q}`+"\n", issuer, id)
-		}
-		called := c.now()
-		c.mu.Lock()
-		for _, id := range ids {
-			c.revoked = append(c.revoked, id)
-		}
-		c.mu.Unlock()
-		_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local", adminToken, body.Bytes(),
-			"Content-Type", "application/x-ndjson")
-		acked, accepted := c.now(), 0
-		for results := json.NewDecoder(bytes.NewReader(answer)); ; {
-			var r struct{ Line, Status int }
-			if results.Decode(&r) != nil { // it may break off
-				break
-			}
-			if r.Status != http.StatusCreated && r.Status != http.StatusAccepted {
-				continue
-			}
-			accepted++
-			if id, ok := ids[r.Line]; ok {
-				c.note(revocation{id: id, node: i, called: called, acked: acked})
-				delete(ids, r.Line)
-			}
-		}
-		for _, id := range ids { // their fate is unknown
-			c.note(revocation{id: id, node: i, called: called})
-		}
-		if accepted < lines {
+	const lines, parts = 20, 500
+	for range parts {
+		if c.revokeInBulk(i, lines) < lines {
 			return nil
 		}
 	}
-	return fmt.Errorf("node %d accepted 2,000,000 revocations on a full disk", i)
+	return fmt.Errorf("node %d accepted %d revocations on a full disk", i, lines*parts)
+}
+
+// revokeInBulk revokes new tokens in one request, and returns how many were acknowledged.
+func (c *client) revokeInBulk(i, lines int) (accepted int) {
+	var body []byte
+	calls := make([]revocation, lines)
+	for line := range calls {
+		t := c.mint()
+		body = append(body, t.request()...)
+		calls[line] = revocation{id: t.id, node: i, called: c.now()}
+	}
+	_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local&timeout=2s", adminToken, body,
+		"Content-Type", "application/x-ndjson")
+	for results := json.NewDecoder(bytes.NewReader(answer)); ; {
+		var r struct{ Line, Status int }
+		if results.Decode(&r) != nil { // it may break off
+			break
+		}
+		if r.Status == http.StatusCreated || r.Status == http.StatusAccepted {
+			calls[r.Line-1].acked, calls[r.Line-1].unbounded = c.now(), !c.site.kind.covers("local", r.Status)
+			accepted++
+		}
+	}
+	for _, r := range calls {
+		c.note(r)
+	}
+	return accepted
 }
 
 func (c *client) note(r revocation) {
@@ -203,7 +220,7 @@ func (c *client) note(r revocation) {
 
 // pick returns a token to check: mostly one revoked lately, for that is where
 // the mistakes are, at times an old one or a live one.
-func (c *client) pick() string {
+func (c *client) pick() token {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	n := len(c.revoked)
@@ -213,20 +230,18 @@ func (c *client) pick() string {
 	case k < 4:
 		return c.revoked[rand.N(n)]
 	default:
-		return c.revoked[n-1-rand.N(min(n, 200))]
+		return c.revoked[n-1-rand.N(min(n, int(4*time.Second/c.load.revokeEvery)))]
 	}
 }
 
 // check asks node i about a token, and for at most so much staleness.
-func (c *client) check(i int, id string, atMost time.Duration, afterwards bool) {
-	c.mu.Lock()
-	raw := c.tokens[id]
-	c.mu.Unlock()
+func (c *client) check(i int, t token, atMost time.Duration, afterwards bool) {
 	life := c.site.life(i)
 	asked := c.now()
-	status, _ := c.do(i, http.MethodGet, "/v1/check", raw, nil, "Rescind-Max-Staleness", atMost.String())
+	status, _ := c.do(i, http.MethodGet, "/v1/check", t.raw, nil, "Rescind-Max-Staleness", atMost.String())
 	answer := check{
-		id: id, node: i, life: life, asked: asked, answered: c.now(), status: status, atMost: atMost, afterwards: afterwards,
+		id: t.id, node: i, life: life, asked: asked, answered: c.now(), status: status, atMost: atMost,
+		afterwards: afterwards, expired: !time.Now().Before(t.expires),
 	}
 	if c.site.life(i) != life {
 		answer.life = 0
@@ -236,18 +251,33 @@ func (c *client) check(i int, id string, atMost time.Duration, afterwards bool) 
 	c.history.checks = append(c.history.checks, answer)
 }
 
-// checkAll asks every node about every token, at most eight at a time.
-func (c *client) checkAll() {
+// due hands over the tokens that are past half of their lifetime. Their audit can't wait for the end of the run:
+// an expired token is refused whether or not its revocation was lost.
+func (c *client) due() (tokens []token) {
 	c.mu.Lock()
-	ids := append(append([]string{}, c.revoked...), c.live...)
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	for len(c.revoked) > 0 && time.Until(c.revoked[0].expires) < *lifetime/2 {
+		tokens, c.revoked = append(tokens, c.revoked[0]), c.revoked[1:]
+	}
+	return tokens
+}
+
+// remaining returns all tokens that have not been audited.
+func (c *client) remaining() []token {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return slices.Concat(c.revoked, c.lasting, c.live)
+}
+
+// audit asks every node of a healed site about the tokens, at most eight at a time.
+func (c *client) audit(tokens []token) {
 	var asking sync.WaitGroup
 	slots := make(chan struct{}, 8)
 	for i := range nodes {
-		for _, id := range ids {
+		for _, t := range tokens {
 			slots <- struct{}{}
 			asking.Go(func() {
-				c.check(i, id, time.Hour, true)
+				c.check(i, t, time.Hour, true)
 				<-slots
 			})
 		}

@@ -141,7 +141,7 @@ func TestEndpoints(t *testing.T) {
 		s.endpoints[i] = true
 	}
 	s.lead()
-	token := tokenOf("checked")
+	token := tokenOf("checked", time.Now().Add(time.Hour))
 	ctx, stop := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	var asked atomic.Int64

@@ -13,6 +13,8 @@ type revocation struct {
 	node   int
 	called time.Duration
 	acked  time.Duration // when the answer came; 0: it was not acknowledged, and its fate is unknown
+
+	unbounded bool // the staleness bound does not cover this acknowledgement; it must still not be lost
 }
 
 // check is one answer about a token.
@@ -25,6 +27,7 @@ type check struct {
 	status     int           // 0: no answer
 	atMost     time.Duration // the staleness asked for: with 200 the node vouches for it
 	afterwards bool          // asked when everything was healed
+	expired    bool          // the token had expired by the time of the answer
 }
 
 // history is what a client has seen.
@@ -33,45 +36,83 @@ type history struct {
 	checks      []check
 }
 
-// judge returns what breaks a promise.
-func (h *history) judge() []string {
+// verdict is what breaks a promise.
+type verdict struct {
+	lost        []string // acknowledged, and accepted after healing
+	understated []string // accepted by a node that vouched for less staleness than it had
+	wrong       []string // any other answer that must not be given
+}
+
+func (v verdict) all() []string { return slices.Concat(v.lost, v.understated, v.wrong) }
+
+// judge takes time in proportion to the length of the history.
+func (h *history) judge() verdict {
 	called, acked := h.times()
-	var wrong []string
-	refused := map[string]time.Duration{} // by token, node and life: when it was first refused
+	unbounded := map[string]bool{}
+	for _, r := range h.revocations {
+		unbounded[r.id] = r.unbounded
+	}
+	v := verdict{wrong: h.relapses()}
 	for _, c := range h.checks {
-		at, life := acked[c.id], fmt.Sprint(c.id, "|", c.node, "|", c.life)
-		_, everCalled := called[c.id]
-		switch c.status {
-		case http.StatusUnauthorized:
-			if since, ok := called[c.id]; !ok || c.answered < since {
-				wrong = append(wrong, fmt.Sprintf("node %d refused %s at %v, which nobody had revoked", c.node, c.id, c.answered))
-			}
-			if first, ok := refused[life]; c.life != 0 && (!ok || c.answered < first) {
-				refused[life] = c.answered
-			}
-		case http.StatusOK:
-			switch {
-			case at != 0 && c.afterwards:
-				wrong = append(wrong,
-					fmt.Sprintf("node %d accepts %s after healing, acknowledged at %v: it is lost", c.node, c.id, at))
-			case at != 0 && at < c.asked-c.atMost:
-				wrong = append(wrong, fmt.Sprintf("node %d accepted %s at %v and vouched for %v, "+
-					"but it had been acknowledged at %v", c.node, c.id, c.asked, c.atMost, at))
-			}
-		default:
-			if c.afterwards && (at != 0 || !everCalled) {
-				wrong = append(wrong, fmt.Sprintf("node %d answers %d for %s after healing", c.node, c.status, c.id))
-			}
+		at := acked[c.id]
+		since, everCalled := called[c.id]
+		accepted, refused := c.status == http.StatusOK, c.status == http.StatusUnauthorized
+		switch {
+		case c.afterwards && c.expired:
+			v.wrong = append(v.wrong, c.says("it had expired, so its audit proves nothing"))
+		case refused && (!everCalled || c.answered < since):
+			v.wrong = append(v.wrong, c.says("nobody had revoked it"))
+		case accepted && at != 0 && c.afterwards:
+			v.lost = append(v.lost, c.says("it was acknowledged at %v, and is lost", at))
+		case accepted && at != 0 && at < c.asked-c.atMost && !unbounded[c.id]:
+			v.understated = append(v.understated, c.says("vouched for %v, but acknowledged at %v", c.atMost, at))
+		case !accepted && !refused && c.afterwards && (at != 0 || !everCalled):
+			v.wrong = append(v.wrong, c.says("it should know after healing"))
+		}
+	}
+	return v
+}
+
+func (c check) says(format string, args ...any) string {
+	return fmt.Sprintf("node %d answers %d for %s at %v: ", c.node, c.status, c.id, c.asked) +
+		fmt.Sprintf(format, args...)
+}
+
+// relapses returns the cases in which a process accepted a token that it had refused.
+func (h *history) relapses() (wrong []string) {
+	type key struct {
+		id         string
+		node, life int
+	}
+	accepted := map[key]time.Duration{} // when it last was; these are far fewer than the refusals
+	for _, c := range h.checks {
+		if k := (key{c.id, c.node, c.life}); c.status == http.StatusOK && c.life != 0 {
+			accepted[k] = max(accepted[k], c.asked)
 		}
 	}
 	for _, c := range h.checks {
-		if first, ok := refused[fmt.Sprint(c.id, "|", c.node, "|", c.life)]; ok && c.status == http.StatusOK &&
-			c.asked > first {
-			wrong = append(wrong, fmt.Sprintf("node %d refused %s at %v and accepted it at %v", c.node, c.id, first, c.asked))
+		if last := accepted[key{c.id, c.node, c.life}]; c.status == http.StatusUnauthorized && last > c.answered {
+			wrong = append(wrong, c.says("the same process accepted it at %v", last))
 		}
 	}
-	slices.Sort(wrong)
 	return wrong
+}
+
+// gaps returns why a history proves little. A node that never vouches, for one, never understates.
+func (h *history) gaps() (gaps []string) {
+	if _, acked := h.times(); len(acked) < len(h.revocations)/2 {
+		gaps = append(gaps, fmt.Sprintf("of %d revocations only %d were acknowledged", len(h.revocations), len(acked)))
+	}
+	if !slices.ContainsFunc(h.revocations, func(r revocation) bool { return r.acked != 0 && !r.unbounded }) {
+		gaps = append(gaps, "the bound covered no revocation")
+	}
+	for i := range nodes {
+		vouched := func(c check) bool { return c.node == i && c.status == http.StatusOK && !c.afterwards }
+		if !slices.ContainsFunc(h.checks, vouched) {
+			gaps = append(gaps, fmt.Sprintf("node %d never vouched for a bound", i))
+		}
+	}
+	return gaps
 }
 
 // times returns when each token's revocation was first called and first

@@ -29,10 +29,11 @@ func TestJudge(t *testing.T) {
 		}, "lost"},
 		"still not ready": {check{id: "a", asked: 9 * s, answered: 9 * s, status: 503, afterwards: true},
 			"answers 503"},
-		"cannot know": {check{id: "a", asked: 3 * s, answered: 3 * s, status: 503}, ""},
+		"audited too late": {check{id: "a", answered: 9 * s, status: 401, afterwards: true, expired: true}, "expired"},
+		"cannot know":      {check{id: "a", asked: 3 * s, answered: 3 * s, status: 503}, ""},
 	} {
 		h := history{revocations: revoked, checks: []check{c.check}}
-		got := strings.Join(h.judge(), "; ")
+		got := strings.Join(h.judge().all(), "; ")
 		if (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
@@ -47,11 +48,44 @@ func TestJudgeMonotone(t *testing.T) {
 		{id: "a", life: 2, asked: 8, answered: 9, status: 200}, // another life: it was never acknowledged
 		{id: "a", node: 1, life: 1, asked: 8, answered: 9, status: 200},
 	}}
-	if got := h.judge(); len(got) != 0 {
+	if got := h.judge().all(); len(got) != 0 {
 		t.Errorf("a good history: %v", got)
 	}
 	h.checks = append(h.checks, check{id: "a", life: 1, asked: 10, answered: 11, status: 200})
-	if got := h.judge(); len(got) != 1 || !strings.Contains(got[0], "accepted it at") {
+	if got := h.judge().all(); len(got) != 1 || !strings.Contains(got[0], "accepted it at") {
 		t.Errorf("accepted again: %v", got)
+	}
+}
+
+// Only named members exempt any acknowledgement from the bound, and no kind may lose one.
+func TestJudgeByKind(t *testing.T) {
+	for _, c := range []struct {
+		kind, ack           string
+		status, understated int
+	}{
+		{"open", "local", 201, 1}, {"shared", "majority", 202, 1}, {"named", "majority", 201, 1},
+		{"named", "majority", 202, 0}, {"named", "1", 201, 0},
+	} {
+		h := history{
+			revocations: []revocation{{id: "a", acked: 1, unbounded: !kinds[c.kind].covers(c.ack, c.status)}},
+			checks:      []check{{id: "a", asked: 5, status: 200}, {id: "a", asked: 9, status: 200, afterwards: true}},
+		}
+		if v := h.judge(); len(v.understated) != c.understated || len(v.lost) != 1 || len(v.wrong) != 0 {
+			t.Errorf("%+v: %+v", c, v)
+		}
+	}
+}
+
+func TestJudgeGaps(t *testing.T) {
+	h := history{revocations: []revocation{{id: "a", acked: 1}, {id: "b"}}}
+	for i := range nodes {
+		h.checks = append(h.checks, check{node: i, status: 200})
+	}
+	if got := h.gaps(); len(got) != 0 {
+		t.Errorf("a good history: %v", got)
+	}
+	h.revocations[0].acked, h.checks[leaf].status = 0, 503
+	if got := h.gaps(); len(got) != 3 {
+		t.Errorf("nothing acknowledged, nothing covered and a silent node: %v", got)
 	}
 }

@@ -9,16 +9,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 )
 
+// The hosts of the network: the members, then three followers, then NATS.
 const (
-	nodes      = 5
-	natsHost   = nodes // the last host of the network
-	small      = 2     // the node whose disk is small
+	members      = 5
+	sparedMember = 0           // is killed only when all are, so that it lives long enough to show a leak
+	small        = 2           // the member whose disk is small
+	sparedRelay  = members     // follows the spared member, and is spared likewise
+	relay        = members + 1 // follows the members
+	leaf         = members + 2 // follows the two relays
+	nodes        = members + 3
+	natsHost     = nodes
+)
+
+const (
 	httpAddr   = "127.0.0.1:8080"
 	adminToken = "an-admin-token-for-tests-only"
 	issuer     = "https://faults.rescind.invalid"
@@ -26,10 +38,12 @@ const (
 
 // site is the cluster: processes, their folders and their network.
 type site struct {
-	t   *testing.T
-	net *network
-	dir string
-	bin string
+	t    *testing.T
+	net  *network
+	dir  string
+	bin  string
+	kind kind
+	cpu  atomic.Int64 // nanoseconds used by the processes that have ended
 
 	mu    sync.Mutex // guards the fields below
 	nodes [nodes]process
@@ -44,8 +58,8 @@ type process struct {
 	lives int // how often it was started
 }
 
-func newSite(t *testing.T, dir, bin string) *site {
-	s := &site{t: t, net: newNetwork(t, nodes+1), dir: dir, bin: bin}
+func newSite(t *testing.T, k kind, bin string) *site {
+	s := &site{t: t, net: newNetwork(t, nodes+1), dir: t.TempDir(), bin: bin, kind: k}
 	s.writeKeys()
 	s.mountSmall()
 	t.Cleanup(s.stop)
@@ -75,11 +89,11 @@ func (s *site) write(name, content string) {
 
 func (s *site) data(i int) string { return filepath.Join(s.dir, fmt.Sprint("data", i)) }
 
-// mountSmall gives one node a disk of 96 MiB: room for a few tables, and no more
+// mountSmall gives one host a disk of 96 MiB: room for a few tables, and no more
 // than the client can fill. It is in memory, where a sync is nothing, but full is full.
 func (s *site) mountSmall() {
 	s.t.Helper()
-	dir := s.data(small)
+	dir := s.data(s.kind.diskOf(small))
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		s.t.Fatal(err)
 	}
@@ -97,7 +111,7 @@ func (s *site) mountSmall() {
 // fillDisk fills what is left of the small disk with a file, which free removes.
 func (s *site) fillDisk() (free func()) {
 	s.t.Helper()
-	name := filepath.Join(s.data(small), "filler")
+	name := filepath.Join(s.data(s.kind.diskOf(small)), "filler")
 	f, err := os.OpenFile(name, os.O_CREATE|os.O_WRONLY|os.O_APPEND, 0o600)
 	if err != nil {
 		s.t.Fatal(err)
@@ -118,21 +132,64 @@ func (s *site) fillDisk() (free func()) {
 }
 
 func (s *site) start(i int) {
-	var seeds string
-	for k := range nodes {
-		seeds += fmt.Sprintf("%s:7946,", s.net.Address(k))
-	}
-	s.launch(&s.nodes[i], s.net.Command(i, filepath.Join(s.bin, "rescind"), "serve",
-		"--node.name", fmt.Sprint("n", i), "--http.addr", httpAddr, "--data.dir", s.data(i),
-		"--cluster.key-file", filepath.Join(s.dir, "cluster.key"), "--admin.token-file", filepath.Join(s.dir, "admin.token"),
+	args := []string{
+		filepath.Join(s.bin, "rescind"), "serve", "--node.name", fmt.Sprint("n", i), "--http.addr", httpAddr,
+		"--cluster.key-file", filepath.Join(s.dir, "cluster.key"),
+		"--admin.token-file", filepath.Join(s.dir, "admin.token"),
 		"--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"), "--shutdown.delay", "0s", "--log.level", "warn",
-		"--gossip.bind", s.net.Address(i)+":7946", "--gossip.join", seeds[:len(seeds)-1],
-		"--nats.url", "nats://"+s.net.Address(natsHost)+":4222"))
+	}
+	s.launch(&s.nodes[i], s.net.Command(i, append(args, s.role(i)...)...))
+}
+
+// role returns the flags that make node i a member, a relay or the leaf.
+func (s *site) role(i int) []string {
+	const gossip, feed = 7946, 7947
+	switch i {
+	case leaf:
+		return []string{"--cluster.follow", s.addrs(feed, relay, sparedRelay)}
+	case sparedRelay: // it forgets records only when its parent does, which takes a parent that lives long
+		return []string{"--cluster.follow", s.addrs(feed, sparedMember), "--follow.listen", s.addrs(feed, i)}
+	case relay:
+		return []string{"--cluster.follow", s.addrs(feed, upTo(members)...), "--follow.listen", s.addrs(feed, i)}
+	}
+	args := []string{
+		"--gossip.bind", s.addrs(gossip, i), "--gossip.join", s.addrs(gossip, upTo(members)...),
+		"--nats.url", "nats://" + s.addrs(4222, natsHost), "--follow.listen", s.addrs(feed, i),
+	}
+	if !s.kind.sharedLog {
+		args = append(args, "--data.dir", s.data(i))
+	}
+	return append(args, s.kind.flags...)
+}
+
+// addrs returns the addresses of a port on some hosts, separated by commas.
+func (s *site) addrs(port int, hosts ...int) string {
+	var list []string
+	for _, host := range hosts {
+		list = append(list, fmt.Sprint(s.net.Address(host), ":", port))
+	}
+	return strings.Join(list, ",")
+}
+
+// upTo returns the first n hosts, without the exceptions.
+func upTo(n int, except ...int) (hosts []int) {
+	for i := range n {
+		if !slices.Contains(except, i) {
+			hosts = append(hosts, i)
+		}
+	}
+	return hosts
 }
 
 func (s *site) startNATS() {
+	config := fmt.Sprintf("listen: %q\n", s.addrs(4222, natsHost))
+	if s.kind.sharedLog {
+		// Without a limit of its own, the server refuses a stream that could outgrow the small disk.
+		config += fmt.Sprintf("jetstream {store_dir: %q, sync_interval: always, max_file: 2GB}\n", s.data(natsHost))
+	}
+	s.write("nats.conf", config)
 	s.launch(&s.nats,
-		s.net.Command(natsHost, filepath.Join(s.bin, "nats-server"), "-a", s.net.Address(natsHost), "-p", "4222"))
+		s.net.Command(natsHost, filepath.Join(s.bin, "nats-server"), "-c", filepath.Join(s.dir, "nats.conf")))
 }
 
 // launch starts a process in place of one that has ended.
@@ -142,12 +199,17 @@ func (s *site) launch(p *process, cmd *exec.Cmd) {
 	defer s.mu.Unlock()
 	out := new(bytes.Buffer)
 	cmd.Stdout, cmd.Stderr = out, out
+	if *gentle {
+		// A process that is nearly idle spends much of its time on waking a second thread.
+		cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
+	}
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
 	ended := make(chan struct{})
 	go func() {
 		_ = cmd.Wait()
+		s.cpu.Add(int64(cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()))
 		close(ended)
 	}()
 	*p = process{cmd, out, ended, p.lives + 1}
@@ -183,14 +245,17 @@ func (s *site) stop() {
 		}
 	}
 	s.nats.kill()
+	if s.t.Failed() && s.nats.out != nil {
+		s.t.Logf("NATS, life %d:\n%s", s.nats.lives, tail(s.nats.out.Bytes()))
+	}
 }
 
 func tail(b []byte) []byte { return b[max(0, len(b)-4000):] }
 
-// healed waits until every node is ready, knows all others and is hardly behind.
+// healed waits until every node is ready and hardly behind, and every member knows all others.
 func (s *site) healed(c *client) {
 	s.t.Helper()
-	poll := time.NewTicker(50 * time.Millisecond)
+	poll := time.NewTicker(200 * time.Millisecond)
 	defer poll.Stop()
 	timeout := time.After(60 * time.Second)
 	for i := range nodes {
@@ -227,5 +292,6 @@ func healthy(c *client, i int) (bool, string) {
 			alive++
 		}
 	}
-	return view.Ready && view.StalenessMS != nil && *view.StalenessMS < 1000 && alive == nodes-1, string(body)
+	fresh := view.StalenessMS != nil && *view.StalenessMS < float64(c.site.kind.fresh.Milliseconds())
+	return view.Ready && fresh && (i >= members || alive == members-1), string(body)
 }
