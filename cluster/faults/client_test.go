@@ -57,6 +57,8 @@ type client struct {
 	never time.Time // an expiry that the run does not reach
 	http  [nodes]*http.Client
 
+	revoking sync.RWMutex // each revocation shares it; whoever locks it has none in flight
+
 	mu      sync.Mutex // guards the fields below
 	history history
 	minted  int
@@ -163,6 +165,8 @@ var bounds = []time.Duration{600 * time.Millisecond, time.Second, 2 * time.Secon
 
 // revoke revokes a new token, once. An answer of 201 or 202 acknowledges it.
 func (c *client) revoke() {
+	c.revoking.RLock()
+	defer c.revoking.RUnlock()
 	t, node := c.mint(), rand.N(nodes)
 	ack := []string{"local", "1", "majority"}[rand.N(3)]
 	called := c.now()

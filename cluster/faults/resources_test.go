@@ -51,6 +51,9 @@ type series []sample
 
 // sample measures the spared nodes.
 func (r *run) sample() {
+	// A revocation that waits for the acknowledgement of dead members holds goroutines and a connection.
+	r.client.revoking.Lock()
+	defer r.client.revoking.Unlock()
 	for _, i := range []int{sparedMember, sparedRelay} {
 		// The client's connections pile up during a pause, and would pass for a leak of the node.
 		r.client.http[i].CloseIdleConnections()

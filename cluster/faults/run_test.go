@@ -22,7 +22,7 @@ var (
 	runFor    = flag.Duration("faults.for", 0, "how long to make faults, each at least once; 0: not at all")
 	seed      = flag.Uint64("faults.seed", 0, "decides the order of faults; 0: a random one")
 	kindNames = flag.String("faults.kinds", "open", "the sites to run at the same time, out of open,named,shared")
-	gentle    = flag.Bool("faults.gentle", false, "a light load and one processor a node, for long runs")
+	gentle    = flag.Bool("faults.gentle", false, "a light load, for long runs beside other work")
 	lifetime  = flag.Duration("faults.lifetime", 10*time.Minute, "of tokens; at least twice a fault with its recovery")
 )
 

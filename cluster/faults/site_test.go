@@ -199,10 +199,6 @@ func (s *site) launch(p *process, cmd *exec.Cmd) {
 	defer s.mu.Unlock()
 	out := new(bytes.Buffer)
 	cmd.Stdout, cmd.Stderr = out, out
-	if *gentle {
-		// A process that is nearly idle spends much of its time on waking a second thread.
-		cmd.Env = append(os.Environ(), "GOMAXPROCS=1")
-	}
 	if err := cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
