@@ -93,7 +93,11 @@ func (n *Node) run(ctx context.Context) {
 // load fills the set from the store. Somebody may watch a token since before its record was there.
 func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Watermark, error) {
 	if d, ok := n.store.(disk); ok {
-		return d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.watches.Fire) })
+		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.watches.Fire) })
+		if withdrawals := n.set.Withdrawals(); err == nil && len(withdrawals) > 0 {
+			err = d.Commit(ctx, store.Batch{Records: withdrawals}) // so that those of an older version come first, too
+		}
+		return watermarks, err
 	}
 	loader := n.set.NewLoader(n.watches.Fire)
 	defer loader.Flush()

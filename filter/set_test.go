@@ -354,8 +354,7 @@ func TestChosenDigests(t *testing.T) {
 	f := s.filter.Load()
 	for hi := uint64(1); s.filter.Load() == f; hi += 1 << 40 {
 		lo := hi * 0x9e3779b97f4a7c15
-		b := f.at(hi)
-		if (b.probe(0, lo)|b.probe(1, lo)|b.probe(2, lo)|b.probe(3, lo))&1 != 0 {
+		if b := *f.at(hi); b.setAlone(lo) < blockWords {
 			continue
 		}
 		if f.fill() > maxFill+0.02 {

@@ -29,8 +29,8 @@ type Outgoing struct {
 	Message Message
 }
 
-// Commit is what must become durable, atomically. Records of the same digest
-// may occur more than once.
+// Commit is what must become durable: the records no later than the rest, and that atomically.
+// Records of the same digest may occur more than once.
 type Commit struct {
 	Records    []rescind.Record
 	Own        uint64 // the highest of our numbers contained in this and earlier commits

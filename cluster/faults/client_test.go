@@ -231,6 +231,8 @@ func (c *client) pick() token {
 	switch k := rand.N(10); {
 	case n == 0 || k < 2:
 		return c.live[rand.N(len(c.live))]
+	case k == 3 && len(c.lasting) > 0: // a restart would hide that they were swept with the others
+		return c.lasting[rand.N(len(c.lasting))]
 	case k < 4:
 		return c.revoked[rand.N(n)]
 	default:

@@ -76,6 +76,9 @@ func TestFaults(t *testing.T) {
 	if why := netns.Missing(); why != "" {
 		t.Skip(why)
 	}
+	if end, bounded := t.Deadline(); bounded && time.Until(end) < *runFor+5*time.Minute {
+		t.Fatalf("use -timeout %v: a time-out would leave processes and namespaces behind", *runFor+10*time.Minute)
+	}
 	*seed = cmp.Or(*seed, rand.Uint64())
 	t.Logf("-faults.seed %d", *seed)
 	bin := build(t)
@@ -103,7 +106,7 @@ func runSite(t *testing.T, name, bin string) {
 	r.site.healed(r.client)
 	defer func() { row = r.judge(name) }() // hours of history are worth judging even if the run breaks off
 	r.makeFaults()
-	r.wait(k.fresh) // so that the bound of a healed node covers the last revocation
+	r.wait(10 * time.Second) // the last revocations must spread, also those that no bound covers
 	r.site.healed(r.client)
 	r.client.audit(r.client.remaining())
 }

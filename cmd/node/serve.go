@@ -182,7 +182,11 @@ func newServing(
 	})
 	var startPolls func()
 	if err == nil {
-		startPolls, err = f.events.prepare(cfg, f.api, log)
+		if startPolls, err = f.events.prepare(cfg, f.api, log); err != nil {
+			for _, s := range f.servers { // gRPC has workers before it serves
+				err = errors.Join(err, s.stop(context.Background()))
+			}
+		}
 	}
 	if err != nil {
 		v.Close()

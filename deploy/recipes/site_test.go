@@ -84,6 +84,7 @@ func serve(t testing.TB, node *cluster.Node) *httptest.Server {
 		t.Fatal(err)
 	}
 	web, rpc := api.Handler(), extauthz.NewGRPCServer(api, nil)
+	t.Cleanup(rpc.Stop)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Content-Type") == "application/grpc" {
 			rpc.ServeHTTP(w, r)

@@ -317,8 +317,8 @@ func TestStreamMadeAnew(t *testing.T) {
 	if err := l.Commit(ctx, batch(2)); err == nil {
 		t.Error("a commit into a stream made anew was acknowledged")
 	}
-	if err := l.compareOnce(t.Context(), l.stream.Load()); !errors.Is(err, ErrReplaced) && l.unlessLost() == nil {
-		t.Errorf("the counts of another stream were compared: %v", err)
+	if _, err := l.look(t.Context(), l.stream.Load()); err == nil {
+		t.Error("the counts of another stream were taken for ours")
 	}
 	age, _ := l.history.state()
 	l.lose(age, ErrLost) // a stream that is being deleted can look like one that was purged

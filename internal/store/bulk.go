@@ -140,9 +140,9 @@ func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return c.CompactionScheduler.TrySchedule()
 }
 
-// before is told of a batch that is about to be committed.
-func (c *compactions) before(b Batch) (postpone bool) {
-	postpone = b.Filling && c.tables.Load() < maxPostponed
+// postpone begins or ends the postponement, and reports whether it is in force.
+func (c *compactions) postpone(wanted bool) bool {
+	postpone := wanted && c.tables.Load() < maxPostponed
 	if c.postponed.Swap(postpone) && !postpone {
 		if free, turn := c.CompactionScheduler.TrySchedule(); free {
 			turn.Done() // which passes the turn on to what waits

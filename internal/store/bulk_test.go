@@ -67,7 +67,7 @@ func TestTableFailsAtEveryStep(t *testing.T) {
 // TestTableJoins: a table takes nothing from what was stored, its size is counted, and it needs no hard links.
 func TestTableJoins(t *testing.T) {
 	for _, withoutLinks := range []bool{false, true} {
-		disk := newFaulty(vfs.NewMem(), syscall.ENOTSUP, on("", errorfs.OpLink))
+		disk := newFaulty(vfs.NewMem(), syscall.EPERM, on("", errorfs.OpLink))
 		disk.broken.Store(withoutLinks)
 		s, b := open(t, disk), part()
 		wider := b.Records[0]
@@ -100,9 +100,9 @@ func TestKeyOrder(t *testing.T) {
 }
 
 // TestCompactionsArePostponed: none runs while a new folder is filled, and they begin when it is
-// complete, or when too many tables wait.
+// complete, when records are dropped, or when too many tables wait.
 func TestCompactionsArePostponed(t *testing.T) {
-	for _, completes := range []bool{true, false} {
+	for _, how := range []string{"complete", "drop", "too many"} {
 		s := open(t, vfs.NewMem())
 		addTable := func() {
 			commit(t, s, Batch{Records: scattered(100, 3), Filling: true})
@@ -117,16 +117,21 @@ func TestCompactionsArePostponed(t *testing.T) {
 		if compacts() {
 			t.Fatal("a compaction ran during the transfer")
 		}
-		if completes {
+		switch how {
+		case "complete":
 			commit(t, s, Batch{Complete: true})
-		} else {
+		case "drop":
+			if err := s.Drop(0); err != nil {
+				t.Fatal(err)
+			}
+		default:
 			s.compactions.tables.Store(maxPostponed - 1)
 			addTable()
 			addTable()
 		}
 		for end := time.Now().Add(10 * time.Second); !compacts(); <-time.After(time.Millisecond) {
 			if time.Now().After(end) {
-				t.Fatalf("no compaction has begun; the folder is complete: %v", completes)
+				t.Fatalf("%s: no compaction has begun", how)
 			}
 		}
 	}

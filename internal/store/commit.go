@@ -31,9 +31,9 @@ type Batch struct {
 	// ready: see Identity.
 	Complete bool
 
-	// Filling says that the node is not ready, and that a transfer may bring much more. Tables are not
-	// compacted until a batch comes without it, or very many wait. After a crash during the commit, the
-	// records of such a batch may be there without the rest.
+	// Filling says that the node is not ready, and that a transfer may bring much more. Compactions are
+	// postponed until a batch comes without it, Drop is called, or very many tables wait. After a crash
+	// during the commit, the records of such a batch may be there without the rest.
 	Filling bool
 
 	Founder    uint64      // the identity of an open cluster; 0: unchanged
@@ -124,7 +124,7 @@ func (s *Store) Commit(b Batch) error {
 		return err
 	}
 	err := s.shared(func() error {
-		if postponed := s.compactions.before(b); postponed && len(b.Records) >= minTable {
+		if s.compactions.postpone(b.Filling) && len(b.Records) >= minTable {
 			if err := s.ingest(b.Records); err != nil {
 				return err
 			}
@@ -144,6 +144,7 @@ func (s *Store) Commit(b Batch) error {
 // those of Commit.
 func (s *Store) Drop(now rescind.Millis) error {
 	return s.shared(func() error {
+		s.compactions.postpone(false) // in a quiet cluster no batch may come to end it
 		end := firstLive(now)
 		some, err := s.any(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end))
 		if err != nil || !some { // a range deletion a minute of nothing would add up

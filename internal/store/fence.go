@@ -43,6 +43,7 @@ type fence struct {
 	crowded atomic.Uint64 // how often a file could not be opened for lack of a descriptor
 	onCrowd func(error)   // called each time the trouble begins
 	giveUp  chan struct{} // closed when nothing waits for a descriptor any more
+	closed  sync.Once     // sees to that
 }
 
 // crowdPause is how long to wait before a file is opened again.
@@ -77,7 +78,9 @@ func (f *fence) opening(op func() error) error {
 func crowded(err error) bool { return errors.Is(err, syscall.EMFILE) || errors.Is(err, syscall.ENFILE) }
 
 // closing lets what waits for a descriptor wait a little longer, and then give up.
-func (f *fence) closing() { time.AfterFunc(crowdGrace, func() { close(f.giveUp) }) }
+func (f *fence) closing() {
+	f.closed.Do(func() { time.AfterFunc(crowdGrace, func() { close(f.giveUp) }) })
+}
 
 // errFenced is what Pebble sees where it can bear an error: in making tables.
 var errFenced = errors.New("an earlier write failed")

@@ -61,11 +61,11 @@ func (f *fence) Link(from, to string) error {
 	if f.err() != nil {
 		return errFenced
 	}
-	err := f.FS.Link(from, to)
-	if err == nil {
-		f.usage.rename(from, to) // the first name is about to go
+	if err := f.FS.Link(from, to); err != nil {
+		return errors.New(err.Error()) // Linux says EPERM there, at which Pebble would give up
 	}
-	return err
+	f.usage.rename(from, to) // the first name is about to go
+	return nil
 }
 
 func (f *fence) Rename(from, to string) error {

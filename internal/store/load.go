@@ -24,9 +24,9 @@ const (
 )
 
 // Load yields every record that was committed before the call and has not lapsed at now. Those
-// that withdraw an issuer come first, so that a set need not take in what they replace. One digest
-// may come several times: the caller joins. It returns the watermarks of the other nodes'
-// streams as of the call: what they claim is among the records.
+// that withdraw an issuer come first, unless an older version wrote them, so that a set need not
+// take in what they replace. One digest may come several times: the caller joins. It returns the
+// watermarks of the other nodes' streams as of the call: what they claim is among the records.
 //
 // yield must not call the store. After ErrCorrupt the caller must not go on with what it got,
 // since records are missing.
@@ -173,7 +173,9 @@ func (s *sectionReader) hold(shard int, r rescind.Record) {
 
 func (s *sectionReader) handOver() {
 	for i, records := range s.shards {
-		s.take(records)
+		if len(records) > 0 {
+			s.take(records)
+		}
 		if s.shards[i] = records[:0]; len(records) > 2*maxHeld/len(s.shards) {
 			s.shards[i] = nil // or each shard in turn would keep that much
 		}

@@ -77,15 +77,21 @@ func TestLoadShards(t *testing.T) {
 // TestLoadBringsWithdrawalsFirst: a withdrawal comes before what it may replace, although its key is the
 // last of all, and it leaves the disk like any other record.
 func TestLoadBringsWithdrawalsFirst(t *testing.T) {
+	withdrawalComesFirst(t, Batch{Records: scattered(50, 7)})
+	withdrawalComesFirst(t, part())
+}
+
+func withdrawalComesFirst(t *testing.T, b Batch) {
 	s := open(t, vfs.NewMem())
 	withdrawal := rescind.Record{
 		Digest: layout.MakeDigest(rescind.ScopeIss, math.MaxUint64, 0), IssuedBefore: rescind.Ever,
 		ExpiresAt: rescind.Millis(far).Add(10 * BucketWidth),
 	}
-	commit(t, s, Batch{Records: append(scattered(50, 7), withdrawal)})
+	b.Records = append(b.Records, withdrawal)
+	commit(t, s, b)
 	var got []rescind.Record
 	if _, err := s.Load(0, func(r rescind.Record) { got = append(got, r) }); err != nil || got[0] != withdrawal {
-		t.Fatalf("loaded %v: %v", got, err)
+		t.Fatalf("another of %d records came first: %v", len(got), err)
 	}
 	if err := s.Drop(withdrawal.ExpiresAt.Add(rescind.RetentionMargin + BucketWidth)); err != nil {
 		t.Fatal(err)

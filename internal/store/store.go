@@ -171,12 +171,12 @@ func (s *Store) Identity() Identity { return s.identity }
 // and releases the folder. What was committed is safe without it. It returns
 // nil when called again.
 func (s *Store) Close() error {
+	s.fence.closing() // before the lock: a commit may hold it while it waits for a descriptor
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.db == nil {
 		return nil
 	}
-	s.fence.closing()
 	// Every block of a table has a checksum and is read by Load; the end of a
 	// log has less to tell a flipped bit from a torn write.
 	flushed := s.flush()
