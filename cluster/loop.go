@@ -23,8 +23,6 @@ const (
 	sweepEvery  = time.Second
 	sweepShards = 25
 	dropEvery   = time.Minute
-	// newsFirst is how long a revocation has to reach the wire, watches and followers before a tick.
-	newsFirst = time.Millisecond
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
 	// scanPart is how many records one answer to a request for the state
@@ -235,8 +233,7 @@ type loop struct {
 	told      states        // to whoever watches
 	due       *time.Timer   // when the core has a commit
 	clock     *time.Timer   // when the next tick is due
-	tickFrom  time.Duration // when it may be at the earliest
-	putOff    bool          // it has been, for news
+	ticked    time.Duration // when the last one was
 	looked    time.Duration // at the staleness bound
 	limited   time.Duration // when the transports were asked for their limits
 	gaps      gaps
@@ -253,7 +250,6 @@ func (l *loop) run(ctx context.Context) {
 		if l.core.Full() {
 			proposals = nil // their callers wait for the disk
 		}
-		news := false
 		select {
 		case <-ctx.Done():
 			l.core.Leave()
@@ -261,10 +257,8 @@ func (l *loop) run(ctx context.Context) {
 			return
 		case p := <-proposals:
 			l.propose(p)
-			news = true
 		case m := <-l.node.inbox.messages:
 			l.step(m)
-			_, news = m.Body.(*gossip.Batch)
 		case o := <-l.node.readers.done:
 			o.deliver()
 		case err := <-l.node.committed:
@@ -282,7 +276,7 @@ func (l *loop) run(ctx context.Context) {
 		case <-l.clock.C:
 		}
 		l.work()
-		if err := l.tick(news); err != nil {
+		if err := l.tick(); err != nil {
 			l.node.fail(err)
 			<-ctx.Done()
 			return
@@ -293,18 +287,13 @@ func (l *loop) run(ctx context.Context) {
 // tick lets the core do what is due and publishes what follows. It is called after each
 // event, and does so at once, but at most once in gossip.TickWithin: what happens sooner
 // waits for the clock. While nothing happens, only the core's next deadline wakes the node.
-//
-// A tick takes longer than passing on a revocation, so after news it is put off, once.
-func (l *loop) tick(news bool) error {
+func (l *loop) tick() error {
 	now := steady()
-	if news && !l.putOff {
-		l.tickFrom, l.putOff = max(l.tickFrom, now+newsFirst), true
-	}
-	if now < l.tickFrom {
-		l.clock.Reset(l.tickFrom - now)
+	if next := l.ticked + gossip.TickWithin; l.ticked != 0 && now < next {
+		l.clock.Reset(next - now)
 		return nil
 	}
-	l.tickFrom, l.putOff = now+gossip.TickWithin, false
+	l.ticked = now
 	l.core.SetForgetAfter(l.node.policy.Load().ForgetAfter)
 	l.core.Tick(now, rescind.MillisOf(l.node.cfg.Now()))
 	l.publish()
@@ -418,9 +407,9 @@ func (l *loop) work() {
 		l.node.move(out)
 	}
 	if r.Commit != nil {
-		// A single revocation goes first: it is on the wire in microseconds, and the disk keeps this
-		// processor for longer. Where several wait, the disk is what they wait for.
-		if r.Commit.Own == l.core.Durable()+1 {
+		// What was just handed to the transports goes first: it is on the wire in microseconds, and the
+		// disk keeps this processor for longer. But where several callers wait, the disk goes first.
+		if r.Commit.Own <= l.core.Durable()+1 {
 			runtime.Gosched()
 		}
 		l.node.commits <- r.Commit // never blocks: one is under way at most
