@@ -8,10 +8,15 @@ import (
 	"sync"
 	"time"
 
+	"rescind"
+
+	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/lag"
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
 	"rescind/bench/internal/window"
+	"rescind/cluster"
 	"rescind/internal/link"
 )
 
@@ -72,15 +77,54 @@ type outage struct {
 	start, began, ended time.Time // of the load, and of the cut
 	samples             []sample
 	carried             float64 // bytes over all links from the end of the cut until all was there
+
+	probes              lag.Stream
+	claims, understated int // of the audit
+}
+
+func (o *outage) now() time.Duration { return time.Since(o.start) }
+
+func (o *outage) acknowledged(t rescind.Token) { o.probes.Add(lag.Probe{Token: t.ID}, o.now) }
+
+// audit judges the claims of all nodes until stop is called.
+func (o *outage) audit(nodes []*cluster.Node) (stop func()) {
+	var witnesses []*lag.Witness
+	for range nodes {
+		witnesses = append(witnesses, lag.NewWitness(&o.probes))
+	}
+	return pace.Every(sampleEvery, func() {
+		for i, n := range nodes {
+			o.judge(witnesses[i], n.Staleness, n.Check)
+		}
+	})
+}
+
+// judge holds one claim against what the node refuses right afterwards. The arrivals of the curve would
+// not do: a watch reports them late, so that a true claim can look false on a busy machine.
+func (o *outage) judge(w *lag.Witness, staleness func() cluster.Staleness, check func(rescind.Token) rescind.Verdict) {
+	asked := o.now()
+	s := staleness()
+	claim := lag.Claim{Known: s.Known, Bound: s.Bound, Asked: asked, Answered: o.now()}
+	m, _ := w.Compare(claim, o.now, func(p lag.Probe) lag.Answer { // a node in this process always answers
+		if check(rescind.Token{Issuer: apitoken.Issuer, ID: p.Token}) == rescind.Revoked {
+			return lag.Refuses
+		}
+		return lag.Not
+	})
+	if o.claims++; m.Understated() {
+		o.understated++
+	}
 }
 
 // outage cuts the last region's link while revocations go on everywhere.
 func (p *run) outage(ctx context.Context, r *regions, how cut) (err error) {
 	o, stop := &outage{start: time.Now()}, r.watch()
 	defer stop()
+	endAudit := o.audit(r.nodes)
+	defer endAudit()
 	var revoking sync.WaitGroup
 	revoking.Go(func() {
-		load := window.Load{Rate: p.Rate, GiveUp: p.cut + catchUp}
+		load := window.Load{Rate: p.Rate, GiveUp: p.cut + catchUp, Acknowledged: o.acknowledged}
 		o.Curve, err = load.Revoke(ctx, r.nodes, outageBefore+p.cut+outageAfter)
 	})
 	last := r.links[len(r.links)-1]
@@ -96,14 +140,15 @@ func (p *run) outage(ctx context.Context, r *regions, how cut) (err error) {
 	o.carried += r.traffic()["link"]
 	_ = pace.Until(ctx, func() bool { return p.usual(r.sample()) }) // the samples show how long they were not
 	o.samples = stop()
+	endAudit()
 	return p.showOutage(o, how)
 }
 
 // behind returns by how much a node was behind at a moment, in seconds: since when a revocation had been
-// acknowledged that had not arrived there by the time missing.
-func (o *outage) behind(node int, at, missing time.Time) (seconds float64) {
+// acknowledged that had not arrived there yet.
+func (o *outage) behind(node int, at time.Time) (seconds float64) {
 	for _, t := range o.Trips {
-		if t.From != node && (t.Took[node] == 0 || t.Called.Add(t.Took[node]).After(missing)) {
+		if t.From != node && (t.Took[node] == 0 || t.Called.Add(t.Took[node]).After(at)) {
 			seconds = max(seconds, at.Sub(t.Returned).Seconds())
 		}
 	}
@@ -124,7 +169,7 @@ func (o *outage) equal() (after time.Duration) {
 // behind than it was.
 func (p *run) showOutage(o *outage, how cut) error {
 	var plot report.Lines
-	var claimed, behind, understated, unusual float64
+	var claimed, behind, unusual float64
 	since := func(t time.Time) float64 { return t.Sub(o.start).Seconds() }
 	for _, s := range o.samples {
 		if !p.usual(s) {
@@ -133,11 +178,7 @@ func (p *run) showOutage(o *outage, how cut) error {
 		for region := range p.regions {
 			most, worst := 0.0, 0.0
 			for node := region * p.each; node < (region+1)*p.each; node++ {
-				most, worst = max(most, s.claimed[node]), max(worst, o.behind(node, s.from, s.from))
-				// Behind at the earliest moment that the sample can be of, by what was still missing at the latest.
-				if o.behind(node, s.from, s.to) > s.claimed[node] {
-					understated++
-				}
+				most, worst = max(most, s.claimed[node]), max(worst, o.behind(node, s.from))
 			}
 			if !unknown(most) {
 				claimed = max(claimed, most)
@@ -155,7 +196,7 @@ func (p *run) showOutage(o *outage, how cut) error {
 	add("claims usual again after, ms", "claims_usual_ms", unusual)
 	add("claimed to be behind at most, s", "claimed_max_s", claimed)
 	add("truly behind at most, s", "behind_max_s", behind)
-	add(fmt.Sprint("claims that were too small, of ", len(o.samples)*p.regions*p.each), "understated", understated)
+	add(fmt.Sprint("claims that were too small, of ", o.claims), "understated", float64(o.understated))
 	add("arrivals lost", "lost", float64(lost))
 	add("bytes over the links until the last arrival", "catch_up_bytes", o.carried)
 	p.r.Timeline(report.Timeline{
@@ -163,8 +204,8 @@ func (p *run) showOutage(o *outage, how cut) error {
 		Periods: []report.Period{{Name: "cut", From: since(o.began), To: since(o.ended)}},
 		Caption: "The most that a node of each region claims to be behind, and what the worst of them truly was.",
 	})
-	if understated > 0 || lost > 0 {
-		return fmt.Errorf("a promise was broken: %.0f claims were too small, %d arrivals lost", understated, lost)
+	if o.understated > 0 || lost > 0 {
+		return fmt.Errorf("a promise was broken: %d claims were too small, %d arrivals lost", o.understated, lost)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/lag"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/window"
 	"rescind/cluster"
@@ -179,15 +180,22 @@ func TestByDistance(t *testing.T) {
 	}
 }
 
-// TestUnderstatedClaim: a node that lacks what was acknowledged a second ago must claim that much.
+// TestUnderstatedClaim: a node that lacks what was acknowledged an hour ago must claim that much, and
+// one that refuses it need not.
 func TestUnderstatedClaim(t *testing.T) {
-	then, now := time.Unix(0, 0), time.Unix(1, 0)
-	trips := []window.Trip{{Called: then, Returned: then, Took: []time.Duration{0, 2 * time.Second}}}
-	for claimed, fails := range map[float64]bool{0.9: true, 1.1: false} {
+	for _, c := range []struct {
+		claimed time.Duration
+		verdict rescind.Verdict
+		fails   bool
+	}{{59 * time.Minute, rescind.Valid, true}, {2 * time.Hour, rescind.Valid, false}, {0, rescind.Revoked, false}} {
 		p := &run{geography: geography{regions: 2, each: 1}, r: report.New("regions")}
-		o := &outage{Curve: &window.Curve{Trips: trips}, samples: []sample{{now, now, []float64{0, claimed}}}}
-		if err := p.showOutage(o, cuts[0]); (err != nil) != fails {
-			t.Errorf("a claim of %v s: %v", claimed, err)
+		o := &outage{Curve: &window.Curve{}, start: time.Now().Add(-time.Hour)}
+		o.probes.Add(lag.Probe{}, func() time.Duration { return 0 })
+		o.judge(lag.NewWitness(&o.probes),
+			func() cluster.Staleness { return cluster.Staleness{Known: true, Bound: c.claimed} },
+			func(rescind.Token) rescind.Verdict { return c.verdict })
+		if err := p.showOutage(o, cuts[0]); (err != nil) != c.fails {
+			t.Errorf("%+v: %v", c, err)
 		}
 	}
 }

@@ -27,6 +27,9 @@ type Load struct {
 	Scopes   Mix
 	IDBytes  int  // length of the identifiers
 	AckAll   bool // every revocation waits until all nodes hold it durably
+
+	// Acknowledged, if not nil, is called with each token whose Revoke has succeeded.
+	Acknowledged func(rescind.Token)
 }
 
 // Flags adds the flags of a load.
@@ -92,6 +95,9 @@ func (l Load) Revoke(ctx context.Context, nodes []*cluster.Node, d time.Duration
 		defer cancel()
 		c.Call(i)
 		receipt, err := nodes[from].Revoke(ctx, rescind.Revocation{Key: l.Scopes.Key(i, t)}, ack)
+		if err == nil && l.Acknowledged != nil {
+			l.Acknowledged(t)
+		}
 		if l.AckAll && (err == nil || errors.Is(err, rescind.ErrUnconfirmed)) { // who is missing counts as lost
 			c.Acked.Receipt(i, receipt, names)
 			return nil
