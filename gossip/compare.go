@@ -134,16 +134,14 @@ func (c *Core) compare(now time.Duration) {
 }
 
 // comparand returns the next member after the last one, in the order of
-// origins, that has caught up and has no gap to us nor we to it: else a transfer or
-// repair is at work there. What a
+// origins, that has no gap to us nor we to it: repair is at work there. What a
 // transfer has brought is verified with whoever there is, best one who has
 // caught up. A member that has told what others revoked comes last, and those
 // others first.
 func (c *Core) comparand(now time.Duration) (next *peer) {
 	teller := c.comparing.teller
 	for _, p := range c.list {
-		even := p.based && p.received >= p.head && p.acked+maxBatch >= c.durable &&
-			(p.synced || teller != 0 || p.toldFor)
+		even := p.based && p.received >= p.head && p.acked+maxBatch >= c.durable && !p.takesState(now)
 		if !p.alive(now) || !p.echoes || !even && !c.comparing.verify && c.synced {
 			continue
 		}

@@ -96,6 +96,7 @@ type peer struct {
 	asked     Position       // round and step of the last comparison of its that was taken
 	scanned   rescind.Digest // the cursor of its last request for the state
 	scannedAt time.Duration
+	gavePart  int          // records in the last part of the state that it was sent
 	ranged    RangeRequest // its last request for a range
 	rangedAt  time.Duration
 

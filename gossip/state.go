@@ -67,6 +67,12 @@ func (c *Core) stepStateRequest(now time.Duration, p *peer, b *StateRequest) {
 	})
 }
 
+// takesState reports whether p is starting, and in the middle of a large transfer from this node. A
+// comparison would find what is about to be sent anyway, and slow that down.
+func (p *peer) takesState(now time.Duration) bool {
+	return !p.synced && now-p.scannedAt < stateRetry && p.gavePart >= largePart
+}
+
 // changeDonor goes on with another donor, or once all have been tried, with any
 // but the last. If there is none left, the transfer ends; it begins anew when
 // there is.
@@ -235,6 +241,9 @@ func earlier(p, q Position) Position {
 func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, done bool) {
 	// more would need digests that nobody's hash makes; a comparison brings the rest
 	records = records[:min(len(records), maxRecords)]
+	if p := c.peers[s.to]; p != nil {
+		p.gavePart = len(records)
+	}
 	c.answer(s.to, &StateReply{Cursor: s.Cursor, Next: next, Done: done, Views: s.views, Records: records},
 		len(records)+len(s.views))
 }
