@@ -82,7 +82,7 @@ func usesOf(page string, disk float64) (map[string]float64, error) {
 	for _, res := range resources {
 		sum, ok := sums[res.metric]
 		if !ok && !res.optional {
-			return nil, fmt.Errorf("there is no metric %s", res.metric)
+			return nil, fmt.Errorf("metric %s is missing", res.metric)
 		}
 		uses[res.name] = sum / res.unit
 	}

@@ -92,7 +92,7 @@ func TestFaults(t *testing.T) {
 func runSite(t *testing.T, name, bin string) {
 	k, ok := kinds[name]
 	if !ok {
-		t.Fatalf("-faults.kinds: there is no kind %q", name)
+		t.Fatalf("-faults.kinds: unknown kind %q; use open, named or shared", name)
 	}
 	l := fullLoad
 	if *gentle {

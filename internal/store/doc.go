@@ -37,7 +37,7 @@
 //
 // # Cost
 //
-// One commit costs one fsync, and concurrent ones share it; a table of a transfer costs four.
+// One commit costs one fsync, and concurrent ones share it; a table of a transfer costs several.
 // Where appending to a file
 // and syncing it goes 5,500 times a second, one goroutine commits 5,300 times and
 // 64 do 132,000 times (BenchmarkCommit). Loading takes some 0.2 µs a record.
