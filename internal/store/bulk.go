@@ -60,7 +60,7 @@ func compareKeys(a, b rescind.Record) int {
 }
 
 // roughOrder returns rank*MaxBatch + index for each record, in ascending order. The rank is the first 44 bits
-// in which keys can differ, so few records share one. It is a radix sort: comparing takes several times as long.
+// in which keys can differ, so few records share one. It is a radix sort, which takes linear time.
 func roughOrder(records []rescind.Record) []uint64 {
 	const digit = 1 << 11
 	keys, spare := make([]uint64, len(records)), make([]uint64, len(records))

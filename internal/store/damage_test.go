@@ -299,7 +299,7 @@ func (h hook) OpenDir(name string) (vfs.File, error) {
 func TestDamagedEntries(t *testing.T) {
 	for name, e := range map[string]struct{ key, value []byte }{
 		"record in another bucket": {recordKey(record(1, far)), recordValue(record(1, far*2))},
-		"record without a digest":  {append(bucketKey(prefixRecord, bucketOf(far)), make([]byte, 16)...), recordValue(record(1, far))},
+		"record without a digest":  {recordKey(rescind.Record{ExpiresAt: far}), recordValue(record(1, far))},
 		"long record":              {append(recordKey(record(1, far)), 0), recordValue(record(1, far))},
 		"short watermark":          {watermarkKey(1)[:8], watermarkValue(Watermark{})},
 		"watermark of 15 bytes":    {watermarkKey(1), make([]byte, 15)},
