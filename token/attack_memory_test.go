@@ -57,7 +57,7 @@ func TestAttackCache(t *testing.T) {
 	_, err = v.Verify(raw)
 	wantError(t, err, ErrRevoked)
 	for i := range 100 { // bounded
-		v.cache.put(strings.Repeat("x", i), &authentic{})
+		v.cache.put(strings.Repeat("x", i), &authentic{}, -1)
 	}
 	if v.cache.get(raw) != nil && v.cache.shard(raw).bytes < size(raw, v.cache.get(raw)) {
 		t.Error("the bytes are not counted")
@@ -88,7 +88,7 @@ func TestCacheIsBoundedInBytes(t *testing.T) {
 	}
 	current := &authentic{issuer: &trusted{keys: func() *jwks.Set { return nil }}}
 	for i := range 5000 {
-		c.put(strings.Repeat("x", i%3000), current)
+		c.put(strings.Repeat("x", i%3000), current, -1)
 		if tokens, bytes, sum := held(); bytes > limit || bytes != sum {
 			t.Fatalf("%d tokens, counted %d bytes, really %d; at most %d are allowed", tokens, bytes, sum, limit)
 		}
@@ -97,7 +97,7 @@ func TestCacheIsBoundedInBytes(t *testing.T) {
 		t.Errorf("only %d tokens are remembered", tokens)
 	}
 	giant := strings.Repeat("y", limit)
-	c.put(giant, current)
+	c.put(giant, current, -1)
 	if c.get(giant) != nil {
 		t.Error("a token larger than the cache is remembered")
 	}

@@ -5,9 +5,17 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+
+	"rescind"
 )
 
-const cacheShards = 16
+const (
+	cacheShards = 16
+
+	// expirySample is how many entries each new one makes its shard look at. In a steady stream of tokens,
+	// about one entry in so many has then expired. Redis expires its keys by samples, too.
+	expirySample = 4
+)
 
 // cache remembers authentic tokens. The whole token is the key, so that no two
 // can be confused; the shard's seed is secret, so that nobody can aim at one
@@ -100,8 +108,9 @@ func (c *cache) get(raw string) *authentic {
 }
 
 // put remembers that raw is authentic. It keeps a copy: raw may lie in a buffer
-// that soon holds another token, which nobody has verified.
-func (c *cache) put(raw string, a *authentic) {
+// that soon holds another token, which nobody has verified. It forgets some
+// tokens that expired by the cutoff.
+func (c *cache) put(raw string, a *authentic, cutoff rescind.Millis) {
 	if c == nil {
 		return
 	}
@@ -109,6 +118,7 @@ func (c *cache) put(raw string, a *authentic) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dropLocked(raw)
+	s.expireLocked(cutoff)
 	for old := range s.seen {
 		if len(s.seen) < s.limit && s.bytes+size(raw, a) <= s.maxBytes {
 			break
@@ -130,6 +140,19 @@ func (c *cache) drop(raw string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.dropLocked(raw)
+}
+
+// expireLocked relies on Go to begin each iteration of a map at a random entry.
+func (s *shard) expireLocked(cutoff rescind.Millis) {
+	left := expirySample
+	for raw, a := range s.seen {
+		if a.Token.ExpiresAt <= cutoff {
+			s.dropLocked(raw)
+		}
+		if left--; left == 0 {
+			return
+		}
+	}
 }
 
 func (s *shard) dropLocked(raw string) {

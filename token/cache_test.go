@@ -1,7 +1,9 @@
 package token
 
 import (
+	"fmt"
 	"testing"
+	"time"
 	"unsafe"
 )
 
@@ -29,5 +31,30 @@ func TestCacheStats(t *testing.T) {
 func TestShardsHaveCacheLinesOfTheirOwn(t *testing.T) {
 	if size := unsafe.Sizeof(shard{}); size%64 != 0 {
 		t.Errorf("a shard has %d bytes", size)
+	}
+}
+
+// A token that has expired seldom comes again, and must not hold its memory until the cache is full.
+func TestCacheFollowsLiveTokens(t *testing.T) {
+	const live = 500 // one a second, for so many seconds each
+	now := epoch
+	v := newVerifier(t, nil, func(c *VerifierConfig) { c.Now = func() time.Time { return now } }, hsIssuer())
+	var tokens []string
+	for range 10 * live {
+		now = now.Add(time.Second)
+		raw := sign(t, "HS256", []byte(testSecret), `{"alg":"HS256","typ":"at+jwt"}`, fmt.Sprintf(
+			`{"iss":%q,"aud":%q,"sub":"alice","iat":%d,"exp":%d}`, testIssuer, testAudience, now.Unix(), now.Unix()+live))
+		if _, err := v.Verify(raw); err != nil {
+			t.Fatal(err)
+		}
+		tokens = append(tokens, raw)
+	}
+	if held := v.CacheStats().Tokens; held > 2*live {
+		t.Errorf("%d tokens are remembered, and %d are live", held, live)
+	}
+	for _, raw := range tokens[len(tokens)-live:] {
+		if v.cache.get(raw) == nil {
+			t.Fatal("a live token was forgotten although there is room")
+		}
 	}
 }

@@ -212,8 +212,8 @@ type VerifierConfig struct {
 
 	// CacheTokens is how many verified tokens are remembered, so that a token
 	// that comes again costs a look-up instead of a signature check. Times and
-	// revocations are checked every time; a changed key set forgets all, and an
-	// expired token is forgotten when it comes again. 0 means
+	// revocations are checked every time; a changed key set forgets all, and
+	// expired tokens are forgotten as new ones come. 0 means
 	// DefaultCacheTokens; negative means none.
 	CacheTokens int
 

@@ -265,7 +265,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		if a, err = v.authenticate(raw); err != nil {
 			return nil, err
 		}
-		v.cache.put(raw, a)
+		v.cache.put(raw, a, rescind.MillisOf(v.config.Now()).Add(-v.config.Leeway))
 	}
 	now := v.config.Now()
 	err := v.judge(a, r, rescind.MillisOf(now))
