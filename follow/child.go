@@ -19,7 +19,8 @@ const (
 	greetWait  = 5 * time.Second         // for a welcome, and for the next part of the set
 	firstPause = 100 * time.Millisecond  // between attempts to reach a parent, at most; it doubles
 	mostPause  = 10 * time.Second
-	maxProbes  = 64 // that wait for their echoes
+	calmAfter  = 30 * time.Second // without a late echo, then earlier silences are forgotten
+	maxProbes  = 64               // that wait for their echoes
 	// drift is by what part of it a duration is taken to be longer than it was measured:
 	// clocks differ in rate by less.
 	drift = 1000
@@ -83,6 +84,9 @@ type Child struct {
 	dialAt   time.Duration
 	dialing  bool
 	until    time.Duration // when the connection is given up
+
+	silences int           // parents that were given up as silent, see patience
+	lateAt   time.Duration // when that last happened, or would have without patience
 
 	probes  uint64 // sent in this life
 	sent    [maxProbes]Now
@@ -172,6 +176,11 @@ func (c *Child) hangUp(now Now, why string) {
 	c.Lost(now)
 }
 
+// patience is how long a parent may be silent. Two parents may hang one after the other. If more seem to,
+// they are probably overloaded, and each new connection adds to that. So it then doubles, up to 10 s.
+// The staleness bound grows meanwhile all the same.
+func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 3) }
+
 // Next returns when Tick is due, on the steady clock. It changes with every other call.
 func (c *Child) Next() time.Duration {
 	switch {
@@ -194,6 +203,9 @@ func (c *Child) Tick(now Now) {
 		c.dialing, c.dialAt, c.ready.Dial = true, now.Steady, true
 	case c.state == Seeking:
 	case now.Steady >= c.until:
+		if c.state == Following {
+			c.silences, c.lateAt = c.silences+1, now.Steady
+		}
 		c.hangUp(now, "the parent does not answer")
 	case c.state == Following && c.parents > 1 && now.Steady >= c.freshAt+behindFor:
 		c.hangUp(now, "the parent is far behind; another one may not be")
@@ -253,7 +265,7 @@ func (c *Child) step(now Now, f Frame) error {
 			c.sweptAt = now.Steady + sweptWithin
 		}
 		c.ready.Loading, c.whole = c.state == Loading, false
-		c.until = now.Steady + silentFor // it is there, if the network is slow
+		c.until = now.Steady + c.patience() // it is there, if the network is slow
 		if c.state == Loading {
 			c.until = now.Steady + greetWait
 		}
@@ -270,7 +282,7 @@ func (c *Child) step(now Now, f Frame) error {
 		}
 	case *Shard:
 		if c.state == Following && c.comparison.asked {
-			c.ready.Heal, c.until = append(c.ready.Heal, f.Records...), now.Steady+silentFor
+			c.ready.Heal, c.until = append(c.ready.Heal, f.Records...), now.Steady+c.patience()
 			return nil
 		}
 	case *Sums:
@@ -308,7 +320,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 
 // follow begins to follow, with a probe at once.
 func (c *Child) follow(now Now) {
-	c.state, c.until, c.freshAt = Following, now.Steady+silentFor, now.Steady
+	c.state, c.until, c.freshAt = Following, now.Steady+c.patience(), now.Steady
 	c.comparison = comparison{due: now.Steady + c.jitter(c.cfg.compareEvery)}
 	c.probe(now)
 }
@@ -332,7 +344,12 @@ func (c *Child) echo(now Now, e *Echo) error {
 		return fmt.Errorf("%s has come to follow this node", c.parent)
 	}
 	sent, kind := c.sent[e.N%maxProbes], c.told.Kind
-	c.told, c.failures, c.until = e.Told, 0, now.Steady+silentFor
+	if now.Steady-sent.Steady >= silentFor-probeEvery {
+		c.lateAt = now.Steady
+	} else if now.Steady-c.lateAt >= calmAfter {
+		c.silences = 0
+	}
+	c.told, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
 	if !e.Known { // nor may it know the time
 		c.told.Kind = kind // that of the proof, which stands
 		return nil

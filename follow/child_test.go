@@ -142,3 +142,46 @@ func TestVectorHoldsWhatItIsTold(t *testing.T) {
 		}
 	}
 }
+
+// A child that hung up on every slow parent would never get an echo, and would keep the parents slow.
+func TestChildOutwaitsOverloadedParents(t *testing.T) {
+	c, now, loaded := NewChild(ChildConfig{Instance: 1}), Now{}, false
+	echoes := map[time.Duration]uint64{} // by when they arrive
+	step := func(f Frame) {
+		if err := c.Step(now, f); err != nil {
+			t.Fatal(err)
+		}
+	}
+	hangUps := func(within, delay time.Duration) (n int) {
+		for end := now.Steady + within; now.Steady < end; now.Steady += 50 * time.Millisecond {
+			if probe, due := echoes[now.Steady]; due {
+				step(&Echo{N: probe})
+			}
+			c.Tick(now)
+			r := c.Ready()
+			for _, f := range r.Send {
+				if p, ok := f.(*Probe); ok {
+					echoes[now.Steady+delay] = p.N
+				}
+			}
+			if r.HangUp != "" {
+				n++
+				clear(echoes)
+			}
+			if r.Dial {
+				c.Connected(now)
+				step(&Welcome{Version: Version, Resumed: loaded})
+				step(&Mark{Loaded: !loaded})
+				loaded = true
+			}
+		}
+		return n
+	}
+	if n := hangUps(5*time.Minute, 3*time.Second); n > 4 {
+		t.Errorf("it hung up %d times on parents that answer after 3 s", n)
+	}
+	hangUps(2*calmAfter, 50*time.Millisecond)
+	if n := hangUps(silentFor+probeEvery, time.Hour); n != 1 {
+		t.Errorf("after a calm minute it hung up %d times on a parent that hangs", n)
+	}
+}
