@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/gossip/transport"
 	"rescind/internal/layout"
 	"rescind/internal/readable"
 )
@@ -301,6 +302,9 @@ func (n *Node) Status() Status {
 	}
 	for _, c := range n.transports {
 		st := c.Status()
+		if m, ok := c.(*transport.Memberlist); ok {
+			st.Paths = m.Paths()
+		}
 		s.Transports = append(s.Transports, st)
 		s.Counters.Refused += st.Foreign
 	}
@@ -338,16 +342,19 @@ func (n *Node) storeStats() StoreStats {
 	}
 }
 
-func memberOf(m gossip.Member, elapsed time.Duration, durable uint64) Member {
-	state := MemberUnreachable
+func stateOf(m gossip.Member) MemberState {
 	switch {
 	case m.Left:
-		state = MemberLeft
+		return MemberLeft
 	case m.Alive:
-		state = MemberAlive
+		return MemberAlive
 	}
+	return MemberUnreachable
+}
+
+func memberOf(m gossip.Member, elapsed time.Duration, durable uint64) Member {
 	return Member{
-		Name: m.Name, Origin: m.Origin.String(), Epoch: m.Epoch, State: state, Protocol: m.Protocol,
+		Name: m.Name, Origin: m.Origin.String(), Epoch: m.Epoch, State: stateOf(m), Protocol: m.Protocol,
 		Staleness: m.Staleness + elapsed, Known: m.Known,
 		ClockSkew: m.Skew, ClockSkewError: m.SkewError, Copied: m.Copied,
 		LastHeard: m.Heard + elapsed, Behind: m.Behind, Unacked: durable - min(durable, m.Acked),

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -86,18 +87,18 @@ type states map[gossip.Origin]Member
 
 // tell publishes what differs from before.
 func (s states) tell(h *hub, members []gossip.Member) {
-	listed := make(map[gossip.Origin]bool, len(members))
 	for _, m := range members {
-		listed[m.Origin] = true
-		now := memberOf(m, 0, 0)
-		if before, known := s[m.Origin]; known && before.State == now.State {
-			continue
+		if state := stateOf(m); s[m.Origin].State != state {
+			s[m.Origin] = Member{Name: m.Name, State: state}
+			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
-		s[m.Origin] = now
-		h.publish(Event{Kind: EventMember, Member: now.Name, State: now.State})
+	}
+	// Named members that have not been met share the origin 0, so then the lengths say nothing.
+	if _, unmet := s[0]; !unmet && len(s) == len(members) {
+		return
 	}
 	for origin, m := range s {
-		if !listed[origin] {
+		if !slices.ContainsFunc(members, func(listed gossip.Member) bool { return listed.Origin == origin }) {
 			delete(s, origin)
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: MemberRemoved})
 		}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"math/rand/v2"
 	"reflect"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -185,5 +187,23 @@ func TestStreamModel(t *testing.T) {
 				}
 			}
 		}
+	}
+}
+
+// A heartbeat that outgrows a datagram costs a TCP connection to each member, four times a second.
+func TestHeartbeatOfAnOldClusterFitsADatagram(t *testing.T) {
+	const (
+		datagram = 1200 - 42 // transport.MaxDatagram less transport.Overhead
+		date     = 1_800_000_000_000
+		many     = 250_000_000 // revocations of each member, and heartbeats: those of two years
+	)
+	at := Position{date, many}
+	view := View{Origin: 1, At: at, Past: at, Echo: many, Age: 30 * time.Minute}
+	m := Message{From: 1, Epoch: date, Clock: date, Body: &Heartbeat{
+		N: many, Name: strings.Repeat("n", 63), Head: many, Previous: at, Clock: date,
+		Views: slices.Repeat([]View{view}, 1+heartbeatViews),
+	}}
+	if size := len(m.Append(nil)); size > datagram {
+		t.Errorf("it has %d bytes, and %d fit", size, datagram)
 	}
 }

@@ -31,7 +31,7 @@ const (
 	// that heartbeats still fit a datagram where every restart makes a new folder.
 	maxForgotten   = 16
 	maxPeers       = 1000
-	heartbeatViews = 27
+	heartbeatViews = 24
 	// maxUncommitted is how many records may wait for the disk. Beyond it they are
 	// applied and not remembered, so that they are asked for again, and transfers
 	// of the state and proposals pause.
@@ -77,7 +77,7 @@ type Config struct {
 	MaxMembers int
 
 	// HeartbeatViews is how many streams a heartbeat tells of; if there are more, they take
-	// turns. 0 means 27, which fit a datagram.
+	// turns. 0 means 24, which fit a datagram.
 	HeartbeatViews int
 
 	// Complete says that this folder was once ready: it held all that there was
@@ -284,8 +284,8 @@ func (c *Core) Step(now time.Duration, m Message) {
 	switch b := m.Body.(type) {
 	case *Heartbeat:
 		if b.N > p.heartbeatN { // else it is late or replayed
-			c.stepHeartbeat(now, at, p, b)
 			p.said = &m
+			c.stepHeartbeat(now, at, p, b)
 		}
 	case *Leave:
 		p.left, p.stated = true, max(p.stated, b.Head)

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -25,19 +24,12 @@ const (
 	maxLead       = 1 << 20 // by how many records a stream may be ahead of its last heartbeat
 	maxIntroduced = 256     // streams that are known by one member's word only
 	forgetUnheard = 10 * time.Second
-	maxRelayed    = 8 // messages handed on for each heartbeat of a member
 	maxAnswers    = 8 // in one heartbeat, see answers
-	relayAfter    = 5 // heartbeats that somebody else has missed
 
 	// maxEpochLead is by how much an epoch may be ahead of the wall clock, from which epochs
 	// are taken, in milliseconds: 139 years. A folder that is said to have been in a later
 	// epoch begins above it, so that there must always be one.
 	maxEpochLead = 1 << 42
-	// relayFor is how long a member is then brought each heartbeat of the other: nothing tells
-	// whether the path between the two is there again, since what comes through a third is
-	// echoed like any other.
-	relayFor  = 10 * time.Minute
-	maxCutOff = 32 // members whose heartbeats one member is brought so
 )
 
 // Refused counts what was not taken because it can't be so, or because nobody but its
@@ -192,57 +184,5 @@ func (c *Core) displace(now time.Duration) {
 			c.drop(p)
 			return
 		}
-	}
-}
-
-// bring notes that p is to be brought q's heartbeats for a while.
-func (p *peer) bring(q *peer, now time.Duration) {
-	if p.cutOff[q.origin] > now || len(p.cutOff) < maxCutOff {
-		p.cutOff[q.origin] = now + relayFor
-	}
-}
-
-// relay hands on to q what others have said themselves and q has missed, by what it
-// says in b of them.
-func (c *Core) relay(now time.Duration, q *peer, b *Heartbeat) {
-	if !q.echoes || !q.admitted && c.named == nil {
-		return
-	}
-	views := make(map[Origin]View, len(b.Views))
-	for _, v := range b.Views {
-		views[v.Origin] = v
-	}
-	width, left := uint64(b.UpTo-b.After), maxRelayed
-	for _, v := range b.Views {
-		if kept := c.aside[v.Origin]; kept.left && kept.leave != nil && !v.Left && left > 0 {
-			c.send = append(c.send, Outgoing{q.origin, *kept.leave})
-			left--
-		}
-	}
-	maps.DeleteFunc(q.cutOff, func(_ Origin, until time.Duration) bool { return now >= until })
-	for _, p := range c.list {
-		if left == 0 {
-			return
-		}
-		if p == q || width != 0 && uint64(p.origin-b.After-1) >= width {
-			continue // in this heartbeat it says nothing of p
-		}
-		v, knows := views[p.origin]
-		behind := !knows || v.At.Epoch < p.epoch || v.At.Epoch == p.epoch && v.Echo+relayAfter <= p.heartbeatN
-		missed := behind || q.cutOff[p.origin] > now && v.Echo < p.heartbeatN
-		switch {
-		case p.said != nil && p.said.Epoch == p.epoch && missed && p.alive(now):
-			if behind {
-				q.bring(p, now)
-				p.bring(q, now) // which is likely to be cut off from q as well
-			}
-			c.send = append(c.send, Outgoing{q.origin, *p.said})
-		case p.leave != nil && p.left && knows && v.At.Epoch <= p.epoch && !v.Left && now-p.leaveAt >= HeartbeatEvery:
-			p.leaveAt = now
-			c.send = append(c.send, Outgoing{q.origin, *p.leave})
-		default:
-			continue
-		}
-		left--
 	}
 }

@@ -200,14 +200,10 @@ func (p *peer) buildsOn(previous Position) {
 // takes nothing back of what was said of them, and what is held here is nothing to be
 // got or waited for.
 func (c *Core) forgetViews(p *peer, b *Heartbeat) {
-	width := uint64(b.UpTo - b.After)
-	if width == 0 && !b.Living || p.views == nil {
+	if p.views == nil {
 		p.views = map[Origin]View{}
-		return
 	}
-	maps.DeleteFunc(p.views, func(o Origin, v View) bool {
-		return (width == 0 || uint64(o-b.After-1) < width) && (!b.Living || c.holds(v))
-	})
+	maps.DeleteFunc(p.views, func(o Origin, v View) bool { return b.covers(o) && (!b.Living || c.holds(v)) })
 }
 
 // holdView notes what p says of a stream, if there is room.
@@ -261,6 +257,7 @@ func (c *Core) stepEcho(now time.Duration, p *peer, v View, b *Heartbeat) {
 		c.stepAck(p, v.At, b.Roll)
 	}
 	e := echo{head: b.Head, sent: c.sentAt[v.Echo%uint64(len(c.sentAt))]}
+	p.echoedAt = e.sent
 	c.measureSkew(now, p, e.sent, b.Clock)
 	if len(p.pending) == maxPending {
 		p.pending = p.pending[:maxPending-1] // keep the oldest, or a busy stream would never prove anything

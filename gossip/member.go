@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -67,7 +68,7 @@ func (c *Core) Members(now time.Duration) []Member {
 		}
 	}
 	slices.SortFunc(members, func(a, b Member) int {
-		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
+		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
 	})
 	return members
 }
@@ -96,7 +97,12 @@ const copiedFor = 15 * time.Minute
 
 // shown is what people are told of p: its name, or before a heartbeat of its has said
 // that, its origin.
-func (p *peer) shown() string { return cmp.Or(p.name, p.origin.String()) }
+func (p *peer) shown() string {
+	if p.name == "" {
+		return p.origin.String()
+	}
+	return p.name
+}
 
 func (p *peer) member(now time.Duration) Member {
 	return Member{

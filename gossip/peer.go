@@ -47,11 +47,12 @@ type peer struct {
 	told     uint64
 	toldUpTo Origin
 	toldAll  bool
-	ofUs     Position // the furthest that it holds of our earlier epochs
-	synced   bool     // it has caught up with somebody
-	echoes   bool     // it has answered a heartbeat of ours
-	countsUs bool     // it says that this node counts there
-	witness  bool     // it has said so in this life of ours, in whichever of its own
+	ofUs     Position      // the furthest that it holds of our earlier epochs
+	synced   bool          // it has caught up with somebody
+	echoes   bool          // it has answered a heartbeat of ours
+	echoedAt time.Duration // when the latest of those was sent
+	countsUs bool          // it says that this node counts there
+	witness  bool          // it has said so in this life of ours, in whichever of its own
 
 	endedAt time.Duration // since when all that it had is here, and it has left; 0: it has not ended
 	guide   guide
@@ -81,7 +82,7 @@ type peer struct {
 	public     [identity.PublicSize]byte // the key that origin is the hash of; zero: not known
 	codes      cipher.Block              // makes the codes of messages between it and this node; nil: none has been needed
 	leaveAt    time.Duration             // when that was last handed on
-	cutOff     map[Origin]time.Duration  // whose heartbeats it is brought, until when
+	detours    map[Origin]*detour        // of the members whose latest heartbeat it lacks, or has from this node
 	by         Origin                    // who has told of it, before it spoke
 	toldFor    bool                      // another has given what it revoked, and it has not been compared with since
 	introduced int                       // how many that have not spoken are known by its word
@@ -122,7 +123,7 @@ func (p *peer) alive(now time.Duration) bool { return !p.left && now-p.heardAt <
 func (c *Core) peer(o Origin, now time.Duration, left bool) *peer {
 	p := c.peers[o]
 	if p == nil && c.hasRoom(left) {
-		p = &peer{origin: o, heardAt: now, enteredAt: now, cutOff: map[Origin]time.Duration{}}
+		p = &peer{origin: o, heardAt: now, enteredAt: now, detours: map[Origin]*detour{}}
 		c.recall(p)
 		c.peers[o] = p
 		at, _ := slices.BinarySearchFunc(c.list, o, func(q *peer, o Origin) int { return cmp.Compare(q.origin, o) })
@@ -152,6 +153,7 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	p.acked = 0
 	p.pending = nil
 	p.views = nil
+	clear(p.detours)
 	p.echoes = false
 	p.countsUs = false
 	p.synced = false

@@ -121,7 +121,7 @@ func (c *Core) Transfer() (t Transfer, under bool) {
 	if c.pull == nil || c.pull.paused {
 		return Transfer{}, false
 	}
-	t = Transfer{Donor: c.pull.donor, Unanswered: max(0, c.pull.tries-1), Portion: c.pull.asked}
+	t = Transfer{Donor: c.pull.donor, Unanswered: max(0, c.pull.tries-1), Portion: c.pull.owed[c.pull.donor]}
 	if p := c.peers[c.pull.donor]; p != nil {
 		t.DonorName = p.shown()
 	}

@@ -15,9 +15,12 @@ type pull struct {
 	views    map[Origin]View
 	deadline time.Duration
 	tries    int  // how often this part has been asked for
-	asked    int  // how many records the last request asked for
 	paused   bool // until the disk has caught up
 	tried    map[Origin]bool
+
+	// owed says who was asked for this part, and for how many records. Each may still answer: where all
+	// are slow, the answer never comes from the one that was asked last.
+	owed map[Origin]int
 }
 
 // pullState begins a transfer where one is needed and a donor is known, and
@@ -48,7 +51,7 @@ func (c *Core) pullState(now time.Duration) {
 // transfer begins a transfer of the state, unless one is under way.
 func (c *Core) transfer(now time.Duration, donor Origin) {
 	if p := c.peers[donor]; p != nil && c.pull == nil {
-		c.pull = &pull{donor: donor, tried: map[Origin]bool{}}
+		c.pull = &pull{donor: donor, tried: map[Origin]bool{}, owed: map[Origin]int{}}
 		c.askState(now)
 	}
 }
@@ -79,7 +82,7 @@ func (p *peer) takesState(now time.Duration) bool {
 func (c *Core) changeDonor(now time.Duration) {
 	last := c.pull.donor
 	if p := c.peers[last]; p != nil {
-		p.portion.shrink(c.pull.asked)
+		p.portion.shrink(c.pull.owed[last])
 	}
 	c.pull.tried[last] = true
 	donor := c.donor(now, c.pull.tried)
@@ -98,15 +101,16 @@ func (c *Core) changeDonor(now time.Duration) {
 }
 
 func (c *Core) askState(now time.Duration) {
-	c.pull.asked = statePortion
+	asked := statePortion
 	if p := c.peers[c.pull.donor]; p != nil {
-		c.pull.asked = p.portion.size(statePortion)
+		asked = p.portion.size(statePortion)
 	}
 	// Each try asks for less, so that it need not be given much longer. An answer
 	// to an earlier one is as welcome.
 	c.pull.deadline = now + stateRetry<<min(c.pull.tries/4, 2)
 	c.pull.tries++
-	c.sendTo(c.pull.donor, &StateRequest{Cursor: c.pull.cursor, Most: uint64(c.pull.asked)})
+	c.pull.owed[c.pull.donor] = asked
+	c.sendTo(c.pull.donor, &StateRequest{Cursor: c.pull.cursor, Most: uint64(asked)})
 }
 
 // donor returns a member whose state would help, preferring the one that would
@@ -156,7 +160,7 @@ func (d *peer) wouldHelp(p *peer) bool {
 
 // stepStateReply takes one part of the state.
 func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
-	if c.pull == nil || p.origin != c.pull.donor || r.Cursor != c.pull.cursor || c.Full() {
+	if c.pull == nil || c.pull.owed[p.origin] == 0 || r.Cursor != c.pull.cursor || c.Full() {
 		return // of no use, or asked for again
 	}
 	if p.logged { // what it claims to hold is in the log, by it or by whoever wrote it
@@ -172,8 +176,9 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 		if !c.pull.cursor.Less(r.Next) {
 			return // no progress: let the time-out choose another donor
 		}
-		c.pull.cursor, c.pull.tries = r.Next, 0
-		p.portion.grow(c.pull.asked)
+		c.pull.donor, c.pull.cursor, c.pull.tries = p.origin, r.Next, 0
+		p.portion.grow(c.pull.owed[p.origin])
+		clear(c.pull.owed)
 		clear(c.pull.tried)
 		if c.pull.paused = c.Full(); !c.pull.paused {
 			c.askState(now)

@@ -74,6 +74,8 @@ type Sim struct {
 	written  map[rescind.Digest]rescind.Record // the join of all that was revoked, by whomever
 	acked    []acked
 	compared int                             // bytes sent to compare and to heal
+	relayed  int                             // messages that another than their author has sent
+	latency  time.Duration                   // of every message, beside Options.Delay
 	lasting  bool                            // nothing lapses within the run
 	hidden   rescind.Digest                  // from transfers of the state, by mistake
 	history  []string                        // nil: nobody wants to know

@@ -189,6 +189,9 @@ func (s *Sim) post(n *node, out gossip.Outgoing) {
 	if b, ok := out.Message.Body.(*gossip.Heartbeat); ok && out.Message.From == n.origin {
 		n.heartbeatN = b.N
 	}
+	if out.Message.From != n.origin {
+		s.relayed++
+	}
 	if s.narrow > 0 && len(bytes) > s.narrow || s.lose != nil && s.lose(out.Message.Body) {
 		return
 	}
@@ -213,7 +216,7 @@ func (s *Sim) deliver(from, to int, bytes []byte) {
 	if s.now < s.cut[[2]int{from, to}] || !s.calm && s.rng.Float64() < s.opt.Loss {
 		return
 	}
-	at := s.now + tick
+	at := s.now + tick + s.latency
 	if !s.calm {
 		at += s.slowly(s.nodes[to], s.upTo(s.opt.Delay))
 		s.record(delivery{from, to, bytes})

@@ -67,7 +67,7 @@ type Status struct {
 	Members    int    // other members known to be alive; always 0 for NATS
 	Advertised string // the address that other members are told; empty for NATS
 	Unreached  string // why nobody can send to this node at that address; empty: not known to be so
-	Paths      []Path // what gets through to and from the members that are alive; none for NATS
+	Paths      []Path // what gets through to and from the members that are alive; from Memberlist.Paths
 	Largest    int    // bytes that a message may have now: what the server accepts; 0 while not connected
 	Regional   bool   // not all members are meant to be reached by it
 	Refusal    string // why the server and this node do not accept each other's credentials; empty: not known to be so

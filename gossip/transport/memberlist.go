@@ -6,9 +6,7 @@ import (
 	"fmt"
 	"log"
 	"log/slog"
-	"net"
 	"net/netip"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -169,8 +167,7 @@ func (m *Memberlist) Addr() string { return m.bound.String() }
 
 // Advertised returns the host:port at which other members reach this one.
 func (m *Memberlist) Advertised() string {
-	at := m.present.Load().advertise
-	return net.JoinHostPort(at.Addr().String(), strconv.Itoa(int(at.Port())))
+	return m.present.Load().advertise.String()
 }
 
 // Peers returns the other members, those that left or died in the last ten
@@ -189,7 +186,7 @@ func (m *Memberlist) Limit(to Node) int {
 	return MaxMessage
 }
 
-// Status returns the transport's condition.
+// Status returns the transport's condition. A node asks every few milliseconds, so it leaves out Paths.
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())
 	s := Status{
@@ -197,7 +194,7 @@ func (m *Memberlist) Status() Status {
 		Members: members, Regional: m.cfg.Regional, Largest: m.Limit(0),
 	}
 	m.counters.fill(&s)
-	s.Advertised, s.Paths = m.Advertised(), m.Paths()
+	s.Advertised = m.Advertised()
 	if why := m.unreached.Load(); why != nil && members == 0 {
 		s.Unreached = *why
 	}

@@ -209,11 +209,9 @@ func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 		if err := m.dialBack(ctx, msg); err != nil {
 			report.Dial = err.Error()
 		}
-		select {
-		case <-m.paths.arrival(msg.Nonce):
-			report.SawUDP = true
-		case <-time.After(pathPings * pathPause):
-		case <-ctx.Done():
+		report.SawUDP = m.awaitDatagram(ctx, m.paths.arrival(msg.Nonce))
+		if !report.SawUDP && report.Dial == "" && ctx.Err() != nil {
+			return // the backlog has outlasted the check, so the asker keeps what it knew
 		}
 		m.pathSend(msg.Address, pathMessage{Kind: pathEcho, Nonce: msg.Nonce, Node: m.cfg.Node})
 		_ = m.paths.write(conn, report)
@@ -313,16 +311,33 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 	default:
 		return Path{}, err
 	}
-	select {
-	case <-echo:
-		path.UDPIn = true
-		if !path.TCPOut { // then nothing but our datagram can have made it send one
-			path.UDPOut = true
-		}
-	case <-time.After(pathPings * pathPause):
-	case <-ctx.Done():
+	path.UDPIn = m.awaitDatagram(ctx, echo)
+	if !path.TCPOut { // then nothing but our datagram can have made it send one
+		path.UDPOut = path.UDPIn
 	}
 	return path, nil
+}
+
+// awaitDatagram reports whether a datagram of a check has arrived. While the socket has a backlog, it may
+// be waiting there. To take it for lost would move the traffic of an overloaded node to TCP, which costs more.
+func (m *Memberlist) awaitDatagram(ctx context.Context, arrived <-chan struct{}) bool {
+	for ctx.Err() == nil {
+		select {
+		case <-arrived:
+			return true
+		case <-time.After(pathPings * pathPause):
+		case <-ctx.Done():
+		}
+		if !m.transport.backlogged() {
+			break
+		}
+	}
+	select {
+	case <-arrived:
+		return true
+	default:
+		return false
+	}
 }
 
 // ping sends datagrams until one is answered.

@@ -1,0 +1,14 @@
+package transport
+
+import "golang.org/x/sys/unix"
+
+// backlogged reports whether a datagram waits in the socket (udp(7), SIOCINQ). A closed socket has none.
+func (t *transport) backlogged() (waits bool) {
+	if conn, err := t.udp.SyscallConn(); err == nil {
+		_ = conn.Control(func(fd uintptr) {
+			size, err := unix.IoctlGetUint32(int(fd), unix.SIOCINQ)
+			waits = err == nil && size > 0
+		})
+	}
+	return waits
+}
