@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -42,6 +43,9 @@ func (r *run) cluster(ctx context.Context, f *fixture.Fixture, transport string,
 	return nil
 }
 
+// mostSeeds is how many nodes the others are told to join, as in a deployment.
+const mostSeeds = 3
+
 // start returns when every node is ready and has measured its staleness against all others.
 func (r *run) start(ctx context.Context, f *fixture.Fixture, transport string, n int) (all []member, err error) {
 	pool, err := apitoken.NewPool("ES256")
@@ -64,7 +68,9 @@ func (r *run) start(ctx context.Context, f *fixture.Fixture, transport string, n
 			if err != nil {
 				return nil, err
 			}
-			seeds = append(seeds, bind)
+			if len(seeds) < mostSeeds {
+				seeds = append(seeds, bind)
+			}
 			flags = append(flags, "--gossip.bind", bind, "--gossip.join", strings.Join(seeds, ","))
 		}
 		s := fixture.NodeService(files, fmt.Sprint("n", i), flags...)
@@ -75,7 +81,7 @@ func (r *run) start(ctx context.Context, f *fixture.Fixture, transport string, n
 		}
 		all = append(all, member{remote.At(service.Addr, files.Admin), service})
 	}
-	return all, pace.Each(ctx, 1, n, func(i int) error {
+	return all, pace.Each(ctx, n, n, func(i int) error {
 		return all[i].service.Await(ctx, 2*time.Minute, all[i].Formed(n))
 	})
 }
@@ -146,16 +152,20 @@ func countWork(members []member, sign float64, used map[string]float64) error {
 	return nil
 }
 
+// countBytes asks all nodes at once. On a saturated machine, one after the other would take longer than a round.
 func countBytes(ctx context.Context, members []member, sign float64, used map[string]float64) error {
-	for _, m := range members {
-		s, err := m.Status(ctx)
+	var mu sync.Mutex // guards used
+	return pace.Each(ctx, len(members), len(members), func(i int) error {
+		s, err := members[i].Status(ctx)
 		if err != nil {
 			return err
 		}
+		mu.Lock()
+		defer mu.Unlock()
 		for _, t := range s.Transports {
 			used["sent_bytes"] += sign * t.Sent
 			used["received_bytes"] += sign * t.Received
 		}
-	}
-	return nil
+		return nil
+	})
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"runtime"
 	"strings"
 	"time"
 
@@ -28,12 +29,12 @@ type run struct {
 // Run measures clusters of processes, because nodes in one process would share their wake-ups.
 func Run(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("growth", flag.ContinueOnError)
-	r := &run{Result: result, sizes: report.Numbers{3, 10, 20, 40}, rates: report.Numbers{0, 200, 2000}}
+	r := &run{Result: result, sizes: report.Numbers{3, 5, 10, 20, 40}, rates: report.Numbers{0, 200, 2000}}
 	fs.Var(&r.sizes, "nodes", "`sizes` of cluster, separated by commas; empty: none")
 	fs.Var(&r.rates, "rates", "`revocations` a second in all, separated by commas; 0 is at rest")
 	transports := fs.String("carriers", "both,gossip,nats", "which transports to measure")
 	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show the median of each figure")
-	fs.DurationVar(&r.duration, "duration", 3*time.Second, "how long each round is")
+	fs.DurationVar(&r.duration, "duration", 2*time.Second, "how long each round is")
 	fs.IntVar(&r.entries, "entries", 1_000_000, "live revocations where checks are timed; 0: they are not")
 	fs.StringVar(&r.program, "node-program", "", fixture.ProgramUsage)
 	quick := fs.Bool("quick", false, "short rounds at full size, only with both transports together")
@@ -46,17 +47,20 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	if !r.sizes.Within(2, 64) || !r.rates.Within(0, 20_000) || r.rounds < 1 || r.duration <= 0 || r.entries < 0 {
 		return errors.New("use 2 to 64 nodes, up to 20,000 revocations a second, at least 1 round and a duration")
 	}
-	r.Title = "Growth"
-	if len(r.sizes) > 0 {
-		err := fixture.With("", func(f *fixture.Fixture) error { return r.clusters(ctx, f, *transports) })
-		if err != nil {
-			return err
+	for transport := range strings.SplitSeq(*transports, ",") {
+		if prefixes[transport] == "" {
+			return fmt.Errorf("there is no transport %q; use gossip, nats or both", transport)
 		}
 	}
-	if r.entries == 0 {
-		return nil
+	r.Title = "Growth"
+	var clusters, checks error
+	if len(r.sizes) > 0 {
+		clusters = fixture.With("", func(f *fixture.Fixture) error { return r.clusters(ctx, f, *transports) })
 	}
-	return fixture.With("", func(f *fixture.Fixture) error { return r.checks(ctx, f) })
+	if r.entries > 0 && ctx.Err() == nil {
+		checks = fixture.With("", func(f *fixture.Fixture) error { return r.checks(ctx, f) })
+	}
+	return errors.Join(clusters, checks)
 }
 
 // prefixes begin the figures of each transport.
@@ -81,11 +85,8 @@ func point(transport string, nodes, rate int) string {
 
 func (r *run) clusters(ctx context.Context, f *fixture.Fixture, transports string) (err error) {
 	var steps report.Steps
-	for transport := range strings.SplitSeq(transports, ",") {
-		if prefixes[transport] == "" {
-			return fmt.Errorf("there is no transport %q; use gossip, nats or both", transport)
-		}
-		for _, n := range r.sizes {
+	for _, n := range r.sizes { // by size, so that one which is too much for the machine comes last
+		for transport := range strings.SplitSeq(transports, ",") {
 			steps.Add(fmt.Sprintf("%d nodes, %s", n, transport), func() error {
 				return fixture.With("", func(f *fixture.Fixture) error { return r.cluster(ctx, f, transport, n) })
 			})
@@ -96,8 +97,8 @@ func (r *run) clusters(ctx context.Context, f *fixture.Fixture, transports strin
 	}
 	r.Note("Each node is rescind serve in a process of its own, and takes its turn at accepting revocations by " +
 		"HTTP. Bytes are those of the transports, without the headers of IP, and the NATS server's work is not " +
-		"included. Where the machine cannot keep up with a rate, fewer are acknowledged, and the laws leave that " +
-		"point out.")
+		"included. Where the nodes saturate the machine, they share its cores and work in larger batches, " +
+		"so the laws leave that point out.")
 	err = steps.Run(ctx)
 	for transport := range strings.SplitSeq(transports, ",") {
 		r.show(transport)
@@ -105,8 +106,16 @@ func (r *run) clusters(ctx context.Context, f *fixture.Fixture, transports strin
 	return err
 }
 
-// keptUp is the share of a rate that must have been acknowledged for a point to count in a law.
-const keptUp = 0.9
+// A point counts in a law if this share of its rate was acknowledged, and the nodes took at most this share of the
+// machine. The callers and the NATS server need some of it, too.
+const keptUp, mostBusy = 0.9, 0.75
+
+// saturated reports whether a point shows the limit of the machine instead of the cost of a node.
+func (r *run) saturated(transport string, nodes, rate int) bool {
+	name := point(transport, nodes, rate)
+	cores := r.Figures[name+"cpu"] / 100 * float64(nodes)
+	return r.Figures[name+"per_second"] < keptUp*float64(rate) || cores > mostBusy*float64(runtime.NumCPU())
+}
 
 // show lists the costs of one transport, and fits a line to each.
 func (r *run) show(transport string) {
@@ -115,7 +124,11 @@ func (r *run) show(transport string) {
 	g.Columns = append(costs, report.Label{"acknowledged in all", "per_second"})
 	for _, rate := range r.rates {
 		for _, n := range r.sizes {
-			g.Row(fmt.Sprintf("%d nodes, %s", n, load(rate)[0]), point(transport, n, rate))
+			label := fmt.Sprintf("%d nodes, %s", n, load(rate)[0])
+			if r.saturated(transport, n, rate) {
+				label += ", saturated"
+			}
+			g.Row(label, point(transport, n, rate))
 		}
 	}
 	r.Grid(g)
@@ -128,7 +141,7 @@ func (r *run) show(transport string) {
 			line := new(report.Line)
 			for _, n := range r.sizes {
 				name := point(transport, n, rate)
-				if reached, measured := r.Figures[name+"per_second"]; measured && reached >= keptUp*float64(rate) {
+				if _, measured := r.Figures[name+"cpu"]; measured && !r.saturated(transport, n, rate) {
 					line = plot.Add(load(rate)[0], float64(n), r.Figures[name+cost[1]])
 				}
 			}
