@@ -31,6 +31,7 @@ type resource struct {
 
 var resources = []resource{
 	{name: "records", metric: "rescind_revocations", unit: 1},
+	{name: "cached tokens", metric: "rescind_token_cache_tokens", unit: 1},
 	{name: "MB RSS", metric: "process_resident_memory_bytes", unit: 1e6},
 	// The collector's goal follows the live heap, and is free of the garbage of the moment.
 	{name: "MB heap goal", metric: "go_memstats_next_gc_bytes", unit: 1e6},
@@ -184,6 +185,7 @@ rescind_revocations{scope="sub"} 4
 process_resident_memory_bytes 2e+07
 go_memstats_next_gc_bytes 4e+06
 process_open_fds 9
+rescind_token_cache_tokens 2
 `
 	if _, err := usesOf(page, 0); err == nil {
 		t.Error("a page without goroutines is accepted")

@@ -164,13 +164,19 @@ func (r *run) judge(name string) string {
 		len(v.lost), len(v.understated), len(v.wrong), r.judgeResources(sparedMember), r.judgeResources(sparedRelay))
 }
 
-// warmUp is how long records pile up before they expire as fast as they come. A new node forgets nothing until its
-// clock has gone evenly for an hour. The last minutes are for the first blackout, the sweep and the collector.
-func warmUp() time.Duration { return max(time.Hour, *lifetime+rescind.RetentionMargin) + 5*time.Minute }
+// warmUp is the first half of the run, in which bounded buffers fill, and at least the time until records expire
+// as fast as they come. A node without a disk forgets nothing in its first hour.
+func (r *run) warmUp() time.Duration {
+	piling := *lifetime + rescind.RetentionMargin
+	if r.site.kind.sharedLog {
+		piling = max(piling, time.Hour)
+	}
+	return max(r.lasted/2, piling+5*time.Minute) // for the first blackout, the sweep and the collector
+}
 
 // judgeResources fails the test if node i leaks, and returns its slopes.
 func (r *run) judgeResources(i int) string {
-	s, note := r.samples[i].since(warmUp()), ""
+	s, note := r.samples[i].since(r.warmUp()), ""
 	if len(s) < fewestSamples {
 		s, note = r.samples[i], " (warming up)"
 	}

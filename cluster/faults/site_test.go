@@ -2,6 +2,8 @@ package faults
 
 import (
 	"bytes"
+	"crypto/sha256"
+	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -16,6 +18,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind"
+	"rescind/internal/keys"
+	"rescind/internal/store"
 )
 
 // The hosts of the network: the members, then three followers, then NATS.
@@ -31,9 +37,11 @@ const (
 )
 
 const (
-	httpAddr   = "127.0.0.1:8080"
-	adminToken = "an-admin-token-for-tests-only"
-	issuer     = "https://faults.rescind.invalid"
+	httpAddr    = "127.0.0.1:8080"
+	clusterName = "faults"
+	clusterKey  = "0123456789abcdef0123456789abcdef"
+	adminToken  = "an-admin-token-for-tests-only"
+	issuer      = "https://faults.rescind.invalid"
 )
 
 // site is the cluster: processes, their folders and their network.
@@ -62,6 +70,9 @@ func newSite(t *testing.T, k kind, bin string) *site {
 	s := &site{t: t, net: newNetwork(t, nodes+1), dir: t.TempDir(), bin: bin, kind: k}
 	s.writeKeys()
 	s.mountSmall()
+	if !k.sharedLog {
+		s.confirmClocks()
+	}
 	t.Cleanup(s.stop)
 	s.startNATS()
 	for i := range nodes {
@@ -73,7 +84,7 @@ func newSite(t *testing.T, k kind, bin string) *site {
 // writeKeys writes what the nodes need to know each other, administrators and tokens.
 func (s *site) writeKeys() {
 	s.t.Helper()
-	s.write("cluster.key", "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=\n")
+	s.write("cluster.key", base64.StdEncoding.EncodeToString([]byte(clusterKey))+"\n")
 	s.write("admin.token", adminToken+"\n")
 	s.write("hs256.secret", tokenSecret)
 	s.write("issuers.yaml", fmt.Sprintf("- issuer: %s\n  algorithms: [HS256]\n  hs256-secret-file: %s\n",
@@ -88,6 +99,23 @@ func (s *site) write(name, content string) {
 }
 
 func (s *site) data(i int) string { return filepath.Join(s.dir, fmt.Sprint("data", i)) }
+
+// confirmClocks makes folders as of members that have run for long. A new member expires nothing until its clock
+// has gone evenly for an hour, and most members here never live so long.
+func (s *site) confirmClocks() {
+	s.t.Helper()
+	digestKey := keys.OfDigests([]byte(clusterKey), clusterName)
+	check := sha256.Sum256(digestKey[:])
+	for i := range members {
+		folder, err := store.Open(s.data(i), store.Options{KeyCheck: [16]byte(check[:])})
+		if err == nil {
+			err = errors.Join(folder.KeepClock(store.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
+		}
+		if err != nil {
+			s.t.Fatal(err)
+		}
+	}
+}
 
 // mountSmall gives one host a disk of 96 MiB: room for a few tables, and no more
 // than the client can fill. It is in memory, where a sync is nothing, but full is full.
@@ -134,7 +162,7 @@ func (s *site) fillDisk() (free func()) {
 func (s *site) start(i int) {
 	args := []string{
 		filepath.Join(s.bin, "rescind"), "serve", "--node.name", fmt.Sprint("n", i), "--http.addr", httpAddr,
-		"--cluster.key-file", filepath.Join(s.dir, "cluster.key"),
+		"--cluster.name", clusterName, "--cluster.key-file", filepath.Join(s.dir, "cluster.key"),
 		"--admin.token-file", filepath.Join(s.dir, "admin.token"),
 		"--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"), "--shutdown.delay", "0s", "--log.level", "warn",
 	}
