@@ -177,9 +177,9 @@ func (c *Child) hangUp(now Now, why string) {
 }
 
 // patience is how long a parent may be silent. Two parents may hang one after the other. If more seem to,
-// they are probably overloaded, and each new connection adds to that. So it then doubles, up to 10 s.
+// they are probably overloaded, and each new connection adds to that. So it then doubles, up to 5 s.
 // The staleness bound grows meanwhile all the same.
-func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 3) }
+func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 2) }
 
 // Next returns when Tick is due, on the steady clock. It changes with every other call.
 func (c *Child) Next() time.Duration {
@@ -344,7 +344,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 		return fmt.Errorf("%s has come to follow this node", c.parent)
 	}
 	sent, kind := c.sent[e.N%maxProbes], c.told.Kind
-	if now.Steady-sent.Steady >= silentFor-probeEvery {
+	if heard := c.until - c.patience(); now.Steady-min(heard, sent.Steady) >= silentFor {
 		c.lateAt = now.Steady
 	} else if now.Steady-c.lateAt >= calmAfter {
 		c.silences = 0

@@ -12,11 +12,11 @@ import (
 // Two members that can't reach each other prove themselves through a third, which hands on their signed
 // heartbeats. Each copy costs its receiver a signature check, and every member is a possible third. If mere
 // delay passed for a broken path, the copies would cause more delay, and an overloaded cluster would never
-// recover. So a detour begins only when an echo stands still, has one copy in flight, and ends as soon as a
-// heartbeat arrives by another way. Its time is that of the receiver's echo of this node, which any queue
-// holds back as well (compare TCP's self-clocking: Jacobson, "Congestion Avoidance and Control", 1988).
+// recover. So a heartbeat counts as missed only once its receiver has echoed a later one of this node's, which
+// the receiver's queues hold back as well. A detour has one copy in flight, and ends as soon as a newer heartbeat
+// arrives by another way (compare TCP's self-clocking: Jacobson, "Congestion Avoidance and Control", 1988).
 const (
-	detourAfter = HeartbeatEvery / 2 // of standing still; the echoes before and after add half a second
+	detourAfter = HeartbeatEvery / 2 // the least patience; the echoes before and after add half a second
 	maxRelayed  = 8                  // messages handed on for each heartbeat of a member
 
 	// probeEvery is after how many copies a detour pauses. An echo does not say by which way a heartbeat
@@ -27,7 +27,7 @@ const (
 // detour is how far the heartbeats of one member have reached another. Its positions are an epoch and
 // the number of a heartbeat.
 type detour struct {
-	echo    Position      // the latest that has arrived; zero: none
+	awaited Position      // by another way, until due; an older one may be a trickle that falls ever further behind
 	brought Position      // the latest that this node has handed on; zero: none
 	due     time.Duration // the next is handed on once a heartbeat that this node sent after then is echoed
 	copies  int           // since the last pause
@@ -94,10 +94,10 @@ func (c *Core) advanceDetours(now time.Duration, q *peer, b *Heartbeat) (due []*
 			continue
 		}
 		if d == nil {
-			d = &detour{echo: echo, due: now + c.patience(p, q)}
+			d = new(detour)
 			q.detours[p.origin] = d
 		}
-		d.observe(now, c.patience(p, q), echo)
+		d.observe(now, c.patience(p, q), echo, numberOf(p.said))
 		if max(echo.Epoch, d.brought.Epoch) < p.epoch {
 			// The first word of an epoch does not wait: until it arrives, q may leave p out of its bound.
 			d.next, d.due = p.said, -1
@@ -112,7 +112,7 @@ func (c *Core) advanceDetours(now time.Duration, q *peer, b *Heartbeat) (due []*
 	return due
 }
 
-// patience is for how long q's echo of p may stand still. The thirds take their turns in the order of
+// patience is for how long q may lack a heartbeat of p. The thirds take their turns in the order of
 // origins after p's, first one, then two, four and so on, so that a few lost heartbeats do not call all of them.
 func (c *Core) patience(p, q *peer) time.Duration {
 	place := func(o Origin) int {
@@ -128,22 +128,22 @@ func (c *Core) patience(p, q *peer) time.Duration {
 // delivered reports whether an echo is that of the copy in flight. A nil detour has none.
 func (d *detour) delivered(echo Position) bool { return d != nil && d.copies > 0 && echo == d.brought }
 
-// observe takes the receiver's echo.
-func (d *detour) observe(now, patience time.Duration, echo Position) {
+// observe takes the receiver's echo. latest is what this node has.
+func (d *detour) observe(now, patience time.Duration, echo, latest Position) {
 	switch {
 	case d.delivered(echo):
 		if d.lost = 0; d.copies >= probeEvery {
 			d.copies, d.due = 0, now
 		}
-	case echo != d.echo: // one has come by another way
-		d.copies, d.lost, d.due = 0, 0, now+patience
+	case !echo.Before(d.awaited):
+		d.awaited, d.copies, d.lost, d.due = latest, 0, 0, now+patience
 	}
-	d.echo = echo
 }
 
 // sent notes that the next heartbeat was handed on. A receiver that echoes none gets ever fewer.
 func (d *detour) sent(now time.Duration) {
 	d.brought, d.due = numberOf(d.next), now+min(time.Duration(d.lost/2)*HeartbeatEvery, retryMost)
+	d.awaited = Position{d.brought.Epoch, d.brought.Seq + 1}
 	d.copies++
 	d.lost++
 }

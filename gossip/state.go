@@ -171,12 +171,12 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 		}
 		c.take(r.Records)
 	}
+	if !r.Done && !c.pull.cursor.Less(r.Next) {
+		return // no progress: let the time-out choose another donor
+	}
 	c.pull.lower(r.Views)
 	if !r.Done {
-		if !c.pull.cursor.Less(r.Next) {
-			return // no progress: let the time-out choose another donor
-		}
-		c.pull.donor, c.pull.cursor, c.pull.tries = p.origin, r.Next, 0
+		c.pull.cursor, c.pull.tries = r.Next, 0
 		p.portion.grow(c.pull.owed[p.origin])
 		clear(c.pull.owed)
 		clear(c.pull.tried)

@@ -16,7 +16,7 @@ func staggered(t *testing.T, opt Options, latency time.Duration) scenario {
 		s.down(i)
 		s.nodes[i].upAt = s.now + s.upTo(time.Second)
 	}
-	s.run(10*time.Second + 50*latency)
+	s.run(10*time.Second + 60*latency)
 	return s
 }
 
@@ -40,7 +40,7 @@ func TestDelayIsNotAmplified(t *testing.T) {
 			s.bridge(never)
 			s.run(3*time.Second + 4*latency)
 			s.bridge(0)
-			s.run(10*time.Second + 50*latency)
+			s.run(10*time.Second + 60*latency)
 			if copies := s.copies(); copies > 0.02 {
 				t.Errorf("after a partition: %.2f copies for each heartbeat", copies)
 			}
@@ -61,6 +61,12 @@ func (s scenario) bridge(until time.Duration) {
 func TestDetoursLast(t *testing.T) {
 	bridge := func(s scenario) { s.bridge(never) }
 	pair := func(s scenario) { s.cut[[2]int{1, 2}], s.cut[[2]int{2, 1}] = never, never }
+	trickle := func(s scenario) {
+		for lag := tick; lag < 4*time.Second; lag += tick {
+			s.lag = map[[2]int]time.Duration{{1, 2}: lag}
+			s.run(10 * tick)
+		}
+	}
 	for name, c := range map[string]struct {
 		opt           Options
 		cut           func(scenario)
@@ -70,6 +76,7 @@ func TestDetoursLast(t *testing.T) {
 		"many thirds":              {Options{Nodes: 7}, pair, 0, 2 * time.Second},
 		"many thirds, far away":    {Options{Nodes: 7}, pair, 80 * time.Millisecond, 2 * time.Second},
 		"one third, far away":      {Options{Nodes: 3}, pair, 80 * time.Millisecond, 2 * time.Second},
+		"the direct way trickles":  {Options{Nodes: 3}, trickle, 0, 2 * time.Second},
 		"copies are lost":          {Options{Nodes: 3, Loss: 0.05}, pair, 0, 3 * time.Second},
 		"views take turns":         {Options{Nodes: 7, HeartbeatViews: 3}, bridge, 0, 3 * time.Second},
 		"more are missed than fit": {Options{Nodes: 21}, bridge, 0, 2 * time.Second},

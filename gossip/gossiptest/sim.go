@@ -76,6 +76,7 @@ type Sim struct {
 	compared int                             // bytes sent to compare and to heal
 	relayed  int                             // messages that another than their author has sent
 	latency  time.Duration                   // of every message, beside Options.Delay
+	lag      map[[2]int]time.Duration        // on top of that, from one node to another
 	lasting  bool                            // nothing lapses within the run
 	hidden   rescind.Digest                  // from transfers of the state, by mistake
 	history  []string                        // nil: nobody wants to know

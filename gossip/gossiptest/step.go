@@ -216,7 +216,7 @@ func (s *Sim) deliver(from, to int, bytes []byte) {
 	if s.now < s.cut[[2]int{from, to}] || !s.calm && s.rng.Float64() < s.opt.Loss {
 		return
 	}
-	at := s.now + tick + s.latency
+	at := s.now + tick + s.latency + s.lag[[2]int{from, to}]
 	if !s.calm {
 		at += s.slowly(s.nodes[to], s.upTo(s.opt.Delay))
 		s.record(delivery{from, to, bytes})
