@@ -48,6 +48,7 @@ type named struct {
 	epoch     uint64          // of this life
 	sure      bool            // this folder has come to count in this life, see becomeSure
 	entry     Position        // that of this folder's own streams which is stored; of the present epoch only if it counts
+	kept      bool            // the folder has that entry, be it zero
 	checkedBy map[string]bool // who has found in this life that this folder did not go back
 
 	told bool // the others, or with the next heartbeat, that this folder counts
@@ -122,8 +123,7 @@ func newNamed(cfg Config) *named {
 	if n.want.Number > 0 && n.want.Known[n.self].Before(n.own()) {
 		n.want.Known[n.self] = n.own()
 	}
-	var kept bool
-	if n.entry, kept = cfg.Watermarks[cfg.Origin]; !kept && (n.want.Whole || len(m.State.Names) == 0) {
+	if n.entry, n.kept = cfg.Watermarks[cfg.Origin]; !n.kept && (n.want.Whole || len(m.State.Names) == 0) {
 		n.entry = cfg.Previous // of a version that did not keep it, or of a folder from before
 	}
 	n.configure(m.Names)

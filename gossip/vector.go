@@ -34,6 +34,10 @@ func (c *Core) moved() (entries map[Origin]Position, awaited bool) {
 		entries[p.origin] = at
 		awaited = awaited || p.based && p.committed.Epoch < p.epoch && p.durable > 0
 	}
+	if n := c.named; n != nil && n.want.Whole && !n.kept {
+		// A whole folder without it passes for an older version's, and is believed about its last epoch.
+		entries[c.cfg.Origin] = n.entry
+	}
 	if own := (Position{c.cfg.Epoch, c.own.received}); c.named != nil && c.named.sure && c.named.entry.Before(own) {
 		entries[c.cfg.Origin] = own
 	}
@@ -60,7 +64,7 @@ func (c *Core) isStranger(p *peer) bool {
 // of current epochs.
 func (c *Core) stored(entries map[Origin]Position) {
 	if own, ok := entries[c.cfg.Origin]; ok {
-		c.named.entry, c.named.moved = own, true
+		c.named.entry, c.named.kept, c.named.moved = own, true, true
 	}
 	for _, p := range c.list {
 		if at, ok := entries[p.origin]; ok && p.committed.Before(at) {

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/gossip"
 )
 
 var namedSeeds = flag.Uint64("sim.named", 100, "seeds of days with named members")
@@ -149,4 +151,28 @@ func TestTwoChanges(t *testing.T) {
 	if q, _ := s.nodes[0].core.Quorum(s.now); q.Before == nil {
 		t.Errorf("two of five have brought a list into force: %+v", q)
 	}
+}
+
+// TestCopyFromTheFounding: a folder goes back to when it was whole and did not count yet. A life in which
+// nobody hears it must not hide that.
+func TestCopyFromTheFounding(t *testing.T) {
+	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
+	for !s.nodes[1].disk.roll.Whole {
+		s.run(tick)
+	}
+	old := s.nodes[1].disk.clone()
+	s.run(time.Second)
+	s.writes(1, 3)
+	s.run(3 * time.Second)
+	old.watermarks[origin(0)] = s.nodes[1].disk.watermarks[origin(0)] // so that only its own stream tells
+	old.watermarks[origin(2)] = s.nodes[1].disk.watermarks[origin(2)]
+	s.down(1)
+	s.nodes[1].disk = old
+	s.lose = func(gossip.Body) bool { return true }
+	s.up(1)
+	s.run(time.Second)
+	s.down(1)
+	s.lose = nil
+	s.up(1)
+	s.complete(1)
 }
