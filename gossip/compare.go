@@ -27,6 +27,10 @@ const (
 	// node may sweep within it are not compared.
 	CompareSpan = 30 * time.Second
 
+	// wholeCuts is after how many rounds without room for all differences a starting node leaves out the
+	// bucket that is being swept. Its peers have swept more of it, or less, and no round can change that.
+	wholeCuts = 4
+
 	// stuckAfter is how often a part of the state is asked for in vain before a
 	// comparison is tried as well.
 	stuckAfter  = 4
@@ -58,6 +62,7 @@ type comparing struct {
 	round     uint64
 	with      Origin // 0: none is under way
 	whole     bool   // it compares all
+	cuts      int    // rounds of a starting node that had no room for all, since the last transfer
 	last      Origin // with whom the one before was
 	teller    Origin // who has given what another revoked: the next round is best with a third one; 0: nobody
 	deadline  time.Duration
@@ -127,7 +132,7 @@ func (c *Core) compare(now time.Duration) {
 	}
 	u.round++
 	u.with, u.last, u.hop, u.deadline = p.origin, p.origin, 0, now+compareWithin
-	u.whole = !c.synced
+	u.whole = !c.synced && (stuck || u.cuts < wholeCuts)
 	c.compares = append(c.compares, Comparison{
 		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole,
 	})
@@ -241,6 +246,7 @@ func (c *Core) endRound(now time.Duration, different, cut bool) {
 	u.nextAt = now + min(compareSoon, c.cfg.CompareEvery)
 	switch {
 	case (u.verify || !c.synced) && cut: // the rest at once, or nearly
+		u.cuts++
 		u.nextAt = now + HeartbeatEvery
 	case cut && c.narrow(with): // there is room for few in a round, so rounds follow each other
 		u.nextAt = now + HeartbeatEvery
@@ -279,6 +285,7 @@ func (c *Core) asks(of Origin) uint64 {
 // counts.
 func (c *Core) distrust(now time.Duration) {
 	c.comparing.verify, c.comparing.trustAt, c.comparing.nextAt = true, 0, now
+	c.comparing.cuts = 0
 }
 
 // firstRound is where a node begins to number the rounds of a life: elsewhere than in

@@ -1,6 +1,8 @@
 package gossip
 
 import (
+	"cmp"
+
 	"rescind/internal/layout"
 )
 
@@ -55,6 +57,12 @@ func (p *portion) answer(most int) int {
 		most = min(most, p.told)
 	}
 	return p.size(most)
+}
+
+// part returns how many records of the state to send. The member halves its request if they do not arrive,
+// so what has become of this node's own requests does not count.
+func (p *portion) part() int {
+	return min(statePortion, cmp.Or(p.told, statePortion), cmp.Or(p.limit, statePortion))
 }
 
 // heed notes how many records the member asked for: the path back may be as narrow.

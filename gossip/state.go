@@ -66,7 +66,7 @@ func (c *Core) stepStateRequest(now time.Duration, p *peer, b *StateRequest) {
 	p.scanned, p.scannedAt = b.Cursor, now
 	p.portion.heed(b.Most)
 	c.scans = append(c.scans, Scan{
-		Cursor: b.Cursor, Most: p.portion.answer(statePortion), to: p.origin, views: c.views(now),
+		Cursor: b.Cursor, Most: p.portion.part(), to: p.origin, views: c.views(now),
 	})
 }
 

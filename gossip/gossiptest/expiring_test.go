@@ -1,0 +1,66 @@
+package gossiptest
+
+import (
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/layout"
+)
+
+// behindAfterRestart returns three members, of which n2 is down and will need a transfer of the state.
+func behindAfterRestart(t *testing.T) scenario {
+	s := scenario{New(1, Options{Nodes: 3}), t}
+	s.scanPart, s.lasting = 8192, true
+	s.run(3 * time.Second)
+	s.down(2)
+	s.writes(0, 500)
+	s.run(time.Second)
+	s.down(0)
+	s.up(0)
+	s.run(3 * time.Second)
+	return s
+}
+
+// A node sweeps nothing before it is ready, so it holds records that its peers have swept. That difference
+// can't be healed, and must not keep it from becoming ready.
+func TestReadyWhileRecordsExpire(t *testing.T) {
+	s := behindAfterRestart(t)
+	for range 20_000 {
+		r := rescind.Record{
+			Digest: layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
+			ExpiresAt: s.trueTime().Add(-rescind.RetentionMargin - time.Second),
+		}
+		s.nodes[2].disk.records[r.Digest], s.written[r.Digest] = r, r
+	}
+	s.nodes[2].disk.clock = dawn.Add(-time.Minute)
+	s.up(2)
+	s.complete(2)
+}
+
+// Whoever asks for the state says how large a part may be. That the donor's own requests once went
+// unanswered must not turn a transfer into thousands of round trips.
+func TestDonorSendsWhatIsAskedFor(t *testing.T) {
+	s := newScenario(t, 2)
+	s.scanPart, s.lasting = 8192, true
+	s.lose = func(b gossip.Body) bool { _, is := b.(*gossip.Compare); return is }
+	s.writes(0, 500)
+	s.run(3 * time.Second)
+	s.down(0)
+	s.up(0)
+	s.run(time.Minute)
+	parts := 0
+	s.lose = func(b gossip.Body) bool {
+		if _, is := b.(*gossip.StateReply); is {
+			parts++
+		}
+		return false
+	}
+	s.down(1)
+	s.wipe(1)
+	s.up(1)
+	if s.complete(1); parts == 0 || parts > 3 {
+		t.Errorf("some 1,000 records came in %d parts", parts)
+	}
+}
