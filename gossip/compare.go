@@ -1,10 +1,12 @@
 package gossip
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"rescind"
+	"rescind/internal/ranges"
 )
 
 // Comparison by sums, for what the numbers of streams can't tell: an apply that
@@ -27,9 +29,11 @@ const (
 	// node may sweep within it are not compared.
 	CompareSpan = 30 * time.Second
 
-	// wholeCuts is after how many rounds without room for all differences a starting node leaves out the
-	// bucket that is being swept. Its peers have swept more of it, or less, and no round can change that.
-	wholeCuts = 4
+	// A starting node also compares the bucket that is being swept. Its peers have swept more of that, or
+	// less, and no round can change it. So the node leaves the bucket out once rounds without room for all
+	// differences have brought fewer than fruitful records of it for fruitlessFor. A few are always on their way.
+	fruitlessFor = settle + time.Second
+	fruitful     = leafSize
 
 	// stuckAfter is how often a part of the state is asked for in vain before a
 	// comparison is tried as well.
@@ -60,11 +64,12 @@ func (c Comparison) initiator() bool { return c.parts == nil || c.hop%2 == 1 }
 // comparing is the round that this node has begun.
 type comparing struct {
 	round     uint64
-	with      Origin // 0: none is under way
-	whole     bool   // it compares all
-	cuts      int    // rounds of a starting node that had no room for all, since the last transfer
-	last      Origin // with whom the one before was
-	teller    Origin // who has given what another revoked: the next round is best with a third one; 0: nobody
+	with      Origin        // 0: none is under way
+	whole     bool          // it compares all
+	giveUpAt  time.Duration // on the bucket that is being swept; 0: not known
+	found     int           // unlapsed records of it, since giveUpAt was last put off
+	last      Origin        // with whom the one before was
+	teller    Origin        // who has given what another revoked: the next round is best with a third one; 0: nobody
 	deadline  time.Duration
 	nextAt    time.Duration
 	hop       uint64        // of the last step of the round that was taken here
@@ -132,7 +137,7 @@ func (c *Core) compare(now time.Duration) {
 	}
 	u.round++
 	u.with, u.last, u.hop, u.deadline = p.origin, p.origin, 0, now+compareWithin
-	u.whole = !c.synced && (stuck || u.cuts < wholeCuts)
+	u.whole = !c.synced && (stuck || u.giveUpAt == 0 || now < u.giveUpAt)
 	c.compares = append(c.compares, Comparison{
 		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole,
 	})
@@ -213,7 +218,9 @@ func (c *Core) Compared(now time.Duration, s Comparison, o Outcome) {
 	for _, r := range o.surplus {
 		cut = !c.suspect(now, s.with, r) || cut
 	}
-	if o.short > shortBy && c.pull == nil {
+	p := c.peers[s.with]
+	unswept := c.synced && !s.initiator() && p != nil && !p.synced // a starting node counts lapsed records, too
+	if o.short > shortBy && c.pull == nil && !unswept {
 		c.transfer(now, s.with)
 		o.reply, cut = nil, true
 	}
@@ -246,7 +253,7 @@ func (c *Core) endRound(now time.Duration, different, cut bool) {
 	u.nextAt = now + min(compareSoon, c.cfg.CompareEvery)
 	switch {
 	case (u.verify || !c.synced) && cut: // the rest at once, or nearly
-		u.cuts++
+		u.giveUpAt = cmp.Or(u.giveUpAt, now+fruitlessFor)
 		u.nextAt = now + HeartbeatEvery
 	case cut && c.narrow(with): // there is room for few in a round, so rounds follow each other
 		u.nextAt = now + HeartbeatEvery
@@ -285,7 +292,7 @@ func (c *Core) asks(of Origin) uint64 {
 // counts.
 func (c *Core) distrust(now time.Duration) {
 	c.comparing.verify, c.comparing.trustAt, c.comparing.nextAt = true, 0, now
-	c.comparing.cuts = 0
+	c.comparing.giveUpAt = 0
 }
 
 // firstRound is where a node begins to number the rounds of a life: elsewhere than in
@@ -328,8 +335,24 @@ func (c *Core) suspect(now time.Duration, to Origin, r rescind.Record) bool {
 
 // mend takes records that a comparison has found to be missing here.
 func (c *Core) mend(records ...rescind.Record) {
+	if !c.synced {
+		c.comparing.count(c.wallAt(c.tickedAt), records)
+	}
 	c.heal = append(c.heal, records...)
 	c.uncommitted = append(c.uncommitted, records...)
+}
+
+// count puts off giving up on the bucket that is being swept while comparing it bears fruit.
+func (u *comparing) count(now rescind.Millis, found []rescind.Record) {
+	unswept := ranges.FirstUnswept(now, CompareSpan)
+	for _, r := range found {
+		if ranges.BucketOf(r.ExpiresAt) < unswept && !r.Lapsed(now) {
+			u.found++
+		}
+	}
+	if u.found >= fruitful {
+		u.giveUpAt, u.found = 0, 0
+	}
 }
 
 // settleSuspects heals what is lacked here and supplies what others lack. What

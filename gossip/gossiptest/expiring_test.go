@@ -1,6 +1,7 @@
 package gossiptest
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -27,7 +28,7 @@ func behindAfterRestart(t *testing.T) scenario {
 // can't be healed, and must not keep it from becoming ready.
 func TestReadyWhileRecordsExpire(t *testing.T) {
 	s := behindAfterRestart(t)
-	for range 20_000 {
+	for range 40_000 {
 		r := rescind.Record{
 			Digest: layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
 			ExpiresAt: s.trueTime().Add(-rescind.RetentionMargin - time.Second),
@@ -35,8 +36,46 @@ func TestReadyWhileRecordsExpire(t *testing.T) {
 		s.nodes[2].disk.records[r.Digest], s.written[r.Digest] = r, r
 	}
 	s.nodes[2].disk.clock = dawn.Add(-time.Minute)
+	transfers := 0
+	s.lose = func(b gossip.Body) bool {
+		if r, is := b.(*gossip.StateReply); is && r.Done {
+			transfers++
+		}
+		return false
+	}
 	s.up(2)
-	s.complete(2)
+	if s.complete(2); transfers != 1 {
+		t.Errorf("%d transfers of the state, and only n2 needs one", transfers)
+	}
+}
+
+// Once a node is ready, it no longer compares records that expire soon. So it must find all of them before.
+func TestExpiringRecordsAreHealedFirst(t *testing.T) {
+	s := behindAfterRestart(t)
+	var missed []rescind.Record
+	s.lose = func(b gossip.Body) bool { // as if the transfer had left them out
+		for r, is := b.(*gossip.StateReply); is && r.Done && len(missed) < 20_000; {
+			one := rescind.Record{
+				Digest: layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
+				ExpiresAt: s.trueTime().Add(3 * time.Minute),
+			}
+			s.nodes[0].set.Merge(one)
+			s.nodes[1].set.Merge(one)
+			missed, s.written[one.Digest] = append(missed, one), one
+		}
+		return false
+	}
+	s.up(2)
+	s.run(time.Second)
+	for end := s.now + time.Minute; !s.nodes[2].core.Synced() && s.now < end; {
+		s.run(tick)
+	}
+	if len(missed) == 0 || !s.nodes[2].core.Synced() {
+		t.Fatal("there was no transfer, or n2 is not ready")
+	}
+	if lacks := slices.DeleteFunc(missed, s.nodes[2].refuses); len(lacks) > 0 {
+		t.Errorf("n2 is ready and lacks %d", len(lacks))
+	}
 }
 
 // Whoever asks for the state says how large a part may be. That the donor's own requests once went
