@@ -33,9 +33,10 @@
 // after each. The test fails if their descriptors or goroutines grow.
 //
 // Memory and disk are stated as least-squares slopes, and not judged. They can be
-// flat only once records expire as fast as they come. A new node forgets nothing
-// in its first hour, so the slopes leave out the first 65 minutes, and those of a
-// shorter run are marked "warming up". Even then a disk follows a sawtooth. The
+// flat only once records expire as fast as they come. So the slopes leave out
+// the first half of the run, and with the shared log at least 65 minutes, since a
+// node without a disk forgets nothing in its first hour. Those of too short a
+// run are marked "warming up". Even then a disk follows a sawtooth. The
 // shared log drops records by the hour. A member keeps lapsed records for six to
 // twelve hours, and its write-ahead log grows until a memory table is full. Over
 // less than a few teeth, the slope is that of a tooth, and not zero.
