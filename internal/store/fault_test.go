@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -249,6 +250,12 @@ func TestUnreadableDisk(t *testing.T) {
 		t.Errorf("load: %v", err)
 	}
 	disk.broken.Store(false)
+	// Pebble also opens tables in the background. A load shares the error of such an attempt that is under way.
+	for end := time.Now().Add(10 * time.Second); time.Now().Before(end); {
+		if _, _, err := contents(s); !errors.Is(err, syscall.EIO) {
+			break
+		}
+	}
 	if got := load(t, s); len(got) != 2000 {
 		t.Errorf("%d records", len(got))
 	}
