@@ -49,7 +49,7 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	}
 	for transport := range strings.SplitSeq(*transports, ",") {
 		if prefixes[transport] == "" {
-			return fmt.Errorf("there is no transport %q; use gossip, nats or both", transport)
+			return fmt.Errorf("unknown transport %q; use gossip, nats or both", transport)
 		}
 	}
 	r.Title = "Growth"
