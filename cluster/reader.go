@@ -18,6 +18,10 @@ const maxReads = 32
 // than a fifth of one processor.
 const comparePause = 4
 
+// restOwed is how much rest a reader may put off. A step that waits goes stale: all that is revoked meanwhile
+// looks like a difference, and takes further steps.
+const restOwed = 8 * time.Second
+
 // read is an order of the core to read the set. take does it, and deliver then
 // tells the core, in the loop.
 type read struct {
@@ -67,9 +71,10 @@ func (l *loop) orderReads(r gossip.Ready) {
 	}
 }
 
-// read takes orders one at a time and rests after each for so many times as long
-// as it took.
+// read takes orders one at a time and in the long run rests for so many times as long
+// as they took.
 func (r readers) read(ctx context.Context, orders chan *read, rest time.Duration) {
+	var rested time.Time // when no rest is owed any more
 	for {
 		var o *read
 		select {
@@ -79,7 +84,9 @@ func (r readers) read(ctx context.Context, orders chan *read, rest time.Duration
 		}
 		start := time.Now()
 		o.take()
-		pause := time.NewTimer(rest * time.Since(start))
+		owed := max(0, rested.Sub(start)) + rest*time.Since(start)
+		rested = time.Now().Add(owed)
+		pause := time.NewTimer(owed - restOwed)
 		select {
 		case <-ctx.Done():
 			return

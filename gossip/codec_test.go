@@ -177,7 +177,7 @@ func TestStreamModel(t *testing.T) {
 			if s.received != watermark {
 				t.Fatalf("seed %d: watermark %d, want %d", seed, s.received, watermark)
 			}
-			if from, _, missing := s.gap(); missing && seen[from] {
+			if from, _, missing := s.gap(s.received); missing && seen[from] {
 				t.Fatalf("seed %d: record %d is said to be missing", seed, from)
 			}
 			if watermark > 0 {

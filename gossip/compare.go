@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -13,9 +12,12 @@ import (
 // was skipped, memory that flipped, a bookkeeping error, a record that its
 // origin sent and lost in a crash. It is range-based set reconciliation (Meyer,
 // 2023): two members exchange the sums of ranges, divide those that differ, and
-// list the records of those that are small. Each step answers the one before, and
-// all that is remembered of it is its number, so a lost one costs a round and
-// nothing else.
+// list the records of those that are small. Each step answers the one before, and a
+// lost one ends the round.
+//
+// A pass goes through the set in order, and takes one round unless very much differs.
+// Else the next round with that member resumes it. So a pass ends even while new
+// revocations make every large range differ.
 //
 // What is on its way when two members compare looks like a difference. So a
 // record that seems to be missing waits for settle, and only if it has not come
@@ -23,21 +25,24 @@ import (
 const (
 	compareEvery  = 30 * time.Second // after a round in which the sums were equal, plus up to a third
 	compareSoon   = 5 * time.Second  // after one in which they were not
-	compareWithin = 5 * time.Second  // for a whole round, else it counts as unanswered
+	compareWithin = 5 * time.Second  // for the answer to a step, else the round counts as unanswered
+	compareFor    = 15 * time.Second // after which a round takes no further step
+	compareRest   = 4                // after a long round, in times of what it took
 	settle        = 3 * time.Second
 	// CompareSpan bounds a round and what follows from it. Records that any
 	// node may sweep within it are not compared.
 	CompareSpan = 30 * time.Second
 
 	// A starting node also compares the bucket that is being swept. Its peers have swept more of that, or
-	// less, and no round can change it. So the node leaves the bucket out once rounds without room for all
-	// differences have brought fewer than fruitful records of it for fruitlessFor. A few are always on their way.
+	// less, and no round can change it. So the node leaves the bucket out once the rounds of an unfinished
+	// pass have brought fewer than fruitful records of it for fruitlessFor. A few are always on their way.
 	fruitlessFor = settle + time.Second
 	fruitful     = leafSize
 
 	// stuckAfter is how often a part of the state is asked for in vain before a
 	// comparison is tried as well.
 	stuckAfter  = 4
+	maxStreak   = 16 // rounds with one member, which may advance as slowly as it likes
 	maxHops     = 32
 	maxCompares = 16      // steps that wait for the caller
 	maxSuspects = 1 << 14 // records that wait for settle
@@ -55,6 +60,11 @@ type Comparison struct {
 	parts []Part // nil: the first step of a round
 	most  int    // records and parts that the outcome may hold
 	whole bool   // all is compared, also what may be swept soon
+
+	resume ranges.Bound // where a first step begins, unless that is about to be swept
+	// fetches says that the member is made to list its records. This node then holds what it lacked when the
+	// pass ends, and need not wait to be supplied.
+	fetches bool
 }
 
 // initiator reports whether the round is this node's: those who began it send
@@ -64,17 +74,19 @@ func (c Comparison) initiator() bool { return c.parts == nil || c.hop%2 == 1 }
 // comparing is the round that this node has begun.
 type comparing struct {
 	round     uint64
-	with      Origin        // 0: none is under way
-	whole     bool          // it compares all
-	giveUpAt  time.Duration // on the bucket that is being swept; 0: not known
-	found     int           // unlapsed records of it, since giveUpAt was last put off
+	with      Origin       // 0: none is under way
+	whole     bool         // it compares all
+	resume    ranges.Bound // where it goes on with the pass of an earlier one; zero: it begins one
+	streak    int          // rounds in a row that have advanced a pass and left it unfinished
+	began     time.Duration
+	fruitless time.Duration // spent in vain on the bucket that is being swept
+	found     int           // unlapsed records of it, found meanwhile
 	last      Origin        // with whom the one before was
 	teller    Origin        // who has given what another revoked: the next round is best with a third one; 0: nobody
 	deadline  time.Duration
 	nextAt    time.Duration
-	hop       uint64        // of the last step of the round that was taken here
-	verify    bool          // a transfer of the state has ended and is not trusted yet
-	trustAt   time.Duration // when it is, because what a round found missing has come; 0: not known
+	hop       uint64 // of the last step of the round that was taken here
+	verify    bool   // a transfer of the state has ended and is not trusted yet
 	suspects  []suspect
 	suspected map[suspected]bool // those in suspects
 	stats     CompareStats
@@ -116,16 +128,13 @@ func (c *Core) compare(now time.Duration) {
 		if p := c.peers[u.with]; p != nil {
 			p.portion.shrink(p.portion.size(maxListed))
 		}
-		u.with, u.nextAt = 0, now
-	}
-	if u.trustAt != 0 && now >= u.trustAt {
-		u.verify, u.trustAt = false, 0
+		u.with, u.streak, u.nextAt = 0, 0, now
 	}
 	stuck := c.pull != nil && !c.synced && c.pull.tries > stuckAfter
 	due := now >= u.nextAt || now >= u.deadline && (u.teller != 0 || slices.ContainsFunc(c.list, func(p *peer) bool {
 		return p.toldFor && p.speaking(now) && p.echoes
 	}))
-	if u.with != 0 || u.trustAt != 0 || !due || c.pull != nil && !stuck || !c.synced && !u.verify && !stuck {
+	if u.with != 0 || !due || c.pull != nil && !stuck || !c.synced && !u.verify && !stuck {
 		return
 	}
 	if _, off := c.ClockOff(now); off {
@@ -137,9 +146,10 @@ func (c *Core) compare(now time.Duration) {
 	}
 	u.round++
 	u.with, u.last, u.hop, u.deadline = p.origin, p.origin, 0, now+compareWithin
-	u.whole = !c.synced && (stuck || u.giveUpAt == 0 || now < u.giveUpAt)
+	u.began, u.resume = now, p.compared
+	u.whole = !c.synced && (stuck || u.fruitless < fruitlessFor)
 	c.compares = append(c.compares, Comparison{
-		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole,
+		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole, resume: p.compared,
 	})
 }
 
@@ -147,7 +157,7 @@ func (c *Core) compare(now time.Duration) {
 // origins, that has no gap to us nor we to it: repair is at work there. What a
 // transfer has brought is verified with whoever there is, best one who has
 // caught up. A member that has told what others revoked comes last, and those
-// others first.
+// others first. Else a pass that advances is finished before another begins.
 func (c *Core) comparand(now time.Duration) (next *peer) {
 	teller := c.comparing.teller
 	for _, p := range c.list {
@@ -164,12 +174,25 @@ func (c *Core) comparand(now time.Duration) (next *peer) {
 			better = next.origin == teller
 		case p.toldFor != next.toldFor:
 			better = p.toldFor
+		case c.comparing.goesOn(p) != c.comparing.goesOn(next):
+			better = c.comparing.goesOn(p)
 		}
 		if better {
 			next = p
 		}
 	}
 	return next
+}
+
+// goesOn reports whether the last round was with p, and has earned it another.
+func (u *comparing) goesOn(p *peer) bool { return p.origin == u.last && u.streak%maxStreak > 0 }
+
+// restart gives up the pass with p, because what it has covered may have changed.
+func (u *comparing) restart(p *peer) {
+	p.compared = ranges.Bound{}
+	if u.with == p.origin {
+		u.with, u.streak = 0, 0
+	}
 }
 
 // stepCompare takes a step of p's. One without parts ends the round.
@@ -182,7 +205,11 @@ func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 		if p.origin != c.comparing.with || b.Round != c.comparing.round || b.Hop <= c.comparing.hop {
 			return // of a round that has ended here, or by another transport again
 		}
-		c.comparing.hop = b.Hop
+		c.comparing.hop, c.comparing.deadline = b.Hop, min(now, c.comparing.began+compareFor)+compareWithin
+		step.fetches = c.catchingUp()
+		if b.Hop > 1 && len(b.Parts) > 0 && !b.Cut {
+			p.compared = b.Parts[0].Range.From
+		}
 	} else {
 		at := Position{b.Round, b.Hop + 1}
 		if !p.asked.Before(at) {
@@ -192,7 +219,6 @@ func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 	}
 	if len(b.Parts) == 0 {
 		if step.hop%2 == 1 {
-			p.portion.grow(0)
 			c.endRound(now, b.Hop > 1 || b.Cut, b.Cut)
 		}
 		return
@@ -202,27 +228,23 @@ func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 	}
 }
 
+// catchingUp reports whether what seems to be missing here is taken at once.
+func (c *Core) catchingUp() bool { return c.comparing.verify || !c.synced }
+
 // Compared takes the outcome of a step.
 func (c *Core) Compared(now time.Duration, s Comparison, o Outcome) {
-	if s.initiator() && c.comparing.round != s.round {
+	if s.initiator() && (c.comparing.round != s.round || c.comparing.with == 0) {
 		return
 	}
-	cut := s.cut || o.cut
-	for _, r := range o.lacking {
-		if (c.comparing.verify || !c.synced) && !c.Full() {
-			c.mend(r)
-		} else {
-			cut = !c.suspect(now, 0, r) || cut
-		}
-	}
-	for _, r := range o.surplus {
-		cut = !c.suspect(now, s.with, r) || cut
-	}
+	cut := !c.takeDifferences(now, s, o) || s.cut
 	p := c.peers[s.with]
 	unswept := c.synced && !s.initiator() && p != nil && !p.synced // a starting node counts lapsed records, too
 	if o.short > shortBy && c.pull == nil && !unswept {
 		c.transfer(now, s.with)
 		o.reply, cut = nil, true
+	}
+	if len(o.reply) > 0 && (s.hop+2 >= maxHops || s.initiator() && now-c.comparing.began >= compareFor) {
+		o.reply, cut = nil, true // the next round goes on
 	}
 	switch {
 	case s.parts == nil:
@@ -235,30 +257,58 @@ func (c *Core) Compared(now time.Duration, s Comparison, o Outcome) {
 	}
 }
 
-func (c *Core) endRound(now time.Duration, different, cut bool) {
-	u := &c.comparing
-	with := u.with
-	u.with, u.teller = 0, 0
-	if p := c.peers[with]; p != nil {
-		p.toldFor = false
+// takeDifferences heals or suspects what a step has found, and reports whether the pass may go on behind it.
+func (c *Core) takeDifferences(now time.Duration, s Comparison, o Outcome) (taken bool) {
+	taken = true
+	for _, r := range o.lacking {
+		if c.catchingUp() && !c.Full() {
+			c.mend(r)
+		} else if s.fetches || !c.suspect(now, 0, r) {
+			taken = false
+		}
 	}
-	if !different {
-		u.verify = false
+	for _, r := range o.surplus {
+		if !c.suspect(now, s.with, r) && !s.fetches { // what the other lacks keeps nobody here from being ready
+			taken = false
+		}
+	}
+	return taken
+}
+
+// endRound ends this node's round, and with it the pass unless that is unfinished.
+func (c *Core) endRound(now time.Duration, different, unfinished bool) {
+	u := &c.comparing
+	with, resumed := u.with, u.resume != ranges.Bound{}
+	u.with, u.teller = 0, 0
+	u.verify = u.verify && unfinished
+	if p := c.peers[with]; p != nil {
+		u.streak++
+		if !unfinished || !u.resume.Less(p.compared) {
+			u.streak = 0
+		}
+		if !unfinished {
+			p.compared = ranges.Bound{}
+		}
+		p.toldFor = p.toldFor && u.goesOn(p)
+		p.portion.grow(0)
+	}
+	if !different && !resumed {
 		c.synced = c.synced || c.named == nil && c.others == nil && c.reconciled(now, with)
 		u.stats.Equal++
 		u.nextAt = now + c.cfg.CompareEvery + c.jitter(c.cfg.CompareEvery/3)
 		return
 	}
 	u.stats.Different++
-	u.nextAt = now + min(compareSoon, c.cfg.CompareEvery)
+	u.nextAt = now + min(max(compareSoon, compareRest*(now-u.began)), c.cfg.CompareEvery)
 	switch {
-	case (u.verify || !c.synced) && cut: // the rest at once, or nearly
-		u.giveUpAt = cmp.Or(u.giveUpAt, now+fruitlessFor)
+	case unfinished && c.catchingUp(): // the rest at once, or nearly
+		u.fruitless += now - u.began + HeartbeatEvery
+		if u.found >= fruitful {
+			u.fruitless, u.found = 0, 0
+		}
 		u.nextAt = now + HeartbeatEvery
-	case cut && c.narrow(with): // there is room for few in a round, so rounds follow each other
-		u.nextAt = now + HeartbeatEvery
-	case u.verify: // the other supplies what it has found, once that is settled
-		u.trustAt = now + settle + time.Second
+	case unfinished && c.narrow(with): // there is room for few in a round, so rounds follow each other
+		u.nextAt = now + max(HeartbeatEvery, now-u.began)
 	}
 }
 
@@ -291,8 +341,11 @@ func (c *Core) asks(of Origin) uint64 {
 // distrust has what a transfer of the state has brought verified before it
 // counts.
 func (c *Core) distrust(now time.Duration) {
-	c.comparing.verify, c.comparing.trustAt, c.comparing.nextAt = true, 0, now
-	c.comparing.giveUpAt = 0
+	u := &c.comparing
+	u.verify, u.nextAt, u.fruitless = true, now, 0
+	for _, p := range c.list {
+		u.restart(p)
+	}
 }
 
 // firstRound is where a node begins to number the rounds of a life: elsewhere than in
@@ -342,16 +395,13 @@ func (c *Core) mend(records ...rescind.Record) {
 	c.uncommitted = append(c.uncommitted, records...)
 }
 
-// count puts off giving up on the bucket that is being swept while comparing it bears fruit.
+// count notes how much fruit it bears to compare the bucket that is being swept.
 func (u *comparing) count(now rescind.Millis, found []rescind.Record) {
 	unswept := ranges.FirstUnswept(now, CompareSpan)
 	for _, r := range found {
 		if ranges.BucketOf(r.ExpiresAt) < unswept && !r.Lapsed(now) {
 			u.found++
 		}
-	}
-	if u.found >= fruitful {
-		u.giveUpAt, u.found = 0, 0
 	}
 }
 

@@ -421,12 +421,11 @@ func (c *Core) Next() time.Duration {
 // waits reports whether something is under way that a time-out may end.
 func (c *Core) waits() bool {
 	u := &c.comparing
-	if !c.Synced() || c.pull != nil || u.with != 0 || u.trustAt != 0 || len(u.suspects) > 0 {
+	if !c.Synced() || c.pull != nil || u.with != 0 || len(u.suspects) > 0 {
 		return true
 	}
 	return slices.ContainsFunc(c.list, func(p *peer) bool {
-		_, _, gap := p.gap()
-		return gap || p.lost
+		return p.received < p.head || p.lost
 	})
 }
 

@@ -98,6 +98,7 @@ func (c *Core) disown(p *peer, epoch uint64) {
 	}
 	p.stream, p.past, p.committed, p.acknowledged, p.denies = stream{}, past, kept, Position{}, Position{}
 	p.based, p.known, p.lost, p.durable, p.owes, p.previous = false, false, false, 0, 0, Position{}
+	p.repairing = repairing{}
 	if kept.Epoch == epoch {
 		p.stream = stream{epoch: epoch, received: kept.Seq, head: kept.Seq}
 		p.based, p.durable = true, kept.Seq

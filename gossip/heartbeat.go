@@ -136,6 +136,9 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 	if !p.echoes {
 		p.opened = max(p.opened, b.Head) // until it was certainly sent after our start
 	}
+	if b.Synced && !p.synced {
+		c.comparing.restart(p)
+	}
 	p.heartbeatN, p.name, p.synced = b.N, b.Name, b.Synced
 	p.heardAt, p.fromDisk = max(p.heardAt, at), p.fromDisk && at < p.heardAt
 	p.stated = max(p.stated, b.Head)
@@ -328,10 +331,7 @@ func (c *Core) hearsay(now time.Duration, from *peer, v View) {
 // settleHead takes p's own word for how long its stream is. What has come from beyond
 // a gap and from further on may be somebody else's: it is applied, and asked for again
 // if p says that it has come so far.
-func (p *peer) settleHead() {
-	p.head = max(p.stated, p.received)
-	p.ahead = slices.DeleteFunc(p.ahead, func(a stretch) bool { return a.last() > p.head })
-}
+func (p *peer) settleHead() { p.endAt(p.stated) }
 
 // ignores reports whether v tells of a member that is forgotten and that there
 // is no room to remember.

@@ -163,7 +163,7 @@ type Leave struct{ Head uint64 }
 type Compare struct {
 	Round uint64 // counts the rounds of whoever began it
 	Hop   uint64 // counts the steps; the first is 0
-	Cut   bool   // in this or an earlier step there was no room for all differences
+	Cut   bool   // this or an earlier step has left differences to a later round
 	Most  uint64 // how many records or parts the answer is to hold at the most
 	Parts []Part
 }

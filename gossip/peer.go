@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/ranges"
 )
 
 // peer is another node and the current epoch of its stream.
@@ -95,17 +96,14 @@ type peer struct {
 	allowance allowance // of what it makes this node send
 
 	asked     Position       // round and step of the last comparison of its that was taken
+	compared  ranges.Bound   // how far this node's pass with it has come; zero: none is unfinished
 	scanned   rescind.Digest // the cursor of its last request for the state
 	scannedAt time.Duration
 	gavePart  int          // records in the last part of the state that it was sent
 	ranged    RangeRequest // its last request for a range
 	rangedAt  time.Duration
 
-	attempts int           // repairs asked for since the watermark last moved
-	askAgain time.Duration // 0: no gap has been seen
-	askedAt  uint64        // the watermark then
-	askedOf  Origin        // whom
-	askedFor int           // and for how many records
+	repairing repairing
 }
 
 // echo says: once the watermark reaches head, asOf may become sent.
@@ -160,8 +158,9 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	p.told, p.toldUpTo, p.toldAll, p.logged = 0, 0, false, false
 	p.endedAt, p.guide = 0, guide{}
 	p.asked, p.scannedAt, p.rangedAt = Position{}, 0, 0
+	c.comparing.restart(p)
 	p.named = namedPeer{proof: p.named.proof} // what it proved stays true
-	p.attempts, p.askAgain = 0, 0
+	p.repairing = repairing{}
 	return true
 }
 

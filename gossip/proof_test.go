@@ -100,7 +100,7 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 	if answer(1, 2); p.received != 0 {
 		t.Error("an answer that nobody has asked for is believed")
 	}
-	for n := uint64(2); p.askedOf != 4; n++ {
+	for n := uint64(2); p.repairing.last != 4; n++ {
 		if now += 20 * time.Millisecond; now > 3*time.Second {
 			t.Fatal("the third member is never asked")
 		}
@@ -151,7 +151,7 @@ func TestToldByAThirdMember(t *testing.T) {
 			p.stream, p.based, p.echoes, p.spoken, p.admitted = stream{epoch: 5}, true, true, true, true
 		}
 		p := core.peers[3]
-		p.heardAt, p.head, p.stated, p.attempts, p.askedOf = now-c.silence, 2, 2, 1, 4
+		p.heardAt, p.head, p.stated, p.repairing.asked = now-c.silence, 2, 2, map[Origin]int{4: 2}
 		reply := &RangeReply{Origin: 3, Epoch: 5, From: 1, Records: freshRecords(1, 2)}
 		core.Step(now, Message{From: 4, Epoch: 5, Body: reply})
 		core.Tick(now, 0)

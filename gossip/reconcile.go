@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"cmp"
-	"slices"
 
 	"rescind"
 	"rescind/internal/ranges"
@@ -33,90 +32,105 @@ type RangeSet interface {
 // Outcome is what a step of a comparison has found. It belongs to Core.Compared.
 type Outcome struct {
 	reply            []Part
-	cut              bool // there was no room for all
 	lacking, surplus []rescind.Record
 	listed           int
-	most             int    // of records, and of parts, in reply; the first part finds room in any case
+	most             int    // records and parts in reply; the answer to the first part finds room in any case
 	short            uint64 // how many records the other has more, at least
+	fetches          bool   // see Comparison
 }
 
 // Against takes the step: it holds what the member said against the set. The
 // first step of a round tells the sum of all that no node sweeps within
-// CompareSpan, from a bucket on that ranges.FirstUnswept yields. It reads the
+// CompareSpan, from a bucket on that ranges.FirstUnswept yields, or from where the pass has come to. It reads the
 // set and nothing else, so it may run on any goroutine while the core goes on.
+//
+// Parts are answered in order. Those for which the answer has no room become one range with one sum, which
+// the next step divides again. So no difference is dropped, and all before the first part of a step is done.
 func (c Comparison) Against(set RangeSet, from ranges.Bucket) Outcome {
-	o := Outcome{most: cmp.Or(c.most, maxRecords)}
+	o := Outcome{most: cmp.Or(c.most, maxRecords), fetches: c.fetches}
 	if c.parts == nil {
 		if c.whole {
 			from-- // it holds records that are needed, beside those that may be gone
 		}
 		g := ranges.Range{From: ranges.Bound{Bucket: from}, To: ranges.End}
-		o.add(Part{Part: ranges.Part{Range: g, Sum: set.SumRange(g)}})
+		if g.From.Less(c.resume) && c.resume.Less(g.To) {
+			g.From = c.resume
+		}
+		o.reply = []Part{summed(set, g)}
 		return o
 	}
-	// Where there is no room for all, each round begins with another part, so that it
-	// finds what the one before has left.
-	first := int(c.round % uint64(max(1, len(c.parts))))
-	for i := range c.parts {
-		if p := c.parts[(first+i)%len(c.parts)]; p.Listed {
-			o.differences(set, p)
-		} else {
-			o.narrow(set, p.Part)
+	last := len(c.parts) - 1
+	for i, p := range c.parts {
+		answer := o.narrow
+		if p.Listed {
+			answer = o.differences
+		}
+		if !o.add(answer(set, p), i == last) {
+			o.reply = append(o.reply, summed(set, ranges.Range{From: p.Range.From, To: c.parts[last].Range.To}))
+			break
 		}
 	}
-	slices.SortFunc(o.reply, func(p, q Part) int { return p.Range.From.Compare(q.Range.From) })
 	return o
 }
 
+func summed(set RangeSet, g ranges.Range) Part {
+	return Part{Part: ranges.Part{Range: g, Sum: set.SumRange(g)}}
+}
+
+// room is how many parts the reply may hold: at least two halves and the rest.
+func (o *Outcome) room() int { return max(3, min(maxParts, o.most)) }
+
+// add appends the answer to one part, and reports whether it had room. Unless that part is the last, a place
+// stays free for the rest.
+func (o *Outcome) add(answer []Part, last bool) bool {
+	parts, listed := len(o.reply)+len(answer), o.listed
+	if !last {
+		parts++
+	}
+	for _, p := range answer {
+		listed += len(p.Records)
+	}
+	if len(o.reply) > 0 && len(answer) > 0 && (parts > o.room() || listed > maxListed || parts+listed > o.most) {
+		return false
+	}
+	o.reply, o.listed = append(o.reply, answer...), listed
+	return true
+}
+
 // narrow answers the sum of a range.
-func (o *Outcome) narrow(set RangeSet, theirs ranges.Part) {
-	mine := set.SumRange(theirs.Range)
-	if mine == theirs.Sum {
-		return
+func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
+	mine := summed(set, theirs.Range)
+	if mine.Sum == theirs.Sum {
+		return nil
 	}
-	if theirs.Sum.Count > mine.Count {
-		o.short += theirs.Sum.Count - mine.Count
-	}
+	here, there := mine.Sum.Count, theirs.Sum.Count
+	o.short += there - min(here, there)
 	switch {
-	case mine.Count > leafSize:
-		o.divide(set, theirs.Range)
-	case theirs.Sum.Count > leafSize || mine.Count == 0:
-		o.add(Part{Part: ranges.Part{Range: theirs.Range, Sum: mine}}) // it is theirs to divide, or to list
-	default:
-		o.list(set, theirs.Range)
+	case here > uint64(min(leafSize, o.room()-2)): // a list leaves room for itself and for the rest
+		return o.divide(set, theirs.Range)
+	case there > leafSize || here == 0 || o.fetches && there > 0:
+		return []Part{mine} // it is theirs to divide, or to list
 	}
-}
-
-func (o *Outcome) divide(set RangeSet, g ranges.Range) {
-	for _, p := range set.Split(g, fanOut) {
-		o.add(Part{Part: p})
-	}
-}
-
-func (o *Outcome) list(set RangeSet, g ranges.Range) {
-	records, ok := set.RecordsIn(g, leafSize)
+	records, ok := set.RecordsIn(theirs.Range, leafSize)
 	if !ok { // some came since they were counted
-		o.divide(set, g)
-		return
+		return o.divide(set, theirs.Range)
 	}
-	o.add(Part{Part: ranges.Part{Range: g}, Listed: true, Records: records})
+	return []Part{{Part: ranges.Part{Range: theirs.Range}, Listed: true, Records: records}}
 }
 
-func (o *Outcome) add(p Part) {
-	if len(o.reply) >= min(maxParts, o.most) || o.listed+len(p.Records) > min(maxListed, o.most) && len(o.reply) > 0 {
-		o.cut = true
-		return
+func (o *Outcome) divide(set RangeSet, g ranges.Range) (parts []Part) {
+	for _, p := range set.Split(g, min(fanOut, o.room()-1)) {
+		parts = append(parts, Part{Part: p})
 	}
-	o.reply = append(o.reply, p)
-	o.listed += len(p.Records)
+	return parts
 }
 
-// differences holds all that a member has of a small range against the set.
-func (o *Outcome) differences(set RangeSet, theirs Part) {
+// differences holds all that a member has of a small range against the set. That needs no answer, unless
+// the range is not small here.
+func (o *Outcome) differences(set RangeSet, theirs Part) []Part {
 	mine, ok := set.RecordsIn(theirs.Range, 4*leafSize)
 	if !ok {
-		o.divide(set, theirs.Range)
-		return
+		return o.divide(set, theirs.Range)
 	}
 	held := make(map[rescind.Digest]rescind.Record, len(mine))
 	for _, r := range mine {
@@ -138,4 +152,5 @@ func (o *Outcome) differences(set RangeSet, theirs Part) {
 			o.surplus = append(o.surplus, r)
 		}
 	}
+	return nil
 }

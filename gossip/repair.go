@@ -1,52 +1,82 @@
 package gossip
 
 import (
+	"cmp"
 	"time"
 )
+
+// slowAttempts requests for a range take 1.5 s. Until then the answer may just be slow, and a smaller
+// portion would only make a distant node fall further behind.
+const slowAttempts = 4
 
 // repair asks for missing ranges: the origin first, then, one after the other,
 // the members that have said that they hold more.
 func (c *Core) repair(now time.Duration) {
 	for _, p := range c.list {
-		from, to, missing := p.gap()
-		p.lost = p.lost && missing // it has come after all, or somebody else said so
-		if !missing || p.lost {
-			p.attempts, p.askAgain = 0, 0
+		p.lost = p.lost && p.received < p.head // it has come after all, or somebody else said so
+		from, to, missing := c.missing(p)
+		if !missing {
+			p.repairing = repairing{}
 			continue
 		}
-		if p.askAgain == 0 {
-			p.askAgain = now + repairAfter
+		r := &p.repairing
+		if from != r.from {
+			*r = repairing{from: from, due: cmp.Or(r.due, now+repairAfter)}
 		}
-		if p.received != p.askedAt {
-			p.attempts = 0
-		}
-		if now < p.askAgain || c.Full() {
+		if now < r.due || c.Full() {
 			continue
 		}
-		if last := c.peers[p.askedOf]; last != nil && p.attempts > 0 {
-			last.portion.shrink(p.askedFor)
+		if last := c.peers[r.last]; last != nil && r.attempts >= slowAttempts {
+			last.portion.shrink(r.asked[r.last])
 		}
-		p.askedAt, p.askedOf = p.received, c.holder(now, p, p.attempts)
-		if holder := c.peers[p.askedOf]; holder != nil {
-			p.askedFor = holder.portion.size(int(min(to-from+1, maxRecords)))
-			c.sendTo(holder.origin, &RangeRequest{
-				Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(p.askedFor) - 1,
-			})
+		r.last = c.holder(now, p, from, r.attempts)
+		if holder := c.peers[r.last]; holder != nil {
+			n := holder.portion.size(int(min(to-from+1, maxRecords)))
+			if r.attempts > 0 {
+				n = int(min(uint64(n), p.unseen(from))) // the path may carry no more than the first hole
+			}
+			if r.asked == nil {
+				r.asked = map[Origin]int{}
+			}
+			r.asked[r.last] = n
+			c.sendTo(holder.origin, &RangeRequest{Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1})
 		}
-		p.askAgain = now + min(retryFirst<<min(p.attempts, 10), retryMost)
-		p.attempts++
+		r.due = now + min(retryFirst<<min(r.attempts, 10), retryMost)
+		r.attempts++
 	}
 }
 
-// holder returns whom to ask for p's records the given time, or 0 if nobody
+// repairing is what has been done about the first missing number of a stream.
+type repairing struct {
+	from     uint64        // that number; 0: none is missing
+	due      time.Duration // of the next request
+	attempts int
+	asked    map[Origin]int // who was, and for how many records; each may still answer
+	last     Origin         // who was asked last, and has not answered
+}
+
+// missing returns which of p's numbers to ask for. Of a stream that needs a transfer of the state, those are
+// the ones beyond what the transfer will bring. When a long one ends, nobody would remember them any more, and
+// it would begin again.
+func (c *Core) missing(p *peer) (from, to uint64, ok bool) {
+	if !p.lost {
+		return p.gap(p.received)
+	}
+	if c.pull == nil || c.pull.views[p.origin].At.Epoch != p.epoch {
+		return 0, 0, false
+	}
+	return p.gap(c.pull.views[p.origin].At.Seq)
+}
+
+// holder returns whom to ask for p's records from a number on the given time, or 0 if nobody
 // is known to have them.
-func (c *Core) holder(now time.Duration, p *peer, attempt int) Origin {
+func (c *Core) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
 	var holders []Origin
 	if p.alive(now) {
 		holders = append(holders, p.origin)
 	}
 	for _, q := range c.list {
-		if at := q.views[p.origin].At; q != p && q.alive(now) && at.Epoch == p.epoch && at.Seq > p.received {
+		if at := q.views[p.origin].At; q != p && q.alive(now) && at.Epoch == p.epoch && at.Seq >= from {
 			holders = append(holders, q.origin)
 		}
 	}
@@ -88,18 +118,23 @@ func (c *Core) stepRangeReply(now time.Duration, from *peer, r *RangeReply) {
 	}
 	believed := from == p || p.believes(now, from, r)
 	if r.Gone {
-		p.lost = p.lost || believed && r.From == p.received+1
+		early := from != p && p.speaking(now) && p.repairing.attempts < slowAttempts // its origin may still answer
+		p.lost = p.lost || believed && !early && r.From == p.received+1
+		if from.origin == p.repairing.last {
+			p.repairing.last = 0 // its path is not to blame
+		}
 		return
 	}
 	if believed && from != p && len(r.Records) > 0 {
+		if !p.toldFor {
+			c.comparing.restart(p)
+		}
 		p.toldFor, c.comparing.teller = true, from.origin
 	}
 	c.stepRecords(p, r.Epoch, r.From, 0, r.Records, believed)
-	if p.received > p.askedAt {
-		p.askAgain = now // the next part at once
-		if holder := c.peers[p.askedOf]; holder != nil {
-			holder.portion.grow(p.askedFor)
-		}
+	if asked := p.repairing.asked[from.origin]; asked > 0 && p.seen(p.repairing.from) > 0 {
+		p.repairing.due = now // the next part at once
+		from.portion.grow(asked)
 	}
 }
 
@@ -110,7 +145,7 @@ func (p *peer) believes(now time.Duration, from *peer, r *RangeReply) bool {
 	if p.speaking(now) {
 		most = p.stated
 	}
-	return p.attempts > 0 && p.askedOf == from.origin && r.From <= most+1 && uint64(len(r.Records)) <= most+1-r.From
+	return p.repairing.asked[from.origin] > 0 && r.From <= most+1 && uint64(len(r.Records)) <= most+1-r.From
 }
 
 // forgotten reports which members' streams need a transfer of the state.

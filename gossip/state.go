@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"slices"
 	"time"
 
 	"rescind"
@@ -166,8 +167,8 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 	if p.logged { // what it claims to hold is in the log, by it or by whoever wrote it
 		c.apply = append(c.apply, r.Records...)
 	} else {
-		if len(c.uncommitted) == 0 && len(r.Records) >= largePart && !c.synced {
-			c.uncommitted = make([]rescind.Record, 0, transferCommit+statePortion)
+		if cap(c.uncommitted) < transferCommit && len(r.Records) >= largePart && !c.synced {
+			c.uncommitted = append(make([]rescind.Record, 0, transferCommit+statePortion), c.uncommitted...)
 		}
 		c.take(r.Records)
 	}
@@ -175,6 +176,7 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 		return // no progress: let the time-out choose another donor
 	}
 	c.pull.lower(r.Views)
+	c.makeRoomAhead()
 	if !r.Done {
 		c.pull.cursor, c.pull.tries = r.Next, 0
 		p.portion.grow(c.pull.owed[p.origin])
@@ -195,6 +197,15 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 	}
 	c.pull, c.comparing.teller = nil, p.origin
 	c.distrust(now)
+}
+
+// makeRoomAhead forgets stretches that the transfer will cover, where they crowd out those that come meanwhile.
+func (c *Core) makeRoomAhead() {
+	for _, p := range c.list {
+		if at := c.pull.views[p.origin].At; p.lost && at.Epoch == p.epoch && len(p.ahead) > maxAheads/2 {
+			p.ahead = slices.DeleteFunc(p.ahead, func(a stretch) bool { return a.last <= at.Seq })
+		}
+	}
 }
 
 // lower takes the minimum of the watermarks noted so far and those of another

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"slices"
 
 	"rescind"
@@ -8,7 +9,7 @@ import (
 
 // Bounds of what a node remembers of one stream.
 const (
-	maxAhead   = 1 << 15 // records beyond a gap
+	maxAhead   = 1 << 15 // records beyond a gap that are kept for the log
 	maxAheads  = 64      // stretches of them
 	maxPending = 8       // echoes that wait for the watermark
 )
@@ -17,7 +18,7 @@ const (
 //
 // Invariants: records 1..received have all been handed out for application.
 // log holds the last of them, up to number received. ahead holds disjoint
-// stretches in ascending order, each beginning beyond received+1. head is at
+// stretches in ascending order, no two adjacent, each beginning beyond received+1. head is at
 // least every number seen.
 type stream struct {
 	epoch    uint64
@@ -27,13 +28,19 @@ type stream struct {
 	ahead    []stretch
 }
 
-// stretch is a run of records with consecutive numbers.
+// stretch is a run of consecutive numbers whose records have been handed out for application.
 type stretch struct {
-	first   uint64
-	records []rescind.Record
+	first, last uint64
+	records     []rescind.Record // all of them, or none where there was no room
 }
 
-func (s stretch) last() uint64 { return s.first + uint64(len(s.records)) - 1 }
+// followedBy returns s together with the stretch that begins right behind it.
+func (s stretch) followedBy(next stretch) stretch {
+	if s.records == nil || next.records == nil {
+		return stretch{first: s.first, last: next.last}
+	}
+	return stretch{s.first, next.last, append(s.records, next.records...)}
+}
 
 // add takes the records first, first+1, ... and returns those not seen before.
 // Where there is no room to remember them beyond a gap, they are still
@@ -49,13 +56,12 @@ func (s *stream) add(first uint64, records []rescind.Record) (fresh []rescind.Re
 		n := s.seen(first)
 		if n == 0 {
 			n = min(s.unseen(first), uint64(len(records)))
-			s.remember(stretch{first, records[:n]})
+			s.remember(stretch{first, first + n - 1, records[:n]})
 			fresh = append(fresh, records[:n]...)
 		}
 		n = min(n, uint64(len(records)))
 		first, records = first+n, records[n:]
 	}
-	s.join()
 	return fresh
 }
 
@@ -65,8 +71,8 @@ func (s *stream) seen(first uint64) uint64 {
 		return s.received - first + 1
 	}
 	for _, a := range s.ahead {
-		if a.first <= first && first <= a.last() {
-			return a.last() - first + 1
+		if a.first <= first && first <= a.last {
+			return a.last - first + 1
 		}
 	}
 	return 0
@@ -85,22 +91,31 @@ func (s *stream) unseen(first uint64) uint64 {
 func (s *stream) remember(a stretch) {
 	if a.first == s.received+1 {
 		s.extend(a.records)
+		s.join()
 		return
 	}
 	held := 0
 	for _, b := range s.ahead {
 		held += len(b.records)
 	}
-	if len(s.ahead) >= maxAheads || held+len(a.records) > maxAhead {
-		return
+	if held+len(a.records) > maxAhead {
+		a.records = nil
 	}
-	at, _ := slices.BinarySearchFunc(s.ahead, a.first, func(b stretch, first uint64) int {
-		if b.first < first {
-			return -1
-		}
-		return 1
+	a.records = slices.Clone(a.records)
+	from, _ := slices.BinarySearchFunc(s.ahead, a.first, func(b stretch, first uint64) int {
+		return cmp.Compare(b.first, first)
 	})
-	s.ahead = slices.Insert(s.ahead, at, stretch{a.first, slices.Clone(a.records)})
+	to := from // a replaces s.ahead[from:to]
+	if from > 0 && s.ahead[from-1].last+1 == a.first {
+		from--
+		a = s.ahead[from].followedBy(a)
+	}
+	if to < len(s.ahead) && a.last+1 == s.ahead[to].first {
+		a = a.followedBy(s.ahead[to])
+		to++
+	}
+	s.ahead = slices.Replace(s.ahead, from, to, a)
+	s.ahead = slices.Delete(s.ahead, min(len(s.ahead), maxAheads), len(s.ahead))
 }
 
 // join moves stretches that have become contiguous behind the watermark.
@@ -108,8 +123,24 @@ func (s *stream) join() {
 	for len(s.ahead) > 0 && s.ahead[0].first <= s.received+1 {
 		a := s.ahead[0]
 		s.ahead = slices.Delete(s.ahead, 0, 1)
-		if a.last() > s.received {
+		switch {
+		case a.last <= s.received:
+		case a.records == nil:
+			s.received, s.log = a.last, repairLog{}
+		default:
 			s.extend(a.records[s.received+1-a.first:])
+		}
+	}
+}
+
+// endAt makes head the length of the stream, and forgets what has come from further on.
+func (s *stream) endAt(head uint64) {
+	s.head = max(head, s.received)
+	s.ahead = slices.DeleteFunc(s.ahead, func(a stretch) bool { return a.first > s.head })
+	if n := len(s.ahead); n > 0 {
+		a := &s.ahead[n-1]
+		if a.last = min(a.last, s.head); a.records != nil {
+			a.records = a.records[:a.last+1-a.first]
 		}
 	}
 }
@@ -133,16 +164,17 @@ func (s *stream) skip(seq uint64) {
 	s.join()
 }
 
-// gap returns the first missing range.
-func (s *stream) gap() (from, to uint64, ok bool) {
-	if s.received >= s.head {
+// gap returns the first and the last number beyond after that are missing. One request for all between
+// them mends many losses in one round trip.
+func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
+	if after >= s.head {
 		return 0, 0, false
 	}
-	to = s.head
-	if len(s.ahead) > 0 {
-		to = s.ahead[0].first - 1
+	from, to = after+1+s.seen(after+1), s.head
+	if n := len(s.ahead); n > 0 && s.ahead[n-1].last == to {
+		to = s.ahead[n-1].first - 1
 	}
-	return s.received + 1, to, true
+	return from, to, from <= to
 }
 
 // slice returns the records from number from on, to number to or as many as

@@ -87,6 +87,10 @@ func (s *Sim) checkVector(n *node) error {
 	return nil
 }
 
+// checkedAgain bounds how many records of earlier acknowledgements are checked with each, or a long stream
+// would take quadratic time.
+const checkedAgain = 256
+
 // checkAcks: who acknowledges has committed, the records and the watermark that says
 // so (W1 of package gossip).
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
@@ -96,6 +100,10 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 			continue // its folder is gone
 		}
 		at := gossip.Position{Epoch: n.disk.epoch, Seq: a.Seq}
+		var checked uint64
+		if before := peer.disk.promised[n.origin]; before.Epoch == at.Epoch {
+			checked = min(before.Seq, a.Seq)
+		}
 		switch {
 		case !peer.disk.watermarks[n.origin].Before(at):
 			if peer.disk.promised[n.origin].Before(at) {
@@ -107,7 +115,7 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 		default:
 			continue // it had, before its folder went back
 		}
-		for _, r := range n.own[:a.Seq] {
+		for _, r := range n.own[checked-min(checked, checkedAgain) : a.Seq] {
 			if !peer.disk.refuses(r) && !s.lost[r.Digest] && !s.skipped[r.Digest] {
 				return fmt.Errorf("at %v: n%d acknowledged %d records of n%d; %v is not on its disk",
 					s.now, peer.index, a.Seq, n.index, r.Digest)

@@ -69,6 +69,7 @@ type Sim struct {
 	calm     bool
 	narrow   int                               // bytes; larger messages are lost, also in calm; 0: none
 	lose     func(gossip.Body) bool            // messages that are lost, also in calm; nil: none
+	alter    func(from int, b gossip.Body)     // changes messages before they are sent; may be nil
 	scanPart int                               // records that a node scans at a time at the most
 	next     uint64                            // for fresh digests
 	written  map[rescind.Digest]rescind.Record // the join of all that was revoked, by whomever

@@ -182,6 +182,9 @@ func (s *Sim) slowly(n *node, d time.Duration) time.Duration {
 }
 
 func (s *Sim) post(n *node, out gossip.Outgoing) {
+	if s.alter != nil {
+		s.alter(n.index, out.Message.Body)
+	}
 	bytes := out.Message.Append(nil)
 	if p := out.Message.Proof; p != nil && out.Message.From == n.origin && s.now/tick%8 != 0 {
 		s.verified[p.Sig] = true // it was signed just now; some are verified all the same

@@ -19,7 +19,7 @@ func counted(v View) (found []Problem) {
 			"Take this machine out of service and test its memory."}},
 		{now.Healed - before.Healed,
 			Problem{"healed", Notice, "Records were missing here and were found only by a comparison with another node",
-				"They are here now. A few after a crash are usual.",
+				"They are here now. A few are usual after a crash, or after a start in a busy cluster.",
 				"If it goes on, look for a node with failing memory or a failing disk."}},
 		{now.Malformed - before.Malformed, Problem{"malformed", Warning,
 			"Messages could not be understood although they were encrypted with the right key",

@@ -1,0 +1,175 @@
+package gossiptest
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/layout"
+)
+
+// load is how busy a cluster is. Rate times latency is how many records are on their way at any time, each of
+// which looks like a difference to a comparison.
+type load struct {
+	perSecond int
+	latency   time.Duration
+	within    time.Duration // a pass ends
+}
+
+var loads = []load{
+	{1_000, 2 * time.Millisecond, time.Second},
+	{1_000, 40 * time.Millisecond, 4 * time.Second},
+	{10_000, 4 * time.Millisecond, 2 * time.Second},
+	{10_000, 40 * time.Millisecond, 10 * time.Second},
+}
+
+func (l load) String() string { return fmt.Sprintf("%d a second over %v", l.perSecond, l.latency) }
+
+// stock gives nodes the same 100,000 records, and returns one more that a pass reaches last.
+func (s scenario) stock(nodes []*node) (last rescind.Record) {
+	for range 100_000 {
+		r := rescind.Record{
+			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
+			IssuedBefore: rescind.Ever, ExpiresAt: s.expiry(),
+		}
+		for _, n := range nodes {
+			n.set.Merge(r)
+		}
+		last.ExpiresAt = max(last.ExpiresAt, r.ExpiresAt)
+	}
+	last.Digest, last.IssuedBefore = layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, 0), rescind.Ever
+	return last
+}
+
+// busyUntil lets n0 and n1 revoke until done says so, and fails if that takes too long.
+func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
+	s.t.Helper()
+	began, written := s.now, s.next
+	for !done() {
+		if s.now-began > within {
+			s.t.Fatalf("not within %v", within)
+		}
+		for float64(s.next-written) < float64(l.perSecond)*(s.now-began).Seconds() {
+			s.writes(s.rng.IntN(2), 1)
+		}
+		if err := s.turn(); err != nil {
+			s.t.Fatal(err)
+		}
+	}
+	s.t.Logf("after %v and %d KB of comparisons", s.now-began, s.compared/1000)
+}
+
+// A busy cluster neither keeps a starting node unready, nor hides from it what its transfer has left out.
+func TestReadyWhileOthersWrite(t *testing.T) {
+	for _, l := range loads {
+		t.Run(l.String(), func(t *testing.T) {
+			s := behindAfterRestart(t)
+			omitted := s.stock(s.nodes[:2])
+			s.nodes[0].set.Merge(omitted)
+			s.nodes[1].set.Merge(omitted)
+			s.hidden, s.latency = omitted.Digest, l.latency
+			s.up(2)
+			s.busyUntil(l, l.within, func() bool { return s.nodes[2].core != nil && s.nodes[2].core.Synced() })
+			if !s.nodes[2].refuses(omitted) {
+				t.Error("n2 is ready without the record that its transfer has left out")
+			}
+		})
+	}
+}
+
+func TestHealedWhileOthersWrite(t *testing.T) {
+	for _, l := range loads {
+		t.Run(l.String(), func(t *testing.T) {
+			s := newScenario(t, 3)
+			s.lasting, s.latency = true, l.latency
+			skipped := s.stock(s.nodes)
+			s.nodes[0].set.Merge(skipped)
+			s.nodes[1].set.Merge(skipped)
+			s.busyUntil(l, 6*time.Second+2*l.within, func() bool { return s.nodes[2].refuses(skipped) })
+		})
+	}
+}
+
+// Each stream grows by more during this transfer than anybody remembers of it, and some batches are lost.
+func TestTransferOutlastsTheLogs(t *testing.T) {
+	s, l := behindAfterRestart(t), load{perSecond: 20_000, latency: 40 * time.Millisecond}
+	s.busyUntil(l, time.Minute, func() bool { return s.next > 140_000 })
+	s.scanPart, s.latency = 2048, l.latency
+	transfers, began := 0, s.next
+	s.lose = func(b gossip.Body) bool {
+		if r, is := b.(*gossip.StateReply); is && r.Done {
+			transfers++
+		}
+		_, is := b.(*gossip.Batch)
+		return is && s.rng.IntN(1000) == 0
+	}
+	s.up(2)
+	s.busyUntil(l, time.Minute, func() bool { return transfers > 0 })
+	if s.next-began < 140_000 {
+		t.Fatalf("the transfer is too short for this test: %d records came meanwhile", s.next-began)
+	}
+	s.busyUntil(l, 20*time.Second, func() bool { return s.nodes[2].core.Synced() })
+	s.busyUntil(load{}, 3*time.Second, func() bool { return s.nodes[2].set.Len() == len(s.written) })
+	if transfers != 1 {
+		t.Errorf("%d transfers of the state", transfers)
+	}
+}
+
+// What arrives while a repair is under way must not need the next one, however slow the answer is.
+func TestRepairEndsWhileOthersWrite(t *testing.T) {
+	for _, l := range append(loads, load{perSecond: 2_000, latency: 300 * time.Millisecond}) {
+		t.Run(l.String(), func(t *testing.T) {
+			s := newScenario(t, 3)
+			s.lasting, s.latency = true, l.latency
+			began, repaired := s.now, s.now
+			s.lose = func(b gossip.Body) bool {
+				if _, is := b.(*gossip.RangeRequest); is {
+					repaired = s.now
+				}
+				_, is := b.(*gossip.Batch)
+				return is && s.now < began+500*time.Millisecond && s.rng.IntN(2) == 0
+			}
+			s.busyUntil(l, 4*time.Second, func() bool { return s.now > repaired+time.Second })
+		})
+	}
+}
+
+// A member that never lets a pass advance does not keep a starting node from asking another.
+func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
+	for cutter := range 2 {
+		s := behindAfterRestart(t)
+		s.alter = func(from int, b gossip.Body) {
+			if c, is := b.(*gossip.Compare); is && from == cutter {
+				c.Cut = true
+			}
+		}
+		s.up(2)
+		s.busyUntil(load{}, 2*time.Second, func() bool { return s.nodes[2].core != nil && s.nodes[2].core.Synced() })
+	}
+}
+
+// Nor does one that answers a round without end.
+func TestRoundEndsWhateverIsAnswered(t *testing.T) {
+	s := newScenario(t, 2)
+	var first *gossip.Compare
+	s.alter = func(from int, b gossip.Body) {
+		if c, is := b.(*gossip.Compare); is && from == 0 && first == nil {
+			first = c
+		}
+	}
+	s.lose = func(b gossip.Body) bool { c, is := b.(*gossip.Compare); return is && c.Hop == 0 }
+	s.busyUntil(load{}, time.Minute, func() bool { return first != nil })
+	rogue := s.nodes[1]
+	for hop, end := uint64(101), s.now+gossip.CompareSpan; s.now < end; hop += 2 {
+		s.post(rogue, gossip.Outgoing{To: origin(0), Message: gossip.Message{
+			From: rogue.origin, Epoch: rogue.disk.epoch, Clock: s.wall(rogue),
+			Body: &gossip.Compare{Round: first.Round, Hop: hop, Parts: first.Parts},
+		}})
+		s.run(time.Second)
+	}
+	if s.nodes[0].core.CompareStats().Unanswered == 0 {
+		t.Error("the round is still under way")
+	}
+}
