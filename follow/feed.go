@@ -50,6 +50,7 @@ type Feed struct {
 	whole   bool
 	heldAt  uint64 // where the feed was when held was stated
 	points  []point
+	tickets []ticket      // the latest
 	loading int           // children that are sent the whole set
 	taken   int           // children that are taken in
 	news    chan struct{} // closed when there is something to send

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"time"
-
-	"rescind"
 )
 
 // maxSent is how many records one frame brings: 512 KiB.
@@ -38,10 +36,9 @@ type Parent struct {
 	greeted  bool
 	taken    bool // it counts in feed.taken
 
-	scanning bool           // the whole set is being sent
-	loaded   bool           // and has been, which is still to be said
-	cursor   rescind.Digest // of the scan
-	base     Vector         // what the node held before it
+	snapshot *snapshot // nil unless the whole set is being sent
+	loaded   bool      // it has been, which is still to be said
+	base     Vector    // what the node held before it
 
 	at     uint64        // the next record of the feed
 	sent   Vector        // what the child was told that it holds
@@ -74,11 +71,9 @@ func (p *Parent) Close() {
 }
 
 func (p *Parent) endScan() {
-	if p.scanning {
-		p.feed.mu.Lock()
-		defer p.feed.mu.Unlock()
-		p.scanning = false
-		p.feed.loading--
+	if p.snapshot != nil {
+		p.snapshot = nil
+		p.feed.endSnapshot()
 	}
 }
 
@@ -149,9 +144,7 @@ func (p *Parent) greet() Frame {
 	if w.Resumed {
 		return w
 	}
-	f.loading++
-	// What has come until here is in the set, which is read from now on.
-	p.scanning, p.base, p.at = true, f.held, f.ring.end
+	p.snapshot, p.base = f.snapshotLocked(), f.held
 	return w
 }
 
@@ -166,7 +159,7 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 		return nil, 0, ErrOver
 	case !p.greeted:
 		return nil, 0, nil
-	case p.scanning:
+	case p.snapshot != nil:
 		return p.scan(), 0, nil
 	}
 	if p.probe != nil && p.echo == nil {
@@ -187,8 +180,8 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 
 // scan returns the next part of the set.
 func (p *Parent) scan() Frame {
-	records, next, done := p.feed.cfg.Set.Scan(p.cursor, maxSent)
-	if p.cursor = next; done {
+	records, done := p.snapshot.next(p.feed)
+	if p.at = p.snapshot.at; done {
 		p.endScan()
 		p.loaded = true
 	}

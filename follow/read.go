@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"rescind"
@@ -34,10 +36,11 @@ type Reading struct {
 	All   bool   // the records are the whole set, not only what is new
 	After string // the cursor for the next Read, at any node of the cluster
 
-	feed    *Feed          // nil: the end has been read
-	at, end uint64         // of the records of the feed, if not All
-	life    uint64         // of the feed, if All
-	cursor  rescind.Digest // likewise, of the scan
+	feed     *Feed     // nil: the end has been read
+	at, end  uint64    // of the records of the feed, if not All
+	life     uint64    // of the feed, if All
+	snapshot *snapshot // likewise
+	ticket   uint64    // likewise
 }
 
 // cursor says how far a reader has read: its place in one node's feed, and, for all other
@@ -46,6 +49,13 @@ type cursor struct {
 	feed, life, at uint64
 	held           Vector
 }
+
+// ticket says where in the feed a snapshot has ended. Its reader is given a cursor before that is known, so
+// that cursor has the ticket's id in place of the feed's. Once the ticket is forgotten, the position in the
+// streams decides, as at any other node.
+type ticket struct{ id, at uint64 }
+
+const maxTickets = 256
 
 func (p *cursor) code(c *coder) {
 	c.number(&p.feed)
@@ -118,6 +128,9 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 		return nil, fmt.Errorf("%w: the node is not ready", ErrBusy)
 	}
 	r := &Reading{Told: told, After: cursor{f.id, f.life, f.ring.end, f.held}.String(), feed: f}
+	if i := slices.IndexFunc(f.tickets, func(t ticket) bool { return t.id == from.feed }); i >= 0 {
+		from.feed, from.at = f.id, f.tickets[i].at
+	}
 	at, known := from.at, from.feed == f.id && from.life == f.life && from.at >= f.ring.start() && from.at <= f.ring.end
 	if !known {
 		at, known = f.placeLocked(from.held)
@@ -128,9 +141,8 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 	case f.loading >= f.cfg.Snapshots:
 		return nil, fmt.Errorf("%w: others are sent the whole set", ErrBusy)
 	default:
-		// What has come until here is in the set, which is read from now on.
-		f.loading++
-		r.All, r.life = true, f.life
+		r.All, r.life, r.snapshot, r.ticket = true, f.life, f.snapshotLocked(), rand.Uint64()
+		r.After = cursor{r.ticket, f.life, f.ring.end, f.held}.String()
 	}
 	return r, nil
 }
@@ -163,8 +175,8 @@ func (r *Reading) Next() ([]rescind.Record, error) {
 // scan returns the next part of the set.
 func (r *Reading) scan() ([]rescind.Record, error) {
 	f := r.feed
-	records, next, done := f.cfg.Set.Scan(r.cursor, maxSent)
-	if r.cursor = next; !done {
+	records, done := r.snapshot.next(f)
+	if !done {
 		return records, nil
 	}
 	r.Close()
@@ -178,10 +190,11 @@ func (r *Reading) scan() ([]rescind.Record, error) {
 
 // Close releases the snapshot slot that the reading may hold.
 func (r *Reading) Close() {
-	if r.feed != nil && r.All {
-		r.feed.mu.Lock()
-		defer r.feed.mu.Unlock()
-		r.feed.loading--
+	if f := r.feed; f != nil && r.All {
+		f.endSnapshot()
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.tickets = append(f.tickets[max(0, len(f.tickets)+1-maxTickets):], ticket{r.ticket, r.snapshot.at})
 	}
 	r.feed = nil
 }

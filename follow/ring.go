@@ -1,6 +1,10 @@
 package follow
 
-import "rescind"
+import (
+	"cmp"
+
+	"rescind"
+)
 
 const (
 	minRing = 1 << 10 // records: 32 KiB
@@ -19,11 +23,10 @@ type ring struct {
 
 func (r *ring) start() uint64 { return r.end - uint64(r.held) }
 
+func (r *ring) limit() int { return cmp.Or(r.most, maxRing) }
+
 func (r *ring) append(records []rescind.Record) {
-	most := r.most
-	if most == 0 {
-		most = maxRing
-	}
+	most := r.limit()
 	for len(r.records) < most && len(r.records) < r.held+len(records) {
 		r.grow(min(max(minRing, 2*len(r.records)), most))
 	}

@@ -203,7 +203,7 @@ func (w *world) serve(l *simLink, parent *simNode) {
 		}
 	}
 	for len(l.down) < 16 { // a socket's buffer
-		if p := l.parent; w.plant == loadedEarly && p.scanning {
+		if p := l.parent; w.plant == loadedEarly && p.snapshot != nil {
 			p.endScan()
 			p.loaded = true
 		} else if w.plant == skipsAhead && p.at < l.feed.ring.start() {
