@@ -146,9 +146,8 @@ func (r *reader) withEarlier() bool {
 // contents is what the stream holds, by fingerprints of 64 bits: eight bytes a
 // record, for as long as it takes to find out what is missing.
 type contents struct {
-	seed    maphash.Seed
-	sorted  []uint64
-	pending []uint64
+	seed         maphash.Seed
+	fingerprints []uint64
 }
 
 func (c *contents) fingerprint(r rescind.Record) uint64 {
@@ -156,18 +155,18 @@ func (c *contents) fingerprint(r rescind.Record) uint64 {
 	return maphash.Bytes(c.seed, r.Append(b[:0]))
 }
 
-func (c *contents) add(r rescind.Record) { c.pending = append(c.pending, c.fingerprint(r)) }
+func (c *contents) add(r rescind.Record) { c.fingerprints = append(c.fingerprints, c.fingerprint(r)) }
 
-// lacks returns what of holding is not there and has not lapsed.
+// lacks returns what of holding is not there and has not lapsed, and empties c.
 func (c *contents) lacks(holding iter.Seq[rescind.Record], now rescind.Millis) (missing []rescind.Record) {
-	c.sorted = append(c.sorted, c.pending...)
-	c.pending = nil
-	slices.Sort(c.sorted)
+	sorted := c.fingerprints
+	c.fingerprints = nil
+	slices.Sort(sorted)
 	for r := range holding {
 		if r.Lapsed(now) {
 			continue
 		}
-		if _, there := slices.BinarySearch(c.sorted, c.fingerprint(r)); !there {
+		if _, there := slices.BinarySearch(sorted, c.fingerprint(r)); !there {
 			missing = append(missing, r)
 		}
 	}
@@ -175,7 +174,8 @@ func (c *contents) lacks(holding iter.Seq[rescind.Record], now rescind.Millis) (
 }
 
 // recover reads the stream from the beginning and returns once it lacks nothing
-// that this node holds, or ctx ends.
+// that this node held by then, or ctx ends. What comes later is for its origin to write: in a busy
+// cluster there is no moment at which the stream has all of that.
 func (l *Log) recover(
 	ctx context.Context, age uint64, handle func(entry), holding iter.Seq[rescind.Record], held func(),
 ) error {
@@ -191,12 +191,16 @@ func (l *Log) recover(
 	if err := l.readToEnd(ctx, read); err != nil {
 		return err
 	}
-	own := uint64(0) // number of this node's claim
-	for claims := 0; ; {
-		missing := there.lacks(holding, l.reader.now())
-		if len(missing) == 0 {
-			break
+	now := l.reader.now() // it stands still while another writes, or what lapses would pass for its progress
+	missing := there.lacks(holding, now)
+	readOn := func() (left int, err error) {
+		if err = l.readToEnd(ctx, read); err == nil {
+			missing = there.lacks(slices.Values(missing), now)
 		}
+		return len(missing), err
+	}
+	own := uint64(0) // number of this node's claim
+	for claims := 0; len(missing) > 0; {
 		// Who has read another's claim, and not yet all that it writes back, waits.
 		won := false
 		if !l.reader.claimedLately(own) || claims == maxClaims {
@@ -207,7 +211,7 @@ func (l *Log) recover(
 			won = own > 0
 		}
 		if claims++; !won && claims <= maxClaims {
-			if err := l.watchOther(ctx, s, read); err != nil {
+			if err := watchOther(ctx, len(missing), readOn); err != nil {
 				return err
 			}
 			continue
@@ -218,7 +222,8 @@ func (l *Log) recover(
 			return err
 		}
 		l.counters.rewritten.Add(uint64(len(missing)))
-		if err := l.readToEnd(ctx, read); err != nil {
+		now = l.reader.now()
+		if _, err := readOn(); err != nil {
 			return err
 		}
 	}
@@ -283,21 +288,19 @@ func (r *reader) lastClaim() uint64 {
 	return r.claim
 }
 
-// watchOther reads on while another writes back, until nothing has come for some
-// time.
-func (l *Log) watchOther(ctx context.Context, s *stream, read func(entry)) error {
-	quiet := time.Now().Add(claimPatience)
-	for time.Now().Before(quiet) {
-		before := l.reader.next
-		records := false
-		if err := l.readToEnd(ctx, func(e entry) { records = records || len(e.records) > 0; read(e) }); err != nil {
-			return err
-		}
-		if records && l.reader.next > before {
-			quiet = time.Now().Add(claimPatience)
-		}
+// watchOther reads on while another writes back, until nothing of what is missing has come for some time.
+// It waits that long even if all has come, since the other may hold more than this node.
+func watchOther(ctx context.Context, missing int, readOn func() (left int, err error)) error {
+	for quiet := time.Now().Add(claimPatience); time.Now().Before(quiet); {
 		if !retry.Pause(ctx, retryMost/4) {
 			return context.Cause(ctx)
+		}
+		left, err := readOn()
+		if err != nil {
+			return err
+		}
+		if left < missing {
+			missing, quiet = left, time.Now().Add(claimPatience)
 		}
 	}
 	return nil

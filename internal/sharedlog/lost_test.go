@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/retry"
 	"rescind/internal/store"
 	"rescind/internal/store/storetest"
 )
@@ -22,11 +23,12 @@ import (
 // it.
 type member struct {
 	*Log
-	mu    sync.Mutex // guards the two below
-	held  storetest.Set
-	acked storetest.Set
-	own   uint64
-	waits atomic.Int64 // commits under way
+	mu      sync.Mutex            // guards the three below
+	arrives func() rescind.Record // whenever the log asks what is held; may be nil
+	held    storetest.Set
+	acked   storetest.Set
+	own     uint64
+	waits   atomic.Int64 // commits under way
 }
 
 // newMember loads the log and follows it until the test ends.
@@ -49,6 +51,9 @@ func (m *member) merge(r rescind.Record) {
 
 func (m *member) holding(yield func(rescind.Record) bool) {
 	m.mu.Lock()
+	if m.arrives != nil {
+		m.held.Join(m.arrives())
+	}
 	held := maps.Clone(m.held)
 	m.mu.Unlock()
 	for _, r := range held {
@@ -475,4 +480,46 @@ func TestForgedAnswers(t *testing.T) {
 	if noticed, _ := s.losses(); noticed == 0 {
 		t.Error("no forged answer was the first")
 	}
+}
+
+// Recovery needs no quiet moment. Whenever these members look, they hold a record that is not committed yet,
+// and the first to recover commits without a pause.
+func TestRecoveryOfBusyMembers(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, 3)
+	s.revoke(30)
+	found, err := admin(t, s.process.url()).Stream(t.Context(), s.cfg.withDefaults(t).Stream)
+	if err != nil {
+		t.Fatal(err)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var writers sync.WaitGroup
+	defer writers.Wait()
+	defer stop()
+	var next atomic.Uint64
+	next.Store(s.next)
+	for _, m := range s.members {
+		m.mu.Lock()
+		m.arrives = func() rescind.Record { return storetest.Record(next.Add(1), storetest.Far) }
+		m.mu.Unlock()
+	}
+	if err := found.Purge(ctx); err != nil {
+		t.Fatal(err)
+	}
+	await(t, "noticed by all", func() bool { n, _ := s.losses(); return n >= 3 })
+	for _, m := range s.members {
+		writers.Go(func() {
+			for retry.Pause(ctx, 20*time.Millisecond) {
+				if err := m.revoke(ctx, next.Add(1)); err != nil && ctx.Err() == nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	for _, m := range s.members {
+		await(t, "recovery", func() bool { return troubled(m.Log) == nil })
+	}
+	stop()
+	writers.Wait()
+	s.whole()
 }
