@@ -59,7 +59,7 @@ func RunNode(ctx context.Context, args []string, _ *report.Result) error {
 		}
 		resident, worked, began := report.ProcBytes("self/status", "VmRSS"), stats.CPU(), time.Now()
 		held, setBytes, err := o.open(ctx, f)
-		if err != nil || held != o.Records {
+		if err != nil || held < o.Records {
 			return cmp.Or(err, fmt.Errorf("the node is ready with %d of %d revocations", held, o.Records))
 		}
 		return json.NewEncoder(os.Stdout).Encode(map[string]float64{

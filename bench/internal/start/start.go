@@ -4,14 +4,17 @@ package start
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
+	"sync"
 	"time"
 
 	"rescind"
@@ -26,6 +29,7 @@ import (
 type run struct {
 	*report.Result
 	rounds   int
+	rate     int
 	profiles string
 }
 
@@ -35,6 +39,7 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	r, sizes := &run{Result: result}, report.Numbers{1_000_000, 10_000_000}
 	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
 	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
+	fs.IntVar(&r.rate, "rate", 0, "revocations a second that the peer accepts meanwhile")
 	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `folder`")
 	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
 	quick := fs.Bool("quick", false, "five rounds, at full size")
@@ -44,13 +49,16 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	if *quick {
 		r.rounds = 5
 	}
-	if r.rounds < 1 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
-		return errors.New("use at least 1 round, and 1 to 1,000,000,000 records")
+	if r.rounds < 1 || r.rate < 0 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
+		return errors.New("use at least 1 round, a rate of 0 or more, and 1 to 1,000,000,000 records")
 	}
 	r.Title = "Start and join"
 	r.Note("The time is from opening a node until it is ready and holds everything. Its files are in the page " +
 		"cache, and its peer shares the processors. Merging alone puts as many records into an empty set, in one " +
 		"goroutine. The peak is how far the resident memory of the process rose meanwhile.")
+	if r.rate > 0 {
+		r.Note(fmt.Sprintf("The peer accepts %d revocations a second, so its set grows from round to round.", r.rate))
+	}
 	for _, n := range sizes {
 		if err := fixture.With(*dir, func(f *fixture.Fixture) error { return r.measure(ctx, f, n) }); err != nil {
 			return fmt.Errorf("%d records: %w", n, err)
@@ -85,13 +93,34 @@ func (r *run) measure(ctx context.Context, f *fixture.Fixture, n int) error {
 	add("Rescind, a new member", "join.", order{Seed: peer.GossipAddr()})
 	add("Rescind, a new follower", "join.follower.", order{Parent: peer.FollowAddr()})
 	add("merging alone", "start.merge.", order{})
-	err = steps.Rounds(r.rounds).Run(ctx)
+	err = r.whileBusy(ctx, peer, steps.Rounds(r.rounds).Run)
 	for _, row := range g.Rows {
 		r.Ratio(row[1]+".ratio.merge", row[1]+".s", "start.merge."+size+".s", report.Lower)
 		r.Ratio(row[1]+".peak.ratio.set", row[1]+".peak_mb", row[1]+".set_mb", report.Lower)
 	}
 	r.Grid(g)
 	return err
+}
+
+// whileBusy calls f while peer accepts revocations at the rate of the run. A refused one ends it.
+func (r *run) whileBusy(ctx context.Context, peer *cluster.Node, f func(context.Context) error) error {
+	if r.rate == 0 {
+		return f(ctx)
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop(nil)
+	writing.Go(func() {
+		_, err := pace.Calls(ctx, r.rate, math.MaxInt32, func(i int, _ time.Time) {
+			if err := apitoken.Revoke(ctx, peer, fmt.Sprint("busy-", i)); err != nil {
+				stop(fmt.Errorf("revoke at the peer: %w", err))
+			}
+		})
+		stop(err)
+	})
+	err := f(ctx)
+	return cmp.Or(context.Cause(ctx), err)
 }
 
 // prepare leaves n revocations in dir, and returns a peer that has started from a copy.
@@ -116,7 +145,7 @@ func prepare(ctx context.Context, f *fixture.Fixture, dir string, n int) (*clust
 		return nil, err
 	}
 	return f.Node(ctx, func(cfg *cluster.Config) {
-		cfg.DataDir, cfg.MaxRevocations, cfg.JoinTimeout = dir+"-copy", 2*n, time.Millisecond
+		cfg.DataDir, cfg.MaxRevocations, cfg.JoinTimeout = dir+"-copy", math.MaxInt32, time.Millisecond
 		cfg.Gossip, cfg.Followers = &cluster.Gossip{Bind: "127.0.0.1:0"}, &cluster.Followers{Listen: "127.0.0.1:0"}
 	})
 }
