@@ -14,6 +14,7 @@ func (c *Core) heartbeat(now time.Duration, to Origin) {
 	} else {
 		b.Views = c.views(now) // a newcomer need not wait for its turn
 	}
+	c.asOpened(b.Views)
 	b.Answers = c.answers()
 	c.sendTo(to, b)
 }

@@ -472,6 +472,23 @@ func (c *Core) compareStated(p *peer, b *Heartbeat) {
 	p.named.checked = !back
 }
 
+// asOpened lowers views to what the folder held when it was opened, until others have checked it. One that went
+// back might else catch up with all that its checker remembers, and so hide that it lacks more.
+func (c *Core) asOpened(views []View) {
+	if c.named == nil || !c.named.want.Whole || c.named.sure {
+		return
+	}
+	for i := range views {
+		switch v, opened := &views[i], c.cfg.Watermarks[views[i].Origin]; {
+		case v.Origin == c.cfg.Origin || !opened.Before(v.At):
+		case opened.Epoch == v.At.Epoch:
+			v.At, v.Left = opened, false
+		default:
+			v.At.Seq, v.Past, v.Based, v.Left = 0, opened, false, false
+		}
+	}
+}
+
 // before reports whether an epoch that builds on p lacks what was held at at.
 func (p Position) before(at Position, epoch uint64) bool { return at.Epoch < epoch && p.Before(at) }
 

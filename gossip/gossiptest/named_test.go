@@ -176,3 +176,28 @@ func TestCopyFromTheFounding(t *testing.T) {
 	s.up(1)
 	s.complete(1)
 }
+
+// TestCopyCatchesUpWithItsChecker: a folder that went back gets all that its checker remembers of it before
+// that one hears its echo. It still lacks what it had acknowledged to the third.
+func TestCopyCatchesUpWithItsChecker(t *testing.T) {
+	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
+	s.lasting = true
+	s.run(3 * time.Second)
+	old := s.nodes[2].disk.clone()
+	s.writes(1, 3)
+	s.run(2500 * time.Millisecond)
+	s.cut[[2]int{0, 1}], s.cut[[2]int{2, 1}] = never, never
+	s.writes(0, 3)
+	s.run(100 * time.Millisecond)
+	s.down(0)
+	s.down(2)
+	s.nodes[2].disk = old
+	clear(s.cut)
+	s.lose = func(b gossip.Body) bool { h, is := b.(*gossip.Heartbeat); return is && h.Name == "n2" && h.N > 1 }
+	s.up(2)
+	s.run(time.Second)
+	s.lose = nil
+	s.run(3 * time.Second) // steps check that nobody understates
+	s.up(0)
+	s.complete(2)
+}
