@@ -127,6 +127,7 @@ func (c *Core) compare(now time.Duration) {
 		u.stats.Unanswered++
 		if p := c.peers[u.with]; p != nil {
 			p.portion.shrink(p.portion.size(maxListed))
+			c.putLast(now, p)
 		}
 		u.with, u.streak, u.nextAt = 0, 0, now
 	}
@@ -156,8 +157,8 @@ func (c *Core) compare(now time.Duration) {
 // comparand returns the next member after the last one, in the order of
 // origins, that has no gap to us nor we to it: repair is at work there. What a
 // transfer has brought is verified with whoever there is, best one who has
-// caught up. A member that has told what others revoked comes last, and those
-// others first. Else a pass that advances is finished before another begins.
+// caught up. A member whose round came to nothing comes last. So does one that has told what others
+// revoked, and those others come first. Else a pass that advances is finished before another begins.
 func (c *Core) comparand(now time.Duration) (next *peer) {
 	teller := c.comparing.teller
 	for _, p := range c.list {
@@ -170,6 +171,8 @@ func (c *Core) comparand(now time.Duration) (next *peer) {
 		case next == nil:
 		case c.comparing.verify && p.synced != next.synced:
 			better = p.synced
+		case (now < p.lastUntil) != (now < next.lastUntil):
+			better = now < next.lastUntil
 		case (p.origin == teller) != (next.origin == teller):
 			better = next.origin == teller
 		case p.toldFor != next.toldFor:
@@ -182,6 +185,12 @@ func (c *Core) comparand(now time.Duration) (next *peer) {
 		}
 	}
 	return next
+}
+
+// putLast lets the others come before p, whose round came to nothing: it may be heard only through a third
+// member, which forwards no comparisons. That lasts long enough for all others to time out, and for one more round.
+func (c *Core) putLast(now time.Duration, p *peer) {
+	p.lastUntil = now + compareWithin*time.Duration(len(c.list))
 }
 
 // goesOn reports whether the last round was with p, and has earned it another.

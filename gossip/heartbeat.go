@@ -138,6 +138,9 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 		p.opened = max(p.opened, b.Head) // until it was certainly sent after our start
 	}
 	if b.Synced && !p.synced {
+		if c.comparing.with == p.origin {
+			c.putLast(now, p) // or it could break off every round before that times out
+		}
 		c.comparing.restart(p)
 	}
 	p.heartbeatN, p.name, p.synced = b.N, b.Name, b.Synced

@@ -97,6 +97,7 @@ type peer struct {
 
 	asked     Position       // round and step of the last comparison of its that was taken
 	compared  ranges.Bound   // how far this node's pass with it has come; zero: none is unfinished
+	lastUntil time.Duration  // see putLast
 	scanned   rescind.Digest // the cursor of its last request for the state
 	scannedAt time.Duration
 	gavePart  int          // records in the last part of the state that it was sent

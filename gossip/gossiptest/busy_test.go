@@ -43,6 +43,8 @@ func (s scenario) stock(nodes []*node) (last rescind.Record) {
 	return last
 }
 
+func (n *node) synced() bool { return n.core != nil && n.core.Synced() }
+
 // busyUntil lets n0 and n1 revoke until done says so, and fails if that takes too long.
 func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
 	s.t.Helper()
@@ -71,7 +73,7 @@ func TestReadyWhileOthersWrite(t *testing.T) {
 			s.nodes[1].set.Merge(omitted)
 			s.hidden, s.latency = omitted.Digest, l.latency
 			s.up(2)
-			s.busyUntil(l, l.within, func() bool { return s.nodes[2].core != nil && s.nodes[2].core.Synced() })
+			s.busyUntil(l, l.within, s.nodes[2].synced)
 			if !s.nodes[2].refuses(omitted) {
 				t.Error("n2 is ready without the record that its transfer has left out")
 			}
@@ -110,7 +112,7 @@ func TestTransferOutlastsTheLogs(t *testing.T) {
 	if s.next-began < 140_000 {
 		t.Fatalf("the transfer is too short for this test: %d records came meanwhile", s.next-began)
 	}
-	s.busyUntil(l, 20*time.Second, func() bool { return s.nodes[2].core.Synced() })
+	s.busyUntil(l, 20*time.Second, s.nodes[2].synced)
 	s.busyUntil(load{}, 3*time.Second, func() bool { return s.nodes[2].set.Len() == len(s.written) })
 	if transfers != 1 {
 		t.Errorf("%d transfers of the state", transfers)
@@ -146,13 +148,14 @@ func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
 			}
 		}
 		s.up(2)
-		s.busyUntil(load{}, 2*time.Second, func() bool { return s.nodes[2].core != nil && s.nodes[2].core.Synced() })
+		s.busyUntil(load{}, 2*time.Second, s.nodes[2].synced)
 	}
 }
 
 // Nor does one that answers a round without end.
 func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 	s := newScenario(t, 2)
+	s.run(3 * time.Second) // the rounds of the start end for other reasons
 	var first *gossip.Compare
 	s.alter = func(from int, b gossip.Body) {
 		if c, is := b.(*gossip.Compare); is && from == 0 && first == nil {
@@ -172,4 +175,72 @@ func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 	if s.nodes[0].core.CompareStats().Unanswered == 0 {
 		t.Error("the round is still under way")
 	}
+}
+
+// Heartbeats are forwarded and comparisons are not. Members that are heard only that way can't verify a transfer,
+// and must not keep the starting node from one that can, even if yet another cuts every round.
+func TestReadyBehindCutLinks(t *testing.T) {
+	for _, c := range []struct {
+		nodes, cutter int
+		unreachable   []int
+		within        time.Duration
+	}{
+		{3, -1, []int{1}, 15 * time.Second},
+		{4, 0, []int{1}, 15 * time.Second},
+		{4, 2, []int{1}, 15 * time.Second},
+		{5, -1, []int{1, 2, 3}, 30 * time.Second},
+	} {
+		t.Run(fmt.Sprint(c), func(t *testing.T) {
+			s, late := newScenario(t, c.nodes), c.nodes-1
+			s.lasting = true
+			s.run(3 * time.Second)
+			s.down(late)
+			s.writes(0, 500)
+			s.run(time.Second)
+			s.down(0) // its log goes, so that a transfer is needed
+			s.up(0)
+			s.run(3 * time.Second)
+			for _, i := range c.unreachable {
+				s.cut[[2]int{i, late}], s.cut[[2]int{late, i}] = never, never
+			}
+			s.scanPart, s.latency = 20, 40*time.Millisecond // so that all are heard before the transfer ends
+			s.alter = func(from int, b gossip.Body) {
+				if step, is := b.(*gossip.Compare); is && from == c.cutter {
+					step.Cut = true
+				}
+			}
+			s.up(late)
+			s.busyUntil(load{perSecond: 50}, c.within, s.nodes[late].synced)
+		})
+	}
+}
+
+// A member that says that it has caught up makes a pass with it begin anew. One that says so again and again, and
+// answers nothing, must not be asked for ever.
+func TestReadyBesideAMemberThatKeepsCatchingUp(t *testing.T) {
+	s := behindAfterRestart(t)
+	s.scanPart, s.latency = 20, 40*time.Millisecond
+	rogue := s.nodes[1]
+	var dropped gossip.Body
+	s.alter = func(from int, b gossip.Body) {
+		if from != rogue.index {
+			return
+		}
+		switch b := b.(type) {
+		case *gossip.Compare, *gossip.StateReply:
+			dropped = b
+		case *gossip.Heartbeat:
+			if b.N%8 == 1 && b.Synced {
+				lie := *b
+				lie.Synced = false
+				m := gossip.Message{From: rogue.origin, Epoch: rogue.disk.epoch, Clock: s.wall(rogue), Body: &lie}
+				m.Sign(rogue.key)
+				s.post(rogue, gossip.Outgoing{Message: m})
+				dropped = b
+			}
+		}
+	}
+	s.lose = func(b gossip.Body) bool { return b == dropped }
+	s.up(2)
+	s.busyUntil(load{}, 20*time.Second, s.nodes[2].synced)
 }
