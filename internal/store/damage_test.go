@@ -104,6 +104,14 @@ func matters(name string) bool {
 	return isTable(name) || isLog(name) || strings.HasPrefix(name, "MANIFEST")
 }
 
+// written returns how long a file is, without the zeros that a log is filled ahead with.
+func written(name string, data []byte) int {
+	if number, ok := logNumber(name); ok && len(data) > 0 && data[len(data)-1] == 0 {
+		return min(len(data), chunks{data, number, logForm}.end())
+	}
+	return len(data)
+}
+
 // TestFlippedBitIsFoundOrHarmless flips one bit of each byte, in tables of each
 // fifth, by itself. Either the folder is refused as damaged, or not a record is
 // missing; but for the last commit, in the few bytes of it that share no sector
@@ -125,7 +133,8 @@ func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 				if testing.Short() {
 					step *= 16
 				}
-				for at := 0; at < len(good); at += step {
+				end := written(name, good)
+				for at := 0; at < min(len(good), end+2*logForm.header); at += step {
 					bad := append([]byte(nil), good...)
 					bad[at] ^= 1 << rng.IntN(8)
 					switch got, err := fate(t, files.disk(t, name, bad)); {
@@ -133,7 +142,7 @@ func TestFlippedBitIsFoundOrHarmless(t *testing.T) {
 						harmless++
 					case errors.Is(err, ErrCorrupt):
 						found++
-					case err == nil && isLog(name) && len(got) == len(want)-1 && at > len(good)-sector:
+					case err == nil && isLog(name) && len(got) == len(want)-1 && at > end-sector:
 						cut++ // in the last chunk, where a sector begins or ends
 					default:
 						t.Errorf("byte %d of %d: %d records of %d, %v", at, len(good), len(got), len(want), err)
@@ -161,7 +170,7 @@ func TestTornLog(t *testing.T) {
 	name, good := "", []byte(nil)
 	for f, b := range files {
 		if isLog(f) && f > name {
-			name, good = f, b
+			name, good = f, b[:written(f, b)]
 		}
 	}
 	last := -1
@@ -218,7 +227,7 @@ func TestLongLog(t *testing.T) {
 			bad := append([]byte(nil), good...)
 			copy(bad[at:], "garbage of some bytes") // no flipped bit: found by what comes later
 			got, err := fate(t, files.disk(t, name, bad))
-			if !errors.Is(err, ErrCorrupt) && at < len(good)-2*1024 {
+			if !errors.Is(err, ErrCorrupt) && at < written(name, good)-2*1024 {
 				t.Errorf("garbage at %d of %d: %d records, %v", at, len(good), len(got), err)
 			}
 		}

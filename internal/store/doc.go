@@ -37,14 +37,11 @@
 //
 // # Cost
 //
-// One commit costs one fsync, and concurrent ones share it; a table of a transfer costs several.
-// Where appending to a file
-// and syncing it goes 5,500 times a second, one goroutine commits 5,300 times and
-// 64 do 132,000 times (BenchmarkCommit). Loading takes some 0.2 µs a record.
-// The disk takes what the files hold, which Stats tells: no log is preallocated and
-// none is kept for another use, which cost 17.6 MiB each, up to seventeen of them, and
-// gained nothing here (BenchmarkCommit). Memory does not grow with the records held: Pebble is given Options.MemTable
-// (16 MiB), mostly twice, and a cache of 8 MiB.
+// One commit costs one fsync, and concurrent ones share it; a table of a transfer costs several. The log is
+// filled with zeros up to 256 KiB ahead, which makes a sync cheaper than that of an appended file
+// (BenchmarkCommit). Loading takes some 0.2 µs a record. The disk takes what the files hold, which Stats
+// tells: no log is kept for another use, which cost 17.6 MiB each, up to seventeen of them. Memory does not
+// grow with the records held: Pebble is given Options.MemTable (16 MiB), mostly twice, and a cache of 8 MiB.
 //
 // It is built on Pebble, the storage engine of CockroachDB: an LSM tree with
 // group commit and checksums.

@@ -140,6 +140,7 @@ type fencedFile struct {
 	log   bool
 	size  *fileSize // nil of a folder
 	end   int64     // of what has been written
+	zeros int64     // of a log: up to where it is filled
 
 	// table says that the file will be read again and Pebble can bear to do
 	// without it: it is told of failures.
@@ -160,8 +161,24 @@ func (f *fencedFile) Write(p []byte) (int, error) {
 		_, err := f.File.Write(p)
 		f.end += int64(len(p))
 		f.fence.usage.reaches(f.size, f.end)
+		if err == nil && f.log && f.end >= f.zeros && len(p) <= len(zeros)/8 {
+			return f.fillAhead()
+		}
 		return err
 	})
+}
+
+// zeros is the most that a log is filled ahead.
+var zeros [256 << 10]byte
+
+// fillAhead writes zeros behind the end of a log, as many as it is long. Later commits then overwrite blocks that
+// the file has already, so that their syncs need not write its size as well (as PostgreSQL's wal_init_zero). Large
+// commits would use them up too soon to gain by it. Readers take zeros for the end of a log.
+func (f *fencedFile) fillAhead() error {
+	n, err := f.File.WriteAt(zeros[:min(f.end, int64(len(zeros)))], f.end)
+	f.zeros = f.end + int64(n)
+	f.fence.usage.reaches(f.size, f.zeros)
+	return err
 }
 
 func (f *fencedFile) WriteAt(p []byte, off int64) (int, error) {
