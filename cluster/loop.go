@@ -237,6 +237,7 @@ type loop struct {
 	looked    time.Duration // at the staleness bound
 	limited   time.Duration // when the transports were asked for their limits
 	gaps      gaps
+	taken     []proposal     // and not proposed yet; empty between turns
 	quorum    *gossip.Quorum // of named members, as last looked at
 	quorumAt  time.Duration
 }
@@ -256,7 +257,9 @@ func (l *loop) run(ctx context.Context) {
 			l.work()
 			return
 		case p := <-proposals:
-			l.propose(p)
+			l.taken = append(l.taken, p)
+			l.take()
+			l.propose()
 		case m := <-l.node.inbox.messages:
 			l.step(m)
 		case o := <-l.node.readers.done:
@@ -337,41 +340,59 @@ func (l *loop) advance() {
 	l.node.counters.Commits.Add(1)
 	l.core.Advance()
 	l.node.acks.Durable(l.core.Durable())
-	if l.core.Durable() > before+1 && !l.core.Full() {
-		// Busy callers come back at once. Without them, every commit would hold half of the callers.
-		runtime.Gosched()
-		select {
-		case p := <-l.node.proposals:
-			l.propose(p)
-		default:
-		}
+	if released := int(l.core.Durable() - before); released > 1 && !l.core.Full() {
+		l.awaitReturn(released)
 	}
 }
 
-// propose takes p and whatever else is waiting, as one batch.
-func (l *loop) propose(p *proposal) {
-	stages.Mark(l.node.cfg.Name, stages.Taken)
-	waiting := []*proposal{p}
-	for len(waiting) < drain {
-		select {
-		case q := <-l.node.proposals:
-			waiting = append(waiting, q)
-			continue
-		default:
+// awaitReturn lets callers that were just released propose again. Busy ones do so at once, and without them
+// every commit would hold half of the callers. It yields instead of sleeping, which would take a millisecond.
+func (l *loop) awaitReturn(released int) {
+	const (
+		each     = 5 * time.Microsecond // about twice what a call takes
+		patience = 64                   // turns in a row that bring nobody
+	)
+	until := steady() + each*time.Duration(released)
+	for empty := 0; len(l.taken) < min(released, drain) && empty < patience && steady() < until; empty++ {
+		runtime.Gosched()
+		if l.take() {
+			empty = 0
 		}
-		break
 	}
-	records := make([]rescind.Record, len(waiting))
-	for i, q := range waiting {
-		records[i] = q.record
-		l.node.counters.accepted[q.record.Digest.Scope()].Add(1)
+	l.propose()
+}
+
+// take takes the proposals that wait, and reports whether there were any.
+func (l *loop) take() (some bool) {
+	for ; len(l.taken) < drain; some = true {
+		select {
+		case p := <-l.node.proposals:
+			l.taken = append(l.taken, p)
+		default:
+			return some
+		}
+	}
+	return some
+}
+
+// propose proposes what was taken, as one batch.
+func (l *loop) propose() {
+	if len(l.taken) == 0 {
+		return
+	}
+	stages.Mark(l.node.cfg.Name, stages.Taken)
+	records := make([]rescind.Record, len(l.taken))
+	for i, p := range l.taken {
+		records[i] = p.record
+		l.node.counters.accepted[p.record.Digest.Scope()].Add(1)
 	}
 	l.node.passOn(records...)
 	last := l.core.Propose(records)
-	for i, q := range waiting {
-		l.node.acks.Enter(q.waiter, last-uint64(len(waiting)-1-i))
+	for i, p := range l.taken {
+		l.node.acks.Enter(p.waiter, last-uint64(len(records)-1-i))
 	}
-	l.node.counters.Revoked.Add(uint64(len(waiting)))
+	l.node.counters.Revoked.Add(uint64(len(records)))
+	l.taken = slices.Delete(l.taken, 0, len(l.taken))
 }
 
 // step takes m and whatever else has arrived.

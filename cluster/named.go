@@ -98,7 +98,8 @@ func (l *loop) confirm() {
 		return
 	}
 	majority, everywhere := l.core.Majority()
-	if l.node.stored.majority.Swap(majority) != majority || l.node.stored.everywhere.Swap(everywhere) != everywhere {
+	moved := l.node.stored.majority.Swap(majority) != majority
+	if l.node.stored.everywhere.Swap(everywhere) != everywhere || moved {
 		l.node.acks.Again()
 	}
 }

@@ -43,7 +43,7 @@ type Node struct {
 	turn       atomic.Uint64 // which transport takes the next large message
 
 	inbox     inbox
-	proposals chan *proposal
+	proposals chan proposal
 	orders    chan order // of an administrator
 	commits   chan *gossip.Commit
 	committed chan error
@@ -145,7 +145,7 @@ func Start(cfg Config) (*Node, error) {
 		log:       cfg.Logger.With("component", "rescind", "node", cfg.Name),
 		started:   steady(),
 		inbox:     newInbox(),
-		proposals: make(chan *proposal, 1024),
+		proposals: make(chan proposal, 1024),
 		orders:    make(chan order),
 		commits:   make(chan *gossip.Commit, 1),
 		committed: make(chan error, 1),

@@ -159,7 +159,7 @@ func (n *Node) onceReady(ack rescind.Ack) func(*acks.Waiter) bool {
 // propose puts a record that the set holds already into this node's stream. While
 // the store is in trouble, it does not wait for room there.
 func (n *Node) propose(ctx context.Context, record rescind.Record, w *acks.Waiter) error {
-	p := &proposal{record, w}
+	p := proposal{record, w}
 	for {
 		select {
 		case n.proposals <- p: // also where ctx has ended: the record is in force here, and must spread
@@ -222,6 +222,9 @@ func (n *Node) accepting() error {
 // listed returns the names of the members that count.
 func (n *Node) listed() map[gossip.Origin]string {
 	v := n.view.Load()
+	if len(v.members) == 0 {
+		return nil
+	}
 	listed := make(map[gossip.Origin]string, len(v.members))
 	for i, m := range v.members {
 		switch {

@@ -22,7 +22,7 @@ type Waiter struct {
 	Need  func(*Waiter) bool
 
 	Stored    chan struct{} // closed when the record is on this node's disk
-	Confirmed chan struct{} // closed when enough others have it
+	Confirmed chan struct{} // closed when enough others have it; read it only once Stored is closed
 
 	Mu      sync.Mutex
 	Seq     uint64
@@ -36,7 +36,7 @@ type Waiter struct {
 // NewWaiter returns a call that began at start and waits as ack says. listed are the members
 // that count.
 func NewWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *Waiter {
-	w := &Waiter{start: start, Stored: make(chan struct{}), Confirmed: make(chan struct{}), Missing: listed}
+	w := &Waiter{start: start, Stored: make(chan struct{}), Missing: listed}
 	others := len(listed)
 	switch ack {
 	case rescind.AckAll:
@@ -130,12 +130,13 @@ func (t *Tracker) Durable(seq uint64) {
 	for ; i < len(t.unsaved) && t.unsaved[i].Seq <= seq; i++ {
 		w := t.unsaved[i]
 		w.Mu.Lock()
-		w.settle()
-		if !w.done {
+		if w.done = w.done || w.Need(w); w.done {
+			w.Confirmed = w.Stored
+		} else {
 			if t.waiting == nil {
 				t.waiting = map[*Waiter]bool{}
 			}
-			t.waiting[w] = true
+			t.waiting[w], w.Confirmed = true, make(chan struct{})
 		}
 		w.Mu.Unlock()
 		close(w.Stored)
