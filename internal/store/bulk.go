@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"math"
 	"math/bits"
 	"slices"
@@ -27,29 +28,31 @@ const (
 	minTable  = 1 << 14
 )
 
-// inKeyOrder returns a copy of records in the order of their keys, those of one key joined.
-func inKeyOrder(records []rescind.Record) []rescind.Record {
-	order, sorted := roughOrder(records), make([]rescind.Record, len(records))
-	for i, k := range order {
-		sorted[i] = records[k%MaxBatch]
-	}
-	joined := sorted[:0]
-	for from, to := 0, 0; from < len(order); from = to {
-		for to++; to < len(order) && order[to]/MaxBatch == order[from]/MaxBatch; to++ {
-		}
-		if to-from > 1 {
-			slices.SortFunc(sorted[from:to], compareKeys)
-		}
-		joined = append(joined, sorted[from])
-		for _, r := range sorted[from+1 : to] {
-			if last := &joined[len(joined)-1]; compareKeys(*last, r) == 0 {
-				*last = last.Join(r)
-			} else {
-				joined = append(joined, r)
+// inKeyOrder yields records in the order of their keys, those of one key joined.
+func inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
+	return func(yield func(rescind.Record) bool) {
+		order := roughOrder(records)
+		byKey := func(a, b uint64) int { return compareKeys(records[a%MaxBatch], records[b%MaxBatch]) }
+		for len(order) > 0 {
+			n := 1
+			for n < len(order) && order[n]/MaxBatch == order[0]/MaxBatch {
+				n++
 			}
+			if n > 1 {
+				slices.SortFunc(order[:n], byKey)
+			}
+			for i := 0; i < n; i++ {
+				r := records[order[i]%MaxBatch]
+				for ; i+1 < n && byKey(order[i], order[i+1]) == 0; i++ {
+					r = r.Join(records[order[i+1]%MaxBatch])
+				}
+				if !yield(r) {
+					return
+				}
+			}
+			order = order[n:]
 		}
 	}
-	return joined
 }
 
 func compareKeys(a, b rescind.Record) int {
@@ -106,7 +109,7 @@ func (s *Store) ingest(records []rescind.Record) error {
 			BlockSize: 32 << 10, Compression: sstable.NoCompression,
 		})
 		var e entry
-		for _, r := range inKeyOrder(records) {
+		for r := range inKeyOrder(records) {
 			if err = table.Merge(e.set(prefixRecord, r)); err != nil {
 				break
 			}

@@ -90,7 +90,7 @@ func TestKeyOrder(t *testing.T) {
 		records[1].Digest.Lo ^= 1 << 63
 		again := records[2]
 		again.IssuedBefore++
-		got := inKeyOrder(append(records, again))
+		got := slices.Collect(inKeyOrder(append(records, again)))
 		records[2] = again
 		slices.SortFunc(records, func(a, b rescind.Record) int { return bytes.Compare(recordKey(a), recordKey(b)) })
 		if !slices.Equal(got, records) {

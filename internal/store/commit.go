@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -87,10 +88,11 @@ func (b Batch) fill(to *pebble.Batch) error {
 
 func fillRecords(to *pebble.Batch, records []rescind.Record) error {
 	var e entry
+	all := slices.Values(records)
 	if len(records) >= minSorted {
-		records = inKeyOrder(records)
+		all = inKeyOrder(records)
 	}
-	for _, r := range records {
+	for r := range all {
 		key, value := e.set(prefixRecord, r)
 		err := to.Merge(key, value, nil)
 		if err == nil && r.Withdraws() {
