@@ -108,13 +108,13 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 // revokedByAny is Revoked for the scopes in held. It hashes first and reads
 // memory afterwards, so that the processor waits for all cache lines at once.
 func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
-	added := s.census.quietAdded.Load()
-	if held&quietScopes != 0 && !k.quiet.holds(t, added) {
-		return s.revokedByAll(k, t, held, added)
-	}
-	f := s.filter.Load()
 	var hashes [rescind.ScopeSub]uint128 // by scope, from 1 on
 	hash(s.prf, &k.start, &t.ID, len(hashes), &hashes[0])
+	added := s.census.quietAdded.Load()
+	if held&quietScopes != 0 && !k.quiet.holds(t, added) { // compared while the cipher's rounds are under way
+		return s.revokedByAll(k, t, held, added, &hashes)
+	}
+	f := s.filter.Load()
 	jti, sid, sub := &hashes[0], &hashes[1], &hashes[2] // a loop would take a tenth longer
 	maybe := held & (f.at(jti.hi).has(jti.lo)<<rescind.ScopeJTI |
 		f.at(sid.hi).has(sid.lo)<<rescind.ScopeSID |
@@ -122,14 +122,11 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
 }
 
-// revokedByAll is revokedByAny for a token whose client_id and kid are not
-// known to be quiet. added is from before.
-func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64) bool {
-	f := s.filter.Load()
-	var hashes [rescind.ScopeIss]uint128
-	hash(s.prf, &k.start, &t.ID, len(hashes)-1, &hashes[0])
-	hashes[rescind.ScopeIss-1] = k.self
-	maybe := f.mayHoldEach(hashes[:])
+// revokedByAll goes on for a token whose client_id and kid are not known to be quiet. added is from before.
+func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *[rescind.ScopeSub]uint128) bool {
+	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
+	hash(s.prf, &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
+	maybe := s.filter.Load().mayHoldEach(hashes[:])
 	if maybe&quietScopes == 0 {
 		k.quiet.remember(t, added, hashes[0].hi)
 	}
