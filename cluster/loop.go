@@ -26,8 +26,8 @@ const (
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
 	// scanPart is how many records one answer to a request for the state
-	// holds: about 256 KiB, well within what every transport moves.
-	scanPart = 8192
+	// holds: 512 KiB, which every transport moves.
+	scanPart = 16384
 )
 
 // proposal is a revocation on its way into this node's stream.
@@ -274,6 +274,8 @@ func (l *loop) run(ctx context.Context) {
 		case o := <-l.node.orders:
 			o.done <- o.do(l.core)
 		case <-l.due.C: // work asks the core
+		case <-l.node.connected:
+			l.core.Connected()
 		case <-l.node.vouched:
 			l.vouchFor()
 		case <-l.clock.C:

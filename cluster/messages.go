@@ -109,6 +109,14 @@ func (n *Node) receive(via string, sealed []byte) {
 	}
 }
 
+// transportChanged wakes the loop. It never blocks.
+func (n *Node) transportChanged() {
+	select {
+	case n.connected <- struct{}{}:
+	default:
+	}
+}
+
 // pathOf numbers the transports.
 func pathOf(via string) int {
 	if via == "gossip" {

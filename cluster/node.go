@@ -41,6 +41,7 @@ type Node struct {
 	gossip     *transport.Memberlist // nil if it is off
 	transports []mover
 	turn       atomic.Uint64 // which transport takes the next large message
+	connected  chan struct{} // a transport has gained or lost a member or its server
 
 	inbox     inbox
 	proposals chan proposal
@@ -149,6 +150,7 @@ func Start(cfg Config) (*Node, error) {
 		orders:    make(chan order),
 		commits:   make(chan *gossip.Commit, 1),
 		committed: make(chan error, 1),
+		connected: make(chan struct{}, 1),
 		vouched:   make(chan struct{}, 1),
 		readers:   newReaders(),
 		readyCh:   make(chan struct{}),

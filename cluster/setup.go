@@ -65,7 +65,7 @@ func (n *Node) startTransports() error {
 		cfg := transport.MemberlistConfig{
 			Cluster: n.cfg.Cluster, Name: n.cfg.Name, Node: self,
 			Bind: g.Bind, Advertise: g.Advertise, Join: g.Join, Regional: g.Regional, MaxStreamBytes: g.MaxStreamBytes,
-			Handler: n.receive, Logger: n.log,
+			Handler: n.receive, OnChange: n.transportChanged, Logger: n.log,
 		}
 		if len(n.cfg.Key) > 0 {
 			cfg.Keys = memberlistKeys(n.cfg.transportKeys())
@@ -106,7 +106,7 @@ func (n *Node) natsURL() string { return cmp.Or(n.cfg.NATS.URL, n.embeddedURL) }
 func (n *Node) startNATS(self transport.Node, c NATS) error {
 	cfg := transport.NATSConfig{
 		Cluster: n.cfg.Cluster, URL: n.natsURL(), Login: c.login(), Name: n.cfg.Name, Node: self,
-		MaxPending: c.maxPending, Handler: n.receive, Logger: n.log,
+		MaxPending: c.maxPending, Handler: n.receive, OnChange: n.transportChanged, Logger: n.log,
 	}
 	m, err := transport.NewNATS(cfg)
 	if err != nil {

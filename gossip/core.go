@@ -452,6 +452,14 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.settleFounder(now)
 }
 
+// Connected says that a transport may reach somebody whom it did not. A node that has met nobody yet then sends
+// its next heartbeat at the next Tick, since its start waits for the answer.
+func (c *Core) Connected() {
+	if !c.met {
+		c.nextAt = min(c.nextAt, c.tickedAt)
+	}
+}
+
 // SetForgetAfter replaces Config.ForgetAfter.
 func (c *Core) SetForgetAfter(d time.Duration) { c.cfg.ForgetAfter = d }
 

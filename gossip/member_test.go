@@ -69,3 +69,23 @@ func TestRemovedMember(t *testing.T) {
 		t.Error("a named member is removed")
 	}
 }
+
+// A starting node that has met nobody greets whom a transport newly reaches. Later nothing hastens its heartbeats.
+func TestGreetsOnceConnected(t *testing.T) {
+	const wall = 1_790_000_000_000
+	c := New(Config{Origin: 1, Epoch: 1, Name: "new", ForgetAfter: time.Hour}, time.Second, wall)
+	greets := func(now time.Duration) bool {
+		c.Ready(now)
+		c.Connected()
+		c.Tick(now, wall)
+		return len(c.Ready(now).Send) > 0
+	}
+	if !greets(time.Second) || !greets(time.Second+TickWithin) {
+		t.Error("no heartbeat")
+	}
+	hello := &Heartbeat{N: 1, Name: "old", Clock: wall}
+	c.Step(time.Second+TickWithin, Message{From: 2, Epoch: 1, Clock: wall, Body: hello})
+	if greets(time.Second + 2*TickWithin) {
+		t.Error("a heartbeat before its time, though a member was met")
+	}
+}

@@ -11,10 +11,10 @@ const (
 	// minPortion records, with what goes with them in a small cluster, fit a
 	// datagram, which every path carries.
 	minPortion = 16
-	// statePortion is asked for at first: about 256 KiB.
-	statePortion = 8192
+	// statePortion is asked for at first: 512 KiB. Each part costs a round trip, and over memberlist a connection.
+	statePortion = maxRecords
 	// largePart is from how many records on a part is taken for one of a large transfer.
-	largePart = statePortion / 8
+	largePart = 1024
 )
 
 // portion is how many records are asked of a member at a time. It halves with
