@@ -25,9 +25,6 @@ const (
 	dropEvery   = time.Minute
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
-	// scanPart is how many records one answer to a request for the state
-	// holds: 512 KiB, which every transport moves.
-	scanPart = 16384
 )
 
 // proposal is a revocation on its way into this node's stream.

@@ -55,7 +55,7 @@ func (l *loop) orderReads(r gossip.Ready) {
 			done    bool
 		)
 		order(l.node.readers.scans, &read{
-			take:    func() { records, next, done = l.node.set.Scan(s.Cursor, min(scanPart, s.Most)) },
+			take:    func() { records, next, done = l.node.set.Scan(s.Cursor, s.Most) },
 			deliver: func() { l.core.Scanned(s, records, next, done) },
 		})
 	}

@@ -110,9 +110,10 @@ func (v *view) hearsPeer() bool {
 
 // holding yields all that this node holds.
 func (n *Node) holding(yield func(rescind.Record) bool) {
+	const atATime = 8192
 	for cursor, done := (rescind.Digest{}), false; !done; {
 		var part []rescind.Record
-		part, cursor, done = n.set.Scan(cursor, scanPart)
+		part, cursor, done = n.set.Scan(cursor, atATime)
 		for _, r := range part {
 			if !yield(r) {
 				return

@@ -69,7 +69,7 @@ func (p *passers) proposed(key identity.Key, r rescind.Record) (batch gossip.Bod
 func newPassers(t *testing.T, opt Options) *passers {
 	opt.Commit = 4 * time.Millisecond
 	p := &passers{scenario: scenario{New(1, opt), t}}
-	p.lasting, p.scanPart = true, 8192
+	p.lasting, p.scanPart = true, 16384
 	return p
 }
 

@@ -13,7 +13,7 @@ import (
 // behindAfterRestart returns three members, of which n2 is down and will need a transfer of the state.
 func behindAfterRestart(t *testing.T) scenario {
 	s := scenario{New(1, Options{Nodes: 3}), t}
-	s.scanPart, s.lasting = 8192, true
+	s.scanPart, s.lasting = 16384, true
 	s.run(3 * time.Second)
 	s.down(2)
 	s.writes(0, 500)
@@ -82,7 +82,7 @@ func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 // unanswered must not turn a transfer into thousands of round trips.
 func TestDonorSendsWhatIsAskedFor(t *testing.T) {
 	s := newScenario(t, 2)
-	s.scanPart, s.lasting = 8192, true
+	s.scanPart, s.lasting = 16384, true
 	s.lose = func(b gossip.Body) bool { _, is := b.(*gossip.Compare); return is }
 	s.writes(0, 500)
 	s.run(3 * time.Second)

@@ -18,7 +18,7 @@ const datagram = 1100
 func newNarrow(t *testing.T, nodes, records int, restarted bool) scenario {
 	s := newScenario(t, nodes)
 	last := nodes - 1
-	s.narrow, s.scanPart = datagram, 8192
+	s.narrow, s.scanPart = datagram, 16384
 	s.lasting = true // a newcomer keeps what the others have swept, so the two differ until its bucket has passed
 	s.down(last)
 	s.wipe(last)

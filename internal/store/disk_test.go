@@ -13,6 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"rescind"
 )
 
 // spent returns what the files of a folder take of the volume, and how long they
@@ -66,6 +68,33 @@ func TestDiskIsSpentOnRecords(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+}
+
+// TestLogIsFilledAhead: small commits seldom change the size of the log, and large ones pay for no zeros.
+func TestLogIsFilledAhead(t *testing.T) {
+	s := open(t, vfs.NewMem())
+	commit(t, s, Batch{Records: scattered(2000, 1)})
+	if name, log := newestLog(t, s.fs); written(name, log) < len(log)-logForm.header {
+		t.Errorf("a large commit of %d bytes has left a log of %d", written(name, log), len(log))
+	}
+	sizes := map[int]bool{}
+	for i := range uint64(200) {
+		commit(t, s, Batch{Records: []rescind.Record{record(i, far)}})
+		_, log := newestLog(t, s.fs)
+		sizes[len(log)] = true
+	}
+	if len(sizes) > 10 {
+		t.Errorf("200 small commits have given the log %d sizes", len(sizes))
+	}
+}
+
+func newestLog(t *testing.T, fs vfs.FS) (name string, data []byte) {
+	for f, b := range folderOf(t, fs) {
+		if isLog(f) && f > name {
+			name, data = f, b
+		}
+	}
+	return name, data
 }
 
 // TestDiskIsGivenBack: logs that are no longer needed go, also after a time of many

@@ -39,9 +39,10 @@
 //
 // One commit costs one fsync, and concurrent ones share it; a table of a transfer costs several. The log is
 // filled with zeros up to 256 KiB ahead, which makes a sync cheaper than that of an appended file
-// (BenchmarkCommit). Loading takes some 0.2 µs a record. The disk takes what the files hold, which Stats
-// tells: no log is kept for another use, which cost 17.6 MiB each, up to seventeen of them. Memory does not
-// grow with the records held: Pebble is given Options.MemTable (16 MiB), mostly twice, and a cache of 8 MiB.
+// (BenchmarkCommit), and a disk full that much sooner. Loading takes some 0.2 µs a record. The disk takes what
+// the files hold, which Stats tells: no log is kept for another use, which cost 17.6 MiB each, up to seventeen
+// of them. Memory does not grow with the records held: Pebble is given Options.MemTable (16 MiB), mostly twice,
+// and a cache of 8 MiB.
 //
 // It is built on Pebble, the storage engine of CockroachDB: an LSM tree with
 // group commit and checksums.

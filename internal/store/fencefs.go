@@ -140,7 +140,9 @@ type fencedFile struct {
 	log   bool
 	size  *fileSize // nil of a folder
 	end   int64     // of what has been written
-	zeros int64     // of a log: up to where it is filled
+
+	synced int64 // of a log: the end at its last sync
+	filled int64 // and of the zeros behind it
 
 	// table says that the file will be read again and Pebble can bear to do
 	// without it: it is told of failures.
@@ -161,24 +163,8 @@ func (f *fencedFile) Write(p []byte) (int, error) {
 		_, err := f.File.Write(p)
 		f.end += int64(len(p))
 		f.fence.usage.reaches(f.size, f.end)
-		if err == nil && f.log && f.end >= f.zeros && len(p) <= len(zeros)/8 {
-			return f.fillAhead()
-		}
 		return err
 	})
-}
-
-// zeros is the most that a log is filled ahead.
-var zeros [256 << 10]byte
-
-// fillAhead writes zeros behind the end of a log, as many as it is long. Later commits then overwrite blocks that
-// the file has already, so that their syncs need not write its size as well (as PostgreSQL's wal_init_zero). Large
-// commits would use them up too soon to gain by it. Readers take zeros for the end of a log.
-func (f *fencedFile) fillAhead() error {
-	n, err := f.File.WriteAt(zeros[:min(f.end, int64(len(zeros)))], f.end)
-	f.zeros = f.end + int64(n)
-	f.fence.usage.reaches(f.size, f.zeros)
-	return err
 }
 
 func (f *fencedFile) WriteAt(p []byte, off int64) (int, error) {
@@ -217,15 +203,34 @@ func (i writtenInfo) IsDir() bool            { return i.f.size == nil }
 func (i writtenInfo) Sys() any               { return nil }
 func (i writtenInfo) DeviceID() vfs.DeviceID { return vfs.DeviceID{} }
 
-func (f *fencedFile) Sync() error { return f.do(f.measured(f.File.Sync)) }
+func (f *fencedFile) Sync() error { return f.sync(f.File.Sync) }
 
-func (f *fencedFile) SyncData() error { return f.do(f.measured(f.File.SyncData)) }
+func (f *fencedFile) SyncData() error { return f.sync(f.File.SyncData) }
 
-func (f *fencedFile) measured(sync func() error) func() error {
+func (f *fencedFile) sync(sync func() error) error {
 	if !f.log {
-		return sync
+		return f.do(sync)
 	}
-	return func() error { return f.fence.timed(sync) }
+	f.fence.do(f.fillAhead)
+	return f.do(func() error { return f.fence.timed(sync) })
+}
+
+// zeros is the most that a log is filled ahead.
+var zeros [256 << 10]byte
+
+// fillAhead writes zeros behind a log that has outgrown its file, as many as it is long. Later commits then
+// overwrite blocks that the file has already, so that their syncs need not write its size as well (as with
+// PostgreSQL's wal_init_zero). Large commits would use them up too soon to gain by it. Readers take zeros for
+// the end of a log. WriteAt works because Pebble does not open a log with O_APPEND, which it does not promise.
+func (f *fencedFile) fillAhead() error {
+	large := f.end-f.synced > int64(len(zeros)/8)
+	if f.synced = f.end; large || f.end < f.filled {
+		return nil
+	}
+	n, err := f.File.WriteAt(zeros[:min(f.end, int64(len(zeros)))], f.end)
+	f.filled = f.end + int64(n)
+	f.fence.usage.reaches(f.size, f.filled)
+	return err
 }
 
 func (f *fencedFile) SyncTo(length int64) (full bool, err error) {

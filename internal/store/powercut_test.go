@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"sync"
@@ -105,4 +106,76 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 	if cuts < 100 {
 		t.Errorf("only %d cuts", cuts)
 	}
+}
+
+// TestSectorsLandInAnyOrder cuts the power at each sync of a log. A commit overwrites zeros, so the size of the
+// file does not hide what was half written: each sector is there or not by chance.
+func TestSectorsLandInAnyOrder(t *testing.T) {
+	type cut struct {
+		files folder
+		acked set
+	}
+	var (
+		mu    sync.Mutex // guards cuts, acked and rng
+		cuts  []cut
+		acked set // nil while the folder is made
+		rng   = rand.New(rand.NewPCG(1, 2))
+		mem   = vfs.NewCrashableMem()
+	)
+	disk := errorfs.Wrap(mem, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		if acked != nil && isLog(op.Path) && op.Kind == errorfs.OpFileSyncData {
+			cuts = append(cuts, cut{tornBySectors(t, mem, rng), maps.Clone(acked)})
+		}
+		return nil
+	}))
+	s, err := Open("data", Options{Logger: quiet, FS: disk, MemTable: 256 << 10})
+	if err != nil {
+		t.Fatal(err)
+	}
+	const commits = 60
+	done := set{}
+	for i := range uint64(commits) {
+		mu.Lock()
+		acked = maps.Clone(done)
+		mu.Unlock()
+		var b Batch
+		for k := range []uint64{1, 30, 2, 9, 1, 900}[i%6] {
+			b.Records = append(b.Records, record(i*1000+k, far))
+		}
+		commit(t, s, b)
+		done.join(b.Records[0])
+	}
+	if err := s.Close(); err != nil || len(cuts) < commits {
+		t.Fatalf("%d cuts: %v", len(cuts), err)
+	}
+	for i, c := range cuts {
+		got, err := fate(t, c.files.disk(t, "", nil))
+		for d, r := range c.acked {
+			if got[d] != r {
+				t.Fatalf("cut %d: %v is %v, want %v: %v", i, d, got[d], r, err)
+			}
+		}
+	}
+}
+
+// tornBySectors returns the files as they were synced, with some of the sectors of logs that were written since.
+func tornBySectors(t *testing.T, mem *vfs.MemFS, rng *rand.Rand) folder {
+	files := folderOf(t, mem.CrashClone(vfs.CrashCloneCfg{}))
+	for name, all := range folderOf(t, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: 100, RNG: rng})) {
+		synced, there := files[name]
+		if !there || !isLog(name) || len(all) < len(synced) {
+			continue
+		}
+		torn, percent := make([]byte, len(all)), []int{10, 50, 90}[rng.IntN(3)]
+		copy(torn, synced)
+		for at := 0; at < len(all); at += sector {
+			if rng.IntN(100) < percent {
+				copy(torn[at:], all[at:min(at+sector, len(all))])
+			}
+		}
+		files[name] = torn[:[]int{len(synced), len(all)}[rng.IntN(2)]]
+	}
+	return files
 }
