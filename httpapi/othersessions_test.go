@@ -104,6 +104,22 @@ func TestPasswordChanged(t *testing.T) {
 	wantProblem(t, change("", `{}`), problem.NotFound, "")
 }
 
+// TestKeptSessionIsNeverEnded: a kept session gets a random date, at the earliest the next millisecond. Nothing
+// that is revoked on the way may be rounded up to that.
+func TestKeptSessionIsNeverEnded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newIssuingRig(t, issuer.AnyNumber)
+		<-time.After(time.Millisecond / 2)
+		for i := range 500 {
+			here := r.login(fmt.Sprintf(`{"sub":"%d"}`, i))
+			rec := r.json(fmt.Sprintf("/v1/subjects/%d/password-changed", i), basic("backend", appSecret),
+				`{"except":"`+here.Refresh+`"}`)
+			wantStatus(t, rec, http.StatusOK)
+			r.wantLive(true, decode[others](t, rec.Body).Tokens)
+		}
+	})
+}
+
 // TestRefreshForLess over HTTP: RFC 6749 section 6, RFC 8707.
 func TestRefreshForLess(t *testing.T) {
 	r := newIssuingRig(t, issuer.AnyNumber)

@@ -154,7 +154,7 @@ func (e *Endpoints) keepOne(
 	case verified.Type != token.TypeRefresh || verified.Token.Subject != subject:
 		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of a session of that subject"}
 	}
-	began := time.Now()
+	began := time.Now().Truncate(time.Millisecond) // a revocation would round it up, to the earliest date of pair
 	pair, _, err := e.Issuer.LogoutOthers(r.Context(), refreshToken, o, rescind.AckLocal)
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		return err
