@@ -17,16 +17,17 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/natstest"
 	"rescind/internal/parallel"
 )
 
 func TestMain(m *testing.M) {
 	parallel.Tests(6)
-	goleak.VerifyTestMain(m,
+	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
 		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).pushPullTrigger"),
-		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).triggerFunc"))
+		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).triggerFunc"))...)
 }
 
 const (

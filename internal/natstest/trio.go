@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"go.uber.org/goleak"
 
 	"rescind/internal/link"
 )
@@ -124,6 +125,12 @@ func (c *Trio) Kill(i int) {
 		s.Shutdown()
 		s.WaitForShutdown()
 	}
+}
+
+// Leftovers are the goroutines that nats-server does not end if it is killed while it makes a store.
+var Leftovers = []goleak.Option{
+	goleak.IgnoreAnyFunction("github.com/nats-io/nats-server/v2/server.(*fileStore).flushStreamStateLoop"),
+	goleak.IgnoreAnyFunction("github.com/nats-io/nats-server/v2/server/ats.Register.func1"),
 }
 
 // Isolate parts server i from the others, or joins it to them again.

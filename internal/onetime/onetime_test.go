@@ -14,9 +14,10 @@ import (
 
 	"rescind"
 	"rescind/internal/layout"
+	"rescind/internal/natstest"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m, natstest.Leftovers...) }
 
 var quiet = slog.New(slog.DiscardHandler)
 

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"go.uber.org/goleak"
 
+	"rescind/internal/natstest"
 	"rescind/internal/parallel"
 	"rescind/internal/store/storetest"
 )
@@ -34,7 +35,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	parallel.Tests(4)
-	goleak.VerifyTestMain(m)
+	goleak.VerifyTestMain(m, natstest.Leftovers...)
 }
 
 // serve runs a server that syncs, until it is killed or its parent is gone.
