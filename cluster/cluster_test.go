@@ -19,6 +19,7 @@ import (
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/natstest"
 	"rescind/internal/parallel"
+	"rescind/internal/process"
 )
 
 func TestMain(m *testing.M) {
@@ -56,7 +57,7 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 	r := &rig{t: t, dir: t.TempDir()}
 	if nats {
 		var err error
-		if r.nats, err = embedded.Start(embedded.Config{Listen: "127.0.0.1:0", Logger: quiet}); err != nil {
+		if r.nats, err = embedded.Start(embedded.Config{Listen: freeAddr(t), Logger: quiet}); err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { r.nats.Shutdown() })
@@ -461,4 +462,14 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 	if a := testing.AllocsPerRun(1000, func() { n.Check(tok) }); a != 0 {
 		t.Errorf("a check allocates %v times", a)
 	}
+}
+
+// freeAddr returns an address that can be listened at again after a stop: the kernel gives its port to nobody else.
+func freeAddr(t testing.TB) string {
+	t.Helper()
+	addr, err := process.FreeAddr()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return addr
 }

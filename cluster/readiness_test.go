@@ -10,7 +10,6 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/process"
 )
 
 // usedFolder returns a folder with which a node was ready once.
@@ -121,10 +120,7 @@ func silentSeed(t *testing.T) string {
 // TestSeedThatIsOneself: where every seed is this node, nobody else is there.
 func TestSeedThatIsOneself(t *testing.T) {
 	t.Parallel()
-	addr, err := process.FreeAddr()
-	if err != nil {
-		t.Fatal(err)
-	}
+	addr := freeAddr(t)
 	n, err := Start(Config{
 		Name: "self", DataDir: t.TempDir(), Logger: quiet, JoinTimeout: 300 * time.Millisecond, RejectStale: true,
 		Gossip: &Gossip{Bind: addr, Join: []string{addr, "dns+localhost:" + addr[strings.LastIndexByte(addr, ':')+1:]}},

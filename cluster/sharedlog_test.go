@@ -4,7 +4,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"testing"
 	"time"
@@ -29,7 +28,7 @@ type logRig struct {
 
 func newLogRig(t *testing.T, n int, change func(*Config)) *logRig {
 	t.Helper()
-	r := &logRig{rig: &rig{t: t}, dir: t.TempDir(), listen: "127.0.0.1:0"}
+	r := &logRig{rig: &rig{t: t}, dir: t.TempDir(), listen: freeAddr(t)}
 	r.serve()
 	t.Cleanup(func() { r.nats.Shutdown() })
 	for i := range n {
@@ -49,16 +48,11 @@ func newLogRig(t *testing.T, n int, change func(*Config)) *logRig {
 // serve starts the server, again with what it had.
 func (r *logRig) serve() {
 	r.t.Helper()
-	var err error
-	r.nats, err = embedded.Start(embedded.Config{Listen: r.listen, StoreDir: r.dir, Logger: quiet})
+	server, err := embedded.Start(embedded.Config{Listen: r.listen, StoreDir: r.dir, Logger: quiet})
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	u, err := url.Parse(r.nats.ClientURL())
-	if err != nil {
-		r.t.Fatal(err)
-	}
-	r.listen = u.Host
+	r.nats = server
 }
 
 func (r *logRig) startAll() {
