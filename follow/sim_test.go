@@ -355,7 +355,9 @@ func (w *world) excuse(m *simMember, asOf time.Duration) {
 	for ; m.held < len(w.acked) && w.acked[m.held].at <= asOf; m.held++ {
 		a := &w.acked[m.held]
 		listed := func(p gossip.Member) bool { return p.Origin == a.origin && p.Counts }
-		if a.origin != m.origin && !m.set.Refuses(a.Record) && !slices.ContainsFunc(m.core.Members(w.now), listed) {
+		// A record that m holds beyond its vector is one that it need not pass on (seed 851750).
+		held := m.set.Refuses(a.Record) && Vector(m.core.Held()).Holds(Vector{{Origin: a.origin, At: a.place, Based: true}})
+		if a.origin != m.origin && !held && !slices.ContainsFunc(m.core.Members(w.now), listed) {
 			a.unlisted = true
 		}
 	}
