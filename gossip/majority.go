@@ -153,13 +153,24 @@ func (n *named) outdatedBy(c *Core) bool {
 	}
 	var say members
 	for _, p := range c.list {
-		if r := p.named.roll; r != nil && r.Whole && p.name != n.self && n.is(p) {
-			if known := r.known(n.self); known.Origin != 0 && known.Origin != n.origin && n.own().Before(known) {
-				say |= n.quorum.set(p.name)
-			}
+		if n.successor(p) != 0 {
+			say |= n.quorum.set(p.name)
 		}
 	}
 	return say != 0 && n.quorum.enough(say)
+}
+
+// successor returns the later folder that the member p knows under this node's name, or 0. With one, p and
+// this node are in no majority together (R2, W3).
+func (n *named) successor(p *peer) Origin {
+	r := p.named.roll
+	if r == nil || !r.Whole || p.name == n.self || !n.is(p) {
+		return 0
+	}
+	if known := r.known(n.self); known.Origin != n.origin && n.own().Before(known) {
+		return known.Origin
+	}
+	return 0
 }
 
 // changeList ends a change of the list: it is in force when a majority of its members

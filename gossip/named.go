@@ -173,6 +173,9 @@ func (n *named) outdated() bool { return n.own().Before(n.want.Known[n.self]) }
 // members.
 func (n *named) unfounded() bool { return n.want.List == 0 }
 
+// mayFound reports whether this node was told that a majority suffices to found the cluster.
+func (n *named) mayFound() bool { return n.bootstrap || n.accepted }
+
 func (n *named) isMember(name string) bool { return slices.Contains(n.quorum.names, name) }
 
 // roll is what this node tells of the members.
@@ -189,7 +192,7 @@ func (n *named) roll() *Roll {
 	r := &Roll{
 		Cluster: n.have.Cluster, List: n.have.List, Caught: n.have.Caught,
 		Whole: n.have.Whole && n.want.Whole, Sure: n.entry.Epoch == n.epoch, Before: n.have.Opened,
-		Bootstrap: n.bootstrap, Number: n.have.Number, Vote: n.have.Vote,
+		Bootstrap: n.mayFound(), Number: n.have.Number, Vote: n.have.Vote,
 	}
 	names := append(slices.Clone(n.have.Names), without(n.have.Before, n.have.Names)...)
 	slices.Sort(names)
@@ -405,10 +408,15 @@ func (c *Core) note(now time.Duration, p *peer) {
 		!n.isMember(p.name) || !n.whole() {
 		return
 	}
-	if q := c.peers[known.Origin]; q != nil && q != p && q.alive(now) && q.named.roll != nil {
-		n.refuse(p.name,
-			fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
-		return
+	if known.Origin != 0 && known.Origin != p.origin {
+		if q := c.peers[known.Origin]; q != nil && q.alive(now) && q.named.roll != nil {
+			n.refuse(p.name,
+				fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
+			return
+		}
+		if now-c.started < aliveWithin {
+			return // too soon to tell
+		}
 	}
 	delete(n.refused, p.name)
 	n.want.Known[p.name] = is

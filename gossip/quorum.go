@@ -40,7 +40,8 @@ func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) {
 		if name == n.self {
 			continue
 		}
-		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.counts() {
+		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.counts() &&
+			!(n.whole() && n.successor(p) != 0) {
 			q.Reached++
 		} else {
 			q.Missing = append(q.Missing, name)
@@ -125,8 +126,31 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 		notes = append(notes, "cluster.bootstrap is ignored: the cluster has been founded; remove the setting, "+
 			"since with it a member whose folder is lost could found another")
 	}
+	for _, p := range c.list {
+		if note := n.namesakeNote(p); note != "" && p.alive(now) {
+			notes = append(notes, note)
+		}
+	}
 	for _, name := range slices.Sorted(maps.Keys(n.refused)) {
 		notes = append(notes, fmt.Sprintf("a process called %q is not counted: %s", name, n.refused[name]))
 	}
 	return notes
+}
+
+// namesakeNote says that p has noted a later folder under this node's name, or this node under p's. That can't
+// be undone where the later one is gone: it may have acknowledged records that the earlier one lacks.
+func (n *named) namesakeNote(p *peer) string {
+	if !n.whole() || p.named.roll == nil || !p.named.roll.Whole {
+		return ""
+	}
+	const advice = "if that one is gone for good, empty the folder %v, which then joins anew"
+	if later := n.successor(p); later != 0 {
+		return fmt.Sprintf("%s does not count this node, since it has noted the later folder %v under its name; "+advice,
+			p.name, later, n.origin)
+	}
+	if known := n.want.Known[p.name]; known.Origin != 0 && !n.is(p) && p.incarnation().Before(known) {
+		return fmt.Sprintf("%s is not counted, since the later folder %v has been noted under its name; "+advice,
+			p.name, known.Origin, p.origin)
+	}
+	return ""
 }

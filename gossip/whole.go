@@ -183,7 +183,7 @@ func (c *Core) found(now time.Duration) bool {
 			opened = opened && p.named.roll.Before
 		}
 	}
-	if !n.quorum.all(voted) && !((n.bootstrap || opened) && n.quorum.enough(voted)) {
+	if !n.quorum.all(voted) && !((n.mayFound() || opened) && n.quorum.enough(voted)) {
 		return false
 	}
 	n.want.Cluster, n.want.List, n.want.Known, n.want.Number = n.fresh, 1, known, 1
@@ -223,7 +223,7 @@ const foundAlone = 5 * time.Second
 func (n *named) founder(others []*peer, late bool) Origin {
 	met, first, opened := n.quorum.set(n.self), n.self, n.have.Opened
 	var told string // the first name with cluster.bootstrap
-	if n.bootstrap {
+	if n.mayFound() {
 		told = n.self
 	}
 	origins := map[string]Origin{n.self: n.origin}
@@ -255,7 +255,7 @@ func (c *Core) AcceptLoss() error {
 	case n.want.Whole:
 		return fmt.Errorf("this folder has lost nothing; run it on a member whose folder was lost")
 	}
-	n.accepted, n.bootstrap = true, true
+	n.accepted = true
 	return nil
 }
 
@@ -302,6 +302,8 @@ func (c *Core) waitingFor(now time.Duration) string {
 			words = append(words, name+" does not hear this node")
 		case !p.named.roll.counts():
 			words = append(words, name+" does not count yet")
+		case c.named.successor(p) != 0:
+			words = append(words, name+" has noted another folder under this node's name")
 		case c.named.disagrees(p.named.roll):
 			words = append(words, name+" has another list of members with the same number: undo one of the two changes")
 		case p.named.proof == nil:

@@ -174,6 +174,11 @@ func (s *Sim) replaceFolder(n *node) {
 		s.nodes = append(s.nodes, &g)
 		s.note("the process of %s lives on as n%d", n.name, g.index)
 	}
+	s.empty(n)
+}
+
+// empty gives n a new folder, from which it starts soon.
+func (s *Sim) empty(n *node) {
 	n.core, n.commit = nil, nil
 	n.disk = emptyDisk()
 	n.old, n.void = n.disk.clone(), 0

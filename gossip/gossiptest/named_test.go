@@ -38,9 +38,10 @@ func namedDay(seed uint64) Options {
 
 // onceBroken are days on which a recorded part of a transfer hid what a folder lacked, a new
 // folder kept no entries of replaced ones, a copy from before the founding counted at once, and a new
-// folder with another setting never learned the list. On the last one a folder that had stated more
-// than it had stored was taken for an older copy after a crash.
-var onceBroken = []uint64{522, 1664, 1845, 2089, 8750}
+// folder with another setting never learned the list. On the last two a folder that had stated more
+// than it had stored was taken for an older copy after a crash, and a member that had just started gave the
+// name of a live one away.
+var onceBroken = []uint64{522, 1664, 1845, 2089, 8750, 512300}
 
 // TestSimNamed: days with named members, whose folders are wiped and whose replaced
 // processes live on.
