@@ -18,16 +18,18 @@ import (
 
 // newIssuingRig returns an API that issues, and accepts what it issues. Client backend may
 // have tokens issued.
-func newIssuingRig(t *testing.T, only issuer.Only) *rig {
+func newIssuingRig(t *testing.T, only issuer.Only, changes ...func(*issuer.Config)) *rig {
 	t.Helper()
 	keys, err := signing.Generate()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return newRig(t, withClients(t), func(c *Config) {
-		i, err := issuer.New(
-			issuer.Config{Issuer: "https://own.example", Keys: keys, Checker: c.Node, Revoker: c.Node, Logger: c.Logger},
-		)
+		cfg := issuer.Config{Issuer: "https://own.example", Keys: keys, Checker: c.Node, Revoker: c.Node, Logger: c.Logger}
+		for _, change := range changes {
+			change(&cfg)
+		}
+		i, err := issuer.New(cfg)
 		if err != nil {
 			t.Fatal(err)
 		}

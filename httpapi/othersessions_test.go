@@ -74,6 +74,18 @@ func TestOneDeviceOfMany(t *testing.T) {
 	r.wantLive(true, bob)
 }
 
+// The session that is kept stays, also if the clock steps back before it is dated.
+func TestEndOthersWhileTheClockStepsBack(t *testing.T) {
+	r := newIssuingRig(t, issuer.AnyNumber, func(c *issuer.Config) {
+		c.Now = func() time.Time { return time.Now().Add(-time.Second) }
+	})
+	phone, laptop := r.login(`{"sub":"alice"}`), r.login(`{"sub":"alice"}`)
+	rec := r.formAs("/v1/session/end-others", "", "refresh_token", phone.Refresh)
+	wantStatus(t, rec, http.StatusOK)
+	r.wantLive(false, laptop)
+	r.wantLive(true, decode[others](t, rec.Body).Tokens)
+}
+
 // TestPasswordChanged: the sessions of the old password end, but the one in which it was changed.
 func TestPasswordChanged(t *testing.T) {
 	r := newIssuingRig(t, issuer.AnyNumber)

@@ -154,10 +154,13 @@ func (e *Endpoints) keepOne(
 	case verified.Type != token.TypeRefresh || verified.Token.Subject != subject:
 		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of a session of that subject"}
 	}
-	began := time.Now().Truncate(time.Millisecond) // a revocation would round it up, to the earliest date of pair
-	pair, _, err := e.Issuer.LogoutOthers(r.Context(), refreshToken, o, rescind.AckLocal)
+	began := time.Now()
+	pair, ended, err := e.Issuer.LogoutOthers(r.Context(), refreshToken, o, rescind.AckLocal)
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		return err
+	}
+	if ended.IssuedBefore.Before(began) {
+		began = ended.IssuedBefore // anything later would be rounded up to the date of pair
 	}
 	// They have ended. This says so in the audit log and to receivers of security events, and
 	// waits for other nodes. Where it fails the client gets its tokens all the same: the old

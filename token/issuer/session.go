@@ -193,5 +193,5 @@ func (i *Issuer) changedAt(at time.Time) time.Time {
 		at = now
 	}
 	ahead := min(token.ClocksAhead(i.config.Checker), max(0, now.Add(rescind.MaxClockSkew).Sub(at)))
-	return at.Add(ahead)
+	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
 }

@@ -137,7 +137,7 @@ func TestLogoutOthersNoticesReuse(t *testing.T) {
 func TestPasswordChanged(t *testing.T) {
 	w := newWorld(t, nil)
 	before := w.login(t, LoginOptions{})
-	changed := w.now
+	changed := w.now.Add(300 * time.Microsecond)
 	w.now = w.now.Add(time.Millisecond)
 	after := w.login(t, LoginOptions{})
 	if err := errorOf(w.issuer.PasswordChanged(t.Context(), "alice", changed, 0)); err != nil {
