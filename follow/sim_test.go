@@ -450,9 +450,10 @@ func TestSimulation(t *testing.T) {
 }
 
 // TestSeedsThatOnceFailed: a member was ready without what its folder had lost, because the one that
-// vouched for it had been restarted; and a relay's vector said less than it held (33163).
+// vouched for it had been restarted; a relay's vector said less than it held (33163); and the checker held a
+// follower to what an unlisted member had acknowledged (851750).
 func TestSeedsThatOnceFailed(t *testing.T) {
-	for _, seed := range []uint64{29499, 33163, 36606, 39359, 55989} {
+	for _, seed := range []uint64{29499, 33163, 36606, 39359, 55989, 851750} {
 		if err := newWorld(seed, noMistake).run(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}

@@ -220,8 +220,9 @@ var zeros [256 << 10]byte
 
 // fillAhead writes zeros behind a log that has outgrown its file, as many as it is long. Later commits then
 // overwrite blocks that the file has already, so that their syncs need not write its size as well (as with
-// PostgreSQL's wal_init_zero). Large commits would use them up too soon to gain by it. Readers take zeros for
-// the end of a log. WriteAt works because Pebble does not open a log with O_APPEND, which it does not promise.
+// PostgreSQL's wal_init_zero). Large commits would use them up too soon to gain by it. Pebble takes zeros for
+// the end of the newest log, and ends older ones with a trailer. WriteAt works because Pebble does not open a log
+// with O_APPEND, which it does not promise.
 func (f *fencedFile) fillAhead() error {
 	large := f.end-f.synced > int64(len(zeros)/8)
 	if f.synced = f.end; large || f.end < f.filled {

@@ -152,9 +152,12 @@ func TestSectorsLandInAnyOrder(t *testing.T) {
 	}
 	for i, c := range cuts {
 		got, err := fate(t, c.files.disk(t, "", nil))
+		if err != nil {
+			t.Fatalf("cut %d: %v", i, err)
+		}
 		for d, r := range c.acked {
 			if got[d] != r {
-				t.Fatalf("cut %d: %v is %v, want %v: %v", i, d, got[d], r, err)
+				t.Fatalf("cut %d: %v is %v, want %v", i, d, got[d], r)
 			}
 		}
 	}
