@@ -21,6 +21,18 @@ func frame(kind byte, rest []byte) []byte {
 	return append(append(make([]byte, 0, 1+len(rest)), kind), rest...)
 }
 
+// frameAll puts one or more messages into one frame.
+func frameAll(msgs [][]byte) []byte {
+	if len(msgs) == 1 {
+		return frame(frameData, msgs[0])
+	}
+	framed := []byte{frameMany}
+	for _, msg := range msgs {
+		framed = append(binary.AppendUvarint(framed, uint64(len(msg))), msg...)
+	}
+	return framed
+}
+
 var errFrame = errors.New("malformed message from a member")
 
 // delegate receives memberlist's callbacks. They hold up its packet loop or

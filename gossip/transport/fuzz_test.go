@@ -99,7 +99,8 @@ func FuzzBytesOfGossip(f *testing.F) {
 		{ping}, {indirect}, {ack}, {user, frameData, 'x'}, {compound, 2, 0, 2, 0, 1, user, 'a', user},
 		{compressed, 0x82}, {withSum, 0, 0, 0, 0, user},
 		[]byte("\x00\x82\xa5SeqNo\x01\xa4Node\xa6fuzzed"), []byte("\x06\x83\xa5Nodes\x01\xacUserStateLen\x05\xa4Join\xc3"),
-		{pathMark, 1, 2, 3}, {dataMark, 'x'}, {244, 0}, {244, 255, 'x'}, {compound, 255, 0, 1},
+		{pathMark, 1, 2, 3}, {dataMark, 'x'}, {dataMark, 0, 0, 0, 1, 'x'},
+		{244, 0}, {244, 255, 'x'}, {compound, 255, 0, 1},
 	} {
 		f.Add(seed, false)
 		f.Add(append(bytes.Clone(label), seed...), true)

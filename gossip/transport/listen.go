@@ -48,7 +48,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	}
 	m.transport.inbound.SetKnown(m.roster.has)
 	m.transport.bytes.SetKnown(m.roster.has)
-	m.transport.pathDatagram, m.transport.pathConn = m.pathDatagram, m.pathConn
+	m.transport.pathDatagram, m.transport.pathConn, m.transport.dataConn = m.pathDatagram, m.pathConn, m.receiveStream
 	m.bound = netip.AddrPortFrom(bind.Addr(), m.transport.port())
 	advertise, err := advertiseAddress(ctx, m.bound, m.cfg.Advertise)
 	if err != nil {
@@ -86,6 +86,7 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	}
 	cfg.GossipInterval = gossipEvery
 	cfg.Name, cfg.Logger = p.name, m.listLog
+	cfg.DelegateProtocolMax = directVersion
 	cfg.Label = m.cfg.Cluster
 	cfg.Keyring = m.keys
 	cfg.Transport = shared{m.transport}

@@ -141,8 +141,7 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 		stop:      stop,
 	}
 	m.gate = gate{handler: cfg.Handler, counters: &m.counters}
-	m.streams = streams{ctx: ctx, counters: &m.counters, slots: make(chan struct{}, maxStreams)}
-	m.streams.send = func(to *memberlist.Node, msg []byte) error { return m.present.Load().list.SendReliable(to, msg) }
+	m.streams = streams{ctx: ctx, send: m.sendStream, counters: &m.counters, slots: make(chan struct{}, maxStreams)}
 	if err := m.listen(ctx); err != nil {
 		stop()
 		return nil, fmt.Errorf("gossip: %w", err)

@@ -160,13 +160,13 @@ func TestStreamsKeepMembersApart(t *testing.T) {
 	began, stuck, sent := make(chan struct{}, 1), make(chan struct{}), make(chan string, 100)
 	var c counters
 	s := &streams{ctx: ctx, counters: &c, slots: make(chan struct{}, maxStreams)}
-	s.send = func(to *memberlist.Node, _ []byte) error {
-		if to.Name == "stuck" {
+	s.send = func(to *member, _ [][]byte) error {
+		if to.node.Name == "stuck" {
 			began <- struct{}{}
 			<-stuck
 			return errors.New("timed out")
 		}
-		sent <- to.Name
+		sent <- to.node.Name
 		return nil
 	}
 	bad, good := &member{node: listed("stuck", 1, 1)}, &member{node: listed("good", 2, 2)}

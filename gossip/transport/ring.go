@@ -71,9 +71,12 @@ func find(sealers []*Sealer, key [32]byte) *Sealer {
 func (r *Ring) Seal(msg []byte) []byte { return (*r.sealers.Load())[0].Seal(msg) }
 
 // Open is Sealer.Open with whichever key fits.
-func (r *Ring) Open(sealed []byte) (msg []byte, err error) {
+func (r *Ring) Open(sealed []byte) ([]byte, error) { return r.AppendOpen(nil, sealed) }
+
+// AppendOpen is Open, and appends the content to b. Where it fails, it may have written to b's spare capacity.
+func (r *Ring) AppendOpen(b, sealed []byte) (msg []byte, err error) {
 	for _, s := range *r.sealers.Load() {
-		if msg, err = s.Open(sealed); !errors.Is(err, ErrForged) {
+		if msg, err = s.appendOpen(b, sealed); !errors.Is(err, ErrForged) {
 			return msg, err
 		}
 	}

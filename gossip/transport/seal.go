@@ -118,7 +118,9 @@ func (s *Sealer) Seal(msg []byte) []byte {
 // ErrForeignVersion, ErrTruncated, ErrTooLarge or ErrForged, or wraps one. The
 // cheap checks come first; an unknown salt costs a key derivation, some two
 // microseconds, and is remembered only after it has proved authentic.
-func (s *Sealer) Open(sealed []byte) ([]byte, error) {
+func (s *Sealer) Open(sealed []byte) ([]byte, error) { return s.appendOpen(nil, sealed) }
+
+func (s *Sealer) appendOpen(b, sealed []byte) ([]byte, error) {
 	switch {
 	case len(sealed) > 0 && sealed[0] != sealMagic, len(sealed) > 1 && sealed[1] != sealVersion:
 		return nil, ErrForeignVersion
@@ -137,7 +139,7 @@ func (s *Sealer) Open(sealed []byte) ([]byte, error) {
 	}
 	var nonce [12]byte
 	copy(nonce[nonceOffset:], sealed[counterAt:headerSize])
-	msg, err := aead.Open(nil, nonce[:], sealed[headerSize:], sealed[:headerSize])
+	msg, err := aead.Open(b, nonce[:], sealed[headerSize:], sealed[:headerSize])
 	if err != nil {
 		return nil, ErrForged
 	}

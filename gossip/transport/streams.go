@@ -2,10 +2,8 @@ package transport
 
 import (
 	"context"
-	"encoding/binary"
+	"slices"
 	"sync"
-
-	"github.com/hashicorp/memberlist"
 )
 
 const (
@@ -31,12 +29,12 @@ type lane struct {
 	shut  bool // the member is gone, or the transport closes
 }
 
-// streams sends large messages. memberlist dials for each of them, and a dial
+// streams sends large messages. Each of them needs a dial, and a dial
 // to a host that is down takes seconds. Therefore every member has a lane of
 // its own with at most one worker, which lives while the lane is not empty.
 type streams struct {
 	ctx      context.Context // ends when the transport is halted
-	send     func(to *memberlist.Node, msg []byte) error
+	send     func(to *member, msgs [][]byte) error
 	counters *counters
 	slots    chan struct{} // of capacity maxStreams
 
@@ -76,55 +74,49 @@ func (s *streams) start(m *member) bool {
 // work sends what is in m's lane. A failure empties the lane: what waits behind
 // would fail after the same time-out, and is repaired above anyway.
 func (s *streams) work(m *member) {
-	for framed, count, size := m.lane.next(); framed != nil; framed, count, size = m.lane.next() {
-		if err := s.transfer(m, framed); err != nil {
-			s.counters.drop(count)
+	for msgs, size := m.lane.next(); msgs != nil; msgs, size = m.lane.next() {
+		if err := s.transfer(m, msgs); err != nil {
+			s.counters.drop(len(msgs))
 			s.counters.fail(err)
 			s.empty(&m.lane, false)
 			continue
 		}
-		s.counters.sentMessages.Add(uint64(count))
+		s.counters.sentMessages.Add(uint64(len(msgs)))
 		s.counters.sentBytes.Add(uint64(size))
 	}
 }
 
 // transfer waits for its turn each time, so that one busy lane does not keep
 // the others waiting.
-func (s *streams) transfer(m *member, framed []byte) error {
+func (s *streams) transfer(m *member, msgs [][]byte) error {
 	select {
 	case s.slots <- struct{}{}:
 		defer func() { <-s.slots }()
-		return s.send(m.node, framed)
+		return s.send(m, msgs)
 	case <-s.ctx.Done():
 		return context.Cause(s.ctx)
 	}
 }
 
-// next takes out what goes by the next connection, in a frame: one message, or
+// next takes out what goes by the next connection: one message, or
 // several small ones. It returns nil, and ends the worker's claim, if there is none.
-func (l *lane) next() (framed []byte, count, size int) {
+func (l *lane) next() (msgs [][]byte, size int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.queue) == 0 {
 		l.queue, l.busy = nil, false
-		return nil, 0, 0
+		return nil, 0
 	}
+	count := 0
 	for count < len(l.queue) && (count == 0 || size+len(l.queue[count]) <= maxTogether) {
 		size += len(l.queue[count])
 		count++
 	}
-	if count == 1 {
-		framed = frame(frameData, l.queue[0])
-	} else {
-		framed = []byte{frameMany}
-		for _, msg := range l.queue[:count] {
-			framed = append(binary.AppendUvarint(framed, uint64(len(msg))), msg...)
-		}
-	}
+	msgs = slices.Clone(l.queue[:count])
 	clear(l.queue[:count]) // else the slice would hold them until all are sent
 	l.queue = l.queue[count:]
 	l.size -= size
-	return framed, count, size
+	return msgs, size
 }
 
 // empty drops what is queued; with shut, also what would be pushed later.

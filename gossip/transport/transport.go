@@ -49,7 +49,7 @@ const (
 	portTries = 10
 )
 
-// dataMark begins a datagram that is a message of ours. Memberlist's begin with
+// dataMark begins a datagram or a connection that is a message of ours. Memberlist's begin with
 // the mark of a label, 244.
 const dataMark = 'D'
 
@@ -57,7 +57,7 @@ const dataMark = 'D'
 var dialer = net.Dialer{Control: segments.Narrow}
 
 // transport is the network as memberlist sees it, and the direct way for our
-// own datagrams. It differs from memberlist's in three ways. Messages of ours
+// own messages. It differs from memberlist's in three ways. Messages of ours
 // pass memberlist by: its own path takes a buffer of 64 KiB, two changes of
 // goroutine and a second encryption for each. Connections end: memberlist sets
 // no deadline on those of SendReliable, so a member that is paused with its
@@ -67,6 +67,7 @@ type transport struct {
 	ctx          context.Context // its end cancels dials and closes connections
 	loopbackOnly bool            // without a key nothing leaves this host
 	data         func(msg []byte)
+	dataConn     func(conn *inboundConn)
 	pathDatagram func(sealed []byte)
 	pathConn     func(ctx context.Context, conn net.Conn)
 
@@ -200,21 +201,24 @@ func (t *transport) admit(conn net.Conn) {
 	t.running.Go(func() { t.sort(bound) })
 }
 
-// sort tells connections of path checks from memberlist's, by their first byte.
+// sort tells our own connections from memberlist's, by their first byte.
 func (t *transport) sort(conn *inboundConn) {
 	var first [1]byte
 	if _, err := conn.Read(first[:]); err != nil {
 		conn.Close()
 		return
 	}
-	if first[0] == pathMark {
+	switch first[0] {
+	case pathMark:
 		t.pathConn(t.ctx, conn)
-		return
-	}
-	select {
-	case t.streams <- &begunConn{inboundConn: conn, first: first[:]}:
-	case <-t.ctx.Done():
-		conn.Close()
+	case dataMark:
+		t.dataConn(conn)
+	default:
+		select {
+		case t.streams <- &begunConn{inboundConn: conn, first: first[:]}:
+		case <-t.ctx.Done():
+			conn.Close()
+		}
 	}
 }
 

@@ -1,0 +1,93 @@
+package transport
+
+import (
+	"bytes"
+	"encoding/binary"
+	"io"
+	"net"
+	"testing"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// olderMember is a member as releases made it that take large messages only from memberlist.
+type olderMember struct {
+	delegate
+	in inbox
+}
+
+func (olderMember) NodeMeta(int) []byte    { return appendMetadata(nil, 2, "older") }
+func (o olderMember) NotifyMsg(buf []byte) { o.in.handle("", bytes.Clone(buf)) }
+
+func TestLargeMessagesWithAnOlderMember(t *testing.T) {
+	a, in := startGossip(t, 1, nil), newInbox()
+	cfg := memberlist.DefaultLocalConfig()
+	cfg.BindAddr, cfg.BindPort, cfg.LogOutput = "127.0.0.1", 0, io.Discard
+	cfg.Label, cfg.SecretKey, cfg.Delegate = "prod", testKey, olderMember{in: in}
+	older, err := memberlist.Create(cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer older.Shutdown()
+	if _, err := older.Join([]string{a.Addr()}); err != nil {
+		t.Fatal(err)
+	}
+	awaitMembers(t, 1, a)
+	msg := big(MaxMessage)
+	a.Send(2, msg)
+	in.await(t, frame(frameData, msg))
+	if err := older.SendReliable(a.present.Load().list.LocalNode(), frame(frameData, msg)); err != nil {
+		t.Fatal(err)
+	}
+	a.in.await(t, msg)
+}
+
+func TestMembersAnnounceDirectStreams(t *testing.T) {
+	a := startGossip(t, 1, nil)
+	awaitMembers(t, 1, a, startGossip(t, 2, nil, a.Addr()))
+	if got := a.roster.find(2).node.DMax; got != directVersion {
+		t.Errorf("the highest version is %d", got)
+	}
+}
+
+// announce begins a direct stream of so many bytes.
+func announce(t *testing.T, to peerNode, size uint32) net.Conn {
+	t.Helper()
+	conn, err := net.Dial("tcp", to.Addr())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { conn.Close() })
+	if _, err := conn.Write(binary.BigEndian.AppendUint32([]byte{dataMark}, size)); err != nil {
+		t.Fatal(err)
+	}
+	return conn
+}
+
+func TestMalformedDirectStreams(t *testing.T) {
+	a := startGossip(t, 1, nil)
+	for i, size := range []uint32{0, 10, MaxMessage + 1, 1<<32 - 1} {
+		announce(t, a, size).Close()
+		eventually(t, "it is counted", func() bool { return a.Status().Errors == uint64(i+1) })
+	}
+	if got := a.in.drain(); len(got) > 0 {
+		t.Errorf("%d messages were delivered", len(got))
+	}
+}
+
+// Five bytes make a member set memory aside, so they must count as the whole message.
+func TestAttackAnnouncedStreams(t *testing.T) {
+	const room, streams = 24 << 20, 12
+	a := startGossip(t, 1, func(c *MemberlistConfig) { c.MaxStreamBytes = room })
+	var open []net.Conn
+	for range streams {
+		open = append(open, announce(t, a, MaxMessage))
+	}
+	eventually(t, "those beyond the room are refused", func() bool {
+		return a.transport.bytes.Stats().Refused >= streams-room/inboundCost/MaxMessage
+	})
+	for _, conn := range open {
+		conn.Close()
+	}
+	eventually(t, "the room is given back", func() bool { return a.transport.bytes.Stats().Used == 0 })
+}
