@@ -2,6 +2,8 @@ package cluster
 
 import (
 	"errors"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -51,6 +53,9 @@ func (b inbox) put(a arrival) bool {
 // taken notes that a is no longer here.
 func (b inbox) taken(a arrival) { b.bytes.Add(-a.bytes) }
 
+// plaintexts holds empty slices for messages between their sealed and their decoded form.
+var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
+
 // receive takes a message from a transport. It never blocks: what does not fit
 // is dropped, and repaired later.
 func (n *Node) receive(via string, sealed []byte) {
@@ -60,7 +65,10 @@ func (n *Node) receive(via string, sealed []byte) {
 		n.again(err) // a second copy is not worth opening
 		return
 	}
-	plain, err := n.sealer.Open(sealed)
+	memory := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(memory)
+	*memory = slices.Grow(*memory, len(sealed))
+	plain, err := n.sealer.AppendOpen(*memory, sealed)
 	if err != nil {
 		if errors.Is(err, transport.ErrForged) {
 			n.lastForeign.Store(time.Now().UnixNano())
@@ -147,7 +155,10 @@ func (n *Node) refuse(what string, err error) {
 // first to arrive wins. Large ones, which are answers to a request, go by one,
 // a different one each time, so that a retry tries another way.
 func (n *Node) move(out gossip.Outgoing) {
-	plain := out.Message.Append(nil)
+	memory := plaintexts.Get().(*[]byte)
+	defer plaintexts.Put(memory)
+	plain := out.Message.Append(*memory)
+	*memory = plain[:0]
 	n.counters.sent(out.Message.Body, len(plain))
 	if len(n.transports) == 0 {
 		return

@@ -33,11 +33,10 @@ const (
 	maxPeers       = 1000
 	heartbeatViews = 24
 	// maxUncommitted is how many records may wait for the disk. Beyond it they are
-	// applied and not remembered, so that they are asked for again, and transfers
-	// of the state and proposals pause.
+	// applied and not remembered, so that they are asked for again, and proposals pause.
 	maxUncommitted = 1 << 17
 	// A new member gathers the parts of a large transfer, up to so many records or for so long: a disk takes
-	// one sorted table at a fraction of the cost of many small writes.
+	// one sorted table at a fraction of the cost of many small writes. The transfer pauses while so many wait.
 	transferCommit = maxUncommitted / 2
 	transferGather = 100 * time.Millisecond
 	maxScans       = 4 // requests for the state that wait for the caller
@@ -175,6 +174,7 @@ type Core struct {
 	forget   []Origin
 
 	uncommitted []rescind.Record
+	spare       []rescind.Record // during a transfer: the memory of the last commit, for the next but one
 	committing  *Commit
 	committedAt time.Duration
 	gatherUntil time.Duration // 0: nothing is gathered
@@ -453,10 +453,14 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 }
 
 // Connected says that a transport may reach somebody whom it did not. A node that has met nobody yet then sends
-// its next heartbeat at the next Tick, since its start waits for the answer.
+// its next heartbeat at the next Tick, since its start waits for the answer. So it does for the first part of a
+// transfer, which it asks for again: it may have heard the donor before its transport knew the way there.
 func (c *Core) Connected() {
 	if !c.met {
 		c.nextAt = min(c.nextAt, c.tickedAt)
+	}
+	if c.pull != nil && c.pull.views == nil {
+		c.sendTo(c.pull.donor, c.pull.request())
 	}
 }
 

@@ -30,7 +30,7 @@ type Outgoing struct {
 }
 
 // Commit is what must become durable: the records no later than the rest, and that atomically.
-// Records of the same digest may occur more than once.
+// Records of the same digest may occur more than once. The caller must not keep them beyond Advance.
 type Commit struct {
 	Records    []rescind.Record
 	Own        uint64 // the highest of our numbers contained in this and earlier commits
@@ -66,6 +66,7 @@ type Scan struct {
 func (c *Core) Ready(now time.Duration) Ready {
 	c.keepLogged()
 	commit := c.commit(now)
+	c.resumePull(now)
 	for i := range c.send {
 		m := &c.send[i].Message
 		if m.Proof != nil {
@@ -137,7 +138,10 @@ func (c *Core) Advance() {
 	if done == nil {
 		return
 	}
-	c.committing = nil
+	c.committing, c.spare = nil, nil
+	if c.pull != nil {
+		c.spare = done.Records[:0] // new memory would cost a page fault for every 128 records
+	}
 	c.durable, c.noted = done.Own, c.noted || done.Complete
 	c.founder.noted = cmp.Or(done.Founder, c.founder.noted)
 	c.named.stored(done.Roll)

@@ -30,22 +30,22 @@ func (c *Core) pullState(now time.Duration) {
 	if c.others != nil {
 		return // the members do not hear this node
 	}
-	if c.pull != nil && c.pull.paused {
-		if !c.Full() {
-			c.pull.paused = false
-			c.askState(now)
-		}
-		return
-	}
-	if c.pull != nil && now >= c.pull.deadline {
-		c.changeDonor(now)
-		return
-	}
 	if c.pull != nil {
+		if !c.pull.paused && now >= c.pull.deadline {
+			c.changeDonor(now)
+		}
 		return
 	}
 	if donor := c.donor(now, nil); donor != 0 {
 		c.transfer(now, donor)
+	}
+}
+
+// resumePull asks for the next part, unless a whole commit waits for the disk already.
+func (c *Core) resumePull(now time.Duration) {
+	if c.pull != nil && c.pull.paused && len(c.uncommitted) < transferCommit {
+		c.pull.paused = false
+		c.askState(now)
 	}
 }
 
@@ -111,7 +111,11 @@ func (c *Core) askState(now time.Duration) {
 	c.pull.deadline = now + stateRetry<<min(c.pull.tries/4, 2)
 	c.pull.tries++
 	c.pull.owed[c.pull.donor] = asked
-	c.sendTo(c.pull.donor, &StateRequest{Cursor: c.pull.cursor, Most: uint64(asked)})
+	c.sendTo(c.pull.donor, c.pull.request())
+}
+
+func (u *pull) request() *StateRequest {
+	return &StateRequest{Cursor: u.cursor, Most: uint64(u.owed[u.donor])}
 }
 
 // donor returns a member whose state would help, preferring the one that would
@@ -168,7 +172,7 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 		c.apply = append(c.apply, r.Records...)
 	} else {
 		if cap(c.uncommitted) < transferCommit && len(r.Records) >= largePart && !c.synced {
-			c.uncommitted = append(make([]rescind.Record, 0, transferCommit+statePortion), c.uncommitted...)
+			c.uncommitted, c.spare = append(slices.Grow(c.spare, transferCommit+statePortion), c.uncommitted...), nil
 		}
 		c.take(r.Records)
 	}
@@ -182,9 +186,8 @@ func (c *Core) stepStateReply(now time.Duration, p *peer, r *StateReply) {
 		p.portion.grow(c.pull.owed[p.origin])
 		clear(c.pull.owed)
 		clear(c.pull.tried)
-		if c.pull.paused = c.Full(); !c.pull.paused {
-			c.askState(now)
-		}
+		c.pull.paused = true
+		c.resumePull(now)
 		return
 	}
 	// By what the parts themselves say: one may have been recorded before the donor held as

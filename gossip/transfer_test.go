@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -42,5 +43,54 @@ func TestNoComparisonDuringTransfer(t *testing.T) {
 	}
 	if r.comparand(r.now+stateRetry) != p {
 		t.Error("it does not compare after the transfer has stalled")
+	}
+}
+
+// pulling returns a rig that has asked member 1 for the first part of its state.
+func pulling() *replayRig {
+	r := newReplayRig(time.Hour)
+	r.say(1, 0, &Heartbeat{N: 1})
+	r.Advance()
+	r.transfer(r.now, 1)
+	r.Ready(r.now)
+	r.Advance()
+	return r
+}
+
+func asksForState(r Ready) bool {
+	return slices.ContainsFunc(r.Send, func(o Outgoing) bool { _, is := o.Message.Body.(*StateRequest); return is })
+}
+
+// part is the nth part of a state, from 0 on.
+func part(n uint64) *StateReply {
+	return &StateReply{
+		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, statePortion),
+	}
+}
+
+// A newcomer may hear its donor before memberlist has told it the way there. That used to cost a second.
+func TestFirstPartIsAskedForOnceConnected(t *testing.T) {
+	r := pulling()
+	if r.Connected(); !asksForState(r.Ready(r.now)) {
+		t.Error("it waits for the time-out")
+	}
+	r.say(1, 0, part(0))
+	if r.Connected(); asksForState(r.Ready(r.now)) {
+		t.Error("it asks again, though the donor answers")
+	}
+}
+
+// One commit is written while the next is gathered. Then the transfer waits, and no longer than the disk takes.
+func TestTransferKeepsPaceWithTheDisk(t *testing.T) {
+	const parts = 2 * transferCommit / statePortion
+	r := pulling()
+	for n := range uint64(parts) {
+		if asks := asksForState(r.say(1, 0, part(n))); asks != (n < parts-1) {
+			t.Fatalf("after part %d: asks is %v", n, asks)
+		}
+	}
+	r.Advance()
+	if next := r.Ready(r.now); next.Commit == nil || !asksForState(next) {
+		t.Error("it does not go on once the disk is free")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
@@ -28,10 +29,16 @@ const (
 	minTable  = 1 << 14
 )
 
+// sortMemory holds empty slices for roughOrder, which a transfer calls many times a second.
+var sortMemory = sync.Pool{New: func() any { return new([]uint64) }}
+
 // inKeyOrder yields records in the order of their keys, those of one key joined.
 func inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
-		order := roughOrder(records)
+		memory := sortMemory.Get().(*[]uint64)
+		defer sortMemory.Put(memory)
+		*memory = slices.Grow(*memory, 2*len(records))
+		order := roughOrder(records, (*memory)[:2*len(records)])
 		byKey := func(a, b uint64) int { return compareKeys(records[a%MaxBatch], records[b%MaxBatch]) }
 		for len(order) > 0 {
 			n := 1
@@ -63,10 +70,11 @@ func compareKeys(a, b rescind.Record) int {
 }
 
 // roughOrder returns rank*MaxBatch + index for each record, in ascending order. The rank is the first 44 bits
-// in which keys can differ, so few records share one. It is a radix sort, which takes linear time.
-func roughOrder(records []rescind.Record) []uint64 {
+// in which keys can differ, so few records share one. It is a radix sort, which takes linear time, and
+// memory twice as long as records.
+func roughOrder(records []rescind.Record, memory []uint64) []uint64 {
 	const digit = 1 << 11
-	keys, spare := make([]uint64, len(records)), make([]uint64, len(records))
+	keys, spare := memory[:len(records)], memory[len(records):]
 	first, last := uint64(math.MaxUint64), uint64(0)
 	for i := range records {
 		bucket := bucketOf(records[i].ExpiresAt)
