@@ -70,7 +70,9 @@ func (s *site) start(ctx context.Context, f *fixture.Fixture, files *process.Nod
 		// Connections enter a node by its own loopback, which no fault touches.
 		dial := func(ctx context.Context, _, addr string) (net.Conn, error) { return s.dial(ctx, i, addr) }
 		s.remotes[i] = remote.At(s.nodes[i].Addr, files.Admin)
-		s.remotes[i].Client.Transport = &http.Transport{MaxIdleConnsPerHost: 64, DialContext: dial}
+		s.remotes[i].Client.Transport = &http.Transport{
+			MaxIdleConnsPerHost: 64, IdleConnTimeout: remote.IdleTimeout, DialContext: dial,
+		}
 		s.remotes[i].Client.Timeout = set.hold + 10*time.Second
 	}
 	return nil

@@ -34,10 +34,14 @@ type Node struct {
 // maxAnswer bounds what is read of an answer.
 const maxAnswer = 4 << 20
 
+// IdleTimeout is how long an unused connection is kept. A busy client dials spare ones, and a node closes those
+// that bring no request within five seconds. A POST that takes one just then fails, and is not repeated.
+const IdleTimeout = 3 * time.Second
+
 // At returns the node at a host:port. It keeps as many connections as an open loop can need, and no more than a
 // process may open.
 func At(addr, admin string) *Node {
-	transport := &http.Transport{MaxIdleConnsPerHost: 512, MaxConnsPerHost: 512}
+	transport := &http.Transport{MaxIdleConnsPerHost: 512, MaxConnsPerHost: 512, IdleConnTimeout: IdleTimeout}
 	return &Node{URL: "http://" + addr, Client: &http.Client{Transport: transport}, Admin: admin}
 }
 
@@ -107,7 +111,7 @@ func (a Access) Nodes(list string) ([]*Node, error) {
 // remoteClient keeps a connection open for each call under way, so that none
 // pays for a handshake while it is measured.
 func remoteClient(caFile string) (*http.Client, error) {
-	t := &http.Transport{MaxIdleConnsPerHost: 1024, IdleConnTimeout: time.Minute, DisableCompression: true}
+	t := &http.Transport{MaxIdleConnsPerHost: 1024, IdleConnTimeout: IdleTimeout, DisableCompression: true}
 	if caFile != "" {
 		pem, err := os.ReadFile(caFile)
 		if err != nil {
