@@ -160,15 +160,19 @@ func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
 	if later != 0 { // it ends others, also those that another node dates by a clock that is ahead
 		s.issued = max(first, rescind.MillisOf(i.latest())) + later
 	}
-	login, _ := i.firstUncovered([]rescind.Token{
-		{Issuer: i.config.Issuer, ID: names.LoginsID(s.subject)},
-		i.exception(s.subject),
-	})
-	s.began = min(login, s.issued)
+	s.began = min(i.nextLogin(s.subject), s.issued)
 	if s.began < s.issued {
 		s.dated = s.issued
 	}
 	return nil
+}
+
+// nextLogin returns when a login of subject counts as begun that happens now. Just after a logout
+// that is a little ahead of the clock.
+func (i *Issuer) nextLogin(subject string) rescind.Millis {
+	logins := rescind.Token{Issuer: i.config.Issuer, ID: names.LoginsID(subject)}
+	at, _ := i.firstUncovered([]rescind.Token{logins, i.exception(subject)})
+	return at
 }
 
 // displace ends everything that others names and that is dated before s, and returns the

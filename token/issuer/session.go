@@ -132,12 +132,12 @@ func (i *Issuer) LogoutOthers(
 func (i *Issuer) PasswordChanged(
 	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	return i.endLogins(ctx, subject, i.changedAt(at), ack)
+	return i.endLogins(ctx, subject, i.changedAt(subject, at), ack)
 }
 
 // OldPassword returns what PasswordChanged revokes, for whoever does that himself; see Complete.
 func (i *Issuer) OldPassword(subject string, at time.Time) rescind.Revocation {
-	return rescind.Revocation{Key: subjectKey(i.config.Issuer, subject), IssuedBefore: i.changedAt(at)}
+	return rescind.Revocation{Key: subjectKey(i.config.Issuer, subject), IssuedBefore: i.changedAt(subject, at)}
 }
 
 // PasswordChangedExcept is PasswordChanged for all sessions but the one with this sid, whose
@@ -186,12 +186,12 @@ func (i *Issuer) exception(subject string) rescind.Token {
 }
 
 // changedAt returns what the clock that is furthest ahead of all nodes' showed at at, as far as
-// a revocation may reach.
-func (i *Issuer) changedAt(at time.Time) time.Time {
-	now := i.config.Now()
+// a revocation may reach. The zero time covers every login of subject until now.
+func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 	if at.IsZero() {
-		at = now
+		return latest(i.nextLogin(subject).Time(), i.latest())
 	}
+	now := i.config.Now()
 	ahead := min(token.ClocksAhead(i.config.Checker), max(0, now.Add(rescind.MaxClockSkew).Sub(at)))
 	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
 }

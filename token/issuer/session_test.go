@@ -156,6 +156,20 @@ func TestPasswordChanged(t *testing.T) {
 	}
 }
 
+// A login just after a logout is dated ahead of the clock. A change of the password that follows still ends it.
+func TestPasswordChangedJustAfterALogin(t *testing.T) {
+	for after := time.Duration(0); after < 3*time.Millisecond; after += 400 * time.Microsecond {
+		w := newWorld(t, nil)
+		w.now = w.now.Add(100 * time.Microsecond)
+		must(w.issuer.LogoutAll(t.Context(), "alice", 0))
+		login := w.login(t, LoginOptions{})
+		w.now = w.now.Add(after)
+		must(w.issuer.PasswordChanged(t.Context(), "alice", time.Time{}, 0))
+		w.wantEnded(t, true, login)
+		w.wantEnded(t, false, w.login(t, LoginOptions{}))
+	}
+}
+
 // TestAKeptSessionEndsByItsLogin: the password was changed, a thief then logged out the others
 // on a node that had not heard of it, and the news arrives.
 func TestAKeptSessionEndsByItsLogin(t *testing.T) {
