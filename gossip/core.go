@@ -453,8 +453,8 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 }
 
 // Connected says that a transport may reach somebody whom it did not. A node that has met nobody yet then sends
-// its next heartbeat at the next Tick, since its start waits for the answer. So it does for the first part of a
-// transfer, which it asks for again: it may have heard the donor before its transport knew the way there.
+// its next heartbeat at the next Tick, since its start waits for the answer. It also asks again for the first
+// part of a transfer: it may have heard the donor before its transport knew the way there.
 func (c *Core) Connected() {
 	if !c.met {
 		c.nextAt = min(c.nextAt, c.tickedAt)

@@ -1,7 +1,9 @@
 package transport
 
 import (
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
 )
@@ -32,24 +34,36 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 	return err
 }
 
-// receiveStream reads what follows the mark. Anybody can have sent it, so it takes room for the whole
-// message before it takes memory.
+// receiveStream takes what follows the mark.
 func (m *Memberlist) receiveStream(conn *inboundConn) {
 	defer conn.Close()
-	var length [4]byte
-	_, err := io.ReadFull(conn, length[:])
-	size := binary.BigEndian.Uint32(length[:])
-	if err != nil || size > MaxMessage {
+	switch msg, err := readStream(conn); {
+	case err == nil:
+		m.receive(msg)
+	case !errors.Is(err, errCrowded): // which the room counts
 		m.counters.fail(errFrame)
-		return
 	}
-	if !conn.take(int64(size)) {
-		return // the room counts it
+}
+
+// readStream reads a message. Anybody can have sent it, so memory for all of it is set aside only once a
+// sixteenth has come, and counts as if all had.
+func readStream(conn *inboundConn) ([]byte, error) {
+	var length [4]byte
+	if _, err := io.ReadFull(conn, length[:]); err != nil {
+		return nil, err
+	}
+	size := int64(binary.BigEndian.Uint32(length[:]))
+	if size > MaxMessage {
+		return nil, errTooLarge
+	}
+	head, err := io.ReadAll(io.LimitReader(conn, size/16))
+	if err != nil || int64(len(head)) < size/16 {
+		return nil, cmp.Or(err, io.ErrUnexpectedEOF)
+	}
+	if !conn.take(size - size/16) {
+		return nil, errCrowded
 	}
 	msg := make([]byte, size)
-	if _, err := io.ReadFull(conn.boundConn, msg); err != nil {
-		m.counters.fail(errFrame)
-		return
-	}
-	m.receive(msg)
+	_, err = io.ReadFull(conn.boundConn, msg[copy(msg, head):])
+	return msg, err
 }

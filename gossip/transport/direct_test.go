@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
+	"runtime"
 	"testing"
 
 	"github.com/hashicorp/memberlist"
@@ -75,13 +76,31 @@ func TestMalformedDirectStreams(t *testing.T) {
 	}
 }
 
-// Five bytes make a member set memory aside, so they must count as the whole message.
+// A length alone makes a member set no memory aside.
+func TestAttackLengthsAlone(t *testing.T) {
+	const streams = 100
+	a := startGossip(t, 1, nil)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for i := range uint64(streams) {
+		announce(t, a, MaxMessage).Close()
+		eventually(t, "it is counted", func() bool { return a.Status().Errors == i+1 })
+	}
+	runtime.ReadMemStats(&after)
+	if took := after.TotalAlloc - before.TotalAlloc; took > streams*MaxMessage/4 {
+		t.Errorf("they took %d MiB", took>>20)
+	}
+}
+
+// The beginning of a message makes a member set memory aside, so it must count as the whole.
 func TestAttackAnnouncedStreams(t *testing.T) {
 	const room, streams = 24 << 20, 12
 	a := startGossip(t, 1, func(c *MemberlistConfig) { c.MaxStreamBytes = room })
 	var open []net.Conn
 	for range streams {
-		open = append(open, announce(t, a, MaxMessage))
+		conn := announce(t, a, MaxMessage)
+		conn.Write(big(MaxMessage / 16)) // fails where it is refused
+		open = append(open, conn)
 	}
 	eventually(t, "those beyond the room are refused", func() bool {
 		return a.transport.bytes.Stats().Refused >= streams-room/inboundCost/MaxMessage

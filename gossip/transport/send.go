@@ -105,7 +105,7 @@ func (m *Memberlist) sendMarked(to *member) {
 	m.counters.sent(len(m.marked) - 1)
 }
 
-// receive takes a datagram of ours. Anybody can have sent it: that it is sealed
+// receive takes a message that has passed memberlist by. Anybody can have sent it: that it is sealed
 // is for the handler to see.
 func (m *Memberlist) receive(msg []byte) {
 	if !sendable(msg) {
