@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -52,6 +53,8 @@ type named struct {
 	checkedBy map[string]bool // who has found in this life that this folder did not go back
 
 	told bool // the others, or with the next heartbeat, that this folder counts
+
+	firstHeard time.Duration // anybody, in this life; silence before that says nothing about a member
 
 	witnesses map[string]*witness
 	second    bool          // the witnesses are being asked again
@@ -311,7 +314,7 @@ func (n *named) foreign(r *Roll) bool {
 // heartbeat of the time sent.
 func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration, echoed bool) {
 	n, r := c.named, b.Roll
-	p.named.roll = r
+	p.named.roll, n.firstHeard = r, cmp.Or(n.firstHeard, now)
 	if r == nil || n.foreign(r) || p.name == n.self {
 		return
 	}
@@ -414,7 +417,7 @@ func (c *Core) note(now time.Duration, p *peer) {
 				fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
 			return
 		}
-		if now-c.started < aliveWithin {
+		if now-n.firstHeard < aliveWithin {
 			return // too soon to tell
 		}
 	}

@@ -40,8 +40,7 @@ func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) {
 		if name == n.self {
 			continue
 		}
-		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.counts() &&
-			!(n.whole() && n.successor(p) != 0) {
+		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.counts() && !n.estranged(p) {
 			q.Reached++
 		} else {
 			q.Missing = append(q.Missing, name)
@@ -127,8 +126,8 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 			"since with it a member whose folder is lost could found another")
 	}
 	for _, p := range c.list {
-		if note := n.namesakeNote(p); note != "" && p.alive(now) {
-			notes = append(notes, note)
+		if p.alive(now) && n.estranged(p) {
+			notes = append(notes, n.estrangedNote(p))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.refused)) {
@@ -137,20 +136,23 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 	return notes
 }
 
-// namesakeNote says that p has noted a later folder under this node's name, or this node under p's. That can't
-// be undone where the later one is gone: it may have acknowledged records that the earlier one lacks.
-func (n *named) namesakeNote(p *peer) string {
+// estranged reports whether this folder and p's are whole, and one has noted a later folder under the other's
+// name. That can't be undone where the later one is gone: it may have acknowledged what the earlier one lacks.
+func (n *named) estranged(p *peer) bool {
 	if !n.whole() || p.named.roll == nil || !p.named.roll.Whole {
-		return ""
+		return false
 	}
+	known := n.want.Known[p.name]
+	return n.successor(p) != 0 || known.Origin != 0 && !n.is(p) && p.incarnation().Before(known)
+}
+
+// estrangedNote says why, and what to do.
+func (n *named) estrangedNote(p *peer) string {
 	const advice = "if that one is gone for good, empty the folder %v, which then joins anew"
 	if later := n.successor(p); later != 0 {
 		return fmt.Sprintf("%s does not count this node, since it has noted the later folder %v under its name; "+advice,
 			p.name, later, n.origin)
 	}
-	if known := n.want.Known[p.name]; known.Origin != 0 && !n.is(p) && p.incarnation().Before(known) {
-		return fmt.Sprintf("%s is not counted, since the later folder %v has been noted under its name; "+advice,
-			p.name, known.Origin, p.origin)
-	}
-	return ""
+	return fmt.Sprintf("%s is not counted, since the later folder %v has been noted under its name; "+advice,
+		p.name, n.want.Known[p.name].Origin, p.origin)
 }

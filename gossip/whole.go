@@ -302,8 +302,8 @@ func (c *Core) waitingFor(now time.Duration) string {
 			words = append(words, name+" does not hear this node")
 		case !p.named.roll.counts():
 			words = append(words, name+" does not count yet")
-		case c.named.successor(p) != 0:
-			words = append(words, name+" has noted another folder under this node's name")
+		case c.named.estranged(p):
+			words = append(words, c.named.estrangedNote(p))
 		case c.named.disagrees(p.named.roll):
 			words = append(words, name+" has another list of members with the same number: undo one of the two changes")
 		case p.named.proof == nil:

@@ -27,6 +27,9 @@ func TestRestartDoesNotFreeAName(t *testing.T) {
 	for _, i := range []int{1, 2} {
 		s.down(i)
 		s.up(i)
+		for from := range s.nodes {
+			s.cut[[2]int{from, i}] = s.now + 1500*time.Millisecond // joining takes a while
+		}
 		s.lag = map[[2]int]time.Duration{{holder, i}: 800 * time.Millisecond}
 		s.run(5 * time.Second)
 		if known := s.nodes[i].disk.roll.Known["n0"]; known.Origin != s.nodes[holder].origin {
@@ -64,6 +67,9 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 	}
 	t.Run("both say so", func(t *testing.T) {
 		s := noted(t)
+		s.down(2) // so that all it knows of the namesake is on its disk
+		s.up(2)
+		s.run(3 * time.Second)
 		for i, other := range map[int]string{holder: "n2", 2: "n0"} {
 			q, _ := s.nodes[i].core.Quorum(s.now)
 			if !slices.Equal(q.Missing, []string{other}) ||
