@@ -184,8 +184,9 @@ func (n *Node) order(ctx context.Context, do func(*gossip.Core) error) error {
 // AcceptLoss gives up what only lost folders held: this node, whose folder does not
 // count, counts as soon as it holds what the members hold that are heard, or founds
 // the cluster with a majority if all their folders are new. It is for the day on
-// which a majority of the disks is lost. It fails on a node that counts already, and
-// where no members are named.
+// which a majority of the disks is lost. It fails on a node that counts already, where
+// no members are named, and while another process with this name and a whole folder is heard.
+// Hearing one later takes it back.
 func (n *Node) AcceptLoss(ctx context.Context) error {
 	var refused error
 	err := n.order(ctx, func(c *gossip.Core) error {

@@ -160,19 +160,6 @@ func (n *named) outdatedBy(c *Core) bool {
 	return say != 0 && n.quorum.enough(say)
 }
 
-// successor returns the later folder that the member p knows under this node's name, or 0. With one, p and
-// this node are in no majority together (R2, W3).
-func (n *named) successor(p *peer) Origin {
-	r := p.named.roll
-	if r == nil || !r.Whole || p.name == n.self || !n.is(p) {
-		return 0
-	}
-	if known := r.known(n.self); known.Origin != n.origin && n.own().Before(known) {
-		return known.Origin
-	}
-	return 0
-}
-
 // changeList ends a change of the list: it is in force when a majority of its members
 // has, since they know of it, held durably what a majority of the list before said
 // that knows of it, too.

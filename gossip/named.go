@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 )
@@ -315,7 +314,11 @@ func (n *named) foreign(r *Roll) bool {
 func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration, echoed bool) {
 	n, r := c.named, b.Roll
 	p.named.roll, n.firstHeard = r, cmp.Or(n.firstHeard, now)
-	if r == nil || n.foreign(r) || p.name == n.self {
+	if r == nil || n.foreign(r) {
+		return
+	}
+	if p.name == n.self {
+		n.accepted = n.accepted && !r.Whole // nothing is lost, and two would count under one name
 		return
 	}
 	if p.named.list < r.List {
@@ -401,31 +404,6 @@ func (n *named) adoptIdentity(r *Roll) {
 
 // is reports whether p's folder is the one that is known under its name. A nil n knows none.
 func (n *named) is(p *peer) bool { return n != nil && n.want.Known[p.name].Origin == p.origin }
-
-// note keeps in mind that p's folder is a later incarnation of its name. Only a whole
-// member is a witness, and nobody takes the name of a member that is alive.
-func (c *Core) note(now time.Duration, p *peer) {
-	n, is := c.named, p.incarnation()
-	known := n.want.Known[p.name]
-	if is.Number == 0 || !p.named.heard || !known.Before(is) || !reachable(known.Number, is.Number) ||
-		!n.isMember(p.name) || !n.whole() {
-		return
-	}
-	if known.Origin != 0 && known.Origin != p.origin {
-		if q := c.peers[known.Origin]; q != nil && q.alive(now) && q.named.roll != nil {
-			n.refuse(p.name,
-				fmt.Sprintf("another process with this name and an older folder (%v) is alive; stop one of them", q.origin))
-			return
-		}
-		if now-n.firstHeard < aliveWithin {
-			return // too soon to tell
-		}
-	}
-	delete(n.refused, p.name)
-	n.want.Known[p.name] = is
-	delete(n.want.Stated, p.name)
-	n.decided()
-}
 
 // learnOwn takes what p knows of this node's own name. That this folder is behind an
 // older state of itself is believed of any whole member, until that has found in this life that

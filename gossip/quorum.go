@@ -73,14 +73,16 @@ func (c *Core) changeNote(now time.Duration) string {
 }
 
 // memberNamed returns the process that counts under a name, or one that does not
-// count yet where the one that is known has not been heard.
+// count yet where the one that is known has not been heard: a live one, and of those the latest.
 func (c *Core) memberNamed(name string) *peer {
 	var best *peer
 	for _, p := range c.list {
-		if p.name == name && p.named.roll != nil && c.named.is(p) {
+		switch alive := p.alive(c.tickedAt); {
+		case p.name != name || p.named.roll == nil:
+		case c.named.is(p):
 			return p
-		}
-		if p.name == name && p.named.roll != nil && (best == nil || best.incarnation().Before(p.incarnation())) {
+		case best == nil, alive && !best.alive(c.tickedAt),
+			alive == best.alive(c.tickedAt) && best.incarnation().Before(p.incarnation()):
 			best = p
 		}
 	}
@@ -96,6 +98,8 @@ func (c *Core) blocked(now time.Duration) string {
 		return fmt.Sprintf("another folder has taken the name %s: a majority of the members counts that one", n.self)
 	case !n.isMember(n.self):
 		return fmt.Sprintf("%s is not one of the members %s any more; set cluster.follow", n.self, names)
+	case !n.want.Whole && c.incumbent(now) != nil:
+		return taken(c.incumbent(now))
 	case n.unfounded():
 		return c.foundingReason(now)
 	case !n.want.Whole:
@@ -126,33 +130,12 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 			"since with it a member whose folder is lost could found another")
 	}
 	for _, p := range c.list {
-		if p.alive(now) && n.estranged(p) {
-			notes = append(notes, n.estrangedNote(p))
+		if note := c.namesakeNote(now, p); note != "" && len(notes) < 2*MaxMembers {
+			notes = append(notes, note)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(n.refused)) {
 		notes = append(notes, fmt.Sprintf("a process called %q is not counted: %s", name, n.refused[name]))
 	}
 	return notes
-}
-
-// estranged reports whether this folder and p's are whole, and one has noted a later folder under the other's
-// name. That can't be undone where the later one is gone: it may have acknowledged what the earlier one lacks.
-func (n *named) estranged(p *peer) bool {
-	if !n.whole() || p.named.roll == nil || !p.named.roll.Whole {
-		return false
-	}
-	known := n.want.Known[p.name]
-	return n.successor(p) != 0 || known.Origin != 0 && !n.is(p) && p.incarnation().Before(known)
-}
-
-// estrangedNote says why, and what to do.
-func (n *named) estrangedNote(p *peer) string {
-	const advice = "if that one is gone for good, empty the folder %v, which then joins anew"
-	if later := n.successor(p); later != 0 {
-		return fmt.Sprintf("%s does not count this node, since it has noted the later folder %v under its name; "+advice,
-			p.name, later, n.origin)
-	}
-	return fmt.Sprintf("%s is not counted, since the later folder %v has been noted under its name; "+advice,
-		p.name, n.want.Known[p.name].Origin, p.origin)
 }

@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -254,6 +255,8 @@ func (c *Core) AcceptLoss() error {
 		return fmt.Errorf("the members of this cluster are not named")
 	case n.want.Whole:
 		return fmt.Errorf("this folder has lost nothing; run it on a member whose folder was lost")
+	case c.incumbent(c.tickedAt) != nil:
+		return errors.New(taken(c.incumbent(c.tickedAt)))
 	}
 	n.accepted = true
 	return nil
@@ -303,7 +306,7 @@ func (c *Core) waitingFor(now time.Duration) string {
 		case !p.named.roll.counts():
 			words = append(words, name+" does not count yet")
 		case c.named.estranged(p):
-			words = append(words, c.named.estrangedNote(p))
+			words = append(words, c.namesakeNote(now, p))
 		case c.named.disagrees(p.named.roll):
 			words = append(words, name+" has another list of members with the same number: undo one of the two changes")
 		case p.named.proof == nil:

@@ -5,35 +5,123 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/gossip"
 )
 
-// holder is the index of the process that has the name n0 in withNamesake.
-const holder = 3
-
-// withNamesake returns three members and, at index 0, a further process with a new folder and the name n0.
-// It has an incarnation, which nobody has noted.
-func withNamesake(t *testing.T) scenario {
-	s := founded(t, 3)
-	s.opt.Ghost = 1
-	s.replaceFolder(s.nodes[0])
-	clear(s.cut)
-	s.run(5 * time.Second)
-	return s
+// namesake starts a further process with a new folder under the name n0, and returns its index.
+func (s scenario) namesake() int {
+	n := &node{index: len(s.nodes), name: "n0", ghost: true}
+	s.nodes = append(s.nodes, n)
+	s.empty(n)
+	s.up(n.index)
+	s.run(3 * time.Second)
+	return n.index
 }
 
-// A member that has just started has not heard the holder of a name yet. That is no sign that the name is free.
-func TestRestartDoesNotFreeAName(t *testing.T) {
-	s := withNamesake(t)
-	for _, i := range []int{1, 2} {
-		s.down(i)
-		s.up(i)
-		for from := range s.nodes {
-			s.cut[[2]int{from, i}] = s.now + 1500*time.Millisecond // joining takes a while
+func (s scenario) quorum(i int) gossip.Quorum {
+	q, _ := s.nodes[i].core.Quorum(s.now)
+	return q
+}
+
+// Whatever else happens, no witness gives the name of a live member to a namesake, and all say that there is one.
+func TestNameOfALiveMember(t *testing.T) {
+	for name, happen := range map[string]func(s scenario){
+		"the witnesses start again, and hear the namesake first": func(s scenario) {
+			s.namesake()
+			for i := 1; i < s.opt.Nodes; i++ {
+				s.down(i)
+				s.up(i)
+				for from := range s.nodes {
+					s.cut[[2]int{from, i}] = s.now + 1500*time.Millisecond // joining takes a while
+				}
+				s.lag = map[[2]int]time.Duration{{0, i}: 800 * time.Millisecond}
+				s.run(5 * time.Second)
+			}
+		},
+		"a witness has missed that the member was replaced": func(s scenario) {
+			s.down(4)
+			s.empty(s.nodes[0])
+			s.run(5 * time.Second)
+			s.namesake()
+			s.up(4)
+		},
+		"the member's folder goes back": func(s scenario) {
+			old := s.nodes[0].disk.clone()
+			s.writes(0, 3)
+			s.namesake()
+			s.down(0)
+			s.nodes[0].disk = old
+			s.up(0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := founded(t, 5)
+			happen(s)
+			s.run(5 * time.Second)
+			for range 100 {
+				s.run(tick)
+				for i := 1; i < 5; i++ {
+					if s.nodes[i].disk.roll.Known["n0"].Origin == s.nodes[5].origin {
+						t.Fatalf("n%d has given the name away", i)
+					}
+					if q := s.quorum(i); !strings.Contains(strings.Join(q.Notes, "\n"), "stop one of them") {
+						t.Fatalf("n%d does not tell of the namesake: %+v", i, q)
+					}
+				}
+			}
+			s.down(5)
+			s.run(5 * time.Second)
+			s.allWell()
+		})
+	}
+}
+
+func (s scenario) allWell() {
+	s.t.Helper()
+	for i := range s.opt.Nodes {
+		if q := s.quorum(i); q.Reached != q.Size || q.Blocked != "" || q.Notes != nil {
+			s.t.Errorf("n%d in the end: %+v", i, q)
 		}
-		s.lag = map[[2]int]time.Duration{{holder, i}: 800 * time.Millisecond}
-		s.run(5 * time.Second)
-		if known := s.nodes[i].disk.roll.Known["n0"]; known.Origin != s.nodes[holder].origin {
-			t.Errorf("n%d has given the name of a live member to %v", i, known)
+		s.holdsAll(i)
+	}
+}
+
+// A namesake that accepted a loss would count with one witness, and each side of a partition have a majority.
+func TestNamesakeAcceptsNoLoss(t *testing.T) {
+	for _, hearsHolder := range []bool{true, false} {
+		s := founded(t, 3)
+		if !hearsHolder {
+			s.sever(3, 0, 1, 2)
+		}
+		x := s.namesake()
+		if err := s.nodes[x].core.AcceptLoss(); (err != nil) != hearsHolder {
+			t.Errorf("it hears the holder: %v, and the error is %v", hearsHolder, err)
+		}
+		clear(s.cut)
+		s.run(3 * time.Second)
+		if why := s.quorum(x).Blocked; !strings.Contains(why, s.nodes[0].origin.String()) {
+			t.Errorf("it does not name the holder: %s", why)
+		}
+		s.sever(0, 2, x)
+		s.sever(1, 2, x)
+		s.run(3 * time.Second)
+		s.writes(0, 3)
+		s.run(2 * time.Second) // steps check the bound
+	}
+}
+
+func TestFolderReplacedBeforeTheFounding(t *testing.T) {
+	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
+	s.down(2)
+	s.run(time.Second)
+	s.down(0)
+	x := s.namesake() // its origin is lower than that of the dead one
+	s.up(2)
+	s.run(5 * time.Second)
+	for _, i := range []int{1, 2, x} {
+		if q := s.quorum(i); !q.Whole {
+			t.Errorf("%s: %s", s.nodes[i].name, q.Blocked)
 		}
 	}
 }
@@ -43,45 +131,37 @@ func TestRestartDoesNotFreeAName(t *testing.T) {
 // so, since the cluster no longer survives the loss of that third.
 func TestNamesakeThatWasNoted(t *testing.T) {
 	noted := func(t *testing.T) scenario {
-		s := withNamesake(t)
-		s.sever(holder, 0, 2)
-		s.sever(1, 0, 2) // or it would hand on heartbeats
+		s := founded(t, 3)
+		x := s.namesake()
+		s.sever(0, 2, x)
+		s.sever(1, 2, x) // or it would hand on heartbeats
 		s.run(3 * time.Second)
-		s.down(0)
+		s.down(x)
 		clear(s.cut)
 		s.run(3 * time.Second)
 		return s
 	}
-	// replace gives the name n0 to an empty folder.
-	replace := func(s scenario) {
-		s.down(holder)
-		s.opt.Ghost = 0
-		s.replaceFolder(s.nodes[0])
+	followAdvice := func(s scenario) {
+		s.empty(s.nodes[0])
 		s.run(10 * time.Second)
-		for i := range 3 {
-			if q, _ := s.nodes[i].core.Quorum(s.now); q.Reached != 3 || q.Blocked != "" || q.Notes != nil {
-				s.t.Errorf("n%d in the end: %+v", i, q)
-			}
-			s.holdsAll(i)
-		}
+		s.allWell()
 	}
 	t.Run("both say so", func(t *testing.T) {
 		s := noted(t)
 		s.down(2) // so that all it knows of the namesake is on its disk
 		s.up(2)
 		s.run(3 * time.Second)
-		for i, other := range map[int]string{holder: "n2", 2: "n0"} {
-			q, _ := s.nodes[i].core.Quorum(s.now)
-			if !slices.Equal(q.Missing, []string{other}) ||
-				!strings.Contains(strings.Join(q.Notes, "\n"), s.nodes[0].origin.String()) {
-				t.Errorf("%s does not say why %s is of no use to it: %+v", s.nodes[i].name, other, q)
+		for i, other := range map[int]string{0: "n2", 2: "n0"} {
+			if q := s.quorum(i); !slices.Equal(q.Missing, []string{other}) ||
+				!strings.Contains(strings.Join(q.Notes, "\n"), "empty the folder "+s.nodes[0].origin.String()) {
+				t.Errorf("n%d does not say why %s is of no use to it: %+v", i, other, q)
 			}
 		}
-		replace(s)
+		followAdvice(s)
 	})
 	t.Run("the third folder is lost", func(t *testing.T) {
 		s := noted(t)
-		s.writes(holder, 3)
+		s.writes(0, 3)
 		s.run(time.Second)
 		s.empty(s.nodes[1])
 		s.run(10 * time.Second)
@@ -92,9 +172,9 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.run(5 * time.Second)
-		if !s.nodes[holder].core.Replaced() {
+		if !s.nodes[0].core.Replaced() {
 			t.Error("the earlier holder of the name goes on")
 		}
-		replace(s)
+		followAdvice(s)
 	})
 }
