@@ -132,9 +132,10 @@ type Log struct {
 	js       jetstream.JetStream
 	identity store.Identity
 
-	closed context.Context // ends with Close
-	close  context.CancelFunc
-	calls  sync.WaitGroup
+	closed  context.Context // ends with Close
+	close   context.CancelFunc
+	closing sync.Mutex // orders calls.Add before calls.Wait
+	calls   sync.WaitGroup
 
 	stream  atomic.Pointer[stream] // nil until it has been opened
 	own     atomic.Uint64          // the durable end of this node's own numbers
@@ -195,7 +196,9 @@ func (l *Log) Identity() store.Identity { return l.identity }
 // Close ends calls in progress with store.ErrClosed and disconnects. What was
 // committed is safe. It may be called again.
 func (l *Log) Close() error {
+	l.closing.Lock()
 	l.close()
+	l.closing.Unlock()
 	l.calls.Wait()
 	l.link.Close()
 	return nil
@@ -204,11 +207,12 @@ func (l *Log) Close() error {
 // during returns a context that ends with ctx and with Close, or false after
 // Close. done must be called.
 func (l *Log) during(ctx context.Context) (inner context.Context, done func(), ok bool) {
-	l.calls.Add(1)
+	l.closing.Lock()
+	defer l.closing.Unlock()
 	if l.closed.Err() != nil {
-		l.calls.Done()
 		return nil, nil, false
 	}
+	l.calls.Add(1)
 	inner, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(l.closed, func() { cancel(store.ErrClosed) })
 	return inner, func() { stop(); cancel(nil); l.calls.Done() }, true

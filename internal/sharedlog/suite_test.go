@@ -1,10 +1,14 @@
 package sharedlog
 
 import (
+	"errors"
 	"fmt"
+	"runtime"
+	"sync"
 	"sync/atomic"
 	"testing"
 
+	"rescind/internal/store"
 	"rescind/internal/store/storetest"
 )
 
@@ -30,6 +34,29 @@ func (p *place) Crash(t storetest.T) {
 	p.process.kill()
 	p.last.Close()
 	p.process.start(t)
+}
+
+// Calls that begin while Close waits for the others used to make it panic.
+func TestCloseAmidCalls(t *testing.T) {
+	for range 200 {
+		l, err := Open(config("nats://127.0.0.1:1"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var calling sync.WaitGroup
+		for range 4 {
+			calling.Go(func() {
+				for range 200 {
+					if err := l.Commit(t.Context(), store.Batch{}); err != nil && !errors.Is(err, store.ErrClosed) {
+						t.Error(err)
+					}
+				}
+			})
+		}
+		runtime.Gosched()
+		l.Close()
+		calling.Wait()
+	}
 }
 
 func TestSuite(t *testing.T) {
