@@ -7,6 +7,7 @@ import (
 	"io"
 	"net"
 	"net/netip"
+	"runtime"
 	"testing"
 	"time"
 
@@ -91,7 +92,7 @@ func FuzzMemberSays(f *testing.F) {
 
 // FuzzBytesOfGossip sends raw datagrams and streams to a member of a cluster without a key:
 // memberlist parses them all, as it does what a member with the key sends. None ends the
-// process or holds it up: a message that comes behind them is delivered.
+// process or holds it up: a message that comes behind them is delivered. The known exception is ext32.
 func FuzzBytesOfGossip(f *testing.F) {
 	const ping, indirect, ack, user, compound, compressed, withSum = 0, 1, 2, 8, 7, 9, 12 // of memberlist
 	label := append([]byte{244, 4}, "prod"...)
@@ -113,7 +114,7 @@ func FuzzBytesOfGossip(f *testing.F) {
 		if labelled {
 			raw = append(bytes.Clone(label), raw...)
 		}
-		if len(raw) == 0 {
+		if len(raw) == 0 || bytes.IndexByte(raw, ext32) >= 0 {
 			return
 		}
 		m.transport.packet(raw, from)
@@ -143,4 +144,28 @@ func FuzzBytesOfGossip(f *testing.F) {
 			}
 		}
 	})
+}
+
+// ext32 begins an extension of MessagePack with a length of four bytes. Memberlist's decoder allocates that
+// length before it reads, up to 4 GiB; see docs/threat-model.md.
+const ext32 = 0xc9
+
+// Only the key leads to that decoder. The ping is one that FuzzBytesOfGossip found.
+func TestAttackHugeExtension(t *testing.T) {
+	a := startGossip(t, 1, nil)
+	ping := []byte("\xf4\x04prod\x00\x82\xa5S\xc9\xc9\xc9\xc9\xc9\xc9\xc9\xc9d\xff\xff\xff\x80z")
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	from := netip.MustParseAddrPort("127.0.0.1:9")
+	a.transport.packet(ping, from)
+	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), from) // under another key, which is counted
+	eventually(t, "both are done with", func() bool { return a.Status().Foreign > 0 })
+	here, there := net.Pipe()
+	a.transport.admit(there)
+	here.Write(ping)
+	io.Copy(io.Discard, here) // until it is refused
+	runtime.ReadMemStats(&after)
+	if took := after.TotalAlloc - before.TotalAlloc; took > 100<<20 {
+		t.Errorf("it took %d MiB", took>>20)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -14,14 +15,16 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/tap"
 	"google.golang.org/protobuf/proto"
+
+	"rescind"
 )
 
 // genuine reports whether a bearer token was signed with the secret. A fuzzing process
-// judges seeds that another one has made, at another time.
+// judges seeds that another one has made, at another time, and one may expire between the check and this.
 func genuine(authorization string) bool {
 	_, raw, _ := strings.Cut(authorization, " ")
 	_, err := jwt.Parse(strings.TrimSpace(raw), func(*jwt.Token) (any, error) { return secret, nil },
-		jwt.WithValidMethods([]string{"HS256"}))
+		jwt.WithValidMethods([]string{"HS256"}), jwt.WithLeeway(rescind.MaxLeeway+time.Minute))
 	return err == nil
 }
 
