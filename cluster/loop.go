@@ -157,11 +157,7 @@ func (n *Node) write(ctx context.Context, c *gossip.Commit) error {
 func (n *Node) batch(c *gossip.Commit) store.Batch {
 	b := store.Batch{Own: c.Own, Records: c.Records, Complete: c.Complete, Founder: uint64(c.Founder)}
 	b.Filling = !n.ready.Load() && !c.Complete
-	for i, r := range b.Records {
-		if joined, ok := n.set.Lookup(r.Digest); ok {
-			b.Records[i] = joined.Join(r)
-		}
-	}
+	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
 		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
 	}

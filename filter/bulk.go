@@ -1,6 +1,8 @@
 package filter
 
 import (
+	"iter"
+
 	"rescind"
 	"rescind/internal/layout"
 )
@@ -16,24 +18,19 @@ const renewRatio = 16
 // each that changed it. Where many records of one shard follow each other, as Scan returns them,
 // the shard grows once for all of them. It neither changes nor keeps records.
 func (s *Set) MergeAll(records []rescind.Record, changed func(joined rescind.Record)) {
-	for len(records) > 0 {
-		shard, n := records[0].Digest.Hi>>shardShift, 1
-		for n < len(records) && records[n].Digest.Hi>>shardShift == shard {
-			n++
-		}
+	for shard, run := range runs(records) {
 		var inserted []bool
-		if n >= minRun {
-			inserted = s.insertRun(shard, records[:n])
-			s.renew(n * renewRatio)
+		if len(run) >= minRun {
+			inserted = s.insertRun(shard, run)
+			s.renew(len(run) * renewRatio)
 		}
-		for i, r := range records[:n] {
+		for i, r := range run {
 			if inserted != nil && inserted[i] {
 				changed(r)
 			} else if joined, news := s.Merge(r); news {
 				changed(joined)
 			}
 		}
-		records = records[n:]
 	}
 }
 
@@ -73,6 +70,38 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	}
 	w.addAll(s.summing, records, inserted)
 	return inserted
+}
+
+// JoinAll joins into each of records what the set holds of its digest. It is Lookup for many, and
+// takes the lock of a shard once for those of its records that follow each other.
+func (s *Set) JoinAll(records []rescind.Record) {
+	for shard, run := range runs(records) {
+		w := &s.writers[shard]
+		w.mu.Lock()
+		v := s.views[shard].Load()
+		for i, r := range run {
+			if t, at, ok := v.find(r.Digest); ok {
+				run[i] = t.record(shard, at).Join(r)
+			}
+		}
+		w.mu.Unlock()
+	}
+}
+
+// runs yields the stretches of records that belong to one shard.
+func runs(records []rescind.Record) iter.Seq2[uint64, []rescind.Record] {
+	return func(yield func(uint64, []rescind.Record) bool) {
+		for len(records) > 0 {
+			shard, n := records[0].Digest.Hi>>shardShift, 1
+			for n < len(records) && records[n].Digest.Hi>>shardShift == shard {
+				n++
+			}
+			if !yield(shard, records[:n]) {
+				return
+			}
+			records = records[n:]
+		}
+	}
 }
 
 // sizeOf returns how many records a shard holds, or none if somebody is writing to it.

@@ -65,6 +65,25 @@ func TestLoadingEqualsMerging(t *testing.T) {
 	}
 }
 
+func TestJoinAllEqualsLookup(t *testing.T) {
+	records, s := mixed(3000, 4), newSet(0)
+	for _, r := range records[:2000] {
+		s.Merge(r)
+	}
+	for _, order := range [][]rescind.Record{records, slices.SortedFunc(slices.Values(records), byPlace)} {
+		got := slices.Clone(order)
+		s.JoinAll(got)
+		for i, want := range order {
+			if held, ok := s.Lookup(want.Digest); ok {
+				want = held.Join(want)
+			}
+			if got[i] != want {
+				t.Fatalf("record %d is %v, want %v", i, got[i], want)
+			}
+		}
+	}
+}
+
 func TestChecksAreExactWhileLoading(t *testing.T) {
 	s := New(Options{Key: testKey, Loading: true})
 	s.Merge(record("gone", 1<<50))

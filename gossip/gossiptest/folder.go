@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -101,13 +102,8 @@ func (s *Sim) checkFolder(n *node, found disk) error {
 // commitToFolder makes c durable in n's folder, with the times that the set
 // holds by now, as a node does.
 func (n *node) commitToFolder(c *gossip.Commit) error {
-	b := store.Batch{Own: c.Own}
-	for _, r := range c.Records {
-		if joined, ok := n.set.Lookup(r.Digest); ok {
-			r = joined.Join(r)
-		}
-		b.Records = append(b.Records, r)
-	}
+	b := store.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
+	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
 		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
 	}

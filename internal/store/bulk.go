@@ -8,7 +8,6 @@ import (
 	"math"
 	"math/bits"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
@@ -29,37 +28,49 @@ const (
 	minTable  = 1 << 14
 )
 
-// sortMemory holds empty slices for roughOrder, which a transfer calls many times a second.
-var sortMemory = sync.Pool{New: func() any { return new([]uint64) }}
+// sorter sorts batches, one at a time, in memory that it keeps. The zero value is ready for use.
+type sorter struct{ memory []uint64 }
 
 // inKeyOrder yields records in the order of their keys, those of one key joined.
-func inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
+func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
-		memory := sortMemory.Get().(*[]uint64)
-		defer sortMemory.Put(memory)
-		*memory = slices.Grow(*memory, 2*len(records))
-		order := roughOrder(records, (*memory)[:2*len(records)])
-		byKey := func(a, b uint64) int { return compareKeys(records[a%MaxBatch], records[b%MaxBatch]) }
-		for len(order) > 0 {
-			n := 1
-			for n < len(order) && order[n]/MaxBatch == order[0]/MaxBatch {
-				n++
+		if len(records) == 0 {
+			return
+		}
+		order := s.order(records)
+		last := records[order[0]%MaxBatch]
+		var fetched [128]rescind.Record // in a loop of their own, so that the cache misses overlap
+		for part := range slices.Chunk(order, len(fetched)) {
+			for i, at := range part {
+				fetched[i] = records[at%MaxBatch]
 			}
-			if n > 1 {
-				slices.SortFunc(order[:n], byKey)
-			}
-			for i := 0; i < n; i++ {
-				r := records[order[i]%MaxBatch]
-				for ; i+1 < n && byKey(order[i], order[i+1]) == 0; i++ {
-					r = r.Join(records[order[i+1]%MaxBatch])
-				}
-				if !yield(r) {
+			for _, r := range fetched[:len(part)] {
+				if r.Digest == last.Digest && bucketOf(r.ExpiresAt) == bucketOf(last.ExpiresAt) {
+					r = r.Join(last)
+				} else if !yield(last) {
 					return
 				}
+				last = r
 			}
-			order = order[n:]
+		}
+		yield(last)
+	}
+}
+
+// order is roughOrder, with the records that share a rank in the order of their keys.
+func (s *sorter) order(records []rescind.Record) []uint64 {
+	s.memory = slices.Grow(s.memory, 2*len(records))
+	order := roughOrder(records, s.memory[:2*len(records)])
+	byKey := func(a, b uint64) int { return compareKeys(records[a%MaxBatch], records[b%MaxBatch]) }
+	for from, to := 0, 1; from < len(order); from, to = to, to+1 {
+		for to < len(order) && order[to]/MaxBatch == order[from]/MaxBatch {
+			to++
+		}
+		if to-from > 1 {
+			slices.SortFunc(order[from:to], byKey)
 		}
 	}
+	return order
 }
 
 func compareKeys(a, b rescind.Record) int {
@@ -116,8 +127,10 @@ func (s *Store) ingest(records []rescind.Record) error {
 			// The compaction that follows makes blocks as usual.
 			BlockSize: 32 << 10, Compression: sstable.NoCompression,
 		})
+		sorter := cmp.Or(s.compactions.sorter.Swap(nil), new(sorter))
+		defer s.compactions.sorter.Store(sorter)
 		var e entry
-		for r := range inKeyOrder(records) {
+		for r := range sorter.inKeyOrder(records) {
 			if err = table.Merge(e.set(prefixRecord, r)); err != nil {
 				break
 			}
@@ -141,6 +154,10 @@ type compactions struct {
 
 	postponed atomic.Bool
 	tables    atomic.Int64 // written since the folder was opened
+
+	// sorter waits here from one table to the next, until the postponement ends. A sync.Pool would
+	// lose it, since garbage is collected more often than a table is written.
+	sorter atomic.Pointer[sorter]
 }
 
 // TrySchedule is part of pebble.CompactionScheduler. Once refused, Pebble waits to be given a turn.
@@ -155,6 +172,7 @@ func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 func (c *compactions) postpone(wanted bool) bool {
 	postpone := wanted && c.tables.Load() < maxPostponed
 	if c.postponed.Swap(postpone) && !postpone {
+		c.sorter.Store(nil)
 		if free, turn := c.CompactionScheduler.TrySchedule(); free {
 			turn.Done() // which passes the turn on to what waits
 		}

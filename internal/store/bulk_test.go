@@ -84,14 +84,18 @@ func TestTableJoins(t *testing.T) {
 }
 
 func TestKeyOrder(t *testing.T) {
+	var s sorter
 	for _, buckets := range []int{1, 300, 100_000} {
 		records := scattered(minSorted, buckets)
 		records[1] = records[0]
 		records[1].Digest.Lo ^= 1 << 63
-		again := records[2]
-		again.IssuedBefore++
-		got := slices.Collect(inKeyOrder(append(records, again)))
-		records[2] = again
+		records[2] = records[0]
+		records[2].ExpiresAt += rescind.Millis(BucketWidth.Milliseconds())
+		given := slices.Concat(records, records) // with the wider ones below, three of each key
+		for i := range records {
+			records[i].IssuedBefore++
+		}
+		got := slices.Collect(s.inKeyOrder(slices.Insert(given, len(records), records...)))
 		slices.SortFunc(records, func(a, b rescind.Record) int { return bytes.Compare(recordKey(a), recordKey(b)) })
 		if !slices.Equal(got, records) {
 			t.Errorf("%d buckets: not joined, or not in the order of their keys", buckets)

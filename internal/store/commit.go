@@ -90,7 +90,7 @@ func fillRecords(to *pebble.Batch, records []rescind.Record) error {
 	var e entry
 	all := slices.Values(records)
 	if len(records) >= minSorted {
-		all = inKeyOrder(records)
+		all = new(sorter).inKeyOrder(records)
 	}
 	for r := range all {
 		key, value := e.set(prefixRecord, r)
