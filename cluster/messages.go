@@ -56,7 +56,7 @@ func (b inbox) taken(a arrival) { b.bytes.Add(-a.bytes) }
 // plaintexts holds empty slices for messages between their sealed and their decoded form.
 var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
 
-// receive takes a message from a transport. It never blocks: what does not fit
+// receive takes a message from a transport, and keeps nothing of sealed. It never blocks: what does not fit
 // is dropped, and repaired later.
 func (n *Node) receive(via string, sealed []byte) {
 	stages.Mark(n.cfg.Name, stages.Arrived)

@@ -240,14 +240,11 @@ func (r *reader) digest() rescind.Digest {
 
 func (r *reader) records() []rescind.Record {
 	records := make([]rescind.Record, r.count(maxRecords, layout.RecordSize))
-	for i := range records {
-		p := r.take(layout.RecordSize)
-		if p == nil {
-			return nil
-		}
-		rec, err := layout.RecordOf(p)
+	p := r.take(len(records) * layout.RecordSize)
+	for i := range len(p) / layout.RecordSize {
+		var err error
+		records[i], err = layout.RecordOf(p[i*layout.RecordSize:])
 		r.failed = r.failed || err != nil
-		records[i] = rec
 	}
 	return records
 }

@@ -30,7 +30,7 @@ func (n Node) String() string { return fmt.Sprintf("%016x", uint64(n)) }
 // Handler receives every message that arrives. via is the Name of the
 // transport. It may be called by several goroutines at once, must not block
 // (it would hold up everything that arrives behind), must not close the
-// transport, and owns msg.
+// transport, and must not keep msg, which is lent.
 type Handler func(via string, msg []byte)
 
 // PeerState is what a transport knows of another member.

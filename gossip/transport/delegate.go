@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -47,12 +46,11 @@ func (d delegate) NodeMeta(int) []byte {
 	return appendMetadata(nil, d.m.cfg.Node, d.m.cfg.Name)
 }
 
-// NotifyMsg copies the message: memberlist reuses buf, and keeps each datagram
-// in a buffer of 64 KiB that a kept slice would pin.
+// NotifyMsg takes what a member has sent through memberlist.
 func (d delegate) NotifyMsg(buf []byte) {
 	switch {
 	case len(buf) > 1 && buf[0] == frameData && sendable(buf[1:]):
-		d.m.gate.deliver(d.m.Name(), bytes.Clone(buf[1:]))
+		d.m.gate.deliver(d.m.Name(), buf[1:])
 	case len(buf) > 1 && buf[0] == frameMany:
 		d.deliverMany(buf[1:])
 	case len(buf) > 1 && len(buf) <= 1+maxUniqueName && buf[0] == frameGoodbye:
@@ -70,7 +68,7 @@ func (d delegate) deliverMany(buf []byte) {
 			d.m.counters.fail(errFrame)
 			return
 		}
-		d.m.gate.deliver(d.m.Name(), bytes.Clone(buf[n:n+int(size)]))
+		d.m.gate.deliver(d.m.Name(), buf[n:n+int(size)])
 		buf = buf[n+int(size):]
 	}
 }

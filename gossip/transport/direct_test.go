@@ -6,7 +6,9 @@ import (
 	"io"
 	"net"
 	"runtime"
+	"sync"
 	"testing"
+	"time"
 
 	"github.com/hashicorp/memberlist"
 )
@@ -18,7 +20,7 @@ type olderMember struct {
 }
 
 func (olderMember) NodeMeta(int) []byte    { return appendMetadata(nil, 2, "older") }
-func (o olderMember) NotifyMsg(buf []byte) { o.in.handle("", bytes.Clone(buf)) }
+func (o olderMember) NotifyMsg(buf []byte) { o.in.handle("", buf) }
 
 func TestLargeMessagesWithAnOlderMember(t *testing.T) {
 	a, in := startGossip(t, 1, nil), newInbox()
@@ -43,12 +45,56 @@ func TestLargeMessagesWithAnOlderMember(t *testing.T) {
 	a.in.await(t, msg)
 }
 
-func TestMembersAnnounceDirectStreams(t *testing.T) {
+// What would go to a member of this release goes to a plain listener here.
+func TestLargeMessagesPassMemberlistBy(t *testing.T) {
 	a := startGossip(t, 1, nil)
 	awaitMembers(t, 1, a, startGossip(t, 2, nil, a.Addr()))
-	if got := a.roster.find(2).node.DMax; got != directVersion {
-		t.Errorf("the highest version is %d", got)
+	listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	if err != nil {
+		t.Fatal(err)
 	}
+	defer listener.Close()
+	listener.SetDeadline(time.Now().Add(streamTimeout))
+	msg := big(MaxDatagram + 1)
+	to := &member{node: a.roster.find(2).node, addr: listener.Addr().(*net.TCPAddr).AddrPort()}
+	if err := a.sendStream(to, [][]byte{msg}); err != nil {
+		t.Fatal(err)
+	}
+	conn, err := listener.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	want := append(binary.BigEndian.AppendUint32([]byte{dataMark}, uint32(len(msg))), msg...)
+	if got, err := io.ReadAll(conn); !bytes.Equal(got, want) {
+		t.Errorf("%d bytes came, want %d: %v", len(got), len(want), err)
+	}
+}
+
+// The memory of one message serves the next, while the handlers of others still read theirs.
+func TestStreamsShareNoMemoryAtOneTime(t *testing.T) {
+	const streams, each = 8, 20
+	a := startGossip(t, 1, nil)
+	var sending sync.WaitGroup
+	for i := range streams {
+		sending.Go(func() {
+			for j := range each {
+				msg := bytes.Repeat([]byte{byte(i*each + j)}, MaxMessage>>(j%5+3))
+				here, there := net.Pipe()
+				sending.Go(func() { here.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(msg))), msg...)) })
+				conn := &inboundConn{boundConn: a.transport.bind(there, func() {}), room: a.transport.bytes}
+				err := readStream(conn, func(got []byte) {
+					if runtime.Gosched(); !bytes.Equal(got, msg) {
+						t.Errorf("message %d of sender %d has changed", j, i)
+					}
+				})
+				if conn.Close(); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	sending.Wait()
 }
 
 // announce begins a direct stream of so many bytes.

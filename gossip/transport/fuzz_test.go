@@ -25,7 +25,7 @@ func startFuzzed(f *testing.F, keys ...[]byte) fuzzed {
 	got := make(chan []byte, 1<<16)
 	m, err := NewMemberlist(MemberlistConfig{
 		Cluster: "prod", Name: "fuzzed", Node: 1, Bind: "127.0.0.1:0", Keys: keys, Logger: quiet,
-		Handler: func(_ string, msg []byte) { got <- msg },
+		Handler: func(_ string, msg []byte) { got <- bytes.Clone(msg) },
 	})
 	if err != nil {
 		f.Fatal(err)

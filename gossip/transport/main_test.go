@@ -42,7 +42,7 @@ func newInbox() inbox { return make(inbox, 1<<14) }
 
 func (in inbox) handle(_ string, msg []byte) {
 	select {
-	case in <- msg:
+	case in <- bytes.Clone(msg):
 	default: // a handler must not block
 	}
 }

@@ -80,8 +80,8 @@ type transport struct {
 	running sync.WaitGroup
 }
 
-// newTransport listens. data receives messages once start was called; it owns
-// them, and must not block.
+// newTransport listens. data receives messages once start was called; it must
+// neither keep them nor block.
 func newTransport(
 	ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger,
 	data func(msg []byte),
@@ -154,7 +154,7 @@ func (t *transport) packet(b []byte, from netip.AddrPort) {
 	case pathMark:
 		t.pathDatagram(b[1:])
 	case dataMark:
-		t.data(bytes.Clone(b[1:]))
+		t.data(b[1:])
 	default:
 		t.pass(b, from)
 	}
