@@ -6,23 +6,29 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"sync"
 )
 
 // Starting is called once, before the node is opened. Loading makes much garbage, so the heap is
 // collected whenever it has grown by a fifth. That is cheap: nearly all of a node's memory is
 // tables without pointers, and a collection takes 2 ms with 100 M revocations.
-func Starting() {
-	collectAt(20)
-	if os.Getenv("GOMAXPROCS") == "" {
-		// An fsync keeps one of Go's processors, for up to 10 ms where the process is
-		// idle otherwise. Checks shall not wait for it, least of all where there is
-		// only one.
-		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
-	}
+func Starting() { collectAt(20) }
+
+// Ready lets the heap grow by half between collections, where Go would let it double, and adds a
+// processor to Go's. It may be called again.
+func Ready() {
+	collectAt(50)
+	addProcessor()
 }
 
-// Ready lets the heap grow by half between collections, where Go would let it double.
-func Ready() { collectAt(50) }
+// addProcessor keeps checks from waiting for an fsync, which holds one of Go's processors for up to 10 ms
+// where the process is idle otherwise. A node that loads is not idle, and one more than there are cores
+// would slow it down: each collection waits for a thread that the kernel has put aside.
+var addProcessor = sync.OnceFunc(func() {
+	if os.Getenv("GOMAXPROCS") == "" {
+		runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1)
+	}
+})
 
 func collectAt(percent int) {
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
