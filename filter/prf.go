@@ -39,10 +39,10 @@ import (
 // This variant has not been reviewed by a cryptographer outside the project, and wants such a
 // review. docs/decisions.md says why no established keyed hash takes its place.
 type prf struct {
-	rounds [11]uint128 // the key schedule of AES-128
-	offset uint128     // of the first block
-	tails  [17]uint128 // by the length of the last block; the first is the empty string's
-	start  uint128     // where an issuer's hash starts
+	rounds  [11]uint128 // the key schedule of AES-128
+	offsets [2]uint128  // of the first two blocks
+	tails   [17]uint128 // by the length of the last block; the first is the empty string's
+	start   uint128     // where an issuer's hash starts
 
 	aes     cipher.Block // for processors without instructions for it, or without assembly here
 	scratch sync.Pool    // of *[16]byte, since what is given to aes would escape to the heap
@@ -67,7 +67,8 @@ func newPRF(key [16]byte) *prf {
 	p.rounds = expandKey(cipherKey)
 	p.aes, _ = aes.NewCipher(cipherKey[:]) // fails only for a key of another length
 	p.scratch.New = func() any { return new([aes.BlockSize]byte) }
-	p.start, p.offset = blockOf(next()), blockOf(next())
+	p.start, p.offsets[0] = blockOf(next()), blockOf(next())
+	p.offsets[1] = p.offsets[0].double()
 	for i := range p.tails {
 		p.tails[i] = blockOf(next())
 	}
@@ -92,7 +93,7 @@ func hashPortable(p *prf, start *uint128, strings *string, n int, out *uint128) 
 	}
 	hashes := unsafe.Slice(out, n)
 	for i, s := range unsafe.Slice(strings, n) {
-		sum, offset, left := *start, p.offset, len(s)
+		sum, offset, left := *start, p.offsets[0], len(s)
 		for ; left > aes.BlockSize; left -= aes.BlockSize {
 			block := lastBlock(s[:len(s)-left+aes.BlockSize])
 			sum = sum.xor(encrypt(block.xor(offset)))

@@ -22,7 +22,7 @@ aes:
 	MOVD strings+16(FP), R2
 	MOVD n+24(FP), R3
 	MOVD out+32(FP), R4
-	ADD  $prf_offset, R0, R5
+	ADD  $prf_offsets, R0, R5
 	ADD  $prf_tails, R0, R6
 	ADD  $prf_rounds, R0, R0
 	VLD1.P 64(R0), [V0.B16, V1.B16, V2.B16, V3.B16]

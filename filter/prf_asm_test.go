@@ -4,23 +4,15 @@ package filter
 
 import "testing"
 
-// TestWithoutAES: on a processor without instructions for AES the hashes are
-// the same.
-func TestWithoutAES(t *testing.T) {
-	if !hasAES {
-		t.Skip("this processor has none")
-	}
-	want := make([]uint128, 100)
-	for i := range want {
-		want[i] = testPRF.one(&testPRF.start, randomText[:i])
-	}
-	hasAES = false
-	defer func() { hasAES = true }()
-	for i := range want {
-		if got := testPRF.one(&testPRF.start, randomText[:i]); got != want[i] {
-			t.Errorf("%d bytes: %x, want %x", i, got, want[i])
-		}
+// TestOnLesserProcessors: without the instructions for two blocks, or for AES at all, the hashes are the same.
+func TestOnLesserProcessors(t *testing.T) {
+	for name, has := range map[string]*bool{"VAES": &hasVAES, "AES": &hasAES} {
+		t.Run("without "+name, func(t *testing.T) {
+			defer func(was bool) { *has = was }(*has)
+			*has = false
+			for n := range 100 {
+				checkHash(t, testPRF, testPRF.start, randomString(n), randomString(99-n))
+			}
+		})
 	}
 }
-
-var randomText = randomString(100)

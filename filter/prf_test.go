@@ -27,7 +27,7 @@ func plainHash(p *prf, start uint128, s string) uint128 {
 			x[i] ^= b[i]
 		}
 	}
-	offset := new(big.Int).SetBytes(reversed(bytesOf(p.offset)))
+	offset := new(big.Int).SetBytes(reversed(bytesOf(p.offsets[0])))
 	rest := s
 	for ; len(rest) > 16; rest = rest[16:] {
 		block := reversed([16]byte(offset.FillBytes(make([]byte, 16))))
