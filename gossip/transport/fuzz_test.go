@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"io"
 	"net"
-	"net/netip"
 	"runtime"
 	"testing"
 	"time"
@@ -48,6 +47,21 @@ func (m fuzzed) delivered() (all [][]byte) {
 			return all
 		}
 	}
+}
+
+// stream sends raw on a connection of its own.
+func (m fuzzed) stream(raw []byte) {
+	here, there := net.Pipe()
+	m.transport.admit(there)
+	here.SetDeadline(time.Now().Add(time.Minute))
+	sent := make(chan struct{})
+	go func() {
+		defer close(sent)
+		here.Write(raw) // fails where the other side has had enough
+		here.Close()
+	}()
+	io.Copy(io.Discard, here)
+	<-sent
 }
 
 // FuzzMemberSays gives the delegate what a member that has the key may have memberlist
@@ -95,7 +109,6 @@ func FuzzMemberSays(f *testing.F) {
 // process or holds it up: a message that comes behind them is delivered. The known exception is ext32.
 func FuzzBytesOfGossip(f *testing.F) {
 	const ping, indirect, ack, user, compound, compressed, withSum = 0, 1, 2, 8, 7, 9, 12 // of memberlist
-	label := append([]byte{244, 4}, "prod"...)
 	for _, seed := range [][]byte{
 		{ping}, {indirect}, {ack}, {user, frameData, 'x'}, {compound, 2, 0, 2, 0, 1, user, 'a', user},
 		{compressed, 0x82}, {withSum, 0, 0, 0, 0, user},
@@ -104,35 +117,24 @@ func FuzzBytesOfGossip(f *testing.F) {
 		{244, 0}, {244, 255, 'x'}, {compound, 255, 0, 1},
 	} {
 		f.Add(seed, false)
-		f.Add(append(bytes.Clone(label), seed...), true)
+		f.Add(append(bytes.Clone(prodLabel), seed...), true)
 	}
 	m := startFuzzed(f)
-	from := netip.MustParseAddrPort("127.0.0.1:9")
-	last := append(bytes.Clone(label), user, frameData)
+	last := append(bytes.Clone(prodLabel), user, frameData)
 	n := uint64(0)
 	f.Fuzz(func(t *testing.T, raw []byte, labelled bool) {
 		if labelled {
-			raw = append(bytes.Clone(label), raw...)
+			raw = append(bytes.Clone(prodLabel), raw...)
 		}
 		if len(raw) == 0 || bytes.IndexByte(raw, ext32) >= 0 {
 			return
 		}
-		m.transport.packet(raw, from)
-		here, there := net.Pipe()
-		m.transport.admit(there)
-		here.SetDeadline(time.Now().Add(time.Minute))
-		sent := make(chan struct{})
-		go func() {
-			defer close(sent)
-			here.Write(raw) // fails where the other side has had enough
-			here.Close()
-		}()
-		io.Copy(io.Discard, here)
-		<-sent
+		m.transport.packet(raw, elsewhere)
+		m.stream(raw)
 
 		n++
 		mark := binary.BigEndian.AppendUint64([]byte("mark"), n)
-		m.transport.packet(append(bytes.Clone(last), mark...), from)
+		m.transport.packet(append(bytes.Clone(last), mark...), elsewhere)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:
@@ -156,9 +158,8 @@ func TestAttackHugeExtension(t *testing.T) {
 	ping := []byte("\xf4\x04prod\x00\x82\xa5S\xc9\xc9\xc9\xc9\xc9\xc9\xc9\xc9d\xff\xff\xff\x80z")
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	from := netip.MustParseAddrPort("127.0.0.1:9")
-	a.transport.packet(ping, from)
-	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), from) // under another key, which is counted
+	a.transport.packet(ping, elsewhere)
+	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), elsewhere) // under another key, which is counted
 	eventually(t, "both are done with", func() bool { return a.Status().Foreign > 0 })
 	here, there := net.Pipe()
 	a.transport.admit(there)

@@ -30,7 +30,7 @@ func TestAttackStrangersStreams(t *testing.T) {
 		return int64(s.HeapAlloc)
 	}
 	begin := append([]byte{244, 4}, "test"...)       // the label
-	begin = append(begin, 10, 1, 0x40-1, 0, 0)       // encrypted, 20 MiB long
+	begin = append(begin, 10, 1, 0x40-1, 0, 0, 1)    // encrypted, 20 MiB long, version 1
 	begin = append(begin, make([]byte, 3900<<10)...) // within what one connection may bring
 	before := heap()
 	var sending sync.WaitGroup

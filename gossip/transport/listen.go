@@ -46,6 +46,9 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	if m.transport, err = newTransport(ctx, bind, plain, m.cfg.MaxStreamBytes, m.log, m.receive); err != nil {
 		return fmt.Errorf("listen at gossip.bind %s: %w", bind, err)
 	}
+	if !plain {
+		m.transport.envelopes = newEnvelopes(m.cfg.Cluster, &m.counters)
+	}
 	m.transport.inbound.SetKnown(m.roster.has)
 	m.transport.bytes.SetKnown(m.roster.has)
 	m.transport.pathDatagram, m.transport.pathConn, m.transport.dataConn = m.pathDatagram, m.pathConn, m.receiveStream

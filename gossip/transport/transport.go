@@ -66,6 +66,7 @@ var dialer = net.Dialer{Control: segments.Narrow}
 type transport struct {
 	ctx          context.Context // its end cancels dials and closes connections
 	loopbackOnly bool            // without a key nothing leaves this host
+	envelopes    envelopes
 	data         func(msg []byte)
 	dataConn     func(conn *inboundConn)
 	pathDatagram func(sealed []byte)
@@ -163,6 +164,9 @@ func (t *transport) packet(b []byte, from netip.AddrPort) {
 // pass gives a packet to memberlist, or drops it where memberlist is behind, as
 // a socket would.
 func (t *transport) pass(packet []byte, from netip.AddrPort) {
+	if !t.envelopes.admitsPacket(packet) {
+		return
+	}
 	p := &memberlist.Packet{
 		Buf: bytes.Clone(packet), Timestamp: time.Now(),
 		From: net.UDPAddrFromAddrPort(netip.AddrPortFrom(from.Addr().Unmap(), from.Port())),
@@ -215,7 +219,7 @@ func (t *transport) sort(conn *inboundConn) {
 		t.dataConn(conn)
 	default:
 		select {
-		case t.streams <- &begunConn{inboundConn: conn, first: first[:]}:
+		case t.streams <- t.envelopes.accepted(&begunConn{inboundConn: conn, first: first[:]}):
 		case <-t.ctx.Done():
 			conn.Close()
 		}
@@ -292,7 +296,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	if err != nil {
 		return nil, err
 	}
-	return t.bind(conn, func() {}), nil
+	return t.envelopes.dialled(t.bind(conn, func() {})), nil
 }
 
 // Shutdown is part of memberlist.Transport. It waits for the receivers.
