@@ -129,6 +129,9 @@ func (i *Issuer) LogoutOthers(
 // as well, since they may have begun before; see token.PeersChecker. at must not lie more than
 // rescind.MaxClockSkew ahead; otherwise the error is an *rescind.InvalidError. It is durable
 // like LogoutAll. Safe for concurrent use.
+//
+// Prefer the zero time to time.Now(). A login that follows a logout of its subject at once is dated up to
+// 2 ms ahead of the clock, and only the zero time reaches that far.
 func (i *Issuer) PasswordChanged(
 	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {
@@ -189,7 +192,7 @@ func (i *Issuer) exception(subject string) rescind.Token {
 // a revocation may reach. The zero time covers every login of subject until now.
 func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 	if at.IsZero() {
-		return latest(i.nextLogin(subject).Time(), i.latest())
+		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
 	}
 	now := i.config.Now()
 	ahead := min(token.ClocksAhead(i.config.Checker), max(0, now.Add(rescind.MaxClockSkew).Sub(at)))

@@ -170,6 +170,17 @@ func TestPasswordChangedJustAfterALogin(t *testing.T) {
 	}
 }
 
+// Another node, which has not heard of the change, may date a login with the new password in the next millisecond.
+func TestPasswordChangedSparesTheNextMillisecond(t *testing.T) {
+	w := newWorld(t, nil)
+	w.now = w.now.Add(300 * time.Microsecond)
+	for _, at := range []time.Time{{}, w.now} {
+		if got := w.issuer.OldPassword("alice", at).IssuedBefore; !got.Equal(w.now.Truncate(time.Millisecond)) {
+			t.Errorf("a change at %v reaches to %v; it is %v", at, got, w.now)
+		}
+	}
+}
+
 // TestAKeptSessionEndsByItsLogin: the password was changed, a thief then logged out the others
 // on a node that had not heard of it, and the news arrives.
 func TestAKeptSessionEndsByItsLogin(t *testing.T) {
