@@ -53,7 +53,7 @@ type named struct {
 
 	told bool // the others, or with the next heartbeat, that this folder counts
 
-	firstHeard time.Duration // anybody, in this life; silence before that says nothing about a member
+	firstHeard time.Duration // when anybody was first heard in this life; silence before that says nothing
 
 	witnesses map[string]*witness
 	second    bool          // the witnesses are being asked again

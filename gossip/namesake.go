@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// A machine is replaced under its name, so a member can't tell a successor from a second process that was
-// given the name by mistake, but for this: the predecessor is silent.
+// A machine is replaced under its name. Only the silence of the predecessor tells such a successor from a
+// second process that was given the name by mistake.
 
 // note keeps in mind that p's folder is a later incarnation of its name. Only a whole
 // member is a witness, and nobody takes the name of a member that is alive.
@@ -27,8 +27,8 @@ func (c *Core) note(now time.Duration, p *peer) {
 	n.decided()
 }
 
-// rival returns a live process that keeps p from getting its name, or nil. Against one that is whole only the
-// folder that is noted does that: a majority has given it the name, perhaps while this node was away.
+// rival returns a live process that keeps p from getting its name, or nil. If p is whole, a majority has
+// given it the name, perhaps while this node was away, and only the folder that is noted counts as a rival.
 func (c *Core) rival(now time.Duration, p *peer) *peer {
 	for _, q := range c.list {
 		if q != p && q.name == p.name && q.alive(now) && q.named.roll != nil && (c.named.is(q) || !p.named.roll.Whole) {

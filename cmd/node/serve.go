@@ -101,7 +101,7 @@ func runServe(ctx context.Context, e env) error {
 		return err
 	}
 	tuning.Starting()
-	defer tuning.Ready() // also if it never gets ready
+	defer tuning.Ready() // tests go on in this process, also after a node that never got ready
 	f, err := newServing(cfg, func() (*config.Config, error) { return loadConfig(e) }, listeners, log, level)
 	if err != nil {
 		return errors.Join(err, listeners.close())

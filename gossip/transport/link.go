@@ -138,7 +138,6 @@ func (n *NATS) connect() error {
 }
 
 func (n *NATS) subscribe(subject string) error {
-	// nats.go allocates the data of every message anew: it is ours.
 	sub, err := n.conn.Subscribe(subject, func(msg *nats.Msg) { n.receive(msg.Data) })
 	if err != nil {
 		return err

@@ -127,10 +127,10 @@ func (s *Store) ingest(records []rescind.Record) error {
 			// The compaction that follows makes blocks as usual.
 			BlockSize: 32 << 10, Compression: sstable.NoCompression,
 		})
-		sorter := cmp.Or(s.compactions.sorter.Swap(nil), new(sorter))
-		defer s.compactions.sorter.Store(sorter)
+		sorting := cmp.Or(s.compactions.sorter.Swap(nil), new(sorter))
+		defer s.compactions.sorter.Store(sorting)
 		var e entry
-		for r := range sorter.inKeyOrder(records) {
+		for r := range sorting.inKeyOrder(records) {
 			if err = table.Merge(e.set(prefixRecord, r)); err != nil {
 				break
 			}
@@ -171,8 +171,10 @@ func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 // postpone begins or ends the postponement, and reports whether it is in force.
 func (c *compactions) postpone(wanted bool) bool {
 	postpone := wanted && c.tables.Load() < maxPostponed
-	if c.postponed.Swap(postpone) && !postpone {
+	if !postpone {
 		c.sorter.Store(nil)
+	}
+	if c.postponed.Swap(postpone) && !postpone {
 		if free, turn := c.CompactionScheduler.TrySchedule(); free {
 			turn.Done() // which passes the turn on to what waits
 		}
