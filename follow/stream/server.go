@@ -81,6 +81,7 @@ type Server struct {
 	listener net.Listener
 	settings *tls.Config
 	room     *admission.Room // for strangers
+	known    acquaintances
 	writes   *rate.Limiter
 	log      *slog.Logger
 	said     admission.Seldom
@@ -115,6 +116,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 		room:   admission.NewRoom("connections to the feed that have not shown their key", strangers, cfg.Logger),
 		writes: limiter(cfg.WritesPerSecond),
 	}
+	s.room.SetKnown(s.known.has)
 	s.over, s.end = context.WithCancel(context.Background())
 	s.ctx, s.stop = context.WithCancel(s.over)
 	s.running.Go(s.accept)
@@ -178,7 +180,8 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	ctx, cancel := context.WithTimeout(s.ctx, greetWait)
 	defer cancel()
 	end := context.AfterFunc(ctx, func() { tcp.Close() })
-	conn := tls.Server(tcp, s.settings)
+	stranger := &strangerConn{Conn: tcp}
+	conn := tls.Server(stranger, s.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if err = foreign(err); errors.Is(err, ErrForeign) {
 			s.foreign.Add(1)
@@ -186,6 +189,8 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		}
 		return nil, nil
 	}
+	stranger.admitted = true
+	s.known.add(admission.AddrOf(tcp.RemoteAddr()))
 	c := newConn(conn, maxQuestion)
 	first, err := c.Receive()
 	hello, ok := first.(*follow.Hello)

@@ -37,7 +37,7 @@ func (c *boundConn) Close() error {
 // errCrowded ends a connection that brings more than there is room for.
 var errCrowded = errors.New("the connection brings more than there is room for")
 
-// inboundConn is a connection of somebody who has not shown the key yet. What it
+// inboundConn is a connection with somebody who has not shown the key yet. What it
 // brings is counted until it is closed.
 type inboundConn struct {
 	*boundConn
@@ -48,6 +48,11 @@ type inboundConn struct {
 	read   int64
 	taken  int64
 	closed bool
+}
+
+// counted bounds conn, and counts what it brings in room.
+func (t *transport) counted(conn net.Conn, room *admission.Room) *inboundConn {
+	return &inboundConn{boundConn: t.bind(conn, func() {}), room: room, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
 // Read fails once there is no room for what comes.

@@ -77,7 +77,7 @@ type Status struct {
 	Dropped                 uint64 // not sent: queue full, too large, not connected, failed or closed
 	TooLarge                uint64 // of Dropped, those that were larger than Largest
 	Overrun                 uint64 // arrived faster than the handler took them, and lost
-	Refused                 uint64 // connections of others for which there was no room; always 0 for NATS
+	Refused                 uint64 // connections for which there was no room; always 0 for NATS
 	Errors                  uint64 // failed sends, joins and connections, malformed messages
 	Reconnects              uint64 // connections made anew; always 0 for Memberlist
 	LoginsRefused           uint64 // connections that ended with a Refusal; always 0 for Memberlist

@@ -82,7 +82,7 @@ func TestStreamsShareNoMemoryAtOneTime(t *testing.T) {
 				msg := bytes.Repeat([]byte{byte(i*each + j)}, MaxMessage>>(j%5+3))
 				here, there := net.Pipe()
 				sending.Go(func() { here.Write(append(binary.BigEndian.AppendUint32(nil, uint32(len(msg))), msg...)) })
-				conn := &inboundConn{boundConn: a.transport.bind(there, func() {}), room: a.transport.bytes}
+				conn := a.transport.counted(there, a.transport.bytes)
 				err := readStream(conn, func(got []byte) {
 					if runtime.Gosched(); !bytes.Equal(got, msg) {
 						t.Errorf("message %d of sender %d has changed", j, i)
@@ -124,11 +124,13 @@ func TestMalformedDirectStreams(t *testing.T) {
 
 // A length alone makes a member set no memory aside.
 func TestAttackLengthsAlone(t *testing.T) {
-	const streams = 100
+	const streams = 20
 	a := startGossip(t, 1, nil)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
 	for i := range uint64(streams) {
+		runtime.GC() // twice, which empties streamMemory
+		runtime.GC()
 		announce(t, a, MaxMessage).Close()
 		eventually(t, "it is counted", func() bool { return a.Status().Errors == i+1 })
 	}

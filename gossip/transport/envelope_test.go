@@ -70,21 +70,9 @@ func TestAttackAlteredEnvelope(t *testing.T) {
 			a.transport.packet(packet, elsewhere)
 		},
 		"the answer of a seed": func(t *testing.T, a peerNode) {
-			seed, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
-				t.Fatal(err)
-			}
-			defer seed.Close()
-			go func() {
-				if conn, err := seed.Accept(); err == nil {
-					defer conn.Close()
-					answer := answerOf(badlyPadded)
-					answer[streamEnvelope-1] = paddedVersion
-					conn.Write(answer)
-					io.Copy(io.Discard, conn)
-				}
-			}()
-			a.present.Load().list.Join([]string{seed.Addr().String()})
+			answer := answerOf(badlyPadded)
+			answer[streamEnvelope-1] = paddedVersion
+			a.present.Load().list.Join([]string{impostor(t, answer)})
 		},
 		"a stream without content": func(t *testing.T, a peerNode) {
 			ask(t, a.Memberlist, slices.Concat(prodLabel, answerOf(nil)))

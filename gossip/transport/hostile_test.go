@@ -1,9 +1,12 @@
 package transport
 
 import (
+	"encoding/binary"
 	"fmt"
+	"io"
 	"net"
 	"runtime"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -135,5 +138,83 @@ func TestInventedMembers(t *testing.T) {
 	}
 	if len(r.all) != maxMembers || refused != 5000-maxMembers {
 		t.Errorf("%d members, %d refused", len(r.all), refused)
+	}
+}
+
+// impostor returns an address at which somebody gives every connection the same answer.
+func impostor(t *testing.T, answer []byte) string {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var serving sync.WaitGroup
+	t.Cleanup(func() {
+		l.Close()
+		serving.Wait()
+	})
+	serving.Go(func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			conn.Write(answer) // fails where the other side has had enough
+			io.Copy(io.Discard, conn)
+			conn.Close()
+		}
+	})
+	return l.Addr().String()
+}
+
+// Whoever has got a seed's address answers with 20 MiB, which used to take 100.
+func TestAttackHugeAnswer(t *testing.T) {
+	a, seed := startGossip(t, 1, nil), impostor(t, answerOf(make([]byte, 20<<20-emptyEncrypted)))
+	_, err := a.present.Load().list.Join([]string{seed})
+	if err == nil || !strings.Contains(err.Error(), errCrowded.Error()) { // memberlist's error wraps none
+		t.Errorf("the error is %v", err)
+	}
+	if used := a.transport.answers.Stats().Used; used != 0 {
+		t.Errorf("%d bytes are not given back", used)
+	}
+}
+
+// What a member has sealed for another check, or as another step of this one, does not show that it is there.
+func TestAttackRecordedReport(t *testing.T) {
+	a, ask := startGossip(t, 1, nil), pathMessage{Nonce: 7, Node: 1}
+	for recorded, counts := range map[pathMessage]bool{
+		{Kind: pathReport, Nonce: 7, Node: 2}: true,
+		{Kind: pathReport, Nonce: 6, Node: 2}: false,
+		{Kind: pathEcho, Nonce: 7, Node: 2}:   false,
+		{Kind: pathCheck, Nonce: 7, Node: 1}:  false,
+	} {
+		sealed := a.paths.seal(recorded)
+		addr := impostor(t, append(binary.BigEndian.AppendUint16(nil, uint16(len(sealed))), sealed...))
+		if _, err := a.askCheck(t.Context(), addr, ask); (err == nil) != counts {
+			t.Errorf("%+v: %v", recorded, err)
+		}
+	}
+}
+
+// A recorded list names an earlier process. It takes the place of the one that runs until it is found
+// dead, and when the list is played again, it does not.
+func TestAttackRecordedMember(t *testing.T) {
+	process := func(name string, node Node, port uint16) *memberlist.Node {
+		return &memberlist.Node{Name: name, Addr: net.IPv4(10, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, "n")}
+	}
+	for _, earlier := range []*memberlist.Node{process("moved", 2, 2), process("replaced", 3, 1)} {
+		r, now, running := newRoster(), time.Now(), process("running", 2, 1)
+		reached := func(when string) {
+			if m := r.find(2); m == nil || m.node.Name != running.Name {
+				t.Errorf("%s, %s: the process that runs is not reached", earlier.Name, when)
+			}
+		}
+		r.join(running, now)
+		r.join(earlier, now)
+		for range 2 {
+			r.gone(earlier.Name, now)
+			r.join(earlier, now)
+			reached("played again")
+			r.gone(running.Name, now) // by mistake
+			r.join(running, now)
+			r.gone(earlier.Name, now)
+			reached("after a refutation")
+		}
 	}
 }

@@ -197,7 +197,8 @@ func (m *Memberlist) Status() Status {
 	if why := m.unreached.Load(); why != nil && members == 0 {
 		s.Unreached = *why
 	}
-	s.Refused = m.transport.inbound.Stats().Refused + m.transport.bytes.Stats().Refused
+	s.Refused = m.transport.inbound.Stats().Refused + m.transport.bytes.Stats().Refused +
+		m.transport.answers.Stats().Refused
 	return s
 }
 

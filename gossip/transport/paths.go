@@ -26,7 +26,7 @@ import (
 // datagrams and connects; whoever is asked connects back to the advertised address,
 // makes sure that it is the asker who answers there, sends datagrams back, and
 // reports. All of it is sealed, so that nobody without the key can have this node
-// dial an address.
+// dial an address of their choice.
 
 // pathMark begins a datagram and a connection of a path check.
 const pathMark = 'P'
@@ -368,6 +368,9 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 	report, err := m.paths.read(conn)
 	if err != nil {
 		return pathMessage{}, fmt.Errorf("read the report of a path check: %v", err) //nolint:errorlint // likewise
+	}
+	if report.Kind != pathReport || report.Nonce != ask.Nonce {
+		return pathMessage{}, fmt.Errorf("what %s has sent is not the report of this path check", addr)
 	}
 	return report, nil
 }

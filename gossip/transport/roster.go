@@ -83,7 +83,7 @@ type member struct {
 	peer Peer // State and Since are guarded by roster.mu, the rest is fixed
 	node *memberlist.Node
 	addr netip.AddrPort
-	seq  uint64 // order of appearance
+	seq  int64 // order of appearance; negative: behind all others, see join
 	lane lane
 
 	found bool // memberlist has it for gone, and it answers: see back
@@ -98,7 +98,7 @@ type member struct {
 type roster struct {
 	mu     sync.Mutex // guards the fields below; nothing is sent under it
 	all    map[string]*member
-	seq    uint64
+	seq    int64
 	leaver map[string]time.Time // said goodbye before we heard of their joining
 
 	reach atomic.Pointer[[]*member] // alive, newest first, one per address; never modified
@@ -124,13 +124,16 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 		m.peer.State = PeerLeft
 	}
 	old = r.all[node.Name]
+	r.seq++
+	m.seq = r.seq
+	if old != nil && old.peer.State != PeerAlive && r.elsewhere(m) {
+		m.seq = -m.seq // memberlist believes a recording as often as it is played, so it displaces nobody twice
+	}
 	for _, o := range r.all {
-		if o.found && o.peer.Node == id && o.peer.State == PeerAlive {
+		if m.seq > 0 && o.found && o.peer.Node == id && o.peer.State == PeerAlive {
 			o.peer.State, o.peer.Since = PeerDead, now // it is this process now
 		}
 	}
-	r.seq++
-	m.seq = r.seq
 	r.all[node.Name] = m
 	r.publish()
 	return old, err

@@ -38,6 +38,10 @@ const (
 	// standardStreamBytes is what all of them may take, unless the configuration says.
 	standardStreamBytes = 64 << 20
 
+	// answerBytes is what the answers to this member's own connections may take. Anybody may be at the
+	// address that it dials. Eight lists of a thousand members take a third of it.
+	answerBytes = 16 << 20
+
 	// packetBacklog is how many of memberlist's own packets wait for it.
 	packetBacklog = 1024
 
@@ -78,6 +82,7 @@ type transport struct {
 	streams chan net.Conn
 	inbound *admission.Room // for connections of others
 	bytes   *admission.Room // for what they bring
+	answers *admission.Room // for what our own connections bring
 	running sync.WaitGroup
 }
 
@@ -93,6 +98,7 @@ func newTransport(
 		streams: make(chan net.Conn),
 		inbound: admission.NewRoom("connections to gossip.bind", maxInbound, log),
 		bytes:   admission.NewRoom("bytes of connections to gossip.bind", cmp.Or(streamBytes, standardStreamBytes), log),
+		answers: admission.NewRoom("bytes of answers to gossip", answerBytes, log),
 	}
 	tries := 1
 	if bind.Port() == 0 {
@@ -201,7 +207,7 @@ func (t *transport) admit(conn net.Conn) {
 	if conn = t.inbound.Admit(conn); conn == nil {
 		return
 	}
-	bound := &inboundConn{boundConn: t.bind(conn, func() {}), room: t.bytes, from: admission.AddrOf(conn.RemoteAddr())}
+	bound := t.counted(conn, t.bytes)
 	t.running.Go(func() { t.sort(bound) })
 }
 
@@ -296,7 +302,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	if err != nil {
 		return nil, err
 	}
-	return t.envelopes.dialled(t.bind(conn, func() {})), nil
+	return t.envelopes.dialled(t.counted(conn, t.answers)), nil
 }
 
 // Shutdown is part of memberlist.Transport. It waits for the receivers.

@@ -1,0 +1,95 @@
+package stream
+
+import (
+	"log/slog"
+	"net"
+	"net/netip"
+	"runtime"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// farListener makes its connections look as if they came from 10.0.0.host.
+type farListener struct {
+	net.Listener
+	host atomic.Uint32
+}
+
+type farConn struct {
+	net.Conn
+	from net.Addr
+}
+
+func (l *farListener) Accept() (net.Conn, error) {
+	conn, err := l.Listener.Accept()
+	return farConn{conn, &net.TCPAddr{IP: net.IPv4(10, 0, 0, byte(l.host.Load()))}}, err
+}
+
+func (c farConn) RemoteAddr() net.Addr { return c.from }
+
+// Strangers take all the room that they may. A follower that was here before still comes in.
+func TestAttackStrangersCrowdTheFeed(t *testing.T) {
+	tcp, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	l, keys := &farListener{Listener: tcp}, DeriveKeys([]byte("0123456789abcdef0123456789abcdef"), "prod")
+	s, err := Serve(l, ServerConfig{Keys: keys, Logger: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	dialer, err := NewDialer([]string{l.Addr().String()}, keys)
+	if err != nil {
+		t.Fatal(err)
+	}
+	follow := func(host uint32) error {
+		l.host.Store(host)
+		conn, err := dialer.Dial(t.Context())
+		if err == nil {
+			conn.Close()
+		}
+		return err
+	}
+	if err := follow(1); err != nil {
+		t.Fatal(err)
+	}
+	for end := time.Now().Add(time.Minute); s.room.Stats().Used > 0; runtime.Gosched() {
+		if time.Now().After(end) {
+			t.Fatal("the follower's place is not given back")
+		}
+	}
+	for host := byte(2); host < 10; host++ {
+		for s.room.Take(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
+		}
+	}
+	if before, never := follow(1), follow(10); before != nil || never == nil {
+		t.Errorf("a follower that was here: %v; one that was not: %v", before, never)
+	}
+}
+
+func TestAttackEndlessHandshake(t *testing.T) {
+	here, there := net.Pipe()
+	defer here.Close()
+	keys, err := DeriveKeys([]byte("0123456789abcdef0123456789abcdef"), "prod").asParent()
+	if err != nil {
+		t.Fatal(err)
+	}
+	go func() {
+		defer there.Close()
+		(&Server{ctx: t.Context(), settings: keys}).greet(there)
+	}()
+	record := append([]byte{22, 3, 1, 4, 0}, make([]byte, 1<<10)...) // of the handshake
+	copy(record[5:], []byte{1, 0, 255, 255})                         // a ClientHello of 64 KiB
+	sent := 0
+	for err == nil && sent <= 2*maxHandshake {
+		here.SetWriteDeadline(time.Now().Add(time.Second)) // it waits to write an alert, and reads no more
+		var n int
+		n, err = here.Write(record)
+		sent += n
+	}
+	if sent != maxHandshake {
+		t.Errorf("it has read %d bytes: %v", sent, err)
+	}
+}
