@@ -81,6 +81,7 @@ type Server struct {
 	listener net.Listener
 	settings *tls.Config
 	room     *admission.Room // for strangers
+	kept     *admission.Room // for those of them who come from a known address
 	known    acquaintances
 	writes   *rate.Limiter
 	log      *slog.Logger
@@ -114,9 +115,9 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{},
 		said:   admission.Seldom{Period: sayingWait},
 		room:   admission.NewRoom("connections to the feed that have not shown their key", strangers, cfg.Logger),
+		kept:   admission.NewRoom("connections to the feed from addresses of followers", strangers, cfg.Logger),
 		writes: limiter(cfg.WritesPerSecond),
 	}
-	s.room.SetKnown(s.known.has)
 	s.over, s.end = context.WithCancel(context.Background())
 	s.ctx, s.stop = context.WithCancel(s.over)
 	s.running.Go(s.accept)
@@ -155,15 +156,18 @@ func (s *Server) accept() {
 			}
 			continue
 		}
-		from := admission.AddrOf(conn.RemoteAddr())
-		if !s.room.Take(from, 1) {
+		from, room := admission.AddrOf(conn.RemoteAddr()), s.room
+		if s.known.has(from) {
+			room = s.kept
+		}
+		if !room.Take(from, 1) {
 			conn.Close()
 			continue
 		}
 		s.running.Go(func() {
 			defer conn.Close()
 			child, hello := s.greet(conn)
-			s.room.Give(from, 1) // it is not a stranger any more, or gone
+			room.Give(from, 1) // it is not a stranger any more, or gone
 			if child == nil {
 				return
 			}

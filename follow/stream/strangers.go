@@ -37,8 +37,8 @@ func (c *strangerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// acquaintances are the latest addresses from which the key was shown. A part of the room for strangers is
-// kept for them, since every follower is sent away after a while and must connect anew. The zero value is
+// acquaintances are the latest addresses from which the key was shown. They have a room of their
+// own, since every follower is sent away after a while and must connect anew. The zero value is
 // ready for use, and safe for concurrent use.
 type acquaintances struct {
 	mu            sync.Mutex
@@ -57,5 +57,6 @@ func (a *acquaintances) add(addr netip.Addr) {
 func (a *acquaintances) has(addr netip.Addr) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	addr = addr.Unmap()
 	return a.recent[addr] || a.older[addr]
 }

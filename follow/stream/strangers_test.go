@@ -1,6 +1,7 @@
 package stream
 
 import (
+	"errors"
 	"log/slog"
 	"net"
 	"net/netip"
@@ -52,7 +53,7 @@ func TestAttackStrangersCrowdTheFeed(t *testing.T) {
 		}
 		return err
 	}
-	if err := follow(1); err != nil {
+	if err := errors.Join(follow(1), follow(11)); err != nil {
 		t.Fatal(err)
 	}
 	for end := time.Now().Add(time.Minute); s.room.Stats().Used > 0; runtime.Gosched() {
@@ -63,6 +64,8 @@ func TestAttackStrangersCrowdTheFeed(t *testing.T) {
 	for host := byte(2); host < 10; host++ {
 		for s.room.Take(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
 		}
+	}
+	for s.kept.Take(netip.AddrFrom4([4]byte{10, 0, 0, 11}), 1) { // from behind the same NAT as another follower
 	}
 	if before, never := follow(1), follow(10); before != nil || never == nil {
 		t.Errorf("a follower that was here: %v; one that was not: %v", before, never)
@@ -84,7 +87,7 @@ func TestAttackEndlessHandshake(t *testing.T) {
 	copy(record[5:], []byte{1, 0, 255, 255})                         // a ClientHello of 64 KiB
 	sent := 0
 	for err == nil && sent <= 2*maxHandshake {
-		here.SetWriteDeadline(time.Now().Add(time.Second)) // it waits to write an alert, and reads no more
+		here.SetWriteDeadline(time.Now().Add(time.Minute))
 		var n int
 		n, err = here.Write(record)
 		sent += n

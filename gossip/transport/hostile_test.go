@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"runtime"
 	"strings"
 	"sync"
@@ -192,14 +193,38 @@ func TestAttackRecordedReport(t *testing.T) {
 	}
 }
 
+func announced(name string, node Node, port uint16) *memberlist.Node {
+	return &memberlist.Node{Name: name, Addr: net.IPv4(127, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, "n")}
+}
+
+// A process is taken for dead, answers a check that was meant for its predecessor, and then refutes its death.
+func TestRefutationEndsAFoundPredecessor(t *testing.T) {
+	r, now, before, running := newRoster(), time.Now(), announced("before", 2, 1), announced("running", 2, 1)
+	for _, p := range []*memberlist.Node{before, running} {
+		r.join(p, now)
+		r.gone(p.Name, now)
+	}
+	r.back(r.all[before.Name], now)
+	r.join(running, now)
+	if got := r.peers(now); len(got) != 1 || r.find(2).node.Name != running.Name {
+		t.Errorf("%s is reached, of %+v", r.find(2).node.Name, got)
+	}
+}
+
+// Memberlist does not probe a member that was found, so junk from its address must not keep it.
+func TestFoundMemberEndsWithJunk(t *testing.T) {
+	a, now := startGossip(t, 1, nil), time.Now()
+	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, []byte{0, 1, 0})).Port())
+	a.roster.join(p, now)
+	a.roster.back(a.roster.gone(p.Name, now), now)
+	awaitState(t, a, 2, PeerDead)
+}
+
 // A recorded list names an earlier process. It takes the place of the one that runs until it is found
 // dead, and when the list is played again, it does not.
 func TestAttackRecordedMember(t *testing.T) {
-	process := func(name string, node Node, port uint16) *memberlist.Node {
-		return &memberlist.Node{Name: name, Addr: net.IPv4(10, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, "n")}
-	}
-	for _, earlier := range []*memberlist.Node{process("moved", 2, 2), process("replaced", 3, 1)} {
-		r, now, running := newRoster(), time.Now(), process("running", 2, 1)
+	for _, earlier := range []*memberlist.Node{announced("moved", 2, 2), announced("replaced", 3, 1)} {
+		r, now, running := newRoster(), time.Now(), announced("running", 2, 1)
 		reached := func(when string) {
 			if m := r.find(2); m == nil || m.node.Name != running.Name {
 				t.Errorf("%s, %s: the process that runs is not reached", earlier.Name, when)

@@ -410,7 +410,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 
 func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	path, err := m.checkPath(ctx, to.addr.String())
-	if err != nil || ctx.Err() != nil {
+	if ctx.Err() != nil || err != nil && !to.found { // nothing but these checks ends a member that was found
 		return
 	}
 	there := path.TCPOut && path.Node == to.peer.Node

@@ -53,9 +53,12 @@ func (r *roster) missed() (missed []*member) {
 
 // elsewhere reports whether m's node, or another one at its address, is reachable as another process.
 func (r *roster) elsewhere(m *member) bool {
-	return slices.ContainsFunc(r.reachable(), func(o *member) bool {
-		return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
-	})
+	return slices.ContainsFunc(r.reachable(), m.overlaps)
+}
+
+// overlaps reports whether o is another process of the same node, or at the same address.
+func (m *member) overlaps(o *member) bool {
+	return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
 }
 
 // back takes in a member again that others have for gone, and that has answered. It returns false where
@@ -126,8 +129,11 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 	old = r.all[node.Name]
 	r.seq++
 	m.seq = r.seq
-	if old != nil && old.peer.State != PeerAlive && r.elsewhere(m) {
-		m.seq = -m.seq // memberlist believes a recording as often as it is played, so it displaces nobody twice
+	// Memberlist believes a recording as often as it is played, so who was gone displaces nobody. A member
+	// that was only found is no rival: it may be a predecessor, for whom this very process has answered.
+	rival := func(o *member) bool { return !o.found && o.overlaps(m) }
+	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
+		m.seq = -m.seq
 	}
 	for _, o := range r.all {
 		if m.seq > 0 && o.found && o.peer.Node == id && o.peer.State == PeerAlive {
