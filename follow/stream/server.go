@@ -81,7 +81,7 @@ type Server struct {
 	listener net.Listener
 	settings *tls.Config
 	room     *admission.Room // for strangers
-	kept     *admission.Room // for those of them who come from a known address
+	kept     *admission.Room // for handshakes from addresses in known
 	known    acquaintances
 	writes   *rate.Limiter
 	log      *slog.Logger

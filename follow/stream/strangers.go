@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// maxHandshake bounds what a connection brings before it has shown the key, in bytes. A follower
-	// needs some 2,000; crypto/tls would gather 256 KiB of certificates.
+	// maxHandshake bounds what a connection brings before it has shown the key, in bytes. Left to
+	// itself, crypto/tls would buffer far more than a follower sends.
 	maxHandshake = 16 << 10
 
 	maxAcquainted = 4096 // addresses in one generation

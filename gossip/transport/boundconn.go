@@ -37,9 +37,9 @@ func (c *boundConn) Close() error {
 // errCrowded ends a connection that brings more than there is room for.
 var errCrowded = errors.New("the connection brings more than there is room for")
 
-// inboundConn is a connection with somebody who has not shown the key yet. What it
+// countedConn is a connection with somebody who has not shown the key yet. What it
 // brings is counted until it is closed.
-type inboundConn struct {
+type countedConn struct {
 	*boundConn
 	room *admission.Room
 	from netip.Addr
@@ -51,12 +51,12 @@ type inboundConn struct {
 }
 
 // counted bounds conn, and counts what it brings in room.
-func (t *transport) counted(conn net.Conn, room *admission.Room) *inboundConn {
-	return &inboundConn{boundConn: t.bind(conn, func() {}), room: room, from: admission.AddrOf(conn.RemoteAddr())}
+func (t *transport) counted(conn net.Conn, room *admission.Room) *countedConn {
+	return &countedConn{boundConn: t.bind(conn, func() {}), room: room, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
 // Read fails once there is no room for what comes.
-func (c *inboundConn) Read(p []byte) (int, error) {
+func (c *countedConn) Read(p []byte) (int, error) {
 	n, err := c.boundConn.Read(p)
 	if n > 0 && !c.take(int64(n)) {
 		return 0, errCrowded
@@ -64,7 +64,7 @@ func (c *inboundConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-func (c *inboundConn) take(n int64) bool {
+func (c *countedConn) take(n int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.read += n
@@ -76,7 +76,7 @@ func (c *inboundConn) take(n int64) bool {
 }
 
 // Close may be called again.
-func (c *inboundConn) Close() error {
+func (c *countedConn) Close() error {
 	c.mu.Lock()
 	taken := c.taken
 	c.taken, c.closed = 0, true

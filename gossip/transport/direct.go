@@ -41,7 +41,7 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 }
 
 // receiveStream takes what follows the mark.
-func (m *Memberlist) receiveStream(conn *inboundConn) {
+func (m *Memberlist) receiveStream(conn *countedConn) {
 	defer conn.Close()
 	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errCrowded) { // which the room counts
 		m.counters.fail(errFrame)
@@ -53,7 +53,7 @@ var streamMemory = sync.Pool{New: func() any { return new([]byte) }}
 
 // readStream reads a message and lends it to receive. Anybody can have sent it, so memory for all of it is set
 // aside only once a sixteenth has come, and counts as if all had.
-func readStream(conn *inboundConn, receive func(msg []byte)) error {
+func readStream(conn *countedConn, receive func(msg []byte)) error {
 	var length [4]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {
 		return err

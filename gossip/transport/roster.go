@@ -129,8 +129,9 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 	old = r.all[node.Name]
 	r.seq++
 	m.seq = r.seq
-	// Memberlist believes a recording as often as it is played, so who was gone displaces nobody. A member
-	// that was only found is no rival: it may be a predecessor, for whom this very process has answered.
+	// Memberlist accepts a replayed message every time, so a process that returns must not displace a live one.
+	// Members marked as found do not count here. Such an entry may be this process's dead predecessor, revived
+	// by a path check that this process answered.
 	rival := func(o *member) bool { return !o.found && o.overlaps(m) }
 	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
 		m.seq = -m.seq

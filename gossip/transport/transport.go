@@ -39,7 +39,7 @@ const (
 	standardStreamBytes = 64 << 20
 
 	// answerBytes is what the answers to this member's own connections may take. Anybody may be at the
-	// address that it dials. Eight lists of a thousand members take a third of it.
+	// address that it dials.
 	answerBytes = 16 << 20
 
 	// packetBacklog is how many of memberlist's own packets wait for it.
@@ -72,7 +72,7 @@ type transport struct {
 	loopbackOnly bool            // without a key nothing leaves this host
 	envelopes    envelopes
 	data         func(msg []byte)
-	dataConn     func(conn *inboundConn)
+	dataConn     func(conn *countedConn)
 	pathDatagram func(sealed []byte)
 	pathConn     func(ctx context.Context, conn net.Conn)
 
@@ -212,7 +212,7 @@ func (t *transport) admit(conn net.Conn) {
 }
 
 // sort tells our own connections from memberlist's, by their first byte.
-func (t *transport) sort(conn *inboundConn) {
+func (t *transport) sort(conn *countedConn) {
 	var first [1]byte
 	if _, err := conn.Read(first[:]); err != nil {
 		conn.Close()
@@ -225,7 +225,7 @@ func (t *transport) sort(conn *inboundConn) {
 		t.dataConn(conn)
 	default:
 		select {
-		case t.streams <- t.envelopes.accepted(&begunConn{inboundConn: conn, first: first[:]}):
+		case t.streams <- t.envelopes.accepted(&begunConn{countedConn: conn, first: first[:]}):
 		case <-t.ctx.Done():
 			conn.Close()
 		}
@@ -234,7 +234,7 @@ func (t *transport) sort(conn *inboundConn) {
 
 // begunConn is a connection whose first byte has been read.
 type begunConn struct {
-	*inboundConn
+	*countedConn
 	first []byte
 }
 
@@ -245,7 +245,7 @@ func (c *begunConn) Read(p []byte) (int, error) {
 		c.first = c.first[n:]
 		return n, nil
 	}
-	return c.inboundConn.Read(p)
+	return c.countedConn.Read(p)
 }
 
 // send sends one of our messages, with its mark before it, as a datagram. It
