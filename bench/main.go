@@ -67,7 +67,7 @@ func commands() []command {
 		{"start", start.Run, inFull, "how soon a node with millions of revocations is ready, from its disk or a peer"},
 		{"durable", durable.Run, inFull, "durable acknowledgements, beside raw group commit, Pebble and JetStream"},
 		{"growth", growth.Run, inFull, "what a member costs among 3 to 40, and checks beside 20,000 revocations/s"},
-		{"sessions", compare.Sessions, never, "logins, refreshes and logouts, beside the same on PostgreSQL and Redis"},
+		{"sessions", compare.Sessions, inFull, "logins, refreshes and logouts, beside the same on PostgreSQL and Redis"},
 		{"front", compare.Front, never, "/v1/check by HTTP, beside nginx alone and golang-jwt with Redis"},
 		{"all", runAll, never, "one page of everything; --quick takes less than five minutes"},
 		{"page", runPage, never, "one page from the --json files of several runs"},

@@ -14,6 +14,7 @@ import (
 
 	"rescind/internal/natslogin"
 	"rescind/internal/seldom"
+	"rescind/internal/stages"
 )
 
 // NATSConfig says which server to use.
@@ -191,6 +192,7 @@ func (n *NATS) publishOne(p publication) {
 		close(p.flushed)
 		return
 	}
+	stages.Mark(n.cfg.Name, stages.Sending)
 	err := n.conn.Publish(p.subject, p.msg)
 	if err == nil {
 		n.counters.sent(len(p.msg))

@@ -3,6 +3,8 @@ package transport
 import (
 	"context"
 	"fmt"
+
+	"rescind/internal/stages"
 )
 
 // Broadcast sends msg to every other member that is alive as far as known. It
@@ -76,6 +78,7 @@ func (m *Memberlist) sendDatagram(d datagram) {
 		close(d.flushed)
 		return
 	}
+	stages.Mark(m.cfg.Name, stages.Sending)
 	m.marked = append(append(m.marked[:0], dataMark), d.msg...)
 	if d.to != nil {
 		m.sendSmall(d.to, d.msg)

@@ -7,11 +7,12 @@ import "sync/atomic"
 // Stage is a point on the way.
 type Stage int
 
-// The stages in their order. The origin passes those up to Encrypted, and every other node the rest.
+// The stages in their order. The origin passes those up to Sending, and every other node the rest.
 const (
 	Merged    Stage = iota // it is in force at its origin
 	Taken                  // the origin's loop has it
 	Encrypted              // it is numbered, encoded and encrypted, and goes to the transports
+	Sending                // a transport's sender has a message, perhaps of another kind
 	Arrived                // a transport has brought a message, perhaps of another kind
 	Opened                 // a batch is decrypted and decoded
 	Applied                // it is in force there

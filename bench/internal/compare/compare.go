@@ -44,13 +44,12 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout has leaked")
 	fs.StringVar(&s.alg, "alg", "ES256", "how tokens are signed: ES256 or RS256")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
-	quick := fs.Bool("quick", false, "5 short rounds, within a minute")
-	if err := r.Parse(fs, args); err != nil {
-		return err
-	}
-	if *quick {
+	r.Quick(fs, "5 short rounds, within a minute", func() {
 		s.rounds, s.slice, s.revoked = 5, 60*time.Millisecond, 20_000
 		s.leak, s.patient = 2*time.Second, 1500*time.Millisecond
+	})
+	if err := r.Parse(fs, args); err != nil {
+		return err
 	}
 	if s.rounds < 1 || s.slice <= 0 || s.revoked < 100 || s.tokens < 100 || s.callers < 1 || s.window <= 0 {
 		return errors.New("use at least 1 round, 100 tokens, 100 revoked ones, 1 caller, a slice and a window")

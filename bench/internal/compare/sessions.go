@@ -55,6 +55,7 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&b.slice, "slice", 2*time.Second, "how long each operation is measured in each round")
 	fs.IntVar(&b.callers, "callers", 64, "users that do something at once")
 	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	r.Quick(fs, "short rounds, at full size", func() { b.slice = 500 * time.Millisecond })
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
@@ -78,6 +79,7 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 		return err
 	}
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
+	g.Bars = report.Axis{Label: "Operations a second"}
 	g.Columns = append(stats.LoopColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
 	for _, rival := range b.rivals {
 		bytes := b.r.Set("sessions."+rival.key+".bytes_per_session", rival.perSession)

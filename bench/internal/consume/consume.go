@@ -46,12 +46,9 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.IntVar(&s.rounds, "rounds", 3, "rounds of the throughput; the table shows the medians")
 	fs.IntVar(&s.Callers, "callers", 64, "callers that use tokens at once")
 	fs.StringVar(&s.dir, "dir", os.TempDir(), "folder on the disk to measure")
-	quick := fs.Bool("quick", false, "fewer tokens, one short round")
+	r.Quick(fs, "fewer tokens, one short round", func() { s.pairs, s.Duration, s.rounds = 500, time.Second, 1 })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		s.pairs, s.Duration, s.rounds = 500, time.Second, 1
 	}
 	if s.pairs < 1 || s.Duration <= 0 || s.rounds < 1 || s.Callers < 1 {
 		return errors.New("use at least 1 pair, 1 round, 1 caller and a duration")

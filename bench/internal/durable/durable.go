@@ -26,12 +26,9 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&loop.Duration, "duration", 3*time.Second, "how long each is measured in each round")
 	rounds := fs.Int("rounds", 7, "rounds; the table shows the median of each figure")
 	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
-	quick := fs.Bool("quick", false, "five short rounds")
+	r.Quick(fs, "five short rounds", func() { *rounds, loop.Duration = 5, 500*time.Millisecond })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		*rounds, loop.Duration = 5, 500*time.Millisecond
 	}
 	if loop.Callers < 1 || loop.Duration <= 0 || *rounds < 1 {
 		return errors.New("use at least 1 writer, 1 round and a duration")

@@ -36,12 +36,9 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.IntVar(&s.probes, "probes", 20, "tokens a second that are revoked at each node")
 	fs.DurationVar(&s.reject, "max-staleness", 2*time.Second, "checks.max-staleness of the node that rejects")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
-	quick := fs.Bool("quick", false, "short faults, within a minute")
+	r.Quick(fs, "short faults, within a minute", func() { s.hold, s.calm = 5*time.Second, 2*time.Second })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		s.hold, s.calm = 5*time.Second, 2*time.Second
 	}
 	if s.hold < time.Second || s.every <= 0 || s.probes < 1 || s.reject <= 0 {
 		return errors.New("use faults of at least 1 s, a time between samples, 1 probe a second and a staleness")

@@ -41,12 +41,9 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	fs.DurationVar(&r.delay, "delay", 80*time.Millisecond, "of the way to a relay in another region, each way")
 	fs.DurationVar(&r.idle, "idle", 30*time.Second, "how long a follower and a member are watched at rest; 0: not")
 	fs.IntVar(&r.rounds, "rounds", 5, "rounds; the tables show medians")
-	quick := fs.Bool("quick", false, "three short rounds and a herd of 20; the sets keep their size")
+	r.Quick(fs, "short rounds, at full size", func() { r.duration, r.idle = time.Second, 5*time.Second })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		r.duration, r.herd, r.idle, r.rounds = time.Second, min(r.herd, 20), min(r.idle, 5*time.Second), 3
 	}
 	if min(r.followers, r.rate, r.records, r.rounds, r.count()) < 1 {
 		return errors.New("use at least 1 follower, revocation, record and round, and a duration")

@@ -37,12 +37,11 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	fs.DurationVar(&r.duration, "duration", 2*time.Second, "how long each round is")
 	fs.IntVar(&r.entries, "entries", 1_000_000, "live revocations where checks are timed; 0: they are not")
 	fs.StringVar(&r.program, "node-program", "", fixture.ProgramUsage)
-	quick := fs.Bool("quick", false, "short rounds at full size, only with both transports together")
+	r.Quick(fs, "short rounds at full size, only with both transports together", func() {
+		r.duration, *transports = time.Second, "both"
+	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		r.duration, *transports = time.Second, "both"
 	}
 	if !r.sizes.Within(2, 64) || !r.rates.Within(0, 20_000) || r.rounds < 1 || r.duration <= 0 || r.entries < 0 {
 		return errors.New("use 2 to 64 nodes, up to 20,000 revocations a second, at least 1 round and a duration")
@@ -145,7 +144,7 @@ func (r *run) show(transport string) {
 					line = plot.Add(load(rate)[0], float64(n), r.Figures[name+cost[1]])
 				}
 			}
-			if len(line.X) > 1 {
+			if len(line.X) > 2 { // any two points lie on a line
 				a, b, r2 := fit(line.X, line.Y)
 				name := prefixes[transport] + "law." + load(rate)[1] + "." + cost[1]
 				laws.Row(cost[0]+", "+line.Name, r.Set(name+".base", a), r.Set(name+".per_node", b),

@@ -48,12 +48,9 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 	mix := fs.String("mix", standardMix, "percent of checks, logins, refreshes, logouts, and logouts everywhere")
 	fs.StringVar(&s.transports, "carriers", "both", "of nodes in this process: gossip, nats or both")
 	s.access.Flags(fs)
-	quick := fs.Bool("quick", false, "15 seconds")
+	r.Quick(fs, "15 seconds", func() { s.duration = 15 * time.Second })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		s.duration = 15 * time.Second
 	}
 	if s.mix, err = parseLoadMix(*mix); err != nil {
 		return err

@@ -57,13 +57,12 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 	scopes := fs.String("scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
 	fs.BoolVar(&p.rivals, "rivals", true, "in this process: also rivals, bursts, lost messages, other sizes and rates")
 	transports := fs.String("carriers", "gossip,nats,both", "in this process: which transports to measure")
-	quick := fs.Bool("quick", false, "five short rounds")
-	if err := r.Parse(fs, args); err != nil {
-		return err
-	}
-	if *quick {
+	r.Quick(fs, "five short rounds", func() {
 		p.Rounds, p.Duration, p.WarmUp = 5, 700*time.Millisecond, 200*time.Millisecond
 		p.burst, p.drops, p.sizes, p.rates = 2*time.Second, 8, []int{10}, []int{1000}
+	})
+	if err := r.Parse(fs, args); err != nil {
+		return err
 	}
 	r.Title, p.transports = "The window", strings.Split(*transports, ",")
 	p.Scopes, err = window.ParseMix(*scopes)

@@ -12,15 +12,30 @@ import (
 	"rescind/internal/stages"
 )
 
-// stretches are the parts of the way. Each ends at the stage of its index, and the last at the refusal.
-var stretches = []report.Label{
-	stages.Merged:    {"validate, hash and merge", "merge"},
-	stages.Taken:     {"hand over to the loop", "loop"},
-	stages.Encrypted: {"number, encode and encrypt", "encrypt"},
-	stages.Arrived:   {"publish, the wire, and the other nodes' turns", "wire"},
-	stages.Opened:    {"decrypt and decode", "open"},
-	stages.Applied:   {"merge", "apply"},
-	{"wake the bench's watch, which checks", "watch"},
+// place says at which node a stretch ends.
+type place int
+
+const (
+	atOrigin place = iota
+	atAnyOther
+	atLast // the node that refuses last
+)
+
+// stretches are the parts of the way. Each ends when its place reaches its stage, and the last at the refusal.
+var stretches = []struct {
+	what, key string
+	place     place
+	stage     stages.Stage
+}{
+	{"validate, hash and merge", "merge", atOrigin, stages.Merged},
+	{"hand over to the loop", "loop", atOrigin, stages.Taken},
+	{"number, encode and encrypt", "encrypt", atOrigin, stages.Encrypted},
+	{"hand over to the transport's sender", "publish", atOrigin, stages.Sending},
+	{"the wire to the first node", "wire", atAnyOther, stages.Arrived},
+	{"the other nodes' turns", "turns", atLast, stages.Arrived},
+	{"decrypt and decode", "open", atLast, stages.Opened},
+	{"merge", "apply", atLast, stages.Applied},
+	{what: "wake the bench's watch, which checks", key: "watch"},
 }
 
 type mark struct {
@@ -55,7 +70,7 @@ func (p *propagation) trace(ctx context.Context, transport string) error {
 	title := fmt.Sprintf("The way to the last node, %s: medians of %d, µs", s.Name, len(micros[0]))
 	add := p.r.List(title, s.Prefix+"trace.")
 	for i, stretch := range stretches {
-		add(stretch[0], stretch[1]+"_us", report.Median(micros[i]))
+		add(stretch.what, stretch.key+"_us", report.Median(micros[i]))
 	}
 	return nil
 }
@@ -65,19 +80,24 @@ func split(trip window.Trip, marks []mark) []time.Duration {
 	took := slices.Max(trip.Took)
 	origin, last := fmt.Sprint("n", trip.From), fmt.Sprint("n", slices.Index(trip.Took, took))
 	first, _ := slices.BinarySearchFunc(marks, trip.Called, func(m mark, t time.Time) int { return m.at.Compare(t) })
-	var ends []time.Duration // by stage, since the call
+	var ends []time.Duration // by stretch, since the call
 	for _, m := range marks[first:] {
-		since, next := m.at.Sub(trip.Called), stages.Stage(len(ends))
+		since := m.at.Sub(trip.Called)
 		if since > took {
 			break
 		}
-		switch here := m.stage < stages.Arrived && m.node == origin || m.stage >= stages.Arrived && m.node == last; {
-		case here && m.stage == next:
-			ends = append(ends, since)
-		case here && m.stage == stages.Arrived && next == stages.Opened: // the one before was no batch
-			ends[stages.Arrived] = since
-		case m.stage == stages.Merged:
+		at := [...]bool{atOrigin: m.node == origin, atAnyOther: m.node != origin, atLast: m.node == last}
+		switch {
+		case m.stage == stages.Merged && (len(ends) > 0 || !at[atOrigin]):
 			return nil
+		case m.stage == stages.Arrived && at[atLast] && stretches[len(ends)].stage == stages.Opened:
+			ends[len(ends)-1] = since // the one before was no batch
+		}
+		for _, next := range stretches[len(ends) : len(stretches)-1] { // the first node may be the last as well
+			if !at[next.place] || m.stage != next.stage {
+				break
+			}
+			ends = append(ends, since)
 		}
 	}
 	if ends = append(ends, took); len(ends) != len(stretches) {

@@ -41,13 +41,12 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	p.Flags(fs)
 	fs.DurationVar(&p.rest, "rest", 45*time.Second, "how long nobody revokes; members compare every 30 to 40 s")
 	fs.DurationVar(&p.cut, "cut", 10*time.Second, "how long the link is cut, once silently and once with a reset")
-	quick := fs.Bool("quick", false, "three short rounds, a short rest and short cuts")
-	if err := r.Parse(fs, args); err != nil {
-		return err
-	}
-	if *quick {
+	r.Quick(fs, "three short rounds, a short rest and short cuts", func() {
 		p.Rounds, p.Duration, p.WarmUp = 3, time.Second, 300*time.Millisecond
 		p.rest, p.cut = 3*time.Second, 3*time.Second
+	})
+	if err := r.Parse(fs, args); err != nil {
+		return err
 	}
 	r.Title = "Several regions"
 	if err := p.check(); err != nil {

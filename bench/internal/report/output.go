@@ -24,6 +24,13 @@ func (o *Output) Flags(fs *flag.FlagSet) {
 	fs.StringVar(&o.HTML, "out", "", "write a page to this `file`: report.html")
 }
 
+// Quick adds --quick to a command's flags. If it is given, Parse calls shorten, which sets other defaults: a flag that
+// is given as well keeps its value.
+func (r *Result) Quick(fs *flag.FlagSet, usage string, shorten func()) {
+	fs.BoolVar(&r.quick, "quick", false, usage)
+	r.shorten = shorten
+}
+
 // Parse reads a command's flags, and those that every command has. Their values become the settings.
 func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 	r.flags = fs
@@ -34,7 +41,11 @@ func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 	if fs.NArg() > 0 {
 		return fmt.Errorf("there are only flags, but %q is none", fs.Arg(0))
 	}
-	return nil
+	if !r.quick {
+		return nil
+	}
+	r.shorten()
+	return fs.Parse(args)
 }
 
 // Numbers is a flag of whole numbers that are not negative, separated by commas. It may be empty.

@@ -168,3 +168,15 @@ func TestNumericColumns(t *testing.T) {
 		}
 	}
 }
+
+// TestQuickOnlyChangesDefaults: a flag that is given counts, before --quick or after it.
+func TestQuickOnlyChangesDefaults(t *testing.T) {
+	for args, want := range map[string]int{"": 11, "--quick": 5, "--quick --rounds 11": 11, "--rounds 7 --quick": 7} {
+		r, fs := New("check"), flag.NewFlagSet("check", flag.ContinueOnError)
+		rounds := fs.Int("rounds", 11, "")
+		r.Quick(fs, "", func() { *rounds = 5 })
+		if err := r.Parse(fs, strings.Fields(args)); err != nil || *rounds != want {
+			t.Errorf("%q: %d rounds, want %d; %v", args, *rounds, want, err)
+		}
+	}
+}

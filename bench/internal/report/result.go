@@ -50,6 +50,8 @@ type Result struct {
 
 	before  pressure      // when the command began
 	flags   *flag.FlagSet // nil before Parse
+	quick   bool          // --quick is given
+	shorten func()        // what that does
 	warming bool          // samples are ignored
 }
 

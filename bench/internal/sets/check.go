@@ -40,15 +40,14 @@ const (
 // Check compares the filter with what a user would take instead.
 func Check(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
-	r, small := &run{Result: result}, []int{1_000, 10_000, 100_000}
+	r, small, large := &run{Result: result}, []int{1_000, 10_000, 100_000}, true
 	fs.IntVar(&r.rounds, "rounds", 11, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&r.slice, "slice", 300*time.Millisecond, "how long each is measured in each round")
-	quick := fs.Bool("quick", false, "5 rounds of 80 ms, and sets up to 1 M only")
+	r.Quick(fs, "5 rounds of 80 ms, and sets up to 1 M only", func() {
+		r.rounds, r.slice, small, large = 5, 80*time.Millisecond, []int{1_000, 30_000}, false
+	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		r.rounds, r.slice, small = 5, 80*time.Millisecond, []int{1_000, 30_000}
 	}
 	if r.rounds < 1 || r.slice <= 0 {
 		return errors.New("use at least 1 round and a slice longer than 0")
@@ -58,7 +57,7 @@ func Check(ctx context.Context, args []string, result *report.Result) error {
 		"revoked. What the sets must read is not in the processor's caches, as with the tokens of strangers. All "+
 		"rivals take turns in each of %d rounds of %v. With two goroutines, it is the wall time per check.",
 		ids.Len, ids.OneIn, r.rounds, r.slice)
-	if err := r.steps(small, *quick).Run(ctx); err != nil {
+	if err := r.steps(small, large).Run(ctx); err != nil {
 		return err
 	}
 	r.curve.Title = "Time of one check by the size of the set, one goroutine"
@@ -70,7 +69,7 @@ func Check(ctx context.Context, args []string, result *report.Result) error {
 	return nil
 }
 
-func (r *run) steps(small []int, quick bool) (steps report.Steps) {
+func (r *run) steps(small []int, large bool) (steps report.Steps) {
 	add := func(name string, measure func()) {
 		steps.Add(name, func() error {
 			runtime.GC()
@@ -85,10 +84,10 @@ func (r *run) steps(small []int, quick bool) (steps report.Steps) {
 	add("whole tokens", r.wholeToken)
 	add("beside writes", r.underWrites)
 	add("adding", r.adds)
-	if !quick {
+	if large {
 		add("10 M entries", r.tenMillion)
 	}
-	if !quick && fits(r.Result, hugeSize) { // the plain design would take more memory than most machines have
+	if large && fits(r.Result, hugeSize) { // the plain design would take more memory than most machines have
 		add("100 M entries", func() { r.contest(hugeSize, curveNames[:2]...) })
 	}
 	return steps

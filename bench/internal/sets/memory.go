@@ -23,12 +23,9 @@ func Memory(ctx context.Context, args []string, r *report.Result) error {
 	n := fs.Int("entries", bigSize, "live entries")
 	percent := fs.Int("gogc", 50, "Go's garbage collection target, in percent")
 	most := fs.Int("curve", hugeSize, "the largest set of the plot, which begins at 1,000; 0: no plot")
-	quick := fs.Bool("quick", false, "1 M entries, and a plot up to 1 M")
+	r.Quick(fs, "1 M entries, and a plot up to 1 M", func() { *n, *most = million, million })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		*n, *most = million, million
 	}
 	if *n < 1000 || *most < 0 || *most > 1_000_000_000 {
 		return errors.New("use at least 1000 entries, and a curve up to 1,000,000,000")

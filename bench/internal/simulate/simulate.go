@@ -29,12 +29,11 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		"up to this size, real cores run as well; beyond it the model alone. 100 takes some minutes")
 	fleet := fs.Int("followers", 10_000, "nodes that follow members by way of relays; 0: none")
 	perSecond := fs.Int("revocations", 1000, "a second, in that fleet")
-	quick := fs.Bool("quick", false, "200 seeds, real cores for 10 nodes only, and 500 followers")
+	r.Quick(fs, "200 seeds, real cores for 10 nodes only, and 500 followers", func() {
+		*seeds, *limit, *fleet = 200, 10, 500
+	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		*seeds, *limit, *fleet = min(*seeds, 200), 10, min(*fleet, 500)
 	}
 	if !sizes.Within(2, 100_000) {
 		return errors.New("use clusters of 2 to 100,000 nodes")

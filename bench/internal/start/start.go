@@ -42,12 +42,9 @@ func Run(ctx context.Context, args []string, result *report.Result) error {
 	fs.IntVar(&r.rate, "rate", 0, "revocations a second that the peer accepts meanwhile")
 	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `folder`")
 	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
-	quick := fs.Bool("quick", false, "five rounds, at full size")
+	r.Quick(fs, "five rounds, at full size", func() { r.rounds = 5 })
 	if err := r.Parse(fs, args); err != nil {
 		return err
-	}
-	if *quick {
-		r.rounds = 5
 	}
 	if r.rounds < 1 || r.rate < 0 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
 		return errors.New("use at least 1 round, a rate of 0 or more, and 1 to 1,000,000,000 records")
