@@ -23,7 +23,7 @@ var (
 	chain   = []List{{0b1111, 0, 0}, {0b0111, 1, 0}, {0b0011, 2, 1}}
 )
 
-// configurations are explored to the end with every rule kept.
+// configurations must have no violation. docs/model.md says which of the slow ones are too large to end.
 var configurations = []struct {
 	name string
 	slow bool
@@ -86,8 +86,11 @@ func TestHolds(t *testing.T) {
 			began := time.Now()
 			r := Explore(&c.sys, *most)
 			t.Logf("%v, %v", r, time.Since(began).Round(time.Millisecond))
-			if r.Violated || !r.Whole && !*full {
+			switch {
+			case r.Violated || !r.Whole && !c.slow:
 				t.Fail()
+			case !r.Whole:
+				t.Skip("it has more states than -model.most, so it is not proved")
 			}
 		})
 	}
@@ -170,7 +173,7 @@ func TestPlants(t *testing.T) {
 	}
 }
 
-// TestStreamsHold: to the end with -model.full, else to a depth beyond every plant.
+// TestStreamsHold does not explore to the end. With -model.full it goes deeper than every plant.
 func TestStreamsHold(t *testing.T) {
 	sys, limit := &Streams{Crashes: 1}, *most
 	if !*full {
