@@ -24,7 +24,6 @@ import (
 
 const (
 	greetWait  = 5 * time.Second // from the connection to the end of the hello
-	strangers  = 512             // connections that have not come so far
 	closeWait  = time.Second     // for what followers have asked, and for them to read
 	sayingWait = 10 * time.Second
 )
@@ -80,9 +79,7 @@ type Server struct {
 	cfg      ServerConfig
 	listener net.Listener
 	settings *tls.Config
-	room     *admission.Room // for strangers
-	kept     *admission.Room // for handshakes from addresses in known
-	known    acquaintances
+	lobby    *lobby
 	writes   *rate.Limiter
 	log      *slog.Logger
 	said     admission.Seldom
@@ -96,7 +93,7 @@ type Server struct {
 	mu       sync.Mutex // guards children
 	children map[*session]bool
 
-	turnedAway, cut, foreign atomic.Uint64
+	turnedAway, crowdedOut, cut, foreign atomic.Uint64
 }
 
 // Serve takes followers on l until Close. It closes l where it fails.
@@ -114,8 +111,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	s := &Server{
 		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{},
 		said:   admission.Seldom{Period: sayingWait},
-		room:   admission.NewRoom("connections to the feed that have not shown their key", strangers, cfg.Logger),
-		kept:   admission.NewRoom("connections to the feed from addresses of followers", strangers, cfg.Logger),
+		lobby:  newLobby(cfg.Logger),
 		writes: limiter(cfg.WritesPerSecond),
 	}
 	s.over, s.end = context.WithCancel(context.Background())
@@ -156,11 +152,10 @@ func (s *Server) accept() {
 			}
 			continue
 		}
-		from, room := admission.AddrOf(conn.RemoteAddr()), s.room
-		if s.known.has(from) {
-			room = s.kept
-		}
-		if !room.Take(from, 1) {
+		from := admission.AddrOf(conn.RemoteAddr())
+		room := s.lobby.enter(from)
+		if room == nil {
+			s.crowdedOut.Add(1)
 			conn.Close()
 			continue
 		}
@@ -194,7 +189,7 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 		return nil, nil
 	}
 	stranger.admitted = true
-	s.known.add(admission.AddrOf(tcp.RemoteAddr()))
+	s.lobby.known.add(admission.AddrOf(tcp.RemoteAddr()))
 	c := newConn(conn, maxQuestion)
 	first, err := c.Receive()
 	hello, ok := first.(*follow.Hello)
@@ -264,13 +259,17 @@ type Stats struct {
 	Oldest     follow.Oldest // at any depth; without a name: none has said
 	Most       int           // how many there may be
 	TurnedAway uint64        // because there were as many
+	CrowdedOut uint64        // connections, because too many others had not said hello yet
 	Cut        uint64        // because they did not keep up
 	Foreign    uint64        // that had another key
 }
 
 // Stats returns the state of this moment.
 func (s *Server) Stats() Stats {
-	st := Stats{Most: s.cfg.Max, TurnedAway: s.turnedAway.Load(), Cut: s.cut.Load(), Foreign: s.foreign.Load()}
+	st := Stats{
+		Most: s.cfg.Max, TurnedAway: s.turnedAway.Load(), CrowdedOut: s.crowdedOut.Load(), Cut: s.cut.Load(),
+		Foreign: s.foreign.Load(),
+	}
 	s.mu.Lock()
 	for c := range s.children {
 		f := c.follower(s.cfg.Steady())

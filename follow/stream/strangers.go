@@ -2,16 +2,20 @@ package stream
 
 import (
 	"errors"
+	"log/slog"
 	"net"
 	"net/netip"
 	"sync"
+
+	"rescind/internal/admission"
 )
 
 const (
 	// maxHandshake bounds what a connection brings before it has shown the key, in bytes. Left to
-	// itself, crypto/tls would buffer far more than a follower sends.
+	// itself, crypto/tls would buffer far more than the 1.9 kB that a follower sends.
 	maxHandshake = 16 << 10
 
+	maxHandshakes = 512  // at one time in each room of the lobby
 	maxAcquainted = 4096 // addresses in one generation
 )
 
@@ -37,9 +41,33 @@ func (c *strangerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// acquaintances are the latest addresses from which the key was shown. They have a room of their
-// own, since every follower is sent away after a while and must connect anew. The zero value is
-// ready for use, and safe for concurrent use.
+// lobby bounds the connections that have not said hello yet. Known addresses have a second room, since
+// every follower is sent away after a while and must connect anew. It is safe for concurrent use.
+type lobby struct {
+	forAll, forKnown *admission.Room
+	known            acquaintances
+}
+
+func newLobby(log *slog.Logger) *lobby {
+	return &lobby{
+		forAll:   admission.NewRoom("connections to the feed that have not shown their key", maxHandshakes, log),
+		forKnown: admission.NewRoom("connections to the feed from addresses of followers", maxHandshakes, log),
+	}
+}
+
+// enter takes a place, and returns the room to give it back to, or nil if there is none.
+func (l *lobby) enter(from netip.Addr) *admission.Room {
+	switch {
+	case l.known.has(from) && l.forKnown.Take(from, 1):
+		return l.forKnown
+	case l.forAll.Take(from, 1):
+		return l.forAll
+	}
+	return nil
+}
+
+// acquaintances are the latest addresses from which the key was shown. The zero value is ready for use,
+// and safe for concurrent use.
 type acquaintances struct {
 	mu            sync.Mutex
 	recent, older map[netip.Addr]bool
@@ -51,12 +79,11 @@ func (a *acquaintances) add(addr netip.Addr) {
 	if a.recent == nil || len(a.recent) == maxAcquainted {
 		a.recent, a.older = map[netip.Addr]bool{}, a.recent
 	}
-	a.recent[addr.Unmap()] = true
+	a.recent[addr] = true
 }
 
 func (a *acquaintances) has(addr netip.Addr) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	addr = addr.Unmap()
 	return a.recent[addr] || a.older[addr]
 }

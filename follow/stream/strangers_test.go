@@ -56,19 +56,35 @@ func TestAttackStrangersCrowdTheFeed(t *testing.T) {
 	if err := errors.Join(follow(1), follow(11)); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); s.room.Stats().Used > 0; runtime.Gosched() {
+	for end := time.Now().Add(time.Minute); s.lobby.forAll.Stats().Used > 0; runtime.Gosched() {
 		if time.Now().After(end) {
 			t.Fatal("the follower's place is not given back")
 		}
 	}
 	for host := byte(2); host < 10; host++ {
-		for s.room.Take(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
+		for s.lobby.forAll.Take(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
 		}
 	}
-	for s.kept.Take(netip.AddrFrom4([4]byte{10, 0, 0, 11}), 1) { // from behind the same NAT as another follower
+	for s.lobby.forKnown.Take(netip.AddrFrom4([4]byte{10, 0, 0, 11}), 1) { // from behind the same NAT as another follower
 	}
 	if before, never := follow(1), follow(10); before != nil || never == nil {
 		t.Errorf("a follower that was here: %v; one that was not: %v", before, never)
+	}
+	if n := s.Stats().CrowdedOut; n != 1 {
+		t.Errorf("%d were counted as crowded out", n)
+	}
+}
+
+// The followers behind one NAT have the share of any address besides that of a known one.
+func TestKnownAddressUsesBothRooms(t *testing.T) {
+	l, nat := newLobby(slog.New(slog.DiscardHandler)), netip.MustParseAddr("10.0.0.1")
+	l.known.add(nat)
+	places := 0
+	for l.enter(nat) != nil {
+		places++
+	}
+	if places != 2*maxHandshakes/4 {
+		t.Errorf("it has %d places", places)
 	}
 }
 

@@ -14,23 +14,17 @@ import (
 // boundConn has a deadline, and is closed when its transport's context ends.
 type boundConn struct {
 	net.Conn
-	once     sync.Once
-	release  func() bool
-	released func()
+	release func() bool
 }
 
-// bind bounds conn; released is called once, when it is closed.
-func (t *transport) bind(conn net.Conn, released func()) *boundConn {
+func (t *transport) bind(conn net.Conn) *boundConn {
 	_ = conn.SetDeadline(time.Now().Add(streamTimeout)) // fails only if it is closed already
-	c := &boundConn{Conn: conn, released: released}
-	c.release = context.AfterFunc(t.ctx, func() { conn.Close() })
-	return c
+	return &boundConn{Conn: conn, release: context.AfterFunc(t.ctx, func() { conn.Close() })}
 }
 
 // Close may be called again.
 func (c *boundConn) Close() error {
 	c.release()
-	c.once.Do(c.released)
 	return c.Conn.Close()
 }
 
@@ -52,7 +46,7 @@ type countedConn struct {
 
 // counted bounds conn, and counts what it brings in room.
 func (t *transport) counted(conn net.Conn, room *admission.Room) *countedConn {
-	return &countedConn{boundConn: t.bind(conn, func() {}), room: room, from: admission.AddrOf(conn.RemoteAddr())}
+	return &countedConn{boundConn: t.bind(conn), room: room, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
 // Read fails once there is no room for what comes.

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -211,13 +212,45 @@ func TestRefutationEndsAFoundPredecessor(t *testing.T) {
 	}
 }
 
-// Memberlist does not probe a member that was found, so junk from its address must not keep it.
+// Memberlist does not probe a member that was found, so junk from its address must not keep it. But a busy
+// member does not answer either, so one such check must not end it.
 func TestFoundMemberEndsWithJunk(t *testing.T) {
 	a, now := startGossip(t, 1, nil), time.Now()
 	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, []byte{0, 1, 0})).Port())
 	a.roster.join(p, now)
 	a.roster.back(a.roster.gone(p.Name, now), now)
+	found := a.roster.find(2)
+	for range maxUnsure {
+		if a.roster.find(2) != found && found.unsure.Load() < maxUnsure { // the transport checks it as well
+			t.Fatalf("it has ended after %d checks", found.unsure.Load())
+		}
+		a.checkMember(t.Context(), found)
+	}
 	awaitState(t, a, 2, PeerDead)
+}
+
+// Where more members are due than can be checked, those at the end of the list get their turn.
+func TestLongestDueIsCheckedFirst(t *testing.T) {
+	late, never, later := new(member), new(member), new(member)
+	late.checkAt.Store(1)
+	later.checkAt.Store(2)
+	shared := []*member{later, late, never}
+	if got := longestDueFirst(shared); !slices.Equal(got, []*member{never, late, later}) || shared[0] != later {
+		t.Error("the order is wrong, or the list that senders read was changed")
+	}
+}
+
+// A recording does not displace a process that was found after others had it for gone.
+func TestAttackRecordingAgainstAFoundMember(t *testing.T) {
+	r, now, running, earlier := newRoster(), time.Now(), announced("running", 2, 1), announced("earlier", 2, 2)
+	r.join(earlier, now)
+	r.gone(earlier.Name, now)
+	r.join(running, now)
+	r.back(r.gone(running.Name, now), now)
+	r.join(earlier, now)
+	if m := r.find(2); m == nil || m.node.Name != running.Name {
+		t.Error("the process that runs is not reached")
+	}
 }
 
 // A recorded list names an earlier process. It takes the place of the one that runs until it is found

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -39,6 +40,7 @@ const (
 	pathBadEvery = 5 * time.Second        // of one to which something does not get through
 	firstLook    = time.Second            // until who is said to be gone is looked for, and then every pathEvery
 	maxChecks    = 4                      // at one time
+	maxUnsure    = 3                      // checks in a row without a result, which end a member that was found
 	maxSeen      = 1024                   // datagrams of checks that are remembered
 	maxPathBytes = 1024
 )
@@ -252,7 +254,7 @@ func (m *Memberlist) pathDial(ctx context.Context, address string) (net.Conn, er
 		}
 		return nil, err
 	}
-	bound := m.transport.bind(conn, func() {})
+	bound := m.transport.bind(conn)
 	if _, err := bound.Write([]byte{pathMark}); err != nil {
 		return nil, errors.Join(err, bound.Close())
 	}
@@ -390,7 +392,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 		}
 		// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
 		// this one can't refute. So whether a member is gone, it is asked itself.
-		for _, to := range append(m.roster.missed(), m.roster.reachable()...) {
+		for _, to := range append(longestDueFirst(m.roster.missed()), longestDueFirst(m.roster.reachable())...) {
 			if time.Now().UnixNano() < to.checkAt.Load() {
 				continue
 			}
@@ -408,11 +410,35 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 	}
 }
 
+// longestDueFirst returns a sorted copy, so that all get their turn where more are due than can be checked.
+func longestDueFirst(members []*member) []*member {
+	return slices.SortedFunc(slices.Values(members), func(a, b *member) int {
+		return cmp.Compare(a.checkAt.Load(), b.checkAt.Load())
+	})
+}
+
+// checkFailed takes note of a check without a result: the member is too busy to answer, or somebody else
+// has its address. Nothing but these checks ends a member that was found, so that one is asked again soon.
+func (m *Memberlist) checkFailed(to *member) {
+	switch {
+	case !to.found:
+	case to.unsure.Add(1) < maxUnsure:
+		to.checkAt.Store(time.Now().Add(pathBadEvery).UnixNano())
+	case slices.Contains(m.roster.reachable(), to):
+		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
+	}
+}
+
 func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	path, err := m.checkPath(ctx, to.addr.String())
-	if ctx.Err() != nil || err != nil && !to.found { // nothing but these checks ends a member that was found
+	if ctx.Err() != nil {
 		return
 	}
+	if err != nil {
+		m.checkFailed(to)
+		return
+	}
+	to.unsure.Store(0)
 	there := path.TCPOut && path.Node == to.peer.Node
 	switch {
 	case !slices.Contains(m.roster.reachable(), to):

@@ -93,6 +93,7 @@ type member struct {
 
 	path    atomic.Pointer[Path] // nil: not checked yet
 	checkAt atomic.Int64         // when the path is checked next, in Unix nanoseconds
+	unsure  atomic.Int32         // checks in a row that had no result
 }
 
 // roster keeps the other members. memberlist's own list does not tell a member
@@ -130,9 +131,9 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 	r.seq++
 	m.seq = r.seq
 	// Memberlist accepts a replayed message every time, so a process that returns must not displace a live one.
-	// Members marked as found do not count here. Such an entry may be this process's dead predecessor, revived
-	// by a path check that this process answered.
-	rival := func(o *member) bool { return !o.found && o.overlaps(m) }
+	// A found member with the same node and address does not count. It may be this process's dead predecessor,
+	// revived by a path check that this process answered.
+	rival := func(o *member) bool { return o.overlaps(m) && !(o.found && o.peer.Node == id && o.addr == m.addr) }
 	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
 		m.seq = -m.seq
 	}

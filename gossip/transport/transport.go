@@ -25,9 +25,9 @@ const (
 	streamTimeout = 10 * time.Second
 
 	// maxInbound bounds the connections of others at one time, and maxInboundBytes
-	// what one of them may bring: the list of members, or a message of ours, of at
-	// most MaxMessage. Whoever reaches the port could make memberlist take in up to 20
-	// MiB on each before it finds that the sender has no key.
+	// what any connection may bring, also one that this member has dialled: the list of
+	// members, or a message of ours, of at most MaxMessage. Whoever reaches the port could
+	// make memberlist take in up to 20 MiB on each before it finds that the sender has no key.
 	maxInbound      = 64
 	maxInboundBytes = 4 << 20
 
@@ -39,7 +39,8 @@ const (
 	standardStreamBytes = 64 << 20
 
 	// answerBytes is what the answers to this member's own connections may take. Anybody may be at the
-	// address that it dials.
+	// address that it dials. A member with a name of 63 bytes takes less than 300 in a list, so eight lists
+	// of 1,000 take less than half of this.
 	answerBytes = 16 << 20
 
 	// packetBacklog is how many of memberlist's own packets wait for it.

@@ -147,7 +147,9 @@ var ofNode = []metric[status]{
 	{"followers_refused_total", "Followers that were turned away or cut.", "reason",
 		func(s status, put put) {
 			if f := s.Followers; f != nil {
-				putAll(put, map[string]uint64{"full": f.TurnedAway, "slow": f.Cut, "key": f.Foreign})
+				putAll(put, map[string]uint64{
+					"full": f.TurnedAway, "handshakes": f.CrowdedOut, "slow": f.Cut, "key": f.Foreign,
+				})
 			}
 		}},
 }
