@@ -49,9 +49,10 @@ type lobby struct {
 }
 
 func newLobby(log *slog.Logger) *lobby {
+	silent := slog.New(slog.DiscardHandler) // whoever finds no place there may still find one in forAll
 	return &lobby{
 		forAll:   admission.NewRoom("connections to the feed that have not shown their key", maxHandshakes, log),
-		forKnown: admission.NewRoom("connections to the feed from addresses of followers", maxHandshakes, log),
+		forKnown: admission.NewRoom("connections to the feed from addresses of followers", maxHandshakes, silent),
 	}
 }
 

@@ -23,71 +23,80 @@ var (
 	chain   = []List{{0b1111, 0, 0}, {0b0111, 1, 0}, {0b0011, 2, 1}}
 )
 
-// configurations must have no violation. docs/model.md says which of the slow ones are too large to end.
+// size says what is expected of the exploration of a configuration.
+type size int
+
+const (
+	fast size = iota // it ends, in every run of the tests
+	slow             // it ends, with -model.full
+	huge             // like slow, but it is not known to end within -model.most
+)
+
+// configurations keep every rule, and must have no violation.
 var configurations = []struct {
 	name string
-	slow bool
+	size size
 	sys  Quorum
 }{
-	{"3 members, 1 disk lost", false, Quorum{Names: 3, Gens: 2, Replaced: 1}},
-	{"3 members, 1 replaced and alive", false, Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true}},
-	{"3 members, 1 replaced and alive, 1 crash", false,
+	{"3 members, 1 disk lost", fast, Quorum{Names: 3, Gens: 2, Replaced: 1}},
+	{"3 members, 1 replaced and alive", fast, Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true}},
+	{"3 members, 1 replaced and alive, 1 crash", fast,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true, Crashes: 1}},
-	{"3 members, 2 disks lost", false, Quorum{Names: 3, Gens: 2, Replaced: 2}},
-	{"3 members, 2 replaced and alive", false, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true}},
-	{"the same, older origins are higher", false, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true, Older: true}},
-	{"the same, names told apart", true, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true, Named: true}},
-	{"3 members, one name replaced twice, 3 in all", true, Quorum{Names: 3, Gens: 3, Replaced: 3, LiveOn: true}},
-	{"3 members, 2 replaced and alive, 2 crashes", true,
+	{"3 members, 2 disks lost", fast, Quorum{Names: 3, Gens: 2, Replaced: 2}},
+	{"3 members, 2 replaced and alive", fast, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true}},
+	{"the same, older origins are higher", fast, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true, Older: true}},
+	{"the same, names told apart", slow, Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true, Named: true}},
+	{"3 members, one name replaced twice, 3 in all", huge, Quorum{Names: 3, Gens: 3, Replaced: 3, LiveOn: true}},
+	{"3 members, 2 replaced and alive, 2 crashes", huge,
 		Quorum{Names: 3, Gens: 2, Replaced: 2, LiveOn: true, Crashes: 2}},
-	{"4 members, 1 disk lost", false, Quorum{Names: 4, Gens: 2, Replaced: 1}},
-	{"4 members, 2 disks lost", false, Quorum{Names: 4, Gens: 2, Replaced: 2}},
-	{"4 members, 2 replaced and alive", true, Quorum{Names: 4, Gens: 2, Replaced: 2, LiveOn: true}},
-	{"5 members, 1 replaced and alive", false, Quorum{Names: 5, Gens: 2, Replaced: 1, LiveOn: true}},
-	{"5 members, 2 disks lost", true, Quorum{Names: 5, Gens: 2, Replaced: 2}},
-	{"5 members, 2 disks lost, no second round", true, Quorum{Names: 5, Gens: 2, Replaced: 2, Without: I1Second}},
-	{"5 members, 2 replaced and alive, no second round", true,
+	{"4 members, 1 disk lost", fast, Quorum{Names: 4, Gens: 2, Replaced: 1}},
+	{"4 members, 2 disks lost", fast, Quorum{Names: 4, Gens: 2, Replaced: 2}},
+	{"4 members, 2 replaced and alive", huge, Quorum{Names: 4, Gens: 2, Replaced: 2, LiveOn: true}},
+	{"5 members, 1 replaced and alive", fast, Quorum{Names: 5, Gens: 2, Replaced: 1, LiveOn: true}},
+	{"5 members, 2 disks lost", slow, Quorum{Names: 5, Gens: 2, Replaced: 2}},
+	{"5 members, 2 disks lost, no second round", slow, Quorum{Names: 5, Gens: 2, Replaced: 2, Without: I1Second}},
+	{"5 members, 2 replaced and alive, no second round", huge,
 		Quorum{Names: 5, Gens: 2, Replaced: 2, LiveOn: true, Without: I1Second}},
-	{"5 members, 2 replaced and alive", true, Quorum{Names: 5, Gens: 2, Replaced: 2, LiveOn: true}},
+	{"5 members, 2 replaced and alive", huge, Quorum{Names: 5, Gens: 2, Replaced: 2, LiveOn: true}},
 
-	{"founding by 3", false, Quorum{Names: 3, Gens: 1, Founding: true, Named: true}},
-	{"founding by 2 of 3, nothing lost", false,
+	{"founding by 3", fast, Quorum{Names: 3, Gens: 1, Founding: true, Named: true}},
+	{"founding by 2 of 3, nothing lost", fast,
 		Quorum{Names: 3, Gens: 1, Founding: true, Bootstrap: true, Named: true}},
-	{"founding by 3, 1 disk lost", true, Quorum{Names: 3, Gens: 2, Replaced: 1, Founding: true, Named: true}},
-	{"founding by 3, 1 replaced and alive", true,
+	{"founding by 3, 1 disk lost", slow, Quorum{Names: 3, Gens: 2, Replaced: 1, Founding: true, Named: true}},
+	{"founding by 3, 1 replaced and alive", slow,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true, Founding: true, Named: true}},
 
-	{"entries dropped, 3 members, 1 disk lost", false, Quorum{Names: 3, Gens: 2, Replaced: 1, Drops: true}},
-	{"entries dropped, 3 members, 1 replaced and alive", true,
+	{"entries dropped, 3 members, 1 disk lost", fast, Quorum{Names: 3, Gens: 2, Replaced: 1, Drops: true}},
+	{"entries dropped, 3 members, 1 replaced and alive", slow,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, LiveOn: true, Drops: true}},
 
-	{"a folder rolled back, 3 members, both others know", false, Quorum{Names: 3, Gens: 1, Back: true, Remember: 2}},
-	{"a folder rolled back, 5 members, 3 others know", false, Quorum{Names: 5, Gens: 1, Back: true, Remember: 3}},
-	{"a folder rolled back, 3 members, 1 disk lost", true,
+	{"a folder rolled back, 3 members, both others know", fast, Quorum{Names: 3, Gens: 1, Back: true, Remember: 2}},
+	{"a folder rolled back, 5 members, 3 others know", fast, Quorum{Names: 5, Gens: 1, Back: true, Remember: 3}},
+	{"a folder rolled back, 3 members, 1 disk lost", slow,
 		Quorum{Names: 3, Gens: 2, Replaced: 1, Back: true, Remember: 2}},
 
-	{"from 3 to 4 members", true, Quorum{Names: 4, Gens: 1, Lists: grow}},
-	{"from 4 to 3 members", false, Quorum{Names: 4, Gens: 1, Lists: shrink}},
-	{"from 4 to 3 members, 1 disk lost", true, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: shrink}},
-	{"from 4 to 3 members, and back before that is in force", false, Quorum{Names: 4, Gens: 1, Lists: undone}},
-	{"from 3 to 4 members, 1 disk lost", true, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: grow}},
-	{"from 4 to one of two lists of 3", true, Quorum{Names: 4, Gens: 1, Lists: twice}},
-	{"from 3 members to 3 of which 2 are others", true, Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true}},
-	{"5 members became 2, and not all know", false, Quorum{Names: 5, Gens: 1, Lists: changed, Changed: 0b00111}},
-	{"from 4 to 3 to 2 members", true, Quorum{Names: 4, Gens: 1, Lists: chain}},
+	{"from 3 to 4 members", slow, Quorum{Names: 4, Gens: 1, Lists: grow}},
+	{"from 4 to 3 members", fast, Quorum{Names: 4, Gens: 1, Lists: shrink}},
+	{"from 4 to 3 members, 1 disk lost", slow, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: shrink}},
+	{"from 4 to 3 members, and back before that is in force", fast, Quorum{Names: 4, Gens: 1, Lists: undone}},
+	{"from 3 to 4 members, 1 disk lost", huge, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: grow}},
+	{"from 4 to one of two lists of 3", slow, Quorum{Names: 4, Gens: 1, Lists: twice}},
+	{"from 3 members to 3 of which 2 are others", slow, Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true}},
+	{"5 members became 2, and not all know", fast, Quorum{Names: 5, Gens: 1, Lists: changed, Changed: 0b00111}},
+	{"from 4 to 3 to 2 members", slow, Quorum{Names: 4, Gens: 1, Lists: chain}},
 }
 
 func TestHolds(t *testing.T) {
 	for _, c := range configurations {
 		t.Run(c.name, func(t *testing.T) {
-			if c.slow && !*full {
+			if c.size != fast && !*full {
 				t.Skip("takes minutes; run it with -model.full")
 			}
 			began := time.Now()
 			r := Explore(&c.sys, *most)
 			t.Logf("%v, %v", r, time.Since(began).Round(time.Millisecond))
 			switch {
-			case r.Violated || !r.Whole && !c.slow:
+			case r.Violated || !r.Whole && c.size != huge:
 				t.Fail()
 			case !r.Whole:
 				t.Skip("it has more states than -model.most, so it is not proved")

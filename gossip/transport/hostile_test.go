@@ -240,6 +240,30 @@ func TestLongestDueIsCheckedFirst(t *testing.T) {
 	}
 }
 
+// Memberlist never ends a member that was found, so its successor does, and only one that is alive.
+func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
+	for _, c := range []struct {
+		next *memberlist.Node
+		left bool
+		want PeerState
+	}{
+		{announced("moved", 2, 2), false, PeerDead},
+		{announced("replaced", 3, 1), false, PeerDead},
+		{announced("neighbour", 3, 2), false, PeerAlive},
+		{announced("has left", 2, 1), true, PeerAlive},
+	} {
+		r, now := newRoster(), time.Now()
+		r.join(announced("found", 2, 1), now)
+		r.back(r.gone("found", now), now)
+		if c.left {
+			r.goodbye(c.next.Name, now)
+		}
+		if r.join(c.next, now); r.all["found"].peer.State != c.want {
+			t.Errorf("after %q it is %v", c.next.Name, r.all["found"].peer.State)
+		}
+	}
+}
+
 // A recording does not displace a process that was found after others had it for gone.
 func TestAttackRecordingAgainstAFoundMember(t *testing.T) {
 	r, now, running, earlier := newRoster(), time.Now(), announced("running", 2, 1), announced("earlier", 2, 2)

@@ -392,7 +392,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 		}
 		// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
 		// this one can't refute. So whether a member is gone, it is asked itself.
-		for _, to := range append(longestDueFirst(m.roster.missed()), longestDueFirst(m.roster.reachable())...) {
+		for _, to := range longestDueFirst(append(m.roster.missed(), m.roster.reachable()...)) {
 			if time.Now().UnixNano() < to.checkAt.Load() {
 				continue
 			}

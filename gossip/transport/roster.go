@@ -138,8 +138,8 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 		m.seq = -m.seq
 	}
 	for _, o := range r.all {
-		if m.seq > 0 && o.found && o.peer.Node == id && o.peer.State == PeerAlive {
-			o.peer.State, o.peer.Since = PeerDead, now // it is this process now
+		if m.seq > 0 && m.peer.State == PeerAlive && o.found && o.peer.State == PeerAlive && o.overlaps(m) {
+			o.peer.State, o.peer.Since = PeerDead, now // this process has its node or its address now
 		}
 	}
 	r.all[node.Name] = m

@@ -31,7 +31,7 @@ var stretches = []struct {
 	{"hand over to the loop", "loop", atOrigin, stages.Taken},
 	{"number, encode and encrypt", "encrypt", atOrigin, stages.Encrypted},
 	{"hand over to the transport's sender", "publish", atOrigin, stages.Sending},
-	{"the wire to the first node", "wire", atAnyOther, stages.Arrived},
+	{"the wire to the first node", "first", atAnyOther, stages.Arrived},
 	{"the other nodes' turns", "turns", atLast, stages.Arrived},
 	{"decrypt and decode", "open", atLast, stages.Opened},
 	{"merge", "apply", atLast, stages.Applied},
