@@ -9,8 +9,7 @@ import (
 	"rescind/internal/acks"
 )
 
-// maxRepeats is how many of the latest revocations are remembered, at some 200
-// bytes each.
+// maxRepeats is how many of the latest revocations are remembered at least. At most it is twice as many.
 const maxRepeats = 1 << 14
 
 // repeats remembers which revocations are durable on this node, and who else has
@@ -18,10 +17,11 @@ const maxRepeats = 1 << 14
 // write. A revocation that is forgotten here, or whose record has changed since, is
 // made durable anew.
 type repeats struct {
-	mu     sync.Mutex
-	known  map[rescind.Digest]repeat
-	latest []rescind.Digest // of known; a ring, once it is full
-	next   int
+	mu sync.Mutex
+
+	// Entries go a generation at a time. A map from which they go one by one keeps their tombstones, and
+	// doubles for them after days.
+	recent, older map[rescind.Digest]repeat
 }
 
 type repeat struct {
@@ -38,26 +38,20 @@ func (r *repeats) remember(record rescind.Record, w *acks.Waiter) {
 	w.Mu.Unlock()
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.known == nil {
-		r.known = make(map[rescind.Digest]repeat)
+	if r.recent == nil || len(r.recent) == maxRepeats {
+		r.recent, r.older = map[rescind.Digest]repeat{}, r.recent
 	}
-	if _, again := r.known[record.Digest]; !again {
-		if len(r.latest) < maxRepeats {
-			r.latest = append(r.latest, record.Digest)
-		} else {
-			delete(r.known, r.latest[r.next])
-			r.latest[r.next] = record.Digest
-			r.next = (r.next + 1) % maxRepeats
-		}
-	}
-	r.known[record.Digest] = one
+	r.recent[record.Digest] = one
 }
 
 // answers reports whether record is durable, and acknowledged by all whom w needs
 // now; w then says by whom.
 func (r *repeats) answers(record rescind.Record, w *acks.Waiter) bool {
 	r.mu.Lock()
-	one, ok := r.known[record.Digest]
+	one, ok := r.recent[record.Digest]
+	if !ok {
+		one, ok = r.older[record.Digest]
+	}
 	r.mu.Unlock()
 	if !ok || one.record != record {
 		return false

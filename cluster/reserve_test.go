@@ -155,10 +155,17 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 
 func TestRepeatsAreBounded(t *testing.T) {
 	var r repeats
-	for i := range uint64(2 * maxRepeats) {
-		r.remember(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, i, i)}, &acks.Waiter{})
+	record := func(i int) rescind.Record {
+		return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i), 0)}
 	}
-	if len(r.known) != maxRepeats || len(r.latest) != maxRepeats {
-		t.Errorf("%d and %d are remembered", len(r.known), len(r.latest))
+	w := &acks.Waiter{Need: func(*acks.Waiter) bool { return true }}
+	for i := range 3*maxRepeats + 1 {
+		r.remember(record(i), w)
+		if oldest := max(0, i+1-maxRepeats); !r.answers(record(oldest), w) {
+			t.Fatalf("after revocation %d, number %d is forgotten", i, oldest)
+		}
+		if n := len(r.recent) + len(r.older); n > 2*maxRepeats {
+			t.Fatalf("%d are remembered", n)
+		}
 	}
 }
