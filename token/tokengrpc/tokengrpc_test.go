@@ -129,7 +129,8 @@ func serve(t testing.TB, h *health, v *token.Verifier, opts []Option) *grpc.Clie
 		conn.Close()
 		close(h.more)
 		server.Stop()
-		if err := <-done; err != nil {
+		// A test that makes no call may end before Serve has begun.
+		if err := <-done; err != nil && !errors.Is(err, grpc.ErrServerStopped) {
 			t.Error(err)
 		}
 	})
