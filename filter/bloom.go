@@ -84,6 +84,12 @@ func (f *blocked) mayHoldEach(hashes []uint128) (maybe uint64) {
 	return maybe << 1
 }
 
+// mayHoldThreePortable is mayHoldThree in Go. With a loop, a check would take a tenth longer.
+func mayHoldThreePortable(f *blocked, hashes *[3]uint128) uint64 {
+	a, b, c := &hashes[0], &hashes[1], &hashes[2]
+	return f.at(a.hi).has(a.lo)<<1 | f.at(b.hi).has(b.lo)<<2 | f.at(c.hi).has(c.lo)<<3
+}
+
 // has returns 1 if the bits that lo selects are set, else 0. It looks at all words: where it would
 // stop at the first bit that is not set, the processor could not guess. It spells [selected] out,
 // or the compiler would not inline it.

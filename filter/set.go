@@ -114,11 +114,7 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	if held&quietScopes != 0 && !k.quiet.holds(t, added) { // compared while the cipher's rounds are under way
 		return s.revokedByAll(k, t, held, added, &hashes)
 	}
-	f := s.filter.Load()
-	jti, sid, sub := &hashes[0], &hashes[1], &hashes[2] // a loop would take a tenth longer
-	maybe := held & (f.at(jti.hi).has(jti.lo)<<rescind.ScopeJTI |
-		f.at(sid.hi).has(sid.lo)<<rescind.ScopeSID |
-		f.at(sub.hi).has(sub.lo)<<rescind.ScopeSub)
+	maybe := held & mayHoldThree(s.filter.Load(), &hashes)
 	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
 }
 

@@ -1,0 +1,6 @@
+//go:build !amd64 || purego
+
+package filter
+
+// mayHoldThree is [blocked.mayHoldEach] for three hashes.
+func mayHoldThree(f *blocked, hashes *[3]uint128) uint64 { return mayHoldThreePortable(f, hashes) }
