@@ -220,23 +220,45 @@ func TestFoundMemberEndsWithJunk(t *testing.T) {
 	a.roster.join(p, now)
 	a.roster.back(a.roster.gone(p.Name, now), now)
 	found := a.roster.find(2)
-	for range maxUnsure {
-		if a.roster.find(2) != found && found.unsure.Load() < maxUnsure { // the transport checks it as well
-			t.Fatalf("it has ended after %d checks", found.unsure.Load())
-		}
+	if a.checkMember(t.Context(), found); a.roster.find(2) != found {
+		t.Fatal("one check has ended it")
+	}
+	for range maxUnsure - 1 {
 		a.checkMember(t.Context(), found)
 	}
 	awaitState(t, a, 2, PeerDead)
 }
 
+// Only checks in a row end a member that was found.
+func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
+	a, b, now := startGossip(t, 1, nil), startGossip(t, 2, nil), time.Now()
+	p := announced("found", 2, netip.MustParseAddrPort(b.Advertised()).Port())
+	a.roster.join(p, now)
+	a.roster.back(a.roster.gone(p.Name, now), now)
+	found := a.roster.find(2)
+	found.unsure.Store(maxUnsure - 1)
+	a.checkMember(t.Context(), found)
+	if a.checkFailed(found); a.roster.find(2) != found {
+		t.Error("it has ended, although it answered in between")
+	}
+}
+
 // Where more members are due than can be checked, those at the end of the list get their turn.
 func TestLongestDueIsCheckedFirst(t *testing.T) {
-	late, never, later := new(member), new(member), new(member)
-	late.checkAt.Store(1)
-	later.checkAt.Store(2)
-	shared := []*member{later, late, never}
-	if got := longestDueFirst(shared); !slices.Equal(got, []*member{never, late, later}) || shared[0] != later {
-		t.Error("the order is wrong, or the list that senders read was changed")
+	r, now := newRoster(), time.Now()
+	for i, name := range []string{"late", "not yet", "later", "never", "gone"} {
+		r.join(announced(name, Node(i+1), uint16(i+1)), now)
+	}
+	r.gone("gone", now.Add(-firstLook))
+	r.all["later"].checkAt.Store(now.Add(-time.Minute).UnixNano())
+	r.all["late"].checkAt.Store(now.Add(-time.Second).UnixNano())
+	r.all["not yet"].checkAt.Store(now.Add(time.Second).UnixNano())
+	var got []string
+	for _, m := range r.due(now) {
+		got = append(got, m.node.Name)
+	}
+	if want := []string{"never", "later", "late", "gone"}; !slices.Equal(got, want) {
+		t.Errorf("due are %q, want %q", got, want)
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 	pathPause    = 150 * time.Millisecond // between them
 	pathEvery    = 30 * time.Second       // between checks of a member
 	pathBadEvery = 5 * time.Second        // of one to which something does not get through
-	firstLook    = time.Second            // until who is said to be gone is looked for, and then every pathEvery
+	firstLook    = time.Second            // until who is said to be gone is due for a check, then every pathEvery
 	maxChecks    = 4                      // at one time
 	maxUnsure    = 3                      // checks in a row without a result, which end a member that was found
 	maxSeen      = 1024                   // datagrams of checks that are remembered
@@ -390,12 +390,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
-		// this one can't refute. So whether a member is gone, it is asked itself.
-		for _, to := range longestDueFirst(append(m.roster.missed(), m.roster.reachable()...)) {
-			if time.Now().UnixNano() < to.checkAt.Load() {
-				continue
-			}
+		for _, to := range m.roster.due(time.Now()) {
 			select {
 			case slots <- struct{}{}:
 			default:
@@ -410,11 +405,15 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 	}
 }
 
-// longestDueFirst returns a sorted copy, so that all get their turn where more are due than can be checked.
-func longestDueFirst(members []*member) []*member {
-	return slices.SortedFunc(slices.Values(members), func(a, b *member) int {
-		return cmp.Compare(a.checkAt.Load(), b.checkAt.Load())
-	})
+// due returns the members whose check is due, those that have waited longest first. At most maxChecks
+// begin each second, so above some 120 members every check comes late, and all must get their turn.
+func (r *roster) due(now time.Time) []*member {
+	// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
+	// this one can't refute. So whether a member is gone, it is asked itself.
+	members := append(r.missed(), r.reachable()...)
+	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
+	slices.SortFunc(members, func(a, b *member) int { return cmp.Compare(a.checkAt.Load(), b.checkAt.Load()) })
+	return members
 }
 
 // checkFailed takes note of a check without a result: the member is too busy to answer, or somebody else

@@ -23,3 +23,15 @@ func TestLaws(t *testing.T) {
 		}
 	}
 }
+
+// Any two points lie on a line, so they show no law.
+func TestNoLawOfTwoPoints(t *testing.T) {
+	r := &run{Result: report.New("growth"), sizes: report.Numbers{10, 20}, rates: report.Numbers{0}}
+	for _, n := range r.sizes {
+		r.Set(point("both", n, 0)+"cpu", 0.5)
+	}
+	r.show("both")
+	if _, stated := r.Figures["growth.law.rest.cpu.r2"]; stated {
+		t.Error("a law is stated")
+	}
+}
