@@ -33,7 +33,7 @@ const (
 
 // blocked is a blocked Bloom filter (Putze, Sanders and Singler, "Cache-,
 // Hash- and Space-Efficient Bloom Filters", 2007): all bits of a record are in
-// one cache line. Once it has readers, its words are accessed atomically, and their
+// one cache line. Once it has readers, Go accesses its words atomically, and their
 // bits are never cleared, so readers and writers need nothing else.
 type blocked struct {
 	blocks []block

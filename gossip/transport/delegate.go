@@ -94,12 +94,15 @@ func (d delegate) NotifyJoin(node *memberlist.Node) {
 	if node.Name == d.self.name || d.self.over.Load() {
 		return
 	}
-	old, err := m.roster.join(node, time.Now())
+	old, ended, err := m.roster.join(node, time.Now())
 	if err != nil {
 		m.counters.fail(fmt.Errorf("%s at %s: %w", node.Name, node.Address(), err))
 	}
 	if old != nil {
 		m.streams.empty(&old.lane, true)
+	}
+	for _, predecessor := range ended {
+		m.lost(predecessor, PeerDead)
 	}
 	m.log.Debug("gossip: a member joined", "member", node.Name, "address", node.Address())
 	m.changedSoon()

@@ -243,8 +243,8 @@ func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 	}
 }
 
-// Where more members are due than can be checked, those at the end of the list get their turn.
-func TestLongestDueIsCheckedFirst(t *testing.T) {
+// Where more members are due than can be checked, a death that may be untrue does not wait, and all get their turn.
+func TestOrderOfChecks(t *testing.T) {
 	r, now := newRoster(), time.Now()
 	for i, name := range []string{"late", "not yet", "later", "never", "gone"} {
 		r.join(announced(name, Node(i+1), uint16(i+1)), now)
@@ -257,7 +257,7 @@ func TestLongestDueIsCheckedFirst(t *testing.T) {
 	for _, m := range r.due(now) {
 		got = append(got, m.node.Name)
 	}
-	if want := []string{"never", "later", "late", "gone"}; !slices.Equal(got, want) {
+	if want := []string{"gone", "never", "later", "late"}; !slices.Equal(got, want) {
 		t.Errorf("due are %q, want %q", got, want)
 	}
 }
@@ -272,6 +272,7 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 		{announced("moved", 2, 2), false, PeerDead},
 		{announced("replaced", 3, 1), false, PeerDead},
 		{announced("neighbour", 3, 2), false, PeerAlive},
+		{announced("found", 2, 1), false, PeerAlive}, // itself
 		{announced("has left", 2, 1), true, PeerAlive},
 	} {
 		r, now := newRoster(), time.Now()
@@ -280,8 +281,10 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 		if c.left {
 			r.goodbye(c.next.Name, now)
 		}
-		if r.join(c.next, now); r.all["found"].peer.State != c.want {
-			t.Errorf("after %q it is %v", c.next.Name, r.all["found"].peer.State)
+		found, ends := r.all["found"], c.want == PeerDead
+		_, ended, _ := r.join(c.next, now)
+		if found.peer.State != c.want || slices.Contains(ended, found) != ends || found.urgent.Load() != ends {
+			t.Errorf("after %q it is %v, and %d have ended", c.next.Name, found.peer.State, len(ended))
 		}
 	}
 }

@@ -145,7 +145,7 @@ func TestRosterOnePerAddress(t *testing.T) {
 		t.Errorf("reachable: %v", all)
 	}
 	unknown := &memberlist.Node{Name: "v2", Addr: net.IPv4(127, 0, 0, 1), Port: 2, Meta: []byte{2, 1}}
-	if _, err := r.join(unknown, now); !errors.Is(err, errMetadata) {
+	if _, _, err := r.join(unknown, now); !errors.Is(err, errMetadata) {
 		t.Errorf("unknown metadata: %v", err)
 	}
 	if len(r.reachable()) != 2 || r.find(0) != nil {

@@ -115,7 +115,7 @@ func TestClosedMemberJoinsNobody(t *testing.T) {
 // where it still answers at the address that it had before.
 func TestOldAddressThatStillLeadsHere(t *testing.T) {
 	m := startGossip(t, 1, nil)
-	if _, err := m.roster.join(listed("before", 1, m.bound.Port()), time.Now()); err != nil {
+	if _, _, err := m.roster.join(listed("before", 1, m.bound.Port()), time.Now()); err != nil {
 		t.Fatal(err)
 	}
 	before := m.roster.find(1)

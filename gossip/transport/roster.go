@@ -94,6 +94,14 @@ type member struct {
 	path    atomic.Pointer[Path] // nil: not checked yet
 	checkAt atomic.Int64         // when the path is checked next, in Unix nanoseconds
 	unsure  atomic.Int32         // checks in a row that had no result
+	urgent  atomic.Bool          // it has ended, and no check has begun since
+}
+
+// end takes note that m has left or died. That may be untrue, so it is checked soon. roster.mu is held.
+func (m *member) end(state PeerState, now time.Time) {
+	m.peer.State, m.peer.Since = state, now
+	m.checkAt.Store(now.Add(firstLook).UnixNano())
+	m.urgent.Store(true)
 }
 
 // roster keeps the other members. memberlist's own list does not tell a member
@@ -108,9 +116,9 @@ type roster struct {
 	reach atomic.Pointer[[]*member] // alive, newest first, one per address; never modified
 }
 
-// join takes in a member that is alive, new or back, and returns the one that
-// it replaces, if any. n is memberlist's and only lent.
-func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error) {
+// join takes in a member that is alive, new or back. It returns the entry of the same process that it
+// replaces, if any, and the found members that it ends. n is memberlist's and only lent.
+func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*member, err error) {
 	node := *n
 	id, name, err := parseMetadata(node.Meta)
 	if err != nil {
@@ -137,14 +145,15 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, err error
 	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
 		m.seq = -m.seq
 	}
+	r.all[node.Name] = m
 	for _, o := range r.all {
 		if m.seq > 0 && m.peer.State == PeerAlive && o.found && o.peer.State == PeerAlive && o.overlaps(m) {
-			o.peer.State, o.peer.Since = PeerDead, now // this process has its node or its address now
+			o.end(PeerDead, now) // this process has its node or its address now
+			ended = append(ended, o)
 		}
 	}
-	r.all[node.Name] = m
 	r.publish()
-	return old, err
+	return old, ended, err
 }
 
 // gone marks a member dead, unless it had said goodbye.
@@ -166,8 +175,7 @@ func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 	if m == nil || m.peer.State == PeerLeft || m.peer.State == state {
 		return nil
 	}
-	m.peer.State, m.peer.Since = state, now
-	m.checkAt.Store(now.Add(firstLook).UnixNano())
+	m.end(state, now)
 	r.publish()
 	return m
 }
