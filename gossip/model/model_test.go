@@ -79,7 +79,7 @@ var configurations = []struct {
 	{"from 4 to 3 members", fast, Quorum{Names: 4, Gens: 1, Lists: shrink}},
 	{"from 4 to 3 members, 1 disk lost", slow, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: shrink}},
 	{"from 4 to 3 members, and back before that is in force", fast, Quorum{Names: 4, Gens: 1, Lists: undone}},
-	{"from 3 to 4 members, 1 disk lost", huge, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: grow}},
+	{"from 3 to 4 members, 1 disk lost", slow, Quorum{Names: 4, Gens: 2, Replaced: 1, Lists: grow}},
 	{"from 4 to one of two lists of 3", slow, Quorum{Names: 4, Gens: 1, Lists: twice}},
 	{"from 3 members to 3 of which 2 are others", slow, Quorum{Names: 5, Gens: 1, Lists: jump, Ready: true}},
 	{"5 members became 2, and not all know", fast, Quorum{Names: 5, Gens: 1, Lists: changed, Changed: 0b00111}},
