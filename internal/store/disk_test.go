@@ -72,15 +72,16 @@ func TestDiskIsSpentOnRecords(t *testing.T) {
 
 // TestLogIsFilledAhead: small commits seldom change the size of the log, and large ones pay for no zeros.
 func TestLogIsFilledAhead(t *testing.T) {
-	s := open(t, vfs.NewMem())
+	fs := vfs.NewCrashableMem()
+	s := open(t, fs)
 	commit(t, s, Batch{Records: scattered(2000, 1)})
-	if name, log := newestLog(t, s.fs); written(name, log) < len(log)-logForm.header {
+	if name, log := newestLog(t, fs); written(name, log) < len(log)-logForm.header {
 		t.Errorf("a large commit of %d bytes has left a log of %d", written(name, log), len(log))
 	}
 	sizes := map[int]bool{}
 	for i := range uint64(200) {
 		commit(t, s, Batch{Records: []rescind.Record{record(i, far)}})
-		_, log := newestLog(t, s.fs)
+		_, log := newestLog(t, fs)
 		sizes[len(log)] = true
 	}
 	if len(sizes) > 10 {
@@ -88,8 +89,9 @@ func TestLogIsFilledAhead(t *testing.T) {
 	}
 }
 
-func newestLog(t *testing.T, fs vfs.FS) (name string, data []byte) {
-	for f, b := range folderOf(t, fs) {
+// newestLog reads a copy of the folder, from which Pebble deletes nothing meanwhile.
+func newestLog(t *testing.T, fs *vfs.MemFS) (name string, data []byte) {
+	for f, b := range folderOf(t, fs.CrashClone(vfs.CrashCloneCfg{})) {
 		if isLog(f) && f > name {
 			name, data = f, b
 		}
