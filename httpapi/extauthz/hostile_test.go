@@ -190,6 +190,27 @@ func TestAttackCallsFromOneAddress(t *testing.T) {
 	}
 }
 
+// TestAttackRefusedCallsWithADeadline: grpc-go before 1.85.1 left the timer of a refused call running until the
+// deadline that the client had chosen, even after its connection had ended.
+func TestAttackRefusedCallsWithADeadline(t *testing.T) {
+	const refused = 20_000
+	room := admission.NewRoom("calls", 1, slog.New(slog.DiscardHandler))
+	room.Take(netip.Addr{}, 1)
+	server := NewGRPCServer(readyAPI{}, room)
+	s := dialStranger(t, listen(t, server.Serve, server.Stop))
+	before := heap()
+	for range refused {
+		stream, _, err := s.begin(checkMethod, hpack.HeaderField{Name: "grpc-timeout", Value: "99999H"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.ended(t, stream, 30*time.Second)
+	}
+	if each := (heap() - before) / refused; each > 50 || room.Stats().Refused != refused {
+		t.Errorf("%d calls were refused, and each has left %d bytes", room.Stats().Refused, each)
+	}
+}
+
 // TestAttackAbsurdCalls: what is kept of a call's headers is small whatever they are.
 func TestAttackAbsurdCalls(t *testing.T) {
 	server := newGRPCServer(readyAPI{}, calls{admission.NewRoom("calls", 100, nil), time.Minute}, nil)
