@@ -72,7 +72,7 @@ func TestAttackAlteredEnvelope(t *testing.T) {
 		"the answer of a seed": func(t *testing.T, a peerNode) {
 			answer := answerOf(badlyPadded)
 			answer[streamEnvelope-1] = paddedVersion
-			a.present.Load().list.Join([]string{impostor(t, answer)})
+			a.present.Load().list.Join([]string{impostor(t, saying(answer))})
 		},
 		"a stream without content": func(t *testing.T, a peerNode) {
 			ask(t, a.Memberlist, slices.Concat(prodLabel, answerOf(nil)))

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"io"
@@ -143,8 +144,8 @@ func TestInventedMembers(t *testing.T) {
 	}
 }
 
-// impostor returns an address at which somebody gives every connection the same answer.
-func impostor(t *testing.T, answer []byte) string {
+// impostor returns an address at which serve gets every connection.
+func impostor(t *testing.T, serve func(net.Conn)) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -157,17 +158,27 @@ func impostor(t *testing.T, answer []byte) string {
 	})
 	serving.Go(func() {
 		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
-			conn.Write(answer) // fails where the other side has had enough
-			io.Copy(io.Discard, conn)
-			conn.Close()
+			context.AfterFunc(t.Context(), func() { conn.Close() })
+			serving.Go(func() {
+				defer conn.Close()
+				serve(conn)
+			})
 		}
 	})
 	return l.Addr().String()
 }
 
+// saying gives every connection the same answer.
+func saying(answer []byte) func(net.Conn) {
+	return func(conn net.Conn) {
+		conn.Write(answer) // fails where the other side has had enough
+		io.Copy(io.Discard, conn)
+	}
+}
+
 // Whoever has got a seed's address answers with 20 MiB, which used to take 100.
 func TestAttackHugeAnswer(t *testing.T) {
-	a, seed := startGossip(t, 1, nil), impostor(t, answerOf(make([]byte, 20<<20-emptyEncrypted)))
+	a, seed := startGossip(t, 1, nil), impostor(t, saying(answerOf(make([]byte, 20<<20-emptyEncrypted))))
 	_, err := a.present.Load().list.Join([]string{seed})
 	if err == nil || !strings.Contains(err.Error(), errCrowded.Error()) { // memberlist's error wraps none
 		t.Errorf("the error is %v", err)
@@ -187,7 +198,7 @@ func TestAttackRecordedReport(t *testing.T) {
 		{Kind: pathCheck, Nonce: 7, Node: 1}:  false,
 	} {
 		sealed := a.paths.seal(recorded)
-		addr := impostor(t, append(binary.BigEndian.AppendUint16(nil, uint16(len(sealed))), sealed...))
+		addr := impostor(t, saying(append(binary.BigEndian.AppendUint16(nil, uint16(len(sealed))), sealed...)))
 		if _, err := a.askCheck(t.Context(), addr, ask); (err == nil) != counts {
 			t.Errorf("%+v: %v", recorded, err)
 		}
@@ -216,7 +227,7 @@ func TestRefutationEndsAFoundPredecessor(t *testing.T) {
 // member does not answer either, so one such check must not end it.
 func TestFoundMemberEndsWithJunk(t *testing.T) {
 	a, now := startGossip(t, 1, nil), time.Now()
-	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, []byte{0, 1, 0})).Port())
+	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, saying([]byte{0, 1, 0}))).Port())
 	a.roster.join(p, now)
 	a.roster.back(a.roster.gone(p.Name, now), now)
 	found := a.roster.find(2)

@@ -77,6 +77,9 @@ func redialDelay(tries int) time.Duration {
 }
 
 func (n *NATS) options() []nats.Option {
+	// nats.go reports some failed handshakes to the ErrorHandler, and then once more as a failed attempt. It calls all
+	// handlers from one goroutine.
+	var reported error
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name),
 		nats.NoEcho(),
@@ -96,8 +99,16 @@ func (n *NATS) options() []nats.Option {
 			n.counters.reconnects.Add(1)
 		}),
 		nats.DisconnectErrHandler(n.linkChanged),
-		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) { n.problem(nil, nil, err) }),
-		nats.ErrorHandler(n.problem),
+		nats.ReconnectErrHandler(func(conn *nats.Conn, err error) {
+			if !errors.Is(err, reported) {
+				n.problem(conn, nil, err)
+			}
+			reported = nil
+		}),
+		nats.ErrorHandler(func(conn *nats.Conn, sub *nats.Subscription, err error) {
+			reported = err
+			n.problem(conn, sub, err)
+		}),
 		nats.ClosedHandler(func(*nats.Conn) { n.ended.Done() }),
 	}
 	return options

@@ -1,10 +1,14 @@
 package transport
 
 import (
+	"bufio"
 	"bytes"
+	"fmt"
 	"log/slog"
+	"net"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -155,5 +159,54 @@ func TestNATSWantsTLS(t *testing.T) {
 	eventually(t, "it is told", func() bool { return strings.Contains(n.Status().Refusal, "TLS") })
 	if n.Status().Connected {
 		t.Error("connected without TLS")
+	}
+}
+
+// TestAttackServersNamedBeforeTLS: a server greets before TLS begins, so whoever is on the path can write the greeting.
+// nats.go before 1.56.0 dialled the servers named in it, and logged in at any that had a certificate for its own name.
+func TestAttackServersNamedBeforeTLS(t *testing.T) {
+	t.Parallel()
+	var dialled, robbed atomic.Int64
+	thief := impostor(t, func(net.Conn) { robbed.Add(1) })
+	addr := impostor(t, func(conn net.Conn) {
+		dialled.Add(1)
+		fmt.Fprintf(conn, "INFO {\"tls_required\":true,\"connect_urls\":[%q]}\r\n", thief)
+	})
+	startNATS(t, "tls://"+addr, 1, nil)
+	eventually(t, "it tries again and again", func() bool { return dialled.Load() >= 4 })
+	if robbed.Load() > 0 {
+		t.Error("the node has dialled a server that nobody vouched for")
+	}
+}
+
+// TestNATSCountsARefusalOnce: nats.go reports a refused login to two handlers, unless it has never been connected.
+func TestNATSCountsARefusalOnce(t *testing.T) {
+	t.Parallel()
+	const first, last = 2, 5 // these logins are accepted, and the first connection ends at once
+	var logins atomic.Int64
+	addr := impostor(t, func(conn net.Conn) {
+		fmt.Fprint(conn, "INFO {\"proto\":1,\"max_payload\":1048576}\r\n")
+		lines := bufio.NewScanner(conn)
+		if !lines.Scan() || strings.Contains(lines.Text(), "proves its subjects") {
+			return
+		}
+		for login := logins.Add(1); lines.Scan(); {
+			switch {
+			case lines.Text() != "PING":
+			case login >= last:
+				fmt.Fprint(conn, "PONG\r\n")
+			case login == first:
+				fmt.Fprint(conn, "PONG\r\n")
+				return
+			default:
+				fmt.Fprint(conn, "-ERR 'Authorization Violation'\r\n")
+				return
+			}
+		}
+	})
+	n := startNATS(t, "nats://"+addr, 1, nil)
+	eventually(t, "it is connected again", func() bool { return n.Status().Reconnects > 0 })
+	if got := n.Status().LoginsRefused; got != last-first {
+		t.Errorf("%d logins were refused, and %d are counted", last-first, got)
 	}
 }
