@@ -2,8 +2,10 @@ package extauthz
 
 import (
 	"context"
-	"net/netip"
-	"sync"
+	"log/slog"
+	"runtime"
+	"runtime/debug"
+	"slices"
 	"time"
 
 	"google.golang.org/grpc"
@@ -47,43 +49,17 @@ type calls struct {
 	within time.Duration
 }
 
-// begun is a call of which the message has not arrived.
-type begun struct {
-	once  sync.Once
-	timer *time.Timer
-	room  *admission.Room
-	from  netip.Addr
+// cancelKey is the key of the context.CancelFunc that ends a call's wait for its message.
+type cancelKey struct{}
 
-	// unwatch keeps the end of the call from starting a goroutine that has nothing left to do.
-	unwatch func() bool
-}
-
-type begunKey struct{}
-
-func (b *begun) done() {
-	b.once.Do(func() {
-		b.timer.Stop()
-		b.room.Give(b.from, 1)
-	})
-}
-
-// tap is called with the headers of each call, before it is a stream.
-func (c calls) tap(ctx context.Context, info *tap.Info) (context.Context, error) {
+// begin is called with the headers of each call, before it is a stream. Only a context that is made here can
+// interrupt grpc-go's reading.
+func begin(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if err := trim(info); err != nil {
 		return nil, err
 	}
-	from := admission.AddrOf(nil)
-	if p, ok := peer.FromContext(ctx); ok {
-		from = admission.AddrOf(p.Addr)
-	}
-	if !c.room.Take(from, 1) {
-		return nil, status.Error(codes.Unavailable, "too many calls have begun and not sent their message")
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	b := &begun{room: c.room, from: from}
-	b.timer = time.AfterFunc(c.within, cancel)
-	b.unwatch = context.AfterFunc(ctx, b.done) // grpc-go ends the context of each call
-	return context.WithValue(ctx, begunKey{}, b), nil
+	ctx, cancel := context.WithCancel(ctx) // grpc-go ends the parent with the call
+	return context.WithValue(ctx, cancelKey{}, cancel), nil
 }
 
 // trim takes out of the headers what nobody reads, and refuses what is absurd.
@@ -117,32 +93,85 @@ func trim(info *tap.Info) error {
 	return nil
 }
 
-// arrived says that the message of the call of ctx is here.
-func arrived(ctx context.Context) {
-	if b, ok := ctx.Value(begunKey{}).(*begun); ok {
-		b.unwatch()
-		b.done()
+// receive reads the first message of a call, if there is room to wait for it and it comes in time.
+func (c calls) receive(ctx context.Context, read func(any) error, message any) error {
+	from := admission.AddrOf(nil)
+	if p, ok := peer.FromContext(ctx); ok {
+		from = admission.AddrOf(p.Addr)
+	}
+	if !c.room.Take(from, 1) {
+		return status.Error(codes.Unavailable, "too many calls have begun and not sent their message")
+	}
+	defer c.room.Give(from, 1)
+	if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok { // grpc.Server.ServeHTTP calls no tap
+		defer time.AfterFunc(c.within, cancel).Stop()
+	}
+	return read(message)
+}
+
+// guarded is a server whose services get the bounds of calls, and survive a panic. An interceptor could not do that,
+// since it runs only once the message is there.
+type guarded struct {
+	*grpc.Server
+	calls
+}
+
+// RegisterService is part of grpc.ServiceRegistrar.
+func (g guarded) RegisterService(desc *grpc.ServiceDesc, srv any) {
+	d := *desc
+	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
+	for i, m := range d.Methods {
+		d.Methods[i].Handler = g.unary(m.Handler)
+	}
+	for i, s := range d.Streams {
+		d.Streams[i].Handler = g.stream(s.Handler)
+	}
+	g.Server.RegisterService(&d, srv)
+}
+
+func (c calls) unary(handler grpc.MethodHandler) grpc.MethodHandler {
+	return func(srv any, ctx context.Context, read func(any) error, chain grpc.UnaryServerInterceptor) (_ any, err error) {
+		defer recovered(ctx, &err)
+		if s, ok := srv.(*Server); ok && chain == nil { // no interceptor reads the answer
+			srv = direct{s}
+		}
+		return handler(srv, ctx, func(message any) error { return c.receive(ctx, read, message) }, chain)
 	}
 }
 
-// stream tells arrived of the first message of a stream, and survives a panic.
-func (c calls) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
-	defer recovered(s.Context(), &err)
-	return handler(srv, begunStream{s})
+func (c calls) stream(handler grpc.StreamHandler) grpc.StreamHandler {
+	return func(srv any, s grpc.ServerStream) (err error) {
+		defer recovered(s.Context(), &err)
+		return handler(srv, &begunStream{ServerStream: s, calls: c})
+	}
 }
 
-type begunStream struct{ grpc.ServerStream }
+type begunStream struct {
+	grpc.ServerStream
+	calls
+	asked bool // for the first message
+}
 
 // RecvMsg is part of grpc.ServerStream.
-func (s begunStream) RecvMsg(m any) error {
-	err := s.ServerStream.RecvMsg(m)
-	if err == nil {
-		arrived(s.Context())
+func (s *begunStream) RecvMsg(message any) error {
+	if s.asked {
+		return s.ServerStream.RecvMsg(message)
 	}
-	return err
+	s.asked = true
+	return s.receive(s.Context(), s.ServerStream.RecvMsg, message)
 }
 
-// options are those of a server that bounds its calls.
-func (c calls) options() []grpc.ServerOption {
-	return []grpc.ServerOption{grpc.InTapHandle(c.tap), grpc.StreamInterceptor(c.stream)}
+// recovered is deferred. It turns a panic into an error of that call, as net/http does: Envoy then refuses the request,
+// and the node keeps serving.
+func recovered(ctx context.Context, err *error) {
+	v := recover()
+	if v == nil {
+		return
+	}
+	*err = status.Error(codes.Internal, "the node failed to judge this request")
+	words := "withheld, it may quote the request"
+	if bug, ok := v.(runtime.Error); ok {
+		words = bug.Error()
+	}
+	slog.ErrorContext(ctx, "a gRPC call panicked", "panic", words, "stack", string(debug.Stack()))
 }

@@ -1,37 +1,55 @@
 package extauthz
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
+	"net/http"
 	"slices"
+	"strconv"
+	"sync"
 
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
+	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// preEncoded returns an answer that is the same on the wire, and cheaper to send. The protobuf library walks the maps
-// of the metadata by reflection, twice, and allocates for each entry; but it copies unknown fields as they are. Go
-// code can't read the metadata after this, so it must come after all interceptors.
-func preEncoded(answer *auth.CheckResponse) *auth.CheckResponse {
-	if answer.GetDynamicMetadata() == nil {
-		return answer
-	}
-	var all struct { // in one allocation
-		answer   auth.CheckResponse
-		metadata structpb.Struct
-		wire     [512]byte // enough for the claims of a usual access token
-	}
-	all.metadata.ProtoReflect().SetUnknown(appendStruct(all.wire[:0], answer.DynamicMetadata))
-	all.answer.Status, all.answer.HttpResponse = answer.Status, answer.HttpResponse
-	all.answer.DynamicMetadata = &all.metadata
-	return &all.answer
+// accepted returns the answer that lets a request pass. It sets the identity headers. It removes those that the token
+// has no value for, and the forged ones: whatever else the client sent that could be taken for one. The claims, if
+// there are any, become the dynamic metadata.
+//
+// The answer is encoded already, and Go code sees no fields in it: the protobuf library copies them as unknown ones.
+// Building the messages for the library to walk would take longer than judging the token. Nothing is remembered between
+// requests, so each answer belongs to its caller, and there is no cache to bound.
+func accepted(identity http.Header, forged []string, claims []byte) *auth.CheckResponse {
+	e := encoders.Get().(*encoder)
+	defer encoders.Put(e)
+	e.wire = e.wire[:0]
+	e.end(e.begin(tagStatus)) // an empty status is OK
+	e.headers(identity, forged)
+	e.metadata(claims)
+	answer := new(auth.CheckResponse)
+	answer.ProtoReflect().SetUnknown(bytes.Clone(e.wire))
+	return answer
 }
 
-// The tags of google/protobuf/struct.proto: the number of a field, and its wire type.
+// The tags of Envoy's external_auth.proto and base.proto: the number of a field, and its wire type.
+const (
+	tagStatus   = 1<<3 | byte(protowire.BytesType) // of a CheckResponse
+	tagOK       = 3<<3 | byte(protowire.BytesType)
+	tagMetadata = 4<<3 | byte(protowire.BytesType)
+
+	tagSet    = 2<<3 | byte(protowire.BytesType) // of an OkHttpResponse
+	tagRemove = 5<<3 | byte(protowire.BytesType)
+
+	tagHeader = 1<<3 | byte(protowire.BytesType) // of a HeaderValueOption
+	tagAction = 3<<3 | byte(protowire.VarintType)
+)
+
+// The tags of google/protobuf/struct.proto.
 const (
 	tagElement = 1<<3 | byte(protowire.BytesType) // of a Struct or a ListValue
-	tagKey     = 1<<3 | byte(protowire.BytesType)
+	tagKey     = 1<<3 | byte(protowire.BytesType) // of an entry of a Struct, and of a HeaderValue
 	tagValue   = 2<<3 | byte(protowire.BytesType)
 
 	tagNull   = 1<<3 | byte(protowire.VarintType)
@@ -42,43 +60,134 @@ const (
 	tagList   = 6<<3 | byte(protowire.BytesType)
 )
 
-func appendStruct(b []byte, s *structpb.Struct) []byte {
-	for name, value := range s.GetFields() {
-		entry := len(b)
-		b = protowire.AppendString(append(b, tagKey), name)
-		b = enclose(tagValue, len(b), appendValue(b, value))
-		b = enclose(tagElement, entry, b)
-	}
-	return b
+// encoder writes an answer in the wire format of protobuf.
+type encoder struct {
+	wire []byte
+
+	json   jsontext.Decoder // of the claims
+	input  bytes.Buffer     // what json reads, in place
+	failed bool             // the claims have something that a Struct can't hold
 }
 
-func appendList(b []byte, list *structpb.ListValue) []byte {
-	for _, value := range list.GetValues() {
-		b = enclose(tagElement, len(b), appendValue(b, value))
+var encoders = sync.Pool{New: func() any { return new(encoder) }}
+
+func (e *encoder) headers(identity http.Header, forged []string) {
+	ok := e.begin(tagOK)
+	remove := slices.DeleteFunc(forged, func(name string) bool {
+		return identity[http.CanonicalHeaderKey(name)] != nil // it is set or removed below
+	})
+	for name, values := range identity {
+		if values[0] == "" {
+			remove = append(remove, name)
+			continue
+		}
+		set := e.begin(tagSet)
+		header := e.begin(tagHeader)
+		e.wire = protowire.AppendString(append(e.wire, tagKey), name)
+		e.wire = protowire.AppendString(append(e.wire, tagValue), values[0])
+		e.end(header)
+		e.wire = append(e.wire, tagAction, byte(overwrite))
+		e.end(set)
 	}
-	return b
+	slices.Sort(remove)
+	for _, name := range remove {
+		e.wire = protowire.AppendString(append(e.wire, tagRemove), name)
+	}
+	e.end(ok)
 }
 
-func appendValue(b []byte, value *structpb.Value) []byte {
-	switch v := value.GetKind().(type) {
-	case *structpb.Value_NullValue:
-		return append(b, tagNull, 0)
-	case *structpb.Value_NumberValue:
-		return protowire.AppendFixed64(append(b, tagNumber), math.Float64bits(v.NumberValue))
-	case *structpb.Value_StringValue:
-		return protowire.AppendString(append(b, tagString), v.StringValue)
-	case *structpb.Value_BoolValue:
-		return protowire.AppendVarint(append(b, tagBool), protowire.EncodeBool(v.BoolValue))
-	case *structpb.Value_StructValue:
-		return enclose(tagStruct, len(b), appendStruct(b, v.StructValue))
-	case *structpb.Value_ListValue:
-		return enclose(tagList, len(b), appendList(b, v.ListValue))
+// metadata encodes the claims as protojson would read them into a Struct, or nothing where it can't. The verifier has
+// refused duplicate names, and bounded how deep the claims nest.
+func (e *encoder) metadata(claims []byte) {
+	e.input, e.failed = *bytes.NewBuffer(claims), false
+	e.json.Reset(&e.input, jsontext.AllowDuplicateNames(true))
+	if e.json.PeekKind() != jsontext.KindBeginObject {
+		return
 	}
-	return b
+	before := len(e.wire)
+	metadata := e.begin(tagMetadata)
+	e.member([]byte(ClaimsKey))
+	e.end(metadata)
+	if e.failed {
+		e.wire = e.wire[:before]
+	}
 }
 
-// enclose makes a field of the message b[from:], by putting the tag and its length before it.
-func enclose(tag byte, from int, b []byte) []byte {
-	head := [1 + binary.MaxVarintLen64]byte{tag}
-	return slices.Insert(b, from, protowire.AppendVarint(head[:1], uint64(len(b[from:])))...)
+// member encodes the next value as an entry of a Struct.
+func (e *encoder) member(name []byte) {
+	entry := e.begin(tagElement)
+	e.wire = protowire.AppendBytes(append(e.wire, tagKey), name)
+	e.value(tagValue)
+	e.end(entry)
 }
+
+// value encodes the next value as a field with the tag.
+func (e *encoder) value(tag byte) {
+	value := e.begin(tag)
+	switch kind := e.json.PeekKind(); kind {
+	case jsontext.KindString:
+		e.wire = protowire.AppendBytes(append(e.wire, tagString), e.text())
+	case jsontext.KindNumber:
+		e.wire = protowire.AppendFixed64(append(e.wire, tagNumber), math.Float64bits(e.number()))
+	case jsontext.KindBeginObject:
+		e.elements(tagStruct, jsontext.KindEndObject, func() { e.member(e.text()) })
+	case jsontext.KindBeginArray:
+		e.elements(tagList, jsontext.KindEndArray, func() { e.value(tagElement) })
+	case jsontext.KindTrue, jsontext.KindFalse:
+		e.skip()
+		e.wire = protowire.AppendVarint(append(e.wire, tagBool), protowire.EncodeBool(kind == jsontext.KindTrue))
+	default: // null, or an error that skip finds
+		e.skip()
+		e.wire = append(e.wire, tagNull, 0)
+	}
+	e.end(value)
+}
+
+// elements encodes an object or an array, by a call of each for every element.
+func (e *encoder) elements(tag byte, closing jsontext.Kind, each func()) {
+	all := e.begin(tag)
+	for e.skip(); !e.failed && e.json.PeekKind() != closing; {
+		each()
+	}
+	e.skip()
+	e.end(all)
+}
+
+// begin opens a field that holds a message, with one byte for its length, and returns where the message starts.
+func (e *encoder) begin(tag byte) int {
+	e.wire = append(e.wire, tag, 0)
+	return len(e.wire)
+}
+
+// end writes the length of the message that starts there, and moves the message if one byte does not hold it.
+func (e *encoder) end(start int) {
+	var length [binary.MaxVarintLen64]byte
+	e.wire = slices.Replace(e.wire, start-1, start, protowire.AppendVarint(length[:0], uint64(len(e.wire[start:])))...)
+}
+
+// text returns the next string. It is valid until the next read.
+func (e *encoder) text() []byte {
+	quoted, err := e.json.ReadValue()
+	if e.note(err); bytes.IndexByte(quoted, '\\') < 0 {
+		return bytes.Trim(quoted, `"`)
+	}
+	text, err := jsontext.AppendUnquote(nil, quoted)
+	e.note(err)
+	return text
+}
+
+func (e *encoder) number() float64 {
+	literal, err := e.json.ReadValue()
+	e.note(err)
+	n, err := strconv.ParseFloat(string(literal), 64)
+	e.note(err)
+	return n
+}
+
+// skip passes over one token.
+func (e *encoder) skip() {
+	_, err := e.json.ReadToken()
+	e.note(err)
+}
+
+func (e *encoder) note(err error) { e.failed = e.failed || err != nil }

@@ -6,15 +6,15 @@ package extauthz
 
 import (
 	"context"
+	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	envoytype "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	rpc "google.golang.org/genproto/googleapis/rpc/status"
-	"google.golang.org/grpc/codes"
+	"google.golang.org/protobuf/proto"
 
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/problem"
@@ -41,6 +41,25 @@ func NewServer(source Source) *Server { return &Server{source: source} }
 // Check judges the token of one request. It never returns an error: what Envoy
 // can't get an answer to, it may be configured to let pass.
 func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
+	answer := s.judge(ctx, req)
+	if encoded := answer.ProtoReflect().GetUnknown(); encoded != nil {
+		if err := proto.Unmarshal(encoded, answer); err != nil { // only Go code can name a header with invalid UTF-8
+			return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
+		}
+	}
+	return answer, nil
+}
+
+// direct is a Server whose answers go straight to the wire, so that it need not decode them.
+type direct struct{ *Server }
+
+// Check is part of auth.AuthorizationServer.
+func (d direct) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
+	return d.judge(ctx, req), nil
+}
+
+// judge returns what [accepted] or [denied] does.
+func (s *Server) judge(ctx context.Context, req *auth.CheckRequest) *auth.CheckResponse {
 	authorizer := s.source.ForwardAuth()
 	original := req.GetAttributes().GetRequest().GetHttp()
 	verified, err := authorizer.Authorize(ctx, forwardauth.Request{
@@ -51,15 +70,15 @@ func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.Check
 		},
 	})
 	if err != nil {
-		return denied(authorizer.DenialOf(ctx, err), problem.Of(err).GRPC), nil
+		return denied(ctx, authorizer, err)
 	}
 	identity := http.Header{}
 	authorizer.Identify(identity, verified)
-	answer := accepted(identity, forged(authorizer, original))
+	var claims []byte
 	if verified != nil {
-		answer.DynamicMetadata = metadataOf(verified.Claims())
+		claims = verified.Claims()
 	}
-	return answer, nil
+	return accepted(identity, forged(authorizer, original), claims)
 }
 
 // headersOf calls yield with each header, by its name in lower case. By default Envoy
@@ -111,61 +130,24 @@ func forged(authorizer *forwardauth.Authorizer, r *auth.AttributeContext_HttpReq
 	return names
 }
 
-// accepted sets the identity headers. It removes those that the token has no value for,
-// and whatever else the client sent that could be taken for one.
-func accepted(identity http.Header, forged []string) *auth.CheckResponse {
-	var all struct { // the messages of the answer, in one allocation
-		answer auth.CheckResponse
-		status rpc.Status
-		kind   auth.CheckResponse_OkResponse
-		ok     auth.OkHttpResponse
-	}
-	ok := &all.ok
-	ok.Headers = make([]*core.HeaderValueOption, 0, len(identity))
-	headers := make([]header, len(identity))
-	for name, values := range identity {
-		if values[0] != "" {
-			ok.Headers = append(ok.Headers, headers[len(ok.Headers)].set(name, values[0]))
-		} else {
-			ok.HeadersToRemove = append(ok.HeadersToRemove, name)
-		}
-	}
-	for _, name := range forged {
-		if _, ours := identity[http.CanonicalHeaderKey(name)]; !ours { // else it is replaced
-			ok.HeadersToRemove = append(ok.HeadersToRemove, name)
-		}
-	}
-	slices.Sort(ok.HeadersToRemove)
-	all.status.Code, all.kind.OkResponse = int32(codes.OK), ok
-	all.answer.Status, all.answer.HttpResponse = &all.status, &all.kind
-	return &all.answer
-}
+// overwrite is what Envoy is to do with each header of an answer.
+const overwrite = core.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD
 
 // denied passes on the answer that /v1/check gives.
-func denied(refusal forwardauth.Denial, code problem.Code) *auth.CheckResponse {
+func denied(ctx context.Context, authorizer *forwardauth.Authorizer, err error) *auth.CheckResponse {
+	refusal := authorizer.DenialOf(ctx, err)
 	out := &auth.DeniedHttpResponse{
 		Status: &envoytype.HttpStatus{Code: envoytype.StatusCode(refusal.Status)},
 		Body:   string(refusal.Body),
 	}
 	for name, values := range refusal.Header {
 		if name != "Content-Length" { // Envoy counts for itself
-			out.Headers = append(out.Headers, new(header).set(name, values[0]))
+			header := &core.HeaderValue{Key: name, Value: values[0]}
+			out.Headers = append(out.Headers, &core.HeaderValueOption{Header: header, AppendAction: overwrite})
 		}
 	}
 	return &auth.CheckResponse{
-		Status:       &rpc.Status{Code: int32(code)},
+		Status:       &rpc.Status{Code: int32(problem.Of(err).GRPC)},
 		HttpResponse: &auth.CheckResponse_DeniedResponse{DeniedResponse: out},
 	}
-}
-
-// header holds both messages that set a header, so that all headers of an answer fit in one allocation.
-type header struct {
-	option core.HeaderValueOption
-	field  core.HeaderValue
-}
-
-func (h *header) set(name, value string) *core.HeaderValueOption {
-	h.field.Key, h.field.Value = name, value
-	h.option.Header, h.option.AppendAction = &h.field, core.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD
-	return &h.option
 }

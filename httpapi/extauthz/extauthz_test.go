@@ -27,6 +27,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi"
+	"rescind/httpapi/forwardauth"
 	"rescind/token"
 )
 
@@ -359,10 +360,19 @@ func TestPanicEndsItsCallOnly(t *testing.T) {
 			t.Errorf("the log says %s", said)
 		}
 	}()
-	answer, err := unary(t.Context(), nil, nil, func(context.Context, any) (any, error) {
-		panic("a bug with eyJ-canary")
-	})
-	if answer != nil || status.Code(err) != codes.Internal {
-		t.Errorf("%v, %v", answer, err)
+	server := NewGRPCServer(buggyAPI{}, nil)
+	addr := listen(t, server.Serve, server.Stop)
+	conn := must(grpc.NewClient(addr, grpc.WithTransportCredentials(insecure.NewCredentials())))
+	defer conn.Close()
+	_, ofCall := auth.NewAuthorizationClient(conn).Check(t.Context(), &auth.CheckRequest{})
+	_, ofStream := must(grpc_health_v1.NewHealthClient(conn).Watch(t.Context(), nil)).Recv()
+	if status.Code(ofCall) != codes.Internal || status.Code(ofStream) != codes.Internal {
+		t.Errorf("a call ends with %v, and a stream with %v", ofCall, ofStream)
 	}
+	server.GracefulStop() // waits for the handlers, which write the log
 }
+
+type buggyAPI struct{}
+
+func (buggyAPI) ForwardAuth() *forwardauth.Authorizer { panic("a bug with eyJ-canary") }
+func (buggyAPI) Ready() bool                          { panic("a bug with eyJ-canary") }

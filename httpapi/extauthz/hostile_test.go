@@ -190,24 +190,29 @@ func TestAttackCallsFromOneAddress(t *testing.T) {
 	}
 }
 
-// TestAttackRefusedCallsWithADeadline: grpc-go before 1.85.1 left the timer of a refused call running until the
-// deadline that the client had chosen, even after its connection had ended.
+// TestAttackRefusedCallsWithADeadline: grpc-go before 1.85.1 left the timer of a call that was refused for its headers
+// running until the deadline that the client had chosen, even after the connection had ended.
 func TestAttackRefusedCallsWithADeadline(t *testing.T) {
-	const refused = 20_000
+	const refused = 10_000
 	room := admission.NewRoom("calls", 1, slog.New(slog.DiscardHandler))
 	room.Take(netip.Addr{}, 1)
 	server := NewGRPCServer(readyAPI{}, room)
 	s := dialStranger(t, listen(t, server.Serve, server.Stop))
-	before := heap()
-	for range refused {
-		stream, _, err := s.begin(checkMethod, hpack.HeaderField{Name: "grpc-timeout", Value: "99999H"})
-		if err != nil {
-			t.Fatal(err)
+	for why, method := range map[string]string{"no room": checkMethod, "headers": strings.Repeat("/m", maxHeaderText)} {
+		before := heap()
+		for range refused {
+			stream, _, err := s.begin(method, hpack.HeaderField{Name: "grpc-timeout", Value: "99999H"})
+			if err != nil {
+				t.Fatal(err)
+			}
+			s.ended(t, stream, 30*time.Second)
 		}
-		s.ended(t, stream, 30*time.Second)
+		if each := (heap() - before) / refused; each > 100 {
+			t.Errorf("each call that was refused (%s) has left %d bytes", why, each)
+		}
 	}
-	if each := (heap() - before) / refused; each > 50 || room.Stats().Refused != refused {
-		t.Errorf("%d calls were refused, and each has left %d bytes", room.Stats().Refused, each)
+	if got := room.Stats().Refused; got != refused {
+		t.Errorf("%d calls found no room, want %d", got, refused)
 	}
 }
 

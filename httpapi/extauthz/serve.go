@@ -2,9 +2,6 @@ package extauthz
 
 import (
 	"context"
-	"log/slog"
-	"runtime"
-	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
@@ -53,7 +50,10 @@ const (
 // time; nil means one of a thousand. A call has headers of at most 32 KiB and five
 // seconds for its message, and a connection at most 128 calls at one time: without
 // these bounds, one connection with 3 MB of repeated headers on calls that stay open
-// took a gigabyte.
+// took a gigabyte. The room and the five seconds do not cover services that the caller adds.
+//
+// Interceptors may read and change each answer. That makes a check slower, since the answer
+// must be decoded for them. A stats handler or a codec sees an accepting answer already encoded.
 //
 // The server has goroutines from the start: stop it even if it has never served.
 func NewGRPCServer(api API, room *admission.Room, options ...grpc.ServerOption) *grpc.Server {
@@ -69,38 +69,13 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
 		grpc.ConnectionTimeout(handshakeWithin),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: maxIdle}),
-		grpc.UnaryInterceptor(unary), grpc.NumStreamWorkers(workers),
-	}, c.options(), options)...)
-	auth.RegisterAuthorizationServer(server, NewServer(api))
-	grpc_health_v1.RegisterHealthServer(server, &health{api: api})
-	reflection.Register(server)
+		grpc.InTapHandle(begin), grpc.NumStreamWorkers(workers),
+	}, options)...)
+	services := guarded{server, c}
+	auth.RegisterAuthorizationServer(services, NewServer(api))
+	grpc_health_v1.RegisterHealthServer(services, &health{api: api})
+	reflection.Register(services)
 	return server
-}
-
-// unary is the outermost interceptor. It turns a panic into an error of that call, as net/http does: Envoy then
-// refuses the request, and the node keeps serving.
-func unary(ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler) (answer any, err error) {
-	arrived(ctx)
-	defer recovered(ctx, &err)
-	answer, err = handler(ctx, req)
-	if check, ok := answer.(*auth.CheckResponse); ok {
-		return preEncoded(check), err
-	}
-	return answer, err
-}
-
-// recovered is deferred: it makes of a panic the error of a call.
-func recovered(ctx context.Context, err *error) {
-	v := recover()
-	if v == nil {
-		return
-	}
-	*err = status.Error(codes.Internal, "the node failed to judge this request")
-	words := "withheld, it may quote the request"
-	if bug, ok := v.(runtime.Error); ok {
-		words = bug.Error()
-	}
-	slog.ErrorContext(ctx, "a gRPC call panicked", "panic", words, "stack", string(debug.Stack()))
 }
 
 // health is grpc.health.v1: SERVING while /readyz answers 200.

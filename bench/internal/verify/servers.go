@@ -50,32 +50,30 @@ func (s settings) servers(ctx context.Context, f *fixture.Fixture, r *report.Res
 	nothing := http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})
 	oursHTTP, err1 := serveHTTP(f, httpapi.NewServer("", api.Handler(), fixture.Quiet))
 	emptyHTTP, err2 := serveHTTP(f, &http.Server{Handler: nothing}) // #nosec G112 -- the floor sets no deadlines
+	bare := grpc.NewServer()
+	auth.RegisterAuthorizationServer(bare, allowAll{})
 	oursGRPC, err3 := serveGRPC(ctx, f, extauthz.NewGRPCServer(api, nil))
-	emptyGRPC, err4 := serveGRPC(ctx, f, emptyServer())
+	emptyGRPC, err4 := serveGRPC(ctx, f, bare)
 	sameHTTP, err5 := serveHTTP(f, readyMadeHTTP(api, tokens[0]))
 	sameGRPC, err6 := serveGRPC(ctx, f, readyMadeGRPC(api))
-	fixedGRPC, err7 := serveGRPC(ctx, f, emptyServer(grpc.InitialWindowSize(64<<10), grpc.InitialConnWindowSize(256<<10)))
-	if err := cmp.Or(err1, err2, err3, err4, err5, err6, err7); err != nil {
+	if err := cmp.Or(err1, err2, err3, err4, err5, err6); err != nil {
 		return err
 	}
 	add("check.http", oursHTTP, emptyHTTP)
 	add("check.grpc", oursGRPC, emptyGRPC)
-	add("check.grpc.fixed", oursGRPC, fixedGRPC)
 	add("check.http.ready", sameHTTP, emptyHTTP)
 	add("check.grpc.ready", sameGRPC, emptyGRPC)
 	err = r.Interleave(ctx, s.rounds, steps)
 	r.Grid(report.Grid{
 		Title: "One request about a known token, over one connection",
 		Caption: "Client and server share this process. The HTTP client allocates nothing; the gRPC client does. " +
-			"A ready-made answer shows what it costs only to send and to read what Rescind says. " +
-			"Rescind fixes the windows of HTTP/2 to bound memory; a plain server tunes them by pings.",
+			"A ready-made answer shows what it costs only to send and to read what Rescind says.",
 		Prefix: "check.*.",
 		Rows: []report.Label{
 			{"Rescind /v1/check", "http"}, {"an empty net/http handler", "http.empty"},
 			{"net/http with our answer ready-made", "http.ready"},
 			{"Rescind ext_authz", "grpc"}, {"an empty gRPC handler", "grpc.empty"},
 			{"gRPC with our answer ready-made", "grpc.ready"},
-			{"Rescind ext_authz again", "grpc.fixed"}, {"an empty gRPC handler with fixed windows", "grpc.fixed.empty"},
 		},
 		Columns: []report.Label{{"ns", "ns"}, {"times empty", "ratio.empty"}, {"allocations", "allocs"}},
 	})
@@ -163,12 +161,6 @@ func (r *repeater) Check(ctx context.Context, request *auth.CheckRequest) (_ *au
 		err = cmp.Or(err1, err2)
 	})
 	return &r.answer, err
-}
-
-func emptyServer(options ...grpc.ServerOption) *grpc.Server {
-	s := grpc.NewServer(options...)
-	auth.RegisterAuthorizationServer(s, allowAll{})
-	return s
 }
 
 // allowAll is the empty gRPC handler.
