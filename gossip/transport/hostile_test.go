@@ -257,10 +257,11 @@ func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 // Where more members are due than can be checked, a death that may be untrue does not wait, and all get their turn.
 func TestOrderOfChecks(t *testing.T) {
 	r, now := newRoster(), time.Now()
-	for i, name := range []string{"late", "not yet", "later", "never", "gone"} {
+	for i, name := range []string{"late", "not yet", "later", "never", "gone", "gone first"} {
 		r.join(announced(name, Node(i+1), uint16(i+1)), now)
 	}
 	r.gone("gone", now.Add(-firstLook))
+	r.gone("gone first", now.Add(-2*firstLook))
 	r.all["later"].checkAt.Store(now.Add(-time.Minute).UnixNano())
 	r.all["late"].checkAt.Store(now.Add(-time.Second).UnixNano())
 	r.all["not yet"].checkAt.Store(now.Add(time.Second).UnixNano())
@@ -268,7 +269,7 @@ func TestOrderOfChecks(t *testing.T) {
 	for _, m := range r.due(now) {
 		got = append(got, m.node.Name)
 	}
-	if want := []string{"gone", "never", "later", "late"}; !slices.Equal(got, want) {
+	if want := []string{"gone first", "gone", "never", "later", "late"}; !slices.Equal(got, want) {
 		t.Errorf("due are %q, want %q", got, want)
 	}
 }

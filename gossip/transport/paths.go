@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math"
 	"math/rand/v2"
 	"net"
 	"net/netip"
@@ -39,7 +38,7 @@ const (
 	pathPause    = 150 * time.Millisecond // between them
 	pathEvery    = 30 * time.Second       // between checks of a member
 	pathBadEvery = 5 * time.Second        // of one to which something does not get through
-	firstLook    = time.Second            // until who is said to be gone is looked for, and then every pathEvery
+	firstLook    = time.Second            // until the first check of a member that is said to be gone
 	maxChecks    = 4                      // at one time
 	maxUnsure    = 3                      // checks in a row without a result, which end a member that was found
 	maxSeen      = 1024                   // datagrams of checks that are remembered
@@ -409,19 +408,21 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 
 // due returns the members whose check is due. At most maxChecks begin each second, so above some 120
 // members there is a queue. Those that have just ended go first, since nothing is sent to them until they
-// are found. The others go by how long they have waited, so that all get their turn.
+// are found. Within each group the longest wait goes first, so that all get their turn.
 func (r *roster) due(now time.Time) []*member {
 	// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
 	// this one can't refute. So whether a member is gone, it is asked itself.
 	members := append(r.missed(), r.reachable()...)
 	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
-	place := func(m *member) int64 {
+	rank := func(m *member) int {
 		if m.urgent.Load() {
-			return math.MinInt64
+			return 0
 		}
-		return m.checkAt.Load()
+		return 1
 	}
-	slices.SortFunc(members, func(a, b *member) int { return cmp.Compare(place(a), place(b)) })
+	slices.SortFunc(members, func(a, b *member) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.checkAt.Load(), b.checkAt.Load()))
+	})
 	return members
 }
 
