@@ -49,7 +49,7 @@ func newGRPCServing(
 	if cert != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(cert.config())))
 	}
-	return grpcServing{extauthz.NewGRPCServer(api, calls, options...), l}
+	return grpcServing{extauthz.NewGRPCServer(api, calls, options...), extauthz.Paced(l)}
 }
 
 func (s grpcServing) run() error { return s.server.Serve(s.listener) }

@@ -182,7 +182,7 @@ func TestAttackServersNamedBeforeTLS(t *testing.T) {
 // TestNATSCountsARefusalOnce: nats.go reports a refused login to two handlers, unless it has never been connected.
 func TestNATSCountsARefusalOnce(t *testing.T) {
 	t.Parallel()
-	const first, last = 2, 5 // these logins are accepted, and the first connection ends at once
+	const first, last, refused = 2, 5, 3 // logins 2 and 5 are accepted, and the connection of the first ends at once
 	var logins atomic.Int64
 	addr := impostor(t, func(conn net.Conn) {
 		fmt.Fprint(conn, "INFO {\"proto\":1,\"max_payload\":1048576}\r\n")
@@ -206,7 +206,7 @@ func TestNATSCountsARefusalOnce(t *testing.T) {
 	})
 	n := startNATS(t, "nats://"+addr, 1, nil)
 	eventually(t, "it is connected again", func() bool { return n.Status().Reconnects > 0 })
-	if got := n.Status().LoginsRefused; got != last-first {
-		t.Errorf("%d logins were refused, and %d are counted", last-first, got)
+	if got := n.Status().LoginsRefused; got != refused {
+		t.Errorf("%d logins were refused, and %d are counted", refused, got)
 	}
 }

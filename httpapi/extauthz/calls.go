@@ -20,10 +20,10 @@ import (
 
 const (
 	// maxHeaders bounds the headers of a call, in bytes as HTTP/2 counts them,
-	// maxHeaderNames their number, and maxHeaderText one that is kept in any case.
-	maxHeaders     = 32 << 10
-	maxHeaderNames = 64
-	maxHeaderText  = 1 << 10
+	// maxHeaderFields their number, and maxHeaderText one that is kept in any case.
+	maxHeaders      = 32 << 10
+	maxHeaderFields = 64
+	maxHeaderText   = 1 << 10
 
 	// fewHeaders are kept as they are, for what interceptors of an embedder may want.
 	fewHeaders = 2 << 10
@@ -52,9 +52,9 @@ type calls struct {
 // cancelKey is the key of the context.CancelFunc that ends a call's wait for its message.
 type cancelKey struct{}
 
-// begin is called with the headers of each call, before it is a stream. Only a context that is made here can
+// intake is called with the headers of each call, before it is a stream. Only a context that is made here can
 // interrupt grpc-go's reading.
-func begin(ctx context.Context, info *tap.Info) (context.Context, error) {
+func intake(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if err := trim(info); err != nil {
 		return nil, err
 	}
@@ -64,18 +64,16 @@ func begin(ctx context.Context, info *tap.Info) (context.Context, error) {
 
 // trim takes out of the headers what nobody reads, and refuses what is absurd.
 func trim(info *tap.Info) error {
-	absurd := len(info.FullMethodName) > maxHeaderText || len(info.Header) > maxHeaderNames
-	for _, value := range info.Header["grpc-accept-encoding"] {
-		absurd = absurd || len(value) > maxHeaderText // grpc-go keeps it elsewhere, too
-	}
-	if absurd {
-		return status.Error(codes.ResourceExhausted, "the call has more headers, or longer ones, than this node takes")
-	}
-	size := 0
+	fields, size := 0, 0
 	for name, values := range info.Header {
-		for _, value := range values {
-			size += len(name) + len(value)
-		}
+		fields += len(values)
+		size += len(name)*len(values) + lengthOf(values)
+	}
+	// grpc-go keeps these three elsewhere, too.
+	longest := max(len(info.FullMethodName), lengthOf(info.Header["grpc-accept-encoding"]),
+		lengthOf(info.Header["content-type"]))
+	if fields > maxHeaderFields || longest > maxHeaderText {
+		return status.Error(codes.ResourceExhausted, "the call has more headers, or longer ones, than this node takes")
 	}
 	if size <= fewHeaders {
 		return nil
@@ -91,6 +89,13 @@ func trim(info *tap.Info) error {
 		info.Header[name] = values
 	}
 	return nil
+}
+
+func lengthOf(values []string) (n int) {
+	for _, value := range values {
+		n += len(value)
+	}
+	return n
 }
 
 // receive reads the first message of a call, if there is room to wait for it and it comes in time.
@@ -109,8 +114,8 @@ func (c calls) receive(ctx context.Context, read func(any) error, message any) e
 	return read(message)
 }
 
-// guarded is a server whose services get the bounds of calls, and survive a panic. An interceptor could not do that,
-// since it runs only once the message is there.
+// guarded is a server whose unary methods get the bounds of calls, and survive a panic. Their interceptors could not
+// bound anything, since they run only once the message is there.
 type guarded struct {
 	*grpc.Server
 	calls
@@ -119,12 +124,9 @@ type guarded struct {
 // RegisterService is part of grpc.ServiceRegistrar.
 func (g guarded) RegisterService(desc *grpc.ServiceDesc, srv any) {
 	d := *desc
-	d.Methods, d.Streams = slices.Clone(d.Methods), slices.Clone(d.Streams)
+	d.Methods = slices.Clone(d.Methods)
 	for i, m := range d.Methods {
 		d.Methods[i].Handler = g.unary(m.Handler)
-	}
-	for i, s := range d.Streams {
-		d.Streams[i].Handler = g.stream(s.Handler)
 	}
 	g.Server.RegisterService(&d, srv)
 }
@@ -139,21 +141,20 @@ func (c calls) unary(handler grpc.MethodHandler) grpc.MethodHandler {
 	}
 }
 
-func (c calls) stream(handler grpc.StreamHandler) grpc.StreamHandler {
-	return func(srv any, s grpc.ServerStream) (err error) {
-		defer recovered(s.Context(), &err)
-		return handler(srv, &begunStream{ServerStream: s, calls: c})
-	}
+// stream is the outermost interceptor of streams. It does for them what [guarded] does for unary methods.
+func (c calls) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
+	defer recovered(s.Context(), &err)
+	return handler(srv, &guardedStream{ServerStream: s, calls: c})
 }
 
-type begunStream struct {
+type guardedStream struct {
 	grpc.ServerStream
 	calls
 	asked bool // for the first message
 }
 
 // RecvMsg is part of grpc.ServerStream.
-func (s *begunStream) RecvMsg(message any) error {
+func (s *guardedStream) RecvMsg(message any) error {
 	if s.asked {
 		return s.ServerStream.RecvMsg(message)
 	}

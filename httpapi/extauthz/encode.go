@@ -73,9 +73,12 @@ var encoders = sync.Pool{New: func() any { return new(encoder) }}
 
 func (e *encoder) headers(identity http.Header, forged []string) {
 	ok := e.begin(tagOK)
-	remove := slices.DeleteFunc(forged, func(name string) bool {
-		return identity[http.CanonicalHeaderKey(name)] != nil // it is set or removed below
-	})
+	remove := make([]string, 0, 8) // on the stack
+	for _, name := range forged {
+		if _, ours := identity[http.CanonicalHeaderKey(name)]; !ours { // else it is set or removed below
+			remove = append(remove, name)
+		}
+	}
 	for name, values := range identity {
 		if values[0] == "" {
 			remove = append(remove, name)
@@ -168,7 +171,8 @@ func (e *encoder) end(start int) {
 // text returns the next string. It is valid until the next read.
 func (e *encoder) text() []byte {
 	quoted, err := e.json.ReadValue()
-	if e.note(err); bytes.IndexByte(quoted, '\\') < 0 {
+	e.note(err)
+	if bytes.IndexByte(quoted, '\\') < 0 {
 		return bytes.Trim(quoted, `"`)
 	}
 	text, err := jsontext.AppendUnquote(nil, quoted)

@@ -99,7 +99,8 @@ func TestInterceptorsReadAndChangeMetadata(t *testing.T) {
 	}
 }
 
-// TestCheckAllocations pins what it takes to accept a known token and to encode the answer.
+// TestCheckAllocations pins what it takes to accept a known token and to encode the answer. It leaves out what grpc-go
+// allocates, and the context and the timer of a call.
 func TestCheckAllocations(t *testing.T) {
 	race := debug.BuildSetting{Key: "-race", Value: "true"}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, race) {

@@ -58,7 +58,7 @@ func (d direct) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckR
 	return d.judge(ctx, req), nil
 }
 
-// judge returns what [accepted] or [denied] does.
+// judge is Check, but leaves an accepting answer encoded: see [accepted].
 func (s *Server) judge(ctx context.Context, req *auth.CheckRequest) *auth.CheckResponse {
 	authorizer := s.source.ForwardAuth()
 	original := req.GetAttributes().GetRequest().GetHttp()

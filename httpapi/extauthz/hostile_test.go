@@ -2,6 +2,8 @@ package extauthz
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,12 +11,21 @@ import (
 	"net/netip"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/structpb"
 
 	"rescind/internal/admission"
 )
@@ -52,6 +63,11 @@ func dialStranger(t *testing.T, addr string) *stranger {
 	if err != nil {
 		t.Fatal(err)
 	}
+	return newStranger(t, conn)
+}
+
+func newStranger(t *testing.T, conn net.Conn) *stranger {
+	t.Helper()
 	t.Cleanup(func() { conn.Close() })
 	s := &stranger{conn: conn, framer: http2.NewFramer(conn, conn), next: 1}
 	s.enc = hpack.NewEncoder(&s.buf)
@@ -142,8 +158,7 @@ func TestAttackRepeatedHeaders(t *testing.T) {
 	}
 }
 
-// TestAttackCallsWithoutMessage: calls that begin and send nothing more end by
-// themselves, and there is a bound on those of one connection and of all.
+// TestAttackCallsWithoutMessage: calls that begin and send nothing more end by themselves.
 func TestAttackCallsWithoutMessage(t *testing.T) {
 	room := admission.NewRoom("calls", 1000, slog.New(slog.DiscardHandler))
 	server := newGRPCServer(readyAPI{}, calls{room, 300 * time.Millisecond}, nil)
@@ -159,22 +174,29 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 		}
 		s.ended(t, stream, 5*time.Second)
 	}
-	s := dialStranger(t, addr)
-	s.readAll()
-	for range 1000 {
-		if _, _, err := s.begin(checkMethod); err != nil {
-			t.Fatal(err)
+}
+
+// TestAttackCallsOfOneConnection: no more than maxStreams wait, and they give their room back when it ends.
+func TestAttackCallsOfOneConnection(t *testing.T) {
+	room := admission.NewRoom("calls", 1000, slog.New(slog.DiscardHandler))
+	server := newGRPCServer(readyAPI{}, calls{room, time.Hour}, nil)
+	s := dialStranger(t, listen(t, server.Serve, server.Stop))
+	var last uint32
+	for range maxStreams + 1 {
+		last, _, _ = s.begin(checkMethod)
+	}
+	s.ended(t, last, 10*time.Second)
+	await := func(used int64) {
+		t.Helper()
+		for end := time.Now().Add(10 * time.Second); room.Stats().Used != used; runtime.Gosched() {
+			if time.Now().After(end) {
+				t.Fatalf("%d calls are counted, want %d", room.Stats().Used, used)
+			}
 		}
 	}
-	if used := room.Stats().Used; used > maxStreams {
-		t.Errorf("one connection has %d calls open; %d are allowed", used, maxStreams)
-	}
+	await(maxStreams)
 	s.conn.Close()
-	for end := time.Now().Add(10 * time.Second); room.Stats().Used != 0; runtime.Gosched() {
-		if time.Now().After(end) {
-			t.Fatalf("%d calls that ended are still counted", room.Stats().Used)
-		}
-	}
+	await(0)
 }
 
 // TestAttackCallsFromOneAddress: where the room for calls is used up by one address,
@@ -191,12 +213,13 @@ func TestAttackCallsFromOneAddress(t *testing.T) {
 }
 
 // TestAttackRefusedCallsWithADeadline: grpc-go before 1.85.1 left the timer of a call that was refused for its headers
-// running until the deadline that the client had chosen, even after the connection had ended.
+// running until the deadline that the client had chosen, even after the connection had ended. A call that finds no room
+// is refused at another place, and must leave nothing either.
 func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 	const refused = 10_000
 	room := admission.NewRoom("calls", 1, slog.New(slog.DiscardHandler))
 	room.Take(netip.Addr{}, 1)
-	server := NewGRPCServer(readyAPI{}, room)
+	server := newGRPCServer(readyAPI{}, calls{room, time.Hour}, nil)
 	s := dialStranger(t, listen(t, server.Serve, server.Stop))
 	for why, method := range map[string]string{"no room": checkMethod, "headers": strings.Repeat("/m", maxHeaderText)} {
 		before := heap()
@@ -233,6 +256,11 @@ func TestAttackAbsurdCalls(t *testing.T) {
 		"a long method": {"/" + strings.Repeat("m", 4000), nil},
 		"long encodings": {checkMethod,
 			[]hpack.HeaderField{{Name: "grpc-accept-encoding", Value: strings.Repeat("gzip,", 500)}}},
+		"one header many times": {checkMethod, slices.Repeat([]hpack.HeaderField{{Name: "x"}}, 900)},
+		"many encodings": {checkMethod,
+			slices.Repeat([]hpack.HeaderField{{Name: "grpc-accept-encoding", Value: strings.Repeat("gzip,", 100)}}, 9)},
+		"a long type": {checkMethod,
+			[]hpack.HeaderField{{Name: "content-type", Value: "application/grpc+" + strings.Repeat("x", 2000)}}},
 		"too large": {checkMethod, slices.Repeat([]hpack.HeaderField{large}, 9)},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -243,5 +271,92 @@ func TestAttackAbsurdCalls(t *testing.T) {
 			}
 			s.ended(t, stream, 5*time.Second)
 		})
+	}
+}
+
+// pipes is a listener whose connections have no buffers: what a client has written, the server has read.
+type pipes chan net.Conn
+
+func (p pipes) Accept() (net.Conn, error) {
+	if conn, ok := <-p; ok {
+		return conn, nil
+	}
+	return nil, net.ErrClosed
+}
+func (p pipes) Close() error   { close(p); return nil }
+func (p pipes) Addr() net.Addr { return &net.UnixAddr{} }
+
+// TestAttackClientThatTakesNoAnswers: it begins calls, fills them and resets them. grpc-go keeps each until its stuck
+// writer has got to it.
+func TestAttackClientThatTakesNoAnswers(t *testing.T) {
+	server, l := NewGRPCServer(readyAPI{}, nil), make(pipes)
+	var serving sync.WaitGroup
+	defer serving.Wait()
+	defer server.Stop()
+	serving.Go(func() { server.Serve(pacedListener{l, 2 * time.Second}) })
+	conn, theirs := net.Pipe()
+	l <- theirs
+	conn.SetDeadline(time.Now().Add(30 * time.Second))
+	must(conn.Read(make([]byte, 1<<10))) // the server's settings
+	s := newStranger(t, conn)
+	must(conn.Read(make([]byte, 1))) // its next write is under way, and stays so
+
+	data, taken := make([]byte, 8<<10), 0
+	var err error
+	for ; err == nil && taken <= 4*readAhead; taken += len(data) {
+		stream, _, failed := s.begin(checkMethod)
+		err = cmp.Or(failed, s.framer.WriteData(stream, false, data), s.framer.WriteRSTStream(stream, http2.ErrCodeCancel))
+	}
+	if !errors.Is(err, io.ErrClosedPipe) {
+		t.Errorf("the server has read %d bytes, and not closed the connection: %v", taken, err)
+	}
+}
+
+// TestAttackRequestOfManyElements: 64 KB of empty headers took 3 MiB once decoded, on each of a connection's calls.
+func TestAttackRequestOfManyElements(t *testing.T) {
+	r := newRig(t)
+	for name, with := range map[string]func(n int) *auth.AttributeContext{
+		"headers": func(n int) *auth.AttributeContext {
+			http := &auth.AttributeContext_HttpRequest{
+				Body: strings.Repeat("b", 8<<10), HeaderMap: &core.HeaderMap{Headers: make([]*core.HeaderValue, n)},
+			}
+			return &auth.AttributeContext{Request: &auth.AttributeContext_Request{Http: http}}
+		},
+		"entries of a map": func(n int) *auth.AttributeContext {
+			labels := map[string]string{}
+			for i := range n {
+				labels[strconv.Itoa(i)] = ""
+			}
+			return &auth.AttributeContext{Source: &auth.AttributeContext_Peer{Labels: labels}}
+		},
+		"lists in lists": func(n int) *auth.AttributeContext {
+			value := structpb.NewNullValue()
+			for range n / 2 {
+				value = structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{value}})
+			}
+			all := map[string]*structpb.Struct{"x": {Fields: map[string]*structpb.Value{"y": value}}}
+			return &auth.AttributeContext{MetadataContext: &core.Metadata{FilterMetadata: all}}
+		},
+	} {
+		if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements - 10)}); err != nil {
+			t.Errorf("%s, not too many: %v", name, err)
+		}
+		_, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements + 10)})
+		if err == nil || !strings.Contains(err.Error(), "send fewer") {
+			t.Errorf("%s, too many: %v", name, err)
+		}
+	}
+}
+
+// TestAttackWhatStreamsKeep: a stream keeps its request, and each answer that the client has not taken.
+func TestAttackWhatStreamsKeep(t *testing.T) {
+	long := &grpc_health_v1.HealthCheckRequest{Service: strings.Repeat("s", 40<<10)}
+	_, err := must(grpc_health_v1.NewHealthClient(newRig(t).conn).Watch(t.Context(), long)).Recv()
+	if status.Code(err) != codes.InvalidArgument {
+		t.Errorf("a watch of a long name: %v", err)
+	}
+	wire := must(codec{encoding.GetCodecV2("proto")}.Marshal(long))
+	if room := cap(wire[0].ReadOnlyData()); room > 2*wire.Len() {
+		t.Errorf("a message of %d bytes takes %d", wire.Len(), room)
 	}
 }

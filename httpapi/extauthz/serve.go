@@ -9,6 +9,8 @@ import (
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
+	protocodec "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/reflection"
@@ -50,10 +52,12 @@ const (
 // time; nil means one of a thousand. A call has headers of at most 32 KiB and five
 // seconds for its message, and a connection at most 128 calls at one time: without
 // these bounds, one connection with 3 MB of repeated headers on calls that stay open
-// took a gigabyte. The room and the five seconds do not cover services that the caller adds.
+// took a gigabyte. Unary methods that the caller adds get neither the room, the five
+// seconds, nor the recovery from panics. Serve on a listener of [Paced].
 //
 // Interceptors may read and change each answer. That makes a check slower, since the answer
-// must be decoded for them. A stats handler or a codec sees an accepting answer already encoded.
+// must be decoded for them. A stats handler sees an accepting answer already encoded, as
+// unknown fields. So would another codec: one that drops them would let forged headers pass.
 //
 // The server has goroutines from the start: stop it even if it has never served.
 func NewGRPCServer(api API, room *admission.Room, options ...grpc.ServerOption) *grpc.Server {
@@ -69,12 +73,13 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
 		grpc.ConnectionTimeout(handshakeWithin),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: maxIdle}),
-		grpc.InTapHandle(begin), grpc.NumStreamWorkers(workers),
+		grpc.InTapHandle(intake), grpc.StreamInterceptor(c.stream), grpc.NumStreamWorkers(workers),
+		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}),
 	}, options)...)
 	services := guarded{server, c}
 	auth.RegisterAuthorizationServer(services, NewServer(api))
 	grpc_health_v1.RegisterHealthServer(services, &health{api: api})
-	reflection.Register(services)
+	reflection.Register(server)
 	return server
 }
 
@@ -122,6 +127,9 @@ func (h *health) Check(_ context.Context, r *grpc_health_v1.HealthCheckRequest) 
 
 // Watch says how it is now, and whenever that changes.
 func (h *health) Watch(r *grpc_health_v1.HealthCheckRequest, s grpc_health_v1.Health_WatchServer) error {
+	if len(r.GetService()) > maxHeaderText { // the stream would keep it
+		return status.Error(codes.InvalidArgument, "no service has so long a name")
+	}
 	poll := time.NewTicker(healthEvery)
 	defer poll.Stop()
 	for last := grpc_health_v1.HealthCheckResponse_UNKNOWN; ; {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"slices"
@@ -52,7 +53,7 @@ func (s settings) servers(ctx context.Context, f *fixture.Fixture, r *report.Res
 	emptyHTTP, err2 := serveHTTP(f, &http.Server{Handler: nothing}) // #nosec G112 -- the floor sets no deadlines
 	bare := grpc.NewServer()
 	auth.RegisterAuthorizationServer(bare, allowAll{})
-	oursGRPC, err3 := serveGRPC(ctx, f, extauthz.NewGRPCServer(api, nil))
+	oursGRPC, err3 := serveGRPC(ctx, f, pacedServer{extauthz.NewGRPCServer(api, nil)})
 	emptyGRPC, err4 := serveGRPC(ctx, f, bare)
 	sameHTTP, err5 := serveHTTP(f, readyMadeHTTP(api, tokens[0]))
 	sameGRPC, err6 := serveGRPC(ctx, f, readyMadeGRPC(api))
@@ -107,7 +108,17 @@ func serveHTTP(f *fixture.Fixture, s *http.Server) (client, error) {
 	return conn.Check, nil
 }
 
-func serveGRPC(ctx context.Context, f *fixture.Fixture, s *grpc.Server) (client, error) {
+type grpcServer interface {
+	Serve(net.Listener) error
+	Stop()
+}
+
+// pacedServer serves as a node does.
+type pacedServer struct{ *grpc.Server }
+
+func (s pacedServer) Serve(l net.Listener) error { return s.Server.Serve(extauthz.Paced(l)) }
+
+func serveGRPC(ctx context.Context, f *fixture.Fixture, s grpcServer) (client, error) {
 	addr, err := f.Listen("127.0.0.1:0", s.Serve, s.Stop)
 	if err != nil {
 		return nil, err
