@@ -15,6 +15,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/httpapi/extauthz"
 )
 
 // These tests attack the real binary as somebody does who only reaches its ports.
@@ -280,4 +282,13 @@ func insecureRequest(t *testing.T, method, url, token, body string) (int, string
 	defer resp.Body.Close()
 	answer, _ := io.ReadAll(resp.Body)
 	return resp.StatusCode, string(answer)
+}
+
+// The tests of extauthz show what pacing withstands; this one, that a node has it.
+func TestGRPCIsPaced(t *testing.T) {
+	s := newGRPCServing(nil, nil, nil, nil)
+	defer s.server.Stop()
+	if s.listener != extauthz.Paced(nil) {
+		t.Errorf("the listener is a %T", s.listener)
+	}
 }

@@ -141,7 +141,7 @@ func (c calls) unary(handler grpc.MethodHandler) grpc.MethodHandler {
 	}
 }
 
-// stream is the outermost interceptor of streams. It does for them what [guarded] does for unary methods.
+// stream is the first in the chain of stream interceptors. It does for them what [guarded] does for unary methods.
 func (c calls) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, handler grpc.StreamHandler) (err error) {
 	defer recovered(s.Context(), &err)
 	return handler(srv, &guardedStream{ServerStream: s, calls: c})

@@ -10,52 +10,79 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
-// maxElements bounds the messages, map entries and list elements within a request. Two bytes on the wire make one of
-// them, which takes some hundred in memory. Envoy sends one for each header, and two for each field of metadata.
-const maxElements = 2048
+const (
+	// maxElements bounds the messages, map entries and list elements within a request. Two bytes on the wire make one of
+	// them, which takes a hundred bytes or more in memory. Envoy sends one for each header or element of a list, and two
+	// for each field of metadata.
+	maxElements = 2048
+
+	// maxDepth bounds how deep messages nest, and so the stack that decodes them. It is the default of protobuf in C++.
+	maxDepth = 100
+)
+
+var (
+	errElements = fmt.Errorf("the request has more than %d headers and elements of metadata; send fewer", maxElements)
+	errDepth    = fmt.Errorf("the request nests deeper than %d messages, or has groups of proto2; flatten it", maxDepth)
+)
 
 // codec is grpc-go's codec for protobuf, with bounds on the memory of a message.
 type codec struct{ encoding.CodecV2 }
 
-// Marshal gives an answer a buffer of its own size. An answer stays until the client takes it, and grpc-go's pool has no
-// size between 32 KiB and 1 MiB.
+// Marshal gives an answer a buffer of its own size. An answer stays until the client takes it, and grpc-go's pool has
+// no size between 32 KiB and 1 MiB.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	message, ok := v.(proto.Message)
 	if !ok {
 		return c.CodecV2.Marshal(v)
 	}
 	wire, err := proto.Marshal(message)
-	return mem.BufferSlice{mem.SliceBuffer(wire)}, err
-}
-
-// Unmarshal refuses a request of more than maxElements before it decodes any.
-func (c codec) Unmarshal(wire mem.BufferSlice, v any) error {
-	if message, ok := v.(proto.Message); ok && wire.Len() > 2*maxElements {
-		if spend(maxElements, wire.Materialize(), message.ProtoReflect().Descriptor()) < 0 {
-			return fmt.Errorf("the request has more than %d headers and fields of metadata; send fewer", maxElements)
-		}
+	if err != nil {
+		return nil, err
 	}
-	return c.CodecV2.Unmarshal(wire, v)
+	return mem.BufferSlice{mem.SliceBuffer(wire)}, nil
 }
 
-// spend returns the budget less the elements in a message of that kind. It stops once that is negative, which also
-// bounds its recursion, and at malformed input, which decoding refuses.
-func spend(budget int, wire []byte, kind protoreflect.MessageDescriptor) int {
-	for len(wire) > 0 && budget >= 0 {
-		number, wireType, length := protowire.ConsumeField(wire)
-		if length < 0 {
-			break
+// Unmarshal refuses a request beyond maxElements or maxDepth before it decodes any of it.
+func (c codec) Unmarshal(wire mem.BufferSlice, v any) error {
+	message, known := v.(proto.Message)
+	if !known {
+		return c.CodecV2.Unmarshal(wire, v)
+	}
+	whole := wire.MaterializeToBuffer(mem.DefaultBufferPool())
+	defer whole.Free()
+	var seen elements
+	if err := seen.add(whole.ReadOnlyData(), message.ProtoReflect().Descriptor(), 0); err != nil {
+		return err
+	}
+	return proto.Unmarshal(whole.ReadOnlyData(), message)
+}
+
+// elements counts those of one request.
+type elements int
+
+// add counts the elements of an encoded message of that kind, which lies at that depth.
+func (n *elements) add(wire []byte, kind protoreflect.MessageDescriptor, depth int) error {
+	for len(wire) > 0 {
+		number, wireType, tag := protowire.ConsumeTag(wire)
+		if depth > maxDepth || wireType == protowire.StartGroupType { // even skipping a group recurses
+			return errDepth
 		}
-		switch field := kind.Fields().ByNumber(number); {
-		case field == nil:
-		case field.Message() != nil && wireType == protowire.BytesType:
-			_, _, tag := protowire.ConsumeTag(wire)
-			inner, _ := protowire.ConsumeBytes(wire[tag:])
-			budget = spend(budget-1, inner, field.Message())
-		case field.IsList():
-			budget--
+		_, _, length := protowire.ConsumeField(wire)
+		if length < 0 {
+			return protowire.ParseError(length)
+		}
+		if field := kind.Fields().ByNumber(number); field != nil && (field.Message() != nil || field.IsList()) {
+			if *n++; *n > maxElements {
+				return errElements
+			}
+			if field.Message() != nil && wireType == protowire.BytesType {
+				inner, _ := protowire.ConsumeBytes(wire[tag:])
+				if err := n.add(inner, field.Message(), depth+1); err != nil {
+					return err
+				}
+			}
 		}
 		wire = wire[length:]
 	}
-	return budget
+	return nil
 }

@@ -70,7 +70,7 @@ func newRig(t testing.TB, options ...grpc.ServerOption) *rig {
 	server := NewGRPCServer(api, nil, options...)
 	pipe := bufconn.Listen(1 << 16)
 	served := make(chan error, 1)
-	go func() { served <- server.Serve(pipe) }()
+	go func() { served <- server.Serve(Paced(pipe)) }()
 	conn, err := grpc.NewClient("passthrough:///pipe", grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return pipe.DialContext(ctx) }))
 	if err != nil {

@@ -21,10 +21,14 @@ import (
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"golang.org/x/net/http2"
 	"golang.org/x/net/http2/hpack"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"rescind/internal/admission"
@@ -317,9 +321,7 @@ func TestAttackRequestOfManyElements(t *testing.T) {
 	r := newRig(t)
 	for name, with := range map[string]func(n int) *auth.AttributeContext{
 		"headers": func(n int) *auth.AttributeContext {
-			http := &auth.AttributeContext_HttpRequest{
-				Body: strings.Repeat("b", 8<<10), HeaderMap: &core.HeaderMap{Headers: make([]*core.HeaderValue, n)},
-			}
+			http := &auth.AttributeContext_HttpRequest{HeaderMap: &core.HeaderMap{Headers: make([]*core.HeaderValue, n)}}
 			return &auth.AttributeContext{Request: &auth.AttributeContext_Request{Http: http}}
 		},
 		"entries of a map": func(n int) *auth.AttributeContext {
@@ -329,13 +331,8 @@ func TestAttackRequestOfManyElements(t *testing.T) {
 			}
 			return &auth.AttributeContext{Source: &auth.AttributeContext_Peer{Labels: labels}}
 		},
-		"lists in lists": func(n int) *auth.AttributeContext {
-			value := structpb.NewNullValue()
-			for range n / 2 {
-				value = structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{value}})
-			}
-			all := map[string]*structpb.Struct{"x": {Fields: map[string]*structpb.Value{"y": value}}}
-			return &auth.AttributeContext{MetadataContext: &core.Metadata{FilterMetadata: all}}
+		"elements of a list": func(n int) *auth.AttributeContext {
+			return withMetadata(structpb.NewListValue(&structpb.ListValue{Values: make([]*structpb.Value, n)}))
 		},
 	} {
 		if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements - 10)}); err != nil {
@@ -348,15 +345,69 @@ func TestAttackRequestOfManyElements(t *testing.T) {
 	}
 }
 
+func withMetadata(value *structpb.Value) *auth.AttributeContext {
+	all := map[string]*structpb.Struct{"x": {Fields: map[string]*structpb.Value{"y": value}}}
+	return &auth.AttributeContext{MetadataContext: &core.Metadata{FilterMetadata: all}}
+}
+
+// TestAttackDeepRequest: 20 KB of nested groups grew the stack of a call to 1 MiB, and a stream kept that.
+func TestAttackDeepRequest(t *testing.T) {
+	lists := func(depth int) *auth.CheckRequest {
+		value := structpb.NewNullValue()
+		for range depth / 2 {
+			value = structpb.NewListValue(&structpb.ListValue{Values: []*structpb.Value{value}})
+		}
+		return &auth.CheckRequest{Attributes: withMetadata(value)}
+	}
+	groups := new(auth.CheckRequest)
+	groups.ProtoReflect().SetUnknown([]byte(strings.Repeat("\x7b", 10_000) + strings.Repeat("\x7c", 10_000)))
+	r := newRig(t)
+	if _, err := r.auth.Check(t.Context(), lists(maxDepth-10)); err != nil {
+		t.Errorf("not too deep: %v", err)
+	}
+	for name, request := range map[string]*auth.CheckRequest{"lists": lists(maxDepth), "groups": groups} {
+		if _, err := r.auth.Check(t.Context(), request); err == nil || !strings.Contains(err.Error(), "flatten it") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // TestAttackWhatStreamsKeep: a stream keeps its request, and each answer that the client has not taken.
 func TestAttackWhatStreamsKeep(t *testing.T) {
 	long := &grpc_health_v1.HealthCheckRequest{Service: strings.Repeat("s", 40<<10)}
-	_, err := must(grpc_health_v1.NewHealthClient(newRig(t).conn).Watch(t.Context(), long)).Recv()
-	if status.Code(err) != codes.InvalidArgument {
+	client := grpc_health_v1.NewHealthClient(newRig(t).conn)
+	if _, err := must(client.Watch(t.Context(), long)).Recv(); status.Code(err) != codes.InvalidArgument {
 		t.Errorf("a watch of a long name: %v", err)
+	}
+	padded := new(grpc_health_v1.HealthCheckRequest)
+	padded.ProtoReflect().SetUnknown(protowire.AppendBytes([]byte{15<<3 | 2}, make([]byte, 120<<10)))
+	runtime.GC() // with the one in heap, this empties the pools
+	before := heap()
+	for range maxStreams / 2 {
+		must(must(client.Watch(t.Context(), padded, grpc.MaxRetryRPCBufferSize(0))).Recv())
+	}
+	runtime.GC()
+	if each := (heap() - before) / (maxStreams / 2); each > 60<<10 {
+		t.Errorf("a watch with an unknown field keeps %d bytes", each)
 	}
 	wire := must(codec{encoding.GetCodecV2("proto")}.Marshal(long))
 	if room := cap(wire[0].ReadOnlyData()); room > 2*wire.Len() {
 		t.Errorf("a message of %d bytes takes %d", wire.Len(), room)
 	}
+}
+
+// FuzzCodec asserts that within its bounds, the codec reads a request as the protobuf library does.
+func FuzzCodec(f *testing.F) {
+	f.Add(must(proto.Marshal(requestWith(bearer("a.b.c")))))
+	f.Add(must(proto.Marshal(&auth.CheckRequest{Attributes: withMetadata(structpb.NewBoolValue(true))})))
+	f.Fuzz(func(t *testing.T, wire []byte) {
+		got, want := new(auth.CheckRequest), new(auth.CheckRequest)
+		err := codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(wire)}, got)
+		if errors.Is(err, errDepth) || errors.Is(err, errElements) {
+			return
+		}
+		if theirs := proto.Unmarshal(wire, want); (err == nil) != (theirs == nil) || err == nil && !proto.Equal(got, want) {
+			t.Errorf("read %v (%v), want %v (%v)", got, err, want, theirs)
+		}
+	})
 }

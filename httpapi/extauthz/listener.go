@@ -14,9 +14,9 @@ const (
 	writeWithin = 10 * time.Second
 )
 
-// Paced returns a listener for a server of [NewGRPCServer]. It reads no more from a client that takes no answers, and
-// closes that connection after ten seconds. Without it, grpc-go reads on and keeps up to 10,000 calls that the client
-// has reset, with all their data: one connection took 648 MiB.
+// Paced returns a listener for a server of [NewGRPCServer]. While a write to a client is blocked, it soon stops reading
+// from that client, and after ten seconds it closes the connection. Without it, grpc-go reads on and keeps up to 10,000
+// calls that the client has reset, with all their data: one connection took 648 MiB.
 func Paced(l net.Listener) net.Listener { return pacedListener{l, writeWithin} }
 
 type pacedListener struct {

@@ -52,8 +52,11 @@ const (
 // time; nil means one of a thousand. A call has headers of at most 32 KiB and five
 // seconds for its message, and a connection at most 128 calls at one time: without
 // these bounds, one connection with 3 MB of repeated headers on calls that stay open
-// took a gigabyte. Unary methods that the caller adds get neither the room, the five
-// seconds, nor the recovery from panics. Serve on a listener of [Paced].
+// took a gigabyte. A request has at most 128 KiB and 2,048 elements, and is read as
+// protobuf. Serve on a listener of [Paced].
+//
+// All that holds for services that the caller adds, too. But their unary methods get
+// neither the room, the five seconds, nor the recovery from panics.
 //
 // Interceptors may read and change each answer. That makes a check slower, since the answer
 // must be decoded for them. A stats handler sees an accepting answer already encoded, as
@@ -73,7 +76,7 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 		grpc.InitialWindowSize(streamWindow), grpc.InitialConnWindowSize(connectionWindow),
 		grpc.ConnectionTimeout(handshakeWithin),
 		grpc.KeepaliveParams(keepalive.ServerParameters{MaxConnectionIdle: maxIdle}),
-		grpc.InTapHandle(intake), grpc.StreamInterceptor(c.stream), grpc.NumStreamWorkers(workers),
+		grpc.InTapHandle(intake), grpc.ChainStreamInterceptor(c.stream), grpc.NumStreamWorkers(workers),
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}),
 	}, options)...)
 	services := guarded{server, c}
@@ -125,15 +128,19 @@ func (h *health) Check(_ context.Context, r *grpc_health_v1.HealthCheckRequest) 
 	return h.now(r.GetService())
 }
 
+// maxServiceName bounds the name that a watcher asks about, in bytes.
+const maxServiceName = 1 << 10
+
 // Watch says how it is now, and whenever that changes.
 func (h *health) Watch(r *grpc_health_v1.HealthCheckRequest, s grpc_health_v1.Health_WatchServer) error {
-	if len(r.GetService()) > maxHeaderText { // the stream would keep it
+	service := r.GetService() // all that the stream keeps of its request
+	if len(service) > maxServiceName {
 		return status.Error(codes.InvalidArgument, "no service has so long a name")
 	}
 	poll := time.NewTicker(healthEvery)
 	defer poll.Stop()
 	for last := grpc_health_v1.HealthCheckResponse_UNKNOWN; ; {
-		answer, err := h.now(r.GetService())
+		answer, err := h.now(service)
 		if err != nil {
 			answer = &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_SERVICE_UNKNOWN}
 		}
