@@ -134,9 +134,6 @@ func (g guarded) RegisterService(desc *grpc.ServiceDesc, srv any) {
 func (c calls) unary(handler grpc.MethodHandler) grpc.MethodHandler {
 	return func(srv any, ctx context.Context, read func(any) error, chain grpc.UnaryServerInterceptor) (_ any, err error) {
 		defer recovered(ctx, &err)
-		if s, ok := srv.(*Server); ok && chain == nil { // no interceptor reads the answer
-			srv = direct{s}
-		}
 		return handler(srv, ctx, func(message any) error { return c.receive(ctx, read, message) }, chain)
 	}
 }

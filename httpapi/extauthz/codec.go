@@ -63,26 +63,53 @@ type elements int
 // add counts the elements of an encoded message of that kind, which lies at that depth.
 func (n *elements) add(wire []byte, kind protoreflect.MessageDescriptor, depth int) error {
 	for len(wire) > 0 {
-		number, wireType, tag := protowire.ConsumeTag(wire)
-		if depth > maxDepth || wireType == protowire.StartGroupType { // even skipping a group recurses
+		if depth > maxDepth {
 			return errDepth
 		}
-		_, _, length := protowire.ConsumeField(wire)
-		if length < 0 {
-			return protowire.ParseError(length)
+		f, rest, err := nextField(wire)
+		if err != nil {
+			return err
 		}
-		if field := kind.Fields().ByNumber(number); field != nil && (field.Message() != nil || field.IsList()) {
+		if known := kind.Fields().ByNumber(f.number); known != nil && (known.Message() != nil || known.IsList()) {
 			if *n++; *n > maxElements {
 				return errElements
 			}
-			if field.Message() != nil && wireType == protowire.BytesType {
-				inner, _ := protowire.ConsumeBytes(wire[tag:])
-				if err := n.add(inner, field.Message(), depth+1); err != nil {
+			if inner := known.Message(); inner != nil {
+				if err := n.add(f.content, inner, depth+1); err != nil {
 					return err
 				}
 			}
 		}
-		wire = wire[length:]
+		wire = rest
 	}
 	return nil
+}
+
+// field is one of an encoded message.
+type field struct {
+	number    protowire.Number
+	delimited bool   // it holds a string, bytes or a message
+	content   []byte // nil unless it is delimited
+}
+
+// nextField splits the first field from an encoded message.
+func nextField(wire []byte) (f field, rest []byte, err error) {
+	number, wireType, tag := protowire.ConsumeTag(wire)
+	if tag < 0 {
+		return f, nil, protowire.ParseError(tag)
+	}
+	var length int
+	switch wireType {
+	case protowire.StartGroupType: // even skipping a group recurses
+		return f, nil, errDepth
+	case protowire.BytesType:
+		f.content, length = protowire.ConsumeBytes(wire[tag:])
+	default:
+		length = protowire.ConsumeFieldValue(number, wireType, wire[tag:])
+	}
+	if length < 0 {
+		return f, nil, protowire.ParseError(length)
+	}
+	f.number, f.delimited = number, wireType == protowire.BytesType
+	return f, wire[tag+length:], nil
 }

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -99,27 +98,24 @@ func TestInterceptorsReadAndChangeMetadata(t *testing.T) {
 	}
 }
 
-// TestCheckAllocations pins what it takes to accept a known token and to encode the answer. It leaves out what grpc-go
-// allocates, and the context and the timer of a call.
+// TestCheckAllocations pins what it takes to read a request, accept its known token and encode the answer. It leaves
+// out what grpc-go allocates, and the context and the timer of a call.
 func TestCheckAllocations(t *testing.T) {
 	race := debug.BuildSetting{Key: "-race", Value: "true"}
 	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, race) {
 		t.Skip("pools drop items under the race detector")
 	}
 	server, req := NewServer(newRig(t).api), requestWith(bearer(mint(t)))
-	check := calls{within: time.Minute}.unary(auth.Authorization_ServiceDesc.Methods[0].Handler)
-	read := func(message any) error {
-		message.(*auth.CheckRequest).Attributes = req.Attributes
-		return nil
-	}
+	wire := must(proto.Marshal(req))
+	read := func(message any) error { return proto.Unmarshal(wire, message.(proto.Message)) }
 	got := testing.AllocsPerRun(200, func() {
-		reply, _ := check(server, t.Context(), read, nil)
+		reply, _ := handleCheck(server, t.Context(), read, nil)
 		answer := reply.(*auth.CheckResponse)
 		if _, err := proto.Marshal(answer); err != nil || answer.GetDeniedResponse() != nil {
 			t.Fatal(answer, err)
 		}
 	})
-	const most = 13
+	const most = 19
 	if got > most {
 		t.Errorf("a check takes %v allocations; at most %d are allowed", got, most)
 	}

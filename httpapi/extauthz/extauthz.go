@@ -14,7 +14,11 @@ import (
 	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	envoytype "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	rpc "google.golang.org/genproto/googleapis/rpc/status"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/problem"
@@ -41,7 +45,7 @@ func NewServer(source Source) *Server { return &Server{source: source} }
 // Check judges the token of one request. It never returns an error: what Envoy
 // can't get an answer to, it may be configured to let pass.
 func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
-	answer := s.judge(ctx, req)
+	answer := s.judge(ctx, questionIn(req))
 	if encoded := answer.ProtoReflect().GetUnknown(); encoded != nil {
 		if err := proto.Unmarshal(encoded, answer); err != nil { // only Go code can name a header with invalid UTF-8
 			return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
@@ -50,24 +54,37 @@ func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.Check
 	return answer, nil
 }
 
-// direct is a Server whose answers go straight to the wire, so that it need not decode them.
-type direct struct{ *Server }
+// service is Envoy's, with a handler of our own.
+var service = grpc.ServiceDesc{
+	ServiceName: auth.Authorization_ServiceDesc.ServiceName,
+	HandlerType: auth.Authorization_ServiceDesc.HandlerType,
+	Metadata:    auth.Authorization_ServiceDesc.Metadata,
+	Methods:     []grpc.MethodDesc{{MethodName: "Check", Handler: handleCheck}},
+}
 
-// Check is part of auth.AuthorizationServer.
-func (d direct) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
-	return d.judge(ctx, req), nil
+// handleCheck leaves the request and the answer encoded, unless there are interceptors to read them.
+func handleCheck(srv any, ctx context.Context, read func(any) error, chain grpc.UnaryServerInterceptor) (any, error) {
+	if chain != nil {
+		return auth.Authorization_ServiceDesc.Methods[0].Handler(srv, ctx, read, chain)
+	}
+	request := new(emptypb.Empty) // knows no field, and so keeps them all as they are
+	if err := read(request); err != nil {
+		return nil, err
+	}
+	q, err := readQuestion(request.ProtoReflect().GetUnknown())
+	if err != nil {
+		return nil, status.Errorf(codes.Internal, "read the request: %v", err) // the code that grpc-go gives
+	}
+	return srv.(*Server).judge(ctx, q), nil
 }
 
 // judge is Check, but leaves an accepting answer encoded: see [accepted].
-func (s *Server) judge(ctx context.Context, req *auth.CheckRequest) *auth.CheckResponse {
+func (s *Server) judge(ctx context.Context, q question) *auth.CheckResponse {
 	authorizer := s.source.ForwardAuth()
-	original := req.GetAttributes().GetRequest().GetHttp()
 	verified, err := authorizer.Authorize(ctx, forwardauth.Request{
-		Header:      askedOf(original),
-		Certificate: req.GetAttributes().GetSource().GetCertificate(), // with include_peer_certificate
-		Terms: func() (forwardauth.Terms, error) {
-			return forwardauth.TermsIn(req.GetAttributes().GetContextExtensions())
-		},
+		Header:      askedOf(q),
+		Certificate: q.certificate,
+		Terms:       func() (forwardauth.Terms, error) { return forwardauth.TermsIn(q.extensions) },
 	})
 	if err != nil {
 		return denied(ctx, authorizer, err)
@@ -78,23 +95,7 @@ func (s *Server) judge(ctx context.Context, req *auth.CheckRequest) *auth.CheckR
 	if verified != nil {
 		claims = verified.Claims()
 	}
-	return accepted(identity, forged(authorizer, original), claims)
-}
-
-// headersOf calls yield with each header, by its name in lower case. By default Envoy
-// joins several of one name by commas, so that two tokens are refused as one that has a
-// comma; with encode_raw_headers it does not.
-func headersOf(r *auth.AttributeContext_HttpRequest, yield func(name, value string)) {
-	for name, value := range r.GetHeaders() {
-		yield(name, value)
-	}
-	for _, h := range r.GetHeaderMap().GetHeaders() {
-		value := h.GetValue()
-		if raw := h.GetRawValue(); len(raw) > 0 {
-			value = string(raw)
-		}
-		yield(h.GetKey(), value)
-	}
+	return accepted(identity, forged(authorizer, q.headers), claims)
 }
 
 // asked are the headers that are looked at, by their names in lower case.
@@ -107,26 +108,26 @@ var asked = func() map[string]string {
 }()
 
 // askedOf returns what is looked at, with the method and path that Envoy tells.
-func askedOf(r *auth.AttributeContext_HttpRequest) http.Header {
-	h := http.Header{}
-	headersOf(r, func(name, value string) {
-		if name, ok := asked[name]; ok {
-			h[name] = append(h[name], value)
+func askedOf(q question) http.Header {
+	all := http.Header{}
+	for _, h := range q.headers {
+		if name, ok := asked[h.name]; ok {
+			all[name] = append(all[name], h.value)
 		}
-	})
-	forwardauth.SetOriginal(h, r.GetMethod(), r.GetHost(), r.GetPath())
-	return h
+	}
+	forwardauth.SetOriginal(all, q.method, q.host, q.path)
+	return all
 }
 
 // forged returns the headers of a request that some backend would take for those of an
 // identity.
-func forged(authorizer *forwardauth.Authorizer, r *auth.AttributeContext_HttpRequest) (names []string) {
-	headersOf(r, func(name, _ string) {
-		control := func(c rune) bool { return c <= ' ' }
-		if authorizer.Forges(name) && !strings.ContainsFunc(name, control) {
-			names = append(names, name)
+func forged(authorizer *forwardauth.Authorizer, headers []header) (names []string) {
+	control := func(c rune) bool { return c <= ' ' }
+	for _, h := range headers {
+		if authorizer.Forges(h.name) && !strings.ContainsFunc(h.name, control) {
+			names = append(names, h.name)
 		}
-	})
+	}
 	return names
 }
 
@@ -142,8 +143,8 @@ func denied(ctx context.Context, authorizer *forwardauth.Authorizer, err error) 
 	}
 	for name, values := range refusal.Header {
 		if name != "Content-Length" { // Envoy counts for itself
-			header := &core.HeaderValue{Key: name, Value: values[0]}
-			out.Headers = append(out.Headers, &core.HeaderValueOption{Header: header, AppendAction: overwrite})
+			h := &core.HeaderValue{Key: name, Value: values[0]}
+			out.Headers = append(out.Headers, &core.HeaderValueOption{Header: h, AppendAction: overwrite})
 		}
 	}
 	return &auth.CheckResponse{

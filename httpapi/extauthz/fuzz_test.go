@@ -82,7 +82,7 @@ func FuzzCheck(f *testing.F) {
 		}
 		headers := answer.GetOkResponse().GetHeaders()
 		if answer.GetStatus().GetCode() == int32(codes.OK) {
-			given := askedOf(req.GetAttributes().GetRequest().GetHttp())["Authorization"]
+			given := askedOf(questionIn(req))["Authorization"]
 			if req.GetAttributes().GetContextExtensions()["optional"] != "true" && !slices.ContainsFunc(given, genuine) {
 				t.Fatalf("%v passed without a token", req)
 			}

@@ -3,6 +3,7 @@ package extauthz
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -318,32 +319,48 @@ func TestAttackClientThatTakesNoAnswers(t *testing.T) {
 
 // TestAttackRequestOfManyElements: 64 KB of empty headers took 3 MiB once decoded, on each of a connection's calls.
 func TestAttackRequestOfManyElements(t *testing.T) {
-	r := newRig(t)
-	for name, with := range map[string]func(n int) *auth.AttributeContext{
-		"headers": func(n int) *auth.AttributeContext {
-			http := &auth.AttributeContext_HttpRequest{HeaderMap: &core.HeaderMap{Headers: make([]*core.HeaderValue, n)}}
-			return &auth.AttributeContext{Request: &auth.AttributeContext_Request{Http: http}}
-		},
-		"entries of a map": func(n int) *auth.AttributeContext {
-			labels := map[string]string{}
-			for i := range n {
-				labels[strconv.Itoa(i)] = ""
-			}
-			return &auth.AttributeContext{Source: &auth.AttributeContext_Peer{Labels: labels}}
-		},
-		"elements of a list": func(n int) *auth.AttributeContext {
-			return withMetadata(structpb.NewListValue(&structpb.ListValue{Values: make([]*structpb.Value, n)}))
-		},
-	} {
-		if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements - 10)}); err != nil {
-			t.Errorf("%s, not too many: %v", name, err)
+	entries := func(n int) map[string]string {
+		all := map[string]string{}
+		for i := range n {
+			all[strconv.Itoa(i)] = ""
 		}
-		_, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements + 10)})
-		if err == nil || !strings.Contains(err.Error(), "send fewer") {
-			t.Errorf("%s, too many: %v", name, err)
+		return all
+	}
+	plain, intercepted := newRig(t), newRig(t, passThrough)
+	for name, c := range map[string]struct {
+		read bool // also where no interceptor has it decoded
+		with func(n int) *auth.AttributeContext
+	}{
+		"headers": {true, func(n int) *auth.AttributeContext { return requestWith(entries(n)).Attributes }},
+		"raw headers": {true, func(n int) *auth.AttributeContext {
+			all := requestWith(nil).Attributes
+			all.Request.Http.HeaderMap = &core.HeaderMap{Headers: make([]*core.HeaderValue, n)}
+			return all
+		}},
+		"extensions": {true, func(n int) *auth.AttributeContext {
+			return &auth.AttributeContext{ContextExtensions: entries(n)}
+		}},
+		"elements of a list": {false, func(n int) *auth.AttributeContext {
+			return withMetadata(structpb.NewListValue(&structpb.ListValue{Values: make([]*structpb.Value, n)}))
+		}},
+	} {
+		for _, r := range []*rig{plain, intercepted} {
+			if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: c.with(maxElements - 10)}); err != nil {
+				t.Errorf("%s, not too many: %v", name, err)
+			}
+			_, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: c.with(maxElements + 10)})
+			if refused := strings.Contains(fmt.Sprint(err), "send fewer"); refused != (c.read || r == intercepted) {
+				t.Errorf("%s, too many, intercepted %v: %v", name, r == intercepted, err)
+			}
 		}
 	}
 }
+
+// passThrough is an interceptor that does nothing, except to have requests decoded.
+var passThrough = grpc.UnaryInterceptor(
+	func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
+		return next(ctx, req)
+	})
 
 func withMetadata(value *structpb.Value) *auth.AttributeContext {
 	all := map[string]*structpb.Struct{"x": {Fields: map[string]*structpb.Value{"y": value}}}
@@ -361,7 +378,7 @@ func TestAttackDeepRequest(t *testing.T) {
 	}
 	groups := new(auth.CheckRequest)
 	groups.ProtoReflect().SetUnknown([]byte(strings.Repeat("\x7b", 10_000) + strings.Repeat("\x7c", 10_000)))
-	r := newRig(t)
+	r := newRig(t, passThrough)
 	if _, err := r.auth.Check(t.Context(), lists(maxDepth-10)); err != nil {
 		t.Errorf("not too deep: %v", err)
 	}

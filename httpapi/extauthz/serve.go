@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
@@ -58,9 +57,9 @@ const (
 // All that holds for services that the caller adds, too. But their unary methods get
 // neither the room, the five seconds, nor the recovery from panics.
 //
-// Interceptors may read and change each answer. That makes a check slower, since the answer
-// must be decoded for them. A stats handler sees an accepting answer already encoded, as
-// unknown fields. So would another codec: one that drops them would let forged headers pass.
+// Interceptors may read and change each request and answer. That makes a check slower, since
+// both must be decoded for them. Without interceptors, a stats handler sees the request and an
+// accepting answer encoded, as unknown fields. So would another codec, which must keep those.
 //
 // The server has goroutines from the start: stop it even if it has never served.
 func NewGRPCServer(api API, room *admission.Room, options ...grpc.ServerOption) *grpc.Server {
@@ -80,7 +79,7 @@ func newGRPCServer(api API, c calls, options []grpc.ServerOption) *grpc.Server {
 		grpc.ForceServerCodecV2(codec{encoding.GetCodecV2(protocodec.Name)}),
 	}, options)...)
 	services := guarded{server, c}
-	auth.RegisterAuthorizationServer(services, NewServer(api))
+	services.RegisterService(&service, NewServer(api))
 	grpc_health_v1.RegisterHealthServer(services, &health{api: api})
 	reflection.Register(server)
 	return server
@@ -110,8 +109,8 @@ func (h *health) serving() bool {
 	return h.ready
 }
 
-func (h *health) now(service string) (*grpc_health_v1.HealthCheckResponse, error) {
-	if service != "" && service != auth.Authorization_ServiceDesc.ServiceName {
+func (h *health) now(name string) (*grpc_health_v1.HealthCheckResponse, error) {
+	if name != "" && name != service.ServiceName {
 		return nil, status.Error(codes.NotFound, "there is no such service")
 	}
 	answer := &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_NOT_SERVING}
@@ -133,14 +132,14 @@ const maxServiceName = 1 << 10
 
 // Watch says how it is now, and whenever that changes.
 func (h *health) Watch(r *grpc_health_v1.HealthCheckRequest, s grpc_health_v1.Health_WatchServer) error {
-	service := r.GetService() // all that the stream keeps of its request
-	if len(service) > maxServiceName {
+	name := r.GetService() // all that the stream keeps of its request
+	if len(name) > maxServiceName {
 		return status.Error(codes.InvalidArgument, "no service has so long a name")
 	}
 	poll := time.NewTicker(healthEvery)
 	defer poll.Stop()
 	for last := grpc_health_v1.HealthCheckResponse_UNKNOWN; ; {
-		answer, err := h.now(service)
+		answer, err := h.now(name)
 		if err != nil {
 			answer = &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_SERVICE_UNKNOWN}
 		}
