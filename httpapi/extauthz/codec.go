@@ -85,7 +85,7 @@ func (n *elements) add(wire []byte, kind protoreflect.MessageDescriptor, depth i
 	return nil
 }
 
-// field is one of an encoded message.
+// field is a field of an encoded message.
 type field struct {
 	number    protowire.Number
 	delimited bool   // it holds a string, bytes or a message

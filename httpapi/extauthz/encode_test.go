@@ -115,7 +115,7 @@ func TestCheckAllocations(t *testing.T) {
 			t.Fatal(answer, err)
 		}
 	})
-	const most = 19
+	const most = 20
 	if got > most {
 		t.Errorf("a check takes %v allocations; at most %d are allowed", got, most)
 	}

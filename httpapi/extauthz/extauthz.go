@@ -45,7 +45,7 @@ func NewServer(source Source) *Server { return &Server{source: source} }
 // Check judges the token of one request. It never returns an error: what Envoy
 // can't get an answer to, it may be configured to let pass.
 func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
-	answer := s.judge(ctx, questionIn(req))
+	answer := s.authorize(ctx, attributesOf(req))
 	if encoded := answer.ProtoReflect().GetUnknown(); encoded != nil {
 		if err := proto.Unmarshal(encoded, answer); err != nil { // only Go code can name a header with invalid UTF-8
 			return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
@@ -71,20 +71,20 @@ func handleCheck(srv any, ctx context.Context, read func(any) error, chain grpc.
 	if err := read(request); err != nil {
 		return nil, err
 	}
-	q, err := readQuestion(request.ProtoReflect().GetUnknown())
+	a, err := readAttributes(request.ProtoReflect().GetUnknown())
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "read the request: %v", err) // the code that grpc-go gives
 	}
-	return srv.(*Server).judge(ctx, q), nil
+	return srv.(*Server).authorize(ctx, a), nil
 }
 
-// judge is Check, but leaves an accepting answer encoded: see [accepted].
-func (s *Server) judge(ctx context.Context, q question) *auth.CheckResponse {
+// authorize is Check, but leaves an accepting answer encoded: see [accepted].
+func (s *Server) authorize(ctx context.Context, a attributes) *auth.CheckResponse {
 	authorizer := s.source.ForwardAuth()
 	verified, err := authorizer.Authorize(ctx, forwardauth.Request{
-		Header:      askedOf(q),
-		Certificate: q.certificate,
-		Terms:       func() (forwardauth.Terms, error) { return forwardauth.TermsIn(q.extensions) },
+		Header:      askedOf(a),
+		Certificate: a.certificate,
+		Terms:       func() (forwardauth.Terms, error) { return forwardauth.TermsIn(a.extensions) },
 	})
 	if err != nil {
 		return denied(ctx, authorizer, err)
@@ -95,7 +95,7 @@ func (s *Server) judge(ctx context.Context, q question) *auth.CheckResponse {
 	if verified != nil {
 		claims = verified.Claims()
 	}
-	return accepted(identity, forged(authorizer, q.headers), claims)
+	return accepted(identity, forged(authorizer, a), claims)
 }
 
 // asked are the headers that are looked at, by their names in lower case.
@@ -108,24 +108,24 @@ var asked = func() map[string]string {
 }()
 
 // askedOf returns what is looked at, with the method and path that Envoy tells.
-func askedOf(q question) http.Header {
+func askedOf(a attributes) http.Header {
 	all := http.Header{}
-	for _, h := range q.headers {
-		if name, ok := asked[h.name]; ok {
-			all[name] = append(all[name], h.value)
+	for name, value := range a.headers {
+		if name, ok := asked[name]; ok {
+			all[name] = append(all[name], value)
 		}
 	}
-	forwardauth.SetOriginal(all, q.method, q.host, q.path)
+	forwardauth.SetOriginal(all, a.method, a.host, a.path)
 	return all
 }
 
 // forged returns the headers of a request that some backend would take for those of an
 // identity.
-func forged(authorizer *forwardauth.Authorizer, headers []header) (names []string) {
+func forged(authorizer *forwardauth.Authorizer, a attributes) (names []string) {
 	control := func(c rune) bool { return c <= ' ' }
-	for _, h := range headers {
-		if authorizer.Forges(h.name) && !strings.ContainsFunc(h.name, control) {
-			names = append(names, h.name)
+	for name := range a.headers {
+		if authorizer.Forges(name) && !strings.ContainsFunc(name, control) {
+			names = append(names, name)
 		}
 	}
 	return names

@@ -69,21 +69,26 @@ func FuzzCheck(f *testing.F) {
 	}
 	server := NewServer(r.api)
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		req := new(auth.CheckRequest)
-		if proto.Unmarshal(raw, req) != nil {
-			return // grpc-go refuses it
-		}
-		answer, err := server.Check(t.Context(), req)
+		read := func(message any) error { return proto.Unmarshal(raw, message.(proto.Message)) }
+		req, malformed := readAttributes(raw)
+		encoded, err := handleCheck(server, t.Context(), read, nil)
 		if err != nil {
-			t.Fatalf("%v: an error, which Envoy may be configured to let pass: %v", req, err)
+			if malformed == nil && read(new(auth.CheckRequest)) == nil {
+				t.Fatalf("%v: an error, which Envoy may be configured to let pass: %v", req, err)
+			}
+			return
+		}
+		answer := new(auth.CheckResponse)
+		if err := proto.Unmarshal(must(proto.Marshal(encoded.(proto.Message))), answer); err != nil {
+			t.Fatalf("%v: Envoy could not read the answer: %v", req, err)
 		}
 		if err := answer.ValidateAll(); err != nil {
 			t.Fatalf("%v: Envoy would refuse the answer: %v", req, err)
 		}
 		headers := answer.GetOkResponse().GetHeaders()
 		if answer.GetStatus().GetCode() == int32(codes.OK) {
-			given := askedOf(questionIn(req))["Authorization"]
-			if req.GetAttributes().GetContextExtensions()["optional"] != "true" && !slices.ContainsFunc(given, genuine) {
+			given := askedOf(req)["Authorization"]
+			if req.extensions["optional"] != "true" && !slices.ContainsFunc(given, genuine) {
 				t.Fatalf("%v passed without a token", req)
 			}
 		} else {

@@ -378,6 +378,9 @@ func TestAttackDeepRequest(t *testing.T) {
 	}
 	groups := new(auth.CheckRequest)
 	groups.ProtoReflect().SetUnknown([]byte(strings.Repeat("\x7b", 10_000) + strings.Repeat("\x7c", 10_000)))
+	if _, err := newRig(t).auth.Check(t.Context(), groups); !strings.Contains(fmt.Sprint(err), "flatten it") {
+		t.Errorf("groups, without an interceptor: %v", err)
+	}
 	r := newRig(t, passThrough)
 	if _, err := r.auth.Check(t.Context(), lists(maxDepth-10)); err != nil {
 		t.Errorf("not too deep: %v", err)

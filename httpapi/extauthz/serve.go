@@ -51,15 +51,15 @@ const (
 // time; nil means one of a thousand. A call has headers of at most 32 KiB and five
 // seconds for its message, and a connection at most 128 calls at one time: without
 // these bounds, one connection with 3 MB of repeated headers on calls that stay open
-// took a gigabyte. A request has at most 128 KiB and 2,048 elements, and is read as
-// protobuf. Serve on a listener of [Paced].
+// took a gigabyte. A request has at most 128 KiB, and at most 2,048 of its elements are
+// decoded, as protobuf. Serve on a listener of [Paced].
 //
 // All that holds for services that the caller adds, too. But their unary methods get
 // neither the room, the five seconds, nor the recovery from panics.
 //
 // Interceptors may read and change each request and answer. That makes a check slower, since
 // both must be decoded for them. Without interceptors, a stats handler sees the request and an
-// accepting answer encoded, as unknown fields. So would another codec, which must keep those.
+// accepting answer encoded, as unknown fields. A codec of the caller's must keep those.
 //
 // The server has goroutines from the start: stop it even if it has never served.
 func NewGRPCServer(api API, room *admission.Room, options ...grpc.ServerOption) *grpc.Server {
