@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/known/emptypb"
 )
 
 const (
@@ -25,12 +26,19 @@ var (
 	errDepth    = fmt.Errorf("the request nests deeper than %d messages, or has groups of proto2; flatten it", maxDepth)
 )
 
+// encoded carries a message that stays encoded. It knows no field, so a codec for protobuf keeps them all as they are.
+// Ours passes them on without looking: their reader sees to the bounds.
+type encoded struct{ emptypb.Empty }
+
 // codec is grpc-go's codec for protobuf, with bounds on the memory of a message.
 type codec struct{ encoding.CodecV2 }
 
 // Marshal gives an answer a buffer of its own size. An answer stays until the client takes it, and grpc-go's pool has
 // no size between 32 KiB and 1 MiB.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
+	if e, ok := v.(*encoded); ok {
+		return mem.BufferSlice{mem.SliceBuffer(e.ProtoReflect().GetUnknown())}, nil
+	}
 	message, ok := v.(proto.Message)
 	if !ok {
 		return c.CodecV2.Marshal(v)
@@ -44,6 +52,10 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 
 // Unmarshal refuses a request beyond maxElements or maxDepth before it decodes any of it.
 func (c codec) Unmarshal(wire mem.BufferSlice, v any) error {
+	if e, ok := v.(*encoded); ok {
+		e.ProtoReflect().SetUnknown(wire.Materialize())
+		return nil
+	}
 	message, known := v.(proto.Message)
 	if !known {
 		return c.CodecV2.Unmarshal(wire, v)

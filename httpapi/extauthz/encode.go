@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"sync"
 
-	auth "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
 	"github.com/go-json-experiment/json/jsontext"
 	"google.golang.org/protobuf/encoding/protowire"
 )
@@ -18,19 +17,16 @@ import (
 // has no value for, and the forged ones: whatever else the client sent that could be taken for one. The claims, if
 // there are any, become the dynamic metadata.
 //
-// The answer is encoded already, and Go code sees no fields in it: the protobuf library copies them as unknown ones.
-// Building the messages for the library to walk would take longer than judging the token. Nothing is remembered between
-// requests, so each answer belongs to its caller, and there is no cache to bound.
-func accepted(identity http.Header, forged []string, claims []byte) *auth.CheckResponse {
+// The answer is an encoded CheckResponse: building its messages for the protobuf library to walk would take longer than
+// judging the token. Nothing is remembered between requests, so each answer belongs to its caller.
+func accepted(identity http.Header, forged []string, claims []byte) []byte {
 	e := encoders.Get().(*encoder)
 	defer encoders.Put(e)
 	e.wire = e.wire[:0]
 	e.end(e.begin(tagStatus)) // an empty status is OK
 	e.headers(identity, forged)
 	e.metadata(claims)
-	answer := new(auth.CheckResponse)
-	answer.ProtoReflect().SetUnknown(bytes.Clone(e.wire))
-	return answer
+	return bytes.Clone(e.wire)
 }
 
 // The tags of Envoy's external_auth.proto and base.proto: the number of a field, and its wire type.

@@ -13,6 +13,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 	rpc "google.golang.org/genproto/googleapis/rpc/status"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -62,9 +63,9 @@ func passing(ok *auth.OkHttpResponse) *auth.CheckResponse {
 	return &auth.CheckResponse{Status: &rpc.Status{}, HttpResponse: &auth.CheckResponse_OkResponse{OkResponse: ok}}
 }
 
-func assertSent(t *testing.T, answer, want *auth.CheckResponse) {
+func assertSent(t *testing.T, wire []byte, want *auth.CheckResponse) {
 	t.Helper()
-	wire, got := must(proto.Marshal(answer)), new(auth.CheckResponse)
+	got := new(auth.CheckResponse)
 	if err := proto.Unmarshal(wire, got); err != nil || !proto.Equal(got, want) || len(wire) != proto.Size(want) {
 		t.Fatalf("sent %v, want %v: %v", got, want, err)
 	}
@@ -106,14 +107,10 @@ func TestCheckAllocations(t *testing.T) {
 		t.Skip("pools drop items under the race detector")
 	}
 	server, req := NewServer(newRig(t).api), requestWith(bearer(mint(t)))
-	wire := must(proto.Marshal(req))
-	read := func(message any) error { return proto.Unmarshal(wire, message.(proto.Message)) }
+	wire := mem.BufferSlice{mem.SliceBuffer(must(proto.Marshal(req)))}
+	read := func(message any) error { return codec{}.Unmarshal(wire, message) }
 	got := testing.AllocsPerRun(200, func() {
-		reply, _ := handleCheck(server, t.Context(), read, nil)
-		answer := reply.(*auth.CheckResponse)
-		if _, err := proto.Marshal(answer); err != nil || answer.GetDeniedResponse() != nil {
-			t.Fatal(answer, err)
-		}
+		must(codec{}.Marshal(must(handleCheck(server, t.Context(), read, nil)).(*encoded)))
 	})
 	const most = 20
 	if got > most {

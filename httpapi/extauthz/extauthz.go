@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/emptypb"
 
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/problem"
@@ -45,11 +44,13 @@ func NewServer(source Source) *Server { return &Server{source: source} }
 // Check judges the token of one request. It never returns an error: what Envoy
 // can't get an answer to, it may be configured to let pass.
 func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.CheckResponse, error) {
-	answer := s.authorize(ctx, attributesOf(req))
-	if encoded := answer.ProtoReflect().GetUnknown(); encoded != nil {
-		if err := proto.Unmarshal(encoded, answer); err != nil { // only Go code can name a header with invalid UTF-8
-			return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
-		}
+	wire, denial := s.authorize(ctx, attributesOf(req))
+	if denial != nil {
+		return denial, nil
+	}
+	answer := new(auth.CheckResponse)
+	if err := proto.Unmarshal(wire, answer); err != nil { // only Go code can name a header with invalid UTF-8
+		return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
 	}
 	return answer, nil
 }
@@ -67,7 +68,7 @@ func handleCheck(srv any, ctx context.Context, read func(any) error, chain grpc.
 	if chain != nil {
 		return auth.Authorization_ServiceDesc.Methods[0].Handler(srv, ctx, read, chain)
 	}
-	request := new(emptypb.Empty) // knows no field, and so keeps them all as they are
+	request := new(encoded)
 	if err := read(request); err != nil {
 		return nil, err
 	}
@@ -75,11 +76,17 @@ func handleCheck(srv any, ctx context.Context, read func(any) error, chain grpc.
 	if err != nil {
 		return nil, status.Errorf(codes.Internal, "read the request: %v", err) // the code that grpc-go gives
 	}
-	return srv.(*Server).authorize(ctx, a), nil
+	wire, denial := srv.(*Server).authorize(ctx, a)
+	if denial != nil {
+		return denial, nil
+	}
+	answer := new(encoded)
+	answer.ProtoReflect().SetUnknown(wire)
+	return answer, nil
 }
 
-// authorize is Check, but leaves an accepting answer encoded: see [accepted].
-func (s *Server) authorize(ctx context.Context, a attributes) *auth.CheckResponse {
+// authorize returns either the encoded answer that lets a request pass, or a denial.
+func (s *Server) authorize(ctx context.Context, a attributes) (wire []byte, denial *auth.CheckResponse) {
 	authorizer := s.source.ForwardAuth()
 	verified, err := authorizer.Authorize(ctx, forwardauth.Request{
 		Header:      askedOf(a),
@@ -87,7 +94,7 @@ func (s *Server) authorize(ctx context.Context, a attributes) *auth.CheckRespons
 		Terms:       func() (forwardauth.Terms, error) { return forwardauth.TermsIn(a.extensions) },
 	})
 	if err != nil {
-		return denied(ctx, authorizer, err)
+		return nil, denied(ctx, authorizer, err)
 	}
 	identity := http.Header{}
 	authorizer.Identify(identity, verified)
@@ -95,7 +102,7 @@ func (s *Server) authorize(ctx context.Context, a attributes) *auth.CheckRespons
 	if verified != nil {
 		claims = verified.Claims()
 	}
-	return accepted(identity, forged(authorizer, a), claims)
+	return accepted(identity, forged(authorizer, a), claims), nil
 }
 
 // asked are the headers that are looked at, by their names in lower case.

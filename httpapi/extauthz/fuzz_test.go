@@ -71,7 +71,7 @@ func FuzzCheck(f *testing.F) {
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		read := func(message any) error { return proto.Unmarshal(raw, message.(proto.Message)) }
 		req, malformed := readAttributes(raw)
-		encoded, err := handleCheck(server, t.Context(), read, nil)
+		reply, err := handleCheck(server, t.Context(), read, nil)
 		if err != nil {
 			if malformed == nil && read(new(auth.CheckRequest)) == nil {
 				t.Fatalf("%v: an error, which Envoy may be configured to let pass: %v", req, err)
@@ -79,7 +79,7 @@ func FuzzCheck(f *testing.F) {
 			return
 		}
 		answer := new(auth.CheckResponse)
-		if err := proto.Unmarshal(must(proto.Marshal(encoded.(proto.Message))), answer); err != nil {
+		if err := proto.Unmarshal(must(proto.Marshal(reply.(proto.Message))), answer); err != nil {
 			t.Fatalf("%v: Envoy could not read the answer: %v", req, err)
 		}
 		if err := answer.ValidateAll(); err != nil {
