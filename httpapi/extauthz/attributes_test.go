@@ -12,7 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// FuzzAttributes asserts that a request has the same attributes, whether readAttributes or the protobuf library reads it.
+// FuzzAttributes asserts that readAttributes finds in a request what the protobuf library does.
 func FuzzAttributes(f *testing.F) {
 	all := requestWith(map[string]string{"authorization": "Bearer a.b.c", "empty": "", "": "ä"})
 	all.Attributes.Source = &auth.AttributeContext_Peer{Principal: "principal", Certificate: "certificate"}
