@@ -27,7 +27,7 @@ func FuzzAttributes(f *testing.F) {
 	later := requestWith(map[string]string{"authorization": "Bearer d.e.f"})
 	later.Attributes.ContextExtensions = map[string]string{"require_scope": "write"}
 	f.Add(slices.Concat(must(proto.Marshal(all)), must(proto.Marshal(later)))) // merged
-	http.ProtoReflect().SetUnknown([]byte{fieldPath << 3, 1})                  // a number, which is no path
+	http.ProtoReflect().SetUnknown([]byte{fieldPath << 3, 1})                  // the path, with a wrong wire type
 	f.Add(must(proto.Marshal(all)))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, wire []byte) {
