@@ -97,6 +97,10 @@ type Receipt struct {
 	// Reason says why too few have acknowledged, where that is known and it is not
 	// that somebody in Missing takes long. Else it is empty.
 	Reason string
+
+	// Warnings are sentences that say why the revocation may end nothing, or more than the
+	// caller meant. The revocation is stored as given all the same.
+	Warnings []string
 }
 
 // NodeAck is one node's acknowledgement.

@@ -9,4 +9,9 @@ type Finding struct {
 	Held   bool   // a live record of it is here
 	Record Record // that record, if Held
 	Covers bool   // the record refuses this token
+
+	// Unconfirmed reports that the record covers the token only because of a revocation that
+	// this node accepted and that is not known to be durable as its ack asked: the call is
+	// still running, or it ended with an error. Such a logout may be repeated.
+	Unconfirmed bool
 }
