@@ -1,10 +1,11 @@
 """Holds the revocations of a Rescind cluster in this process's memory.
 
-    feed = Feed(["http://10.0.0.1:8080", "http://10.0.0.2:8080"], "follower.key")
+    feed = Feed(["http://10.0.0.1:8080", "http://10.0.0.2:8080"], "follower.key",
+                issuers=[Issuer("https://login.example", session_claim="session_id")])
     feed.start()
     ...
     try:
-        if feed.refuses(header, claims):   # of a JWT whose signature has been verified
+        if feed.refuses_token(token):   # a JWT whose signature has been verified
             return 401
     except NotReady:
         return 503
@@ -13,35 +14,49 @@ The key is what `rescind keys follower` prints. docs/reference/feed.md describes
 read here. It needs Python 3.9 and the package cryptography (Debian: python3-cryptography).
 """
 
+from __future__ import annotations
+
 import base64
 import hashlib
 import hmac
 import http.client
+import json
+import math
 import random
+import re
 import threading
 import time
 import urllib.parse
+from collections.abc import Iterable, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+from typing import Any, NamedTuple
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
 SCOPES = {"jti": 1, "sid": 2, "sub": 3, "client_id": 4, "kid": 5, "iss": 6}
 RECORD = 32  # bytes
 
+STALE = 2.0  # seconds: a node that may be further behind makes the reader look for a fresher one
+FRESHER_BY = 1.0  # seconds that a move must gain, because a move can cost a transfer of all records
+PROBE_EVERY = 1.0  # seconds between two searches for a fresher node
+PROBE_TIMEOUT = 1.0  # seconds
+
 
 class Digests:
     """The keyed function under which revocations are known: see "Digests" in the page."""
 
-    def __init__(self, key):
+    def __init__(self, key: bytes) -> None:
         label = b"rescind filter: AES key, start, offset, tails"
         secret = expand(key[:16], label, 20 * 16)
         parts = [secret[i:i + 16] for i in range(0, len(secret), 16)]
         self._aes = Cipher(algorithms.AES(parts[0]), modes.ECB()).encryptor()
         self._start, self._offset, *self._tails = (int.from_bytes(p, "little") for p in parts[1:])
 
-    def _encrypt(self, block):
+    def _encrypt(self, block: int) -> int:
         return int.from_bytes(self._aes.update(block.to_bytes(16, "little")), "little")
 
-    def _hash(self, start, text):
+    def _hash(self, start: int, text: bytes) -> int:
         total, offset = start, self._offset
         blocks = max(0, (len(text) - 1) // 16)
         for i in range(blocks):  # all but the last
@@ -49,18 +64,17 @@ class Digests:
             offset = (offset << 1 & (1 << 128) - 1) ^ (0x87 if offset >> 127 else 0)
         return self._encrypt(total ^ last_block(text) ^ self._tails[len(text) - 16 * blocks])
 
-    def of(self, scope, issuer, value):
+    def of(self, scope: str, issuer: str, value: str) -> bytes:
         """The 16 bytes that stand for a claim's value among the tokens of an issuer."""
-        issuer, value = issuer.encode(), value.encode()
-        start = self._hash(self._start, issuer)
-        digest = self._hash(start, value)
+        start = self._hash(self._start, issuer.encode())
+        digest = self._hash(start, value.encode())
         first, second = digest & (1 << 64) - 1, digest >> 64
         shared = (1 << 35) - 8  # 32 bits that all digests of an issuer have in common
-        second = second & ~(shared | 7) | self._hash(start, issuer) >> 64 & shared | SCOPES[scope]
+        second = second & ~(shared | 7) | self._hash(start, issuer.encode()) >> 64 & shared | SCOPES[scope]
         return max(first, 1).to_bytes(8, "big") + second.to_bytes(8, "big")
 
 
-def last_block(text):
+def last_block(text: bytes) -> int:
     """The last 16 bytes of a string; a shorter one is spread over the block."""
     n = len(text)
     if n >= 16:
@@ -76,7 +90,7 @@ def last_block(text):
     return int.from_bytes(block, "little")
 
 
-def expand(key, info, length):
+def expand(key: bytes, info: bytes, length: int) -> bytes:
     """HKDF-Expand with SHA-256, RFC 5869."""
     out = block = b""
     for i in range(1, -(-length // 32) + 1):
@@ -85,46 +99,193 @@ def expand(key, info, length):
     return out[:length]
 
 
-def reader_token(seed):
+def reader_token(seed: bytes) -> str:
     """What the nodes want as a bearer token."""
     secret = expand(hmac.digest(bytes(32), seed, hashlib.sha256), b"rescind key 1 feed reader", 32)
     return base64.urlsafe_b64encode(secret).rstrip(b"=").decode()
 
 
-def now():
+def now() -> float:
     """A clock that does not step, and goes on while the machine sleeps."""
     return time.clock_gettime(time.CLOCK_BOOTTIME)
 
 
-def derived(name):
+@dataclass(frozen=True)
+class Issuer:
+    """The settings of an issuer that decide under which names its tokens are looked up.
+
+    They must equal the issuer's entry in the nodes' tokens.issuers. With other settings the reader
+    accepts tokens that the nodes refuse.
+    """
+
+    issuer: str
+    session_claim: str = ""
+    subject_claim: str = ""
+    client_claim: str = ""
+    auth_time: bool = False  # True also for the nodes' own issuer.url
+    issued_at_precision: float = 0  # seconds
+    published_lists: tuple[str, ...] = ()  # the URIs of the status lists that the cluster publishes
+
+
+class Name(NamedTuple):
+    """One look-up. A record of this name covers the token if its issued_before is `at` or later."""
+
+    scope: str
+    issuer: str
+    value: str
+    at: int  # milliseconds since 1970
+
+
+class Number(str):
+    """A JSON number as it was written. A float would turn some times into the millisecond before."""
+
+
+class Malformed(ValueError):
+    """A claim has a form for which the nodes refuse the token."""
+
+
+def parse(text: str | bytes) -> dict[str, Any]:
+    value = json.loads(text, parse_int=Number, parse_float=Number)
+    if not isinstance(value, dict):
+        raise ValueError("the header and the claims of a token must be JSON objects")
+    return value
+
+
+def identifier(value: object) -> str:
+    if type(value) is not str or not 0 < len(value.encode()) <= 1024 or "\0" in value:
+        raise Malformed
+    return value
+
+
+def text_claim(claims: Mapping[str, Any], name: str) -> str:
+    """Returns a standard claim, or "" if the token lacks it."""
+    return identifier(claims[name]) if name in claims else ""
+
+
+def time_claim(claims: Mapping[str, Any], name: str) -> int:
+    """Returns a time in milliseconds, rounded down, or 0 if the token lacks the claim."""
+    value = claims.get(name, Number("0"))
+    if not isinstance(value, Number) or not re.fullmatch(r"\d{1,12}(\.\d+)?", value):
+        raise Malformed
+    seconds, _, fraction = value.partition(".")
+    return int(seconds + (fraction + "000")[:3])
+
+
+def find(claims: object, path: str) -> list[object]:
+    """Returns a list with the value at path, or an empty list. A claim's own name may contain dots."""
+    if not isinstance(claims, dict):
+        return []
+    if path in claims:
+        return [claims[path]]
+    for i, character in enumerate(path):
+        if character == "." and (found := find(claims.get(path[:i]), path[i + 1:])):
+            return found
+    return []
+
+
+def configured_claim(claims: Mapping[str, Any], path: str) -> str:
+    """Returns the claim that a setting such as session-claim names, or "" if the token lacks it."""
+    found = find(claims, path) if path else []
+    if not found or found[0] is None:
+        return ""
+    value = found[0]
+    if isinstance(value, Number) and re.fullmatch(r"-?\d{1,19}", value) and -1 << 63 <= int(value) < 1 << 63:
+        return str(value)
+    return identifier(value)
+
+
+def derived(name: bytes) -> str:
     """An identifier that no jti can be."""
     return "\0sha256:" + base64.urlsafe_b64encode(hashlib.sha256(name).digest()).rstrip(b"=").decode()
 
 
-def session_ended(claims, login, issued, covered):
-    """Whether a session that Rescind has issued was ended under one of its further names."""
-    subject = claims.get("sub", "").encode()
-    if "urn:rescind:session_iat" in claims and covered("jti", derived(b"logins\0" + subject), login):
-        return True
-    at_client = len(subject).to_bytes(8, "big") + subject + claims.get("client_id", "").encode()
-    if claims.get("urn:rescind:client_session") and covered("jti", derived(at_client), issued):
-        return True
-    others = derived(b"except\0" + subject)
-    bits = int.from_bytes(hashlib.sha256(claims.get("sid", "").encode()).digest(), "little")
-    return covered("jti", others, login) and any(
-        covered("jti", f"{others}.{2 * i + (bits >> i & 1)}", login) for i in range(32))
+class Token:
+    """The names under which a token can be revoked: see "Checks" in the page. Raises Malformed."""
+
+    def __init__(self, issuer: Issuer, header: Mapping[str, Any], claims: Mapping[str, Any],
+                 derived_id: str, kid: str) -> None:
+        self._issuer = issuer
+        self._header = header
+        self._claims = claims
+        self._standard = {
+            "jti": text_claim(claims, "jti") or derived_id,
+            "sid": text_claim(claims, "sid"),
+            "sub": text_claim(claims, "sub"),
+            "client_id": text_claim(claims, "client_id") or text_claim(claims, "azp"),
+            "kid": kid or text_claim(header, "kid"),
+            "iss": issuer.issuer,
+        }
+        self._session = configured_claim(claims, issuer.session_claim) or self._standard["sid"]
+        self._subject = configured_claim(claims, issuer.subject_claim) or self._standard["sub"]
+        self._client = configured_claim(claims, issuer.client_claim) or self._standard["client_id"]
+        self._login = time_claim(claims, "auth_time")
+        self._session_issued = time_claim(claims, "urn:rescind:session_iat")
+        self._issued = self._time_of_issue(time_claim(claims, "iat"))
+
+    def _time_of_issue(self, issued: int) -> int:
+        if self._issuer.auth_time and self._login:
+            issued = min(issued, max(self._login, self._session_issued))
+        unit = round(self._issuer.issued_at_precision * 1000)
+        if unit > 1 and issued and issued % unit == 0:
+            issued += unit - 1
+        return issued
+
+    def names(self) -> list[Name]:
+        """Returns the names of which one record is enough to revoke the token."""
+        issuer = self._issuer.issuer
+        subject = self._subject.encode()
+        values = {*self._standard.items(), ("sid", self._session), ("sub", self._subject), ("client_id", self._client)}
+        if self._claims.get("urn:rescind:client_session") is True:
+            values.add(("jti", derived(len(subject).to_bytes(8, "big") + subject + self._client.encode())))
+        names = [Name(scope, issuer, value, self._issued) for scope, value in values if value]
+        if self._issuer.auth_time and self._session_issued:
+            names.append(Name("jti", issuer, derived(b"logins\0" + subject), self._login))
+        return names + self._status_entry()
+
+    def _status_entry(self) -> list[Name]:
+        status = self._claims.get("status")
+        entry = status.get("status_list") if isinstance(status, dict) else None
+        if not isinstance(entry, dict) or entry.get("uri") not in self._issuer.published_lists:
+            return []
+        index = entry.get("idx")
+        return [Name("jti", entry["uri"], index, self._issued)] if isinstance(index, Number) else []
+
+    def exception(self) -> Name | None:
+        """Returns the name which says that all but one session of the subject have ended, if it applies."""
+        typ = str(self._header.get("typ", "")).lower().removeprefix("application/")
+        if not self._issuer.auth_time or not self._login or typ not in ("at+jwt", "rt+jwt"):
+            return None
+        return Name("jti", self._issuer.issuer, derived(b"except\0" + self._subject.encode()), self._login)
+
+    def halves(self, exception: Name) -> list[Name]:
+        """Returns the names of which one is revoked beside exception, unless this is the session that stays."""
+        bits = int.from_bytes(hashlib.sha256(self._session.encode()).digest(), "little")
+        return [exception._replace(value=f"{exception.value}.{2 * i + (bits >> i & 1)}") for i in range(32)]
 
 
 class NotReady(Exception):
     """It is not known yet what has been revoked."""
 
 
-class Feed:
-    """Asks one node after the other, and can be used by many threads."""
+class Probe(NamedTuple):
+    """How far a node may be behind, and the connection on which the node said so."""
 
-    def __init__(self, nodes, key_file, wait=0.25, sessions=()):
-        """sessions lists the issuers that are a Rescind cluster, by their issuer.url."""
-        self._sessions = set(sessions)
+    bound: float
+    node: int
+    connection: http.client.HTTPConnection
+
+
+class Feed:
+    """Reads from one node at a time, and can be used by many threads."""
+
+    def __init__(self, nodes: Iterable[str], key_file: str, wait: float = 0.25,
+                 sessions: Iterable[str] = (), issuers: Iterable[Issuer] = ()) -> None:
+        """An issuer that is not among issuers has the default settings.
+
+        sessions lists the issuers that are a Rescind cluster, by their issuer.url. An entry is short
+        for Issuer(url, auth_time=True).
+        """
+        self._issuers = {url: Issuer(url, auth_time=True) for url in sessions} | {i.issuer: i for i in issuers}
         with open(key_file, encoding="ascii") as f:
             key = base64.b64decode(f.read().strip().partition(":")[2], validate=True)
         if len(key) != 96:
@@ -132,59 +293,85 @@ class Feed:
         self.digests = Digests(key[:32])
         self._token = reader_token(key[32:64])
         self._nodes, self._wait = list(nodes), wait
-        self._records = {}  # digest: (issued before, expires), in milliseconds
+        self._records: dict[bytes, tuple[int, int]] = {}  # digest: (issued before, expires), in milliseconds
         self._after = ""
-        self._as_of = None
+        self._as_of: float | None = None
+        self._probed = -math.inf  # when the last search for a fresher node ended
         self._forgotten = 0
         self._stop = threading.Event()
         self.ready = threading.Event()  # set once everything has been read
         self.trouble = ""  # why there is no answer, for people
 
-    def start(self):
+    def start(self) -> None:
         threading.Thread(target=self._run, name="rescind feed", daemon=True).start()
 
-    def stop(self):
+    def stop(self) -> None:
         self._stop.set()
 
-    def staleness(self):
+    def staleness(self) -> float | None:
         """For how many seconds, at most, revocations may be missing. None: not known."""
         return None if self._as_of is None else (now() - self._as_of) * 1.001
 
-    def refuses(self, header, claims):
-        """Whether a token was revoked. Its signature and times must have been verified.
+    def refuses_token(self, token: str, kid: str = "") -> bool:
+        """Reports whether a token was revoked, or has an identifier or a time that the nodes refuse.
 
-        Raises NotReady where that can't be known, since not everything has been read.
+        The caller must have verified the token's signature and times. kid names the key that verified
+        the signature, and matters if the token's header names no key. Raises NotReady until
+        everything has been read.
         """
-        issuer = claims.get("iss", "")
-        issued = int(claims.get("iat", 0) * 1000)
-        values = {
-            "jti": claims.get("jti"), "sid": claims.get("sid"), "sub": claims.get("sub"),
-            "client_id": claims.get("client_id") or claims.get("azp"),
-            "kid": header.get("kid"), "iss": issuer,
-        }
+        parts = token.split(".")
+        if len(parts) != 3:
+            raise ValueError("a signed token has three parts; of an encrypted token, pass the token inside")
+        header, claims = (parse(base64.urlsafe_b64decode(part + "==")) for part in parts[:2])
+        return self._refuses(header, claims, derived(".".join(parts[:2]).encode()), kid)
 
-        def covered(scope, value, at):
-            record = value and self._records.get(self.digests.of(scope, issuer, value))
-            return bool(record) and at <= record[0]
+    def refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any]) -> bool:
+        """Deprecated: use refuses_token.
 
-        if issuer in self._sessions and "auth_time" in claims:
-            login = round(claims["auth_time"] * 1000)
-            issued = max(login, round(claims.get("urn:rescind:session_iat", 0) * 1000))
-            if session_ended(claims, login, issued, covered):
-                return True
-        if any(covered(scope, value, issued) for scope, value in values.items()):
+        A token without jti is revoked under a hash of its text, which the decoded claims do not give.
+        This method raises ValueError for such a token, unless another name shows it to be revoked.
+        """
+        refused = self._refuses(parse(json.dumps(dict(header))), parse(json.dumps(dict(claims), default=str)), "", "")
+        if not refused and "jti" not in claims:
+            raise ValueError("the token has no jti, so only its text tells whether it is revoked; call refuses_token")
+        return refused
+
+    def _refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any], derived_id: str, kid: str) -> bool:
+        ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
+        try:
+            iss = identifier(claims.get("iss"))
+            token = Token(self._issuers.get(iss) or Issuer(iss), header, claims, derived_id, kid)
+        except Malformed:
             return True
-        if not self.ready.is_set():
+        if any(map(self._covered, token.names())):
+            return True
+        exception = token.exception()
+        if exception and self._covered(exception) and any(map(self._covered, token.halves(exception))):
+            return True
+        if not ready:
             raise NotReady(self.trouble or "the revocations are being read")
         return False
 
-    def _run(self):
-        pause, most, node, connection = 0, 0, 0, None
+    def _covered(self, name: Name) -> bool:
+        record = self._records.get(self.digests.of(name.scope, name.issuer, name.value))
+        return record is not None and name.at <= record[0]
+
+    def _run(self) -> None:
+        pause = most = 0.0
+        node = 0
+        connection = None
         while not self._stop.wait(pause):
             try:
                 if connection is None:
-                    connection = connect(self._nodes[node % len(self._nodes)], self._wait + 5)
-                self._ask(connection)
+                    connection = connect(self._nodes[node % len(self._nodes)])
+                bound = self._ask(connection)
+                if bound > STALE and now() - self._probed < PROBE_EVERY:
+                    pass  # the next search decides whether this node's word is the best that there is
+                elif bound > STALE and (fresher := self._find_fresher(bound)):
+                    connection.close()
+                    node, connection = fresher.node, fresher.connection
+                elif bound < math.inf:
+                    self.ready.set()
                 pause, most, self.trouble = 0, 0, ""
             except (OSError, http.client.HTTPException, ValueError) as e:
                 self.trouble = str(e) or type(e).__name__
@@ -194,26 +381,59 @@ class Feed:
                 most = min(10, max(0.1, 2 * most))
                 pause = random.uniform(0, most)
 
-    def _ask(self, connection):
-        query = urllib.parse.urlencode({"after": self._after, "wait": f"{self._wait}s"})
+    def _request(self, connection: http.client.HTTPConnection, method: str, wait: float,
+                 timeout: float) -> http.client.HTTPResponse:
+        connection.timeout = timeout
+        if connection.sock is not None:
+            connection.sock.settimeout(timeout)
+        query = urllib.parse.urlencode({"after": self._after, "wait": f"{wait}s"})
+        connection.request(method, "/v1/feed?" + query, headers={"Authorization": "Bearer " + self._token})
+        return connection.getresponse()
+
+    def _ask(self, connection: http.client.HTTPConnection) -> float:
+        """Merges one answer, and returns how many seconds the node may be behind."""
         sent = now()
-        connection.request("GET", "/v1/feed?" + query, headers={"Authorization": "Bearer " + self._token})
-        answer = connection.getresponse()
+        answer = self._request(connection, "GET", self._wait, self._wait + 4)
         body = answer.read()
         if answer.status != 200:
             if answer.status == 400:
-                self._after = ""  # a cursor that nobody knows: begin anew
+                self._after = ""  # no node knows the cursor: start over
             raise ValueError(f"the node answers {answer.status}: {body[:300].decode(errors='replace')}")
         self._merge(body)
         self._after = answer.headers["Rescind-After"]
         if "Rescind-Forget" in answer.headers:
             self._forget(int(answer.headers["Rescind-Forget"]))
-        if "Rescind-Bound" in answer.headers:
-            as_of = sent - float(answer.headers["Rescind-Bound"]) * 1.001
+        bound = bound_of(answer)
+        if bound < math.inf:
+            as_of = sent - bound * 1.001
             self._as_of = max(self._as_of or as_of, as_of)
-            self.ready.set()
+        return bound
 
-    def _merge(self, body):
+    def _find_fresher(self, bound: float) -> Probe | None:
+        """Returns the freshest node, if it is clearly fresher than bound.
+
+        The current address is asked too, because a load balancer may give a new connection to another node.
+        """
+        with ThreadPoolExecutor(len(self._nodes)) as pool:
+            probes = list(pool.map(self._probe, range(len(self._nodes))))
+        self._probed = now()
+        best = min(probes, key=lambda probe: probe.bound)
+        fresher = best if best.bound + FRESHER_BY < bound else None
+        for probe in probes:
+            if probe is not fresher:
+                probe.connection.close()
+        return fresher
+
+    def _probe(self, node: int) -> Probe:
+        connection = connect(self._nodes[node])
+        try:
+            answer = self._request(connection, "HEAD", 0, PROBE_TIMEOUT)
+            answer.read()
+            return Probe(bound_of(answer), node, connection)
+        except (OSError, http.client.HTTPException, ValueError):
+            return Probe(math.inf, node, connection)
+
+    def _merge(self, body: bytes) -> None:
         end = len(body) - RECORD
         if end < 0 or end % RECORD or body[end:end + 16] != bytes(16) or number(body, end + 16) != end // RECORD:
             raise ValueError("the answer was cut off")
@@ -222,7 +442,7 @@ class Feed:
             held = self._records.get(digest, (0, 0))
             self._records[digest] = (max(held[0], times[0]), max(held[1], times[1]))
 
-    def _forget(self, before):
+    def _forget(self, before: int) -> None:
         if before - self._forgotten < 60_000:
             return  # to look at all once a minute is enough
         self._forgotten = before
@@ -230,11 +450,17 @@ class Feed:
             del self._records[digest]
 
 
-def number(body, at):
+def bound_of(answer: http.client.HTTPResponse) -> float:
+    """Returns how many seconds the node may be behind: infinitely many if the node cannot tell."""
+    return float(answer.headers.get("Rescind-Bound", math.inf))
+
+
+def number(body: bytes, at: int) -> int:
     return int.from_bytes(body[at:at + 8], "big")
 
 
-def connect(node, timeout):
+def connect(node: str) -> http.client.HTTPConnection:
     url = urllib.parse.urlsplit(node)
-    kind = http.client.HTTPSConnection if url.scheme == "https" else http.client.HTTPConnection
-    return kind(url.netloc, timeout=timeout)
+    if url.scheme == "https":
+        return http.client.HTTPSConnection(url.netloc)
+    return http.client.HTTPConnection(url.netloc)

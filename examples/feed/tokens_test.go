@@ -1,0 +1,38 @@
+package feed_test
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// TestTokenVectorsInPython runs the vectors that httpapi/feed runs against the node.
+func TestTokenVectorsInPython(t *testing.T) {
+	needPython(t)
+	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `
+import base64, json, sys, tempfile
+from rescind_feed import Feed, Issuer
+published = json.load(open("../../docs/reference/tokens.json"))
+kid = published["jwks"]["keys"][0]["kid"]
+wrong = []
+with tempfile.NamedTemporaryFile("w") as key:
+    key.write(published["follower_key"])
+    key.flush()
+    for v in published["vectors"]:
+        settings = v["issuer"] | {"published_lists": tuple(v["issuer"].get("published_lists", ()))}
+        feed = Feed([], key.name, issuers=[Issuer(**settings)])
+        feed._merge(bytes.fromhex("".join(v["records"])) + bytes(16) + len(v["records"]).to_bytes(8, "big") + bytes(8))
+        feed.ready.set()
+        if feed.refuses_token(v["token"], kid) != (v["verdict"] != "valid"):
+            wrong.append(f"{v['name']}: want {v['verdict']}")
+        if v["name"] == "no jti":
+            header, claims = (json.loads(base64.urlsafe_b64decode(p + "==")) for p in v["token"].split(".")[:2])
+            try:
+                wrong.append(f"refuses answers {feed.refuses(header, claims)} for a token without jti")
+            except ValueError:
+                pass
+sys.exit("\n".join(wrong) or None)
+`).CombinedOutput()
+	if err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+}

@@ -1,0 +1,229 @@
+package feed
+
+import (
+	"cmp"
+	"crypto/ed25519"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"rescind"
+)
+
+// vectorCase is the source of one vector. The cases spell out their names as docs/reference/feed.md does, without
+// the verifier's code, so that they fail when the page and the verifier differ.
+type vectorCase struct {
+	name     string
+	verdict  string
+	settings settings
+	header   string // holds the members beside alg; "" stands for kid and the typ at+jwt.
+	claims   string // holds the members beside iss and exp.
+	revoked  []revokedName
+}
+
+const (
+	// thisToken stands for the identifier that is derived from the text of the case's token.
+	thisToken = "(this token)"
+
+	// list stands for the URL of a status list of the case's issuer.
+	list = "(list)"
+
+	issued   rescind.Millis = 1_800_000_000_000
+	loggedIn rescind.Millis = 1_799_999_000_000
+	renewed  rescind.Millis = 1_799_999_500_000
+)
+
+// vector gives the case an issuer of its own, so that all cases can share one node.
+func (c vectorCase) vector() vector {
+	sum := sha256.Sum256([]byte(c.name))
+	issuer := fmt.Sprintf("https://login.example/%x", sum[:4])
+	listURL := issuer + "/status"
+	header := `{"alg":"EdDSA",` + cmp.Or(c.header, `"kid":"key-1","typ":"at+jwt"`) + `}`
+	claims := fmt.Sprintf(`{"iss":%q,"exp":%d,%s}`, issuer, vectorsExpire/1000, c.claims)
+	claims = strings.ReplaceAll(claims, list, listURL)
+	signed := encode([]byte(header)) + "." + encode([]byte(claims))
+	v := vector{
+		Name: c.name, Issuer: c.settings, Verdict: c.verdict, Revocations: []revokedName{},
+		Token: signed + "." + encode(ed25519.Sign(signer, []byte(signed))),
+	}
+	v.Issuer.Issuer = issuer
+	if c.settings.PublishedLists != nil {
+		v.Issuer.PublishedLists = []string{listURL}
+	}
+	for _, r := range c.revoked {
+		r.Issuer = strings.ReplaceAll(cmp.Or(r.Issuer, issuer), list, listURL)
+		r.ID = strings.ReplaceAll(cmp.Or(r.ID, issuer), thisToken, derived(signed))
+		v.Revocations = append(v.Revocations, r)
+	}
+	return v
+}
+
+func derived(name string) string {
+	sum := sha256.Sum256([]byte(name))
+	return "\x00sha256:" + encode(sum[:])
+}
+
+func ever(scope, id string) []revokedName { return upTo(0, scope, id) }
+
+func upTo(at rescind.Millis, scope, id string) []revokedName {
+	return []revokedName{{Scope: scope, ID: id, IssuedBefore: at}}
+}
+
+// allBut returns the 33 names that end all sessions of a subject but one.
+func allBut(at rescind.Millis, subject, session string) []revokedName {
+	except := derived("except\x00" + subject)
+	sum := sha256.Sum256([]byte(session))
+	names := upTo(at, "jti", except)
+	for i := range 32 {
+		otherBit := int(sum[i/8]>>(i%8)&1) ^ 1
+		names = append(names, upTo(at, "jti", fmt.Sprintf("%s.%d", except, 2*i+otherBit))...)
+	}
+	return names
+}
+
+func vectorCases() []vectorCase {
+	return slices.Concat(standardCases(), timeCases(), claimSettingCases(), sessionCases(), statusCases())
+}
+
+const (
+	iat      = `"iat":1800000000,`
+	standard = iat + `"jti":"t1","sid":"s1","sub":"ada","client_id":"shop"`
+)
+
+func standardCases() []vectorCase {
+	var none settings
+	return []vectorCase{
+		{"nothing revoked", "valid", none, "", standard, nil},
+		{"jti", "revoked", none, "", standard, ever("jti", "t1")},
+		{"sid", "revoked", none, "", standard, ever("sid", "s1")},
+		{"sub", "revoked", none, "", standard, upTo(issued, "sub", "ada")},
+		{"client_id", "revoked", none, "", standard, ever("client_id", "shop")},
+		{"kid", "revoked", none, "", standard, ever("kid", signerID)},
+		{"iss", "revoked", none, "", standard, upTo(issued, "iss", "")},
+		{"the value in another scope", "valid", none, "", standard, ever("sid", "t1")},
+		{"the name at another issuer", "valid", none, "", standard,
+			[]revokedName{{Scope: "jti", Issuer: "https://other.example", ID: "t1"}}},
+		{"no jti", "revoked", none, "", iat + `"sub":"ada"`, ever("jti", thisToken)},
+		{"no jti, another token revoked", "valid", none, "", iat + `"sub":"ada"`, ever("jti", derived("a.b"))},
+		{"no jti, spaces in the JSON", "revoked", none, "", iat + ` "sub" : "\u0061da" `, ever("jti", thisToken)},
+		{"a jti replaces the derived name", "valid", none, "", standard, ever("jti", thisToken)},
+		{"azp", "revoked", none, "", iat + `"azp":"app"`, ever("client_id", "app")},
+		{"client_id hides azp", "valid", none, "", standard + `,"azp":"app"`, ever("client_id", "app")},
+		{"the key's kid, none in the header", "revoked", none, `"typ":"JWT"`, standard, ever("kid", signerID)},
+		{"an escaped identifier", "revoked", none, "", iat + `"sid":"\u00e9\ud83d\ude00"`,
+			ever("sid", "\u00e9\U0001f600")},
+		{"no Unicode normalization", "valid", none, "", iat + `"sid":"e\u0301"`, ever("sid", "\u00e9")},
+		{"a number in sub", "malformed", none, "", iat + `"sub":7`, nil},
+		{"null in jti", "malformed", none, "", iat + `"jti":null`, nil},
+		{"an empty sid", "malformed", none, "", iat + `"sid":""`, nil},
+	}
+}
+
+func timeCases() []vectorCase {
+	const login = standard + `,"auth_time":1799999000`
+	var none settings
+	seconds, authTime := settings{Precision: 1}, settings{AuthTime: true}
+	ada := func(at rescind.Millis) []revokedName { return upTo(at, "sub", "ada") }
+	return []vectorCase{
+		{"issued after the logout", "valid", none, "", standard, ada(issued - 1)},
+		{"no iat", "revoked", none, "", `"sub":"ada"`, ada(loggedIn)},
+		{"iat is rounded down", "revoked", none, "", `"iat":1800000000.0019999999,"sub":"ada"`, ada(issued + 1)},
+		{"iat has milliseconds", "valid", none, "", `"iat":1800000000.002,"sub":"ada"`, ada(issued + 1)},
+		{"iat in quotes", "malformed", none, "", `"iat":"1800000000"`, nil},
+		{"precision, the same second", "valid", seconds, "", standard, ada(issued + 998)},
+		{"precision, the end of the second", "revoked", seconds, "", standard, ada(issued + 999)},
+		{"precision, iat with a fraction", "revoked", seconds, "", `"iat":1800000000.5,"sub":"ada"`, ada(issued + 500)},
+		{"precision, no iat", "revoked", seconds, "", `"sub":"ada"`, ada(loggedIn)},
+		{"auth_time without the setting", "valid", none, "", login, ada(loggedIn)},
+		{"auth-time", "revoked", authTime, `"typ":"JWT"`, login, ada(loggedIn)},
+		{"auth-time, a later login", "valid", authTime, "", login, ada(loggedIn - 1)},
+		{"auth-time, no auth_time", "valid", authTime, "", standard, ada(loggedIn)},
+		{"auth-time, auth_time 0", "valid", authTime, "", standard + `,"auth_time":0`, ada(loggedIn)},
+		{"auth-time, iat is earlier", "revoked", authTime, "", standard + `,"auth_time":1800000005`, ada(issued)},
+		{"auth-time with precision", "valid", settings{AuthTime: true, Precision: 1}, "", login, ada(loggedIn + 998)},
+	}
+}
+
+func claimSettingCases() []vectorCase {
+	const renamed = standard + `,"session_id":"s2","uid":"u2","app":"c2"`
+	all := settings{SessionClaim: "session_id", SubjectClaim: "uid", ClientClaim: "app"}
+	nested := settings{SessionClaim: "https://example.com/ctx.session.id"}
+	return []vectorCase{
+		{"claim settings, nothing revoked", "valid", all, "", renamed, nil},
+		{"session-claim", "revoked", all, "", renamed, ever("sid", "s2")},
+		{"subject-claim", "revoked", all, "", renamed, upTo(issued, "sub", "u2")},
+		{"subject-claim, a later token", "valid", all, "", renamed, upTo(issued-1, "sub", "u2")},
+		{"client-claim", "revoked", all, "", renamed, ever("client_id", "c2")},
+		{"sid beside session-claim", "revoked", all, "", renamed, ever("sid", "s1")},
+		{"sub beside subject-claim", "revoked", all, "", renamed, upTo(issued, "sub", "ada")},
+		{"sub beside subject-claim, a later token", "valid", all, "", renamed, upTo(issued-1, "sub", "ada")},
+		{"client_id beside client-claim", "revoked", all, "", renamed, ever("client_id", "shop")},
+		{"azp beside client-claim", "revoked", all, "", iat + `"azp":"c1","app":"c2"`, ever("client_id", "c1")},
+		{"session-claim is absent", "revoked", all, "", standard, ever("sid", "s1")},
+		{"session-claim is null", "valid", all, "", standard + `,"session_id":null`, nil},
+		{"the claim without the setting", "valid", settings{}, "", renamed, ever("sid", "s2")},
+		{"a number as subject", "revoked", all, "", iat + `"uid":9007199254740993`,
+			upTo(issued, "sub", "9007199254740993")},
+		{"a negative number as session", "revoked", all, "", iat + `"session_id":-7`, ever("sid", "-7")},
+		{"a fraction as subject", "malformed", all, "", iat + `"uid":7.0`, nil},
+		{"a number beyond 64 bits", "malformed", all, "", iat + `"uid":9223372036854775808`, nil},
+		{"true as session", "malformed", all, "", iat + `"session_id":true`, nil},
+		{"a path with dots in a name", "revoked", nested, "",
+			iat + `"https://example.com/ctx":{"session":{"id":"s2"}}`, ever("sid", "s2")},
+		{"the whole path comes first", "valid", settings{SessionClaim: "a.b"}, "",
+			iat + `"a":{"b":"s2"},"a.b":"s3"`, ever("sid", "s2")},
+		{"a later dot of the path", "revoked", settings{SessionClaim: "a.b.c"}, "",
+			iat + `"a":{"x":1},"a.b":{"c":"s2"}`, ever("sid", "s2")},
+	}
+}
+
+func sessionCases() []vectorCase {
+	const (
+		login   = standard + `,"auth_time":1799999000`
+		kept    = login + `,"urn:rescind:session_iat":1799999500`
+		only    = login + `,"urn:rescind:client_session":true`
+		renamed = `,"session_id":"s2","uid":"u2","app":"c2"`
+	)
+	own := settings{AuthTime: true}
+	all := settings{AuthTime: true, SessionClaim: "session_id", SubjectClaim: "uid", ClientClaim: "app"}
+	logins := derived("logins\x00ada")
+	atClient := derived("\x00\x00\x00\x00\x00\x00\x00\x03adashop")
+	others := allBut(loggedIn, "ada", "s0")
+	return []vectorCase{
+		{"a kept session", "valid", own, "", kept, upTo(renewed-1, "sub", "ada")},
+		{"a kept session, a later logout", "revoked", own, "", kept, upTo(renewed, "sub", "ada")},
+		{"logins", "revoked", own, "", kept, upTo(loggedIn, "jti", logins)},
+		{"logins, a later login", "valid", own, "", kept, upTo(loggedIn-1, "jti", logins)},
+		{"logins, no session_iat", "valid", own, "", login, upTo(loggedIn, "jti", logins)},
+		{"logins, without auth-time", "valid", settings{}, "", kept, upTo(issued, "jti", logins)},
+		{"logins, subject-claim", "revoked", all, "", kept + renamed, upTo(loggedIn, "jti", derived("logins\x00u2"))},
+		{"client session", "revoked", own, "", only, upTo(loggedIn, "jti", atClient)},
+		{"client session, a later login", "valid", own, "", only, upTo(loggedIn-1, "jti", atClient)},
+		{"client session, not marked", "valid", own, "", login, upTo(issued, "jti", atClient)},
+		{"client session, without auth-time", "revoked", settings{}, "", only, upTo(issued, "jti", atClient)},
+		{"client session, azp", "revoked", own, "", iat + `"sub":"ada","azp":"shop","urn:rescind:client_session":true`,
+			upTo(issued, "jti", atClient)},
+		{"client session, claim settings", "revoked", all, "", only + renamed,
+			upTo(loggedIn, "jti", derived("\x00\x00\x00\x00\x00\x00\x00\x02u2c2"))},
+		{"all but another session", "revoked", own, "", login, others},
+		{"all but this session", "valid", own, "", login, allBut(loggedIn, "ada", "s1")},
+		{"all but one, a later login", "valid", own, "", login, allBut(loggedIn-1, "ada", "s0")},
+		{"all but one, only the halves", "valid", own, "", login, others[1:]},
+		{"all but one, typ JWT", "valid", own, `"typ":"JWT"`, login, others},
+		{"all but one, typ as a media type", "revoked", own, `"typ":"application/AT+JWT"`, kept, others},
+		{"all but one, subject-claim", "revoked", all, "", login + renamed, allBut(loggedIn, "u2", "s1")},
+	}
+}
+
+func statusCases() []vectorCase {
+	const listed = standard + `,"status":{"status_list":{"idx":42,"uri":"` + list + `"}}`
+	published := settings{PublishedLists: []string{list}}
+	entry := func(index string) []revokedName { return []revokedName{{Scope: "jti", Issuer: list, ID: index}} }
+	return []vectorCase{
+		{"status list entry", "revoked", published, "", listed, entry("42")},
+		{"another status list entry", "valid", published, "", listed, entry("43")},
+		{"a status list that is not published", "valid", settings{}, "", listed, entry("42")},
+		{"a status of another kind", "valid", published, "", standard + `,"status":"active"`, entry("42")},
+	}
+}

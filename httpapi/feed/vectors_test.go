@@ -1,0 +1,208 @@
+package feed
+
+import (
+	"bytes"
+	"crypto/ed25519"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/stream"
+	"rescind/token"
+)
+
+var updateVectors = flag.Bool("update-vectors", false, "rewrite docs/reference/tokens.json")
+
+const (
+	vectorsPath = "../../docs/reference/tokens.json"
+	clusterName = "vectors"
+	signerID    = "key-1"
+
+	vectorsNow    rescind.Millis = 1_800_000_100_000
+	vectorsExpire rescind.Millis = 1_800_003_600_000
+)
+
+var (
+	clusterKey = bytes.Repeat([]byte("v"), 32)
+	signer     = ed25519.NewKeyFromSeed(bytes.Repeat([]byte("s"), ed25519.SeedSize))
+	encode     = base64.RawURLEncoding.EncodeToString
+)
+
+// vectorFile is the form of docs/reference/tokens.json, which docs/reference/feed.md describes.
+type vectorFile struct {
+	FollowerKey string          `json:"follower_key"`
+	JWKS        json.RawMessage `json:"jwks"`
+	Now         rescind.Millis  `json:"now"`
+	Vectors     []vector        `json:"vectors"`
+}
+
+type vector struct {
+	Name        string        `json:"name"`
+	Issuer      settings      `json:"issuer"`
+	Revocations []revokedName `json:"revocations"`
+	Records     []string      `json:"records"`
+	Token       string        `json:"token"`
+	Verdict     string        `json:"verdict"`
+}
+
+// settings has the names of the Python reader's Issuer.
+type settings struct {
+	Issuer         string   `json:"issuer"`
+	SessionClaim   string   `json:"session_claim,omitempty"`
+	SubjectClaim   string   `json:"subject_claim,omitempty"`
+	ClientClaim    string   `json:"client_claim,omitempty"`
+	AuthTime       bool     `json:"auth_time,omitempty"`
+	Precision      float64  `json:"issued_at_precision,omitempty"`
+	PublishedLists []string `json:"published_lists,omitempty"`
+}
+
+type revokedName struct {
+	Scope        string         `json:"scope"`
+	Issuer       string         `json:"issuer"`
+	ID           string         `json:"id"`
+	IssuedBefore rescind.Millis `json:"issued_before,omitempty"` // 0 covers a token whenever it was issued.
+}
+
+// TestTokenVectors gives each published vector's revocations to a real node, and compares the verdict of a real
+// verifier with the one that vectorCases states. The published file must hold the records that the node's feed sends.
+func TestTokenVectors(t *testing.T) {
+	node := openVectorNode(t)
+	file := vectorFile{
+		FollowerKey: stream.DeriveKeys(clusterKey, clusterName).FollowerText(),
+		JWKS: fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","kid":%q,"x":%q}]}`,
+			signerID, encode(signer.Public().(ed25519.PublicKey))),
+		Now: vectorsNow,
+	}
+	for _, c := range vectorCases() {
+		v := c.vector()
+		v.Records = revokeAll(t, node, v.Revocations)
+		if got := verdictOf(t, node, file.JWKS, v); got != v.Verdict {
+			t.Errorf("%s: the node's verdict is %s, want %s", v.Name, got, v.Verdict)
+		}
+		file.Vectors = append(file.Vectors, v)
+	}
+	want := file.marshal(t)
+	if *updateVectors {
+		if err := os.WriteFile(vectorsPath, want, 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(vectorsPath); err != nil || !bytes.Equal(got, want) {
+		t.Errorf("%s is out of date (%v); run go test ./httpapi/feed -update-vectors", vectorsPath, err)
+	}
+}
+
+func openVectorNode(t *testing.T) *cluster.Node {
+	t.Helper()
+	started := time.Now()
+	node, err := cluster.Open(t.Context(), cluster.Config{
+		DataDir: t.TempDir(), Cluster: clusterName, Key: clusterKey, Logger: slog.New(slog.DiscardHandler),
+		Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+		Now:       func() time.Time { return vectorsNow.Time().Add(time.Since(started)) },
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { node.Close() })
+	return node
+}
+
+// revokeAll revokes names, and returns their records as the node's feed has them.
+func revokeAll(t *testing.T, node *cluster.Node, names []revokedName) []string {
+	t.Helper()
+	var digests []rescind.Digest
+	for _, name := range names {
+		scope, err := rescind.ParseScope(name.Scope)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := rescind.Revocation{
+			Key: rescind.Key{Scope: scope, Issuer: name.Issuer, ID: name.ID}, ExpiresAt: vectorsExpire.Time(),
+		}
+		if name.IssuedBefore != 0 {
+			r.IssuedBefore = name.IssuedBefore.Time()
+		}
+		if _, err := node.Revoke(t.Context(), r, rescind.AckLocal); err != nil {
+			t.Fatal(err)
+		}
+		digests = append(digests, node.Digest(r.Key))
+	}
+	held := readFeed(t, node)
+	records := []string{}
+	for _, d := range digests {
+		records = append(records, hex.EncodeToString(held[d].Append(nil)))
+	}
+	return records
+}
+
+func readFeed(t *testing.T, node *cluster.Node) map[rescind.Digest]rescind.Record {
+	t.Helper()
+	feed, _ := node.Feed()
+	reading, err := feed.Read(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reading.Close()
+	held := map[rescind.Digest]rescind.Record{}
+	for {
+		records, err := reading.Next()
+		if errors.Is(err, io.EOF) {
+			return held
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, r := range records {
+			held[r.Digest] = r
+		}
+	}
+}
+
+func verdictOf(t *testing.T, node *cluster.Node, jwks []byte, v vector) string {
+	t.Helper()
+	s := v.Issuer
+	verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{
+		Checker: node, Now: vectorsNow.Time,
+		Issuers: []token.TrustedIssuer{{
+			Issuer: s.Issuer, Algorithms: []string{"EdDSA"}, JWKS: jwks,
+			SessionClaim: s.SessionClaim, SubjectClaim: s.SubjectClaim, ClientClaim: s.ClientClaim,
+			AuthTime: s.AuthTime, IssuedAtPrecision: time.Duration(s.Precision * float64(time.Second)),
+			PublishedLists: s.PublishedLists,
+		}},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer verifier.Close()
+	switch _, err := verifier.Verify(v.Token); {
+	case err == nil:
+		return "valid"
+	case errors.Is(err, token.ErrRevoked):
+		return "revoked"
+	case errors.Is(err, token.ErrClaims):
+		return "malformed"
+	default:
+		return err.Error()
+	}
+}
+
+// marshal writes one vector on each line.
+func (f vectorFile) marshal(t *testing.T) []byte {
+	t.Helper()
+	b, err := json.Marshal(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return []byte(strings.ReplaceAll(string(b), `{"name":`, "\n"+`{"name":`) + "\n")
+}
