@@ -16,7 +16,7 @@ func (n *Node) apply(records []rescind.Record) (news int) {
 			plain = len(records)
 		}
 		n.set.MergeAll(records[:plain], func(joined rescind.Record) {
-			n.noticed(joined, false)
+			n.replica.Notify(joined, false)
 			news++
 		})
 		if records = records[plain:]; len(records) > 0 { // a use is held against those of this node
@@ -49,7 +49,7 @@ func (l *loop) heal(records []rescind.Record) {
 // merge joins a record from elsewhere into the set and tells whoever watches.
 func (n *Node) merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	if joined, changed = n.mergeUse(r); changed {
-		n.noticed(joined, false)
+		n.replica.Notify(joined, false)
 	}
 	return joined, changed
 }

@@ -17,6 +17,7 @@ import (
 	"rescind/internal/keys"
 	"rescind/internal/natslogin"
 	"rescind/internal/onetime"
+	"rescind/internal/replica"
 )
 
 // Config says what a node is part of. Only DataDir is required, or SharedLog and
@@ -298,8 +299,8 @@ func (c Config) withDefaults() (Config, error) {
 	setDefault(&c.MaxRevocations, 10_000_000)
 	setDefault(&c.MaxMembers, 64)
 	setDefault(&c.Ack, rescind.AckLocal)
-	setDefault(&c.MaxStaleness, 10*time.Second)
-	setDefault(&c.VersionWait, time.Second)
+	setDefault(&c.MaxStaleness, replica.DefaultMaxStaleness)
+	setDefault(&c.VersionWait, replica.DefaultVersionWait)
 	if err := c.checkNumbers(); err != nil {
 		return c, err
 	}

@@ -71,7 +71,11 @@ func (n *Node) consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if err := n.usable(t, record.Digest); err != nil {
 		return err
 	}
-	return n.useUp(ctx, start, record, use, n.sessionOf(&t, n.cfg.Now()), mode)
+	var session rescind.Record
+	if n.cfg.RevokeDoubleUsed {
+		session = n.replica.SessionRecord(&t, n.cfg.Now())
+	}
+	return n.useUp(ctx, start, record, use, session, mode)
 }
 
 // useUp makes a use of a token, which nobody here has used or revoked, the first one.
@@ -93,43 +97,14 @@ func (n *Node) useUp(
 
 // useOf returns the record of a use of t on this node now.
 func (n *Node) useOf(t *rescind.Token, now time.Time) (rescind.Record, rescind.Use, error) {
-	rev := rescind.Revocation{
-		Key:       rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID},
-		ExpiresAt: t.ExpiresAt.Time(),
-	}
-	if err := rev.Key.Validate(); err != nil {
-		return rescind.Record{}, rescind.Use{}, err
-	}
-	_, expires, err := rev.Times(now, n.cfg.MaxLifetime)
-	if err != nil {
-		return rescind.Record{}, rescind.Use{}, err
-	}
 	use := rescind.Use{At: rescind.MillisOf(now), Node: n.useNode()}
-	return rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: use.IssuedBefore(), ExpiresAt: expires}, use, nil
+	record, err := n.replica.UseRecord(t, use)
+	return record, use, err
 }
+
+func (n *Node) usable(t rescind.Token, d rescind.Digest) error { return n.replica.Usable(&t, d) }
 
 func (n *Node) useNode() uint32 { return layout.NodeOf(n.store.Identity().Origin) }
-
-// usable refuses what is known here to be used or revoked, and everything where
-// this node can't know.
-func (n *Node) usable(t rescind.Token, d rescind.Digest) error {
-	switch n.Check(t) {
-	case rescind.Valid:
-		return nil
-	case rescind.Revoked:
-		// After the check, or a use that arrived in between would look like a
-		// revocation.
-		held, _ := n.set.Lookup(d)
-		if _, used := held.Use(); used {
-			return rescind.ErrConsumed
-		}
-		return rescind.ErrRevoked
-	case rescind.Stale:
-		return rescind.ErrStale
-	default:
-		return rescind.ErrNotReady
-	}
-}
 
 // claim asks the shared store. A use that lost may be the first that this node
 // hears of the winner's, whose node may have died before it could tell.
@@ -175,7 +150,7 @@ func (n *Node) enterUse(
 		}
 	} else {
 		joined, _ := n.set.Merge(record) // the claim is won: the limit comes too late
-		n.noticed(joined, true)
+		n.replica.Notify(joined, true)
 	}
 	n.uses.enterLocked(record.Digest, &ownUse{use: use, session: session})
 	if used {
@@ -191,20 +166,6 @@ func (n *Node) keepUse(ctx context.Context, start time.Time, record rescind.Reco
 		return err
 	}
 	return n.await(ctx, w)
-}
-
-// sessionOf returns the revocation of t's session, for RevokeDoubleUsed, or a
-// record without a digest. The identifier itself is not kept.
-func (n *Node) sessionOf(t *rescind.Token, now time.Time) rescind.Record {
-	rev := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: t.Issuer, ID: t.Session}}
-	if !n.cfg.RevokeDoubleUsed || rev.Validate() != nil {
-		return rescind.Record{}
-	}
-	before, expires, err := rev.Times(now, n.cfg.MaxLifetime)
-	if err != nil {
-		return rescind.Record{}
-	}
-	return rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
 }
 
 // checkOneTime refuses settings under which two nodes could ask two stores.

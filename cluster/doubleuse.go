@@ -203,11 +203,20 @@ func (n *Node) endSession(ctx context.Context, session rescind.Record) error {
 	if err := n.accepting(); err != nil {
 		return err
 	}
-	record, err := n.accept(session)
+	var record rescind.Record
+	err := n.replica.Ledger.Begin(session, rescind.AckLocal, func() (err error) {
+		record, err = n.accept(session)
+		return err
+	})
 	if err != nil {
 		return fmt.Errorf("revoke a session: %w", err)
 	}
-	return n.keepUse(ctx, time.Now(), record)
+	defer n.replica.Ledger.End(session.Digest)
+	if err := n.keepUse(ctx, time.Now(), record); err != nil {
+		return err
+	}
+	n.replica.Ledger.Confirm(record, rescind.AckLocal, rescind.Receipt{})
+	return nil
 }
 
 func (n *Node) nodeUse(u rescind.Use) NodeUse {

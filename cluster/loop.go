@@ -13,15 +13,13 @@ import (
 	"rescind/gossip"
 	"rescind/internal/acks"
 	"rescind/internal/identity"
+	"rescind/internal/replica"
 	"rescind/internal/stages"
 	"rescind/internal/store"
 )
 
 const (
-	// In each sweepEvery, sweepShards of the 256 shards are swept and one is audited: the whole set in
-	// ten seconds, and in four minutes.
-	sweepEvery  = time.Second
-	sweepShards = 25
+	auditShards = 1 // per sweep, so the whole set is audited in four minutes
 	dropEvery   = time.Minute
 	// drain bounds how many messages or proposals are taken in one turn.
 	drain = 256
@@ -88,13 +86,13 @@ func (n *Node) run(ctx context.Context) {
 // load fills the set from the store. Somebody may watch a token since before its record was there.
 func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Watermark, error) {
 	if d, ok := n.store.(disk); ok {
-		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.watches.Fire) })
+		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.replica.Watches.Fire) })
 		if withdrawals := n.set.Withdrawals(); err == nil && len(withdrawals) > 0 {
 			err = d.Commit(ctx, store.Batch{Records: withdrawals}) // so that those of an older version come first, too
 		}
 		return watermarks, err
 	}
-	loader := n.set.NewLoader(n.watches.Fire)
+	loader := n.set.NewLoader(n.replica.Watches.Fire)
 	defer loader.Flush()
 	return n.store.Load(ctx, lapsed, loader.Add)
 }
@@ -180,11 +178,11 @@ func (n *Node) batch(c *gossip.Commit) store.Batch {
 // whole ranges, unless the clock that says so is in doubt. Now and then it looks
 // whether memory still holds what its sums say.
 func (n *Node) sweep(ctx context.Context, clock diskClock) {
-	memory, disk := time.NewTicker(sweepEvery), time.NewTicker(dropEvery)
+	memory, disk := time.NewTicker(replica.SweepEvery), time.NewTicker(dropEvery)
 	defer memory.Stop()
 	defer disk.Stop()
 	dropped := steady()
-	for turn, audited := uint64(0), uint64(0); ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
@@ -193,15 +191,12 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 			if !trusted {
 				now = 0 // what was withdrawn goes all the same: peers have dropped it
 			}
-			for range sweepShards {
-				n.counters.Swept.Add(uint64(n.set.Sweep(turn, now)))
-				turn++
-			}
-			if !n.set.Audit(audited) {
-				n.counters.Unsound.Add(1)
+			swept, corrupted := n.replica.Sweep(now, auditShards)
+			n.counters.Swept.Add(uint64(swept))
+			if corrupted > 0 {
+				n.counters.Unsound.Add(uint64(corrupted))
 				n.log.Error("a part of the set in memory is not what was put there; it is compared with the peers'")
 			}
-			audited++
 		case <-disk.C:
 			now := steady()
 			if err := n.dropLapsed(ctx, &clock, now-dropped); err != nil {

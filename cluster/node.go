@@ -19,8 +19,8 @@ import (
 	"rescind/internal/acks"
 	"rescind/internal/keys"
 	"rescind/internal/onetime"
+	"rescind/internal/replica"
 	"rescind/internal/sharedlog"
-	"rescind/internal/watch"
 )
 
 // Node is one member of the cluster. All its methods are safe for concurrent
@@ -31,6 +31,7 @@ type Node struct {
 	log     *slog.Logger
 	started time.Duration // on the steady clock
 	set     *filter.Set
+	replica *replica.Replica // of set
 	store   durable
 	sealer  *transport.Ring
 	guard   transport.Guard // lets each message in once
@@ -58,11 +59,9 @@ type Node struct {
 	clockOff atomic.Bool // most members being heard contradict this machine's clock
 	readyCh  chan struct{}
 	view     atomic.Pointer[view] // published by the loop; nil until loaded
-	versions watch.Versions
 	acks     acks.Tracker
 	stored   stored // by how many of the named members
 	events   hub
-	watches  *watch.Tokens
 
 	counters  counters
 	measured  measured
@@ -156,7 +155,6 @@ func Start(cfg Config) (*Node, error) {
 		readyCh:   make(chan struct{}),
 		stopped:   make(chan struct{}),
 		failed:    make(chan struct{}),
-		watches:   watch.NewTokens(),
 		measured:  newMeasured(),
 		uses:      uses{met: make(chan struct{}, 1)},
 		stop:      stop,
@@ -166,6 +164,10 @@ func Start(cfg Config) (*Node, error) {
 	n.logKey()
 	digestKey := keys.OfDigests(cfg.Key, cfg.Cluster)
 	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
+	n.replica = replica.New(replica.Config{
+		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.staleness, Changed: n.events.recordChanged,
+		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().shared(),
+	})
 	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
 		stop()
 		return nil, fmt.Errorf("prepare the encryption of cluster messages: %w", err)
@@ -187,7 +189,7 @@ func Start(cfg Config) (*Node, error) {
 		return nil, errors.Join(err, n.closeTransports(context.Background()), n.store.Close())
 	}
 	n.running.Go(func() { n.run(ctx) })
-	n.running.Go(func() { n.watches.Run(ctx) })
+	n.running.Go(func() { n.replica.Watches.Run(ctx) })
 	n.running.Go(func() { n.reportDoubles(ctx) })
 	return n, nil
 }
@@ -198,22 +200,10 @@ func Start(cfg Config) (*Node, error) {
 // Valid: its times were judged by that clock. Check does no I/O, waits for nothing and does not
 // allocate, but to remember a client and key that come often. It keeps none of
 // t's strings: they may lie in a buffer that is used again.
-func (n *Node) Check(t rescind.Token) rescind.Verdict {
-	// What "valid" rests on is read before the set: the set of a moment at which
-	// the node was ready, and hardly behind, has all that it must have. Read
-	// afterwards, it may have become so since the set was asked.
-	ready, p := n.ready.Load() && !n.clockOff.Load(), n.policy.Load()
-	stale := p.RejectStale && !n.within(p.MaxStaleness)
-	switch {
-	case n.set.Revoked(&t):
-		return rescind.Revoked
-	case !ready:
-		return rescind.Unknown
-	case stale:
-		return rescind.Stale
-	}
-	return rescind.Valid
-}
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+
+// answersChecks reports whether the node is ready and most members agree with its clock.
+func (n *Node) answersChecks() bool { return n.ready.Load() && !n.clockOff.Load() }
 
 // GossipAddr returns the address that gossip listens on, for others to join,
 // or "" if gossip is off.

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/replica"
 )
 
 // Policy is what of Config can change while a node runs. The fields mean what they
@@ -36,6 +37,11 @@ func (c Config) policy() *Policy {
 	}
 }
 
+// shared returns the part of p that followers have too.
+func (p Policy) shared() replica.Policy {
+	return replica.Policy{RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack}
+}
+
 // Validate returns what is wrong with p, or nil.
 func (p Policy) Validate() error {
 	_, err := Config{DataDir: ".", Name: "x"}.With(p).withDefaults()
@@ -53,6 +59,7 @@ func (n *Node) SetPolicy(p Policy) error {
 		return err
 	}
 	n.policy.Store(c.policy())
+	n.replica.SetPolicy(c.policy().shared())
 	n.set.SetLimits(c.MaxRevocations, c.MaxBytes)
 	return nil
 }

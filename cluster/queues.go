@@ -16,6 +16,6 @@ func (n *Node) queues() []Queue {
 		{"proposals", len(n.proposals), cap(n.proposals)},
 		{"scans", len(n.readers.scans), cap(n.readers.scans)},
 		{"comparisons", len(n.readers.compares), cap(n.readers.compares)},
-		{"version_waits", n.versions.Waiting(), watch.MaxWaiting},
+		{"version_waits", n.replica.Versions.Waiting(), watch.MaxWaiting},
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/acks"
-	"rescind/internal/layout"
 	"rescind/internal/stages"
 	"rescind/internal/watch"
 )
@@ -37,11 +36,15 @@ const maxWithdrawn = 8
 // the disk's failure; with Config.SharedLog also ErrUnavailable while the stream
 // does not answer, or ErrFull of the stream: then it is in force here and spreads,
 // and its fate is unknown.
+//
+// Until a revocation is durable as ack asks, Explain reports it as Unconfirmed. Calling
+// Revoke again repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := n.revoke(ctx, rev, ack)
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
 		n.counters.revokeRefused.count(err)
 	}
+	receipt.Warnings = rev.Key.Warnings()
 	return receipt, err
 }
 
@@ -50,20 +53,10 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	if err := n.accepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
-	if err := rev.Key.Validate(); err != nil {
-		return rescind.Receipt{}, err
-	}
-	if err := ack.Validate(); err != nil {
-		return rescind.Receipt{}, err
-	}
-	before, expires, err := rev.Times(n.cfg.Now(), n.cfg.MaxLifetime)
+	record, err := n.replica.Record(rev, ack, n.cfg.Now())
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	if rev.ExpiresAt.IsZero() {
-		expires = layout.RoundExpiry(expires, n.cfg.MaxLifetime)
-	}
-	record := rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
 	return n.keep(ctx, start, rev.Issuer, record, ack)
 }
 
@@ -76,14 +69,30 @@ func (n *Node) keep(
 		return rescind.Receipt{}, fmt.Errorf("%w: %d issuers are withdrawn already; revoke this one without withdrawing it",
 			rescind.ErrFull, maxWithdrawn)
 	}
-	record, changed, err := n.acceptFrom(issuer, record, rescind.ByAdministrator(ctx))
+	ack = n.replica.Ack(ack)
+	var joined rescind.Record
+	var changed bool
+	err := n.replica.Ledger.Begin(record, ack, func() (err error) {
+		joined, changed, err = n.acceptFrom(issuer, record, rescind.ByAdministrator(ctx))
+		return err
+	})
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
+	defer n.replica.Ledger.End(record.Digest)
 	stages.Mark(n.cfg.Name, stages.Merged)
-	if ack == rescind.AckDefault {
-		ack = n.policy.Load().Ack
+	receipt, err := n.commitRecord(ctx, start, joined, changed, ack)
+	if err == nil {
+		n.replica.Ledger.Confirm(joined, ack, receipt)
 	}
+	return receipt, err
+}
+
+// commitRecord makes a record of the set as durable as ack asks. changed is false if the
+// set held the record before the call.
+func (n *Node) commitRecord(
+	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
+) (receipt rescind.Receipt, err error) {
 	// A record that was known already is proposed again, unless this node knows
 	// that it is durable where it should be: whoever asks must learn that, and the
 	// first proposal may still be under way.
@@ -100,7 +109,7 @@ func (n *Node) keep(
 			n.repeats.remember(record, w)
 		}
 	}
-	receipt := w.Receipt()
+	receipt = w.Receipt()
 	if err != nil {
 		receipt.Reason = n.uncounted(ack)
 	}
@@ -195,7 +204,7 @@ func (n *Node) unstored() error {
 func (n *Node) accept(r rescind.Record) (joined rescind.Record, err error) {
 	joined, changed, err := n.set.Add(r)
 	if changed {
-		n.noticed(joined, true)
+		n.replica.Notify(joined, true)
 	}
 	return joined, err
 }

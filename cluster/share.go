@@ -99,7 +99,7 @@ func (n *Node) acceptFrom(issuer string, r rescind.Record, administrator bool) (
 		n.shares.count(issuer, joined.ExpiresAt)
 	}
 	if changed {
-		n.noticed(joined, true)
+		n.replica.Notify(joined, true)
 	}
 	return joined, changed, err
 }

@@ -75,7 +75,7 @@ func (l *loop) publish() {
 	}
 	v.lapsing, v.trusted = l.core.Lapsing(now)
 	v.trusted = v.trusted || l.node.cfg.alone()
-	l.node.versions.Publish(l.core.Held()) // work has applied all that this counts
+	l.node.replica.Versions.Publish(l.core.Held()) // work has applied all that this counts
 	l.tellLimits(now, v.members)
 	v.reasons = append(append(reasons, l.stuck()...), l.warnings(v)...)
 	l.node.clockOff.Store(v.clockOff)
@@ -222,17 +222,11 @@ func (n *Node) handedOver(since time.Duration) bool {
 	return true
 }
 
-// within reports whether this node is known to be at most max behind.
-func (n *Node) within(max time.Duration) bool {
-	s := n.Staleness()
-	return s.Known && s.Bound <= max
-}
-
 // FreshWithin reports whether this node is known to be at most max behind. Ask
 // before Check, so that what is checked is at least as complete. It does no I/O
 // and waits for nothing.
 func (n *Node) FreshWithin(max time.Duration) bool {
-	if n.within(max) {
+	if n.replica.FreshWithin(max) {
 		return true
 	}
 	n.counters.TooStale.Add(1)
@@ -243,23 +237,28 @@ func (n *Node) FreshWithin(max time.Duration) bool {
 // policy: what would be Valid is Stale where this node may be more than max
 // behind. The staleness is usually below 500 ms.
 func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
-	fresh := n.FreshWithin(max)
-	if v := n.Check(t); v != rescind.Valid || fresh {
-		return v
+	v, fresh := n.replica.CheckWithin(&t, max)
+	if !fresh {
+		n.counters.TooStale.Add(1)
 	}
-	return rescind.Stale
+	return v
 }
 
 // Staleness states how far this node may be behind the members it lists.
 func (n *Node) Staleness() Staleness {
+	bound, known := n.staleness()
+	return Staleness{Known: known, Bound: bound}
+}
+
+func (n *Node) staleness() (bound time.Duration, known bool) {
 	v := n.view.Load()
 	if v == nil || !v.known || n.alive.Err() != nil {
-		return Staleness{}
+		return 0, false
 	}
 	if n.cfg.alone() || len(v.members) == 0 && n.shared == nil {
-		return Staleness{Known: true}
+		return 0, true
 	}
-	return Staleness{Known: true, Bound: steady() - v.asOf}
+	return steady() - v.asOf, true
 }
 
 // isolated reports whether no peer has been heard for so long that the node
@@ -285,7 +284,7 @@ func (n *Node) Status() Status {
 		Cluster: n.cfg.Cluster, Name: n.cfg.Name, Key: n.cfg.keyStatus(),
 		Origin: gossip.Origin(id.Origin).String(), Epoch: id.Epoch,
 		Uptime:    steady() - n.started,
-		Ready:     n.ready.Load() && !n.clockOff.Load(),
+		Ready:     n.answersChecks(),
 		Staleness: n.Staleness(), Bound: n.boundKind(),
 		Revocations: n.held(), Total: n.set.Len(), Max: n.policy.Load().MaxRevocations,
 		MaxBytes: n.policy.Load().MaxBytes, Filter: n.set.Stats(),
@@ -294,9 +293,9 @@ func (n *Node) Status() Status {
 		StalenessSeen: n.measured.staleness.Snapshot(), Gaps: n.measured.gaps.Snapshot(),
 		Queues: n.queues(), InboxBytes: n.inbox.bytes.Load(), Store: n.storeStats(), Followers: n.followStats(),
 	}
-	s.Counters.Waits = n.versions.Waits.Load()
-	s.Counters.WaitTimeouts = n.versions.Timeouts.Load()
-	s.Counters.WaitsRefused = n.versions.Refused.Load()
+	s.Counters.Waits = n.replica.Versions.Waits.Load()
+	s.Counters.WaitTimeouts = n.replica.Versions.Timeouts.Load()
+	s.Counters.WaitsRefused = n.replica.Versions.Refused.Load()
 	for scope := range s.InForce {
 		s.InForce[scope] = n.events.inForce[scope].Load()
 	}

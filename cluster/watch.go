@@ -73,13 +73,12 @@ func (h *hub) publish(e Event) {
 	}
 }
 
-// noticed tells whoever watches that r came into force. It never waits.
-func (n *Node) noticed(r rescind.Record, here bool) {
+// recordChanged counts and publishes a record that has changed the set. It never blocks.
+func (h *hub) recordChanged(r rescind.Record, here bool) {
 	if scope := r.Digest.Scope(); scope.Valid() {
-		n.events.inForce[scope].Add(1)
+		h.inForce[scope].Add(1)
 	}
-	n.watches.Fire(r)
-	n.events.publish(Event{Kind: EventRevoked, Record: r, Here: here})
+	h.publish(Event{Kind: EventRevoked, Record: r, Here: here})
 }
 
 // states are the members as they were last told to whoever watches.
@@ -117,7 +116,7 @@ func (s states) tell(h *hub, members []gossip.Member) {
 //
 // A watch costs a check nothing and takes some 600 bytes.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
-	return n.watches.Watch(n.set, t, revoked)
+	return n.replica.WatchToken(t, revoked)
 }
 
 // WaitFor returns nil once this node holds every revocation up to version, the
@@ -131,5 +130,5 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 // waiting calls, or 32 of one caller (rescind.ForCaller), rescind.ErrNotReady while
 // the disk is being loaded.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
-	return n.versions.WaitFor(ctx, version, n.policy.Load().VersionWait, n.alive)
+	return n.replica.WaitFor(ctx, version)
 }

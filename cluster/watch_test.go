@@ -76,7 +76,7 @@ func TestWatchTokenStop(t *testing.T) {
 		t.Fatal(err)
 	}
 	<-told
-	if got := n.watches.Len(); got != 0 {
+	if got := n.replica.Watches.Len(); got != 0 {
 		t.Errorf("%d watches are left", got)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/replica"
 	"rescind/token"
 )
 
@@ -19,7 +20,7 @@ import (
 type Trouble struct {
 	NotReady    bool  // checks answer rescind.Unknown for what is not revoked
 	Stale       bool  // they answer rescind.Stale, and no bound on the staleness is met
-	Unconfirmed bool  // revocations stand, and end with rescind.ErrUnconfirmed
+	Unconfirmed bool  // revocations take effect, return rescind.ErrUnconfirmed, and Explain says so
 	Refusal     error // revocations and uses fail with this, such as rescind.ErrFull
 }
 
@@ -27,14 +28,13 @@ type Trouble struct {
 // one. Its methods do what theirs do, and are safe for concurrent use. It never drops a record.
 type Node struct {
 	now     func() time.Time
-	set     *filter.Set
+	replica *replica.Replica
 	trouble atomic.Pointer[Trouble] // never nil
 	alive   context.Context
 	end     context.CancelCauseFunc
 
-	mu      sync.Mutex // guards the fields below, and is held while the set changes
+	mu      sync.Mutex // guards version, and is held while the set changes
 	version uint64
-	watches map[*rescind.Token]func()
 }
 
 var _ interface {
@@ -51,9 +51,14 @@ var _ interface {
 
 // NewNode returns an empty node that dates revocations by now.
 func NewNode(now func() time.Time) *Node {
-	n := &Node{now: now, set: filter.New(filter.Options{}), watches: map[*rescind.Token]func(){}}
+	n := &Node{now: now}
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.SetTrouble(Trouble{})
+	n.replica = replica.New(replica.Config{
+		Set: filter.New(filter.Options{}), Alive: n.alive, Ready: n.KnowsTime,
+		Staleness:   func() (time.Duration, bool) { return 0, n.KnowsTime() && !n.trouble.Load().Stale },
+		MaxLifetime: token.DefaultMaxLifetime, Policy: replica.Policy{RejectStale: true},
+	})
 	return n
 }
 
@@ -61,101 +66,54 @@ func NewNode(now func() time.Time) *Node {
 func (n *Node) SetTrouble(t Trouble) { n.trouble.Store(&t) }
 
 // Check implements token.Checker.
-func (n *Node) Check(t rescind.Token) rescind.Verdict {
-	switch {
-	case n.set.Revoked(&t):
-		return rescind.Revoked
-	case !n.KnowsTime():
-		return rescind.Unknown
-	case n.trouble.Load().Stale:
-		return rescind.Stale
-	}
-	return rescind.Valid
-}
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // Revoke implements token.Revoker.
 func (n *Node) Revoke(_ context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	r, err := n.record(rev)
-	if err = cmp.Or(err, ack.Validate()); err != nil {
-		return rescind.Receipt{}, err
+	receipt := rescind.Receipt{Warnings: rev.Key.Warnings()}
+	r, err := n.replica.Record(rev, ack, n.now())
+	if err = cmp.Or(n.refusal(), err); err != nil {
+		return receipt, err
 	}
-	defer n.tellWatchers()
+	defer n.replica.Watches.Flush()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	r, _ = n.set.Merge(r)
+	_ = n.replica.Ledger.Begin(r, ack, func() error { r = n.replica.Merge(r, true); return nil }) // Merge cannot fail
+	defer n.replica.Ledger.End(r.Digest)
 	n.version++
+	receipt.Digest, receipt.Version = r.Digest, fmt.Sprint(n.version)
+	receipt.IssuedBefore, receipt.ExpiresAt = r.IssuedBefore.Time(), r.ExpiresAt.Time()
 	if n.trouble.Load().Unconfirmed {
-		err = rescind.ErrUnconfirmed
+		return receipt, rescind.ErrUnconfirmed
 	}
-	return rescind.Receipt{
-		Digest: r.Digest, IssuedBefore: r.IssuedBefore.Time(), ExpiresAt: r.ExpiresAt.Time(),
-		Version: fmt.Sprint(n.version),
-	}, err
+	n.replica.Ledger.Confirm(r, ack, receipt)
+	return receipt, nil
 }
 
 // Consume implements token.Consumer. With one node both modes are the same.
 func (n *Node) Consume(_ context.Context, t rescind.Token, mode rescind.Mode) error {
-	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
-	r, err := n.record(rescind.Revocation{Key: key, ExpiresAt: t.ExpiresAt.Time()})
-	if _, odd := rescind.ParseMode(mode.String()); odd != nil || err != nil {
-		return cmp.Or(odd, err)
+	_, badMode := rescind.ParseMode(mode.String())
+	r, err := n.replica.UseRecord(&t, rescind.Use{At: rescind.MillisOf(n.now())})
+	if err = cmp.Or(badMode, n.refusal(), err); err != nil {
+		return err
 	}
-	defer n.tellWatchers()
+	defer n.replica.Watches.Flush()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	held, _ := n.set.Lookup(r.Digest)
-	if _, used := held.Use(); used {
-		return rescind.ErrConsumed
+	if err := n.replica.Usable(&t, r.Digest); err != nil {
+		return err
 	}
-	switch n.Check(t) {
-	case rescind.Revoked:
-		return rescind.ErrRevoked
-	case rescind.Stale:
-		return rescind.ErrStale
-	case rescind.Unknown:
-		return rescind.ErrNotReady
-	}
-	r.IssuedBefore = rescind.Use{At: rescind.MillisOf(n.now())}.IssuedBefore()
-	n.set.Merge(r)
+	n.replica.Merge(r, true)
 	return nil
 }
 
-// record returns the record of rev, if the node accepts it.
-func (n *Node) record(rev rescind.Revocation) (r rescind.Record, err error) {
-	if err := cmp.Or(context.Cause(n.alive), n.trouble.Load().Refusal, rev.Validate()); err != nil {
-		return r, err
-	}
-	r.Digest = n.set.Digest(rev.Key)
-	r.IssuedBefore, r.ExpiresAt, err = rev.Times(n.now(), n.MaxLifetime())
-	return r, err
-}
+// refusal returns why the node accepts no revocation or use, or nil.
+func (n *Node) refusal() error { return cmp.Or(context.Cause(n.alive), n.trouble.Load().Refusal) }
 
 // WatchToken implements token.Watcher.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
-	defer n.tellWatchers()
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	n.watches[&t] = revoked
-	return func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		delete(n.watches, &t)
-	}
-}
-
-func (n *Node) tellWatchers() {
-	var due []func()
-	n.mu.Lock()
-	for t, revoked := range n.watches {
-		if n.set.Revoked(t) {
-			delete(n.watches, t)
-			due = append(due, revoked)
-		}
-	}
-	n.mu.Unlock()
-	for _, revoked := range due {
-		revoked()
-	}
+	defer n.replica.Watches.Flush()
+	return n.replica.WatchToken(t, revoked)
 }
 
 // WaitFor implements token.FreshChecker. It does not wait: a version that this node has not given
@@ -175,7 +133,7 @@ func (n *Node) WaitFor(_ context.Context, versions string) error {
 }
 
 // FreshWithin implements token.FreshChecker.
-func (n *Node) FreshWithin(time.Duration) bool { return n.KnowsTime() && !n.trouble.Load().Stale }
+func (n *Node) FreshWithin(most time.Duration) bool { return n.replica.FreshWithin(most) }
 
 // KnowsTime implements token.ClockChecker.
 func (n *Node) KnowsTime() bool { return n.alive.Err() == nil && !n.trouble.Load().NotReady }
@@ -187,10 +145,10 @@ func (*Node) ClocksAhead() time.Duration { return 0 }
 func (*Node) MaxLifetime() time.Duration { return token.DefaultMaxLifetime }
 
 // Explain implements token.Explainer.
-func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.set.Explain(t) }
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
 
 // Digest implements token.Digester.
-func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.set.Digest(k) }
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
 
 // Alive implements token.AliveWatcher.
 func (n *Node) Alive() context.Context { return n.alive }

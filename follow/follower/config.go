@@ -57,14 +57,17 @@ type Policy struct {
 
 	// VersionWait is how long WaitFor waits at the most. 0 means 1 s.
 	VersionWait time.Duration
+
+	// Ack replaces rescind.AckDefault in revocations made at this node or forwarded by it.
+	// 0 leaves the choice to the member that stores the revocation.
+	Ack rescind.Ack
 }
 
-func (p Policy) withDefaults() (Policy, error) {
+func (p Policy) validate() error {
 	if p.MaxStaleness < 0 || p.VersionWait < 0 {
-		return p, errNegative
+		return errNegative
 	}
-	p.MaxStaleness, p.VersionWait = cmp.Or(p.MaxStaleness, 10*time.Second), cmp.Or(p.VersionWait, time.Second)
-	return p, nil
+	return p.Ack.Validate()
 }
 
 var errNegative = errors.New("no duration may be negative; 0 means the default")
@@ -78,8 +81,11 @@ func (c Config) Validate() error {
 // withDefaults returns c with its zero values resolved, and its keys, or what is wrong.
 func (c Config) withDefaults() (Config, stream.Keys, error) {
 	fail := func(err error) (Config, stream.Keys, error) { return c, stream.Keys{}, fmt.Errorf("follower: %w", err) }
-	policy, err := c.Policy.withDefaults()
-	if c.Policy = policy; err != nil || c.MaxLifetime < 0 {
+	err := c.Policy.validate()
+	if err != nil {
+		return fail(err)
+	}
+	if c.MaxLifetime < 0 {
 		return fail(errNegative)
 	}
 	if c.Limits, err = c.Limits.Resolved(); err != nil {

@@ -16,6 +16,7 @@
 //
 //   - While no parent is reachable, checks continue and Staleness grows. Revoke puts the
 //     revocation in force here, says that no member has it yet, and sends it later.
-//   - Revocations that no member has acknowledged are lost when the process ends.
+//   - Revocations that no member has acknowledged are lost when the process ends. Close
+//     tries to hand them over first, and Status.Pending counts them.
 //   - The write concerns "all" and "majority" count only members, never followers.
 package follower

@@ -23,7 +23,6 @@ type link struct {
 	dialed   chan dialed
 	received chan received
 
-	writes   writes
 	trouble  error // why there is no parent
 	troubles int   // since one was last followed
 }
@@ -73,8 +72,7 @@ func (l *link) run(ctx context.Context) {
 			l.connect(ctx, d)
 		case r := <-l.received:
 			l.take(ctx, r)
-		case q := <-l.asks:
-			l.writes.add(q)
+		case <-l.writes.wake:
 		}
 	}
 }
@@ -162,13 +160,13 @@ func (l *link) work(ctx context.Context) {
 	if r.Interrupt && l.feed != nil {
 		l.feed.Interrupt()
 	}
-	l.set.MergeAll(r.Apply, func(joined rescind.Record) { l.noticed(joined, false) })
+	l.set.MergeAll(r.Apply, func(joined rescind.Record) { l.replica.Notify(joined, false) })
 	l.set.MergeAll(r.Heal, l.mended)
 	if l.feed != nil && !r.Loading {
 		l.feed.Append(r.Apply...)
 	}
 	if held, whole := l.child.Held(); r.Moved {
-		l.versions.Publish(held)
+		l.replica.Versions.Publish(held)
 		if l.feed != nil {
 			l.feed.Publish(held, whole)
 		}
@@ -204,30 +202,13 @@ func (l *link) work(ctx context.Context) {
 
 // mended takes a record that only a comparison has brought.
 func (l *link) mended(r rescind.Record) {
-	l.noticed(r, false)
+	l.replica.Notify(r, false)
 	if l.feed != nil {
 		l.feed.Append(r)
 	}
 	if n := l.healed.Add(1); seldom.Log(n) {
 		l.cfg.Logger.Warn("a comparison with the parent has brought a revocation that was missing here",
 			"node", l.cfg.Name, "so_far", n)
-	}
-}
-
-// accept puts a record in force that was asked for here.
-func (n *Node) accept(r rescind.Record) (joined rescind.Record) {
-	joined, changed := n.set.Merge(r)
-	if changed {
-		n.noticed(joined, true)
-	}
-	return joined
-}
-
-// noticed tells whoever watches of a record that has changed the set.
-func (n *Node) noticed(r rescind.Record, here bool) {
-	n.watches.Fire(r)
-	if n.events.Watched() {
-		n.events.Publish(Event{At: time.Now(), Record: r, Here: here})
 	}
 }
 

@@ -16,23 +16,21 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/internal/clock"
+	"rescind/internal/replica"
 	"rescind/internal/seldom"
 	"rescind/internal/watch"
 )
 
 // Node follows a cluster. All its methods are safe for concurrent use.
 type Node struct {
-	cfg      Config                 // of its Policy, what the node started with
-	policy   atomic.Pointer[Policy] // never nil
+	cfg      Config // of its Policy, what the node started with
 	set      *filter.Set
+	replica  *replica.Replica         // of set
 	standing atomic.Pointer[standing] // never nil
-	versions watch.Versions
-	watches  *watch.Tokens
 	events   watch.Hub[Event]
+	writes   *writes
 
 	healed, unsound atomic.Uint64 // see Status
-
-	asks chan *question // for the link; it has room, so that callers seldom wait for that alone
 
 	feed         *follow.Feed // nil if this node is not a relay
 	readerTokens []string
@@ -42,6 +40,7 @@ type Node struct {
 	alive   context.Context // ends with the node
 	end     context.CancelCauseFunc
 	running sync.WaitGroup
+	closing sync.Once
 }
 
 // standing is what the link publishes for other goroutines to read.
@@ -87,13 +86,14 @@ func Start(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follower: Config.Parents: %w", err)
 	}
-	n := &Node{
-		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), watches: watch.NewTokens(),
-		asks: make(chan *question, maxUnderWay), readyCh: make(chan struct{}),
-	}
+	n := &Node{cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{})}
 	n.standing.Store(&standing{})
-	n.policy.Store(&cfg.Policy)
 	n.alive, n.end = context.WithCancelCause(context.Background())
+	n.replica = replica.New(replica.Config{
+		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
+		MaxLifetime: cfg.MaxLifetime, Policy: replica.Policy(cfg.Policy),
+	})
+	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))
 	instance := rand.Uint64() | 1
 	if err := n.relay(instance, keys); err != nil {
 		n.end(rescind.ErrClosed)
@@ -105,7 +105,7 @@ func Start(cfg Config) (*Node, error) {
 	}
 	l := newLink(n, dialer, child)
 	n.running.Go(func() { l.run(n.alive) })
-	n.running.Go(func() { n.watches.Run(n.alive) })
+	n.running.Go(func() { n.replica.Watches.Run(n.alive) })
 	n.running.Go(func() { n.sweep(n.alive) })
 	return n, nil
 }
@@ -157,39 +157,18 @@ func now() follow.Now {
 // Check answers for a token whose signature and times have been verified. A token that is
 // known to be revoked is Revoked, even while this node is not ready or stale. It does no
 // I/O, waits for nothing, and keeps none of t's strings.
-func (n *Node) Check(t rescind.Token) rescind.Verdict {
-	// What "valid" rests on is read before the set, as in cluster.Node.
-	ready, p := n.KnowsTime(), n.policy.Load()
-	stale := p.RejectStale && !n.within(p.MaxStaleness)
-	switch {
-	case n.set.Revoked(&t):
-		return rescind.Revoked
-	case !ready:
-		return rescind.Unknown
-	case stale:
-		return rescind.Stale
-	}
-	return rescind.Valid
-}
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // CheckWithin is Check with a bound of the caller's own: what would be Valid is Stale
 // where this node may be more than most behind.
 func (n *Node) CheckWithin(t rescind.Token, most time.Duration) rescind.Verdict {
-	fresh := n.within(most)
-	if v := n.Check(t); v != rescind.Valid || fresh {
-		return v
-	}
-	return rescind.Stale
+	v, _ := n.replica.CheckWithin(&t, most)
+	return v
 }
 
 // FreshWithin reports whether this node is known to be at most so much behind. Ask before
 // Check, so that what is checked is at least as complete.
-func (n *Node) FreshWithin(most time.Duration) bool { return n.within(most) }
-
-func (n *Node) within(most time.Duration) bool {
-	bound, known := n.Staleness()
-	return known && bound <= most
-}
+func (n *Node) FreshWithin(most time.Duration) bool { return n.replica.FreshWithin(most) }
 
 // Staleness bounds how far this node may be behind: every revocation that the members'
 // own bound speaks of, and that was acknowledged longer ago, is known here. It is measured
@@ -218,17 +197,17 @@ func (n *Node) ClocksAhead() time.Duration {
 
 // Explain returns what this node holds against each claim of a token whose signature has
 // been verified, in the order of rescind.Scopes.
-func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.set.Explain(t) }
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
 
 // Digest returns the keyed digest by which receipts, events and the audit log name k. It is the
 // same on every node of the cluster.
-func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.set.Digest(k) }
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
 
 // WatchToken calls revoked, once, as soon as this node knows a revocation that covers t,
 // and at once if it knows one already, for connections that outlive a check. revoked must
 // be quick; stop must be called when the connection ends.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
-	return n.watches.Watch(n.set, t, revoked)
+	return n.replica.WatchToken(t, revoked)
 }
 
 // WaitFor returns nil once this node holds every revocation up to version, the
@@ -236,17 +215,16 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 // Config.VersionWait. Errors: *rescind.InvalidError, rescind.ErrBehind, ErrBusy,
 // ErrNotReady and ErrClosed.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
-	return n.versions.WaitFor(ctx, version, n.policy.Load().VersionWait, n.alive)
+	return n.replica.WaitFor(ctx, version)
 }
 
 // SetPolicy puts p in force, for calls that begin afterwards. On an error nothing has
 // changed.
 func (n *Node) SetPolicy(p Policy) error {
-	p, err := p.withDefaults()
-	if err != nil {
+	if err := p.validate(); err != nil {
 		return fmt.Errorf("follower: Policy: %w", err)
 	}
-	n.policy.Store(&p)
+	n.replica.SetPolicy(replica.Policy(p))
 	return nil
 }
 
@@ -270,8 +248,15 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	}, func() Event { return Event{At: time.Now(), Ended: context.Cause(n.alive)} })
 }
 
+// publishEvent reports a record that has changed the set to the readers of Watch.
+func (n *Node) publishEvent(r rescind.Record, here bool) {
+	if n.events.Watched() {
+		n.events.Publish(Event{At: time.Now(), Record: r, Here: here})
+	}
+}
+
 // MaxLifetime is Config.MaxLifetime.
-func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
+func (n *Node) MaxLifetime() time.Duration { return n.replica.MaxLifetime() }
 
 // Ready is closed when the node answers checks.
 func (n *Node) Ready() <-chan struct{} { return n.readyCh }
@@ -292,48 +277,39 @@ func (n *Node) FollowAddr() string {
 // to read it over HTTP. The feed is nil if this node is not a relay.
 func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed, n.readerTokens }
 
-// Close ends the node and returns when everything has ended. It may be called again.
+// Close refuses new revocations, tries for up to five seconds to hand the pending ones to a
+// member, logs how many are left, and returns when all goroutines have ended. It may be called
+// again.
 func (n *Node) Close() (err error) {
-	if n.followers != nil {
-		err = n.followers.Close()
-	}
-	n.end(rescind.ErrClosed)
-	n.running.Wait()
+	n.closing.Do(func() {
+		if n.followers != nil {
+			err = n.followers.Close()
+		}
+		n.handOver()
+		n.end(rescind.ErrClosed)
+		n.running.Wait()
+	})
 	return err
 }
 
-const (
-	sweepEvery  = time.Second
-	sweepShards = 25 // of 256, so that the whole set is swept in ten seconds
+// auditShards is the number of shards audited per sweep: the whole set in half a minute.
+const auditShards = 9
 
-	// An audit reads auditShards, the whole set in half a minute, but beyond the first shard
-	// no more than auditRecords: about a millisecond.
-	auditShards  = 9
-	auditRecords = 1 << 14
-)
-
-// sweep forgets what has lapsed, up to the time that the members agree upon, and looks whether
-// memory still holds what was put there.
+// sweep drops the records that have expired by the members' time, and audits the set.
 func (n *Node) sweep(ctx context.Context) {
-	tick := time.NewTicker(sweepEvery)
+	tick := time.NewTicker(replica.SweepEvery)
 	defer tick.Stop()
-	for turn, audited := uint64(0), uint64(0); ; {
+	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
 		}
 		lapsing := n.standing.Load().told.Lapsing
-		for range sweepShards {
-			n.set.Sweep(turn, lapsing)
-			turn++
-		}
-		for range min(auditShards, 1+auditRecords*256/(n.set.Len()+1)) {
-			if !n.set.Audit(audited) && seldom.Log(n.unsound.Add(1)) {
-				n.cfg.Logger.Error("a part of the set in memory is not what was put there; the parent will mend it",
-					"node", n.cfg.Name)
-			}
-			audited++
+		_, corrupted := n.replica.Sweep(lapsing, auditShards)
+		if corrupted > 0 && seldom.Log(n.unsound.Add(uint64(corrupted))) {
+			n.cfg.Logger.Error("a part of the set in memory is corrupted; it will be repaired from the parent",
+				"node", n.cfg.Name)
 		}
 	}
 }

@@ -1,13 +1,14 @@
 package follower
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/layout"
 )
 
 // memberWait is how long a caller waits for a member whose context has no deadline.
@@ -18,49 +19,69 @@ const memberWait = 5 * time.Second
 // takes it.
 //
 // Errors: *rescind.InvalidError; rescind.ErrUnconfirmed, beside a receipt, where too few
-// members have acknowledged in time; and those of the member's Revoke. It matches
-// rescind.ErrPending where no member has answered: then the revocation is in force
-// here, and is asked for again until a member has it, for as long as this process runs.
+// members have acknowledged in time; rescind.ErrPending where no member has answered; and
+// those of the member's Revoke. A revocation that no member has stored stays in effect here,
+// counts in Status.Pending, and is sent again for as long as this process runs. While 65,536
+// are pending, Revoke returns rescind.ErrUnavailable for others and has no effect.
+//
+// Until a revocation is durable as ack asks, Explain reports it as Unconfirmed. Calling
+// Revoke again repeats the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	receipt, err := n.revoke(ctx, rev, ack)
+	receipt.Warnings = rev.Key.Warnings()
+	return receipt, err
+}
+
+func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	if err := n.accepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
-	if err := rev.Key.Validate(); err != nil {
-		return rescind.Receipt{}, err
-	}
-	if err := ack.Validate(); err != nil {
-		return rescind.Receipt{}, err
-	}
-	before, expires, err := rev.Times(time.Now(), n.cfg.MaxLifetime)
+	record, err := n.replica.Record(rev, ack, time.Now())
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	if rev.ExpiresAt.IsZero() {
-		expires = layout.RoundExpiry(expires, n.cfg.MaxLifetime)
-	}
-	record := n.accept(rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires})
-	if n.feed != nil {
-		n.feed.Append(record)
-	}
-	return n.write(
-		ctx,
-		&question{write: &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: ack}},
-	)
+	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
+	return n.write(ctx, w, func() {
+		if joined := n.replica.Merge(record, true); n.feed != nil {
+			n.feed.Append(joined)
+		}
+	})
 }
 
-// write asks the members for a revocation that is in force where a caller wanted it.
-func (n *Node) write(ctx context.Context, q *question) (rescind.Receipt, error) {
+// write sends w to a member and waits for the receipt. For apply, see writes.add.
+func (n *Node) write(ctx context.Context, w *follow.Write, apply func()) (rescind.Receipt, error) {
 	ctx, cancel, wait := bounded(ctx)
 	defer cancel()
-	q.write.Wait = wait
-	r, err := n.ask(ctx, q)
-	if err != nil && n.alive.Err() != nil {
+	w.Wait = wait
+	r, err := n.ask(ctx, &request{write: w}, apply)
+	switch {
+	case err == nil:
+		return r.Results()
+	case !errors.Is(err, errNoAnswer):
+		return rescind.Receipt{}, err
+	case n.alive.Err() != nil:
 		return rescind.Receipt{}, fmt.Errorf("%w: closed before a member had answered", rescind.ErrUnavailable)
-	} else if err != nil {
-		return rescind.Receipt{}, fmt.Errorf("%w%s; the revocation is in force where it was asked for, "+
-			"and goes to the members as soon as one is reached", rescind.ErrPending, n.why())
 	}
-	return r.Results()
+	return rescind.Receipt{}, fmt.Errorf("%w%s; the revocation is in force where it was asked for, "+
+		"and goes to the members as soon as one is reached", rescind.ErrPending, n.why())
+}
+
+// handOverTime bounds how long Close waits for a member to store the pending revocations.
+const handOverTime = 5 * time.Second
+
+// handOver waits for the pending revocations to reach a member, and logs those that do not.
+func (n *Node) handOver() {
+	timeout := time.NewTimer(handOverTime)
+	defer timeout.Stop()
+	select {
+	case <-n.writes.drain():
+	case <-timeout.C:
+	}
+	if left, _, refusal := n.writes.backlog(); left > 0 {
+		n.cfg.Logger.Error("shutting down with revocations that no member has stored; "+
+			"their tokens stay valid until the logouts are repeated",
+			"node", n.cfg.Name, "pending", left, "reason", cmp.Or(n.standing.Load().trouble, refusal, "no member answered"))
+	}
 }
 
 // Consume has a member use up a one-time token whose signature and times have been
@@ -77,7 +98,8 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if err := (rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}).Validate(); err != nil {
 		return err
 	}
-	u := &follow.Use{IssuedAt: t.IssuedAt, ExpiresAt: t.ExpiresAt, Mode: mode, Session: n.sessionOf(&t)}
+	session := n.replica.SessionRecord(&t, time.Now())
+	u := &follow.Use{IssuedAt: t.IssuedAt, ExpiresAt: t.ExpiresAt, Mode: mode, Session: session}
 	for _, f := range n.Explain(t) { // the jti comes first
 		if _, used := f.Record.Use(); f.Covers && used {
 			return rescind.ErrConsumed
@@ -94,7 +116,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 		return err
 	}
 	if r.Record.Digest != (rescind.Digest{}) {
-		n.accept(r.Record)
+		n.replica.Merge(r.Record, true)
 	}
 	return r.Err()
 }
@@ -108,26 +130,12 @@ func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) 
 	ctx, cancel, wait := bounded(ctx)
 	defer cancel()
 	u.Wait = wait
-	r, err := n.ask(ctx, &question{use: u})
-	if err != nil {
+	r, err := n.ask(ctx, &request{use: u}, nil)
+	if errors.Is(err, errNoAnswer) {
 		return nil, fmt.Errorf("%w: no member has answered in time%s; the token may have been consumed",
 			rescind.ErrUndecided, n.why())
 	}
-	return r, nil
-}
-
-// sessionOf returns the revocation of t's session, in case the token is used twice, or a
-// record without a digest.
-func (n *Node) sessionOf(t *rescind.Token) rescind.Record {
-	rev := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: t.Issuer, ID: t.Session}}
-	if rev.Validate() != nil {
-		return rescind.Record{}
-	}
-	before, expires, err := rev.Times(time.Now(), n.cfg.MaxLifetime)
-	if err != nil {
-		return rescind.Record{}
-	}
-	return rescind.Record{Digest: n.set.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}
+	return r, err
 }
 
 func (n *Node) accepting() error {
@@ -159,23 +167,22 @@ func bounded(ctx context.Context) (context.Context, context.CancelFunc, time.Dur
 	return ctx, cancel, time.Until(deadline) * 9 / 10
 }
 
-// ask hands a question to the link and waits for the answer, or the end of ctx.
-func (n *Node) ask(ctx context.Context, q *question) (*follow.Receipt, error) {
-	q.answer = make(chan *follow.Receipt, 1)
-	select {
-	case n.asks <- q:
-	case <-n.alive.Done():
-		return nil, context.Cause(n.alive)
+// errNoAnswer is the error of a request that was queued and not answered in time.
+var errNoAnswer = errors.New("no answer")
+
+// ask queues q and waits for the answer, the end of ctx, or the end of the node.
+func (n *Node) ask(ctx context.Context, q *request, apply func()) (*follow.Receipt, error) {
+	if err := n.writes.add(q, apply); err != nil {
+		return nil, err
 	}
 	select {
 	case r := <-q.answer:
 		return r, nil
 	case <-ctx.Done():
-		q.gone.Store(true)
-		return nil, context.Cause(ctx)
 	case <-n.alive.Done():
-		return nil, context.Cause(n.alive)
 	}
+	n.writes.abandon(q)
+	return nil, errNoAnswer
 }
 
 // throughMe passes on what followers of a relay ask of the members.
@@ -183,7 +190,11 @@ type throughMe struct{ n *Node }
 
 func (t throughMe) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	up := *w
-	return follow.ReceiptOf(t.n.write(ctx, &question{write: &up, passed: true}))
+	up.Ack = t.n.replica.Ack(w.Ack)
+	ledger := t.n.replica.Ledger
+	_ = ledger.Begin(up.Record, up.Ack, nil) // Begin fails only if apply does
+	defer ledger.End(up.Record.Digest)
+	return follow.ReceiptOf(t.n.write(ctx, &up, nil))
 }
 
 func (t throughMe) Use(ctx context.Context, u *follow.Use) *follow.Receipt {

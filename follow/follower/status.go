@@ -25,6 +25,12 @@ type Status struct {
 	Revocations map[rescind.Scope]int
 	Filter      filter.Stats
 
+	// Pending counts the revocations that are in effect only at this node: their Revoke has
+	// failed, and no member has stored them since. They are lost if the process ends. Refusal
+	// is a parent's latest error for one of them, or "".
+	Pending int
+	Refusal string
+
 	Healed  uint64 // records that were missing here and that only a comparison found
 	Unsound uint64 // parts of the set in memory that were found corrupted
 
@@ -40,6 +46,7 @@ func (n *Node) Status() Status {
 		Trouble: s.trouble, ClockOff: s.clockOff, Revocations: make(map[rescind.Scope]int), Filter: n.set.Stats(),
 	}
 	status.Healed, status.Unsound = n.healed.Load(), n.unsound.Load()
+	_, status.Pending, status.Refusal = n.writes.backlog()
 	status.Staleness, status.Known = n.Staleness()
 	for _, scope := range rescind.Scopes() {
 		status.Revocations[scope] = n.set.Held(scope)

@@ -1,146 +1,229 @@
 package follower
 
 import (
-	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/replica"
 )
 
 const (
-	maxKept     = 1 << 16     // revocations that no member has acknowledged yet
-	maxUnderWay = 1000        // that a parent answers at a time; it takes 1,024
-	againAfter  = time.Second // what a member could not take is asked again; it doubles
-	againMost   = time.Minute
+	maxKept     = 1 << 16 // bounds the pending revocations, and separately the unsent requests
+	maxUnderWay = 1000    // requests that await an answer; a parent takes 1,024
 )
 
-// question is what a caller asks of the members.
-type question struct {
-	write  *follow.Write // or
-	use    *follow.Use
-	passed bool                 // a write of a follower's, which asks again itself
-	answer chan *follow.Receipt // has room for the one answer that its caller gets
-	gone   atomic.Bool          // its caller waits no longer
+// request is one write or one use of a one-time token, on its way to a member.
+type request struct {
+	write *follow.Write // exactly one of write and use is set
+	use   *follow.Use
 
-	after time.Duration // on the steady clock: when it may be sent
-	tries int           // that a member could not take
+	// answer has capacity for the one answer. It is nil if no caller waits: the request is a
+	// background retry or a confirmation.
+	answer chan *follow.Receipt
+
+	// pending is the revocation that the write delivers. It is nil for a write that a relay
+	// forwards, because the follower that made the write retries it.
+	pending *pendingWrite
 }
 
-// reply gives the caller an answer, if it is the first.
-func (q *question) reply(r *follow.Receipt) {
+func (q *request) reply(r *follow.Receipt) {
 	select {
 	case q.answer <- r:
 	default:
 	}
 }
 
-// writes are the questions that have not been answered for good. A revocation is asked
-// until a member has it. The use of a one-time token is never asked twice: nobody could
-// tell the second from a theft.
+// writes is the queue between a follower's callers and its link. A revocation made here is
+// sent until a member has it. The use of a one-time token is sent once, because a member could
+// not distinguish a second one from a theft. All methods are safe for concurrent use.
 type writes struct {
-	waiting  []*question
-	underWay map[uint64]*question
-	last     uint64 // number of a question
+	replica *replica.Replica
+	wake    chan struct{} // signals the link that something may be due
+
+	mu       sync.Mutex
+	waiting  []*request // of callers that still wait, not sent yet
+	underWay map[uint64]*request
+	last     uint64 // the latest request ID
+	outbox   outbox
+
+	// confirmations repeat, with the caller's ack, writes that a background retry delivered
+	// with AckLocal. They only update the ledger, so each is sent once.
+	confirmations []*request
 }
 
-func (w *writes) add(q *question) {
-	if len(w.waiting)+len(w.underWay) >= maxKept {
-		err := fmt.Errorf("%w: %d revocations wait for a member already", rescind.ErrUnavailable, maxKept)
-		q.reply(follow.Outcome(err))
-		return
+func newWrites(r *replica.Replica, log *slog.Logger) *writes {
+	return &writes{
+		replica: r, wake: make(chan struct{}, 1), underWay: map[uint64]*request{},
+		outbox: outbox{ledger: r.Ledger, log: log, byDigest: map[rescind.Digest]*pendingWrite{}},
 	}
+}
+
+var errQueueFull = fmt.Errorf("%w: %d revocations wait for a member already; this request has had no effect",
+	rescind.ErrUnavailable, maxKept)
+
+// add queues a caller's request. For a revocation made at this node, apply puts the record into
+// the set; add calls it only once the revocation has its place in the outbox. For other
+// requests apply is nil.
+func (w *writes) add(q *request, apply func()) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.outbox.drained != nil:
+		return rescind.ErrClosed
+	case len(w.waiting) >= maxKept:
+		return errQueueFull
+	case apply != nil:
+		if q.pending = w.outbox.add(q.write, apply); q.pending == nil {
+			return errQueueFull
+		}
+	}
+	q.answer = make(chan *follow.Receipt, 1)
 	w.waiting = append(w.waiting, q)
+	w.signal()
+	return nil
 }
 
-// due returns what is to be sent now. What nobody needs any more is dropped.
-func (w *writes) due(now follow.Now) (frames []follow.Frame) {
-	if len(w.waiting) == 0 {
-		return nil
+// abandon notes that q's caller has stopped waiting.
+func (w *writes) abandon(q *request) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.outbox.markOverdue(q.pending)
+	if i := slices.Index(w.waiting, q); i >= 0 {
+		w.waiting = slices.Delete(w.waiting, i, i+1)
+		w.outbox.release(q.pending)
+		w.signal()
 	}
-	w.waiting = slices.DeleteFunc(w.waiting, func(q *question) bool {
-		gone := q.gone.Load()
-		if gone && (q.use != nil || q.passed) || q.write != nil && q.write.Record.Lapsed(now.Wall) {
-			return true
-		}
-		if q.after > now.Steady || len(w.underWay) >= maxUnderWay {
-			return false
-		}
+	q.answer = nil
+}
+
+func (w *writes) signal() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+// due returns the frames to send now: the callers' requests first, then background retries.
+func (w *writes) due(now follow.Now) (frames []follow.Frame) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	batch := takeFirst(&w.waiting, maxUnderWay-len(w.underWay))
+	batch = append(batch, w.outbox.due(now, maxUnderWay-len(w.underWay)-len(batch))...)
+	// A confirmation can wait for seconds, so confirmations leave half of the slots free.
+	batch = append(batch, takeFirst(&w.confirmations, maxUnderWay/2-len(w.underWay)-len(batch))...)
+	for _, q := range batch {
 		w.last++
-		if w.underWay == nil {
-			w.underWay = map[uint64]*question{}
-		}
 		w.underWay[w.last] = q
-		if q.write != nil {
-			again := *q.write
-			if again.ID = w.last; gone { // nobody waits for more than one member, but that one needs time
-				again.Ack, again.Wait = rescind.AckLocal, memberWait
-			}
-			frames = append(frames, &again)
-			return true
+		if q.use != nil {
+			q.use.ID = w.last
+			frames = append(frames, q.use)
+			continue
 		}
-		q.use.ID = w.last
-		frames = append(frames, q.use)
-		return true
-	})
+		write := *q.write
+		write.ID = w.last
+		if q.pending != nil { // the record may predate the parent's statement of a shorter lifetime
+			write.Record.ExpiresAt = min(write.Record.ExpiresAt, w.replica.LatestExpiry(now.Wall))
+		}
+		frames = append(frames, &write)
+	}
 	return frames
 }
 
-// next returns when after now a write is due that a member could not take.
-func (w *writes) next(now time.Duration) time.Duration {
-	at := now + againMost
-	for _, q := range w.waiting {
-		if q.after > now {
-			at = min(at, q.after)
-		}
-	}
-	return at
+// takeFirst removes up to n requests from the front of queue and returns them.
+func takeFirst(queue *[]*request, n int) []*request {
+	n = min(max(n, 0), len(*queue))
+	first := slices.Clone((*queue)[:n])
+	clear((*queue)[:n])
+	*queue = (*queue)[n:]
+	return first
 }
 
-// answered takes a member's answer.
+// next returns the time after now, on the steady clock, at which a background retry is due.
+func (w *writes) next(now time.Duration) time.Duration {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if at := w.outbox.nextRetry; at > now {
+		return min(at, now+retryMax)
+	}
+	return now + retryMax // retries that are due wait for a connection or a free slot
+}
+
+// answered handles a member's answer.
 func (w *writes) answered(r *follow.Receipt, now time.Duration) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	q := w.underWay[r.ID]
 	if q == nil {
 		return
 	}
 	delete(w.underWay, r.ID)
-	q.reply(r)
-	if q.write != nil && !q.passed && passes(r.Err()) {
-		q.after = now + min(againAfter<<min(q.tries, 10), againMost)
-		q.tries++
-		w.waiting = append(w.waiting, q)
+	defer q.reply(r) // last, so that the caller finds the ledger up to date
+	if q.write == nil {
+		return
+	}
+	receipt, err := r.Results()
+	if err == nil {
+		w.replica.Ledger.Confirm(q.write.Record, q.write.Ack, receipt)
+	}
+	p := q.pending
+	if p == nil {
+		return
+	}
+	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+		w.outbox.refused(p, err, now)
+	} else if w.outbox.delivered(p, q.write.Record) && q.write.Ack == rescind.AckLocal {
+		w.confirmLocked(p)
+	}
+	w.outbox.release(p)
+}
+
+// confirmLocked asks whether p, which one member has stored, is also as durable as its caller wanted.
+func (w *writes) confirmLocked(p *pendingWrite) {
+	if p.ack != rescind.AckLocal && len(w.confirmations) < maxKept {
+		w.confirmations = append(w.confirmations, &request{write: p.write(p.ack)})
 	}
 }
 
-// passes reports whether the same write may succeed later, or has no known fate: a
-// member's disk has not answered in time.
-func passes(err error) bool {
-	for _, e := range []error{
-		rescind.ErrUnavailable, rescind.ErrNotReady, rescind.ErrClosed, rescind.ErrIsolated, rescind.ErrBusy,
-		rescind.ErrFull, context.DeadlineExceeded,
-	} {
-		if errors.Is(err, e) {
-			return true
-		}
-	}
-	return false
-}
-
-// lost says that the connection has ended, on which some questions were under way.
+// lost handles the end of the connection. Writes whose callers still wait are sent again.
 func (w *writes) lost() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	for id, q := range w.underWay {
 		delete(w.underWay, id)
-		if q.write != nil {
+		switch {
+		case q.use != nil:
+			q.reply(follow.Outcome(errCut))
+		case q.answer != nil:
 			w.waiting = append(w.waiting, q)
-			continue
+		default:
+			w.outbox.release(q.pending)
 		}
-		q.reply(follow.Outcome(errCut))
 	}
+	w.outbox.retryNow() // the next parent may take what this one refused
 }
 
 var errCut = fmt.Errorf("%w: the connection ended before a member had answered; the token may have been consumed",
 	rescind.ErrUndecided)
+
+// drain refuses new requests and retries the pending revocations without backoff. The channel
+// is closed when none is left.
+func (w *writes) drain() <-chan struct{} {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	defer w.signal()
+	return w.outbox.drain()
+}
+
+// backlog returns the number of revocations that no member has, the number of those whose call
+// has already failed, and the latest refusal of a member, if any.
+func (w *writes) backlog() (all, overdue int, refusal string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return len(w.outbox.byDigest), w.outbox.overdue, w.outbox.refusal
+}

@@ -3,6 +3,8 @@ package follower
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,6 +12,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
+	"rescind/internal/replica"
 )
 
 // due returns the one write that is to be sent at some second, or nil.
@@ -26,43 +29,127 @@ func due(t *testing.T, w *writes, second time.Duration) *follow.Write {
 	return sent
 }
 
-// A revocation is asked for until a member says that it has it. One whose disk was too
-// slow for the caller's deadline does not say so; once the caller is gone it has time.
-func TestWriteIsKeptUntilItsFateIsKnown(t *testing.T) {
-	var w writes
-	q := &question{
-		write:  &follow.Write{Record: rescind.Record{ExpiresAt: 1 << 40}, Ack: rescind.AckAll, Wait: time.Millisecond},
-		answer: make(chan *follow.Receipt, 1),
+// testQueue returns a queue on an empty replica whose maximum lifetime is an hour.
+func testQueue(t *testing.T) *writes {
+	r := replica.New(replica.Config{Set: filter.New(filter.Options{}), Alive: t.Context(), MaxLifetime: time.Hour})
+	return newWrites(r, slog.New(slog.DiscardHandler))
+}
+
+var testUser = rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}
+
+// logOut queues a revocation of testUser as Revoke does.
+func logOut(t *testing.T, w *writes, cutoff rescind.Millis, ack rescind.Ack) *request {
+	t.Helper()
+	d := w.replica.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: "iss", ID: "u"})
+	record := rescind.Record{Digest: d, IssuedBefore: cutoff, ExpiresAt: 1 << 40}
+	q := &request{write: &follow.Write{Record: record, Ack: ack, Wait: time.Millisecond}}
+	if err := w.add(q, func() { w.replica.Merge(record, true) }); err != nil {
+		t.Fatal(err)
 	}
-	w.add(q)
-	first := due(t, &w, 1)
-	if first == nil || first.Ack != rescind.AckAll || first.Wait != time.Millisecond {
-		t.Fatalf("sent %+v", first)
-	}
-	code, problem := follow.CodeOf(context.DeadlineExceeded)
-	w.answered(&follow.Receipt{ID: first.ID, Code: code, Problem: problem}, time.Second)
-	q.gone.Store(true)
-	again := due(t, &w, 10)
-	if again == nil || again.Ack != rescind.AckLocal || again.Wait != memberWait {
-		t.Fatalf("sent %+v after a member's disk was too slow", again)
-	}
-	w.answered(&follow.Receipt{ID: again.ID}, 10*time.Second)
-	if more := due(t, &w, 1000); more != nil {
-		t.Errorf("a member has it, and it is sent again: %+v", more)
+	return q
+}
+
+func answer(w *writes, to *follow.Write, err error, second time.Duration) {
+	r := follow.Outcome(err)
+	r.ID = to.ID
+	w.answered(r, second*time.Second)
+}
+
+func wantBacklog(t *testing.T, w *writes, pending int, unconfirmed bool) {
+	t.Helper()
+	_, overdue, _ := w.backlog()
+	got := slices.ContainsFunc(w.replica.Explain(testUser), func(f rescind.Finding) bool { return f.Unconfirmed })
+	if overdue != pending || got != unconfirmed {
+		t.Fatalf("%d pending, unconfirmed %v; want %d, %v", overdue, got, pending, unconfirmed)
 	}
 }
 
-// A relay keeps nothing of its followers: they ask again, and each time it would have one more.
-func TestRelayKeepsNoWritesOfOthers(t *testing.T) {
-	var w writes
-	for range 3 {
-		q := &question{
-			write:  &follow.Write{Record: rescind.Record{ExpiresAt: 1 << 40}},
-			passed: true,
-			answer: make(chan *follow.Receipt, 1),
+// A revocation is sent until a member has stored it, whatever the member's error. It stays
+// unconfirmed until the caller's ack is met.
+func TestWriteIsKeptUntilItsFateIsKnown(t *testing.T) {
+	for _, refusal := range []error{
+		context.DeadlineExceeded, rescind.ErrFull, &rescind.InvalidError{Field: "expires_at", Problem: "is too late"},
+	} {
+		w := testQueue(t)
+		logOut(t, w, 20, rescind.AckAll)
+		wantBacklog(t, w, 0, true)
+		first := due(t, w, 1)
+		if first == nil || first.Ack != rescind.AckAll || first.Wait != time.Millisecond {
+			t.Fatalf("sent %+v", first)
 		}
-		w.add(q)
-		q.gone.Store(true)
+		answer(w, first, refusal, 1)
+		wantBacklog(t, w, 1, true)
+		if _, _, why := w.backlog(); why != refusal.Error() || due(t, w, 1) != nil || w.next(time.Second) != 2*time.Second {
+			t.Fatalf("after %v: refusal %q, next retry at %v", refusal, why, w.next(time.Second))
+		}
+		again := due(t, w, 10)
+		if again == nil || again.Ack != rescind.AckLocal || again.Wait != memberWait {
+			t.Fatalf("sent %+v after %v", again, refusal)
+		}
+		answer(w, again, nil, 10)
+		wantBacklog(t, w, 0, true)
+		confirmation := due(t, w, 10)
+		if confirmation == nil || confirmation.Ack != rescind.AckAll {
+			t.Fatalf("sent %+v to confirm", confirmation)
+		}
+		answer(w, confirmation, nil, 10)
+		wantBacklog(t, w, 0, false)
+		if more := due(t, w, 1000); more != nil {
+			t.Errorf("a member has the record, and it is sent again: %+v", more)
+		}
+	}
+}
+
+func TestRepeatsShareOnePendingWrite(t *testing.T) {
+	w := testQueue(t)
+	for cutoff := range rescind.Millis(100) {
+		w.abandon(logOut(t, w, 20+cutoff, rescind.AckLocal))
+	}
+	wantBacklog(t, w, 1, true)
+	sent := due(t, w, 1)
+	if sent == nil || sent.Record.IssuedBefore != 119 || sent.Record.ExpiresAt != w.replica.LatestExpiry(0) {
+		t.Fatalf("sent %+v; want the latest cutoff, and an expiry within the maximum lifetime", sent)
+	}
+	w.lost()
+	answer(w, due(t, w, 1), nil, 1)
+	wantBacklog(t, w, 0, false)
+}
+
+func TestFullOutboxAppliesNothing(t *testing.T) {
+	w := testQueue(t)
+	add := func(i uint64) (applied bool, err error) {
+		q := &request{write: &follow.Write{Record: rescind.Record{Digest: rescind.Digest{Hi: i, Lo: 1}}}}
+		if err = w.add(q, func() { applied = true }); err == nil {
+			w.abandon(q)
+		}
+		return applied, err
+	}
+	for i := range uint64(maxKept) {
+		if _, err := add(i); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if applied, err := add(maxKept); applied || !errors.Is(err, rescind.ErrUnavailable) {
+		t.Errorf("one more: applied %v, %v", applied, err)
+	}
+	if _, err := add(7); err != nil {
+		t.Errorf("a repeat needs no capacity, but: %v", err)
+	}
+	if sent := w.due(follow.Now{Wall: 1 << 40}); len(sent) > 0 {
+		t.Errorf("%d expired records were sent", len(sent))
+	}
+	wantBacklog(t, w, 0, false)
+}
+
+// A relay keeps no writes of its followers, because they retry themselves.
+func TestRelayKeepsNoWritesOfOthers(t *testing.T) {
+	w := testQueue(t)
+	for range 3 {
+		q := &request{write: &follow.Write{Record: rescind.Record{ExpiresAt: 1 << 40}}}
+		if err := w.add(q, nil); err != nil {
+			t.Fatal(err)
+		}
+		w.abandon(q)
 	}
 	if sent := w.due(follow.Now{}); len(sent) != 0 || len(w.waiting) != 0 {
 		t.Errorf("%d sent, and %d kept, for which nobody waits", len(sent), len(w.waiting))
@@ -93,9 +180,11 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 
 // Nobody could tell a use that is sent again from a theft.
 func TestAUseIsAskedOnce(t *testing.T) {
-	var w writes
-	q := &question{use: new(follow.Use), answer: make(chan *follow.Receipt, 1)}
-	w.add(q)
+	w := testQueue(t)
+	q := &request{use: new(follow.Use)}
+	if err := w.add(q, nil); err != nil {
+		t.Fatal(err)
+	}
 	w.due(follow.Now{})
 	if w.lost(); len(w.due(follow.Now{})) > 0 || !errors.Is((<-q.answer).Err(), rescind.ErrUndecided) {
 		t.Error("a use whose answer was lost is not left undecided")
@@ -106,6 +195,7 @@ func TestAUseIsAskedOnce(t *testing.T) {
 func TestForgetsByTheParentsClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{set: filter.New(filter.Options{})}
+		n.replica = replica.New(replica.Config{Set: n.set})
 		n.set.Merge(rescind.Record{Digest: rescind.Digest{Hi: 1, Lo: 1}, ExpiresAt: now().Wall})
 		n.standing.Store(&standing{})
 		go n.sweep(t.Context())

@@ -163,12 +163,17 @@ func (t *Tokens) Run(ctx context.Context) {
 			return
 		case <-t.woken:
 		}
-		t.mu.Lock()
-		due := t.due
-		t.due = nil
-		t.mu.Unlock()
-		for _, w := range due {
-			w.revoked()
-		}
+		t.Flush()
+	}
+}
+
+// Flush calls the callbacks that are due, on the caller's goroutine.
+func (t *Tokens) Flush() {
+	t.mu.Lock()
+	due := t.due
+	t.due = nil
+	t.mu.Unlock()
+	for _, w := range due {
+		w.revoked()
 	}
 }

@@ -1,0 +1,198 @@
+package follower
+
+import (
+	"errors"
+	"log/slog"
+	"math"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/follow"
+	"rescind/internal/replica"
+	"rescind/internal/seldom"
+)
+
+// The delay before a refused write is retried doubles from retryMin to retryMax. While the
+// node shuts down it is retryDraining.
+const (
+	retryMin      = time.Second
+	retryMax      = time.Minute
+	retryDraining = 250 * time.Millisecond
+)
+
+// pendingWrite is a revocation that is in effect at this node and that no member has stored.
+type pendingWrite struct {
+	record        rescind.Record // the join of all calls for the digest
+	administrator bool
+	ack           rescind.Ack // of its calls: an explicit ack replaces AckDefault, and both replace AckLocal
+
+	requests int  // queued or under way; a background retry starts only at 0
+	listed   bool // in outbox.retries
+	overdue  bool // a call has failed to deliver the record
+	invalid  bool // a member has called the record invalid
+	done     bool // removed from the outbox
+
+	refusals int
+	retryAt  time.Duration // on the steady clock
+}
+
+func (p *pendingWrite) write(ack rescind.Ack) *follow.Write {
+	return &follow.Write{Record: p.record, Administrator: p.administrator, Ack: ack, Wait: memberWait}
+}
+
+// outbox holds one pendingWrite per digest until a member stores the record or the record
+// expires. A refusal never removes an entry: the record cannot be taken out of the set again,
+// and the operator may yet fix the cause. writes.mu guards the outbox.
+type outbox struct {
+	ledger *replica.Ledger // each entry keeps one call open there
+	log    *slog.Logger
+
+	byDigest  map[rescind.Digest]*pendingWrite
+	retries   []*pendingWrite
+	nextRetry time.Duration // no entry of retries is due earlier
+
+	overdue  int    // entries with that flag
+	refusal  string // a member's latest refusal; empty while no entry is overdue
+	refusals int    // since no entry was overdue, for sampling the log
+
+	drained chan struct{} // nil until the node shuts down; closed when the outbox is empty then
+}
+
+// add enters a revocation, applies it, and counts one request for it. If the outbox is full,
+// add does nothing and returns nil.
+func (o *outbox) add(w *follow.Write, apply func()) *pendingWrite {
+	d := w.Record.Digest
+	p := o.byDigest[d]
+	if p == nil && len(o.byDigest) >= maxKept {
+		return nil
+	}
+	_ = o.ledger.Begin(w.Record, w.Ack, func() error { apply(); return nil }) // Begin fails only if apply does
+	if p == nil {
+		p = &pendingWrite{record: w.Record, ack: w.Ack}
+		o.byDigest[d] = p
+	} else {
+		o.ledger.End(d) // the entry has an open call already
+	}
+	p.record = p.record.Join(w.Record)
+	p.administrator = p.administrator || w.Administrator
+	if explicit := w.Ack != rescind.AckLocal && w.Ack != rescind.AckDefault; explicit || p.ack == rescind.AckLocal {
+		p.ack = w.Ack
+	}
+	p.requests++
+	return p
+}
+
+// release ends one request for p, which may be nil. After the last one, background retries take over.
+func (o *outbox) release(p *pendingWrite) {
+	if p == nil {
+		return
+	}
+	if p.requests--; p.requests > 0 || p.done {
+		return
+	}
+	o.markOverdue(p)
+	o.nextRetry = min(o.nextRetry, p.retryAt)
+	if !p.listed {
+		p.listed = true
+		o.retries = append(o.retries, p)
+	}
+}
+
+func (o *outbox) markOverdue(p *pendingWrite) {
+	if p != nil && !p.overdue && !p.done {
+		p.overdue = true
+		o.overdue++
+	}
+}
+
+// due returns up to limit background retries, and drops expired entries. A retry asks for one
+// member's disk only, so that a missing majority does not slow down the hand-over.
+func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
+	if now.Steady < o.nextRetry || limit <= 0 {
+		return nil
+	}
+	o.nextRetry = math.MaxInt64
+	o.retries = slices.DeleteFunc(o.retries, func(p *pendingWrite) bool {
+		switch {
+		case p.done || p.requests > 0:
+		case p.record.Lapsed(now.Wall):
+			o.remove(p)
+		case p.retryAt > now.Steady || len(requests) == limit:
+			o.nextRetry = min(o.nextRetry, p.retryAt)
+			return false
+		default:
+			p.requests++
+			requests = append(requests, &request{write: p.write(rescind.AckLocal), pending: p})
+		}
+		p.listed = false
+		return true
+	})
+	return requests
+}
+
+// delivered notes that a member has stored record, and reports whether that completes p. An
+// expiry that the members call invalid need not be matched.
+func (o *outbox) delivered(p *pendingWrite, record rescind.Record) bool {
+	covered := record.IssuedBefore >= p.record.IssuedBefore && (p.invalid || record.ExpiresAt >= p.record.ExpiresAt)
+	if p.done || !covered {
+		return false
+	}
+	o.remove(p)
+	return true
+}
+
+// refused schedules the next retry of p after a member's error.
+func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
+	if p.done {
+		return
+	}
+	delay := min(retryMin<<min(p.refusals, 10), retryMax)
+	if o.drained != nil {
+		delay = retryDraining
+	}
+	p.retryAt = now + delay
+	p.refusals++
+	if _, invalid := errors.AsType[*rescind.InvalidError](err); invalid {
+		p.invalid = true
+	}
+	o.markOverdue(p)
+	o.refusal = err.Error()
+	if o.refusals++; seldom.Log(o.refusals) {
+		o.log.Warn("the parent refused a revocation; it is in effect only at this follower and will be sent again",
+			"error", err, "pending", o.overdue)
+	}
+}
+
+func (o *outbox) remove(p *pendingWrite) {
+	p.done = true
+	delete(o.byDigest, p.record.Digest)
+	o.ledger.End(p.record.Digest)
+	if p.overdue {
+		o.overdue--
+	}
+	if o.overdue == 0 {
+		o.refusal, o.refusals = "", 0
+	}
+	if len(o.byDigest) == 0 && o.drained != nil {
+		close(o.drained)
+	}
+}
+
+// retryNow makes every entry due.
+func (o *outbox) retryNow() {
+	o.nextRetry = 0
+	for _, p := range o.retries {
+		p.retryAt = 0
+	}
+}
+
+// drain starts the shutdown, after which add must not be called. It is called once.
+func (o *outbox) drain() <-chan struct{} {
+	o.drained = make(chan struct{})
+	if len(o.byDigest) == 0 {
+		close(o.drained)
+	}
+	o.retryNow()
+	return o.drained
+}

@@ -1,0 +1,47 @@
+package replica
+
+import (
+	"cmp"
+	"time"
+
+	"rescind"
+)
+
+// The defaults of Policy.
+const (
+	DefaultMaxStaleness = 10 * time.Second
+	DefaultVersionWait  = time.Second
+)
+
+// Policy holds the settings that members and followers share and that can change at run time.
+type Policy struct {
+	// RejectStale makes Check answer rescind.Stale while the staleness is unknown or
+	// exceeds MaxStaleness. A zero MaxStaleness means DefaultMaxStaleness.
+	RejectStale  bool
+	MaxStaleness time.Duration
+
+	// VersionWait bounds WaitFor. Zero means DefaultVersionWait.
+	VersionWait time.Duration
+
+	// Ack replaces rescind.AckDefault. On a follower, zero leaves the choice to the member.
+	Ack rescind.Ack
+}
+
+// Policy returns the policy in effect, with its defaults filled in.
+func (r *Replica) Policy() Policy { return *r.policy.Load() }
+
+// SetPolicy applies p to calls that begin afterwards.
+func (r *Replica) SetPolicy(p Policy) {
+	p.MaxStaleness = cmp.Or(p.MaxStaleness, DefaultMaxStaleness)
+	p.VersionWait = cmp.Or(p.VersionWait, DefaultVersionWait)
+	r.policy.Store(&p)
+}
+
+// Ack returns ack, or the policy's if ack is rescind.AckDefault.
+func (r *Replica) Ack(ack rescind.Ack) rescind.Ack { return cmp.Or(ack, r.Policy().Ack) }
+
+// MaxLifetime returns the maximum token lifetime that new records are made for.
+func (r *Replica) MaxLifetime() time.Duration { return time.Duration(r.maxLifetime.Load()) }
+
+// SetMaxLifetime changes the lifetime for the records that are made afterwards.
+func (r *Replica) SetMaxLifetime(d time.Duration) { r.maxLifetime.Store(int64(d)) }

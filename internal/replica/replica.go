@@ -1,0 +1,149 @@
+// Package replica implements what every node does with its copy of the revocation list,
+// whether the node is a member, a follower or the test kit's: it answers checks, turns
+// revocations into records, notifies watchers, drops expired records, and tracks which
+// revocations are not yet known to be durable.
+//
+// A [Replica] does no I/O and starts no goroutine. The node that owns it fills the set,
+// replicates records, and states how far behind the set may be.
+package replica
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/watch"
+)
+
+// Config connects a Replica to its node. All fields but Changed are required.
+type Config struct {
+	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
+	Set *filter.Set
+
+	// Alive ends when the node stops learning of revocations.
+	Alive context.Context
+
+	// Ready reports whether the set is loaded and the clock is not known to be wrong.
+	// Staleness bounds how far the set may be behind. Check calls both, so neither may
+	// block or allocate.
+	Ready     func() bool
+	Staleness func() (bound time.Duration, known bool)
+
+	// Changed receives every record passed to Notify. It must not block.
+	Changed func(r rescind.Record, here bool)
+
+	// MaxLifetime and Policy are the initial values; both can change later.
+	MaxLifetime time.Duration
+	Policy      Policy
+}
+
+// Replica is one node's copy of the revocation list. It is safe for concurrent use.
+type Replica struct {
+	// Versions is how far the set holds each member's stream. The node publishes to it.
+	Versions watch.Versions
+
+	// Watches are the watched tokens. The node runs or flushes their callbacks.
+	Watches *watch.Tokens
+
+	// Ledger tracks the revocations that this node accepted until they are durable.
+	Ledger *Ledger
+
+	set       *filter.Set
+	alive     context.Context
+	ready     func() bool
+	staleness func() (time.Duration, bool)
+	changed   func(rescind.Record, bool)
+
+	policy      atomic.Pointer[Policy] // never nil
+	maxLifetime atomic.Int64           // a time.Duration
+	sweeper     sweeper
+}
+
+// New returns the Replica of cfg.Set.
+func New(cfg Config) *Replica {
+	r := &Replica{
+		Watches: watch.NewTokens(), Ledger: newLedger(cfg.Set, maxFailed),
+		set: cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
+	}
+	r.SetPolicy(cfg.Policy)
+	r.SetMaxLifetime(cfg.MaxLifetime)
+	return r
+}
+
+// Check answers for a verified token. A token that is known to be revoked is Revoked even
+// while the node is not ready or is stale. Check does no I/O, takes no lock and does not allocate.
+func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
+	// Readiness and staleness are read before the set. The set only grows, so it then holds
+	// all that they promise. In the other order, the node could catch up between the two
+	// reads and vouch for a lookup that missed a revocation.
+	ready, p := r.ready(), r.policy.Load()
+	stale := p.RejectStale && !r.FreshWithin(p.MaxStaleness)
+	switch {
+	case r.set.Revoked(t):
+		return rescind.Revoked
+	case !ready:
+		return rescind.Unknown
+	case stale:
+		return rescind.Stale
+	}
+	return rescind.Valid
+}
+
+// CheckWithin is Check with the caller's own staleness bound in addition to the policy's.
+// fresh reports whether that bound was met.
+func (r *Replica) CheckWithin(t *rescind.Token, most time.Duration) (v rescind.Verdict, fresh bool) {
+	fresh = r.FreshWithin(most) // before the set is read, as in Check
+	if v = r.Check(t); v == rescind.Valid && !fresh {
+		v = rescind.Stale
+	}
+	return v, fresh
+}
+
+// FreshWithin reports whether the set is known to be at most so far behind.
+func (r *Replica) FreshWithin(most time.Duration) bool {
+	bound, known := r.staleness()
+	return known && bound <= most
+}
+
+// Explain returns what the set holds against each claim of t, in the order of rescind.Scopes.
+func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
+	findings := r.set.Explain(t) // before the ledger, which knows every record that the set shows
+	for i, f := range findings {
+		findings[i].Unconfirmed = f.Covers && r.Ledger.unconfirmed(f.Record, t.IssuedAt)
+	}
+	return findings
+}
+
+// Digest returns the keyed digest of k.
+func (r *Replica) Digest(k rescind.Key) rescind.Digest { return r.set.Digest(k) }
+
+// WatchToken has revoked called once, as soon as the set holds a record that covers t.
+func (r *Replica) WatchToken(t rescind.Token, revoked func()) (stop func()) {
+	return r.Watches.Watch(r.set, t, revoked)
+}
+
+// WaitFor returns nil once the set holds every revocation up to version. It waits for at
+// most Policy.VersionWait.
+func (r *Replica) WaitFor(ctx context.Context, version string) error {
+	return r.Versions.WaitFor(ctx, version, r.Policy().VersionWait, r.alive)
+}
+
+// Notify reports to the watchers that record has changed the set. here is true if this node
+// accepted the revocation. Notify never blocks.
+func (r *Replica) Notify(record rescind.Record, here bool) {
+	r.Watches.Fire(record)
+	if r.changed != nil {
+		r.changed(record, here)
+	}
+}
+
+// Merge joins record into the set, whatever the set's limit, and notifies the watchers.
+func (r *Replica) Merge(record rescind.Record, here bool) (joined rescind.Record) {
+	joined, changed := r.set.Merge(record)
+	if changed {
+		r.Notify(joined, here)
+	}
+	return joined
+}

@@ -1,0 +1,55 @@
+package replica
+
+import (
+	"testing"
+	"time"
+
+	"rescind"
+)
+
+// A node that catches up during a check must not vouch for a lookup made before it did.
+func TestCheckReadsTheSetLast(t *testing.T) {
+	token := rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}
+	for _, during := range []string{"readiness", "staleness", "the caller's bound"} {
+		r := newReplica(t)
+		r.SetPolicy(Policy{RejectStale: during == "staleness"})
+		if during == "readiness" {
+			r.ready = func() bool { arrives(20)(r, "u"); return true }
+		}
+		r.staleness = func() (time.Duration, bool) { arrives(20)(r, "u"); return 0, true }
+		var got rescind.Verdict
+		if during == "the caller's bound" {
+			got, _ = r.CheckWithin(&token, time.Second)
+		} else {
+			got = r.Check(&token)
+		}
+		if got != rescind.Revoked {
+			t.Errorf("a record that arrives while %s is read: %v", during, got)
+		}
+	}
+}
+
+func TestCheckDoesNotAllocate(t *testing.T) {
+	r := newReplica(t)
+	r.SetPolicy(Policy{RejectStale: true})
+	arrives(20)(r, "other")
+	check := func() { r.CheckWithin(&rescind.Token{Issuer: "iss", Subject: "u", IssuedAt: 10}, time.Second) }
+	if n := testing.AllocsPerRun(100, check); n != 0 {
+		t.Errorf("%v allocations", n)
+	}
+}
+
+func TestRecordsFollowTheMaxLifetime(t *testing.T) {
+	r, now := newReplica(t), time.Unix(1_800_000_001, 0)
+	for _, lifetime := range []time.Duration{time.Hour, 30 * 24 * time.Hour, time.Minute} {
+		r.SetMaxLifetime(lifetime)
+		for _, withdraw := range []bool{false, true} {
+			rev := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeIss, Issuer: "iss"}, Withdraw: withdraw}
+			record, err := r.Record(rev, rescind.AckDefault, now)
+			earliest, latest := rescind.MillisOf(now.Add(lifetime)), r.LatestExpiry(rescind.MillisOf(now))
+			if err != nil || record.ExpiresAt < earliest || record.ExpiresAt > latest {
+				t.Errorf("lifetime %v: expires at %d, want %d to %d: %v", lifetime, record.ExpiresAt, earliest, latest, err)
+			}
+		}
+	}
+}

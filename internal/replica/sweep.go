@@ -1,0 +1,41 @@
+package replica
+
+import (
+	"time"
+
+	"rescind"
+)
+
+const (
+	// SweepEvery is how often a node calls Sweep.
+	SweepEvery = time.Second
+
+	sweepShards  = 25      // of the set's 256 per call, so a pass takes about ten seconds
+	auditRecords = 1 << 14 // per call beyond the first shard: about a millisecond
+	ledgerEvery  = 60      // calls between two passes over the ledger
+)
+
+// sweeper is the position of the incremental sweep. Only Sweep uses it.
+type sweeper struct{ calls, swept, audited uint64 }
+
+// Sweep does one step of upkeep and must not be called concurrently. It drops the records of
+// a few shards that had expired at now; if now is 0, it drops only the records of withdrawn
+// issuers. It then audits up to auditShards shards against their checksums. Sweep returns the
+// number of records dropped and of shards found corrupted.
+func (r *Replica) Sweep(now rescind.Millis, auditShards int) (dropped, corrupted int) {
+	s := &r.sweeper
+	for range sweepShards {
+		dropped += r.set.Sweep(s.swept, now)
+		s.swept++
+	}
+	for range min(auditShards, 1+auditRecords*256/(r.set.Len()+1)) {
+		if !r.set.Audit(s.audited) {
+			corrupted++
+		}
+		s.audited++
+	}
+	if s.calls++; s.calls%ledgerEvery == 0 {
+		r.Ledger.dropExpired(now)
+	}
+	return dropped, corrupted
+}
