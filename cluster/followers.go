@@ -108,9 +108,32 @@ func (n *Node) passOn(records ...rescind.Record) {
 // work has put it there.
 func (l *loop) feedFollowers(v *view) {
 	if l.node.feed != nil && v.synced {
+		l.node.feed.Describe(l.node.describe(v))
 		// What the shared log brings has no order in which streams could be resumed.
 		l.node.feed.Publish(l.core.Held(), l.core.Gapless() && l.node.shared == nil)
 	}
+}
+
+// describe returns what followers take from this member: the cluster's identity and its limits.
+func (n *Node) describe(v *view) follow.Cluster {
+	c := follow.Cluster{
+		ID: v.identity, Named: n.named(), Traits: []uint64{n.store.Identity().Origin}, Reachable: 1,
+		MaxLifetime: n.cfg.MaxLifetime, MaxRevocations: uint64(n.policy.Load().MaxRevocations), // #nosec G115 -- positive
+	}
+	if v.identity != "" {
+		id := fnv.New64a()
+		id.Write([]byte(v.identity))
+		c.Traits = append(c.Traits, id.Sum64())
+	}
+	if n.shared != nil {
+		c.Traits = append(c.Traits, n.shared.StreamID())
+	}
+	for _, m := range v.members {
+		if m.Alive && !m.Left {
+			c.Reachable++
+		}
+	}
+	return c
 }
 
 // tellFollowers returns what this node says of itself.

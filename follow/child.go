@@ -15,7 +15,6 @@ import (
 const (
 	probeEvery = 250 * time.Millisecond
 	silentFor  = 1250 * time.Millisecond // without an echo, then the parent is given up
-	behindFor  = 10 * time.Second        // with a parent further behind than that, another one is tried
 	greetWait  = 5 * time.Second         // for a welcome, and for the next part of the set
 	firstPause = 100 * time.Millisecond  // between attempts to reach a parent, at most; it doubles
 	mostPause  = 10 * time.Second
@@ -91,7 +90,12 @@ type Child struct {
 	probes  uint64 // sent in this life
 	sent    [maxProbes]Now
 	probeAt time.Duration
-	freshAt time.Duration // when the parent was last not far behind
+	search  search
+
+	cluster    Cluster  // what the parents have stated
+	announced  *Cluster // what this connection brought before its Welcome; nil: nothing
+	identified bool     // the parent of this connection is known to be of the child's cluster
+	reachable  uint64   // the Cluster.Reachable of this connection; 0: not stated
 
 	proof  Proof
 	told   Told
@@ -107,14 +111,17 @@ type Child struct {
 
 // Ready is what the caller of a Child must do, in this order.
 type Ready struct {
+	Described bool             // Child.Cluster has news: apply them, and call Feed.Describe if there is a feed
 	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed
 	Loading   bool
 	Heal      []rescind.Record // merge them, too; the feed gets those that change the set
 	Moved     bool             // publish Child.Held, if there is a feed
 	Send      []Frame
-	Dial      bool   // connect to a parent, another one each time
-	HangUp    string // close the connection, and why
+	Dial      bool    // connect to a parent, another one each time
+	HangUp    string  // close the connection, and why
+	Survey    *Survey // ask other parents how stale they are
+	Refused   error   // a parent was refused because of ErrOtherCluster: report it
 }
 
 // NewChild returns a child that holds nothing.
@@ -143,8 +150,16 @@ func (c *Child) Connected(now Now) {
 		c.vector = nil
 	}
 	c.state, c.dialing, c.until = Greeted, false, now.Steady+greetWait
-	c.ready.Send = append(c.ready.Send,
-		&Hello{Newest: Version, Oldest: OldestVersion, Instance: c.cfg.Instance, Name: c.cfg.Name, Vector: c.vector})
+	c.announced, c.reachable = nil, 0
+	c.ready.Send = append(c.ready.Send, c.hello())
+}
+
+func (c *Child) hello() *Hello {
+	h := &Hello{Newest: Version, Oldest: OldestVersion, Instance: c.cfg.Instance, Name: c.cfg.Name}
+	if len(c.vector) <= maxHeld {
+		h.Vector = c.vector
+	}
+	return h
 }
 
 // Lost says that the connection has ended, or that there is none. What is held stays.
@@ -161,6 +176,7 @@ func (c *Child) Lost(now Now) {
 	}
 	c.failures++
 	c.busy = 0
+	c.search.running, c.search.surveys, c.search.due, c.ready.Survey = false, 0, 0, nil
 	c.state, c.dialing, c.dialAt = Seeking, false, now.Steady+pause
 }
 
@@ -190,14 +206,15 @@ func (c *Child) Next() time.Duration {
 		return c.dialAt
 	case c.state != Following:
 		return c.until
-	case c.parents > 1:
-		return min(c.until, c.probeAt, c.freshAt+behindFor)
 	}
 	return min(c.until, c.probeAt)
 }
 
 // Tick does what is due. Call it at Next, or every 50 ms or so.
 func (c *Child) Tick(now Now) {
+	if at := c.search.settleAt; at != 0 && now.Steady >= at {
+		c.search.settled = true
+	}
 	switch {
 	case c.state == Seeking && !c.dialing && now.Steady >= c.dialAt:
 		c.dialing, c.dialAt, c.ready.Dial = true, now.Steady, true
@@ -207,8 +224,6 @@ func (c *Child) Tick(now Now) {
 			c.silences, c.lateAt = c.silences+1, now.Steady
 		}
 		c.hangUp(now, "the parent does not answer")
-	case c.state == Following && c.parents > 1 && now.Steady >= c.freshAt+behindFor:
-		c.hangUp(now, "the parent is far behind; another one may not be")
 	case c.state == Following && now.Steady >= c.probeAt:
 		c.probe(now)
 	}
@@ -245,6 +260,16 @@ func (c *Child) Step(now Now, f Frame) error {
 
 func (c *Child) step(now Now, f Frame) error {
 	switch f := f.(type) {
+	case *Cluster:
+		if c.state == Seeking {
+			break
+		}
+		if c.reachable = f.Reachable; c.state == Greeted {
+			c.announced = f
+		} else {
+			c.describe(f)
+		}
+		return nil
 	case *Welcome:
 		return c.welcome(now, f)
 	case *Busy:
@@ -274,8 +299,7 @@ func (c *Child) step(now Now, f Frame) error {
 		if c.state < Loading || f.Loaded != (c.state == Loading) {
 			break
 		}
-		c.mark(now, f)
-		return nil
+		return c.mark(now, f)
 	case *Echo:
 		if c.state == Following {
 			return c.echo(now, f)
@@ -308,6 +332,14 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 	case w.Resumed && !c.loaded:
 		return fmt.Errorf("%w: the parent goes on where nothing began", ErrUnexpected)
 	}
+	// A parent of version 2 announces nothing. It proves its identity with its first Mark, unless the child has none.
+	c.identified = c.announced != nil || len(c.cluster.Traits)+len(c.vector) == 0
+	if c.announced != nil {
+		if err := c.checkIdentity(w.Name, c.announced); err != nil {
+			return err
+		}
+		c.describe(c.announced)
+	}
 	c.parent, c.told.Path, c.version = w.Name, w.Path, w.Version
 	if w.Resumed {
 		c.follow(now)
@@ -315,22 +347,29 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 	}
 	c.state, c.until = Loading, now.Steady+greetWait
 	c.ready.Interrupt = true
+	c.search.transfers++
 	return nil
 }
 
 // follow begins to follow, with a probe at once.
 func (c *Child) follow(now Now) {
-	c.state, c.until, c.freshAt = Following, now.Steady+c.patience(), now.Steady
+	c.state, c.until = Following, now.Steady+c.patience()
 	c.comparison = comparison{due: now.Steady + c.jitter(c.cfg.compareEvery)}
 	c.probe(now)
 }
 
-func (c *Child) mark(now Now, m *Mark) {
+func (c *Child) mark(now Now, m *Mark) error {
+	if m.Loaded && !c.identified {
+		if err := c.checkIdentity(c.parent, &Cluster{Origins: Vector(m.Held).origins()}); err != nil {
+			return err
+		}
+	}
 	c.vector, c.whole, c.ready.Moved = c.vector.join(m.Held), m.Whole, true
 	if m.Loaded {
 		c.loaded = true
 		c.follow(now)
 	}
+	return nil
 }
 
 // echo takes a proof: the parent held, when it answered probe n, all that was
@@ -350,6 +389,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 		c.silences = 0
 	}
 	c.told, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
+	c.rate(now, e)
 	if !e.Known { // nor may it know the time
 		c.told.Kind = kind // that of the proof, which stands
 		return nil
@@ -361,9 +401,6 @@ func (c *Child) echo(now Now, e *Echo) error {
 	c.skew = [2]time.Duration{
 		clock - time.Duration(now.Wall)*time.Millisecond,
 		clock + time.Millisecond - time.Duration(sent.Wall)*time.Millisecond,
-	}
-	if e.Bound < behindFor {
-		c.freshAt = now.Steady
 	}
 	b := longer(e.Bound)
 	asOf := Now{sent.Steady - b, sent.Wall - rescind.Millis((b+time.Millisecond-1)/time.Millisecond)}
@@ -399,8 +436,9 @@ func (c *Child) Proof() Proof { return c.proof }
 func (c *Child) Staleness(now Now) (bound time.Duration, known bool) { return c.proof.Staleness(now) }
 
 // Loaded reports whether the child has once held the whole set of a parent and has a
-// proof of how far it is behind: then it may answer checks.
-func (c *Child) Loaded() bool { return c.loaded && c.proof.given }
+// proof of how far it is behind: then it may answer checks. A stale proof counts only once
+// no other parent has offered a better one.
+func (c *Child) Loaded() bool { return c.loaded && c.proof.given && c.search.settled }
 
 // ClockOff reports whether this machine's wall clock is proven to differ from the
 // parent's by more than rescind.MaxClockSkew, and by how much it is behind.

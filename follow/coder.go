@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"rescind"
@@ -33,7 +34,8 @@ var kinds = [...]func() Frame{
 	8: func() Frame { return new(Write) }, 9: func() Frame { return new(Use) }, 10: func() Frame { return new(Receipt) },
 	11: func() Frame { return new(Bye) }, 12: func() Frame { return new(Report) },
 	13: func() Frame { return new(Compare) }, 14: func() Frame { return new(Sums) },
-	15: func() Frame { return new(Shard) },
+	15: func() Frame { return new(Shard) }, 16: func() Frame { return new(Cluster) },
+	17: func() Frame { return new(Inquiry) }, 18: func() Frame { return new(Offer) },
 }
 
 func (*Hello) kind() byte   { return 1 }
@@ -51,6 +53,9 @@ func (*Report) kind() byte  { return 12 }
 func (*Compare) kind() byte { return 13 }
 func (*Sums) kind() byte    { return 14 }
 func (*Shard) kind() byte   { return 15 }
+func (*Cluster) kind() byte { return 16 }
+func (*Inquiry) kind() byte { return 17 }
+func (*Offer) kind() byte   { return 18 }
 
 // Append appends the binary form of f to b: its kind and its fields, numbers as
 // unsigned varints and digests and records in their fixed big-endian forms.
@@ -185,6 +190,25 @@ func (f *Sums) code(c *coder) {
 }
 
 func (f *Shard) code(c *coder) { (*Records)(f).code(c) }
+
+func (f *Cluster) code(c *coder) {
+	c.text(&f.ID)
+	c.flag(&f.Named)
+	each(c, &f.Traits, maxTraits, 1, c.number)
+	each(c, &f.Origins, maxHeld, 1, c.number)
+	c.span(&f.MaxLifetime)
+	c.number(&f.MaxRevocations)
+	c.number(&f.Reachable)
+	c.failed = c.failed || f.MaxLifetime > rescind.MaxLifetimeLimit || f.MaxRevocations > math.MaxInt64
+}
+
+func (f *Offer) code(c *coder) {
+	c.text(&f.Name)
+	c.flag(&f.Known)
+	c.span(&f.Bound)
+	c.flag(&f.Busy)
+	f.Cluster.code(c)
+}
 
 // coder writes fields to b, or reads them from it. So a frame has one description for
 // both. After the first failure it yields zeros.

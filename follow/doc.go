@@ -12,6 +12,8 @@
 //     in its set.
 //   - A child that goes on at another parent lacks nothing that this one holds, and is
 //     sent the whole set only where nobody can say what it lacks.
+//   - A child stays with the cluster of its first parent. It refuses a parent of another
+//     cluster with the same name and key ([Cluster]).
 //   - Members never learn how many followers there are. A child costs its parent a
 //     place in a log that all children share, and a connection.
 //
@@ -28,6 +30,9 @@
 // the child holds all that was acknowledged longer than b before it sent the probe.
 // Only durations cross the wire, so that no two clocks are compared, and each link
 // adds what it takes to ask.
+//
+// While its parent's bound is 3 s or more, a child asks the other parents for theirs ([Survey]),
+// and moves to one that is fresher.
 //
 // Every half minute a child compares the sums of its shards with its parent's ([Compare]), and is
 // sent those again that differ twice in the same way.

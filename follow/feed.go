@@ -56,6 +56,9 @@ type Feed struct {
 	news    chan struct{} // closed when there is something to send
 	awaited bool          // by somebody
 
+	cluster   Cluster // see Describe
+	described uint64  // counts the changes of cluster
+
 	resendAt time.Duration // see resendEvery
 }
 
@@ -75,6 +78,15 @@ func NewFeed(cfg FeedConfig) *Feed {
 		cfg.Flush = 5 * time.Millisecond
 	}
 	return &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
+}
+
+// tell returns what the node says of itself, with a relay's own instance in the path.
+func (f *Feed) tell() Told {
+	told := f.cfg.Tell()
+	if own := f.cfg.Instance; own != 0 {
+		told.Path = slices.Concat([]uint64{own}, told.Path)
+	}
+	return told
 }
 
 // Append takes records that are in the node's set, whether that knew them or not: a

@@ -10,9 +10,9 @@ import (
 
 // Version is what this package speaks, and OldestVersion the oldest that it still
 // understands: the pods of many teams are not upgraded in one night. Version 2 added Report,
-// Compare, Sums and Shard.
+// Compare, Sums and Shard. Version 3 added Cluster, Inquiry and Offer.
 const (
-	Version       = 2
+	Version       = 3
 	OldestVersion = 1
 )
 

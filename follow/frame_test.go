@@ -45,6 +45,12 @@ var (
 		&Compare{From: 9, Resend: []uint64{0, 255}},
 		&Sums{[numShards]uint64{1: 1 << 63}},
 		&Shard{[]rescind.Record{someRecord}},
+		&Cluster{
+			ID: "c", Named: true, Traits: []uint64{1 << 63, 2}, Origins: []uint64{5}, MaxLifetime: time.Hour,
+			MaxRevocations: 1000, Reachable: 3,
+		},
+		&Inquiry{Hello{Newest: 3, Oldest: 1, Instance: 1, Name: "pod", Vector: Vector{someHeld}}},
+		&Offer{Name: "a", Known: true, Bound: time.Second, Busy: true, Cluster: Cluster{ID: "c"}},
 	}
 )
 

@@ -31,10 +31,12 @@ type Parent struct {
 	child Hello
 	life  uint64 // of the feed
 
-	greeting Frame // to be sent first
-	over     bool  // after that
+	greeting []Frame // to be sent first
+	over     bool    // after that
 	greeted  bool
 	taken    bool // it counts in feed.taken
+
+	described uint64 // feed.described when the child was last sent a Cluster
 
 	snapshot *snapshot // nil unless the whole set is being sent
 	loaded   bool      // it has been, which is still to be said
@@ -84,7 +86,7 @@ func (p *Parent) Child() (h Hello, followers int) { return p.child, int(p.follow
 func (p *Parent) Step(f Frame) error {
 	switch f := f.(type) {
 	case *Hello:
-		if p.greeting != nil || p.greeted {
+		if len(p.greeting) > 0 || p.greeted {
 			return fmt.Errorf("%w: a second hello", ErrUnexpected)
 		}
 		p.child = *f
@@ -109,51 +111,59 @@ func (p *Parent) Step(f Frame) error {
 }
 
 // greet takes the child in or turns it away.
-func (p *Parent) greet() Frame {
-	told, h := p.feed.cfg.Tell(), p.child
-	path := told.Path
-	if own := p.feed.cfg.Instance; own != 0 {
-		path = slices.Concat([]uint64{own}, path)
-	}
-	busy := func(after time.Duration, why string) Frame {
-		p.over = true
-		return &Busy{after, why}
-	}
-	f := p.feed
+func (p *Parent) greet() []Frame {
+	f, h := p.feed, p.child
+	path := f.tell().Path
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	w := &Welcome{Version: min(Version, h.Newest), Name: f.cfg.Name, Path: path}
+	p.at, w.Resumed = f.placeLocked(h.Vector)
+	busy := f.refusalLocked(h, path)
+	if busy == nil && !w.Resumed && f.loading >= f.cfg.Snapshots {
+		busy = &Busy{time.Second, "others are sent the whole set"}
+	}
+	if busy != nil {
+		p.over = true
+		return []Frame{busy}
+	}
+	p.life, p.taken = f.life, true
+	f.taken++
+	if !w.Resumed {
+		p.snapshot, p.base = f.snapshotLocked(), f.held
+	}
+	if !p.describes() {
+		return []Frame{w}
+	}
+	p.described = f.described
+	return []Frame{f.clusterLocked(), w}
+}
+
+// describes reports whether the child's version has the frame Cluster.
+func (p *Parent) describes() bool { return p.child.Newest >= 3 }
+
+// refusalLocked returns why the node cannot be the parent of h's sender, or nil. path is as in Welcome.
+func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 	switch {
 	case h.Newest < OldestVersion || h.Oldest > Version:
-		return busy(time.Minute, fmt.Sprintf("this node speaks versions %d to %d of the feed, and the follower %d to %d",
-			OldestVersion, Version, h.Oldest, h.Newest))
+		return &Busy{time.Minute, fmt.Sprintf("this node speaks versions %d to %d of the feed, and the follower %d to %d",
+			OldestVersion, Version, h.Oldest, h.Newest)}
 	case !f.open:
-		return busy(time.Second, "the node is not ready")
+		return &Busy{time.Second, "the node is not ready"}
 	case slices.Contains(path, h.Instance):
-		return busy(time.Second, "the node follows its follower")
+		return &Busy{time.Second, "the node follows its follower"}
 	case len(path) >= maxPath:
-		return busy(time.Minute, fmt.Sprintf("there are %d relays up to a member; use fewer", len(path)))
+		return &Busy{time.Minute, fmt.Sprintf("there are %d relays up to a member; use fewer", len(path))}
 	}
-	w := &Welcome{Version: min(Version, h.Newest), Name: f.cfg.Name, Path: path}
-	p.life = f.life
-	p.at, w.Resumed = f.placeLocked(h.Vector)
-	if !w.Resumed && f.loading >= f.cfg.Snapshots {
-		return busy(time.Second, "others are sent the whole set")
-	}
-	p.taken = true
-	f.taken++
-	if w.Resumed {
-		return w
-	}
-	p.snapshot, p.base = f.snapshotLocked(), f.held
-	return w
+	return nil
 }
 
 // Next returns the next frame to send, or nil and when to ask again, 0 meaning once
 // Feed.News says so or Step was called. After an error the connection must be closed.
 func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err error) {
 	switch {
-	case p.greeting != nil:
-		f, p.greeting, p.greeted = p.greeting, nil, true
+	case len(p.greeting) > 0:
+		f, p.greeting = p.greeting[0], p.greeting[1:]
+		p.greeted = len(p.greeting) == 0
 		return f, 0, nil
 	case p.over:
 		return nil, 0, ErrOver
@@ -163,11 +173,7 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 		return p.scan(), 0, nil
 	}
 	if p.probe != nil && p.echo == nil {
-		told := p.feed.cfg.Tell()
-		if own := p.feed.cfg.Instance; own != 0 {
-			told.Path = slices.Concat([]uint64{own}, told.Path)
-		}
-		p.echo, p.probe = &Echo{N: p.probe.N, Told: told}, nil
+		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.tell()}, nil
 		p.feed.mu.Lock()
 		p.echoAt = p.feed.ring.end // after the bound was read: all that it speaks of came before
 		p.feed.mu.Unlock()
@@ -198,6 +204,10 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 		return nil, 0, fmt.Errorf("%w: the node begins anew", ErrOver)
 	case p.at < f.ring.start():
 		return nil, 0, ErrSlow
+	case p.described != f.described && p.describes():
+		described := f.cluster
+		p.described = f.described
+		return &described, 0, nil
 	case p.loaded:
 		p.loaded, p.sent, p.whole = false, p.base, false
 		return &Mark{Loaded: true, Held: p.base}, 0, nil

@@ -36,6 +36,8 @@ type Reading struct {
 	All   bool   // the records are the whole set, not only what is new
 	After string // the cursor for the next Read, at any node of the cluster
 
+	MaxLifetime time.Duration // of a token, as the members state it; 0: not stated
+
 	feed     *Feed     // nil: the end has been read
 	at, end  uint64    // of the records of the feed, if not All
 	life     uint64    // of the feed, if All
@@ -48,6 +50,10 @@ type Reading struct {
 type cursor struct {
 	feed, life, at uint64
 	held           Vector
+
+	// traits are the Cluster.Traits of the node. They are written as streams of which nothing is held, so that a
+	// node of version 2 can read the cursor. After parsing they are therefore part of held.
+	traits []uint64
 }
 
 // ticket says where in the feed a snapshot has ended. Its reader is given a cursor before that is known, so
@@ -65,17 +71,21 @@ func (p *cursor) code(c *coder) {
 }
 
 func (p cursor) String() string {
-	text := func() string {
+	text := func(held Vector) string {
+		p.held = held
+		for _, trait := range p.traits {
+			if _, known := p.held.find(gossip.Origin(trait)); !known && trait != 0 {
+				p.held = p.held.join([]gossip.Held{{Origin: gossip.Origin(trait)}})
+			}
+		}
 		c := &coder{writes: true}
 		p.code(c)
 		return base64.RawURLEncoding.EncodeToString(c.b)
 	}
-	s := text()
-	if len(s) > maxCursor { // without the streams, another node has to send the whole set
-		p.held = nil
-		s = text()
+	if s := text(p.held); len(s) <= maxCursor {
+		return s
 	}
-	return s
+	return text(nil) // without the streams, another node has to send the whole set
 }
 
 func parseCursor(s string) (p cursor, err error) {
@@ -91,7 +101,8 @@ func parseCursor(s string) (p cursor, err error) {
 // Read returns what the node has learned since after, the cursor of an earlier Reading, or
 // everything if after is "". If there is nothing new, it waits until there is or ctx ends.
 // Records that arrive within FeedConfig.Flush are returned together, so that readers do not
-// send one request per record under load. The caller must close the Reading.
+// send one request per record under load. The caller must close the Reading. The error is
+// ErrOtherCluster if after came from a node of another cluster.
 func (f *Feed) Read(ctx context.Context, after string) (*Reading, error) {
 	var from cursor
 	if after != "" {
@@ -127,7 +138,11 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 	if !f.open {
 		return nil, fmt.Errorf("%w: the node is not ready", ErrBusy)
 	}
-	r := &Reading{Told: told, After: cursor{f.id, f.life, f.ring.end, f.held}.String(), feed: f}
+	if from.feed != f.id && f.cluster.foreign(f.held, &Cluster{Origins: from.held.origins()}) {
+		return nil, ErrOtherCluster
+	}
+	next := cursor{feed: f.id, life: f.life, at: f.ring.end, held: f.held, traits: f.cluster.Traits}
+	r := &Reading{Told: told, MaxLifetime: f.cluster.MaxLifetime, feed: f}
 	if i := slices.IndexFunc(f.tickets, func(t ticket) bool { return t.id == from.feed }); i >= 0 {
 		from.feed, from.at = f.id, f.tickets[i].at
 	}
@@ -142,8 +157,9 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 		return nil, fmt.Errorf("%w: others are sent the whole set", ErrBusy)
 	default:
 		r.All, r.life, r.snapshot, r.ticket = true, f.life, f.snapshotLocked(), rand.Uint64()
-		r.After = cursor{r.ticket, f.life, f.ring.end, f.held}.String()
+		next.feed = r.ticket
 	}
+	r.After = next.String()
 	return r, nil
 }
 

@@ -37,7 +37,8 @@ const (
 	simLongDay = 20 * time.Second
 	simStorm   = 3
 
-	simWall = 1_800_000_000_000
+	simWall     = 1_800_000_000_000
+	simLifetime = time.Hour
 )
 
 // mistake is one that the code does not make, and that the simulation must find.
@@ -56,6 +57,8 @@ const (
 	skipsAhead    mistake = "a child that has fallen out of the feed goes on at its end"
 	steadyOnly    mistake = "a clock is believed that stops while the machine is paused"
 	noComparison  mistake = "a child never compares its set with its parent's"
+	noIdentity    mistake = "a parent does not say which cluster it belongs to"
+	muteRelay     mistake = "a relay does not pass on the members' limits"
 )
 
 type world struct {
@@ -68,10 +71,15 @@ type world struct {
 	plant   mistake
 	members []*simMember
 	all     []*simNode // that somebody may follow: members first
+	foreign []*simNode // of another cluster with the same key
 	readers []*simReader
 	acked   []ackedRecord
 	written int
 	claims  int
+
+	// version2 makes every parent speak version 2, and leaves out surveys and the other cluster.
+	version2 bool
+	inTurn   bool // followers dial one parent after the other, as a stream.Dialer does, and not at random
 }
 
 // ackedRecord is a revocation that its origin has acknowledged.
@@ -90,6 +98,7 @@ type simNode struct {
 	set  *filter.Set
 	feed *Feed
 	down bool
+	old  bool         // as a parent, it speaks version 2
 	of   *simFollower // nil: a member
 	held int          // of world.acked, as far as claims have spoken of them
 }
@@ -142,7 +151,31 @@ type arriving struct {
 func newSet() *filter.Set { return filter.New(filter.Options{Key: [32]byte{1}}) }
 
 func newWorld(seed uint64, plant mistake) *world {
+	w := newVersion2World(seed, plant)
+	w.version2 = false
+	for _, n := range w.all {
+		n.old = seed%2 == 0 && w.rng.IntN(3) == 0
+	}
+	for i := range 2 {
+		other := w.newStub(fmt.Sprint("green", i), gossip.Origin(100+i), func() Told { return Told{Known: true} })
+		other.old = i == 0
+		other.set.Merge(someRecord)
+		w.foreign = append(w.foreign, other)
+	}
+	return w
+}
+
+// newStub returns a parent that holds one empty stream and states what tell returns.
+func (w *world) newStub(name string, origin gossip.Origin, tell func() Told) *simNode {
+	n := &simNode{name: name, set: newSet()}
+	n.feed = NewFeed(FeedConfig{Name: name, Set: n, Snapshots: 100, Tell: tell})
+	n.feed.Publish([]gossip.Held{{Origin: origin, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	return n
+}
+
+func newVersion2World(seed uint64, plant mistake) *world {
 	w := &world{rng: rand.New(rand.NewPCG(seed, 0)), plant: plant, damaged: map[rescind.Digest]bool{}}
+	w.version2 = true
 	if w.day, w.storm = simDay, simStorm; seed%100 == 1 {
 		w.day, w.storm = simLongDay, 1
 	}
@@ -244,6 +277,7 @@ func (w *world) rollBack(m *simMember) {
 
 func (w *world) publishMember(m *simMember) {
 	if m.core.Synced() {
+		m.feed.Describe(Cluster{Traits: []uint64{uint64(m.origin)}, MaxLifetime: simLifetime})
 		m.feed.Publish(m.core.Held(), m.core.Gapless() || w.plant == alwaysWhole)
 	}
 }
@@ -330,6 +364,13 @@ func (w *world) acknowledge(m *simMember) {
 
 // check holds what a follower claims against what is true.
 func (w *world) check(f *simFollower) error {
+	mixed := w.version2 || slices.ContainsFunc(w.all, func(n *simNode) bool { return n.old })
+	if f.child.MayWrite() && slices.Contains(w.foreign, f.parent) {
+		return fmt.Errorf("at %v: %s would write to another cluster", w.now, f.name)
+	}
+	if lifetime := f.child.Cluster().MaxLifetime; f.child.MayWrite() && !mixed && lifetime != simLifetime {
+		return fmt.Errorf("at %v: %s has a parent, and a maximum lifetime of %v", w.now, f.name, lifetime)
+	}
 	if bound, known := f.child.Staleness(f.clock()); known {
 		return w.claim(&f.simNode, bound)
 	}
@@ -451,10 +492,10 @@ func TestSimulation(t *testing.T) {
 
 // TestSeedsThatOnceFailed: a member was ready without what its folder had lost, because the one that
 // vouched for it had been restarted; a relay's vector said less than it held (33163); and the checker held a
-// follower to what an unlisted member had acknowledged (851750).
+// follower to what an unlisted member had acknowledged (851750). The seeds replay only with version 2.
 func TestSeedsThatOnceFailed(t *testing.T) {
 	for _, seed := range []uint64{29499, 33163, 36606, 39359, 55989, 851750} {
-		if err := newWorld(seed, noMistake).run(); err != nil {
+		if err := newVersion2World(seed, noMistake).run(); err != nil {
 			t.Errorf("seed %d: %v", seed, err)
 		}
 	}
@@ -464,7 +505,7 @@ func TestSeedsThatOnceFailed(t *testing.T) {
 func TestSimulationFindsMistakes(t *testing.T) {
 	for _, plant := range []mistake{
 		onlyNews, statedEarly, alwaysWhole, noBound, echoOvertakes,
-		markOvertakes, lateEcho, loadedEarly, skipsAhead, steadyOnly, noComparison,
+		markOvertakes, lateEcho, loadedEarly, skipsAhead, steadyOnly, noComparison, noIdentity, muteRelay,
 	} {
 		t.Run(string(plant), func(t *testing.T) {
 			for seed := uint64(1); seed <= 1000; seed++ {

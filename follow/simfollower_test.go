@@ -18,6 +18,9 @@ type simFollower struct {
 	frozen time.Duration // until when it is paused
 	parent *simNode
 	link   *simLink
+	survey *simSurvey
+
+	moves, transfers int // connections that were welcomed, and those of them that began with the whole set
 
 	stopped   time.Duration // for how long its steady clock has stood still
 	covered   int           // of world.acked, how many its vector covers or uncovered holds
@@ -30,6 +33,14 @@ type simLink struct {
 	feed     *Feed
 	up, down []moving
 	cut      bool
+}
+
+// simSurvey is a survey under way: the parents answer one after the other.
+type simSurvey struct {
+	inquiry *Inquiry
+	parents []*simNode
+	next    time.Duration
+	mute    bool
 }
 
 type moving struct {
@@ -97,6 +108,7 @@ func (w *world) stepFollower(f *simFollower) error {
 	}
 	f.child.Tick(f.clock())
 	f.work()
+	f.stepSurvey()
 	if l := f.link; l != nil {
 		if l.cut || f.parent.down || l.feed != f.parent.feed {
 			f.disconnect()
@@ -113,7 +125,13 @@ func (w *world) stepFollower(f *simFollower) error {
 			if e, ok := frame.(*Echo); ok && w.plant == lateEcho {
 				e.N = f.child.probes
 			}
+			if c, ok := frame.(*Cluster); ok && w.plant == noIdentity {
+				c.Traits, c.Origins = nil, nil
+			}
 			_ = f.child.Step(f.clock(), frame) // it has hung up
+			if _, ok := frame.(*Welcome); ok {
+				f.moves++
+			}
 			f.work()
 			if err := cmp.Or(w.check(f), w.checkVector(f)); err != nil {
 				return err
@@ -121,6 +139,38 @@ func (w *world) stepFollower(f *simFollower) error {
 		}
 	}
 	return w.check(f)
+}
+
+// stepSurvey lets the next parent answer.
+func (f *simFollower) stepSurvey() {
+	s := f.survey
+	if s == nil || f.w.now < s.next {
+		return
+	}
+	defer f.work()
+	if len(s.parents) == 0 {
+		f.survey = nil
+		f.child.Surveyed(f.clock(), s.mute)
+		return
+	}
+	n := s.parents[0]
+	s.parents, s.next = s.parents[1:], f.w.delay(nil)
+	switch {
+	case n.down:
+	case n.old:
+		s.mute = true
+	case f.child.Offered(f.clock(), n.feed.Offer(s.inquiry)):
+		f.disconnect()
+		f.connect(n)
+	}
+}
+
+// candidates returns the parents that the follower may reach. Its first one is always of the right cluster.
+func (f *simFollower) candidates() []*simNode {
+	if held, _ := f.child.Held(); len(held) == 0 {
+		return f.w.all
+	}
+	return slices.Concat(f.w.all, f.w.foreign)
 }
 
 // loseRecord is a flipped bit, once an audit has found it.
@@ -132,6 +182,7 @@ func (f *simFollower) loseRecord() {
 }
 
 func (f *simFollower) disconnect() {
+	f.survey = nil
 	if f.link != nil {
 		f.link.parent.Close()
 		f.link = nil
@@ -141,7 +192,11 @@ func (f *simFollower) disconnect() {
 // work does what the child orders.
 func (f *simFollower) work() {
 	r := f.child.Ready()
+	if r.Described && f.w.plant != muteRelay {
+		f.feed.Describe(f.child.Cluster())
+	}
 	if r.Interrupt {
+		f.transfers++
 		f.feed.Interrupt()
 	}
 	f.w.merge(&f.simNode, r.Apply, !r.Loading)
@@ -155,7 +210,17 @@ func (f *simFollower) work() {
 	if r.Dial {
 		f.dial()
 	}
+	if r.Survey != nil && !f.w.version2 {
+		others := slices.DeleteFunc(slices.Clone(f.candidates()), func(n *simNode) bool {
+			return n == f.parent || n == &f.simNode
+		})
+		f.w.rng.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+		f.survey = &simSurvey{inquiry: r.Survey.Inquiry, parents: others[:min(len(others), r.Survey.Parents)]}
+	}
 	for _, out := range r.Send {
+		if h, ok := out.(*Hello); ok && (f.w.version2 || f.parent.old) {
+			h.Newest = 2
+		}
 		if f.link != nil {
 			f.link.up = append(f.link.up, moving{f.w.delay(f.link.up), Append(nil, out)})
 		}
@@ -164,11 +229,19 @@ func (f *simFollower) work() {
 
 // dial connects to any node but itself, its own followers included.
 func (f *simFollower) dial() {
-	to := f.w.all[f.w.rng.IntN(len(f.w.all))]
+	candidates := f.candidates()
+	to := candidates[f.w.rng.IntN(len(candidates))]
+	if f.w.inTurn && f.parent != nil {
+		to = candidates[(slices.Index(candidates, f.parent)+1)%len(candidates)]
+	}
 	if to == &f.simNode || to.down {
 		f.child.Lost(f.clock())
 		return
 	}
+	f.connect(to)
+}
+
+func (f *simFollower) connect(to *simNode) {
 	f.parent, f.link = to, &simLink{parent: NewParent(to.feed), feed: to.feed}
 	f.child.Connected(f.clock())
 	f.work()

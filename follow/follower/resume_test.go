@@ -36,6 +36,9 @@ func TestFollowerGoesOnAtAnotherMember(t *testing.T) {
 			t.Fatal(err)
 		}
 		f, err := c.Receive()
+		if _, ok := f.(*follow.Cluster); ok {
+			f, err = c.Receive()
+		}
 		w, ok := f.(*follow.Welcome)
 		if !ok {
 			t.Fatalf("%#v, %v", f, err)

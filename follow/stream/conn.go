@@ -32,6 +32,8 @@ type Conn struct {
 	conn net.Conn
 	in   *bufio.Reader
 	most int // bytes of a frame of the other side's
+
+	address string // that a Dialer connected to
 }
 
 func newConn(c net.Conn, most int) *Conn {

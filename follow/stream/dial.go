@@ -38,7 +38,7 @@ func CheckAddress(address string) error {
 	return nil
 }
 
-// Dialer connects to parents, another one each time. It is for one goroutine at a time.
+// Dialer connects to parents, another one each time. It is for one goroutine at a time, except for Survey.
 type Dialer struct {
 	addresses []string // as they were set
 	settings  *tls.Config
@@ -135,11 +135,13 @@ func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 		tcp.Close()
 		return nil, fmt.Errorf("greet the parent at %s: %w", address, foreign(err))
 	}
-	return newConn(conn, follow.MaxFrame), nil
+	c := newConn(conn, follow.MaxFrame)
+	c.address = address
+	return c, nil
 }
 
-// newRound looks names up. What can't be found is left out, unless nothing is.
-func (d *Dialer) newRound(ctx context.Context) error {
+// resolve returns the addresses of all parents in random order. It fails only if it finds none.
+func (d *Dialer) resolve(ctx context.Context) ([]string, error) {
 	var all []string
 	var failed error
 	for _, a := range d.addresses {
@@ -158,9 +160,18 @@ func (d *Dialer) newRound(ctx context.Context) error {
 		}
 	}
 	if len(all) == 0 {
-		return failed
+		return nil, failed
 	}
 	rand.Shuffle(len(all), func(i, j int) { all[i], all[j] = all[j], all[i] })
+	return all, nil
+}
+
+// newRound looks the parents up again.
+func (d *Dialer) newRound(ctx context.Context) error {
+	all, err := d.resolve(ctx)
+	if err != nil {
+		return err
+	}
 	if all[0] == d.last {
 		slices.Reverse(all) // it may be the one that has just been given up
 	}

@@ -192,6 +192,11 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	s.lobby.known.add(admission.AddrOf(tcp.RemoteAddr()))
 	c := newConn(conn, maxQuestion)
 	first, err := c.Receive()
+	if q, ok := first.(*follow.Inquiry); ok {
+		if first, err = s.offer(c, q); err != nil {
+			return nil, nil // the follower stays with its parent
+		}
+	}
 	hello, ok := first.(*follow.Hello)
 	if err != nil || !ok || !end() {
 		s.say("a follower did not say hello", errors.Join(err, ctx.Err()))

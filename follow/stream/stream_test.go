@@ -103,6 +103,9 @@ func connect(t *testing.T, address, text string) (*Conn, follow.Frame, error) {
 		return nil, nil, err
 	}
 	f, err := c.Receive()
+	if _, ok := f.(*follow.Cluster); ok {
+		f, err = c.Receive()
+	}
 	return c, f, err
 }
 

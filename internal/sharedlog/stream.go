@@ -33,6 +33,14 @@ type stream struct {
 	rollup atomic.Bool // it still allows roll-up headers, see Log.forbidRollup
 }
 
+// StreamID returns the random ID of the stream, which outlasts all nodes. It is 0 until Load has opened the stream.
+func (l *Log) StreamID() uint64 {
+	if s := l.stream.Load(); s != nil {
+		return s.id
+	}
+	return 0
+}
+
 // keyCheckName is where the stream's metadata hold Config.KeyCheck.
 const keyCheckName = "rescind-key-check"
 

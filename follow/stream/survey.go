@@ -1,0 +1,73 @@
+package stream
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind/follow"
+)
+
+// surveyWait bounds a survey. A parent that is unreachable delays the next survey, and a new follower whose parent
+// is stale, by this much.
+const surveyWait = 2 * time.Second
+
+// Answer is a parent's answer to a survey.
+type Answer struct {
+	Offer *follow.Offer
+	Conn  *Conn // the receiver closes it, or sends a Hello on it at once
+}
+
+// Survey asks parents other than that of current for their offers. It calls answered for each offer, possibly from
+// several goroutines, and returns when all calls have returned. mute is the argument for follow.Child.Surveyed.
+func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, current *Conn, answered func(Answer)) (mute bool) {
+	ctx, cancel := context.WithTimeout(ctx, surveyWait)
+	defer cancel()
+	others, _ := d.resolve(ctx) // without addresses there is nobody to ask
+	others = slices.DeleteFunc(others, func(address string) bool { return address == current.address })
+	others = others[:min(len(others), s.Parents)]
+	closed := make([]bool, len(others))
+	var asking sync.WaitGroup
+	for i, address := range others {
+		asking.Go(func() {
+			conn, err := d.connect(ctx, address)
+			if err != nil {
+				return
+			}
+			if offer := inquire(ctx, conn, s.Inquiry); offer != nil {
+				answered(Answer{offer, conn})
+				return
+			}
+			closed[i] = ctx.Err() == nil
+			conn.Close()
+		})
+	}
+	asking.Wait()
+	return slices.Contains(closed, true)
+}
+
+// inquire returns the parent's offer, or nil if the connection or ctx ends first.
+func inquire(ctx context.Context, conn *Conn, q *follow.Inquiry) *follow.Offer {
+	stop := context.AfterFunc(ctx, func() { conn.Close() })
+	var answer follow.Frame
+	if conn.Send(q) == nil {
+		answer, _ = conn.Receive()
+	}
+	if offer, ok := answer.(*follow.Offer); stop() && ok {
+		return offer
+	}
+	return nil
+}
+
+// offer answers an inquiry and returns the follower's next frame.
+func (s *Server) offer(c *Conn, q *follow.Inquiry) (follow.Frame, error) {
+	offer := s.cfg.Feed.Offer(q)
+	s.mu.Lock()
+	offer.Busy = offer.Busy || len(s.children) >= s.cfg.Max
+	s.mu.Unlock()
+	if err := c.Send(offer); err != nil {
+		return nil, err
+	}
+	return c.Receive()
+}
