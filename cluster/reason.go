@@ -40,6 +40,10 @@ const (
 	ReasonMerged      ReasonKind = "merged"          // this cluster and one that was founded apart have become one
 	ReasonNoTransport ReasonKind = "no-transport"    // is connected
 	ReasonNoParent    ReasonKind = "no-parent"       // a node that follows reaches none of its parents
+
+	ReasonOtherCluster ReasonKind = "other-cluster" // a follower reaches only parents of another cluster
+	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
+	ReasonLifetime     ReasonKind = "lifetime"      // a follower and the members differ in the maximum token lifetime
 )
 
 // ReasonKinds returns all kinds, for whoever must have something to say of each.
@@ -49,7 +53,7 @@ func ReasonKinds() []ReasonKind {
 		ReasonNoRoom, ReasonForeignKey, ReasonNoMajority, ReasonMembers, ReasonNotNamed, ReasonClockOff, ReasonOtherVersion,
 		ReasonNarrow, ReasonUnreachable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
-		ReasonMerged, ReasonNoParent, ReasonNoTransport,
+		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
 	}
 }
 

@@ -47,7 +47,7 @@ func followerConfig(cfg *config.Config, log *slog.Logger) (follower.Config, erro
 	key, err := followKey(cfg)
 	return follower.Config{
 		Parents: cfg.Follow.Parents, Key: key, Listen: cfg.Follow.Listen, Limits: limitsOf(cfg.Follow),
-		Name: cfg.Node.Name, MaxLifetime: cfg.Tokens.MaxLifetime,
+		Name: cfg.Node.Name, MaxLifetime: cfg.OwnMaxLifetime(),
 		Policy: followPolicy(policyOf(cfg, memory{})), Logger: log,
 	}, err
 }
@@ -132,6 +132,7 @@ func (f *following) Status() cluster.Status {
 	s := f.Node.Status()
 	status := cluster.Status{
 		Cluster: f.cluster, Name: s.Name, Uptime: time.Since(f.started), Ready: s.Ready,
+		Identity: s.Identity, Max: s.MaxRevocations,
 		Staleness: cluster.Staleness{Known: s.Known, Bound: s.Staleness},
 		Follows:   &cluster.Following{Parent: s.Parent, State: s.State, Relays: s.Relays, Members: s.Members},
 		Followers: s.Followers, Filter: s.Filter, Revocations: s.Revocations,
@@ -147,6 +148,12 @@ func (f *following) Status() cluster.Status {
 			Text: fmt.Sprintf("this machine's clock is %v off that of %s; at most %v are allowed: set it right",
 				readable.Duration(s.ClockOff.Abs()), s.Parent, rescind.MaxClockSkew),
 		})
+	case s.Orphaned:
+		status.Reasons = append(status.Reasons, cluster.Reason{
+			Kind: cluster.ReasonOtherCluster,
+			Text: fmt.Sprintf("no parent is followed: %s; if all members were rebuilt empty, this follower holds "+
+				"the last copy of %d revocations: save them with 'rescind backup'", s.OtherCluster, status.Total),
+		})
 	case s.Trouble != "":
 		status.Reasons = append(
 			status.Reasons,
@@ -161,5 +168,18 @@ func (f *following) Status() cluster.Status {
 			},
 		)
 	}
+	status.Reasons = append(status.Reasons, conflictsOf(s)...)
 	return status
+}
+
+// conflictsOf reports the conflicts that do not keep a follower from following.
+func conflictsOf(s follower.Status) (reasons []cluster.Reason) {
+	if s.OtherCluster != "" && !s.Orphaned {
+		reasons = append(reasons,
+			cluster.Reason{Kind: cluster.ReasonMixedParents, Text: "a parent was refused: " + s.OtherCluster})
+	}
+	if s.LifetimeConflict != "" {
+		reasons = append(reasons, cluster.Reason{Kind: cluster.ReasonLifetime, Text: s.LifetimeConflict})
+	}
+	return reasons
 }

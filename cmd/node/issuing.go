@@ -82,7 +82,7 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 			got,
 		)
 	}
-	session := cmp.Or(is.SessionLifetime, cfg.Tokens.MaxLifetime)
+	session := cmp.Or(is.SessionLifetime, cfg.OwnMaxLifetime())
 	return issuer.Config{
 		Issuer: is.URL, Audience: is.Audience, Keys: keys,
 		AccessLifetime: is.AccessLifetime, RefreshLifetime: cmp.Or(is.IdleTimeout, session), SessionLifetime: session,

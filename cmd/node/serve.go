@@ -239,7 +239,7 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 	}
 	c := httpapi.Config{
 		Issuer: onlyIssuer(cfg), AdminToken: admin, Admins: admins, AdminCertificates: certificates, Clients: clients,
-		MaxLifetime:    cfg.Tokens.MaxLifetime,
+		MaxLifetime:    cfg.OwnMaxLifetime(),
 		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate),
 		AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
 		AdminScope: cfg.Admin.Scope, Origins: cfg.HTTP.Origins, Name: cfg.OAuth.Issuer, Resource: cfg.OAuth.Resource,
@@ -347,7 +347,7 @@ func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token
 	if leeway == 0 {
 		leeway = -1 // to the verifier 0 means its default
 	}
-	return token.VerifierConfig{Checker: c, Leeway: leeway, MaxLifetime: cfg.Tokens.MaxLifetime, Logger: log}
+	return token.VerifierConfig{Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log}
 }
 
 // onlyIssuer returns the issuer whose tokens are accepted, or "" if there are several.

@@ -19,7 +19,8 @@ import (
 // not on this machine.
 type Config struct {
 	// Parents are members, or relays, that this node may follow: host:port each, or
-	// dns+name:port for all addresses of a name. It follows one at a time.
+	// dns+name:port for all addresses of a name. It follows one at a time, and only those
+	// of the cluster that its first parent belongs to.
 	Parents []string
 
 	// Key is the line that 'rescind keys follower' prints. It lets a node read
@@ -37,8 +38,10 @@ type Config struct {
 	// Name is shown to people. Empty means the host's name.
 	Name string
 
-	// MaxLifetime is the longest lifetime of any token, the same as the members'. 0
-	// means 30 days; at most rescind.MaxLifetimeLimit.
+	// MaxLifetime is the longest lifetime of a token that this node accepts. 0 means the
+	// members' maximum, which also caps a longer value. Revocations always last for the
+	// members' maximum. If no parent states that maximum, this value takes its place, and
+	// 0 means 30 days. It is at most rescind.MaxLifetimeLimit.
 	MaxLifetime time.Duration
 
 	// Policy is what can change while the node runs.
@@ -91,7 +94,6 @@ func (c Config) withDefaults() (Config, stream.Keys, error) {
 	if c.Limits, err = c.Limits.Resolved(); err != nil {
 		return fail(fmt.Errorf("Config.Limits: %w", err))
 	}
-	c.MaxLifetime = cmp.Or(c.MaxLifetime, 30*24*time.Hour)
 	if c.MaxLifetime > rescind.MaxLifetimeLimit {
 		return fail(
 			fmt.Errorf("Config.MaxLifetime is %v; at most %v are allowed", c.MaxLifetime, rescind.MaxLifetimeLimit),

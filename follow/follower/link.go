@@ -22,6 +22,10 @@ type link struct {
 
 	dialed   chan dialed
 	received chan received
+	surveyed chan surveyed
+
+	statedLifetime time.Duration // the members' maximum token lifetime; 0 until a parent has stated it
+	conflicts      conflicts
 
 	trouble  error // why there is no parent
 	troubles int   // since one was last followed
@@ -47,6 +51,7 @@ func newLink(n *Node, d *stream.Dialer, cfg follow.ChildConfig) *link {
 		dialer:   d,
 		dialed:   make(chan dialed),
 		received: make(chan received),
+		surveyed: make(chan surveyed),
 	}
 	l.child.SetParents(d.Parents())
 	return l
@@ -72,6 +77,8 @@ func (l *link) run(ctx context.Context) {
 			l.connect(ctx, d)
 		case r := <-l.received:
 			l.take(ctx, r)
+		case s := <-l.surveyed:
+			l.consider(ctx, s)
 		case <-l.writes.wake:
 		}
 	}
@@ -157,6 +164,12 @@ func (l *link) disconnect() {
 // what callers ask of the members.
 func (l *link) work(ctx context.Context) {
 	r := l.child.Ready()
+	if r.Refused != nil {
+		l.refuse(r.Refused)
+	}
+	if r.Described {
+		l.adoptCluster()
+	}
 	if r.Interrupt && l.feed != nil {
 		l.feed.Interrupt()
 	}
@@ -187,7 +200,10 @@ func (l *link) work(ctx context.Context) {
 			}
 		})
 	}
-	if s := l.child.State(); s == follow.Loading || s == follow.Following {
+	if parent := l.conn; r.Survey != nil {
+		l.running.Go(func() { l.survey(ctx, r.Survey, parent) })
+	}
+	if l.child.MayWrite() {
 		r.Send = append(r.Send, l.writes.due(now())...)
 	}
 	if l.conn == nil || len(r.Send) == 0 {
@@ -221,8 +237,9 @@ func (l *link) publish() {
 		s.clockOff = behind
 	}
 	if s.state == follow.Following {
-		l.trouble, l.troubles = nil, 0
+		l.trouble, l.troubles, l.conflicts.orphaned = nil, 0, false
 	}
+	s.cluster, s.conflicts = l.child.Cluster(), l.conflicts
 	if l.trouble != nil {
 		s.trouble = l.trouble.Error()
 	}

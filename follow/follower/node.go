@@ -1,6 +1,7 @@
 package follower
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,11 +54,14 @@ type standing struct {
 	parent   string
 	told     follow.Told
 	trouble  string // why no parent is followed, or ""
+
+	cluster   follow.Cluster
+	conflicts conflicts
 }
 
 // Open starts a node and returns when it holds the revocations of a parent and knows how
-// far it is behind. ctx governs the opening only; if it ends first, the node is closed
-// again.
+// far it is behind. If that parent is stale, the node first tries the others. ctx governs
+// the opening only; if it ends first, the node is closed again.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := Start(cfg)
 	if err != nil {
@@ -91,7 +95,7 @@ func Start(cfg Config) (*Node, error) {
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
-		MaxLifetime: cfg.MaxLifetime, Policy: replica.Policy(cfg.Policy),
+		MaxLifetime: cmp.Or(cfg.MaxLifetime, defaultLifetime), Policy: replica.Policy(cfg.Policy),
 	})
 	n.writes = newWrites(n.replica, cfg.Logger.With("node", cfg.Name))
 	instance := rand.Uint64() | 1
@@ -139,13 +143,13 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	return nil
 }
 
-// tell returns what a relay says of itself. With a clock that is off it says that it
-// knows nothing: who follows it would take its time for right.
+// tell returns what a relay says of itself. It states no bound before it is ready, because it may
+// still find a fresher parent, nor while its clock is off, because its followers would trust that clock.
 func (n *Node) tell() follow.Told {
 	s := n.standing.Load()
 	told := s.told
 	told.Bound, told.Known = s.proof.Staleness(now())
-	told.Known = told.Known && s.clockOff == 0
+	told.Known = told.Known && s.ready && s.clockOff == 0
 	return told
 }
 
@@ -254,9 +258,6 @@ func (n *Node) publishEvent(r rescind.Record, here bool) {
 		n.events.Publish(Event{At: time.Now(), Record: r, Here: here})
 	}
 }
-
-// MaxLifetime is Config.MaxLifetime.
-func (n *Node) MaxLifetime() time.Duration { return n.replica.MaxLifetime() }
 
 // Ready is closed when the node answers checks.
 func (n *Node) Ready() <-chan struct{} { return n.readyCh }

@@ -24,6 +24,7 @@ const (
 // pendingWrite is a revocation that is in effect at this node and that no member has stored.
 type pendingWrite struct {
 	record        rescind.Record // the join of all calls for the digest
+	open          openExpiry     // of the latest call that left the expiry open
 	administrator bool
 	ack           rescind.Ack // of its calls: an explicit ack replaces AckDefault, and both replace AckLocal
 

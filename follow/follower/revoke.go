@@ -36,24 +36,31 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	if err := n.accepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
+	if err := n.checkExpiry(rev); err != nil {
+		return rescind.Receipt{}, err
+	}
+	var open openExpiry
+	if rev.ExpiresAt.IsZero() {
+		open = openExpiry{from: now().Wall, lifetime: n.ClusterLifetime()}
+	}
 	record, err := n.replica.Record(rev, ack, time.Now())
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
-	return n.write(ctx, w, func() {
+	return n.write(ctx, &request{write: w, open: open}, func() {
 		if joined := n.replica.Merge(record, true); n.feed != nil {
 			n.feed.Append(joined)
 		}
 	})
 }
 
-// write sends w to a member and waits for the receipt. For apply, see writes.add.
-func (n *Node) write(ctx context.Context, w *follow.Write, apply func()) (rescind.Receipt, error) {
+// write sends q to a member and waits for the receipt. For apply, see writes.add.
+func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Receipt, error) {
 	ctx, cancel, wait := bounded(ctx)
 	defer cancel()
-	w.Wait = wait
-	r, err := n.ask(ctx, &request{write: w}, apply)
+	q.write.Wait = wait
+	r, err := n.ask(ctx, q, apply)
 	switch {
 	case err == nil:
 		return r.Results()
@@ -194,7 +201,7 @@ func (t throughMe) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	ledger := t.n.replica.Ledger
 	_ = ledger.Begin(up.Record, up.Ack, nil) // Begin fails only if apply does
 	defer ledger.End(up.Record.Digest)
-	return follow.ReceiptOf(t.n.write(ctx, &up, nil))
+	return follow.ReceiptOf(t.n.write(ctx, &request{write: &up}, nil))
 }
 
 func (t throughMe) Use(ctx context.Context, u *follow.Use) *follow.Receipt {

@@ -1,6 +1,8 @@
 package follower
 
 import (
+	"cmp"
+	"math"
 	"time"
 
 	"rescind"
@@ -18,6 +20,21 @@ type Status struct {
 	Members  []string // of the cluster, as the parent says
 	Trouble  string   // why no parent is followed, or what else an operator should know, or ""
 	ClockOff time.Duration
+
+	// Identity is that of the cluster, and MaxRevocations the limit of its list, as the parent
+	// states them. They are zero if no parent has stated them.
+	Identity       string
+	MaxRevocations int
+
+	// OtherCluster describes a parent of another cluster that the node has refused within the
+	// last 15 minutes, or is "". Orphaned says that the node has followed no parent since. If all
+	// members were rebuilt empty, the node then holds the last copy of their revocations.
+	OtherCluster string
+	Orphaned     bool
+
+	// LifetimeConflict says that Config.MaxLifetime exceeds the members' maximum, or that parents
+	// have stated different maximums within the last 15 minutes. Otherwise it is "".
+	LifetimeConflict string
 
 	Staleness time.Duration // see Node.Staleness
 	Known     bool          // whether Staleness has a meaning
@@ -45,6 +62,11 @@ func (n *Node) Status() Status {
 		Members: s.told.Members,
 		Trouble: s.trouble, ClockOff: s.clockOff, Revocations: make(map[rescind.Scope]int), Filter: n.set.Stats(),
 	}
+	status.Identity = s.cluster.ID
+	status.MaxRevocations = int(min(s.cluster.MaxRevocations, math.MaxInt)) // #nosec G115 -- bounded
+	status.OtherCluster = s.conflicts.refused.recent()
+	status.Orphaned = s.conflicts.orphaned && status.OtherCluster != ""
+	status.LifetimeConflict = cmp.Or(s.conflicts.changed.recent(), n.excessLifetime())
 	status.Healed, status.Unsound = n.healed.Load(), n.unsound.Load()
 	_, status.Pending, status.Refusal = n.writes.backlog()
 	status.Staleness, status.Known = n.Staleness()

@@ -22,6 +22,7 @@ const (
 type request struct {
 	write *follow.Write // exactly one of write and use is set
 	use   *follow.Use
+	open  openExpiry // of a revocation made here
 
 	// answer has capacity for the one answer. It is nil if no caller waits: the request is a
 	// background retry or a confirmation.
@@ -30,6 +31,8 @@ type request struct {
 	// pending is the revocation that the write delivers. It is nil for a write that a relay
 	// forwards, because the follower that made the write retries it.
 	pending *pendingWrite
+
+	sentUnder time.Duration // the maximum token lifetime when the write was last sent
 }
 
 func (q *request) reply(r *follow.Receipt) {
@@ -82,6 +85,9 @@ func (w *writes) add(q *request, apply func()) error {
 		if q.pending = w.outbox.add(q.write, apply); q.pending == nil {
 			return errQueueFull
 		}
+		if q.open != (openExpiry{}) {
+			q.pending.open = q.open
+		}
 	}
 	q.answer = make(chan *follow.Receipt, 1)
 	w.waiting = append(w.waiting, q)
@@ -125,6 +131,8 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 			frames = append(frames, q.use)
 			continue
 		}
+		w.extend(q)
+		q.sentUnder = w.replica.MaxLifetime()
 		write := *q.write
 		write.ID = w.last
 		if q.pending != nil { // the record may predate the parent's statement of a shorter lifetime
@@ -133,6 +141,23 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 		frames = append(frames, &write)
 	}
 	return frames
+}
+
+// openExpiry is the basis of an expiry that a revocation left open. It is zero if the caller named the expiry.
+type openExpiry struct {
+	from     rescind.Millis
+	lifetime time.Duration
+}
+
+// extend lengthens a revocation that was made before the parent stated a longer lifetime. Otherwise the record
+// would expire before the tokens that it covers.
+func (w *writes) extend(q *request) {
+	p := q.pending
+	if p == nil || p.open == (openExpiry{}) || p.open.lifetime >= w.replica.MaxLifetime() {
+		return
+	}
+	p.record.ExpiresAt = max(p.record.ExpiresAt, w.replica.LatestExpiry(p.open.from))
+	q.write.Record.ExpiresAt = p.record.ExpiresAt
 }
 
 // takeFirst removes up to n requests from the front of queue and returns them.
@@ -163,6 +188,10 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 		return
 	}
 	delete(w.underWay, r.ID)
+	if q.pending != nil && q.sentUnder != w.replica.MaxLifetime() {
+		w.repeatLocked(q) // a relay has held the write while the lifetime changed, so the expiry may be wrong
+		return
+	}
 	defer q.reply(r) // last, so that the caller finds the ledger up to date
 	if q.write == nil {
 		return
@@ -196,16 +225,22 @@ func (w *writes) lost() {
 	defer w.mu.Unlock()
 	for id, q := range w.underWay {
 		delete(w.underWay, id)
-		switch {
-		case q.use != nil:
+		if q.use != nil {
 			q.reply(follow.Outcome(errCut))
-		case q.answer != nil:
-			w.waiting = append(w.waiting, q)
-		default:
-			w.outbox.release(q.pending)
+			continue
 		}
+		w.repeatLocked(q)
 	}
 	w.outbox.retryNow() // the next parent may take what this one refused
+}
+
+// repeatLocked queues a write again if its caller still waits, and otherwise leaves it to the background retries.
+func (w *writes) repeatLocked(q *request) {
+	if q.answer != nil {
+		w.waiting = append(w.waiting, q)
+		return
+	}
+	w.outbox.release(q.pending)
 }
 
 var errCut = fmt.Errorf("%w: the connection ended before a member had answered; the token may have been consumed",

@@ -171,7 +171,7 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 		}
 	}
 	for off, want := range map[time.Duration]bool{0: true, time.Hour: false} {
-		n.standing.Store(&standing{proof: child.Proof(), clockOff: off})
+		n.standing.Store(&standing{proof: child.Proof(), ready: true, clockOff: off})
 		if told := n.tell(); told.Known != want {
 			t.Errorf("with a clock that is %v off it says that it knows: %v", off, told.Known)
 		}

@@ -91,6 +91,21 @@ var known = map[cluster.ReasonKind]advice{
 			"What is revoked here goes to the members later.",
 		do: "Check cluster.follow, the members' follow.listen, the firewall between them, " +
 			"and that the key is that of the cluster."},
+	cluster.ReasonOtherCluster: {severity: Critical,
+		meaning: "It learns of no new revocations, and delivers none. " +
+			"If all members were rebuilt empty, it holds the last copy of their revocations.",
+		do: "If cluster.follow leads to the wrong cluster, correct the address. If the members were rebuilt, " +
+			"run 'rescind backup' against this follower before it stops, and restore the file into a member. " +
+			"A restart moves the follower to the new cluster: see docs/howto/restore.md."},
+	cluster.ReasonMixedParents: {severity: Warning,
+		meaning: "This follower stays with its cluster, but a follower that starts now may join the other one.",
+		do: "Make cluster.follow lead to one cluster only, and give each cluster its own cluster.name. " +
+			"This finding ends 15 minutes after the last refusal."},
+	cluster.ReasonLifetime: {severity: Warning,
+		meaning: "A follower uses its parent's lifetime for revocations, and accepts no token that lives longer. " +
+			"If the members differ, a token that one accepts can outlive a revocation that another makes.",
+		do: "Set the same tokens.max-lifetime on all members, and leave it out on followers. " +
+			"After a deliberate change at the members, this finding ends within 15 minutes."},
 	cluster.ReasonStrangers: {severity: Warning, meaning: "They are skipped. They take room in the stream.",
 		do: "The log names the subjects. Give the right to publish there to the nodes alone; " +
 			"see docs/reference/nats-permissions.md."},

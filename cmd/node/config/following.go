@@ -23,6 +23,14 @@ type Follow struct {
 	WritesPerSecond int    // 0: no bound
 }
 
+// OwnMaxLifetime returns tokens.max-lifetime, or 0 on a follower that leaves the lifetime to its parent.
+func (c *Config) OwnMaxLifetime() time.Duration {
+	if len(c.Follow.Parents) > 0 && !c.Given("tokens.max-lifetime") {
+		return 0
+	}
+	return c.Tokens.MaxLifetime
+}
+
 func followRows() []setting {
 	return []setting{
 		row("cluster.follow", "", parents(),

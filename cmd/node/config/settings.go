@@ -140,7 +140,8 @@ func table() []setting {
 			"clock leeway in checking exp, nbf and iat, at most 60s; iat may be 30s ahead in any case"),
 		row("tokens.max-lifetime", "720h",
 			duration(func(c *Config) *time.Duration { return &c.Tokens.MaxLifetime }, time.Minute, rescind.MaxLifetimeLimit),
-			"longest lifetime of any token, and of revocations that state no expiry"),
+			"longest lifetime of any token, and of revocations that state no expiry; a follower takes it from its parent, "+
+				"and a shorter value there limits only the tokens that the follower accepts"),
 		row("tokens.issuers", "", issuerList(),
 			"whose tokens are accepted, and how they are verified; as a flag or variable, the path of a YAML or JSON "+
 				"file with that list").live().of(described(issuerFields)),

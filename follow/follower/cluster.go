@@ -1,0 +1,113 @@
+package follower
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/internal/seldom"
+)
+
+const (
+	// defaultLifetime applies while neither a parent nor the Config states a lifetime.
+	defaultLifetime = 30 * 24 * time.Hour
+
+	// noticeFor is how long Status reports a conflict between parents after it was last seen. A follower changes
+	// its parent about this often, so it sees a lasting conflict again.
+	noticeFor = 15 * time.Minute
+)
+
+// MaxLifetime returns the longest lifetime of a token that this node accepts now: ClusterLifetime, or
+// Config.MaxLifetime if that is set and shorter. It does not block.
+func (n *Node) MaxLifetime() time.Duration {
+	lifetime := n.ClusterLifetime()
+	return min(lifetime, cmp.Or(n.cfg.MaxLifetime, lifetime))
+}
+
+// ClusterLifetime returns how long a revocation without an expiry lasts: the members' maximum token lifetime, as
+// the parent states it. The value is up to date before the node becomes ready, and follows later changes. Until a
+// parent has stated a lifetime, it is Config.MaxLifetime, or 30 days. It does not block.
+func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() }
+
+// checkExpiry returns rescind.ErrNotReady if only a parent could tell whether rev expires too late.
+func (n *Node) checkExpiry(rev rescind.Revocation) error {
+	if n.standing.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
+		return fmt.Errorf("%w: no parent has stated the maximum token lifetime yet%s", rescind.ErrNotReady, n.why())
+	}
+	return nil
+}
+
+// notice is a conflict that the node has seen. The zero value is none.
+type notice struct {
+	text string
+	at   time.Duration // on the steady clock
+}
+
+// recent returns the text for noticeFor after the conflict was seen, and then "".
+func (n notice) recent() string {
+	if now().Steady-n.at > noticeFor {
+		return ""
+	}
+	return n.text
+}
+
+// conflicts is what a follower has found wrong with its parents.
+type conflicts struct {
+	refused  notice // the latest parent of another cluster
+	orphaned bool   // no parent has been followed since that refusal
+	refusals int    // for sampling the log
+
+	changed notice // the latest change of the members' lifetime
+}
+
+// refuse reports a parent of another cluster.
+func (l *link) refuse(err error) {
+	c := &l.conflicts
+	c.refused, c.orphaned = notice{err.Error(), now().Steady}, true
+	if c.refusals++; seldom.Log(c.refusals) {
+		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
+			"If all members were rebuilt empty, it holds the last copy of their revocations: run 'rescind backup' first",
+			"node", l.cfg.Name, "error", err, "revocations", l.set.Len(), "refusals", c.refusals)
+	}
+}
+
+// adoptCluster applies what the parent has stated about the cluster, and passes it on to this node's followers.
+func (l *link) adoptCluster() {
+	stated, before := l.child.Cluster(), l.statedLifetime
+	if stated.MaxLifetime != 0 && stated.MaxLifetime != before {
+		l.replica.SetMaxLifetime(stated.MaxLifetime)
+		l.statedLifetime = stated.MaxLifetime
+		l.reportLifetime(before)
+	}
+	if l.feed != nil {
+		l.feed.Describe(stated)
+	}
+}
+
+// reportLifetime logs the lifetime that the parent has just stated. before is the previous statement, or 0.
+func (l *link) reportLifetime(before time.Duration) {
+	parent, _ := l.child.Parent()
+	log := l.cfg.Logger.With("node", l.cfg.Name, "parent", parent)
+	log.Info("using the members' maximum token lifetime", "lifetime", l.ClusterLifetime(), "accepted", l.MaxLifetime())
+	if before != 0 {
+		l.conflicts.changed = notice{
+			fmt.Sprintf("the members' maximum token lifetime was %v, and %s now states %v", before, parent, l.statedLifetime),
+			now().Steady,
+		}
+		log.Warn(l.conflicts.changed.text + "; all members must have the same")
+	}
+	if excess := l.excessLifetime(); excess != "" {
+		log.Warn(excess)
+	}
+}
+
+// excessLifetime describes a Config.MaxLifetime that the members do not support, or returns "".
+func (n *Node) excessLifetime() string {
+	own, members := n.cfg.MaxLifetime, n.ClusterLifetime()
+	if own <= members {
+		return ""
+	}
+	return fmt.Sprintf("this follower's maximum token lifetime is %v, but the members' is %v, "+
+		"so it refuses tokens that live longer than %[2]v", own, members)
+}
