@@ -2,6 +2,7 @@ package faults
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +21,8 @@ import (
 
 const (
 	tokenSecret = "a secret of tokens that is long enough for HS256"
+
+	messageAudience = "faults" // of the provider's logout tokens and security events
 
 	keepLive = 50 // tokens that nobody ever revokes
 
@@ -37,11 +41,15 @@ var (
 	gentleLoad = load{revokeEvery: 500 * time.Millisecond, checkEvery: 50 * time.Millisecond, rest: 5 * time.Second}
 )
 
-// token is one that the client has minted. Its revocation expires with it.
+// token is an access token with a user and a session of its own.
 type token struct {
 	id, raw string
+	session string
+	refresh string // empty unless the site has issued the token
 	expires time.Time
 }
+
+func (t token) subject() string { return "user-" + t.id }
 
 // request returns the line that revokes it.
 func (t token) request() []byte {
@@ -56,6 +64,8 @@ type client struct {
 	start time.Time
 	never time.Time // an expiry that the run does not reach
 	http  [nodes]*http.Client
+
+	logins atomic.Int64
 
 	revoking sync.RWMutex // each revocation shares it; whoever locks it has none in flight
 
@@ -81,8 +91,7 @@ func newClient(t *testing.T, s *site, l load) *client {
 		t.Cleanup(transport.CloseIdleConnections)
 	}
 	for i := range keepLive {
-		id := fmt.Sprint("live", i)
-		c.live = append(c.live, token{id, tokenOf(id, c.never), c.never})
+		c.live = append(c.live, tokenOf(fmt.Sprint("live", i), c.never))
 	}
 	return c
 }
@@ -98,17 +107,39 @@ func (c *client) mint() token {
 	if c.minted%lastingEvery == 0 {
 		expires, list = c.never, &c.lasting
 	}
-	t := token{id, tokenOf(id, expires), expires.Truncate(time.Second)}
+	t := tokenOf(id, expires)
 	*list = append(*list, t)
 	return t
 }
 
-// tokenOf returns a token of the site's issuer.
-func tokenOf(id string, expires time.Time) string {
-	now := time.Now()
-	raw, err := jwt.NewWithClaims(jwt.SigningMethodHS256, jwt.MapClaims{
-		"iss": issuer, "sub": "user-" + id, "jti": id, "iat": now.Unix(), "exp": expires.Unix(),
-	}).SignedString([]byte(tokenSecret))
+// issue has node i issue a token that is about to be revoked, and reports whether the node did.
+func (c *client) issue(i int) (token, bool) {
+	t := token{id: fmt.Sprint("s", c.logins.Add(1)), expires: time.Now().Add(*lifetime).Truncate(time.Second)}
+	p, ok := c.login(i, t.subject(), phone)
+	if !ok {
+		return t, false
+	}
+	t.raw, t.refresh, t.session = p.Access, p.Refresh, p.SessionID
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.revoked = append(c.revoked, t)
+	return t, true
+}
+
+// tokenOf returns a token of the provider that the site trusts.
+func tokenOf(id string, expires time.Time) token {
+	t := token{id: id, session: "session-" + id, expires: expires.Truncate(time.Second)}
+	t.raw = sign("JWT", jwt.MapClaims{
+		"iss": issuer, "sub": t.subject(), "sid": t.session, "jti": id, "iat": time.Now().Unix(), "exp": expires.Unix(),
+	})
+	return t
+}
+
+// sign signs claims as the provider.
+func sign(typ string, claims jwt.MapClaims) string {
+	unsigned := jwt.NewWithClaims(jwt.SigningMethodHS256, claims)
+	unsigned.Header["typ"] = typ
+	raw, err := unsigned.SignedString([]byte(tokenSecret))
 	if err != nil {
 		panic(err) // only for a key of the wrong type
 	}
@@ -121,7 +152,9 @@ func (c *client) do(i int, method, path, bearer string, body []byte, headers ...
 	if err != nil {
 		panic(err) // the request is ours
 	}
-	req.Header.Set("Authorization", "Bearer "+bearer)
+	if bearer != "" {
+		req.Header.Set("Authorization", "Bearer "+bearer)
+	}
 	if body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
@@ -163,17 +196,22 @@ func (c *client) run(ctx context.Context) {
 // bounds are the stalenesses that checks ask for.
 var bounds = []time.Duration{600 * time.Millisecond, time.Second, 2 * time.Second, 5 * time.Second, 15 * time.Second}
 
-// revoke revokes a new token, once. An answer of 201 or 202 acknowledges it.
+// revoke logs a new token out, once, by some entrance at some node.
 func (c *client) revoke() {
 	c.revoking.RLock()
 	defer c.revoking.RUnlock()
-	t, node := c.mint(), rand.N(nodes)
-	ack := []string{"local", "1", "majority"}[rand.N(3)]
-	called := c.now()
-	status, _ := c.do(node, http.MethodPost, "/v1/revocations?timeout=2s&ack="+ack, adminToken, t.request())
-	r := revocation{id: t.id, node: node, called: called, unbounded: !c.site.kind.covers(ack, status)}
-	if status == http.StatusCreated || status == http.StatusAccepted {
-		r.acked = c.now()
+	e := pickEntrance()
+	l := logout{client: c, node: rand.N(nodes), ack: cmp.Or(e.ack, []string{"local", "1", "majority"}[rand.N(3)])}
+	if !e.issued {
+		l.token = c.mint()
+	} else if t, ok := c.issue(l.node); ok {
+		l.token = t
+	} else {
+		return
+	}
+	r := revocation{id: l.token.id, entrance: e.name, node: l.node, called: c.now()}
+	if result := e.logOut(l); result != failed {
+		r.acked, r.unbounded = c.now(), !c.site.kind.covers(l.ack, result)
 	}
 	c.note(r)
 }
@@ -196,7 +234,7 @@ func (c *client) revokeInBulk(i, lines int) (accepted int) {
 	for line := range calls {
 		t := c.mint()
 		body = append(body, t.request()...)
-		calls[line] = revocation{id: t.id, node: i, called: c.now()}
+		calls[line] = revocation{id: t.id, entrance: "the bulk that fills a disk", node: i, called: c.now()}
 	}
 	_, answer := c.do(i, http.MethodPost, "/v1/revocations/bulk?ack=local&timeout=2s", adminToken, body,
 		"Content-Type", "application/x-ndjson")
@@ -205,8 +243,8 @@ func (c *client) revokeInBulk(i, lines int) (accepted int) {
 		if results.Decode(&r) != nil { // it may break off
 			break
 		}
-		if r.Status == http.StatusCreated || r.Status == http.StatusAccepted {
-			calls[r.Line-1].acked, calls[r.Line-1].unbounded = c.now(), !c.site.kind.covers("local", r.Status)
+		if result := outcomeOfReceipt(r.Status); result != failed {
+			calls[r.Line-1].acked, calls[r.Line-1].unbounded = c.now(), !c.site.kind.covers("local", result)
 			accepted++
 		}
 	}

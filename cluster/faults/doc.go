@@ -18,6 +18,14 @@
 // which means checked at every node of the healed site, once half of that has
 // passed. One token in 200 outlives the run and is audited at its end.
 //
+// # Entrances
+//
+// Three of four revocations name a token by its ID. The others are spread over
+// every other route that logs out, the dashboard and the revoke command. A call
+// counts as acknowledged only if its protocol reports success, or a receipt says
+// that a member has the record. The client cannot reach polled events, restores
+// and Go methods; TestLogouts in cmd/node covers those.
+//
 // # Kinds of site
 //
 //	open    an open cluster on disks
@@ -39,7 +47,8 @@
 // run are marked "warming up". Even then a disk follows a sawtooth. The
 // shared log drops records by the hour. A member keeps lapsed records for six to
 // twelve hours, and its write-ahead log grows until a memory table is full. Over
-// less than a few teeth, the slope is that of a tooth, and not zero.
+// less than a few teeth, the slope is that of a tooth, and not zero. Records of
+// sessions and subjects outlive the run, so they add to every slope.
 //
 // # Running it
 //

@@ -141,7 +141,7 @@ func TestEndpoints(t *testing.T) {
 		s.endpoints[i] = true
 	}
 	s.lead()
-	token := tokenOf("checked", time.Now().Add(time.Hour))
+	token := tokenOf("checked", time.Now().Add(time.Hour)).raw
 	ctx, stop := context.WithCancel(t.Context())
 	var asking sync.WaitGroup
 	var asked atomic.Int64

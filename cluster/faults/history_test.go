@@ -9,10 +9,11 @@ import (
 
 // revocation is one call. Times are on the client's clock since its start.
 type revocation struct {
-	id     string
-	node   int
-	called time.Duration
-	acked  time.Duration // when the answer came; 0: it was not acknowledged, and its fate is unknown
+	id       string
+	entrance string
+	node     int
+	called   time.Duration
+	acked    time.Duration // when the answer came; 0: it was not acknowledged, and its fate is unknown
 
 	unbounded bool // the staleness bound does not cover this acknowledgement; it must still not be lost
 }
@@ -48,9 +49,10 @@ func (v verdict) all() []string { return slices.Concat(v.lost, v.understated, v.
 // judge takes time in proportion to the length of the history.
 func (h *history) judge() verdict {
 	called, acked := h.times()
-	unbounded := map[string]bool{}
+	unbounded, entrance := map[string]bool{}, map[string]string{}
 	for _, r := range h.revocations {
 		unbounded[r.id] = r.unbounded
+		entrance[r.id] = r.entrance
 	}
 	v := verdict{wrong: h.relapses()}
 	for _, c := range h.checks {
@@ -63,9 +65,10 @@ func (h *history) judge() verdict {
 		case refused && (!everCalled || c.answered < since):
 			v.wrong = append(v.wrong, c.says("nobody had revoked it"))
 		case accepted && at != 0 && c.afterwards:
-			v.lost = append(v.lost, c.says("it was acknowledged at %v, and is lost", at))
+			v.lost = append(v.lost, c.says("%s acknowledged it at %v, and it is lost", entrance[c.id], at))
 		case accepted && at != 0 && at < c.asked-c.atMost && !unbounded[c.id]:
-			v.understated = append(v.understated, c.says("vouched for %v, but acknowledged at %v", c.atMost, at))
+			v.understated = append(v.understated,
+				c.says("vouched for %v, but %s acknowledged it at %v", c.atMost, entrance[c.id], at))
 		case !accepted && !refused && c.afterwards && (at != 0 || !everCalled):
 			v.wrong = append(v.wrong, c.says("it should know after healing"))
 		}
@@ -140,3 +143,24 @@ func (h *history) String() string {
 		"%d cannot know, %d unanswered",
 		len(h.revocations), len(acked), len(h.checks), counts[200], counts[401], counts[503], counts[0])
 }
+
+// entrances returns how many calls of each entrance were acknowledged, and the entrances that had none.
+func (h *history) entrances() (counts string, unproven []string) {
+	called, acked := map[string]int{}, map[string]int{}
+	for _, r := range h.revocations {
+		called[r.entrance]++
+		if r.acked != 0 {
+			acked[r.entrance]++
+		}
+	}
+	for _, e := range append([]entrance{byID}, otherEntrances...) {
+		counts += fmt.Sprintf("\n%s: %d of %d", e.name, acked[e.name], called[e.name])
+		if acked[e.name] == 0 && called[e.name] >= enoughCalls {
+			unproven = append(unproven, fmt.Sprintf("%s acknowledged none of %d calls", e.name, called[e.name]))
+		}
+	}
+	return counts, unproven
+}
+
+// enoughCalls is the number of calls from which faults do not explain that all have failed.
+const enoughCalls = 20

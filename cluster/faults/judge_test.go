@@ -60,14 +60,15 @@ func TestJudgeMonotone(t *testing.T) {
 // Only named members exempt any acknowledgement from the bound, and no kind may lose one.
 func TestJudgeByKind(t *testing.T) {
 	for _, c := range []struct {
-		kind, ack           string
-		status, understated int
+		kind, ack   string
+		result      outcome
+		understated int
 	}{
-		{"open", "local", 201, 1}, {"shared", "majority", 202, 1}, {"named", "majority", 201, 1},
-		{"named", "majority", 202, 0}, {"named", "1", 201, 0},
+		{"open", "local", confirmed, 1}, {"shared", "majority", unconfirmed, 1}, {"named", "majority", confirmed, 1},
+		{"named", "majority", unconfirmed, 0}, {"named", "1", confirmed, 0},
 	} {
 		h := history{
-			revocations: []revocation{{id: "a", acked: 1, unbounded: !kinds[c.kind].covers(c.ack, c.status)}},
+			revocations: []revocation{{id: "a", acked: 1, unbounded: !kinds[c.kind].covers(c.ack, c.result)}},
 			checks:      []check{{id: "a", asked: 5, status: 200}, {id: "a", asked: 9, status: 200, afterwards: true}},
 		}
 		if v := h.judge(); len(v.understated) != c.understated || len(v.lost) != 1 || len(v.wrong) != 0 {

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"net/http"
 	"os/exec"
 	"path/filepath"
 	"strings"
@@ -43,8 +42,8 @@ var kinds = map[string]kind{
 }
 
 // covers reports whether the staleness bound covers a revocation that was acknowledged in this way.
-func (k kind) covers(ack string, status int) bool {
-	return !k.majority || ack == "majority" && status == http.StatusCreated
+func (k kind) covers(ack string, result outcome) bool {
+	return !k.majority || ack == "majority" && result == confirmed
 }
 
 // diskOf returns the host on whose disk a member keeps its records.
@@ -152,8 +151,10 @@ func (r *run) inflict(f fault) {
 func (r *run) judge(name string) string {
 	h := &r.client.history
 	r.t.Log(h)
+	counts, unproven := h.entrances()
+	r.t.Log("acknowledged by entrance:", counts)
 	v := h.judge()
-	for _, found := range [][]string{v.lost, v.understated, v.wrong, h.gaps()} {
+	for _, found := range [][]string{v.lost, v.understated, v.wrong, h.gaps(), unproven} {
 		for _, one := range found[:min(len(found), 30)] {
 			r.t.Error(one)
 		}

@@ -41,7 +41,8 @@ const (
 	clusterName = "faults"
 	clusterKey  = "0123456789abcdef0123456789abcdef"
 	adminToken  = "an-admin-token-for-tests-only"
-	issuer      = "https://faults.rescind.invalid"
+	issuer      = "https://faults.rescind.invalid" // the provider, whose tokens the client signs
+	ownIssuer   = "https://sessions.rescind.invalid"
 )
 
 // site is the cluster: processes, their folders and their network.
@@ -87,8 +88,13 @@ func (s *site) writeKeys() {
 	s.write("cluster.key", base64.StdEncoding.EncodeToString([]byte(clusterKey))+"\n")
 	s.write("admin.token", adminToken+"\n")
 	s.write("hs256.secret", tokenSecret)
-	s.write("issuers.yaml", fmt.Sprintf("- issuer: %s\n  algorithms: [HS256]\n  hs256-secret-file: %s\n",
-		issuer, filepath.Join(s.dir, "hs256.secret")))
+	s.write("issuers.yaml", fmt.Sprintf(
+		"- {issuer: %q, algorithms: [HS256], hs256-secret-file: %q, logout-audience: %s, events-audience: %[3]s}\n",
+		issuer, filepath.Join(s.dir, "hs256.secret"), messageAudience))
+	generate := exec.Command(filepath.Join(s.bin, "rescind"), "keys", "generate", "--dir", filepath.Join(s.dir, "keys"))
+	if out, err := generate.CombinedOutput(); err != nil {
+		s.t.Fatalf("generate the signing keys: %v\n%s", err, out)
+	}
 }
 
 func (s *site) write(name, content string) {
@@ -165,6 +171,8 @@ func (s *site) start(i int) {
 		"--cluster.name", clusterName, "--cluster.key-file", filepath.Join(s.dir, "cluster.key"),
 		"--admin.token-file", filepath.Join(s.dir, "admin.token"),
 		"--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"), "--shutdown.delay", "0s", "--log.level", "warn",
+		"--issuer.url", ownIssuer, "--issuer.keys-file", filepath.Join(s.dir, "keys", "issuer.jwks"),
+		"--issuer.access-lifetime", lifetime.String(), "--issuer.single-session", "client",
 	}
 	s.launch(&s.nodes[i], s.net.Command(i, append(args, s.role(i)...)...))
 }
