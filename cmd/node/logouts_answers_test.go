@@ -1,0 +1,195 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+
+	"rescind"
+	"rescind/token"
+)
+
+// This file reads the answer of each protocol for TestLogouts.
+
+// reply is a set of meanings that an answer can have. An answer that fits none of them has the empty set.
+type reply uint8
+
+const (
+	replyDone         reply = 1 << iota // The logout is as durable as ack asks.
+	replyLoggedIn                       // A login has handed out its tokens.
+	replyUnconfirmed                    // A member has the record, but fewer than ack asks for.
+	replyUnavailable                    // The logout has failed, and the caller is asked to try again.
+	replyTokenRefused                   // The token that authorizes the logout is not valid.
+	replyUnsupported                    // The node does not offer the entrance.
+)
+
+func (r reply) String() string {
+	var names []string
+	for i, name := range []string{"success", "a login", "unconfirmed", "unavailable", "token refused", "unsupported"} {
+		if r&(1<<i) != 0 {
+			names = append(names, name)
+		}
+	}
+	if names == nil {
+		return "an unexpected answer"
+	}
+	return strings.Join(names, " or ")
+}
+
+// answer is the result of one attempt to log out.
+type answer struct {
+	reply reply
+	seen  string // for the message of a failed test
+}
+
+func (a answer) is(one reply) bool { return a.reply&one != 0 }
+
+func (a answer) String() string {
+	return fmt.Sprintf("%v (%.300s)", a.reply, strings.Join(strings.Fields(a.seen), " "))
+}
+
+// httpAnswer is a response. If none came, status is 0 and body is the error.
+type httpAnswer struct {
+	status int
+	header http.Header
+	body   string
+}
+
+func (r httpAnswer) String() string { return fmt.Sprintf("%d %s", r.status, strings.TrimSpace(r.body)) }
+
+// refusesToken also knows the protocols that refuse a token with 400.
+func (r httpAnswer) refusesToken() bool {
+	return r.status == http.StatusUnauthorized || r.status == http.StatusBadRequest && refusedWith400.MatchString(r.body)
+}
+
+var refusedWith400 = regexp.MustCompile(`invalid_grant|was used before|is not a refresh token of a live session`)
+
+// ofSuccess reads the answer of a protocol that has no receipt, and reports success by one status.
+func (r httpAnswer) ofSuccess(success int) answer {
+	a := answer{seen: r.String()}
+	switch {
+	case r.status == success:
+		a.reply = replyDone
+	case r.status == http.StatusServiceUnavailable && r.header.Get("Retry-After") != "":
+		a.reply = replyUnavailable
+	case r.status == http.StatusNotImplemented:
+		a.reply = replyUnsupported
+	case r.refusesToken():
+		a.reply = replyTokenRefused
+	}
+	return a
+}
+
+// ofReceipt reads an answer with a receipt, whose status and member "confirmed" must agree.
+func (r httpAnswer) ofReceipt() answer {
+	if r.status/100 != 2 {
+		return r.ofSuccess(http.StatusOK)
+	}
+	var receipt struct{ Confirmed bool }
+	a := answer{seen: r.String()}
+	if json.Unmarshal([]byte(r.body), &receipt) == nil && receipt.Confirmed == (r.status != http.StatusAccepted) {
+		a.reply = replyOfStatus[r.status]
+	}
+	return a
+}
+
+var replyOfStatus = map[int]reply{
+	http.StatusOK: replyDone, http.StatusCreated: replyDone, http.StatusAccepted: replyUnconfirmed,
+	http.StatusServiceUnavailable: replyUnavailable,
+}
+
+// ofFirstLine reads the answer to a bulk request of one line.
+func (r httpAnswer) ofFirstLine() answer {
+	if r.status != http.StatusOK {
+		return r.ofSuccess(http.StatusOK)
+	}
+	var line struct{ Status int }
+	_ = json.NewDecoder(strings.NewReader(r.body)).Decode(&line) // an unreadable line has no status
+	return answer{replyOfStatus[line.Status], r.String()}
+}
+
+// ofReuse reads the answer to a reused refresh token, where invalid_grant says that the session has ended.
+func (r httpAnswer) ofReuse() answer {
+	if r.refusesToken() {
+		return answer{replyDone, r.String()}
+	}
+	if r.status == http.StatusOK {
+		return answer{seen: "200, with new tokens"}
+	}
+	return r.ofSuccess(http.StatusOK)
+}
+
+var dashboardResult = regexp.MustCompile(`(?s)role="(?:alert|status)">\s*(?:<h2>)?([^<]*)`)
+
+// ofPage reads a page of the dashboard, as an operator does.
+func (r httpAnswer) ofPage() answer {
+	var result string
+	if found := dashboardResult.FindStringSubmatch(r.body); found != nil {
+		result = found[1]
+	}
+	a := answer{seen: fmt.Sprint(r.status, " ", result)}
+	switch {
+	case result == "Revoked":
+		a.reply = replyDone
+	case strings.Contains(result, "not everybody has confirmed"):
+		a.reply = replyUnconfirmed
+	case strings.Contains(result, "is not confirmed"):
+		a.reply = replyUnavailable
+	}
+	return a
+}
+
+func replyOfExit(code int, output string) reply {
+	switch {
+	case code == exitOK:
+		return replyDone
+	case code == exitUnconfirmed: // A follower that reaches no member causes this code too.
+		return replyUnconfirmed | replyUnavailable
+	case code == exitRefused && strings.Contains(output, "no backup can be restored"):
+		return replyUnsupported
+	case code == exitRefused:
+		return replyUnavailable
+	}
+	return 0
+}
+
+func answerOfError(err error) answer {
+	a := answer{seen: fmt.Sprint(err)}
+	switch {
+	case err == nil:
+		a.reply = replyDone
+	case errors.Is(err, rescind.ErrUnconfirmed):
+		a.reply = replyUnconfirmed
+	case saysTryAgain(err):
+		a.reply = replyUnavailable
+	case errors.Is(err, token.ErrRevoked), errors.Is(err, token.ErrReused):
+		a.reply = replyTokenRefused
+	}
+	return a
+}
+
+func saysTryAgain(err error) bool {
+	for _, cause := range []error{
+		rescind.ErrUnavailable, rescind.ErrFull, rescind.ErrNotReady, token.ErrNotReady, context.DeadlineExceeded,
+	} {
+		if errors.Is(err, cause) {
+			return true
+		}
+	}
+	return false
+}
+
+// reuseError returns the error of the logout that a reused refresh token causes, given the error of the refresh.
+func reuseError(err error) error {
+	switch {
+	case err == nil:
+		return errors.New("the refresh has succeeded")
+	case errors.Is(err, token.ErrReused) && answerOfError(err).is(replyTokenRefused):
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,274 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cmd/node/config"
+	"rescind/token/issuer"
+)
+
+// This file has the clusters of TestLogouts, and their faults.
+
+const logoutAdminToken = "the-token-of-the-administrator"
+
+// logoutCluster is three named members and their followers, all in this process. The logouts reach m0:
+//
+//	member:          m0
+//	follower:        m0 - follower
+//	relay:           m0 - relay - leaf, with the logouts at the relay
+//	behind a relay:  m0 - relay - leaf, with the logouts at the leaf
+//
+// A further follower, the witness, follows m1 and m2.
+type logoutCluster struct {
+	t         *testing.T
+	dir       string
+	role      logoutRole
+	condition logoutCondition
+
+	backend  *backendIssuing
+	provider *identityProvider
+
+	members []*logoutNode
+	chain   []*logoutNode // The followers below m0, from the top.
+	witness *logoutNode
+	entry   *logoutNode // The node that receives the logouts.
+}
+
+func startLogoutCluster(t *testing.T, role logoutRole, condition logoutCondition) *logoutCluster {
+	c := &logoutCluster{t: t, dir: t.TempDir(), role: role, condition: condition}
+	c.backend, c.provider = newBackendIssuing(c), newIdentityProvider(c)
+	put(t, c.file("admin.token"), logoutAdminToken)
+	put(t, c.file("cluster.key"), "MDEyMzQ1Njc4OWFiY2RlZjAxMjM0NTY3ODlhYmNkZWY=")
+	c.limitList(cmp.Or(condition.listLimit, largeList))
+	c.addMembers()
+	c.addFollowers()
+	c.entry.flags = append(c.entry.flags,
+		"--issuer.single-session", "subject", "--tokens.issuers", c.file("polled-issuers.yaml"))
+	t.Cleanup(c.stop)
+	c.start(c.members...)
+	c.start(c.witness)
+	for _, n := range c.chain {
+		c.start(n)
+	}
+	return c
+}
+
+func (c *logoutCluster) file(name string) string { return filepath.Join(c.dir, name) }
+
+func (c *logoutCluster) addMembers() {
+	gossip := freePorts(c.t, 3)
+	for i, addr := range gossip {
+		n := c.newNode(fmt.Sprint("m", i), true)
+		n.flags = append(n.flags, "--config", c.file("members.yaml"), "--cluster.members", "m0,m1,m2",
+			"--data.dir", c.file(n.name), "--gossip.bind", addr, "--gossip.join", strings.Join(gossip, ","))
+		c.members = append(c.members, n)
+	}
+}
+
+func (c *logoutCluster) addFollowers() {
+	c.witness = c.newNode("witness", false, c.members[1:]...)
+	switch c.role {
+	case atMember:
+		c.entry = c.members[0]
+	case atFollower:
+		c.entry = c.newNode("follower", false, c.members[0])
+		c.chain = []*logoutNode{c.entry}
+	case atRelay, behindRelay:
+		relay := c.newNode("relay", true, c.members[0])
+		c.chain = []*logoutNode{relay, c.newNode("leaf", false, relay)}
+		if c.entry = relay; c.role == behindRelay {
+			c.entry = c.chain[1]
+		}
+	}
+}
+
+// newNode returns a node that has not been started. feeds says whether other nodes may follow it.
+func (c *logoutCluster) newNode(name string, feeds bool, parents ...*logoutNode) *logoutNode {
+	addrs := freePorts(c.t, 2)
+	n := &logoutNode{
+		name: name, httpAddr: addrs[0], feedAddr: addrs[1], parents: parents, logged: new(lockedBuffer),
+		client: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: len(entrances)}, Timeout: time.Minute},
+	}
+	n.flags = []string{
+		"--node.name", name, "--http.addr", n.httpAddr, "--cluster.key-file", c.file("cluster.key"),
+		"--admin.token-file", c.file("admin.token"), "--oauth.clients-file", c.file("clients.yaml"),
+		"--issuer.url", backendIssuer, "--issuer.keys-file", c.file("issuer.jwks"), "--issuer.audience", backendAudience,
+		"--tokens.issuers", c.file("issuers.yaml"),
+	}
+	if feeds {
+		n.flags = append(n.flags, "--follow.listen", n.feedAddr)
+	}
+	return n
+}
+
+// start starts nodes, and waits until all of them are ready.
+func (c *logoutCluster) start(nodes ...*logoutNode) {
+	c.t.Helper()
+	for _, n := range nodes {
+		if err := n.start(); err != nil {
+			c.t.Fatalf("start %s: %v", n.name, err)
+		}
+	}
+	for _, n := range nodes {
+		await(c.t, n.name+" is ready", func() bool {
+			return n.send(http.MethodGet, "/readyz", nil, nil).status == http.StatusOK
+		})
+	}
+}
+
+func (c *logoutCluster) all() []*logoutNode {
+	return slices.Concat(c.members, c.chain, []*logoutNode{c.witness})
+}
+
+func (c *logoutCluster) running() []*logoutNode {
+	return slices.DeleteFunc(c.all(), func(n *logoutNode) bool { return n.service == nil })
+}
+
+func (c *logoutCluster) stop() {
+	for _, n := range slices.Backward(c.all()) {
+		n.crash()
+		if c.t.Failed() && testing.Verbose() {
+			c.t.Logf("the log of %s:\n%s", n.name, n.logged)
+		}
+	}
+}
+
+// crashMajority leaves m0 as the only member.
+func (c *logoutCluster) crashMajority() (repair func()) {
+	for _, n := range c.members[1:] {
+		n.crash()
+	}
+	return func() { c.start(c.members[1:]...) }
+}
+
+// shutDownMembers has every member leave in good order, except one that receives the logouts.
+func (c *logoutCluster) shutDownMembers() (repair func()) {
+	away := slices.DeleteFunc(slices.Clone(c.members), func(n *logoutNode) bool { return n == c.entry })
+	for _, n := range away {
+		n.shutDown()
+	}
+	return func() { c.start(away...) }
+}
+
+// A small list has capacity for the records of the preparations, and is quick to fill.
+const smallList, largeList = 64, 10_000
+
+// limitList sets revocations.max of the members, which reload it.
+func (c *logoutCluster) limitList(records int) {
+	put(c.t, c.file("members.yaml"), fmt.Sprintf("revocations: {max: %d, issuer-share: 0}\n", records))
+}
+
+// fillList revokes until m0 refuses. The repair raises the limit.
+func (c *logoutCluster) fillList() (repair func()) {
+	for i := 0; ; i++ {
+		filler := rescind.Key{Scope: rescind.ScopeJTI, Issuer: backendIssuer, ID: fmt.Sprint("filler", i)}
+		_, err := c.members[0].node.Revoke(c.t.Context(), rescind.Revocation{Key: filler}, rescind.AckLocal)
+		if errors.Is(err, rescind.ErrFull) {
+			return func() { c.limitList(largeList) }
+		}
+		if err != nil || i > smallList {
+			c.t.Fatalf("fill the list, record %d: %v", i, err)
+		}
+	}
+}
+
+// removeAcceptingNodes removes m0 with its disk, and the memory of every follower through which the logouts came.
+// Those followers start again below the remaining members.
+func (c *logoutCluster) removeAcceptingNodes() {
+	passed := c.chain[:slices.Index(c.chain, c.entry)+1]
+	for _, n := range slices.Concat(c.members[:1], passed) {
+		n.crash()
+	}
+	if err := os.RemoveAll(c.file("m0")); err != nil {
+		c.t.Fatal(err)
+	}
+	if len(passed) > 0 {
+		passed[0].parents = c.members[1:]
+	}
+	for _, n := range passed {
+		c.start(n)
+	}
+}
+
+// logoutNode is what 'rescind serve' runs.
+type logoutNode struct {
+	*service // nil while the node is not running
+
+	name, httpAddr, feedAddr string
+	flags                    []string
+	parents                  []*logoutNode
+	client                   *http.Client
+	logged                   *lockedBuffer
+
+	cancel context.CancelFunc
+	ended  chan struct{}
+}
+
+func (n *logoutNode) url() string { return "http://" + n.httpAddr }
+
+func (n *logoutNode) issuer() *issuer.Issuer { return n.issues.sessions }
+
+func (n *logoutNode) start() error {
+	args := slices.Clone(n.flags)
+	for _, parent := range n.parents {
+		args = append(args, "--cluster.follow", parent.feedAddr)
+	}
+	load := config.Loader{Args: args}.Load
+	cfg, err := load()
+	if err != nil {
+		return err
+	}
+	limits, err := memoryOf(cfg)
+	if err != nil {
+		return err
+	}
+	log := newLogger(n.logged, "text", slog.LevelWarn)
+	l, err := listen(cfg, newRooms(cfg, limits, log))
+	if err != nil {
+		return err
+	}
+	s, err := newServing(cfg, load, l, log, new(slog.LevelVar))
+	if err != nil {
+		return errors.Join(err, l.close())
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	n.service, n.cancel, n.ended = s, cancel, make(chan struct{})
+	go func() {
+		defer close(n.ended)
+		if err := s.run(ctx, func() time.Duration { return 0 }, nil); err != nil {
+			log.Warn("the node has ended", "error", err)
+		}
+	}()
+	return nil
+}
+
+// shutDown stops the node as SIGTERM does.
+func (n *logoutNode) shutDown() {
+	n.client.CloseIdleConnections()
+	n.cancel()
+	<-n.ended
+	n.service = nil
+}
+
+// crash stops the node without giving it time to hand anything over.
+func (n *logoutNode) crash() {
+	if n.service == nil {
+		return
+	}
+	noTime, cancel := context.WithCancel(context.Background())
+	cancel()
+	_ = n.node.Shutdown(noTime) // it reports that the time has run out
+	n.shutDown()
+}
