@@ -15,6 +15,10 @@ import (
 // set right since.
 const diskLag = 6 * time.Hour
 
+// firstDrop is how long after its start a node first stores its clock. The interval then doubles up to dropEvery, so
+// that a run which ends in a crash still counts with about half of its time or more.
+const firstDrop = time.Second
+
 // diskClock decides by which time the disk drops what memory has forgotten.
 type diskClock struct{ store.Clock }
 
@@ -31,20 +35,38 @@ func (c *diskClock) turn(lapsing rescind.Millis, elapsed time.Duration) (drop re
 	return drop
 }
 
-// dropLapsed drops from where records are kept what lapsed long enough ago, unless the clock
-// that says so is in doubt.
-func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Duration) error {
-	lapsing, trusted := n.lapsing()
-	if !trusted {
-		return nil
+// loadWithClock fills the set, and returns the stored clock. Whether this machine's clock is right is not known yet.
+// Records that expired in an earlier process run stay on disk for a while, and are loaded only if the clock has been
+// set back since.
+func (n *Node) loadWithClock(ctx context.Context) ([]store.Watermark, store.Clock, error) {
+	clock, err := n.store.Clock()
+	if err != nil {
+		return nil, clock, err
 	}
+	watermarks, err := n.load(ctx, min(clock.Confirmed, rescind.MillisOf(n.cfg.Now())))
+	if err == nil && n.shared != nil {
+		clock, err = n.store.Clock()
+	}
+	return watermarks, clock, err
+}
+
+// dropLapsed drops the records that expired long enough ago from the store, unless the clock is in doubt. A node
+// with a disk stores its clock first.
+func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Duration) error {
+	v := n.view.Load()
 	if n.shared != nil {
-		if err := n.store.Drop(ctx, lapsing); err != nil && ctx.Err() == nil {
+		if !v.trusted {
+			return nil
+		}
+		if err := n.store.Drop(ctx, v.lapsing); err != nil && ctx.Err() == nil {
 			n.log.Warn("could not drop lapsed revocations; they stay for another minute", "error", err)
 		}
 		return nil
 	}
-	drop := c.turn(lapsing, elapsed)
+	var drop rescind.Millis
+	if c.Trials = string(v.trials.Encode()); v.trusted {
+		drop = c.turn(v.lapsing, elapsed)
+	}
 	if err := n.store.KeepClock(c.Clock); err != nil {
 		return fmt.Errorf("store the clock by which revocations lapse: %w", err)
 	}
@@ -55,4 +77,17 @@ func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Durati
 		return fmt.Errorf("drop lapsed revocations from disk: %w", err)
 	}
 	return nil
+}
+
+// shareClock stores the clock in the shared log, if the node has one. That takes no I/O. Any node may start from the
+// clock that this node stores, so a clock in doubt is not stored.
+func (n *Node) shareClock() {
+	if n.shared == nil {
+		return
+	}
+	var c store.Clock
+	if v := n.view.Load(); v.trusted {
+		c = store.Clock{Confirmed: v.lapsing, Trials: string(v.trials.Encode())}
+	}
+	_ = n.shared.KeepClock(c) // it never fails
 }

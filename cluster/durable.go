@@ -29,7 +29,7 @@ type durable interface {
 	// Notes returns what Commit was given of members.
 	Notes() ([]store.Note, error)
 
-	// Clock returns what KeepClock stored, or something older.
+	// Clock returns what KeepClock stored, or something older. The shared log knows it only after Load.
 	Clock() (store.Clock, error)
 	KeepClock(c store.Clock) error
 
@@ -55,11 +55,8 @@ func (d disk) Drop(_ context.Context, now rescind.Millis) error { return d.Store
 // Trouble is nil: a disk that fails stays failed.
 func (disk) Trouble() (<-chan struct{}, error) { return nil, nil }
 
-// logStore is the shared log. A node without a disk remembers no clock: it forgets
-// nothing within its first hour. What is in the log is dropped by the servers' clock, too.
+// logStore is the shared log. What is in the log is dropped by the servers' clock, too.
 type logStore struct{ *sharedlog.Log }
-
-func (logStore) Clock() (store.Clock, error) { return store.Clock{}, nil }
 
 // Supersede does nothing: a node without a disk is a new origin at each start.
 func (logStore) Supersede() error { return nil }
@@ -70,8 +67,6 @@ func (logStore) BeginAbove(uint64) error { return nil }
 // Notes returns nothing: a node without a disk is a new origin at each start, and hears
 // of the others from those that run.
 func (logStore) Notes() ([]store.Note, error) { return nil, nil }
-
-func (logStore) KeepClock(store.Clock) error { return nil }
 
 // keyCheckOf tells, in what is stored, which digests it holds.
 func keyCheckOf(digestKey [32]byte) [16]byte {

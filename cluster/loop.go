@@ -34,16 +34,7 @@ type proposal struct {
 // run loads the disk and then owns the core until ctx ends.
 func (n *Node) run(ctx context.Context) {
 	defer close(n.stopped) // also where nothing could be loaded
-	// Whether this machine's clock is right is not known yet. What had lapsed in the
-	// life before stays on disk for a while, and is loaded only where a clock that was
-	// wrong then has been set back.
-	clock, err := n.store.Clock()
-	if err != nil {
-		n.fail(fmt.Errorf("load the clock by which revocations lapse: %w", err))
-		return
-	}
-	lapsed := min(clock.Confirmed, rescind.MillisOf(n.cfg.Now()))
-	watermarks, err := n.load(ctx, lapsed)
+	watermarks, clock, err := n.loadWithClock(ctx)
 	if err != nil {
 		if ctx.Err() == nil {
 			n.fail(fmt.Errorf("load the revocations: %w", err))
@@ -61,7 +52,7 @@ func (n *Node) run(ctx context.Context) {
 		return
 	}
 	l := &loop{
-		node: n, core: n.newCore(watermarks, notes, clock.Confirmed, members), loaded: steady(), told: states{}, gaps: gaps{},
+		node: n, core: n.newCore(watermarks, notes, clock, members), loaded: steady(), told: states{}, gaps: gaps{},
 	}
 	if n.shared != nil {
 		l.vouchFor()
@@ -98,7 +89,7 @@ func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Waterma
 }
 
 func (n *Node) newCore(
-	watermarks []store.Watermark, notes []store.Note, confirmed rescind.Millis, members *gossip.Membership,
+	watermarks []store.Watermark, notes []store.Note, clock store.Clock, members *gossip.Membership,
 ) *gossip.Core {
 	id := n.store.Identity()
 	if n.cfg.alone() {
@@ -118,11 +109,16 @@ func (n *Node) newCore(
 			Leave: m.Leave,
 		}
 	}
+	trials, err := gossip.DecodeClockTrials([]byte(clock.Trials))
+	if err != nil {
+		n.log.Warn("expired revocations are kept for up to an hour longer", "error", err)
+	}
 	return gossip.New(gossip.Config{
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: n.cfg.Name,
 		Previous: gossip.Position(id.Previous), Watermarks: known, Notes: fates, Complete: id.Complete || n.shared != nil,
 		Founder:     gossip.Origin(id.Founder),
-		ForgetAfter: n.policy.Load().ForgetAfter, Confirmed: confirmed, Members: members, MaxMembers: n.cfg.MaxMembers,
+		ForgetAfter: n.policy.Load().ForgetAfter, Members: members, MaxMembers: n.cfg.MaxMembers,
+		Confirmed: clock.Confirmed, ClockTrials: trials,
 	}, steady(), rescind.MillisOf(n.cfg.Now()))
 }
 
@@ -178,15 +174,18 @@ func (n *Node) batch(c *gossip.Commit) store.Batch {
 // whole ranges, unless the clock that says so is in doubt. Now and then it looks
 // whether memory still holds what its sums say.
 func (n *Node) sweep(ctx context.Context, clock diskClock) {
-	memory, disk := time.NewTicker(replica.SweepEvery), time.NewTicker(dropEvery)
+	interval := firstDrop
+	memory, disk := time.NewTicker(replica.SweepEvery), time.NewTicker(interval)
 	defer memory.Stop()
 	defer disk.Stop()
 	dropped := steady()
 	for {
 		select {
 		case <-ctx.Done():
+			_ = n.dropLapsed(ctx, &clock, steady()-dropped) // a disk that has failed is reported by Close
 			return
 		case <-memory.C:
+			n.shareClock()
 			now, trusted := n.lapsing()
 			if !trusted {
 				now = 0 // what was withdrawn goes all the same: peers have dropped it
@@ -204,6 +203,8 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 				return
 			}
 			dropped = now
+			interval = min(2*interval, dropEvery)
+			disk.Reset(interval)
 		}
 	}
 }

@@ -33,6 +33,7 @@ type view struct {
 	clockOff bool // this node's wall clock differs too much from most others'
 	lapsing  rescind.Millis
 	trusted  bool // that lapsing may decide that a record's time is over
+	trials   gossip.ClockTrials
 
 	replays    gossip.Replayed
 	refused    gossip.Refused
@@ -74,6 +75,7 @@ func (l *loop) publish() {
 		v.known = v.known && v.asOf > 0
 	}
 	v.lapsing, v.trusted = l.core.Lapsing(now)
+	v.trials = l.core.ClockTrials(now)
 	v.trusted = v.trusted || l.node.cfg.alone()
 	l.node.replica.Versions.Publish(l.core.Held()) // work has applied all that this counts
 	l.tellLimits(now, v.members)

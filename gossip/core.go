@@ -94,6 +94,10 @@ type Config struct {
 	// stored. 0: there was none, and nothing lapses within BelieveAfter.
 	Confirmed rescind.Millis
 
+	// ClockTrials is what Core.ClockTrials returned last in an earlier process run, as far
+	// as it was stored. Without it, each run waits for BelieveAfter by itself.
+	ClockTrials ClockTrials
+
 	// BelieveAfter is how long a wall clock that is ahead of what was believed must
 	// go evenly before records lapse by it. 0 means one hour.
 	BelieveAfter time.Duration
@@ -209,6 +213,7 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	c.founder = founder{is: cfg.Founder, noted: cfg.Founder}
 	c.comparing.round = firstRound(cfg.Origin, cfg.Epoch)
 	c.lapse = newLapse(cfg.BelieveAfter, now, cfg.Confirmed)
+	c.lapse.resume(now, cfg.ClockTrials)
 	c.setWall(now, wall)
 	if cfg.Members != nil {
 		c.named = newNamed(cfg)

@@ -30,6 +30,10 @@ type lapse struct {
 	ahead         bool
 	first, lowest time.Duration
 	since         time.Duration
+
+	// resumed holds the trials that earlier process runs began, the oldest first.
+	// Whatever ends the trial above ends these too. See ClockTrial.
+	resumed []resumedTrial
 }
 
 // newLapse begins with the wall clock that an earlier life of the node has
@@ -44,11 +48,16 @@ func newLapse(after, now time.Duration, confirmed rescind.Millis) lapse {
 func (l *lapse) read(now, wall time.Duration, contradicted bool) {
 	if wall <= l.believed {
 		l.believed, l.ahead = wall, false
+		l.resumed = nil
 		return
 	}
 	if !l.ahead || contradicted || (wall-l.first).Abs() > rescind.MaxClockSkew {
+		if l.ahead { // otherwise this is the first reading of a lead, and no trial has failed
+			l.resumed = nil
+		}
 		l.begin(now, wall)
 	}
+	l.readResumed(now, wall)
 	l.lowest = min(l.lowest, wall)
 	if now-l.since >= l.after {
 		l.believed = l.lowest
@@ -69,12 +78,12 @@ func sinceEpoch(m rescind.Millis) time.Duration {
 // Lapsing returns the time by which records lapse: the wall clock as far as it
 // is believed, see lapse. So a clock that jumps ahead drops nothing early,
 // whoever jumps with it, and one that jumps back only keeps it longer. trusted is
-// false, and nothing may be forgotten, before this node has caught up with a member,
-// and while most members contradict its clock.
+// false, and nothing may be forgotten, before this node has caught up with a member
+// or found that it is the first, and while most members contradict its clock.
 //
 // The caller stores it now and then, while it is trusted, for Config.Confirmed of
 // the next life.
 func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) {
 	_, off := c.ClockOff(now)
-	return rescind.Millis((min(c.wall, c.lapse.believed) + now).Milliseconds()), c.synced && !off
+	return rescind.Millis((min(c.wall, c.lapse.believed) + now).Milliseconds()), (c.synced || c.founded) && !off
 }

@@ -108,6 +108,7 @@ type acked struct {
 type disk struct {
 	records    map[rescind.Digest]rescind.Record
 	clock      rescind.Millis // by which records have lapsed in memory
+	trials     gossip.ClockTrials
 	epoch      uint64
 	own        uint64
 	watermarks map[gossip.Origin]gossip.Position
@@ -293,6 +294,7 @@ func (s *Sim) open(n *node) {
 		MaxPeers:       s.opt.MaxPeers,
 		MaxMembers:     s.opt.MaxMembers,
 		Confirmed:      loaded.clock,
+		ClockTrials:    n.disk.trials,
 		BelieveAfter:   s.opt.Believe,
 	}, s.now, s.wall(n))
 	n.own, n.told, n.commit, n.tickAt, n.changed = nil, 0, nil, s.now, true

@@ -83,6 +83,9 @@ func (s *Sim) turn() error {
 		}
 		n.set.Sweep(n.sweeps, lapsing)
 		n.sweeps++
+		if n.sweeps%dropEvery == 0 {
+			n.disk.trials = n.core.ClockTrials(s.now)
+		}
 		if trusted {
 			s.keepClock(n, lapsing)
 		}

@@ -24,7 +24,8 @@
 // also says how many messages its origin has written into each bucket, and nobody
 // believes its position who has read fewer.
 //
-// A node without a disk has no identity to keep: each start is a new origin.
+// A node without a disk has no identity to keep: each start is a new origin. Its
+// marks carry its confirmed clock, so that the next node continues from there.
 //
 // # Failures
 //

@@ -33,7 +33,7 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 	}
 	defer func() { <-l.marking }()
 	age, last := l.history.lastMark()
-	m := &nats.Msg{Subject: s.markSubject(l.identity.Origin), Data: l.sealMark(s, n)}
+	m := &nats.Msg{Subject: s.markSubject(l.identity.Origin), Header: l.markHeaders(s, n), Data: l.sealMark(s, n)}
 	var opts []jetstream.PublishOpt
 	if last.seq > 0 {
 		opts = append(opts, jetstream.WithExpectLastSequencePerSubject(last.seq))
@@ -46,7 +46,7 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 			return 0, ErrLost
 		}
 		if err == nil {
-			seq, err = l.send(ctx, s, &nats.Msg{Subject: m.Subject, Data: m.Data})
+			seq, err = l.send(ctx, s, &nats.Msg{Subject: m.Subject, Header: l.markHeaders(s, n), Data: m.Data})
 		}
 	}
 	if err != nil {

@@ -419,6 +419,7 @@ func (l *Log) take(
 	case m.Subject() != s.markSubject(mark.origin):
 		l.skip(m, errMoved)
 	default:
+		l.takeClock(m, mark)
 		news, lost := l.reader.takeMark(mark, at, l.identity.Origin)
 		if lost {
 			age, _ := l.history.state()

@@ -65,8 +65,13 @@ func (l *Log) sealingKey() int { return max(l.cfg.Current, int(l.reader.retired.
 
 // unseal opens the next message of the stream, and returns which of Config.Keys did.
 func (l *Log) unseal(m jetstream.Msg) (plain []byte, key int, err error) {
+	return l.unsealPart(m, m.Data())
+}
+
+// unsealPart is unseal for any encrypted part of m.
+func (l *Log) unsealPart(m jetstream.Msg, sealed []byte) (plain []byte, key int, err error) {
 	for key = len(l.cfg.Keys) - 1; key >= 0; key-- {
-		if plain, err = l.cfg.Keys[key].Open(m.Data()); err == nil {
+		if plain, err = l.cfg.Keys[key].Open(sealed); err == nil {
 			break
 		}
 	}

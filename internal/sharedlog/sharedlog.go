@@ -142,6 +142,7 @@ type Log struct {
 	reader  reader
 	history history
 	size    size
+	clocks  clocks
 
 	marking chan struct{} // holds something while a mark is being written
 

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -22,6 +23,9 @@ type Clock struct {
 	// waited long enough, and Waited for how long the node has run meanwhile.
 	Waiting rescind.Millis
 	Waited  time.Duration
+
+	// Trials holds the leads of the wall clock that are not confirmed yet. It is opaque here.
+	Trials string
 }
 
 func (c Clock) append(b []byte) []byte {
@@ -45,8 +49,7 @@ func clockOf(b []byte) (Clock, error) {
 	return c, nil
 }
 
-// Clock returns what KeepClock has stored last, or an older one if the machine has
-// crashed since.
+// Clock returns what KeepClock has stored last.
 func (s *Store) Clock() (c Clock, err error) {
 	err = s.shared(func() error {
 		b, err := s.get(keyClock)
@@ -56,19 +59,36 @@ func (s *Store) Clock() (c Clock, err error) {
 		if err != nil {
 			return fmt.Errorf("read the clock of the folder: %w", corrupt(err))
 		}
-		c, err = clockOf(b)
+		if c, err = clockOf(b); err != nil {
+			return err
+		}
+		c.Trials, err = s.trialsOf(b)
 		return err
 	})
 	return c, err
 }
 
-// KeepClock stores c. It does not wait for the disk: after a crash an older one
-// only keeps records longer. Its errors are those of Commit.
+// trialsOf returns the trials that were stored together with clock. An older version replaces the clock and
+// leaves the trials, which then say nothing about what the wall clock has done since.
+func (s *Store) trialsOf(clock []byte) (string, error) {
+	b, err := s.get(keyTrials)
+	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
+		return "", fmt.Errorf("read the trials of the clock: %w", corrupt(err))
+	}
+	if trials, current := bytes.CutPrefix(b, clock); current {
+		return string(trials), nil
+	}
+	return "", nil
+}
+
+// KeepClock stores c durably. Pebble keeps a write without a sync in memory, so an idle node that
+// is killed would lose every clock of its run. The errors are those of Commit.
 func (s *Store) KeepClock(c Clock) error {
 	s.measureSpace() // here, since this is called each minute and may wait for the disk
 	return s.shared(func() error {
 		return s.write("store the clock", func(b *pebble.Batch) error {
-			return b.Set(keyClock, c.append(nil), nil)
-		}, pebble.NoSync)
+			clock := c.append(nil)
+			return errors.Join(b.Set(keyClock, clock, nil), b.Set(keyTrials, append(clock, c.Trials...), nil))
+		}, pebble.Sync)
 	})
 }

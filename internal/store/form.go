@@ -19,6 +19,7 @@ import (
 //	i                         identity of an open cluster: the origin 8 that founded it; missing until it is known
 //	o                         own number of the last commit, 8 bytes
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
+//	u                         the value of t once more, then Clock.Trials; missing in those of older versions
 //	n                         what a named member knows of the members, opaque here
 //	f <origin 8>              watermark: epoch 8, seq 8
 //	g <origin 8>              note of that member: fate 1, epoch 8, heard 8, the length 2 of its leave and that
@@ -51,6 +52,7 @@ var (
 	keyOwn      = []byte{prefixOwn}
 	keyRoll     = []byte{prefixRoll}
 	keyClock    = []byte{'t'}
+	keyTrials   = []byte{'u'}
 	keyReached  = []byte{'e'}
 	keyComplete = []byte{prefixComplete}
 	keyFounder  = []byte{prefixFounder}
