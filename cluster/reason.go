@@ -44,6 +44,9 @@ const (
 	ReasonOtherCluster ReasonKind = "other-cluster" // a follower reaches only parents of another cluster
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = "lifetime"      // a follower and the members differ in the maximum token lifetime
+
+	// ReasonWritesPending: a follower holds revocations that no member has stored.
+	ReasonWritesPending ReasonKind = "writes-pending"
 )
 
 // ReasonKinds returns all kinds, for whoever must have something to say of each.
@@ -51,7 +54,7 @@ func ReasonKinds() []ReasonKind {
 	return []ReasonKind{
 		ReasonFailed, ReasonClosed, ReasonLoading, ReasonLooking, ReasonSynchronising, ReasonNoPeer, ReasonEmpty,
 		ReasonNoRoom, ReasonForeignKey, ReasonNoMajority, ReasonMembers, ReasonNotNamed, ReasonClockOff, ReasonOtherVersion,
-		ReasonNarrow, ReasonUnreachable,
+		ReasonNarrow, ReasonUnreachable, ReasonWritesPending,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
 	}

@@ -86,6 +86,8 @@ type Following struct {
 	State   string   // seeking, greeted, loading or following
 	Relays  int      // between this node and a member
 	Members []string // of the cluster, as the parent says
+
+	Pending int // revocations that are in effect only here, because no member has stored them
 }
 
 // Refused counts what was refused since the node was opened, by reason: invalid,

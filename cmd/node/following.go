@@ -34,8 +34,8 @@ type revocations interface {
 	Close() error
 }
 
-// following is a follower as the servers see a node. What is of members alone, such as
-// backups, it lacks, and the API says so.
+// following is a follower as the servers see a node. The API answers 501 for what only
+// members can do, such as a restore.
 type following struct {
 	*follower.Node
 	cluster string
@@ -57,6 +57,9 @@ func startFollowing(cfg *config.Config, log *slog.Logger) (*following, error) {
 	own, err := followerConfig(cfg, log)
 	if err != nil {
 		return nil, err
+	}
+	for _, warning := range cfg.Inapplicable() {
+		log.Warn(warning)
 	}
 	n, err := follower.Start(own)
 	if err != nil {
@@ -93,7 +96,9 @@ func followKey(cfg *config.Config) (string, error) {
 }
 
 func followPolicy(p cluster.Policy) follower.Policy {
-	return follower.Policy{RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait}
+	return follower.Policy{
+		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,
+	}
 }
 
 // SetPolicy takes over what concerns a follower.
@@ -138,6 +143,7 @@ func (f *following) Status() cluster.Status {
 		Followers: s.Followers, Filter: s.Filter, Revocations: s.Revocations,
 		Counters: cluster.Counters{Healed: s.Healed, Unsound: s.Unsound},
 	}
+	status.Follows.Pending = s.Pending
 	for _, n := range s.Revocations {
 		status.Total += n
 	}
@@ -169,7 +175,22 @@ func (f *following) Status() cluster.Status {
 		)
 	}
 	status.Reasons = append(status.Reasons, conflictsOf(s)...)
+	if s.Pending > 0 {
+		status.Reasons = append(status.Reasons, pendingReason(s))
+	}
 	return status
+}
+
+// pendingReason describes the revocations that a follower could not hand to a member.
+func pendingReason(s follower.Status) cluster.Reason {
+	text := fmt.Sprintf("%d revocations are in effect only at this follower", s.Pending)
+	if s.Pending == 1 {
+		text = "1 revocation is in effect only at this follower"
+	}
+	if s.Refusal != "" {
+		text += "; the parent's latest refusal: " + s.Refusal
+	}
+	return cluster.Reason{Kind: cluster.ReasonWritesPending, Text: text}
 }
 
 // conflictsOf reports the conflicts that do not keep a follower from following.

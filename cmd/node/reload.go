@@ -112,6 +112,11 @@ func (r *reloader) all() bool {
 	}
 	r.settings = watched{read: stampsBefore(before, r.config().Files(), cfg.Files()), good: true}
 	r.tellRestart(cfg)
+	for _, warning := range cfg.Inapplicable() {
+		if !slices.Contains(r.config().Inapplicable(), warning) {
+			r.log.Warn(warning)
+		}
+	}
 	for i, u := range r.units {
 		if !slices.Equal(read[i], r.named[i].read) {
 			r.log.Info("read again", "what", u.name)

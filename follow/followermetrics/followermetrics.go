@@ -40,6 +40,8 @@ var ofFollower = []metric{
 		func(s status, put put) { put(s.Healed) }},
 	{"memory_corruptions_total", "Parts of the revocation list in memory that were found corrupted.", "",
 		func(s status, put put) { put(s.Unsound) }},
+	{"revocations_pending", "Revocations that are in effect only at this follower; absent on a member.", "",
+		func(s status, put put) { put(s.Pending) }},
 	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
 		func(s status, put put) {
 			if f := s.Followers; f != nil {

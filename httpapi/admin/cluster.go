@@ -79,6 +79,7 @@ type followingJSON struct {
 	State   string   `json:"state"`
 	Relays  int      `json:"relays"` // between this node and a member
 	Members []string `json:"members"`
+	Pending int      `json:"pending"`
 }
 
 func followersOf(s *cluster.FollowStats) *followersJSON {

@@ -106,6 +106,10 @@ var known = map[cluster.ReasonKind]advice{
 			"If the members differ, a token that one accepts can outlive a revocation that another makes.",
 		do: "Set the same tokens.max-lifetime on all members, and leave it out on followers. " +
 			"After a deliberate change at the members, this finding ends within 15 minutes."},
+	cluster.ReasonWritesPending: {severity: Critical,
+		meaning: "Other nodes still accept those tokens, and the revocations are lost if this process ends.",
+		do: "Let this follower reach a member, or fix the cause of the refusal. The follower retries by itself. " +
+			"If you must stop it first, run 'rescind backup' against it and restore the file at a member."},
 	cluster.ReasonStrangers: {severity: Warning, meaning: "They are skipped. They take room in the stream.",
 		do: "The log names the subjects. Give the right to publish there to the nodes alone; " +
 			"see docs/reference/nats-permissions.md."},

@@ -132,6 +132,12 @@ var ofNode = []metric[status]{
 		}},
 	{"inbox_bytes", "Bytes of the messages of other nodes that wait in the queue inbox.", "",
 		func(s status, put put) { put(s.InboxBytes) }},
+	{"revocations_pending", "Revocations that are in effect only at this follower; absent on a member.", "",
+		func(s status, put put) {
+			if s.Follows != nil {
+				put(s.Follows.Pending)
+			}
+		}},
 	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
 		func(s status, put put) {
 			if s.Followers != nil {

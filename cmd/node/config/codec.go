@@ -170,12 +170,15 @@ func statusListSize() codec {
 		func(n int) bool { return n >= 8 && n%8 == 0 && n <= maxStatusListSize })
 }
 
+var ackValues = fmt.Sprintf("local, majority, all, or a number of other nodes up to %d", rescind.MaxAckNodes)
+
+// ack reads revocations.ack. An empty value is for followers only; see followerAck.
 func ack() codec {
 	return codec{
 		store: func(c *Config, v value) error {
 			a, err := rescind.ParseAck(v.text)
-			if err != nil || a == rescind.AckDefault {
-				return fmt.Errorf("local, majority, all, or a number of other nodes up to %d", rescind.MaxAckNodes)
+			if err != nil {
+				return errors.New(ackValues)
 			}
 			c.Revocations.Ack = a
 			return nil

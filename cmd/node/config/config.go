@@ -91,7 +91,7 @@ type Config struct {
 	}
 	Revocations struct {
 		Max      int         // positive
-		Ack      rescind.Ack // never rescind.AckDefault
+		Ack      rescind.Ack // rescind.AckDefault only on a follower: the members choose
 		Isolated string      // "accept" or "refuse"
 
 		IssuerShare int // percent of Max; 0: no bound

@@ -28,6 +28,7 @@ func (r *reading) derive(c *Config) {
 	}
 	r.namedMembers(c)
 	r.following(c)
+	r.followerAck(c)
 	r.oneLogin(c)
 	r.oneStore(c)
 	r.issuing(c)

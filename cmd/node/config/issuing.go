@@ -90,14 +90,15 @@ func audience() codec {
 // issuing refuses what does not fit the other settings.
 func (r *reading) issuing(c *Config) {
 	i := c.Issuer
+	strict := c.OneTime.Strict || len(c.Follow.Parents) > 0 // a follower asks its members
 	bad := func(key, want string) { r.bad(key, r.values[key], want) }
 	switch {
 	case i.URL == "" || i.KeysFile == "": // issues nothing, or is refused when it is to start
 	case slices.ContainsFunc(c.Tokens.Issuers, func(t Issuer) bool { return t.Issuer == i.URL }):
 		bad("issuer.url", "leave it out in tokens.issuers: a node accepts what it issues")
-	case i.RefreshMode == "strict" && !c.OneTime.Strict:
+	case i.RefreshMode == "strict" && !strict:
 		bad("issuer.refresh-mode", "set one-time.strict: true as well, by which JetStream decides")
-	case i.SingleMode == "strict" && !c.OneTime.Strict:
+	case i.SingleMode == "strict" && !strict:
 		bad("issuer.single-session-mode", "set one-time.strict: true as well, by which JetStream decides")
 	case i.RotateEvery != 0 && i.RotateEvery < max(time.Hour, c.Tokens.MaxLifetime/200):
 		bad("issuer.rotate-every", "at least 1h and a 200th of tokens.max-lifetime, for which old keys are kept")

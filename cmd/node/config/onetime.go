@@ -55,10 +55,10 @@ func replicas(field func(*Config) *int) codec {
 }
 
 // oneStore refuses strict one-time tokens without a server that all nodes share:
-// two nodes that each ask their own would accept one token twice.
+// two nodes that each ask their own would accept one token twice. A follower asks its members.
 func (r *reading) oneStore(c *Config) {
 	shared := c.NATS.URL != "" || c.NATS.Embedded != "" && c.Gossip.Bind == ""
-	if c.OneTime.Strict && !shared {
+	if c.OneTime.Strict && !shared && len(c.Follow.Parents) == 0 {
 		r.bad("one-time.strict", r.values["one-time.strict"],
 			"set nats.url to the NATS server that all nodes share, also on the node that embeds it")
 	}

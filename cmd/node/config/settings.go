@@ -157,7 +157,8 @@ func table() []setting {
 				"from administrators; 0: no bound").live(),
 		row("revocations.ack", "local", ack(),
 			"nodes that must hold a revocation on disk before it is acknowledged: local, majority, all, or a "+
-				"number of other nodes; with cluster.members the default is majority").live(),
+				"number of other nodes; with cluster.members the default is majority, and with cluster.follow it is the "+
+				"member's setting").live(),
 		row("revocations.isolated", "accept",
 			text(func(c *Config) *string { return &c.Revocations.Isolated }, oneOf("accept", "refuse")),
 			"what happens to revocations when no peer has been reachable for cluster.forget-after: accept or refuse").live(),
