@@ -191,6 +191,13 @@ func TestReaderInPython(t *testing.T) {
 	if refuses, _ := r.ask(header, map[string]any{"iss": iss, "jti": "before"}); !refuses {
 		t.Error("it does not refuse what was revoked before it was started")
 	}
+	for days, want := range map[int64]bool{30: false, 31: true} {
+		now := time.Now().Unix()
+		long := map[string]any{"iss": iss, "jti": "long", "iat": now, "exp": now + days*24*3600}
+		if refuses, _ := r.ask(header, long); refuses != want {
+			t.Errorf("it refuses a token that lives %d days: %v", days, refuses)
+		}
+	}
 	endsSessions(t, r, nodes[0])
 	for i, scope := range rescind.Scopes() {
 		own := map[string]any{"iss": iss, "jti": "another", "iat": claims["iat"]}

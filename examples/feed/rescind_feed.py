@@ -298,6 +298,7 @@ class Feed:
         self._as_of: float | None = None
         self._probed = -math.inf  # when the last search for a fresher node ended
         self._forgotten = 0
+        self._lifetime: int | None = None  # the members' maximum token lifetime, in milliseconds
         self._stop = threading.Event()
         self.ready = threading.Event()  # set once everything has been read
         self.trouble = ""  # why there is no answer, for people
@@ -313,7 +314,7 @@ class Feed:
         return None if self._as_of is None else (now() - self._as_of) * 1.001
 
     def refuses_token(self, token: str, kid: str = "") -> bool:
-        """Reports whether a token was revoked, or has an identifier or a time that the nodes refuse.
+        """Reports whether a token was revoked, or has an identifier, a time or a lifetime that the nodes refuse.
 
         The caller must have verified the token's signature and times. kid names the key that verified
         the signature, and matters if the token's header names no key. Raises NotReady until
@@ -341,6 +342,8 @@ class Feed:
         try:
             iss = identifier(claims.get("iss"))
             token = Token(self._issuers.get(iss) or Issuer(iss), header, claims, derived_id, kid)
+            if self._outlives_revocations(claims):
+                return True
         except Malformed:
             return True
         if any(map(self._covered, token.names())):
@@ -351,6 +354,12 @@ class Feed:
         if not ready:
             raise NotReady(self.trouble or "the revocations are being read")
         return False
+
+    def _outlives_revocations(self, claims: Mapping[str, Any]) -> bool:
+        """A token without iat counts as issued now, and a token without exp as ending now."""
+        wall = int(time.time() * 1000)
+        issued, expires = time_claim(claims, "iat") or wall, time_claim(claims, "exp") or wall
+        return self._lifetime is not None and expires > issued + self._lifetime
 
     def _covered(self, name: Name) -> bool:
         record = self._records.get(self.digests.of(name.scope, name.issuer, name.value))
@@ -401,6 +410,8 @@ class Feed:
             raise ValueError(f"the node answers {answer.status}: {body[:300].decode(errors='replace')}")
         self._merge(body)
         self._after = answer.headers["Rescind-After"]
+        if "Rescind-Max-Lifetime" in answer.headers:
+            self._lifetime = round(float(answer.headers["Rescind-Max-Lifetime"]) * 1000)
         if "Rescind-Forget" in answer.headers:
             self._forget(int(answer.headers["Rescind-Forget"]))
         bound = bound_of(answer)

@@ -41,6 +41,10 @@ const (
 	// Forget is a time, in milliseconds since 1970. Records that expire before it need not
 	// be kept. Without it all must be.
 	Forget = "Rescind-Forget"
+
+	// MaxLifetime is the members' maximum token lifetime, in seconds. A token that lives longer
+	// can outlive its revocation, so readers must refuse it.
+	MaxLifetime = "Rescind-Max-Lifetime"
 )
 
 // MaxWait bounds ?wait=.
@@ -85,6 +89,10 @@ func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Conte
 	switch {
 	case errors.Is(err, follow.ErrCursor):
 		problem.InvalidField.Write(w, "after must be the "+After+" of an earlier answer, or be left out")
+		return
+	case errors.Is(err, follow.ErrOtherCluster): // not 400, after which readers start over
+		problem.NotReady.Write(w, "the cursor in after comes from "+err.Error()+
+			"; ask a node of that cluster, or leave after out to move to this one")
 		return
 	case err != nil:
 		problem.NotReady.Write(w, err.Error())
@@ -131,6 +139,9 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 	}
 	if reading.Lapsing != 0 {
 		h.Set(Forget, strconv.FormatInt(int64(reading.Lapsing.Add(-rescind.RetentionMargin)), 10))
+	}
+	if reading.MaxLifetime != 0 {
+		h.Set(MaxLifetime, strconv.FormatFloat(reading.MaxLifetime.Seconds(), 'f', -1, 64))
 	}
 	if r.Method == http.MethodHead {
 		return

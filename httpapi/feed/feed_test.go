@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"net/http"
 	"net/http/httptest"
+	"strings"
 	"testing"
 	"time"
 
@@ -94,6 +95,24 @@ func TestReaderGoesOnAnywhere(t *testing.T) {
 	}
 	if w.Header().Get(Bound) != "" || w.Header().Get(Forget) != "" {
 		t.Errorf("a node that knows nothing says %v", w.Header())
+	}
+}
+
+func TestReaderLearnsOfItsCluster(t *testing.T) {
+	blue, green := newNode(follow.Told{}), newNode(follow.Told{})
+	blue.feed.Describe(follow.Cluster{MaxLifetime: time.Hour})
+	blue.holds(0)
+	green.feed.Publish([]gossip.Held{{Origin: 99}}, true)
+	h := ask(blue, "", secret).Header()
+	if got := h.Get(MaxLifetime); got != "3600" {
+		t.Errorf("the lifetime is %q", got)
+	}
+	w := ask(green, "after="+h.Get(After), secret)
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "another cluster") {
+		t.Errorf("another cluster answers %d: %s", w.Code, w.Body)
+	}
+	if w = ask(green, "", secret); records(t, w) != 0 || w.Header().Get(MaxLifetime) != "" {
+		t.Errorf("a reader that moves on purpose gets %v", w.Header())
 	}
 }
 
