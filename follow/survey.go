@@ -154,7 +154,7 @@ func (c *Child) Surveyed(now Now, mute bool) {
 	s.running, s.due = false, now.Steady+wait-c.jitter(wait/4)
 	switch {
 	case s.bound < staleAfter:
-	case s.deferred:
+	case s.deferred && !s.settled: // readiness waits for this, so the child asks again soon
 		s.due = now.Steady + c.jitter(firstSurveyWait)
 	case mute && now.Steady >= s.blindAt:
 		c.moveBlindly(now)
