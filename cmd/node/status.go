@@ -22,6 +22,7 @@ import (
 // clusterView is what the tables show of GET /v1/cluster.
 type clusterView struct {
 	Cluster, Name, Version string
+	Identity               string
 	Ready                  bool
 	Reasons                []string
 	UptimeMS               float64  `json:"uptime_ms"`
@@ -152,15 +153,19 @@ func (v clusterView) health() error {
 func statusTable(w io.Writer, v clusterView) {
 	row := func(name, format string, args ...any) { fmt.Fprintf(w, name+"\t"+format+"\n", args...) }
 	row("node", "%s of cluster %s", v.Name, v.Cluster)
+	row("identity", "%s", cmp.Or(v.Identity, "not known yet"))
 	row("version", "%s, up %s", v.Version, millis(&v.UptimeMS))
 	row("ready", "%v", v.Ready)
 	row("staleness", "%s", millis(v.StalenessMS))
-	if f := v.Follows; f != nil {
+	if limit := v.Revocations.Max; limit > 0 {
+		row("revocations", "%d of %d", v.Revocations.Total, limit)
+	} else { // a follower whose parent states no limit
 		row("revocations", "%d", v.Revocations.Total)
+	}
+	if f := v.Follows; f != nil {
 		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "nobody yet"), f.Relays+1)
 		row("members", "%s", cmp.Or(strings.Join(f.Members, ", "), "unknown"))
 	} else {
-		row("revocations", "%d of %d", v.Revocations.Total, v.Revocations.Max)
 		row("members", "%s", states(v))
 	}
 	if f := v.Followers; f != nil {
