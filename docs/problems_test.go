@@ -48,6 +48,7 @@ var meanings = map[string]string{
 	"stream-exists":          "The receiver of security events already has a stream.",
 	"superseded":             "The user was logged out after authenticating.",
 	"too-many-requests":      "The caller has exceeded a [rate limit](limits.md#rates).",
+	"not-confirmed":          "Too few nodes have acknowledged the revocation, and the endpoint has no receipt to say so.",
 	"pending":                "A follower reaches no member. It enforces the revocation and sends it on later.",
 	"unavailable":            "The store does not work. The revocation is enforced but not durable, so send it again.",
 	"unconfirmed":            "The revocation stands, but too few nodes confirmed it. Only embedders send this type.",

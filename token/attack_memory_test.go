@@ -86,7 +86,7 @@ func TestCacheIsBoundedInBytes(t *testing.T) {
 		}
 		return tokens, bytes, sum
 	}
-	current := &authentic{issuer: &trusted{keys: func() *jwks.Set { return nil }}}
+	current := &authentic{Verified: Verified{issuer: &trusted{keys: func() *jwks.Set { return nil }}}}
 	for i := range 5000 {
 		c.put(strings.Repeat("x", i%3000), current, -1)
 		if tokens, bytes, sum := held(); bytes > limit || bytes != sum {

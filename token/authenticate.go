@@ -15,7 +15,6 @@ import (
 // judged every time.
 type authentic struct {
 	Verified
-	issuer *trusted
 	set    *jwks.Set // that vouched for the signature
 	key    *jwks.Key // by which
 	claims claims
@@ -68,15 +67,14 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 	if err != nil {
 		return nil, err
 	}
-	a := &authentic{Verified: describe(c, h, cl, key, t), issuer: t, set: set, key: key, claims: cl}
-	if cl.exp == 0 { // AllowNoExp, or judge refuses it
-		a.Token.ExpiresAt = cl.iat.Add(v.config.MaxLifetime)
-	}
+	a := &authentic{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
+	a.verifier, a.issuer = v, t
+	a.Token.ExpiresAt = v.expiry(a, rules{})
 	if displaced != nil {
 		displaced.IssuedAt, displaced.ExpiresAt = a.Token.IssuedAt, a.Token.ExpiresAt
 		a.displaced = displaced
 	}
-	t.seen.note(a, rescind.MillisOf(v.config.Now()))
+	t.seen.note(a)
 	return a, nil
 }
 
@@ -161,7 +159,7 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 	if !r.anyAudience && !a.forAudience(r.audience) {
 		return refuse(ErrAudience, "audience", "the token is meant for another audience")
 	}
-	if err := v.checkLifetime(&a.claims, a.issuer.AllowNoExp || r.withoutExp > 0, now); err != nil {
+	if err := v.checkLifetime(a, r, now); err != nil {
 		return err
 	}
 	leeway := v.config.Leeway
@@ -170,7 +168,7 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 		return errKeyEnded
 	case a.key.SignsUntil != 0 && a.claims.iat > a.key.SignsUntil.Add(newKeyWithin):
 		return refuse(ErrUnknownKey, "key", "the key had been replaced when the token was issued")
-	case a.expiry(r).Add(leeway) <= now && !r.allowExpired:
+	case v.expiry(a, r).Add(leeway) <= now && !r.allowExpired:
 		return errExpired
 	case a.claims.nbf > now.Add(leeway+r.early) && a.claims.nbf > a.claims.iat:
 		return refuse(ErrNotYetValid, "time", "the token is not valid yet")
@@ -181,16 +179,9 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 	return a.judgeHolder(r)
 }
 
-// expiry is when a expires: without exp, when its issuer's settings or those of the caller say.
-func (a *authentic) expiry(r rules) rescind.Millis {
-	if a.claims.exp != 0 || r.withoutExp == 0 {
-		return a.Token.ExpiresAt
-	}
-	return min(a.Token.ExpiresAt, a.claims.iat.Add(r.withoutExp))
-}
-
 // forAudience reports whether one of the audiences is expected: of those given,
-// or else the issuer's. A refresh token is meant for its issuer.
+// or else the issuer's. A refresh token is meant for its issuer. A one-time token names its
+// audiences in a claim of its own, unless it has them in aud.
 func (a *authentic) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		expected = a.issuer.Audience
@@ -198,20 +189,11 @@ func (a *authentic) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		return true
 	}
-	return slices.ContainsFunc(a.Audience, func(aud string) bool {
+	audience := a.Audience
+	if a.Type == TypeOneTime && slices.Contains(audience, names.OneTimeAudience) {
+		audience = a.claims.sessionAud
+	}
+	return slices.ContainsFunc(audience, func(aud string) bool {
 		return slices.Contains(expected, aud) || a.Type == TypeRefresh && aud == a.Token.Issuer
 	})
-}
-
-// checkLifetime refuses what could outlive its own revocation.
-func (v *Verifier) checkLifetime(c *claims, allowNoExp bool, now rescind.Millis) error {
-	switch {
-	case c.exp == 0 && !allowNoExp:
-		return refuse(ErrClaims, "time", "the token has no expiry")
-	case c.exp == 0 && c.iat == 0:
-		return refuse(ErrClaims, "time", "the token has neither an expiry nor an issue time")
-	case c.exp > horizon(c.iat, now, v.config.MaxLifetime):
-		return refuse(ErrLifetime, "time", "the token lives longer than allowed")
-	}
-	return nil
 }

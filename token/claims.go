@@ -17,7 +17,8 @@ type claims struct {
 
 	aud []string
 
-	// sessionIssued and clientSession are of our own issuers: see package names.
+	// These are of our own issuers: see package names.
+	sessionAud    []string
 	sessionIssued rescind.Millis
 	clientSession bool
 
@@ -85,6 +86,8 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 		c.confirmation, err = readConfirmation(dec)
 	case names.SessionIssued:
 		c.sessionIssued, err = strict.ReadNumericDate(dec)
+	case names.SessionAudience:
+		c.sessionAud, err = readAudience(dec)
 	case names.ClientSession:
 		c.clientSession, err = strict.ReadBool(dec)
 	default:

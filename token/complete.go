@@ -6,21 +6,23 @@ import (
 )
 
 // Complete returns r so that it ends all that it names, and what is to be revoked before it.
-// That matters for issuers with AuthTime, as those of package issuer are. Where r is about all
-// that a subject or the issuer was issued by now, it is dated by the clock that is furthest
-// ahead of all nodes'. And sessions of a subject end by their login as well, since they may be
-// dated later than that. Any other r is returned as it is. Safe for concurrent use.
+// Safe for concurrent use.
+//
+// A revocation of a subject or an issuer that has no IssuedBefore gets one that covers every
+// token accepted here so far, also if the issuer's clock is ahead. For issuers with AuthTime, as
+// those of package issuer are, the sessions of a subject also end by the time of their login,
+// since they may be dated later than that. Any other r is returned as it is.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	t := v.trust.Load().issuers[r.Issuer]
-	if t == nil || !t.AuthTime || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
+	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
 		return r, nil
 	}
-	now := v.config.Now()
-	latest := now.Add(ClocksAhead(v.config.Checker))
-	if r.IssuedBefore.IsZero() || r.IssuedBefore.After(now) && r.IssuedBefore.Before(latest) {
-		r.IssuedBefore = latest
+	if now := v.config.Now(); r.IssuedBefore.IsZero() {
+		if cutoff := v.cutoff(t, now); t.AuthTime || cutoff.After(now) {
+			r.IssuedBefore = cutoff
+		}
 	}
-	if r.Scope == rescind.ScopeSub {
+	if t.AuthTime && r.Scope == rescind.ScopeSub {
 		logins := r
 		logins.Key = rescind.Key{Scope: rescind.ScopeJTI, Issuer: r.Issuer, ID: names.LoginsID(r.ID)}
 		before = append(before, logins)

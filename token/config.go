@@ -200,6 +200,9 @@ type VerifierConfig struct {
 	// lives that long, and no token may live longer. An issuer whose tokens
 	// have no iat must not make longer-lived ones at all, since their age
 	// can't be told.
+	//
+	// With a FollowingChecker, 0 means the Checker's at the time of each check, and a greater
+	// value than the Checker's has no effect.
 	MaxLifetime time.Duration
 
 	// MaxTokenBytes refuses longer tokens. 0 means DefaultMaxTokenBytes; negative is

@@ -70,7 +70,8 @@ type Checker interface {
 type LifetimeChecker interface {
 	Checker
 
-	// MaxLifetime returns the longest lifetime of any token. It never changes.
+	// MaxLifetime returns the longest lifetime of any token. It changes only if the Checker
+	// is a FollowingChecker.
 	MaxLifetime() time.Duration
 }
 

@@ -40,6 +40,8 @@ type Finding struct {
 	// SameSecond: the token tells only the second in which it was issued, and that is the one
 	// up to which tokens are revoked. It may be newer; see IssuerConfig.IssuedAtPrecision.
 	SameSecond bool
+
+	key rescind.Key // what was looked up
 }
 
 // What a look-up of one claim gives.
@@ -143,11 +145,11 @@ var steps = []Step{
 func (v *Verifier) Explain(raw string) Explanation {
 	var e Explanation
 	_, e.Err = v.verify(raw, rules{held: true})
-	verified, err := v.inspect(raw, Inspection{
+	verified, err := v.verify(raw, Inspection{
 		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: []string{
 			TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID,
 		}, AnyAudience: true,
-	})
+	}.rules())
 	if err == nil {
 		e.Verified, e.Findings = verified, v.findings(verified)
 	}
@@ -179,7 +181,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 		if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
 			value = "" // ours, not the issuer's
 		}
-		findings = append(findings, Finding{Finding: f, Name: f.Scope.String(), Value: value})
+		findings = append(findings, Finding{Finding: f, Name: f.Scope.String(), Value: value, key: keyOf(t.Token, f)})
 	}
 	names, n := t.aliases()
 	aliases := names[:n]
@@ -191,7 +193,9 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 		if t.displaced != nil && alias == *t.displaced {
 			for _, f := range explainer.Explain(alias) {
 				if value := alias.Value(f.Scope); value != "" && f.Scope != rescind.ScopeIss {
-					findings = append(findings, Finding{Finding: f, Name: standardName[f.Scope], Value: value})
+					findings = append(findings, Finding{
+						Finding: f, Name: standardName[f.Scope], Value: value, key: keyOf(alias, f),
+					})
 				}
 			}
 			continue
@@ -205,11 +209,15 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 		}
 		for _, f := range explainer.Explain(alias) {
 			if f.Scope == rescind.ScopeJTI {
-				findings = append(findings, Finding{Finding: f, Name: name})
+				findings = append(findings, Finding{Finding: f, Name: name, key: keyOf(alias, f)})
 			}
 		}
 	}
 	return findings
+}
+
+func keyOf(t rescind.Token, f rescind.Finding) rescind.Key {
+	return rescind.Key{Scope: f.Scope, Issuer: t.Issuer, ID: t.Value(f.Scope)}
 }
 
 // stepsOf marks the steps of a token for which Verify returned err.

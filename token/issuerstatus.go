@@ -26,8 +26,8 @@ type IssuerStatus struct {
 	// EventsOnly: no access tokens are accepted of it.
 	EventsOnly bool
 
-	// Ahead is how far in the future the latest of its access tokens was issued, by this
-	// machine's clock: 0 where none was.
+	// Ahead is how far in the future the tokens that it has issued so far may be dated, judging by
+	// those of the last minutes. It is 0 if none was dated ahead of this machine's clock.
 	Ahead time.Duration
 
 	// IssuedAtPrecision is as configured.
@@ -59,8 +59,9 @@ func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
 func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 	return IssuerStatus{
 		Issuer: t.Issuer, AnyAudience: len(t.Audience) == 0 && !t.EventsOnly,
-		Seen: t.seen.any.Load(), WithSession: t.seen.session.Load(), WithSubject: t.seen.subject.Load(),
-		EventsOnly: t.EventsOnly, Ahead: time.Duration(t.seen.ahead.Load()) * time.Millisecond,
+		Seen: t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
+		WithSubject: t.seen.shown(rescind.ScopeSub),
+		EventsOnly:  t.EventsOnly, Ahead: t.seen.clock.ahead(rescind.MillisOf(v.config.Now())),
 		IssuedAtPrecision: t.IssuedAtPrecision,
 		Keys:              v.keySource(t),
 	}
@@ -80,27 +81,36 @@ func (v *Verifier) ClaimedIssuer(raw string) string {
 	return ""
 }
 
-// seen is what an issuer's access tokens have shown so far. Its flags are only ever set, and
-// ahead only ever grows: once the issuer's clock is right, nothing comes of that.
+// seen is what the tokens of an issuer have shown so far.
 type seen struct {
-	any, session, subject atomic.Bool
-	ahead                 atomic.Int64 // in milliseconds; see IssuerStatus
+	// scopes has the bit 1<<scope set once an access token has had a value for that scope.
+	// issuedAt is set once one has had iat. Neither is ever cleared.
+	scopes   atomic.Uint32
+	issuedAt atomic.Bool
+
+	clock issuerClock
 }
 
-// note remembers what a shows, if it is an access token that is seen first now.
-func (s *seen) note(a *authentic, now rescind.Millis) {
-	if !slices.Contains(a.issuer.types, a.Type) {
+func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
+
+// note remembers which claims a has, if it is an access token. It writes only what is new,
+// because a write slows down every processor that reads.
+func (s *seen) note(a *authentic) {
+	if !a.isAccessToken() {
 		return
 	}
-	ahead := int64(a.claims.iat - now)
-	for old := s.ahead.Load(); ahead > old && !s.ahead.CompareAndSwap(old, ahead); old = s.ahead.Load() {
-	}
-	set := func(flag *atomic.Bool, now bool) {
-		if now && !flag.Load() { // writing would slow down all who read
-			flag.Store(true)
+	var scopes uint32
+	for _, scope := range rescind.Scopes() {
+		if a.Token.Value(scope) != "" && (scope != rescind.ScopeJTI || a.claims.jti != "") {
+			scopes |= 1 << scope
 		}
 	}
-	set(&s.any, true)
-	set(&s.session, a.Token.Session != "")
-	set(&s.subject, a.Token.Subject != "")
+	if a.claims.iat != 0 && !s.issuedAt.Load() {
+		s.issuedAt.Store(true)
+	}
+	if s.scopes.Load()&scopes != scopes {
+		s.scopes.Or(scopes)
+	}
 }
+
+func (a *authentic) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }

@@ -18,6 +18,10 @@ import (
 func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 	setDefault(&c.Leeway, DefaultLeeway)
 	c.Leeway = max(c.Leeway, 0)
+	_, following := c.Checker.(FollowingChecker)
+	if following {
+		setDefault(&c.MaxLifetime, rescind.MaxLifetimeLimit) // Verifier.maxLifetime applies the Checker's
+	}
 	setDefault(&c.MaxLifetime, min(DefaultMaxLifetime, Remembers(c.Checker)))
 	setDefault(&c.MaxTokenBytes, DefaultMaxTokenBytes)
 	setDefault(&c.MaxDepth, DefaultMaxDepth)
@@ -36,7 +40,7 @@ func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 		return c, fmt.Errorf("a Leeway of %v; at most %v is allowed", c.Leeway, rescind.MaxLeeway)
 	case c.MaxLifetime < 0 || c.MaxLifetime > rescind.MaxLifetimeLimit:
 		return c, fmt.Errorf("a MaxLifetime of %v; use at most %v", c.MaxLifetime, rescind.MaxLifetimeLimit)
-	case c.MaxLifetime > Remembers(c.Checker):
+	case !following && c.MaxLifetime > Remembers(c.Checker):
 		return c, fmt.Errorf("a MaxLifetime of %v; the Checker remembers revocations for %v only: "+
 			"raise its MaxLifetime on every node first", c.MaxLifetime, Remembers(c.Checker))
 	case c.MaxTokenBytes < 0 || c.MaxDepth < 0:

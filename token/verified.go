@@ -16,7 +16,8 @@ type Verified struct {
 	// Token is what revocations match. IssuedAt is auth_time where that is
 	// earlier and the issuer's AuthTime is set, or for a session that
 	// Issuer.LogoutOthers kept the time of that. KeyID is the kid of the key
-	// that verified the signature, or the header's where that key has none.
+	// that verified the signature, or the header's where that key has none. A one-time
+	// token that has survived a login under issuer.OnePerSubject counts as issued after it.
 	Token rescind.Token
 
 	// Type is the header's typ in lower case and without "application/", ""
@@ -31,6 +32,15 @@ type Verified struct {
 	claims jsontext.Value
 	at     time.Time     // when it was verified, on the verifier's clock
 	leeway time.Duration // of the verifier
+
+	verifier *Verifier // nil unless a Verifier made this
+	issuer   *trusted  // likewise
+
+	// lifetimeFrom is iat if the token has no exp and expires by the maximum lifetime, else 0.
+	lifetimeFrom rescind.Millis
+
+	// firstCutoff is the IssuedBefore of a "log out everywhere" that is being repeated, else 0.
+	firstCutoff rescind.Millis
 
 	// clientSession is "", or the second name under which the token can be
 	// revoked: that of its subject's sessions at its client.
@@ -114,7 +124,7 @@ func (v *Verified) Decode(dst any) error {
 func (v *Verified) This() rescind.Revocation {
 	return rescind.Revocation{
 		Key:       rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: v.Token.ID},
-		ExpiresAt: v.Token.ExpiresAt.Time(),
+		ExpiresAt: v.lastExpiry(),
 	}
 }
 
@@ -129,13 +139,23 @@ func (v *Verified) Session() rescind.Revocation {
 }
 
 // Subject returns the revocation of everything that the token's subject has
-// been issued by now, "log out everywhere". It covers this token also if the
-// issuer's clock is ahead. A token without sub gives a revocation that Revoke
+// been issued by now, "log out everywhere". It covers this token and all others that the
+// verifier has accepted, also if the issuer's clock is ahead. A token without sub gives a revocation that Revoke
 // refuses as invalid.
 func (v *Verified) Subject() rescind.Revocation {
 	r := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: v.Token.Issuer, ID: v.Token.Subject}}
-	if v.Token.IssuedAt.Time().After(v.at) {
-		r.IssuedBefore = v.Token.IssuedAt.Time()
+	if v.firstCutoff != 0 {
+		r.IssuedBefore = v.firstCutoff.Time()
+		return r
+	}
+	cutoff := v.Token.IssuedAt.Time()
+	if v.verifier != nil {
+		if others := v.verifier.cutoff(v.issuer, v.at); others.After(cutoff) {
+			cutoff = others
+		}
+	}
+	if cutoff.After(v.at) {
+		r.IssuedBefore = cutoff
 	}
 	return r
 }

@@ -15,9 +15,10 @@ import (
 
 // Verifier judges tokens. It is safe for concurrent use.
 type Verifier struct {
-	config VerifierConfig
-	trust  atomic.Pointer[trust]
-	cache  *cache
+	config    VerifierConfig
+	following FollowingChecker // config.Checker if it is one, or nil
+	trust     atomic.Pointer[trust]
+	cache     *cache
 
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
@@ -49,6 +50,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	issuers := c.Issuers
 	c.Issuers = nil // may hold secrets; the key sets hold them once
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: timing.New(checkBounds)}
+	v.following, _ = c.Checker.(FollowingChecker)
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {
 		return nil, err
@@ -199,15 +201,15 @@ type Inspected Verified
 // revoked, and with the exceptions of i. It serves end points that describe a
 // token. To revoke by one, see VerifyToRevoke.
 func (v *Verifier) VerifyIgnoringRevocation(raw string, i Inspection) (*Inspected, error) {
-	verified, err := v.inspect(raw, i)
+	verified, err := v.verify(raw, i.rules())
 	return (*Inspected)(verified), err
 }
 
-func (v *Verifier) inspect(raw string, i Inspection) (*Verified, error) {
-	return v.verify(raw, rules{
+func (i Inspection) rules() rules {
+	return rules{
 		ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.WithoutExp,
 		early: i.Early, types: i.Types, audience: i.Audience, anyAudience: i.AnyAudience,
-	})
+	}
 }
 
 // VerifyToRevoke is VerifyIgnoringRevocation for a token that is shown in order to
@@ -216,23 +218,39 @@ func (v *Verifier) inspect(raw string, i Inspection) (*Verified, error) {
 // subject, is not a reason against that. That its key has been, or its issuer for
 // ever, is: whoever stole the key would log out anybody with it. The error is then
 // ErrRevoked, and ErrNotReady where this node can't know yet.
+//
+// It also accepts a token that lives longer than this verifier allows, if a revocation can
+// outlast it. For a user's own logout, see VerifyToEndSession.
 func (v *Verifier) VerifyToRevoke(raw string, i Inspection) (*Verified, error) {
-	verified, err := v.inspect(raw, i)
-	if err != nil || v.config.Checker == nil {
-		return verified, err
+	r := i.rules()
+	r.toRevoke = true
+	verified, err := v.verify(raw, r)
+	if err == nil {
+		err = v.checkSigner(verified)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return verified, nil
+}
+
+// checkSigner returns nil if the key and the issuer of the token may still revoke.
+func (v *Verifier) checkSigner(verified *Verified) error {
+	if v.config.Checker == nil {
+		return nil
 	}
 	t := verified.Token
 	signer := rescind.Token{Issuer: t.Issuer, KeyID: t.KeyID, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
 	switch v.config.Checker.Check(signer) {
 	case rescind.Valid, rescind.Stale: // that a node is behind keeps nobody from logging out
 		if !KnowsTime(v.config.Checker) {
-			return nil, errClock // what only seems to have expired would not be revoked
+			return errClock // what only seems to have expired would not be revoked
 		}
-		return verified, nil
+		return nil
 	case rescind.Revoked:
-		return nil, errSignerRevoked
+		return errSignerRevoked
 	default:
-		return nil, verdictError(rescind.Unknown, false)
+		return verdictError(rescind.Unknown, false)
 	}
 }
 
@@ -243,6 +261,7 @@ type rules struct {
 	ignoreRevocation bool
 	checkStatus      bool // all the same
 	allowExpired     bool
+	toRevoke         bool          // see horizon
 	withoutExp       time.Duration // for how long a token without exp counts; 0: by its issuer's settings
 	early            time.Duration // that iat and nbf may be ahead beside the leeway
 	acceptStale      bool
@@ -281,9 +300,18 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 	if err := v.checkStanding(a, r, rescind.MillisOf(now)); err != nil {
 		return nil, err
 	}
+	if a.claims.iat > rescind.MillisOf(now) && (a.Type == TypeRefresh || a.isAccessToken()) {
+		a.issuer.seen.clock.observe(a, rescind.MillisOf(now))
+	}
 	*verified = a.Verified
-	verified.Token.ExpiresAt = a.expiry(r)
+	verified.Token.ExpiresAt = v.expiry(a, r)
 	verified.at, verified.leeway = now, v.config.Leeway
+	if a.claims.exp == 0 && r.withoutExp == 0 {
+		verified.lifetimeFrom = a.claims.iat
+	}
+	if a.Type == TypeOneTime && v.config.Checker != nil {
+		verified.surviveLogins(v.config.Checker, a.claims.authTime)
+	}
 	return verified, nil
 }
 
@@ -359,13 +387,4 @@ func verdictError(verdict rescind.Verdict, acceptStale bool) error {
 	default:
 		return refuse(ErrNotReady, "revocation", "this node has not loaded its revocations yet")
 	}
-}
-
-// horizon is the latest expiry that a token issued at iat, or without iat seen
-// at now, may have.
-func horizon(iat, now rescind.Millis, maxLifetime time.Duration) rescind.Millis {
-	if iat == 0 {
-		iat = now
-	}
-	return iat.Add(maxLifetime)
 }

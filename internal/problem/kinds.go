@@ -249,6 +249,8 @@ var (
 	Unstored = passing("unavailable", "Store of revocations does not answer", 5*time.Second,
 		"the store of revocations does not answer, or has failed; the revocation is in force where it has arrived, "+
 			"but not durable: send it again")
+	NotConfirmed = passing("not-confirmed", "Revocation not confirmed", 5*time.Second,
+		"fewer nodes than required have stored the revocation, so it could still be lost; send the request again")
 	Timeout = passing("not-accepted-in-time", "Not accepted in time", time.Second,
 		"the node could not finish this in time; it may be or not be done, and sending a revocation again is harmless")
 )
@@ -290,6 +292,6 @@ func Kinds() []Kind {
 		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
 		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, NotReady, Closing, Isolated,
-		Pending, Unstored, Timeout, Unconfirmed, Unexpected,
+		Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,
 	}
 }

@@ -47,7 +47,7 @@ var sentinels = map[string]error{
 	"problem.ErrLifetime":       ErrLifetime, "problem.ErrHolder": ErrHolder, "problem.ErrProof": ErrProof,
 	"problem.ErrScope": ErrScope, "problem.ErrIssuer": ErrIssuer, "problem.ErrRequiredClaim": ErrRequiredClaim,
 	"problem.ErrSuspended": ErrSuspended, "problem.ErrStatus": ErrStatus,
-	"problem.ErrTarget": ErrTarget,
+	"problem.ErrTarget": ErrTarget, "problem.ErrNotConfirmed": ErrNotConfirmed,
 	"problem.ErrReused": ErrReused, "problem.ErrNotReady": ErrNotReady, "problem.ErrTooSoon": ErrTooSoon,
 	"problem.ErrSuperseded":    ErrSuperseded,
 	"problem.ErrInvalidClient": ErrInvalidClient, "problem.ErrTooManyTries": ErrTooManyTries,

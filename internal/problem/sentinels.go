@@ -51,6 +51,9 @@ var (
 	ErrMayNot        = errors.New("the client may not do this")
 )
 
+// ErrNotConfirmed is rescind.ErrUnconfirmed for a caller that gets no receipt and must try again.
+var ErrNotConfirmed = errors.New("the revocation is not confirmed yet")
+
 // Error is a failure of a request that is described where it is found.
 type Error struct {
 	Kind   Kind

@@ -37,6 +37,7 @@ var table = []row{
 	{rescind.ErrClosed, Closing},
 	{rescind.ErrIsolated, Isolated},
 	{rescind.ErrPending, Pending},
+	{ErrNotConfirmed, NotConfirmed},
 	{rescind.ErrUnavailable, Unstored},
 	{ErrNotReady, CannotKnow},
 	{rescind.ErrNotReady, NotReady},

@@ -39,7 +39,7 @@ const (
 	ClientSession = "urn:rescind:client_session"
 
 	// SessionAudience is whom the access tokens of a session are for, in its refresh
-	// tokens, where the login has said so.
+	// tokens, where the login has said so. In a one-time token it is who may consume it.
 	SessionAudience = "urn:rescind:aud"
 )
 

@@ -1,0 +1,62 @@
+package token
+
+import (
+	"sync/atomic"
+	"time"
+
+	"rescind"
+)
+
+// offsetTrustedFor is how long a measured clock offset is applied. Without this limit an issuer
+// whose clock was corrected would have each new login after a logout refused for a while.
+const offsetTrustedFor = 10 * time.Minute
+
+// issuerClock estimates how far an issuer's clock is ahead, from the tokens that arrive dated in
+// the future. The zero value has seen none. It takes no lock, since checks update it.
+type issuerClock struct {
+	// latest is the latest time of issue of those tokens.
+	latest atomic.Int64
+
+	// offset is the greatest recent difference between iat and the time of arrival, and
+	// measuredAt is that time of arrival. The true offset is at least as great.
+	offset, measuredAt atomic.Int64
+}
+
+// observe notes an access or refresh token whose iat is later than now.
+func (c *issuerClock) observe(a *authentic, now rescind.Millis) {
+	issued := a.Token.IssuedAt
+	if a.login != "" { // a logout also covers this session by the time of its login
+		issued = a.loginAt
+	}
+	for old := c.latest.Load(); int64(issued) > old && !c.latest.CompareAndSwap(old, int64(issued)); {
+		old = c.latest.Load()
+	}
+	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Taken
+	// for a clock offset, that would push each logout further ahead than the one before.
+	if offset := a.claims.iat - now; !a.issuer.AuthTime && offset > c.recentOffset(now) {
+		c.offset.Store(int64(offset))
+		c.measuredAt.Store(int64(now))
+	}
+}
+
+func (c *issuerClock) recentOffset(now rescind.Millis) rescind.Millis {
+	if now > rescind.Millis(c.measuredAt.Load()).Add(offsetTrustedFor) {
+		return 0
+	}
+	return rescind.Millis(c.offset.Load())
+}
+
+// ahead returns how far after now the tokens that the issuer has issued so far may be dated.
+func (c *issuerClock) ahead(now rescind.Millis) time.Duration {
+	return time.Duration(max(rescind.Millis(c.latest.Load())-now, c.recentOffset(now))) * time.Millisecond
+}
+
+// cutoff returns the IssuedBefore that covers what t has issued by now, as far as a revocation
+// may reach. With AuthTime, other nodes may issue in the name of t, each by its own clock.
+func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
+	ahead := t.seen.clock.ahead(rescind.MillisOf(now))
+	if t.AuthTime {
+		ahead = max(ahead, ClocksAhead(v.config.Checker))
+	}
+	return now.Add(min(ahead, rescind.MaxClockSkew))
+}

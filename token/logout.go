@@ -1,0 +1,136 @@
+package token
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// VerifyToEndSession verifies an access token whose holder logs out on this device. Revoke
+// [Verified.Session] afterwards. Use it in place of Middleware on a logout route, because it
+// accepts tokens that Verify refuses:
+//
+//   - An expired token, since its session can still be refreshed. It may have expired up to the
+//     maximum token lifetime ago.
+//   - A token that only its own unconfirmed logout refuses, so that a failed logout can be
+//     repeated. If another unconfirmed revocation refuses it, the error is an *UnconfirmedError.
+//   - Any token while this node is stale or lacks the issuer's status list, and a bound token
+//     without a proof. Refusing those would leave the user logged in.
+//
+// A token that is durably revoked is refused with ErrRevoked.
+func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
+	verified, _, err := v.verifyToLogOut(raw, (*Verified).Session)
+	if err == nil && !verified.canEnd(verified.Session()) {
+		return nil, errExpired
+	}
+	return verified, err
+}
+
+// VerifyToEndSubject is VerifyToEndSession for "log out everywhere". Revoke [Verified.Subject]
+// afterwards, by way of Complete. It refuses expired tokens. Where the logout is repeated,
+// Subject keeps the first attempt's IssuedBefore, so that later logins are not affected.
+func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
+	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
+	switch {
+	case err != nil:
+		return nil, err
+	case repeated != nil:
+		verified.firstCutoff = repeated.Record.IssuedBefore
+		return verified, nil
+	}
+	return v.verify(raw, Inspection{}.rules())
+}
+
+// verifyToLogOut verifies a token that asks for the revocation that logout returns. If that
+// revocation is unconfirmed and nothing else refuses the token, repeated is its record.
+func (v *Verifier) verifyToLogOut(
+	raw string, logout func(*Verified) rescind.Revocation,
+) (verified *Verified, repeated *Finding, err error) {
+	r := Inspection{AllowExpired: true}.rules()
+	r.toRevoke, r.checkStatus = true, true
+	if verified, err = v.verify(raw, r); errors.Is(err, errStatusPending) {
+		r.checkStatus = false
+		verified, err = v.verify(raw, r)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	if v.config.Checker != nil && check(v.config.Checker, verified) == rescind.Revoked {
+		if repeated, err = v.findRepeated(verified, logout(verified).Key); err != nil {
+			return nil, nil, err
+		}
+	}
+	if err := v.checkSigner(verified); err != nil {
+		return nil, nil, err
+	}
+	return verified, repeated, nil
+}
+
+// findRepeated returns the unconfirmed record of key, if the revoked token t may submit it again.
+func (v *Verifier) findRepeated(t *Verified, key rescind.Key) (*Finding, error) {
+	covering := slices.DeleteFunc(v.lookUps(t), func(f Finding) bool { return !f.Covers })
+	var repeated *Finding
+	if i := slices.IndexFunc(covering, func(f Finding) bool { return f.key == key }); i >= 0 {
+		repeated = &covering[i]
+	}
+	durable := func(f Finding) bool {
+		// A logout stores these two before its main record, without waiting for other nodes.
+		partOfRepeated := repeated != nil && (f.Name == Login || f.Name == StatusEntry)
+		return !f.Unconfirmed && !partOfRepeated
+	}
+	switch {
+	case len(covering) == 0 || slices.ContainsFunc(covering, durable):
+		return nil, errRevoked
+	case repeated != nil:
+		return repeated, nil
+	}
+	other := covering[0]
+	return nil, &UnconfirmedError{rescind.Revocation{
+		Key: other.key, IssuedBefore: other.Record.IssuedBefore.Time(),
+		// The stored expiry is rounded up and may exceed what Revoke takes. The later one stays.
+		ExpiresAt: min(other.Record.ExpiresAt, rescind.MillisOf(t.at.Add(v.clusterLifetime()))).Time(),
+	}}
+}
+
+// UnconfirmedError says that a token can't log out because a revocation refuses it that is not
+// durable yet. Its Status is 503. Once Revocation has been revoked again with success, the token
+// is refused with ErrRevoked.
+type UnconfirmedError struct{ Revocation rescind.Revocation }
+
+func (*UnconfirmedError) Error() string { return "token refused by a revocation that is not confirmed" }
+
+// Unwrap returns an error that says nothing about the token, only about the node.
+func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }
+
+// Revocation returns what it takes to end the token, for whoever is handed a token to revoke.
+// That is the session for a refresh token, used or not, and for an expired access token, because
+// newer tokens have replaced it. For other tokens it is This. ok is false if the token has
+// expired and leaves nothing to end.
+func (v *Verified) Revocation() (r rescind.Revocation, ok bool) {
+	r = v.This()
+	if v.Type == TypeRefresh || v.Type != TypeOneTime && !r.ExpiresAt.After(v.at) {
+		r = v.Session()
+	}
+	return r, v.canEnd(r)
+}
+
+// canEnd reports whether the token may still ask for r, which is This or Session. A token can
+// end itself while the leeway of any verifier may accept it.
+func (v *Verified) canEnd(r rescind.Revocation) bool {
+	afterExpiry := rescind.MaxLeeway
+	if r.Scope == rescind.ScopeSID && v.verifier != nil {
+		afterExpiry = max(afterExpiry, v.verifier.clusterLifetime())
+	}
+	return v.lastExpiry().Add(afterExpiry).After(v.at)
+}
+
+// lastExpiry returns when the token expires at the node that accepts it longest.
+func (v *Verified) lastExpiry() time.Time {
+	if v.lifetimeFrom == 0 {
+		return v.Token.ExpiresAt.Time()
+	}
+	return v.lifetimeFrom.Add(v.verifier.clusterLifetime()).Time()
+}

@@ -1,0 +1,85 @@
+package token
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"rescind"
+)
+
+// Warnings returns the reasons to suspect that a revocation of this issuer and scope ends
+// nothing, or more than its caller means. They rest on the trusted issuers and on the tokens seen
+// here so far, so a verifier without issuers has none. [rescind.Key.Warnings] judges the
+// identifier. Safe for concurrent use.
+func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
+	trust := v.trust.Load()
+	t := trust.issuers[issuer]
+	switch {
+	case len(trust.issuers) == 0 || trust.publishes(issuer):
+		return nil
+	case t == nil:
+		return []string{fmt.Sprintf("This node does not trust the issuer, so the revocation matches no token that "+
+			"it accepts. The closest trusted issuer is %q.", trust.closest(issuer))}
+	case t.EventsOnly && scope != rescind.ScopeKID && scope != rescind.ScopeIss:
+		return []string{fmt.Sprintf("The issuer %q is trusted for security events only, so the revocation matches "+
+			"no token. Name the issuer of the access tokens.", issuer)}
+	case !t.seen.shown(rescind.ScopeIss):
+		return nil // no token has been seen
+	case !t.seen.shown(scope):
+		return []string{fmt.Sprintf("No access token of %q that this node has seen has %s, so the revocation may "+
+			"match none. %s", issuer, scope, missingClaimAdvice[scope])}
+	case scope != rescind.ScopeSub && scope != rescind.ScopeIss:
+		return nil
+	case !t.seen.issuedAt.Load():
+		return []string{fmt.Sprintf("No access token of %q that this node has seen has iat, so new logins are "+
+			"refused too until the revocation expires. Have the issuer add iat.", issuer)}
+	case t.seen.clock.ahead(rescind.MillisOf(v.config.Now())) > rescind.MaxClockSkew:
+		return []string{fmt.Sprintf("The clock of %q is more than %v ahead, so its latest tokens may stay valid. "+
+			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}
+	}
+	return nil
+}
+
+var missingClaimAdvice = map[rescind.Scope]string{
+	rescind.ScopeJTI:      "Revoke such a token by the token itself.",
+	rescind.ScopeSID:      "If another claim names the session, set session-claim in tokens.issuers.",
+	rescind.ScopeSub:      "If another claim names the user, set subject-claim in tokens.issuers.",
+	rescind.ScopeClientID: "If another claim names the client, set client-claim in tokens.issuers.",
+	rescind.ScopeKID:      "Remove the key from tokens.issuers, or revoke the issuer.",
+}
+
+// publishes reports whether uri is a published status list, whose entries are revoked with the
+// URI as their issuer.
+func (t *trust) publishes(uri string) bool {
+	for _, issuer := range t.issuers {
+		if slices.Contains(issuer.PublishedLists, uri) {
+			return true
+		}
+	}
+	return false
+}
+
+// closest returns the trusted issuer that differs from name in the shortest stretch of text.
+func (t *trust) closest(name string) (closest string) {
+	least := 0
+	for issuer := range t.issuers {
+		d := differingStretch(strings.ToLower(name), strings.ToLower(issuer))
+		if closest == "" || d < least || d == least && issuer < closest {
+			closest, least = issuer, d
+		}
+	}
+	return closest
+}
+
+// differingStretch returns how many bytes a and b have beside their common start and end.
+func differingStretch(a, b string) int {
+	a, b = strings.TrimRight(a, "/ \r\n"), strings.TrimRight(b, "/")
+	for a != "" && b != "" && a[0] == b[0] {
+		a, b = a[1:], b[1:]
+	}
+	for a != "" && b != "" && a[len(a)-1] == b[len(b)-1] {
+		a, b = a[:len(a)-1], b[:len(b)-1]
+	}
+	return len(a) + len(b)
+}
