@@ -18,7 +18,7 @@ var (
 		"rescind/token/statuslist",
 	}
 	ofIssuers = slices.Concat(ofTokens,
-		[]string{"rescind/token/issuer", "rescind/token/signing", "rescind/token/tokenmetrics"})
+		[]string{"rescind/token/issuer", "rescind/token/signing", "rescind/token/tokenmetrics", "rescind/internal/logout"})
 	ofNodes = []string{
 		"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip",
 		"rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock",

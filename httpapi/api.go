@@ -7,7 +7,8 @@
 //     "cannot know right now" always by 503, never by 401: clients throw their
 //     refresh token away on a 401.
 //   - A receipt (201 or 200) says that the revocation is durable here and on as
-//     many nodes as were asked for. 202 says that it is durable here.
+//     many nodes as were asked for. 202 says that it is durable here. An endpoint without
+//     a receipt answers 503 in that case.
 //   - No token, secret or identifier is written to a log, a metric or a problem, except
 //     the name of the administrator or client who revokes.
 //   - Admin endpoints and introspection are closed unless an admin token or another
@@ -211,7 +212,8 @@ type Config struct {
 
 	// MaxLifetime is the longest lifetime of any token, as the node is
 	// configured; a revocation may not reach beyond it. 0 means what the node says, or
-	// 30 days where it says nothing; more than the node's is refused.
+	// 30 days where it says nothing; more than the node's is refused. On a follower the
+	// cluster's applies instead.
 	MaxLifetime time.Duration
 
 	// AckTimeout is how long a revocation waits for other nodes unless the
@@ -253,7 +255,8 @@ func (c Config) withDefaults() (Config, error) {
 		return c, errors.New("httpapi: Config.Verifier is nil")
 	}
 	most := rescind.MaxLifetimeLimit
-	if n, ok := c.Node.(token.LifetimeChecker); ok {
+	_, following := c.Node.(token.FollowingChecker)
+	if n, ok := c.Node.(token.LifetimeChecker); ok && !following {
 		most = n.MaxLifetime()
 		c.MaxLifetime = cmp.Or(c.MaxLifetime, most)
 	}
@@ -319,7 +322,7 @@ func New(cfg Config) (*API, error) {
 	a.cfg.AdminToken, a.cfg.Admins, a.cfg.Clients = nil, nil, nil // the digests are enough
 	a.metrics = metrics.New(metrics.Config{
 		Node: cfg.Node, Draining: a.draining.Load, Version: cfg.Version,
-		Callers: a.settings.Load().access.Stats(), Providers: &a.ledger,
+		Callers: a.settings.Load().access.Stats(), Providers: &a.ledger, Warnings: a.logout.Warnings.Count,
 		Verifier: cfg.Verifier, Issued: cfg.Issued, EventPolls: cfg.EventPolls, Transmitter: cfg.Transmitter,
 		Settings: cfg.Settings, Certificates: cfg.Certificates, Rooms: cfg.Rooms, Logger: cfg.Logger,
 	})
@@ -332,7 +335,10 @@ func New(cfg Config) (*API, error) {
 func (a *API) Run(ctx context.Context) { a.dashboard.Run(ctx) }
 
 func newLogout(cfg Config) *logout.Service {
-	s := &logout.Service{Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete}
+	s := &logout.Service{
+		Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete,
+		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings},
+	}
 	if cfg.Transmitter != nil {
 		s.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, from logout.Origin) {
 			cfg.Transmitter.Announce(rev, receipt, ssf.Origin(from))

@@ -76,6 +76,9 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 				if endpoint == "a security event" && (what == "expired" || what == "living too long") {
 					continue // it has no exp
 				}
+				if endpoint == "log out" && what == "expired" && state == "sure" {
+					continue // it ends its session
+				}
 				rec := f(r.in(t), claims)
 				inactive := rec.Code == http.StatusOK && strings.Contains(rec.Body.String(), `"active":false`)
 				switch refused := rec.Code == http.StatusUnauthorized || rec.Code == http.StatusBadRequest || inactive; {

@@ -53,7 +53,7 @@ func TestOAuthRevokeIsSilentAboutTokensItCannotRevoke(t *testing.T) {
 	raw := accessToken(t)
 	r := newRig(t)
 	for _, token := range []string{
-		"x", raw[:len(raw)-6] + "AAAAAA", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()),
+		"x", raw[:len(raw)-6] + "AAAAAA", accessToken(t, "sid", nil, "exp", time.Now().Add(-time.Hour).Unix()),
 		accessToken(t, "iss", "https://other.example"), strings.Repeat("a.", 9000), raw + "\n",
 	} {
 		rec := r.form("/oauth2/revoke", "", url.Values{"token": {token}}.Encode())
@@ -120,10 +120,10 @@ func TestOAuthRevokeIsUnavailableWhereItCannotBeKept(t *testing.T) {
 	wantOAuthError(t, rec, http.StatusServiceUnavailable, "temporarily_unavailable")
 }
 
-func TestOAuthRevokeUnconfirmedStands(t *testing.T) {
+func TestOAuthRevokeUnconfirmedMustBeRepeated(t *testing.T) {
 	r := newRig(t, func(c *Config) { c.AckTimeout = 10 * time.Millisecond })
 	r.node.hang = true
-	wantStatus(t, r.form("/oauth2/revoke", "", "token="+accessToken(t)), http.StatusOK)
+	wantStatus(t, r.form("/oauth2/revoke", "", "token="+accessToken(t)), http.StatusServiceUnavailable)
 	wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 }
 

@@ -34,6 +34,13 @@ func (a *API) issuers() (all []diagnosis.Issuer) {
 	return all
 }
 
+func (a *API) revocationWarnings() (all []diagnosis.RevocationWarning) {
+	for _, w := range a.logout.Warnings.Lasting(time.Now()) {
+		all = append(all, diagnosis.RevocationWarning(w))
+	}
+	return all
+}
+
 func messagesOf(e provider.Entry) (m diagnosis.Messages) {
 	if time.Since(e.LatestAt) < inVainFor {
 		m = diagnosis.Messages{

@@ -218,7 +218,7 @@ func TestSecurityEventsAreValidated(t *testing.T) {
 }
 
 // TestSecurityEventsOfAFastClock: a transmitter whose clock is ahead, as far as
-// clocks may be, is heard at once, and shuts out nobody who logs in later.
+// clocks may be, is heard at once, and ends what it had issued by then.
 func TestSecurityEventsOfAFastClock(t *testing.T) {
 	for _, ahead := range []time.Duration{2 * time.Second, 15 * time.Second, 30 * time.Second} {
 		r := eventRig(t)
@@ -228,8 +228,7 @@ func TestSecurityEventsOfAFastClock(t *testing.T) {
 		if len(calls) != 1 {
 			t.Fatalf("%v ahead: revoked %+v", ahead, calls)
 		}
-		if at := calls[0].rev.IssuedBefore; at.Before(before.Truncate(time.Millisecond)) ||
-			at.After(time.Now().Add(time.Second)) {
+		if at := calls[0].rev.IssuedBefore; at.Unix() != before.Add(ahead).Unix() {
 			t.Errorf("%v ahead: revokes up to %v; it is %v", ahead, at, before)
 		}
 	}

@@ -73,9 +73,10 @@ func TestLogoutEverywhereNeedsASubject(t *testing.T) {
 }
 
 func TestLogoutRefusesBadTokens(t *testing.T) {
+	expired := accessToken(t, "sid", nil, "exp", time.Now().Add(-time.Hour).Unix())
 	for _, target := range []string{"/v1/session", "/v1/sessions"} {
 		r := newRig(t)
-		for _, raw := range []string{"", "abc", accessToken(t, "exp", time.Now().Add(-time.Hour).Unix()), refresh(t)} {
+		for _, raw := range []string{"", "abc", expired, refresh(t)} {
 			wantStatus(t, r.do("DELETE", target, raw, "", ""), http.StatusUnauthorized)
 		}
 		if len(r.node.all()) != 0 {

@@ -38,14 +38,37 @@ func (c *client) revokeFile(ctx context.Context, e env, path string, query url.V
 	return c.printResults(e, answers, bar)
 }
 
+// maxWarnedLines is for how many lines of a file the warnings are printed. One mistake often
+// affects every line.
+const maxWarnedLines = 20
+
+// bulkWarnings counts the lines of a file that got warnings.
+type bulkWarnings struct{ lines int }
+
+func (b *bulkWarnings) print(to io.Writer, line int, warnings []string) {
+	if len(warnings) == 0 {
+		return
+	}
+	switch b.lines++; {
+	case b.lines <= maxWarnedLines:
+		for _, warning := range warnings {
+			fmt.Fprintf(to, "warning: line %d: %s\n", line, warning)
+		}
+	case b.lines == maxWarnedLines+1:
+		fmt.Fprintln(to, "warning: more lines have warnings; --json prints all of them")
+	}
+}
+
 // printResults returns an error unless the answer is complete and no line failed.
 func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 	lines, unconfirmed, pending := bufio.NewScanner(answers), 0, 0
+	var warnings bulkWarnings
 	for lines.Scan() {
 		var v struct {
 			Line, Status, Lines, Accepted, Failed int
 			Done                                  bool
 			Problem                               struct{ Type, Title, Detail string }
+			Warnings                              []string
 		}
 		if err := decodeAnswer(lines.Bytes(), &v); err != nil {
 			return errors.New("what the node answers can't be read")
@@ -53,6 +76,7 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 		if c.json {
 			fmt.Fprintf(e.stdout, "%s\n", legibleJSON(lines.Bytes()))
 		}
+		warnings.print(e.stderr, v.Line, v.Warnings)
 		if v.Status == http.StatusAccepted {
 			unconfirmed++
 		} else if v.Problem.Type == typePending {
@@ -64,6 +88,9 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 			fmt.Fprintf(e.stderr, "%d lines, %d revoked, %d failed", v.Lines, v.Accepted, v.Failed)
 			if pending > 0 {
 				fmt.Fprintf(e.stderr, ", %d pending", pending)
+			}
+			if warnings.lines > 0 {
+				fmt.Fprintf(e.stderr, ", %d with warnings", warnings.lines)
 			}
 			fmt.Fprintln(e.stderr)
 			switch {

@@ -19,8 +19,9 @@ type receiptView struct {
 		Node string
 		MS   float64
 	}
-	Missing []string
-	Note    string
+	Missing  []string
+	Note     string
+	Warnings []string
 }
 
 func (r receiptView) print(to io.Writer) error {

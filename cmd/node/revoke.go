@@ -46,7 +46,10 @@ func revokeCommand() *cobra.Command {
 
 Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 revoked, but fewer nodes have confirmed it
 within --timeout than --ack asks for: it stands, and keeps spreading. A follower that reaches no
-member also causes 5, and holds the revocation only in memory: repeat the command until it exits with 0.`}
+member also causes 5, and holds the revocation only in memory: repeat the command until it exits with 0.
+
+If the node suspects that a revocation ends nothing, it stores it all the same, and the command prints a
+warning on standard error.`}
 	fs := flagsOf(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])
@@ -190,6 +193,9 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 		_, err = fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
 	} else {
 		err = receipt.print(e.stdout)
+	}
+	for _, warning := range receipt.Warnings {
+		fmt.Fprintf(e.stderr, "warning: %s\n", warning)
 	}
 	if err == nil && status == http.StatusAccepted {
 		err = &exitError{

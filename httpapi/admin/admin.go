@@ -33,7 +33,7 @@ type Endpoints struct {
 	Node Node
 
 	Issuer      string        // stands in for an iss that a revocation leaves out; "": none does
-	MaxLifetime time.Duration // of a token, which no revocation may outlast
+	MaxLifetime time.Duration // of a token, which no revocation may outlast; a follower has its cluster's
 
 	Version  string
 	Settings func() diagnosis.Settings  // nil: they are fixed

@@ -38,6 +38,12 @@ type BulkResult struct {
 	Problem   *problem.Body `json:"problem,omitempty"`
 }
 
+// bulkLine is a BulkResult with the warnings of its receipt.
+type bulkLine struct {
+	BulkResult
+	Warnings []string `json:"warnings,omitempty"`
+}
+
 // BulkSummary is the last line: without it the answer is not complete.
 type BulkSummary struct {
 	Done     bool `json:"done"`
@@ -64,7 +70,7 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.WriteHeader(http.StatusOK)
-	b := &bulk{api: e, r: r, ack: ack, timeout: timeout, control: control, pending: make(chan chan BulkResult, bulkAhead)}
+	b := &bulk{api: e, r: r, ack: ack, timeout: timeout, control: control, pending: make(chan chan bulkLine, bulkAhead)}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
 	read := make(chan struct{})
@@ -89,9 +95,9 @@ type bulk struct {
 	ack     rescind.Ack
 	timeout time.Duration
 	control *http.ResponseController
-	pending chan chan BulkResult // in the order of the lines
-	failure error                // why reading ended early; set before pending is closed
-	running sync.WaitGroup       // revocations, whether awaited by answer or by nobody
+	pending chan chan bulkLine // in the order of the lines
+	failure error              // why reading ended early; set before pending is closed
+	running sync.WaitGroup     // revocations, whether awaited by answer or by nobody
 }
 
 // read starts a revocation for each line.
@@ -108,7 +114,7 @@ func (b *bulk) read(ctx context.Context) {
 			n--
 			continue
 		}
-		line, result := append([]byte(nil), lines.Bytes()...), make(chan BulkResult, 1)
+		line, result := append([]byte(nil), lines.Bytes()...), make(chan bulkLine, 1)
 		select {
 		case b.pending <- result: // waits while bulkAhead are under way
 		case <-ctx.Done():
@@ -122,16 +128,16 @@ func (b *bulk) read(ctx context.Context) {
 var errPanic = &problem.Error{Kind: problem.Unexpected, Detail: "the node's log says why"}
 
 // one is revoke, of which a panic concerns that line alone.
-func (b *bulk) one(n int, line []byte) (result BulkResult) {
+func (b *bulk) one(n int, line []byte) (result bulkLine) {
 	defer problem.Survive(b.api.Log, b.r, func() {
 		p := problem.BodyOf(errPanic)
-		result = BulkResult{Line: n, Status: p.Status, Problem: &p}
+		result.BulkResult = BulkResult{Line: n, Status: p.Status, Problem: &p}
 	})
 	return b.revoke(n, line)
 }
 
 // revoke handles one line.
-func (b *bulk) revoke(n int, line []byte) BulkResult {
+func (b *bulk) revoke(n int, line []byte) bulkLine {
 	req, err := b.api.parseRevocation(b.api.Issuer, line)
 	var done logout.Outcome
 	if err == nil {
@@ -141,15 +147,11 @@ func (b *bulk) revoke(n int, line []byte) BulkResult {
 	if err != nil {
 		problem.Log(b.api.Log, b.r, err)
 		p := problem.BodyOf(err)
-		return BulkResult{Line: n, Status: p.Status, Problem: &p}
+		return bulkLine{BulkResult: BulkResult{Line: n, Status: p.Status, Problem: &p}}
 	}
-	out := BulkResult{
-		Line: n, Status: http.StatusCreated, Digest: done.Digest.String(), Version: done.Version, Confirmed: done.Confirmed,
-	}
-	if !done.Confirmed {
-		out.Status = http.StatusAccepted
-	}
-	return out
+	return bulkLine{BulkResult{
+		Line: n, Status: done.Status, Digest: done.Digest.String(), Version: done.Version, Confirmed: done.Confirmed,
+	}, done.Warnings}
 }
 
 // answer writes the results in order, and flushes when none is waiting.

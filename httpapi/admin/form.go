@@ -25,8 +25,11 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	if err != nil {
 		return dashboard.Plan{}, err
 	}
-	_, until, err := rev.Times(time.Now(), e.MaxLifetime)
-	return dashboard.Plan{Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason}, err
+	_, until, err := rev.Times(time.Now(), e.maxLifetime())
+	return dashboard.Plan{
+		Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason,
+		Warnings: e.Logout.Warnings.Of(rev.Key),
+	}, err
 }
 
 // RevokePlan carries out what PlanForm has returned.
@@ -34,17 +37,20 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	if !e.Access.MayGoOn(operator) {
 		return dashboard.Revoked{}, errors.New("that was too often; wait a second")
 	}
-	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now()) {
+	issuer, _ := e.Verifier.Issuer(p.Revocation.Issuer)
+	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now().Add(issuer.Ahead)) {
 		p.Revocation.IssuedBefore = time.Time{} // cover what was issued while the summary was read, too
 	}
 	r = access.AsAdmin(r, operator)
-	request := logout.Request{Revocation: p.Revocation, Before: p.Before, Ack: p.Ack, Reason: p.Reason}
+	request := logout.Request{
+		Revocation: p.Revocation, Before: p.Before, Protocol: logout.Administrator, Ack: p.Ack, Reason: p.Reason,
+	}
 	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, request))
 	if err != nil {
 		_, detail := problem.Describe(err)
 		return dashboard.Revoked{}, errors.New(detail)
 	}
-	return dashboard.Revoked(out), nil
+	return dashboard.Revoked{Receipt: out.Receipt, Confirmed: out.Confirmed}, nil
 }
 
 // namedBy resolves a form: by name as in the API, where only is the issuer that
@@ -58,19 +64,11 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 		rev, err = byName(only, &revocationRequest{Scope: set(f.Scope.String()), Iss: set(f.Issuer), ID: set(f.ID)})
 		return rev, nil, err
 	}
-	verified, err := e.Verify(f.Token)
-	switch {
-	case err != nil && problem.OfNode(err):
-		return rev, nil, rescind.ErrNotReady
-	case err != nil:
-		return rev, nil, &rescind.InvalidError{
-			Field: "token", Problem: "was refused: " + token.Reason(err) +
-				"; to revoke all the same, name the identifier and its issuer",
-		}
-	case f.Scope == rescind.ScopeJTI && revoke.Expired(&verified.Token, time.Now()):
-		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
+	verified, err := e.verifyNamed(f.Token)
+	if err != nil {
+		return rev, nil, err
 	}
-	if rev, err = revocationBy(verified, f.Scope); err != nil || revoke.Expired(&verified.Token, time.Now()) {
+	if rev, err = revocationBy(verified, f.Scope); err != nil {
 		return rev, nil, err
 	}
 	return rev, revoke.InList(verified, rev), nil
@@ -80,7 +78,7 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 func revocationBy(v *token.Verified, scope rescind.Scope) (rescind.Revocation, error) {
 	switch scope {
 	case rescind.ScopeJTI:
-		return v.This(), nil
+		return revocationOfToken(v)
 	case rescind.ScopeSub:
 		return v.Subject(), nil
 	}

@@ -43,12 +43,7 @@ func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	req.Ack, req.Timeout = ack, timeout
-	out, err := e.Revoke(w, r, req)
-	if err != nil {
-		return err
-	}
-	revoke.Answer(w, http.StatusCreated, out)
-	return nil
+	return e.Serve(w, r, req)
 }
 
 // parseRevocation reads and checks the whole request, so that a mistake is
@@ -62,21 +57,27 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 	if len(req.Reason.Value) > maxReason {
 		return logout.Request{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
 	}
-	want := logout.Request{Reason: req.Reason.Value}
+	want := logout.Request{Protocol: logout.Administrator, Reason: req.Reason.Value}
 	if req.Token.Set {
 		want.Revocation, want.Before, err = e.byToken(&req)
 	} else {
 		want.Revocation, err = byName(only, &req)
 	}
 	if err == nil {
-		_, _, err = want.Times(time.Now(), e.MaxLifetime)
+		_, _, err = want.Times(time.Now(), e.maxLifetime())
 	}
 	return want, err
 }
 
-// byToken revokes one token by its jti, or by its derived name, until it
-// expires. Its signature is checked, because an unchecked one could name any
-// token of anybody.
+// maxLifetime returns how long a revocation may last.
+func (e *Endpoints) maxLifetime() time.Duration {
+	if n, ok := e.Node.(token.FollowingChecker); ok {
+		return n.ClusterLifetime()
+	}
+	return e.MaxLifetime
+}
+
+// byToken returns what revokes the token of req.
 func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, before []rescind.Revocation, err error) {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
 		return rev, nil, &rescind.InvalidError{
@@ -84,21 +85,46 @@ func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, bef
 				"it says all of them",
 		}
 	}
-	verified, err := e.Verify(req.Token.Value)
-	if err != nil && problem.OfNode(err) {
-		return rev, nil, rescind.ErrNotReady
+	verified, err := e.verifyNamed(req.Token.Value)
+	if err == nil {
+		rev, err = revocationOfToken(verified)
 	}
 	if err != nil {
-		return rev, nil, &rescind.InvalidError{
-			Field: "token", Problem: "was refused: " + token.Reason(err) +
-				"; to revoke it all the same, name its scope, iss and id",
+		return rev, nil, err
+	}
+	return rev, revoke.InList(verified, rev), nil
+}
+
+// verifyNamed verifies a token that an administrator names. Its signature is checked, because an
+// unchecked token could name any token of anybody.
+func (e *Endpoints) verifyNamed(raw string) (*token.Verified, error) {
+	verified, err := e.Verify(raw)
+	switch {
+	case err == nil:
+		return verified, nil
+	case problem.OfNode(err):
+		return nil, rescind.ErrNotReady
+	}
+	return nil, &rescind.InvalidError{
+		Field: "token", Problem: "was refused: " + token.Reason(err) + "; to revoke it all the same, name its scope, iss and id",
+	}
+}
+
+// revocationOfToken returns what ends the token v: its session for a refresh token, and else the
+// token alone. An administrator who wants to end the session of an access token must say so.
+func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
+	rev, ok := v.Revocation()
+	switch {
+	case ok && v.Type == token.TypeRefresh:
+		return rev, nil
+	case !revoke.Expired(&v.Token, time.Now()) || ok && rev.Scope == rescind.ScopeJTI:
+		return v.This(), nil
+	case ok:
+		return rev, &rescind.InvalidError{
+			Field: "token", Problem: "has expired, but its session may still be refreshed; revoke its sid to end that",
 		}
 	}
-	if revoke.Expired(&verified.Token, time.Now()) {
-		return rev, nil, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
-	}
-	rev = verified.This()
-	return rev, revoke.InList(verified, rev), nil
+	return rev, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
 }
 
 func byName(only string, req *revocationRequest) (rescind.Revocation, error) {

@@ -62,6 +62,9 @@ type Config struct {
 	// Issuers returns what is known of identity providers. nil means nothing.
 	Issuers func() []diagnosis.Issuer
 
+	// RevocationWarnings returns the lasting causes of warnings in receipts. nil means none.
+	RevocationWarnings func() []diagnosis.RevocationWarning
+
 	// Draining reports whether the node has been asked to go, and Drained ends
 	// then: streams end with it.
 	Draining func() bool
@@ -108,6 +111,7 @@ type Plan struct {
 	Until      time.Time            // when the revocation would expire if it were made now
 	Ack        rescind.Ack
 	Reason     string
+	Warnings   []string // why it may end nothing
 }
 
 // Revoked is a receipt. Confirmed is false where fewer nodes than asked for
@@ -193,6 +197,9 @@ func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {
 	}
 	if d.cfg.Issuers != nil {
 		v.Issuers = d.cfg.Issuers()
+	}
+	if d.cfg.RevocationWarnings != nil {
+		v.RevocationWarnings = d.cfg.RevocationWarnings()
 	}
 	d.history.before(&v)
 	return diagnosis.Problems(v)

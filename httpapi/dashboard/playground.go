@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout"
 	"rescind/token"
 	"rescind/token/issuer"
 )
@@ -249,12 +250,7 @@ func (p *Playground) revoke(
 		return err
 	}
 	whole, before := n.Verifier.Complete(what(verified))
-	for _, first := range before {
-		if _, err := n.Node.Revoke(ctx, first, rescind.AckLocal); err != nil {
-			return err
-		}
-	}
-	_, err = n.Node.Revoke(ctx, whole, rescind.AckAll)
+	_, err = logout.Store(ctx, n.Node, rescind.AckAll, whole, before...)
 	return err
 }
 

@@ -67,6 +67,8 @@ type View struct {
 
 	Issuers []Issuer // whose tokens are accepted
 
+	RevocationWarnings []RevocationWarning
+
 	// DroppedBefore is by transport what it had not sent or lost by then.
 	DroppedBefore map[string]uint64
 }
@@ -96,6 +98,7 @@ func Problems(v View) []Problem {
 	var found []Problem
 	for _, rule := range []func(View) []Problem{
 		readiness, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
+		revocationWarnings,
 	} {
 		found = append(found, rule(v)...)
 	}

@@ -22,6 +22,18 @@ var ofProviders = []metric[[]provider.Entry]{
 		}},
 }
 
+var ofWarnings = []metric[*uint64]{
+	{
+		"revocation_warnings_total",
+		"Warnings that a revocation may end nothing, or more than was meant. The audit log has their text.",
+		"",
+		func(count *uint64, put put) {
+			if count != nil {
+				put(*count)
+			}
+		}},
+}
+
 var ofPolls = []metric[[]ssf.PollStats]{
 	{"event_polls_total", "Polls for security events that the transmitter answered.", "transmitter",
 		func(s []ssf.PollStats, put put) {

@@ -45,6 +45,7 @@ type Config struct {
 	Providers *provider.Ledger
 	Verifier  *token.Verifier
 
+	Warnings     func() uint64 // in the receipts of revocations
 	Issued       func() issuer.Stats
 	EventPolls   func() []ssf.PollStats
 	Transmitter  *ssf.Transmitter // may be nil
@@ -96,6 +97,7 @@ func New(cfg Config) *Metrics {
 		series.Of(func() *Metrics { return m }, ofServers),
 		series.Of(func() *access.Stats { return cfg.Callers }, ofCallers),
 		series.Of(cfg.Providers.Entries, ofProviders),
+		series.Of(optional(cfg.Warnings), ofWarnings),
 		tokenmetrics.OfVerifier(cfg.Verifier),
 		tokenmetrics.OfIssuer(cfg.Issued),
 		series.Of(orNothing(cfg.EventPolls), ofPolls),

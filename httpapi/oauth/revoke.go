@@ -4,7 +4,6 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
-	"time"
 
 	"rescind"
 	"rescind/httpapi/access"
@@ -18,9 +17,9 @@ import (
 // revoke only what was issued to it; for others possession of the token is
 // enough. A refresh token
 // takes its whole session with it, so that the access tokens of the same grant
-// end, too (section 2.1); an access token only itself. The answer is 200 also
-// for tokens that are unknown, forged or expired: there is nothing left for
-// the client to do about them, and nothing for a stranger to learn.
+// end, too (section 2.1); so does an expired access token. Any other token ends
+// alone. The answer is 200 also for tokens that are unknown or forged, or that leave nothing to
+// end: the client has nothing left to do, and an attacker learns nothing.
 func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = NoCache
 	r, form, client, err := e.Caller(w, r, "token")
@@ -33,19 +32,15 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return unverified(w, err)
 	}
-	if revoke.Expired(&verified.Token, time.Now()) {
+	rev, ok := verified.Revocation()
+	if !ok {
 		w.WriteHeader(http.StatusOK)
 		return nil
 	}
 	if err := e.Access.MayRevoke(client, form.Get("client_id"), verified.Token.ClientID); err != nil {
 		return err
 	}
-	rev := ofKind(verified)
-	if _, err := e.Revoke(w, r, logout.Request{Revocation: rev, Before: revoke.InList(verified, rev)}); err != nil {
-		return err
-	}
-	w.WriteHeader(http.StatusOK)
-	return nil
+	return e.Serve(w, r, logout.Request{Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009})
 }
 
 // Caller returns the form of a request, which must hold the field needed, the client
@@ -78,26 +73,26 @@ func (e *Endpoints) Caller(
 // NoCache is the value of Pragma that keeps HTTP/1.0 caches out, as RFC 6749 asks of token endpoints.
 var NoCache = []string{"no-cache"}
 
-func ofKind(v *token.Verified) rescind.Revocation {
-	if v.Type == token.TypeRefresh {
-		return v.Session()
-	}
-	return v.This()
-}
-
-// unverified answers 200 for a token that is not accepted, 400 for a genuine
-// one of another type (section 2.2.1), and 503 where
-// the node can't tell yet or the token has yet to become valid: a 200 would
-// promise that it never does.
+// unverified answers a token that can't be revoked. A 200 promises that the token is never
+// accepted, so a genuine token that may pass later or at another node gets an error: 503 if
+// waiting helps, and else 400. A genuine token of another type gets 400 too (section 2.2.1).
 func unverified(w http.ResponseWriter, err error) error {
 	switch {
 	case problem.OfNode(err) || tooEarly(err):
 		return rescind.ErrNotReady
+	case errors.Is(err, token.ErrLifetime):
+		return errOutlivesRevocation
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
 		return err
 	}
 	w.WriteHeader(http.StatusOK)
 	return nil
+}
+
+var errOutlivesRevocation = &problem.Error{
+	Kind: problem.Malformed,
+	Detail: "the token was not revoked: its exp lies further ahead than tokens.max-lifetime, so it would outlive " +
+		"its revocation; raise that setting or issue shorter tokens",
 }
 
 // tooEarly reports whether a token is genuine and will be acceptable later.

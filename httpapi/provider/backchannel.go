@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"context"
 	"errors"
 	"net/http"
 
@@ -12,8 +13,8 @@ import (
 
 // PostLogout is OpenID Connect Back-Channel Logout 1.0: the provider tells
 // us that a session, or everything of a subject, has ended. A logout token works
-// once in the whole cluster, where its jti is kept as if it were a token. The
-// logout comes first, so that a provider that is told to try again still can.
+// once in the whole cluster, where its jti is kept as if it were a token. It counts
+// as used once the logout is confirmed, so that a provider that gets 503 can retry.
 func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if !e.Messages.TakesLogouts() {
@@ -34,40 +35,49 @@ func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 		err = &problem.Error{Kind: problem.Malformed, Detail: "the logout token can not be acted upon: " + invalid.Error()}
 	}
 	e.Ledger.Note(e.Log, e.Messages.Outcome(LogoutToken, raw, asked.Message, err))
-	if err != nil { // as section 2.8 says, but 503 for what is not the token's fault: providers try that again
-		return err
-	}
-	w.WriteHeader(http.StatusOK)
-	return nil
+	return err // 400 as section 2.8 says, but 503 for what is not the token's fault: providers try that again
 }
 
-// actOnLogout revokes what a logout token asks for, and then the token.
+// actOnLogout revokes what a logout token asks for, and answers unless it returns an error.
 func (e *Endpoints) actOnLogout(w http.ResponseWriter, r *http.Request, asked Logout) error {
-	if _, busy := e.Busy.LoadOrStore(asked.Used.Key, true); busy {
-		return ErrRepeated
-	}
-	defer e.Busy.Delete(asked.Used.Key)
-	if err := e.unused(asked.Used.Key); err != nil {
+	release, err := e.reserve(r.Context(), asked.Used.Key)
+	if err != nil {
 		return err
 	}
-	for _, rev := range append(asked.Revocations, asked.Used) {
-		if _, err := e.Revoke(w, r, logout.Request{
-			Revocation: rev, Reason: "back-channel logout", Origin: asked.Origin,
-		}); err != nil {
-			return err
+	defer release()
+	return e.Serve(w, r, asked.request(logout.Request{
+		Used: asked.Used, Protocol: logout.BackChannel, Reason: "back-channel logout",
+	}))
+}
+
+// reserve returns nil if no message of this name has been used, as far as this node can know. It
+// first waits for another request with the same message, which may still fail.
+func (e *Endpoints) reserve(ctx context.Context, used rescind.Key) (release func(), err error) {
+	done := make(chan struct{})
+	for {
+		other, busy := e.Busy.LoadOrStore(used, done)
+		if !busy {
+			break
+		}
+		select {
+		case <-other.(chan struct{}):
+		case <-ctx.Done():
+			return nil, ctx.Err()
 		}
 	}
-	return nil
-}
-
-// unused returns nil if no logout token of this name has been used, as far as
-// this node can know.
-func (e *Endpoints) unused(jti rescind.Key) error {
-	switch e.Node.Check(rescind.Token{Issuer: jti.Issuer, ID: jti.ID}) {
-	case rescind.Revoked:
-		return ErrRepeated
-	case rescind.Unknown:
-		return rescind.ErrNotReady
+	release = func() {
+		e.Busy.Delete(used)
+		close(done)
 	}
-	return nil // Stale, too: a replay does no harm, a logout that is refused does
+	// With any earlier time of issue, a logout of all users of the issuer would look like a use.
+	switch e.Node.Check(rescind.Token{Issuer: used.Issuer, ID: used.ID, IssuedAt: rescind.Ever}) {
+	case rescind.Revoked:
+		err = ErrRepeated
+	case rescind.Unknown:
+		err = rescind.ErrNotReady
+	default: // Stale, too: a replay does no harm, a logout that is refused does
+		return release, nil
+	}
+	release()
+	return nil, err
 }

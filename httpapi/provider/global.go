@@ -55,10 +55,10 @@ func (e *Endpoints) PostGlobalRevocation(w http.ResponseWriter, r *http.Request)
 			return &denied{http.StatusForbidden, "access_denied",
 				"this client may not log users out; in oauth.clients-file that is issue: true"}
 		}
-		return e.revokeSubject(w, access.WithCaller(r, client.ID), "")
+		return e.revokeSubject(w, access.WithCaller(r, client.ID), requester{})
 	}
 	if e.Access.MayBeAdmin(r) {
-		e.Access.AdminOnly(func(w http.ResponseWriter, r *http.Request) { err = e.revokeSubject(w, r, "") })(w, r)
+		e.Access.AdminOnly(func(w http.ResponseWriter, r *http.Request) { err = e.revokeSubject(w, r, requester{}) })(w, r)
 		return err
 	}
 	return e.revokeForProvider(w, r)
@@ -76,20 +76,25 @@ func (e *Endpoints) revokeForProvider(w http.ResponseWriter, r *http.Request) er
 	m := Message{Signed: err == nil}
 	if err == nil {
 		m.Origin = logout.Origin{Issuer: verified.Token.Issuer, Txn: verified.Token.ID}
-		once := used("global revocation ", verified)
-		if _, busy := e.Busy.LoadOrStore(once.Key, true); busy {
-			return errUsedBefore
-		}
-		defer e.Busy.Delete(once.Key)
-		if err = e.unused(once.Key); errors.Is(err, ErrRepeated) {
-			err = errUsedBefore
-		}
-		if err == nil {
-			m.Revocations, err = []rescind.Revocation{once}, e.revokeSubject(w, r, verified.Token.Issuer, once)
-		}
+		m.Revocations = []rescind.Revocation{used("global revocation ", verified)}
+		err = e.revokeOnce(w, r, verified, m.Revocations[0])
 	}
 	e.Ledger.Note(e.Log, e.Messages.Outcome(LogoutToken, raw, m, asRefusal(err)))
 	return err
+}
+
+// revokeOnce serves the request of a provider unless its token was used before.
+func (e *Endpoints) revokeOnce(
+	w http.ResponseWriter, r *http.Request, verified *token.Verified, used rescind.Revocation,
+) error {
+	release, err := e.reserve(r.Context(), used.Key)
+	if errors.Is(err, ErrRepeated) {
+		return errUsedBefore
+	} else if err != nil {
+		return err
+	}
+	defer release()
+	return e.revokeSubject(w, r, requester{verified.Token.Issuer, verified.Token.IssuedAt, used})
 }
 
 var errUsedBefore = &denied{http.StatusUnauthorized, "invalid_client", "the token was used before"}
@@ -139,12 +144,16 @@ func isEndpoint(aud string, urls []string) bool {
 	})
 }
 
-// revokeSubject revokes everything of the subject that the body of r names, and then the tokens
-// once. teller is the provider that asks, which speaks for itself and those whom its settings
-// name, or "" for whoever may speak for every issuer.
-func (e *Endpoints) revokeSubject(
-	w http.ResponseWriter, r *http.Request, teller string, once ...rescind.Revocation,
-) error {
+// requester is the provider that asks for a global revocation. It speaks for itself and for those
+// whom its settings name. The zero value is a caller who may speak for every issuer.
+type requester struct {
+	issuer string
+	at     rescind.Millis     // when it signed the request, by its own clock
+	used   rescind.Revocation // records that its token was used
+}
+
+// revokeSubject revokes everything of the subject that the body of r names.
+func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by requester) error {
 	body, err := wire.Read(w, r, "application/json")
 	if err != nil {
 		return err
@@ -159,32 +168,29 @@ func (e *Endpoints) revokeSubject(
 	if asked.SubjectID == nil {
 		asked.SubjectID = asked.Subject
 	}
-	revocations, err := e.Messages.everythingOf(asked.SubjectID, teller, e.Issuer)
+	m, err := e.Messages.everythingOf(asked.SubjectID, by, e.Issuer)
 	if err != nil {
 		return err
 	}
-	from := logout.Request{Reason: "global token revocation", Origin: logout.Origin{Issuer: teller}}
-	for _, from.Revocation = range append(revocations, once...) {
-		if _, err := e.Revoke(w, r, from); err != nil {
-			return err
-		}
-	}
-	w.WriteHeader(http.StatusNoContent)
-	return nil
+	m.Origin.Issuer = by.issuer
+	return e.Serve(w, r, m.request(logout.Request{
+		Used: by.used, Protocol: logout.GlobalRevocation, Reason: "global token revocation",
+	}))
 }
 
 // everythingOf returns what revokes all tokens that the user s has now. Where nobody in
 // particular asks, only is the issuer of a subject that names none.
-func (r *Reader) everythingOf(s *subject, teller, only string) (all []rescind.Revocation, err error) {
+func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message, err error) {
+	teller := by.issuer
 	switch s.format() {
 	case "iss_sub", "opaque":
 	case "email":
 		if !r.emailIsSubject {
-			return nil, &denied{http.StatusUnprocessableEntity, "invalid_request",
+			return m, &denied{http.StatusUnprocessableEntity, "invalid_request",
 				"tokens here do not name users by email; use iss_sub, or set events.email to subject"}
 		}
 	default:
-		return nil, &denied{http.StatusBadRequest, "invalid_request",
+		return m, &denied{http.StatusBadRequest, "invalid_request",
 			"the format of sub_id must be iss_sub, opaque or email"}
 	}
 	if teller == "" {
@@ -192,26 +198,29 @@ func (r *Reader) everythingOf(s *subject, teller, only string) (all []rescind.Re
 			teller = s.Iss
 		}
 		if teller == "" {
-			return nil, &denied{http.StatusBadRequest, "invalid_request",
+			return m, &denied{http.StatusBadRequest, "invalid_request",
 				"use iss_sub: tokens of several issuers are accepted here"}
 		}
 		if _, known := r.verifier.Issuer(teller); !known {
-			return nil, &denied{http.StatusNotFound, "invalid_request", "no tokens of this issuer are accepted here"}
+			return m, &denied{http.StatusNotFound, "invalid_request", "no tokens of this issuer are accepted here"}
 		}
 	}
 	if s.format() == "iss_sub" {
 		if _, err := r.owner(teller, s.Iss); err != nil {
-			return nil, &denied{http.StatusForbidden, "access_denied",
+			return m, &denied{http.StatusForbidden, "access_denied",
 				"the provider may not speak for this issuer; events-subjects says for whom it may"}
 		}
 	}
 	users, err := r.named(teller, s)
 	if refused, ok := errors.AsType[*ssf.Refusal](err); ok {
-		return nil, &denied{http.StatusBadRequest, refused.Code, refused.Description}
+		return m, &denied{http.StatusBadRequest, refused.Code, refused.Description}
 	}
-	var m Message
 	for _, user := range users {
-		r.end(&m, ending{subject: user.subject, at: rescind.MillisOf(time.Now())})
+		e := ending{subject: user.subject, at: rescind.MillisOf(time.Now())}
+		if status, _ := r.verifier.Issuer(by.issuer); by.at > e.at.Add(status.Ahead) {
+			e.teller, e.at = by.issuer, by.at // its clock is further ahead than its tokens have shown
+		}
+		r.end(&m, e)
 	}
-	return m.Revocations, err
+	return m, err
 }

@@ -112,6 +112,23 @@ type Message struct {
 	// Empty says why the revocations may end nothing, for people; "" where nothing
 	// suggests that.
 	Empty string
+
+	tooEarly bool // it is dated further ahead than a revocation may reach yet
+}
+
+var errTooEarly = &problem.Error{
+	Kind: problem.CannotKnow,
+	Detail: "iat lies more than 30 seconds ahead of this node's clock, so the latest tokens are not covered yet; " +
+		"send the message again, and correct the clock",
+}
+
+// request returns req with what m asks for, which must be at least one revocation.
+func (m Message) request(req logout.Request) logout.Request {
+	req.Revocation, req.Also, req.Origin = m.Revocations[0], m.Revocations[1:], m.Origin
+	if m.tooEarly {
+		req.Incomplete = errTooEarly
+	}
+	return req
 }
 
 // ending is what a provider says has ended: the session, the subject's sessions, or both.
@@ -145,6 +162,7 @@ func (r *Reader) end(m *Message, e ending) {
 	}
 	if ends != EndsSession {
 		m.Revocations = append(m.Revocations, rescind.Revocation{Key: e.subject, IssuedBefore: r.issuedBefore(e)})
+		m.tooEarly = m.tooEarly || e.teller == e.subject.Issuer && time.Until(e.at.Time()) > rescind.MaxClockSkew
 	}
 	switch {
 	case !seen.Seen:
@@ -156,20 +174,20 @@ func (r *Reader) end(m *Message, e ending) {
 }
 
 // issuedBefore is the end of the second of e, since issuers date tokens in whole seconds, on
-// the clock of the issuer of its subject. That clock may be ahead of ours, as far as its
-// tokens have been; a message from further ahead must not shut out later logins.
+// the clock of the issuer of its subject. If the teller is that issuer, e has the time by that
+// clock. Otherwise that clock may be ahead of ours, as far as the issuer's tokens have been.
 func (r *Reader) issuedBefore(e ending) time.Time {
 	now := rescind.MillisOf(time.Now())
 	seen, _ := r.verifier.Issuer(e.subject.Issuer)
-	ahead := min(seen.Ahead, rescind.MaxClockSkew-time.Second)
-	at := min(e.at, now).Add(ahead)
-	if e.teller == e.subject.Issuer {
-		at = min(e.at, now.Add(ahead))
+	at := e.at
+	if e.teller != e.subject.Issuer {
+		at = min(e.at, now).Add(seen.Ahead)
 	}
-	if seen.IssuedAtPrecision > 0 { // whoever logs in again in that second stays logged in
-		return (at - at%1000).Time()
+	at -= at % 1000
+	if seen.IssuedAtPrecision == 0 { // else whoever logs in again in that second stays logged in
+		at += 999
 	}
-	return (at - at%1000 + 999).Time()
+	return min(at, now.Add(rescind.MaxClockSkew)).Time()
 }
 
 // overlap reports whether a message with these audiences is meant for one of ours.

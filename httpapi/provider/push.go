@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -16,7 +17,7 @@ import (
 
 // PostEvent takes a security event that a transmitter pushes (RFC 8935; Shared
 // Signals, CAEP, RISC) and revokes what it ends. It answers 202 once that is
-// durable, and for events that end nothing, too. An event that comes again is
+// confirmed, and for events that end nothing, too. An event that comes again is
 // harmless and answered alike.
 func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	if !p.Messages.TakesEvents() {
@@ -26,46 +27,42 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 		return nil
 	}
 	body, err := wire.Read(w, r, "application/secevent+jwt")
+	var out logout.Outcome
 	if err == nil {
-		var version string
-		version, err = p.actOnEvent(r.Context(), ssf.Event{Raw: strings.TrimSpace(string(body))},
-			p.Asked(r, logout.Request{}))
-		if version != "" {
-			w.Header().Set(token.VersionHeader, version)
-		}
+		out, err = p.actOnEvent(r.Context(), ssf.Event{Raw: strings.TrimSpace(string(body))},
+			p.Asked(r, logout.Request{Protocol: logout.PushedEvent}))
+	}
+	if out.Version != "" {
+		w.Header().Set(token.VersionHeader, out.Version)
 	}
 	if err != nil {
 		return refuseEvent(w, err)
 	}
-	w.WriteHeader(http.StatusAccepted)
+	w.WriteHeader(logout.PushedEvent.Success)
 	return nil
 }
 
 // TakeEvent revokes what a security event ends that was fetched from its
 // transmitter, as if that had pushed it: it is an [ssf.Stream]'s Take. It returns
-// nil once that is durable here, and for events that end nothing. Errors are of
+// nil once that is confirmed, and for events that end nothing. Errors are of
 // type *ssf.Refusal where the event is at fault; any other is this node's.
 func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
-	_, err := p.actOnEvent(ctx, e, logout.Request{Endpoint: "poll", Remote: e.Issuer})
+	_, err := p.actOnEvent(ctx, e, logout.Request{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer})
 	return eventFault(err)
 }
 
-// actOnEvent is what all ways have in common in which an event arrives. from says
-// where it comes from. It returns the version of the last revocation.
-func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Request) (version string, err error) {
+// actOnEvent revokes what an event ends, however it has arrived. from says where it comes from.
+// A fault of the node comes before one of the event, so that the event is sent again.
+func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Request) (out logout.Outcome, err error) {
 	asked, err := p.Messages.Events(e)
-	defer func() { p.noteEvents(e, asked, eventFault(err)) }()
-	from.Reason, from.Origin = "security event", asked.Origin
-	for _, from.Revocation = range asked.Revocations {
-		out, failure := p.Logout.Revoke(ctx, from)
-		if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
-			err = failure // of this event alone
-		} else if failure != nil {
-			return version, failure
-		}
-		version = out.Version
+	if len(asked.Revocations) > 0 {
+		from.Reason = "security event"
+		var failure error
+		out, failure = p.Logout.Revoke(ctx, asked.request(from))
+		err = cmp.Or(failure, err)
 	}
-	return version, err
+	p.noteEvents(e, asked, eventFault(err))
+	return out, err
 }
 
 // noteEvents counts what became of e, for which err was the answer.
@@ -99,7 +96,7 @@ func refuseEvent(w http.ResponseWriter, err error) error {
 		wire.Write(w, http.StatusBadRequest, refusal)
 		return nil
 	}
-	if bad, ok := errors.AsType[*problem.Error](err); ok {
+	if bad, ok := errors.AsType[*problem.Error](err); ok && !problem.OfNode(err) {
 		wire.Write(w, bad.Kind.Status, ssf.Refusal{Code: "invalid_request", Description: bad.Detail})
 		return nil
 	}

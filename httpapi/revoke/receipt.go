@@ -23,6 +23,9 @@ type Receipt struct {
 	Missing      []string          `json:"missing"`
 	WindowMS     *float64          `json:"window_ms"` // null: no other node has acknowledged
 	Note         string            `json:"note,omitempty"`
+
+	// Warnings say why the revocation may end nothing, or more than was meant.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // Acknowledgement says after how many milliseconds a node had the revocation.
@@ -43,6 +46,7 @@ func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 		ExpiresAt:    r.ExpiresAt,
 		Version:      r.Version,
 		Confirmed:    confirmed,
+		Warnings:     r.Warnings,
 		Acknowledged: make([]Acknowledgement, 0, len(r.Acknowledged)),
 		Missing:      append([]string{}, r.Missing...),
 		WindowMS:     wire.MillisOrNull(r.Window(), len(r.Acknowledged) > 0),

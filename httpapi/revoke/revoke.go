@@ -34,6 +34,21 @@ func (v *Revoker) Revoke(w http.ResponseWriter, r *http.Request, req logout.Requ
 	return out, err
 }
 
+// Serve makes the revocation req and answers r by req.Protocol. It returns an error where it has
+// not answered.
+func (v *Revoker) Serve(w http.ResponseWriter, r *http.Request, req logout.Request) error {
+	out, err := v.Revoke(w, r, req)
+	switch {
+	case err != nil:
+		return err
+	case out.HasReceipt:
+		wire.Write(w, out.Status, NewReceipt(out.Receipt, out.Confirmed))
+	default:
+		w.WriteHeader(out.Status)
+	}
+	return nil
+}
+
 // Asked returns req with what the audit log says of who sent r.
 func (v *Revoker) Asked(r *http.Request, req logout.Request) logout.Request {
 	req.Caller, req.Remote, req.Endpoint = access.CallerOf(r), v.Access.Remote(r), r.Pattern
@@ -41,13 +56,13 @@ func (v *Revoker) Asked(r *http.Request, req logout.Request) logout.Request {
 }
 
 // Verify checks the signature and issuer of a token that is to be
-// revoked: an access or refresh token, revoked already or not, save by its key or
+// revoked: an access, refresh or one-time token, revoked already or not, save by its key or
 // issuer. One that has
 // expired here may still pass a verifier whose leeway is larger, and one that is
 // meant for another audience passes the verifiers of that.
 func (v *Revoker) Verify(raw string) (*token.Verified, error) {
 	return v.Verifier.VerifyToRevoke(raw, token.Inspection{
-		AllowExpired: true, Types: []string{token.TypeRefresh}, AnyAudience: true,
+		AllowExpired: true, Types: []string{token.TypeRefresh, token.TypeOneTime}, AnyAudience: true,
 	})
 }
 
@@ -68,9 +83,9 @@ func Expired(t *rescind.Token, now time.Time) bool {
 
 // Answer answers with the receipt: with the given status, or 202 where
 // the acknowledgements are not complete.
+//
+// Deprecated: Use [Revoker.Serve].
 func Answer(w http.ResponseWriter, status int, out logout.Outcome) {
-	if !out.Confirmed {
-		status = http.StatusAccepted
-	}
+	status = logout.Protocol{Success: status, HasReceipt: true}.Status(out.Confirmed)
 	wire.Write(w, status, NewReceipt(out.Receipt, out.Confirmed))
 }

@@ -12,6 +12,7 @@ import (
 	"rescind/httpapi/access"
 	"rescind/httpapi/oauth"
 	"rescind/httpapi/wire"
+	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/token/issuer"
 )
@@ -113,7 +114,8 @@ type newSession struct {
 	SessionID string `json:"session_id"`
 }
 
-// PostSession begins a session of a user whom the caller has authenticated.
+// PostSession begins a session of a user whom the caller has authenticated. It answers 202 if
+// the login ends other sessions and too few nodes have acknowledged that.
 func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	var req sessionRequest
 	body, err := wire.Read(w, r, "application/json")
@@ -134,7 +136,7 @@ func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	wire.Write(w, http.StatusOK, newSession{pair, pair.SessionID})
+	wire.Write(w, logout.Session.Status(!pair.Unconfirmed), newSession{pair, pair.SessionID})
 	return nil
 }
 

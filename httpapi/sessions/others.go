@@ -2,10 +2,9 @@ package sessions
 
 import (
 	"cmp"
-	"errors"
+	"context"
 	"net/http"
 	"strings"
-	"time"
 
 	"rescind"
 	"rescind/httpapi/oauth"
@@ -38,18 +37,10 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	out, err := e.Revoke(w, r, logout.Request{Ack: ack, Timeout: timeout, Revocation: rescind.Revocation{
-		Key: rescind.Key{
-			Scope:  rescind.ScopeSID,
-			Issuer: e.Issuer.Name(),
-			ID:     strings.TrimPrefix(r.URL.Path, SessionPrefix),
-		},
-	}})
-	if err != nil {
-		return err
-	}
-	revoke.Answer(w, http.StatusOK, out)
-	return nil
+	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: e.Issuer.Name(), ID: strings.TrimPrefix(r.URL.Path, SessionPrefix)}
+	return e.Serve(w, r, logout.Request{
+		Revocation: rescind.Revocation{Key: session}, Protocol: logout.Session, Ack: ack, Timeout: timeout,
+	})
 }
 
 // EndOtherSessions logs out all other devices of whoever has the refresh token, and
@@ -121,7 +112,7 @@ func (e *Endpoints) passwordChanged(w http.ResponseWriter, r *http.Request, subj
 	}
 	old := logout.Request{
 		Revocation: e.Issuer.OldPassword(subject, req.At.Value), Reason: req.Reason.Value,
-		Ack: ack, Timeout: timeout, Origin: newPassword,
+		Protocol: logout.Session, Ack: ack, Timeout: timeout, Origin: newPassword,
 	}
 	if req.Except.Set {
 		old.Announced = old.Key
@@ -130,18 +121,13 @@ func (e *Endpoints) passwordChanged(w http.ResponseWriter, r *http.Request, subj
 	if err = cmp.Or(err, old.Validate()); err != nil {
 		return err
 	}
-	out, err := e.Revoke(w, r, old)
-	if err != nil {
-		return err
-	}
-	revoke.Answer(w, http.StatusOK, out)
-	return nil
+	return e.Serve(w, r, old)
 }
 
 // keepOne ends all sessions of subject but that of the refresh token, and answers with the
 // next tokens of that. It returns an error where it has not answered.
 func (e *Endpoints) keepOne(
-	w http.ResponseWriter, r *http.Request, subject, refreshToken string, o issuer.RefreshOptions, why logout.Request,
+	w http.ResponseWriter, r *http.Request, subject, refreshToken string, o issuer.RefreshOptions, req logout.Request,
 ) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err != nil {
@@ -154,29 +140,17 @@ func (e *Endpoints) keepOne(
 	case verified.Type != token.TypeRefresh || verified.Token.Subject != subject:
 		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of a session of that subject"}
 	}
-	began := time.Now()
-	pair, ended, err := e.Issuer.LogoutOthers(r.Context(), refreshToken, o, rescind.AckLocal)
-	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+	req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
+	req.Protocol, req.Ack, req.Timeout = logout.Session, ack, timeout
+	var pair issuer.Pair
+	out, err := e.Logout.Run(r.Context(), e.Asked(r, req), func(ctx context.Context) (ended rescind.Receipt, err error) {
+		pair, ended, err = e.Issuer.LogoutOthers(ctx, refreshToken, o, ack)
+		return ended, err
+	})
+	if err != nil {
 		return err
 	}
-	if ended.IssuedBefore.Before(began) {
-		began = ended.IssuedBefore // anything later would be rounded up to the date of pair
-	}
-	// They have ended. This says so in the audit log and to receivers of security events, and
-	// waits for other nodes. Where it fails the client gets its tokens all the same: the old
-	// ones have ended, too.
-	out, err := e.Revoke(w, r, logout.Request{
-		Revocation: rescind.Revocation{
-			Key:          rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject},
-			IssuedBefore: began,
-		},
-		AsItIs: true, Reason: why.Reason, Origin: why.Origin, Ack: ack, Timeout: timeout,
-	})
-	problem.Log(e.Log, r, err)
-	status := http.StatusOK
-	if !out.Confirmed {
-		status = http.StatusAccepted
-	}
-	wire.Write(w, status, endedOthers{revoke.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
+	w.Header().Set(token.VersionHeader, out.Version)
+	wire.Write(w, out.Status, endedOthers{revoke.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
 	return nil
 }

@@ -1,11 +1,15 @@
-// Package logout is the use case "revoke", whichever interface is asked for it: a
-// handler, a poller of security events, or a page of the dashboard.
+// Package logout is the one use case behind every way to revoke: a route, a poller of security
+// events, a page of the dashboard, or a method of an issuer.
 //
-// It guarantees that whatever is revoked through it has a line in the audit log, with
-// who asked and what became of it, that what is refused has one, too, and that
-// receivers of security events are told of what stands. The log shows a digest in
-// place of the identifier: identifiers may be personal data, and a jti may be guessed
-// from.
+// It judges a logout by its effect:
+//
+//   - Success means that every record is as durable as the ack asks. A [Protocol] says how its
+//     callers learn that a logout is stored but not confirmed.
+//   - A logout attempts all of its records even if one fails, and a repeated logout does the
+//     work again. A message that works once counts as used only after its logout is confirmed.
+//   - A logout that may end nothing is stored as given, and its receipt has warnings.
+//   - Each record has a line in the audit log, with who asked and the result. The line shows a
+//     digest, because identifiers may be personal data.
 package logout
 
 import (
@@ -16,26 +20,18 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"rescind"
-	"rescind/internal/problem"
 )
 
 // LocalWait bounds a revocation that waits for no other node: a disk may hang.
 const LocalWait = 10 * time.Second
 
-// Node is what holds revocations; *cluster.Node is one.
+// Node holds revocations. *cluster.Node and *follower.Node are such.
 type Node interface {
 	// Revoke returns once the revocation is durable here and on as many other nodes
 	// as were asked for. If ctx ends between the two, it returns the receipt together
 	// with rescind.ErrUnconfirmed.
 	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
-}
-
-// digester is a Node that tells under what name it holds a key.
-type digester interface {
-	Digest(rescind.Key) rescind.Digest
 }
 
 // Service revokes on one node. Its fields do not change while it is used, and it is
@@ -48,29 +44,43 @@ type Service struct {
 	AckTimeout time.Duration
 
 	// Complete returns a revocation so that it ends all that it names, and what is to be
-	// revoked before it for that. nil means that each does as it is.
+	// revoked before it for that. nil means that revocations are taken as they are.
 	Complete func(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
 
-	// Announce tells others of what was revoked. It waits for nothing. nil means that
-	// nobody is told.
+	// Warnings finds and counts the reasons why a revocation may end nothing. nil means that
+	// receipts have only the node's warnings.
+	Warnings *Warnings
+
+	// Announce notifies others of a successful logout. It must not wait. nil means that nobody
+	// is notified.
 	Announce func(rescind.Revocation, rescind.Receipt, Origin)
 }
 
-// Request is one revocation and who asks for it.
+// Request is one logout and who asks for it.
 type Request struct {
 	rescind.Revocation
 
-	// Before is revoked first. It needs no acknowledgement of its own: whoever has
-	// acknowledged Revocation has it, too, since the revocations of a node are
-	// numbered and held without a gap.
+	// Before is revoked first; see Store.
 	Before []rescind.Revocation
 
-	// Announced is what others are told has been revoked, where Revocation has a name that means
-	// nothing to them. The audit log then has one line, about that. The zero value means Revocation.
+	// Also are further revocations that the same message asks for. Each is treated like
+	// Revocation, and the logout succeeds only if all do.
+	Also []rescind.Revocation
+
+	// Incomplete, if not nil, says why these revocations do not cover all that the caller means.
+	// They are stored all the same, and the caller then gets this error.
+	Incomplete error
+
+	// Used records that the message was used, if it works only once. It is stored after the
+	// logout is confirmed, so that the sender can retry until then. The zero value means none.
+	Used rescind.Revocation
+
+	// Announced is what the audit log and receivers of events show, where Revocation has a name
+	// that means nothing to them. The zero value means Revocation.
 	Announced rescind.Key
 
-	// AsItIs leaves out what Service.Complete would add.
-	AsItIs bool
+	// Protocol says how the caller is answered.
+	Protocol Protocol
 
 	// Ack says on how many nodes the revocation must be durable, and Timeout how long
 	// to wait for them; 0 means Service.AckTimeout, or LocalWait for rescind.AckLocal.
@@ -93,92 +103,86 @@ type Origin struct {
 	NewPassword bool // the subject has changed its password, which receivers are told as well
 }
 
-// Outcome is a receipt. Confirmed is false where fewer nodes than asked for
-// acknowledged in time; the revocation stands all the same.
-type Outcome struct {
-	rescind.Receipt
-	Confirmed bool
+// Revoke carries out a logout. It goes on when ctx ends: a browser that logs out and closes the
+// page must be logged out. An error is the answer for the caller, whatever its protocol.
+func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
+	out, err := s.revoke(ctx, req)
+	for _, rev := range req.Also {
+		next := req
+		next.Revocation, next.Before = rev, nil
+		if err != nil && !isInvalid(err) {
+			next.Timeout = afterFailureWait
+		}
+		nextOut, nextErr := s.revoke(ctx, next)
+		if err == nil || nextErr != nil && isInvalid(err) { // a fault of the node is retried, so it comes first
+			out, err = nextOut, nextErr
+		}
+	}
+	if err = cmp.Or(err, req.Incomplete); err == nil && req.Used.Key != (rescind.Key{}) {
+		s.markUsed(ctx, req)
+	}
+	return out, err
 }
 
-// Revoke makes a revocation. It goes on when ctx ends: a browser that logs out and
-// closes the page must be logged out.
-func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), s.wait(req))
-	defer cancel()
-	if s.Complete != nil && !req.AsItIs {
+// afterFailureWait is how long a revocation is awaited once its logout has failed. It is still
+// attempted, since many providers never retry.
+const afterFailureWait = time.Millisecond
+
+func isInvalid(err error) bool {
+	_, invalid := errors.AsType[*rescind.InvalidError](err)
+	return invalid
+}
+
+// revoke carries out req.Revocation with all the records that belong to it.
+func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
+	if s.Complete != nil {
 		whole, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = whole, append(slices.Clip(req.Before), before...)
 	}
-	var first errgroup.Group // at once, so that they share a commit
-	for _, rev := range req.Before {
-		first.Go(func() error {
-			_, err := s.revoke(ctx, req, rev, rescind.AckLocal)
-			return err
-		})
-	}
-	if err := first.Wait(); err != nil {
-		return Outcome{}, err
-	}
-	out, err := s.revoke(ctx, req, req.Revocation, req.Ack)
-	if err == nil && s.Announce != nil {
-		req.Key = cmp.Or(req.Announced, req.Key)
-		s.Announce(req.Revocation, out.Receipt, req.Origin)
-	}
-	return out, err
-}
-
-// revoke makes one record and audits it. One that is unconfirmed stands, so that is not an error.
-func (s *Service) revoke(ctx context.Context, req Request, rev rescind.Revocation, ack rescind.Ack) (Outcome, error) {
-	receipt, err := s.Node.Revoke(ctx, rev, ack)
-	out := Outcome{receipt, err == nil}
-	if errors.Is(err, rescind.ErrUnconfirmed) {
-		err = nil
-	}
-	switch {
-	case req.Announced == rescind.Key{} || err != nil:
-		s.audit(ctx, req, rev, out, err)
-	case rev.Key == req.Key:
-		about := out
-		if d, ok := s.Node.(digester); ok {
-			about.Digest = d.Digest(req.Announced)
+	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
+		node := s.Node
+		if req.Announced == (rescind.Key{}) {
+			node = auditingFirst{s, req}
 		}
-		s.audit(ctx, req, rescind.Revocation{Key: req.Announced}, about, nil)
+		return Store(ctx, node, req.Ack, req.Revocation, req.Before...)
+	})
+}
+
+// Run is Revoke for a logout whose records are made by store, such as a method of an issuer. The
+// audit log and receivers of events see it as req.Revocation.
+func (s *Service) Run(
+	ctx context.Context, req Request, store func(context.Context) (rescind.Receipt, error),
+) (Outcome, error) {
+	ctx, cancel := s.detach(ctx, req)
+	defer cancel()
+	receipt, err := store(ctx)
+	req.Key = cmp.Or(req.Announced, req.Key)
+	if s.Warnings != nil && Stored(err) {
+		receipt.Warnings = s.Warnings.note(req.Key, time.Now())
+	}
+	s.audit(ctx, req, receipt, err)
+	out, err := req.Protocol.answer(receipt, err)
+	if err == nil && s.Announce != nil {
+		s.Announce(req.Revocation, receipt, req.Origin)
 	}
 	return out, err
 }
 
-func (s *Service) wait(req Request) time.Duration {
-	switch {
-	case req.Timeout > 0:
-		return req.Timeout
-	case req.Ack == rescind.AckLocal:
-		return LocalWait
-	}
-	return s.AckTimeout
+// markUsed stores req.Used. A failure only allows a replay and does not fail the logout. The node
+// may have applied the record all the same, and would then refuse the sender's retry.
+func (s *Service) markUsed(ctx context.Context, req Request) {
+	ctx, cancel := s.detach(ctx, req)
+	defer cancel()
+	req.Revocation = req.Used
+	receipt, err := s.Node.Revoke(ctx, req.Used, req.Ack)
+	s.audit(ctx, req, receipt, err)
 }
 
-// audit writes who revoked what and what became of it.
-func (s *Service) audit(ctx context.Context, req Request, rev rescind.Revocation, out Outcome, err error) {
-	attrs := []slog.Attr{
-		slog.String("endpoint", req.Endpoint),
-		slog.String("caller", req.Caller),
-		slog.String("remote", req.Remote),
-		slog.String("scope", rev.Scope.String()),
-		slog.String("reason", req.Reason),
+// detach returns a context that ends by the timeout of req alone.
+func (s *Service) detach(ctx context.Context, req Request) (context.Context, context.CancelFunc) {
+	wait := s.AckTimeout
+	if req.Ack == rescind.AckLocal {
+		wait = LocalWait
 	}
-	if err != nil {
-		attrs = append(attrs, slog.String("problem", problem.Of(err).Name))
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "revocation not accepted", attrs...)
-		return
-	}
-	attrs = append(attrs,
-		slog.String("digest", out.Digest.String()),
-		slog.Time("expires_at", out.ExpiresAt),
-		slog.String("version", out.Version),
-		slog.Bool("confirmed", out.Confirmed),
-		slog.Int("acknowledged", len(out.Acknowledged)),
-		slog.Int("missing", len(out.Missing)),
-		slog.Float64("window_ms", float64(out.Window().Microseconds())/1000),
-	)
-	s.Log.LogAttrs(ctx, slog.LevelInfo, "revoked", attrs...)
+	return context.WithTimeout(context.WithoutCancel(ctx), cmp.Or(req.Timeout, wait))
 }

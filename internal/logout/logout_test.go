@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // node answers as told, and notes what it was asked.
@@ -57,8 +58,8 @@ func TestRevoke(t *testing.T) {
 			lines: []string{"revoked", "revocation not accepted"}, ack: rescind.AckLocal, wantsWait: LocalWait,
 		},
 		"refused before": {
-			fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first"},
-			lines: []string{"revocation not accepted"}, wantsWait: 2 * time.Second,
+			fails: map[string]error{"first": rescind.ErrFull}, asked: []string{"first", "secret"},
+			lines: []string{"revocation not accepted", "revocation not accepted"}, wantsWait: 2 * time.Second,
 		},
 	} {
 		var log bytes.Buffer
@@ -73,7 +74,7 @@ func TestRevoke(t *testing.T) {
 		cancel() // the client has hung up, and is logged out all the same
 		out, err := s.Revoke(gone, Request{
 			Revocation: session("secret"), Before: []rescind.Revocation{session("first")}, Ack: c.ack, Timeout: c.timeout,
-			Reason: "why", Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"},
+			Reason: "why", Caller: "who", Remote: "where", Endpoint: "how", Origin: Origin{Txn: "t"}, Protocol: Session,
 		})
 		if (err == nil) != c.stands || out.Confirmed != c.confirmed || (told == 1) != c.stands {
 			t.Errorf("%s: %+v, %v, told %d times", name, out, err, told)
@@ -103,6 +104,32 @@ func checkLog(t *testing.T, name, log string, want []string) {
 	}
 }
 
+func TestMessageCountsAsUsedOnceItsLogoutIsConfirmed(t *testing.T) {
+	invalid := &rescind.InvalidError{Field: "id"}
+	for name, c := range map[string]struct {
+		fails  map[string]error
+		asked  string
+		status int
+	}{
+		"confirmed":           {nil, "first second used", 200},
+		"first unconfirmed":   {map[string]error{"first": rescind.ErrUnconfirmed}, "first second", 503},
+		"second pending":      {map[string]error{"second": rescind.ErrPending}, "first second", 503},
+		"invalid":             {map[string]error{"first": invalid}, "first second", 400},
+		"invalid and pending": {map[string]error{"first": invalid, "second": rescind.ErrPending}, "first second", 503},
+		"the mark fails":      {map[string]error{"used": rescind.ErrPending}, "first second used", 200},
+	} {
+		n := &node{fails: c.fails}
+		s := &Service{Node: n, AckTimeout: time.Minute, Log: slog.New(slog.DiscardHandler)}
+		_, err := s.Revoke(t.Context(), Request{
+			Revocation: session("first"), Also: []rescind.Revocation{session("second")}, Used: session("used"),
+			Protocol: BackChannel,
+		})
+		if asked, status := strings.Join(n.asked, " "), problem.Of(err).Status; asked != c.asked || status != c.status {
+			t.Errorf("%s: status %d after revoking %q", name, status, asked)
+		}
+	}
+}
+
 // uncounted is a node that no peer has echoed: it confirms nothing.
 type uncounted struct{ revoked int }
 
@@ -114,7 +141,7 @@ func (n *uncounted) Revoke(context.Context, rescind.Revocation, rescind.Ack) (re
 func TestUnconfirmedFirstStepDoesNotEndALogout(t *testing.T) {
 	n := new(uncounted)
 	s := &Service{Node: n, Log: slog.New(slog.DiscardHandler)}
-	out, err := s.Revoke(t.Context(), Request{Before: make([]rescind.Revocation, 1)})
+	out, err := s.Revoke(t.Context(), Request{Before: make([]rescind.Revocation, 1), Protocol: Session})
 	if err != nil || out.Confirmed || n.revoked != 2 {
 		t.Errorf("%d of 2 are revoked: %+v, %v", n.revoked, out, err)
 	}

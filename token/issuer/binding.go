@@ -33,26 +33,25 @@ func (s *session) tokenType() string {
 	return "Bearer"
 }
 
-// held returns the refresh token raw if whoever asks with o may use it, and the key that he has
-// proven to have, or "". It is asked before the token's use is looked at, so that the try of a
-// thief without the key is not taken for reuse.
-func (i *Issuer) held(ctx context.Context, raw string, o *RefreshOptions) (v *token.Verified, key string, err error) {
-	if v, err = i.verifyRefresh(raw); err != nil {
-		return nil, "", err
-	}
+// checkHolder returns nil if whoever asks with o may use the refresh token v, and the key that
+// the caller has proven to have, or "". It runs before the token's use is looked at, so that the
+// attempt of a thief without the key is not taken for reuse.
+func (i *Issuer) checkHolder(ctx context.Context, v *token.Verified, o *RefreshOptions) (key string, err error) {
 	if err := o.mayUse(v.Token.ClientID); err != nil {
-		return nil, "", err
+		return "", err
 	}
 	if key = v.BoundKey(); o.DangerouslyWithoutProof || key == "" && len(o.Request.Proofs) == 0 {
-		return v, "", nil
+		return "", nil
 	}
-	// A proof costs a write, which a session that has ended shall not cause.
-	if err := token.VerdictError(i.config.Checker.Check(v.Token)); err != nil {
-		return nil, "", err
+	// A proof costs a write, which a session that has ended shall not cause. A token that is
+	// revoked by its jti alone goes on to checkUse, which may find that it was stolen.
+	session := v.Token
+	session.ID = ""
+	if err := token.VerdictError(i.config.Checker.Check(session)); err != nil {
+		return "", err
 	}
 	if o.Confidential && v.Token.ClientID != "" {
 		key = "" // the token is bound to the client's credentials
 	}
-	key, err = i.verifier.VerifyProof(ctx, i.config.Issuer, key, o.Request)
-	return v, key, err
+	return i.verifier.VerifyProof(ctx, i.config.Issuer, key, o.Request)
 }

@@ -55,7 +55,7 @@ type Config struct {
 	// later than this after its login. It must not exceed the cluster's maximum
 	// lifetime, for which a revoked session is remembered; that is checked where the
 	// Checker is a LifetimeChecker. 0 means DefaultMaxLifetime, or the Checker's if
-	// that is less.
+	// that is less. With a token.FollowingChecker, sessions are cut to its lifetime at the time.
 	SessionLifetime time.Duration
 
 	// Checker and Revoker are the node: the same *cluster.Node for both. Other
@@ -131,6 +131,8 @@ type Issuer struct {
 	// here. Both forget a token when it has expired. Guarded by mu.
 	claimed, contested map[string]claim
 
+	unfinished unfinished
+
 	spread func() rescind.Millis // see spreadOver
 
 	refreshed, retried, reused atomic.Uint64
@@ -152,7 +154,7 @@ func (i *Issuer) Stats() Stats {
 func New(c Config) (*Issuer, error) {
 	c = c.owned()
 	c.AccessLifetime = cmp.Or(c.AccessLifetime, DefaultAccessLifetime)
-	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(token.DefaultMaxLifetime, token.Remembers(c.Checker)))
+	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(token.DefaultMaxLifetime, c.fixedLifetime()))
 	c.RefreshLifetime = cmp.Or(c.RefreshLifetime, c.SessionLifetime)
 	c.RetryGrace = cmp.Or(c.RetryGrace, DefaultRetryGrace)
 	if c.Now == nil {
@@ -202,13 +204,26 @@ func (c Config) validate() error {
 		return errors.New("no Checker or Revoker; pass a *cluster.Node")
 	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime || c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
-	case c.SessionLifetime > token.Remembers(c.Checker):
+	case c.SessionLifetime > c.fixedLifetime():
 		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+
 			"raise its MaxLifetime on every node first", c.SessionLifetime, token.Remembers(c.Checker))
 	case c.RetryGrace > MaxRetryGrace:
 		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
 	}
 	return nil
+}
+
+// fixedLifetime returns the Checker's maximum lifetime, unless that can still change.
+func (c Config) fixedLifetime() time.Duration {
+	if _, following := c.Checker.(token.FollowingChecker); following {
+		return rescind.MaxLifetimeLimit
+	}
+	return token.Remembers(c.Checker)
+}
+
+// sessionLifetime returns how long a session may live now.
+func (i *Issuer) sessionLifetime() time.Duration {
+	return min(i.config.SessionLifetime, token.Remembers(i.config.Checker))
 }
 
 // Name returns Config.Issuer.

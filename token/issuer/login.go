@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/logout"
 	"rescind/token"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
@@ -29,7 +30,8 @@ const (
 	AnyNumber Only = iota
 
 	// OnePerSubject ends every other session of the subject. Every check of such a session's
-	// tokens asks the Checker once more, as for each that is dated later than its login.
+	// tokens asks the Checker once more, as for each that is dated later than its login. One-time
+	// tokens stay valid unless they belong to a session. A subject then takes two records.
 	OnePerSubject
 
 	// OnePerClient ends the subject's other sessions at the same ClientID that
@@ -127,18 +129,52 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 			s.dated = s.issued // what ended the others does not end this one
 		}
 	}
-	others := subjectKey(i.config.Issuer, subject)
-	switch o.Only {
-	case AnyNumber:
-		return i.mint(s, key)
-	case OnePerClient:
-		others.Scope, others.ID = rescind.ScopeJTI, names.ClientSessionID(subject, o.ClientID)
+	pair, err := i.mint(s, key)
+	if err != nil || o.Only == AnyNumber {
+		return pair, err
 	}
-	pair, _, err := i.displace(ctx, s, key, others, rescind.AckDefault)
-	if !stands(err) {
+	if err = i.claimDate(ctx, &s); err == nil {
+		err = i.endOthersOfLogin(ctx, s, key)
+	}
+	if !logout.Stored(err) {
 		return Pair{}, err
 	}
+	pair.Unconfirmed = err != nil
 	return pair, nil
+}
+
+// endOthersOfLogin ends the sessions that the new session s displaces, and no one-time token.
+func (i *Issuer) endOthersOfLogin(ctx context.Context, s session, key *signing.Key) (err error) {
+	if s.clientSession {
+		_, err = i.displace(ctx, s, key, rescind.AckDefault, i.named(names.ClientSessionID(s.subject, s.clientID)))
+		return err
+	}
+	if err := i.keepLinksEnded(ctx, s.subject); err != nil {
+		return err
+	}
+	subject := subjectKey(i.config.Issuer, s.subject)
+	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.named(names.DisplacedID(s.subject)))
+	return err
+}
+
+// keepLinksEnded copies the cutoff of the subject to names.LinksID if a logout has set it. The
+// login that follows replaces that cutoff by one that spares one-time tokens.
+func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
+	cutoff := func(t rescind.Token) rescind.Millis {
+		t.Issuer = i.config.Issuer
+		return names.Cutoff(i.config.Checker, t, i.config.Now())
+	}
+	ended := cutoff(rescind.Token{Subject: subject}) // read first: a login stores it last
+	for _, id := range []string{names.DisplacedID(subject), names.LoginsID(subject), names.LinksID(subject)} {
+		if ended <= cutoff(rescind.Token{ID: id}) {
+			return nil
+		}
+	}
+	links := rescind.Revocation{Key: i.named(names.LinksID(subject)), IssuedBefore: ended.Time()}
+	if _, err := i.end(ctx, rescind.AckLocal, links); !logout.Stored(err) {
+		return err
+	}
+	return nil
 }
 
 // spreadOver is over how many milliseconds dates of sessions are spread that end all
@@ -175,27 +211,23 @@ func (i *Issuer) nextLogin(subject string) rescind.Millis {
 	return at
 }
 
-// displace ends everything that others names and that is dated before s, and returns the
-// tokens of s. The date of s was chosen before that, so that of several nodes that do this
-// at once the one with the latest date wins everywhere, in whatever order they hear of
-// each other. Who has lost already gets no tokens.
+// displace ends everything that others names and that is dated before s. It stores the keys of
+// before first, with the same cutoff. The date of s was chosen beforehand, so that of several
+// nodes that do this at once the one with the latest date wins everywhere, in whatever order
+// their records arrive. The error is ErrSuperseded if s has lost already.
 func (i *Issuer) displace(
-	ctx context.Context, s session, key *signing.Key, others rescind.Key, ack rescind.Ack,
-) (pair Pair, receipt rescind.Receipt, err error) {
-	if pair, err = i.mint(s, key); err == nil {
-		err = i.claimDate(ctx, &s)
+	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, before ...rescind.Key,
+) (rescind.Receipt, error) {
+	cutoff := (s.valid() - 1).Time()
+	var first []rescind.Revocation
+	for _, k := range before {
+		first = append(first, rescind.Revocation{Key: k, IssuedBefore: cutoff})
 	}
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	receipt, err = i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()})
-	if stands(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
+	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: cutoff}, first...)
+	if logout.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
 		err = refuse(token.ErrSuperseded, "revocation", "a later login or logout has ended this session already")
 	}
-	if !stands(err) {
-		return Pair{}, receipt, err
-	}
-	return pair, receipt, err
+	return receipt, err
 }
 
 // dateClaimedFor is how long a date stays taken: no node gives it once all clocks have passed it.
@@ -234,7 +266,7 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 	switch now := i.now(); {
 	case at > now.Add(maxAhead):
 		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "lies in the future"}
-	case at <= now.Add(-i.config.SessionLifetime):
+	case at <= now.Add(-i.sessionLifetime()):
 		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "is longer ago than a session may live"}
 	case !current:
 		return 0, refuse(
@@ -358,6 +390,11 @@ func latest(a, b time.Time) time.Time {
 		return a
 	}
 	return b
+}
+
+// named returns the key of a name from package names.
+func (i *Issuer) named(id string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: i.config.Issuer, ID: id}
 }
 
 func subjectKey(issuer, subject string) rescind.Key {

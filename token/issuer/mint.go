@@ -29,6 +29,10 @@ type Pair struct {
 	SessionID string `json:"-"`
 	Subject   string `json:"-"`
 	ClientID  string `json:"-"`
+
+	// Unconfirmed reports that other sessions were ended for this one, and that fewer nodes have
+	// acknowledged that than Config.Ack asks for. The tokens are good.
+	Unconfirmed bool `json:"-"`
 }
 
 // String hides the tokens from fmt.
@@ -87,7 +91,7 @@ func newSession(subject string, o LoginOptions) (session, error) {
 func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	now := i.now()
 	accessEnd, refreshEnd := i.expiry(s, i.config.AccessLifetime), i.expiry(s, i.config.RefreshLifetime)
-	if end := i.expiry(s, i.config.SessionLifetime); end <= now || end <= s.issued {
+	if end := i.expiry(s, i.sessionLifetime()); end <= now || end <= s.issued {
 		if !token.KnowsTime(i.config.Checker) {
 			return Pair{}, refuse(token.ErrNotReady, "time", "this node can not tell right now whether its clock is right")
 		}
@@ -126,7 +130,7 @@ func (i *Issuer) audienceOf(s *session) []string {
 // expiry returns when a token of s expires: after lifetime or at the session's
 // hard time-out, down to a whole second, which every reader understands.
 func (i *Issuer) expiry(s session, lifetime time.Duration) rescind.Millis {
-	end := min(s.issued.Add(lifetime), s.began.Add(i.config.SessionLifetime))
+	end := min(s.issued.Add(lifetime), s.began.Add(i.sessionLifetime()))
 	return end - end%1000
 }
 
@@ -164,7 +168,7 @@ func (i *Issuer) sign(
 	switch typ {
 	case token.TypeAccess:
 		claims = s.accessClaims()
-	case token.TypeRefresh:
+	case token.TypeRefresh, token.TypeOneTime:
 		if len(s.audience) > 0 {
 			payload[names.SessionAudience] = s.audience
 		}

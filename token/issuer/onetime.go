@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/internal/names"
 )
 
 // DefaultOneTimeLifetime is how long a one-time token may be used by default.
@@ -39,7 +40,8 @@ type OneTimeOptions struct {
 }
 
 // OneTime returns a token of subject that works once, for a link in a mail or a
-// download ticket. It is not an access token: only Verifier.Consume takes it. Like a
+// download ticket. It is not an access token: only Verifier.Consume takes it, and its
+// aud is urn:rescind:one-time, so that no API does. Like a
 // login it is dated later than every revocation of the subject, so "password
 // changed" ends the links that were sent before. Errors are those of Login. Safe
 // for concurrent use.
@@ -48,9 +50,9 @@ func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) 
 	switch {
 	case subject == "":
 		return "", &rescind.InvalidError{Field: "sub", Problem: "must not be empty"}
-	case o.Lifetime < time.Second || o.Lifetime > i.config.SessionLifetime:
+	case o.Lifetime < time.Second || o.Lifetime > i.sessionLifetime():
 		return "", &rescind.InvalidError{
-			Field: "lifetime", Problem: fmt.Sprintf("must be from 1s to %v", i.config.SessionLifetime),
+			Field: "lifetime", Problem: fmt.Sprintf("must be from 1s to %v", i.sessionLifetime()),
 		}
 	case ctx.Err() != nil:
 		return "", fmt.Errorf("issuer: minting a one-time token: %w", ctx.Err())
@@ -69,7 +71,7 @@ func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) 
 	if err != nil {
 		return "", err
 	}
-	s.id = o.SessionID
+	s.id, s.audience = o.SessionID, i.config.Audience
 	key, err := i.nextSigner()
 	if err != nil {
 		return "", err
@@ -77,7 +79,7 @@ func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) 
 	if err := i.date(&s, key.ID(), 0); err != nil {
 		return "", err
 	}
-	raw, err := i.sign(key, token.TypeOneTime, s, rand.Text(), i.expiry(s, o.Lifetime), i.config.Audience)
+	raw, err := i.sign(key, token.TypeOneTime, s, rand.Text(), i.expiry(s, o.Lifetime), []string{names.OneTimeAudience})
 	if err != nil {
 		return "", fmt.Errorf("issuer: minting a one-time token: %w", err)
 	}

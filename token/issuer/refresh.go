@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/base32"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/logout"
 	"rescind/token"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
@@ -56,7 +58,11 @@ func (i *Issuer) Refresh(ctx context.Context, refreshToken string) (Pair, error)
 // RefreshWith is Refresh for a client that the caller has recognised, or for tokens that differ
 // from the last ones.
 func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o RefreshOptions) (Pair, error) {
-	v, key, err := i.held(ctx, refreshToken, &o)
+	v, err := i.verifyRefresh(refreshToken)
+	if err != nil {
+		return Pair{}, err
+	}
+	key, err := i.checkHolder(ctx, v, &o)
 	if err != nil {
 		return Pair{}, err
 	}
@@ -150,7 +156,7 @@ func (i *Issuer) useUp(ctx context.Context, v *token.Verified, s session) error 
 	use := rescind.Revocation{
 		Key:          rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID)},
 		IssuedBefore: s.issued.Time(),
-		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.config.SessionLifetime)).Time(), // a copy may live longer than v
+		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
 	}
 	if err := i.revoke(ctx, use); err != nil {
 		return fmt.Errorf("issuer: using up the refresh token: %w", err)
@@ -199,13 +205,24 @@ func (i *Issuer) checkUse(ctx context.Context, v *token.Verified, s *session) (u
 		return 0, err
 	}
 	if used = i.lastUse(v.Token.ID, s); used == 0 {
-		return 0, nil
+		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
 	}
-	if !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0 {
+	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
+	stolen := errors.Is(i.checkByID(v, v.Token.ID), token.ErrRevoked)
+	if stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0 {
 		return 0, i.endReused(ctx, v)
 	}
 	s.issued = used
-	return used, nil
+	return used, i.checkByID(v, s.refreshID)
+}
+
+// checkByID refuses v if one of these jti, its own or its successor's, is revoked.
+func (i *Issuer) checkByID(v *token.Verified, ids ...string) error {
+	var all []rescind.Token
+	for _, id := range ids {
+		all = append(all, rescind.Token{Issuer: i.config.Issuer, ID: id, IssuedAt: v.Token.IssuedAt})
+	}
+	return token.VerdictError(i.check(all))
 }
 
 // mayRetry reports whether a refresh token that was used then may be presented again,
@@ -216,12 +233,9 @@ func (i *Issuer) mayRetry(used rescind.Millis) bool {
 
 func (i *Issuer) inGrace(used rescind.Millis) bool { return i.now() <= used.Add(i.config.RetryGrace) }
 
-// family returns every name under which the refresh token v, its session or the token
-// that replaces it can be revoked. None of them is what its use is recorded by.
+// family returns every name under which the session of the refresh token v can be revoked.
 func (i *Issuer) family(v *token.Verified, s *session) []rescind.Token {
 	all := i.covering(s, v.Token.KeyID)
-	all[0].ID = v.Token.ID
-	all = append(all, rescind.Token{Issuer: i.config.Issuer, ID: s.refreshID})
 	if entry, ok := v.Published(rescind.Revocation{}); ok {
 		all = append(all, rescind.Token{Issuer: entry.Issuer, ID: entry.ID})
 	}
@@ -262,7 +276,7 @@ func (i *Issuer) endReused(ctx context.Context, v *token.Verified) error {
 	if i.config.OnReuse != nil {
 		i.config.OnReuse(v.Token)
 	}
-	if !stands(err) {
+	if !logout.Stored(err) {
 		return fmt.Errorf("%w; revoking the session: %w", reused, err)
 	}
 	return reused
@@ -273,7 +287,7 @@ func (i *Issuer) endReused(ctx context.Context, v *token.Verified) error {
 // lose its session over it.
 func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
 	_, err := i.config.Revoker.Revoke(ctx, r, i.config.Ack)
-	if stands(err) {
+	if logout.Stored(err) {
 		return nil
 	}
 	return err

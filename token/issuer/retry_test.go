@@ -142,9 +142,9 @@ func TestNoGrace(t *testing.T) {
 	wantError(t, err, token.ErrReused)
 }
 
-// TestARevokedRefreshTokenIsNoTheft: what an administrator revokes is refused and reported
-// as that, whether it was used before or has replaced what is shown.
-func TestARevokedRefreshTokenIsNoTheft(t *testing.T) {
+// A refresh token that is revoked by its jti is refused. If it had been used, a thief has its
+// successor, so presenting it ends the session.
+func TestRefreshTokenRevokedByID(t *testing.T) {
 	w := newWorld(t, nil)
 	revoke := func(p Pair, until time.Time) {
 		r := must(w.issuer.verifyRefresh(p.RefreshToken)).This()
@@ -158,14 +158,16 @@ func TestARevokedRefreshTokenIsNoTheft(t *testing.T) {
 			revoke(unused, until)
 			revoke(used, until)
 			revoke(w.refresh(t, parent), until)
-			for _, p := range []Pair{unused, used, parent} {
+			for _, p := range []Pair{unused, parent} {
 				_, err := w.issuer.Refresh(t.Context(), p.RefreshToken)
 				wantError(t, err, token.ErrRevoked)
 			}
-			w.wantEnded(t, false, w.refresh(t, next))
+			_, err := w.issuer.Refresh(t.Context(), used.RefreshToken)
+			wantError(t, err, token.ErrReused)
+			w.wantEnded(t, true, next)
 		})
 	}
-	if n := w.issuer.Stats().Reused; n != 0 {
+	if n := w.issuer.Stats().Reused; n != 2 {
 		t.Errorf("%d thefts are reported", n)
 	}
 }

@@ -3,21 +3,20 @@ package issuer
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"regexp"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"rescind"
+	"rescind/internal/logout"
 	"rescind/token"
 	"rescind/token/internal/names"
 )
 
 // Logout ends the session of v, "log out this device", on every node: its
 // access and refresh tokens, also those yet to come. A token without sid ends
-// alone. v may come from FromContext. Safe for concurrent use.
+// alone. Get v from token.Verifier.VerifyToEndSession, which also takes an expired token and one
+// whose logout has failed. Safe for concurrent use.
 //
 // Once it returns nil the logout is durable on as many nodes as ack asks for, and the
 // receipt's Version lets a check at another node wait for it. rescind.AckDefault means
@@ -31,92 +30,15 @@ func (i *Issuer) Logout(ctx context.Context, v *token.Verified, ack rescind.Ack)
 	return i.end(ctx, ack, r)
 }
 
-// end revokes before and then r. Whoever acknowledges r has the others, too, since a node's
-// revocations are held without a gap.
+// end revokes before and then r; see logout.Store.
 func (i *Issuer) end(
 	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	ack = cmp.Or(ack, i.config.Ack)
-	var first errgroup.Group // at once, so that they share a commit
-	for _, r := range before {
-		first.Go(func() error {
-			if _, err := i.config.Revoker.Revoke(ctx, r, rescind.AckLocal); !stands(err) {
-				return err
-			}
-			return nil
-		})
-	}
-	if err := first.Wait(); err != nil {
-		return rescind.Receipt{}, fmt.Errorf("issuer: revoking: %w", err)
-	}
-	receipt, err := i.config.Revoker.Revoke(ctx, r, ack)
+	receipt, err := logout.Store(ctx, i.config.Revoker, cmp.Or(ack, i.config.Ack), r, before...)
 	if err != nil {
 		err = fmt.Errorf("issuer: revoking: %w", err)
 	}
 	return receipt, err
-}
-
-// stands reports whether a revocation that ended with err is durable here and spreads.
-func stands(err error) bool { return err == nil || errors.Is(err, rescind.ErrUnconfirmed) }
-
-// LogoutOthers ends every session of the refresh token's subject on every node
-// but its own, and returns that session's next tokens. The session's old tokens
-// end as well, so the client must take up the new ones; if the answer is lost,
-// the user has to sign in again. auth_time and the hard end of the session stay
-// as they were. The errors are those of Refresh, of which this is one, and of
-// LogoutAll; of several at once one stays, as with LoginOptions.Only. Safe for concurrent use.
-//
-// With rescind.ErrUnconfirmed the tokens are good, and the client must get them.
-func (i *Issuer) LogoutOthers(
-	ctx context.Context, refreshToken string, o RefreshOptions, ack rescind.Ack,
-) (_ Pair, receipt rescind.Receipt, _ error) {
-	v, proven, err := i.held(ctx, refreshToken, &o)
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	release, err := i.acquire(ctx, v.Token.ID)
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	defer release()
-	next, err := i.acquireSubject(ctx, v.Token.Subject)
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	defer next()
-	s, err := i.resume(v)
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	if _, err := i.checkUse(ctx, v, &s); err != nil {
-		return Pair{}, receipt, err
-	}
-	if err := o.change(ctx, v, &s, proven, i.config.Audience); err != nil {
-		return Pair{}, receipt, err
-	}
-	key, err := i.nextSigner()
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	if err := i.claim(ctx, v); err != nil {
-		return Pair{}, receipt, err
-	}
-	first, err := i.issueTime(append(i.covering(&s, key.ID()), i.exception(s.subject)))
-	if err != nil {
-		return Pair{}, receipt, err
-	}
-	// Later than the old tokens, which end, too, and than what other nodes have issued by now.
-	s.dated = max(first, s.valid(), rescind.MillisOf(i.latest())) + 1 + i.spread()
-	s.issued = s.dated
-	// Derived, so that one token shown to two nodes has one line of successors, and not
-	// those of a retry, which may have been used where this node has not heard of it.
-	s.accessID = successorID("kept "+token.TypeAccess, v.Token.ID)
-	s.refreshID = successorID("kept "+token.TypeRefresh, v.Token.ID)
-	pair, receipt, err := i.displace(ctx, s, key, subjectKey(i.config.Issuer, s.subject), ack)
-	if stands(err) {
-		i.unclaim(v)
-	}
-	return pair, receipt, err
 }
 
 // PasswordChanged ends every session of subject that began at or before at, on every node,

@@ -1,0 +1,61 @@
+package logout
+
+import (
+	"context"
+	"log/slog"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// digester is a Node that tells under what name it holds a key.
+type digester interface {
+	Digest(rescind.Key) rescind.Digest
+}
+
+// auditingFirst is the node of a Service that also audits the records of req.Before.
+type auditingFirst struct {
+	service *Service
+	req     Request
+}
+
+func (a auditingFirst) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	receipt, err := a.service.Node.Revoke(ctx, rev, ack)
+	if req := a.req; rev.Key != req.Key {
+		req.Revocation = rev
+		a.service.audit(ctx, req, receipt, err)
+	}
+	return receipt, err
+}
+
+// audit logs who asked for req.Revocation, and the result.
+func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receipt, err error) {
+	attrs := []slog.Attr{
+		slog.String("endpoint", req.Endpoint),
+		slog.String("caller", req.Caller),
+		slog.String("remote", req.Remote),
+		slog.String("scope", req.Scope.String()),
+		slog.String("reason", req.Reason),
+	}
+	if !Stored(err) {
+		attrs = append(attrs, slog.String("problem", problem.Of(err).Name))
+		s.Log.LogAttrs(ctx, slog.LevelWarn, "revocation not accepted", attrs...)
+		return
+	}
+	if d, ok := s.Node.(digester); ok && req.Key == req.Announced {
+		receipt.Digest = d.Digest(req.Announced)
+	}
+	attrs = append(attrs,
+		slog.String("digest", receipt.Digest.String()),
+		slog.Time("expires_at", receipt.ExpiresAt),
+		slog.String("version", receipt.Version),
+		slog.Bool("confirmed", err == nil),
+		slog.Int("acknowledged", len(receipt.Acknowledged)),
+		slog.Int("missing", len(receipt.Missing)),
+		slog.Float64("window_ms", float64(receipt.Window().Microseconds())/1000),
+	)
+	if len(receipt.Warnings) > 0 {
+		attrs = append(attrs, slog.Any("warnings", receipt.Warnings))
+	}
+	s.Log.LogAttrs(ctx, slog.LevelInfo, "revoked", attrs...)
+}

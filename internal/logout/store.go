@@ -1,0 +1,43 @@
+package logout
+
+import (
+	"context"
+	"errors"
+
+	"golang.org/x/sync/errgroup"
+
+	"rescind"
+)
+
+// Store revokes before, and then main with ack. It returns the receipt of main, and an error
+// unless all records are stored.
+//
+// The records of before need no acknowledgement of their own. A node's revocations are numbered
+// and held without a gap, so a node that acknowledges main has them too. main is attempted even
+// if one of them fails: a follower keeps such a record and delivers it later, and half a logout
+// would then refuse the token that has to retry.
+func Store(
+	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
+) (rescind.Receipt, error) {
+	var first errgroup.Group // at once, so that they share a commit
+	for _, rev := range before {
+		first.Go(func() error {
+			if _, err := n.Revoke(ctx, rev, rescind.AckLocal); !Stored(err) {
+				return err
+			}
+			return nil
+		})
+	}
+	failure := first.Wait()
+	if isInvalid(failure) {
+		return rescind.Receipt{}, failure
+	}
+	receipt, err := n.Revoke(ctx, main, ack)
+	if failure != nil {
+		return rescind.Receipt{}, failure
+	}
+	return receipt, err
+}
+
+// Stored reports whether a revocation that ended with err is durable on at least one member.
+func Stored(err error) bool { return err == nil || errors.Is(err, rescind.ErrUnconfirmed) }

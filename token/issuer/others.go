@@ -1,0 +1,117 @@
+package issuer
+
+import (
+	"context"
+
+	"rescind"
+	"rescind/internal/logout"
+	"rescind/token"
+	"rescind/token/internal/names"
+	"rescind/token/signing"
+)
+
+// LogoutOthers ends every session of the refresh token's subject on every node
+// but its own, and returns that session's next tokens. The session's old tokens
+// end as well, so the client must take up the new ones; if the answer is lost,
+// the user has to sign in again. auth_time and the hard end of the session stay
+// as they were. The errors are those of Refresh, of which this is one, and of
+// LogoutAll; of several at once one stays, as with LoginOptions.Only. Safe for concurrent use.
+//
+// With rescind.ErrUnconfirmed the tokens are good, and the client must get them. After another
+// failure to revoke, the client can repeat the call with the same token at this Issuer for an hour.
+func (i *Issuer) LogoutOthers(
+	ctx context.Context, refreshToken string, o RefreshOptions, ack rescind.Ack,
+) (_ Pair, receipt rescind.Receipt, _ error) {
+	v, err := i.verifyRefresh(refreshToken)
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	release, err := i.acquire(ctx, v.Token.ID)
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	defer release()
+	s, err := i.resume(v)
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	repeated := i.resumeUnfinished(v, &s)
+	proven, err := i.checkHolder(ctx, v, &o)
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	next, err := i.acquireSubject(ctx, v.Token.Subject)
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	defer next()
+	if _, err := i.checkUse(ctx, v, &s); err != nil {
+		return Pair{}, receipt, err
+	}
+	if err := o.change(ctx, v, &s, proven, i.config.Audience); err != nil {
+		return Pair{}, receipt, err
+	}
+	key, err := i.nextSigner()
+	if err != nil {
+		return Pair{}, receipt, err
+	}
+	if err := i.claim(ctx, v); err != nil {
+		return Pair{}, receipt, err
+	}
+	if !repeated {
+		if err := i.dateAfterOthers(&s, key); err != nil {
+			return Pair{}, receipt, err
+		}
+	}
+	return i.keepOnly(ctx, v, s, key, repeated, ack)
+}
+
+// resumeUnfinished reports whether an earlier call with v has failed and left v refused. It then
+// gives v and s the date that this call had chosen, so that its revocation is repeated as it was.
+func (i *Issuer) resumeUnfinished(v *token.Verified, s *session) bool {
+	date := i.unfinished.date(v.Token.ID, i.now())
+	if date == 0 || i.config.Checker.Check(v.Token) != rescind.Revoked {
+		return false
+	}
+	v.Token.IssuedAt, s.dated, s.issued = date, date, max(date, i.now())
+	return true
+}
+
+// dateAfterOthers dates s later than its old tokens, which end too, and than what other nodes
+// have issued by now.
+func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
+	first, err := i.issueTime(append(i.covering(s, key.ID()), i.exception(s.subject)))
+	if err != nil {
+		return err
+	}
+	s.dated = max(first, s.valid(), rescind.MillisOf(i.latest())) + 1 + i.spread()
+	s.issued = s.dated
+	return nil
+}
+
+// keepOnly ends what the subject was issued before the date of s, and returns the tokens that
+// replace the refresh token v.
+func (i *Issuer) keepOnly(
+	ctx context.Context, v *token.Verified, s session, key *signing.Key, repeated bool, ack rescind.Ack,
+) (Pair, rescind.Receipt, error) {
+	// Derived, so that one token shown to two nodes has one line of successors, and not
+	// those of a retry, which may have been used where this node has not heard of it.
+	s.accessID = successorID("kept "+token.TypeAccess, v.Token.ID)
+	s.refreshID = successorID("kept "+token.TypeRefresh, v.Token.ID)
+	pair, err := i.mint(s, key)
+	if err == nil && !repeated {
+		err = i.claimDate(ctx, &s)
+	}
+	if err != nil {
+		return Pair{}, rescind.Receipt{}, err
+	}
+	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.config.Issuer, s.subject), i.named(names.LinksID(s.subject)))
+	if !logout.Stored(err) {
+		i.unfinished.add(v.Token.ID, s.dated)
+		return Pair{}, receipt, err
+	}
+	i.unfinished.remove(v.Token.ID)
+	i.unclaim(v)
+	pair.Unconfirmed = err != nil
+	return pair, receipt, err
+}
