@@ -153,7 +153,9 @@ func (v clusterView) health() error {
 func statusTable(w io.Writer, v clusterView) {
 	row := func(name, format string, args ...any) { fmt.Fprintf(w, name+"\t"+format+"\n", args...) }
 	row("node", "%s of cluster %s", v.Name, v.Cluster)
-	row("identity", "%s", cmp.Or(v.Identity, "not known yet"))
+	if v.Identity != "" {
+		row("identity", "%s", v.Identity)
+	}
 	row("version", "%s, up %s", v.Version, millis(&v.UptimeMS))
 	row("ready", "%v", v.Ready)
 	row("staleness", "%s", millis(v.StalenessMS))
