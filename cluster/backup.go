@@ -1,12 +1,13 @@
 package cluster
 
 import (
+	"bufio"
 	"context"
-	"fmt"
 	"io"
 	"time"
 
 	"rescind"
+	"rescind/follow/stream"
 	"rescind/internal/acks"
 	"rescind/internal/backup"
 	"rescind/internal/keys"
@@ -18,6 +19,9 @@ type Restored struct {
 	Taken   time.Time // when it was made
 	Records int       // that it holds
 	Lapsed  int       // of them, whose tokens have all expired meanwhile; they are left out
+
+	// FromFollower is true for a follower's backup, which anyone with the follower key can make.
+	FromFollower bool
 }
 
 // Backup writes all revocations that this node holds to w: those acknowledged
@@ -41,29 +45,11 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if err != nil {
 		return 0, err
 	}
-	at := rescind.MillisOf(n.cfg.Now())
-	for cursor, done := (rescind.Digest{}), false; !done; {
-		if err := context.Cause(ctx); err != nil {
-			return 0, fmt.Errorf("write the backup: %w", err)
-		}
-		var part []rescind.Record
-		if part, cursor, done = n.set.Scan(cursor, backup.FrameRecords); len(part) == 0 {
-			continue
-		}
-		for len(part) > 0 { // more than asked for only where they share half a digest
-			size := min(len(part), backup.FrameRecords)
-			if err := out.Add(part[:size]); err != nil {
-				return 0, err
-			}
-			part = part[size:]
-		}
-	}
-	count, err := out.End(at)
-	return int(count), err
+	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
 }
 
-// Restore merges a backup of this cluster, which is safe at any time: what this
-// node knows better stays. It returns once all of it is durable here, and it
+// Restore merges a backup of a member or a follower of this cluster, which is safe at any time:
+// what this node knows better stays. It returns once all of it is durable here, and it
 // spreads like any revocation. Nothing but revocations comes back: the node is who
 // it is.
 //
@@ -88,8 +74,15 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 	if err != nil {
 		return Restored{}, err
 	}
+	in := bufio.NewReader(r)
+	fromFollower := backup.IsFromFollower(in)
+	if fromFollower {
+		if sealer.sealers, err = n.followerSealers(); err != nil {
+			return Restored{}, err
+		}
+	}
 	lapsed := 0
-	at, count, err := backup.Read(r, sealer, check, func(records []rescind.Record) error {
+	at, count, err := backup.Read(in, sealer, check, func(records []rescind.Record) error {
 		now := rescind.MillisOf(n.cfg.Now())
 		live := records[:0]
 		for _, rec := range records {
@@ -101,7 +94,7 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 		}
 		return n.readmit(ctx, live)
 	})
-	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed}, err
+	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
 }
 
 // readmit puts records into the set and this node's stream, and waits until all
@@ -148,6 +141,19 @@ func (n *Node) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 		k.refused = 0
 	}
 	return k, keyCheckOf(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), err
+}
+
+// followerSealers returns the sealer of followers' backups under each key that the cluster has
+// had, oldest first.
+func (n *Node) followerSealers() (all []sharedlog.Sealer, err error) {
+	for _, secret := range n.cfg.ring().Secrets {
+		s, err := backup.FollowerSealer(stream.DeriveKeys(secret, n.cfg.Cluster).BackupKey())
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, s)
+	}
+	return all, nil
 }
 
 // backupKeys seals with the current key, and opens with all but the first refused ones.

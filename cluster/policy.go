@@ -63,3 +63,6 @@ func (n *Node) SetPolicy(p Policy) error {
 	n.set.SetLimits(c.MaxRevocations, c.MaxBytes)
 	return nil
 }
+
+// MaxStaleness returns the Policy.MaxStaleness in effect.
+func (n *Node) MaxStaleness() time.Duration { return n.replica.Policy().MaxStaleness }

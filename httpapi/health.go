@@ -1,11 +1,15 @@
 package httpapi
 
 import (
+	"fmt"
 	"net/http"
+	"time"
 
 	"rescind/cluster"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
+	"rescind/internal/readable"
+	"rescind/internal/replica"
 )
 
 // Drain makes /readyz answer 503 from now on, so that load balancers send
@@ -31,7 +35,34 @@ type readiness struct {
 }
 
 func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
-	ready := a.readiness()
+	writeReadiness(w, a.readiness(a.cfg.Node.Status()))
+}
+
+// readyzFresh is readyz that also fails while the staleness is unknown or exceeds the node's
+// maximum: the condition under which a node that rejects stale checks answers them with 503.
+func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
+	most := replica.DefaultMaxStaleness
+	if n, ok := a.cfg.Node.(interface{ MaxStaleness() time.Duration }); ok {
+		most = n.MaxStaleness()
+	}
+	st := a.cfg.Node.Status()
+	ready := a.readiness(st)
+	if !st.Staleness.Known {
+		ready.fail("the staleness is unknown")
+	} else if st.Staleness.Bound > most {
+		ready.fail(fmt.Sprintf("this node may be %s behind; checks.max-staleness is %v",
+			readable.Duration(st.Staleness.Bound), most))
+	}
+	writeReadiness(w, ready)
+}
+
+// fail marks the node as not ready, with reason in the first place.
+func (r *readiness) fail(reason string) {
+	r.Ready = false
+	r.Reasons = append([]string{reason}, r.Reasons...)
+}
+
+func writeReadiness(w http.ResponseWriter, ready readiness) {
 	status := http.StatusOK
 	if !ready.Ready {
 		status = http.StatusServiceUnavailable
@@ -41,18 +72,16 @@ func (a *API) readyz(w http.ResponseWriter, _ *http.Request) {
 }
 
 // Ready reports whether /readyz answers 200.
-func (a *API) Ready() bool { return a.readiness().Ready }
+func (a *API) Ready() bool { return a.readiness(a.cfg.Node.Status()).Ready }
 
-func (a *API) readiness() readiness {
-	st := a.cfg.Node.Status()
+func (a *API) readiness(st cluster.Status) readiness {
 	ready := readiness{
 		Ready:       st.Ready,
 		Reasons:     cluster.Words(st.Reasons),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),
 	}
 	if a.draining.Load() {
-		ready.Ready = false
-		ready.Reasons = append([]string{"draining"}, ready.Reasons...)
+		ready.fail("draining")
 	}
 	return ready
 }

@@ -114,6 +114,7 @@ func (f *router) table() []route {
 			"what this transmits of security events (Shared Signals)", a.answered(a.receivers.GetConfiguration)},
 		{http.MethodGet, "/healthz", "", "liveness", a.healthz},
 		{http.MethodGet, "/readyz", "", "readiness, with reasons", a.readyz},
+		{http.MethodGet, "/readyz/fresh", "", "readiness that also fails while the node is stale", a.readyzFresh},
 		{http.MethodGet, metricsPath, "", "Prometheus", func(w http.ResponseWriter, r *http.Request) {
 			a.metrics.ServeHTTP(w, r)
 		}},

@@ -20,7 +20,8 @@ func backupCommand() *cobra.Command {
 		Short: "Write all revocations of a running node to a file",
 		Args:  oneOperand("the file to write, or - for standard output"),
 		Long: `Writes all revocations of a running node to FILE, or to standard output if it is -.
-The file holds no identifiers and is encrypted with the cluster's key.`}
+The file holds no identifiers and is encrypted with the cluster's key. A follower's
+file is encrypted with the follower key; the follower needs no parent to write it.`}
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		c, err := flags.client()
@@ -97,7 +98,7 @@ func restoreCommand() *cobra.Command {
 		Short: "Merge the revocations of such a file into a running node",
 		Args:  oneOperand("the file to read, or - for standard input"),
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
-node of the same cluster, from where they spread. Safe at any time: nothing that
+member of the same cluster, from where they spread. Safe at any time: nothing that
 is known is undone.`}
 	retired := flagsOf(cmd).Bool("allow-retired-key", false,
 		"also take a backup from before a change of cluster.key, which a thief of the old key can forge")
@@ -145,11 +146,16 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 	var done struct {
 		Taken           time.Time
 		Records, Lapsed int
+		FromFollower    bool `json:"from_follower"`
 	}
 	if err := decodeAnswer(b, &done); err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
 	}
-	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s; %d more had lapsed\n",
-		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), done.Lapsed)
+	source := ""
+	if done.FromFollower {
+		source = " from a follower's backup"
+	}
+	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s%s; %d more had lapsed\n",
+		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), source, done.Lapsed)
 	return err
 }

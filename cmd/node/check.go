@@ -105,19 +105,23 @@ func readToken(e env, file string) (string, error) {
 
 func healthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: cobra.NoArgs}
+	fresh := flagsOf(cmd).Bool("fresh", false, "also fail while the node may be more than checks.max-staleness behind")
 	flags := addClientFlags(flagsOf(cmd))
 	cmd.RunE = action(func(ctx context.Context, _ env) error {
 		c, err := flags.client()
 		if err != nil {
 			return err
 		}
-		return c.healthcheck(ctx)
+		if *fresh {
+			return c.healthcheck(ctx, "/readyz/fresh")
+		}
+		return c.healthcheck(ctx, "/readyz")
 	})
 	return cmd
 }
 
-// healthcheck is an error unless the node is ready.
-func (c *client) healthcheck(ctx context.Context) error {
+// healthcheck is an error unless the readiness probe at path succeeds.
+func (c *client) healthcheck(ctx context.Context, path string) error {
 	// It sends nothing that is secret, and the certificate is for the name by
 	// which others know this node.
 	if t, ok := c.http.Transport.(*http.Transport); ok {
@@ -125,7 +129,7 @@ func (c *client) healthcheck(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
 	defer cancel()
-	status, answer, err := c.do(ctx, http.MethodGet, "/readyz", "", nil)
+	status, answer, err := c.do(ctx, http.MethodGet, path, "", nil)
 	if err == nil && status != http.StatusOK {
 		err = &exitError{exitRefused, fmt.Errorf("not ready: %s", legible(string(bytes.TrimSpace(answer))))}
 	}

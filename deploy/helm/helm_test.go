@@ -94,6 +94,21 @@ func TestChartIsClean(t *testing.T) {
 	}
 }
 
+func TestReadinessCanFollowStaleness(t *testing.T) {
+	for values, want := range map[string][2]string{
+		"followers: {enabled: true, secret: s}\nreadyOnlyIfFresh: true\n": {"/readyz/fresh", "/readyz"},
+		"followers: {enabled: true, secret: s, readyOnlyIfFresh: true}\n": {"/readyz", "/readyz/fresh"},
+	} {
+		objects := render(t, needed+values)
+		for i, name := range []string{"StatefulSet/r-rescind", "Deployment/r-rescind-follower"} {
+			got := at(t, objects[name], "spec", "template", "spec", "containers", 0, "readinessProbe", "httpGet", "path")
+			if got != want[i] {
+				t.Errorf("%q: %s probes %v", values, name, got)
+			}
+		}
+	}
+}
+
 // TestProbesSpeakTLS where the node does.
 func TestProbesSpeakTLS(t *testing.T) {
 	for settings, want := range map[string]string{

@@ -259,6 +259,9 @@ func (n *Node) publishEvent(r rescind.Record, here bool) {
 	}
 }
 
+// MaxStaleness returns the Policy.MaxStaleness in effect.
+func (n *Node) MaxStaleness() time.Duration { return n.replica.Policy().MaxStaleness }
+
 // Ready is closed when the node answers checks.
 func (n *Node) Ready() <-chan struct{} { return n.readyCh }
 

@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/access"
 	"rescind/httpapi/wire"
@@ -16,11 +17,17 @@ import (
 )
 
 // Archive is a Node whose revocations can be saved and merged again;
-// *cluster.Node is one. Where Config.Node is none, the endpoints answer 501.
+// *cluster.Node is one. A follower has only Backup. An endpoint whose method the node
+// lacks answers 501.
 type Archive interface {
 	Backup(ctx context.Context, w io.Writer) (records int, err error)
 	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
 	RestoreRetired(ctx context.Context, r io.Reader) (cluster.Restored, error)
+}
+
+// backupSource is the part of Archive that followers have too.
+type backupSource interface {
+	Backup(ctx context.Context, w io.Writer) (records int, err error)
 }
 
 const (
@@ -32,12 +39,13 @@ const (
 // connection off, since the status has been sent: without its end the file is no
 // backup.
 func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
-	archive, ok := e.Node.(Archive)
+	archive, ok := e.Node.(backupSource)
 	if !ok {
 		problem.NotHere.Write(w, "this node can't be backed up")
 		return nil
 	}
-	if st := e.Node.Status(); !st.Ready {
+	// A follower that is not ready may still hold the last copy of the list, so its Backup decides.
+	if st := e.Node.Status(); !st.Ready && st.Follows == nil {
 		problem.NotReady.Write(w, problem.NotReady.Detail)
 		return nil
 	}
@@ -45,6 +53,10 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	w.Header().Set("Content-Disposition", `attachment; filename="revocations.rescind"`)
 	control := http.NewResponseController(w)
 	records, err := archive.Backup(r.Context(), slowWriter{w, control})
+	if errors.Is(err, rescind.ErrNotReady) || errors.Is(err, rescind.ErrClosed) { // nothing has been written
+		w.Header().Del("Content-Disposition")
+		return err
+	}
 	if err != nil {
 		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "a backup breaks off",
 			slog.String("endpoint", BackupPath), slog.Any("error", err))
@@ -59,7 +71,7 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 	archive, ok := e.Node.(Archive)
 	if !ok {
-		problem.NotHere.Write(w, "no backup can be restored into this node")
+		problem.NotHere.Write(w, "this node stores no revocations; restore the backup at a member")
 		return nil
 	}
 	if err := wire.CheckType(r.Header, octets); err != nil {
@@ -77,8 +89,8 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 	}
 	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "restored a backup", slog.String("endpoint", BackupPath),
 		slog.String("caller", access.CallerOf(r)), slog.Int("revocations", done.Records),
-		slog.Bool("allow_retired_key", retired))
-	wire.Write(w, http.StatusOK, restoredJSON{done.Taken, done.Records, done.Lapsed})
+		slog.Bool("allow_retired_key", retired), slog.Bool("from_follower", done.FromFollower))
+	wire.Write(w, http.StatusOK, restoredJSON{done.Taken, done.Records, done.Lapsed, done.FromFollower})
 	return nil
 }
 
@@ -86,6 +98,8 @@ type restoredJSON struct {
 	Taken   time.Time `json:"taken"`
 	Records int       `json:"records"`
 	Lapsed  int       `json:"lapsed"` // of records: all their tokens have expired, so they are left out
+
+	FromFollower bool `json:"from_follower,omitempty"`
 }
 
 // refusedBackup tells a file that is wrong from a node that can't take it.

@@ -11,7 +11,9 @@
 //
 //	magic 8 | version 1 | key check 16 | name of the file 16 | frames
 //
-// and that of a frame is length 4 | sealed, where what is sealed is
+// Version 1 is a member's backup. Version 2 is a follower's, and differs only in its key and
+// cipher: anyone with the follower key can read or make one. The form of a frame is
+// length 4 | sealed, where what is sealed is
 //
 //	name of the file 16 | number of the frame, from 0 8 | kind 1 | content
 //
@@ -22,11 +24,13 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"rescind"
 	"rescind/internal/layout"
@@ -60,10 +64,12 @@ type Sealer interface {
 
 const (
 	magic      = "rescind\n"
-	version    = 1
 	nameSize   = 16
 	headerSize = len(magic) + 1 + 16 + nameSize
 	frameHead  = nameSize + 8 + 1
+
+	memberVersion   = 1
+	followerVersion = 2
 
 	kindRecords = 1
 	kindEnd     = 2
@@ -85,6 +91,10 @@ type Writer struct {
 
 // NewWriter writes the head of a file for those that have the same keyCheck.
 func NewWriter(w io.Writer, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
+	return newWriter(w, memberVersion, sealer, keyCheck)
+}
+
+func newWriter(w io.Writer, version byte, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
 	b := &Writer{w: w, sealer: sealer}
 	rand.Read(b.name[:]) // never fails
 	head := append([]byte(magic), version)
@@ -93,6 +103,29 @@ func NewWriter(w io.Writer, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
 		return nil, fmt.Errorf("write the backup: %w", err)
 	}
 	return b, nil
+}
+
+// Set is a list of records that can be read in parts, such as a *filter.Set.
+type Set interface {
+	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
+}
+
+// WriteSet writes all records of set and the end of a file that is dated at.
+func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (records int, err error) {
+	for cursor, done := (rescind.Digest{}), false; !done; {
+		if err := context.Cause(ctx); err != nil {
+			return 0, fmt.Errorf("write the backup: %w", err)
+		}
+		var part []rescind.Record
+		part, cursor, done = set.Scan(cursor, FrameRecords)
+		for frame := range slices.Chunk(part, FrameRecords) { // Scan exceeds the limit where digests share a half
+			if err := b.Add(frame); err != nil {
+				return 0, err
+			}
+		}
+	}
+	count, err := b.End(at)
+	return int(count), err
 }
 
 // Add writes records, at most FrameRecords.
@@ -137,7 +170,7 @@ func Read(r io.Reader, sealer Sealer, keyCheck [16]byte, take func([]rescind.Rec
 		}
 		return 0, 0, ErrFormat
 	}
-	if string(head[:len(magic)]) != magic || head[len(magic)] != version {
+	if v := head[len(magic)]; string(head[:len(magic)]) != magic || v != memberVersion && v != followerVersion {
 		return 0, 0, ErrFormat
 	}
 	if [16]byte(head[len(magic)+1:]) != keyCheck {

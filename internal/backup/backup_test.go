@@ -116,7 +116,7 @@ func TestRefusals(t *testing.T) {
 	join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
 	head := one[:headerSize]
 	older := bytes.Clone(one)
-	older[len(magic)]++
+	older[len(magic)] = followerVersion + 1
 	huge := join(head, []byte{0xff, 0xff, 0xff, 0xff})
 	for name, c := range map[string]struct {
 		file []byte

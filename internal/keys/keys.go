@@ -25,6 +25,13 @@ func OfDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
 }
 
+// Check returns a value that identifies the key of a cluster's digests without revealing it.
+// Stored records carry it, because their digests mean nothing under another key.
+func Check(digestKey [32]byte) [16]byte {
+	sum := sha256.Sum256(digestKey[:])
+	return [16]byte(sum[:16])
+}
+
 // Secret returns key, or where there is none one that everybody knows, with which
 // nothing may leave loopback.
 func Secret(key []byte) []byte {

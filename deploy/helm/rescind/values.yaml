@@ -64,6 +64,11 @@ settings: {}
 # With reject and without members, a pod that is gone without a goodbye, as with its
 # machine, makes the others answer 503 until cluster.forget-after (1h) has passed.
 
+# true: the readiness probe asks /readyz/fresh, so a member that is more than
+# checks.max-staleness behind leaves the Services. Use it with checks.on-stale: reject.
+# While all members are stale, as without a majority, the Services have no endpoints.
+readyOnlyIfFresh: false
+
 # Pods that only check follow the members, as many as it takes: no volume, and not the
 # cluster's key. Point proxies at the Service RELEASE-rescind-follower then. Their Secret:
 #
@@ -77,6 +82,7 @@ followers:
   autoscaling: {enabled: false, maxReplicas: 50, cpuPercent: 70}
   clients: [] # other peers that follow the members, such as pods that embed follow/follower
   settings: {} # as above, of followers
+  readyOnlyIfFresh: false # likewise
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}

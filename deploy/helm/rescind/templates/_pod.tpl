@@ -61,7 +61,7 @@ spec:
         timeoutSeconds: 5
       # Ready says: it has loaded and synchronised, so that it knows what is revoked.
       readinessProbe:
-        httpGet: {path: /readyz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
+        httpGet: {path: /readyz{{ if .Values.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 2
         timeoutSeconds: 2
         failureThreshold: 2

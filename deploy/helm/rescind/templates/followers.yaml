@@ -84,7 +84,7 @@ spec:
             timeoutSeconds: 5
           # Ready says: it holds what its parent holds, and knows how far it is behind.
           readinessProbe:
-            httpGet: {path: /readyz, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
+            httpGet: {path: /readyz{{ if .Values.followers.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2

@@ -1,0 +1,39 @@
+package follower
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	"rescind"
+	"rescind/internal/backup"
+	"rescind/internal/keys"
+)
+
+// Backup writes all revocations that this node holds to w, including the pending ones.
+// cluster.Node.Restore merges the file into a member. The file is encrypted with a key that is
+// derived from Config.Key.
+//
+// Backup needs no parent, since a follower may hold the last copy of the list. It returns
+// rescind.ErrNotReady until the node has loaded a parent's list once, and rescind.ErrClosed
+// after Close.
+func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
+	if n.alive.Err() != nil {
+		return 0, rescind.ErrClosed
+	}
+	select {
+	case <-n.readyCh:
+	default:
+		return 0, fmt.Errorf("%w: this follower has not loaded a parent's revocations yet", rescind.ErrNotReady)
+	}
+	_, own, err := n.cfg.withDefaults()
+	if err != nil {
+		return 0, err
+	}
+	out, err := backup.NewFollowerWriter(w, own.BackupKey(), keys.Check(own.Digests))
+	if err != nil {
+		return 0, err
+	}
+	return out.WriteSet(ctx, n.set, rescind.MillisOf(time.Now()))
+}

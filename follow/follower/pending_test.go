@@ -1,0 +1,230 @@
+package follower_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/backup"
+	"rescind/internal/keys"
+	"rescind/internal/link"
+	"rescind/rescindtest"
+)
+
+type explainer interface {
+	Explain(rescind.Token) []rescind.Finding
+}
+
+func isUnconfirmed(n explainer, id string) bool {
+	return slices.ContainsFunc(n.Explain(tokenOf(id)), func(f rescind.Finding) bool { return f.Unconfirmed })
+}
+
+// loneMember starts a cluster of one member that takes followers.
+func loneMember(t *testing.T, change func(*cluster.Config)) *cluster.Node {
+	t.Helper()
+	cfg := cluster.Config{
+		Name: "m", Key: secret, DataDir: t.TempDir(), Logger: quiet, Followers: &cluster.Followers{Listen: "127.0.0.1:0"},
+	}
+	if change != nil {
+		change(&cfg)
+	}
+	n := must(cluster.Open(t.Context(), cfg))
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+// impatient returns a context that has ended, so that Revoke queues its write and returns.
+func impatient(t *testing.T) context.Context {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	return ctx
+}
+
+type logBuffer struct {
+	mu sync.Mutex
+	b  strings.Builder
+}
+
+func (l *logBuffer) Write(p []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.b.Write(p)
+}
+
+func (l *logBuffer) has(text string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return strings.Contains(l.b.String(), text)
+}
+
+// A lone member cannot meet an ack of one other node. Every node on the write's path reports
+// the record as unconfirmed, and the follower's Policy.Ack is what asks for that node.
+func TestUnconfirmedAlongThePath(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, nil)
+	relay := open(t, func(c *follower.Config) {
+		c.Listen, c.Key = "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
+	}, member.FollowAddr())
+	n := open(t, func(c *follower.Config) { c.Ack = 1 }, relay.FollowAddr())
+	path := map[string]explainer{"member": member, "relay": relay, "follower": n}
+	revoke := func(id string, ack rescind.Ack) error {
+		ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
+		defer cancel()
+		_, err := n.Revoke(ctx, revocation(id), ack)
+		return err
+	}
+	if revoke("t", rescind.AckDefault) == nil {
+		t.Fatal("Policy.Ack was ignored")
+	}
+	refuses(t, relay, "t")
+	must(n.Revoke(t.Context(), revocation("t"), rescind.AckLocal))
+	for name, node := range path {
+		if !isUnconfirmed(node, "t") {
+			t.Errorf("the %s calls a record confirmed that only one disk has", name)
+		}
+	}
+	must(n.Revoke(t.Context(), revocation("t"), rescind.AckAll))
+	if err := n.SetPolicy(follower.Policy{}); err != nil {
+		t.Fatal(err)
+	}
+	must(n.Revoke(t.Context(), revocation("durable"), rescind.AckDefault))
+	refuses(t, relay, "durable")
+	if revoke("durable", 1) == nil {
+		t.Fatal("a lone member met an ack of one other node")
+	}
+	for name, node := range path {
+		if isUnconfirmed(node, "t") || isUnconfirmed(node, "durable") {
+			t.Errorf("the %s calls a durable record unconfirmed", name)
+		}
+	}
+}
+
+func TestRevokeWarnsOnEveryNode(t *testing.T) {
+	t.Parallel()
+	member, kit := loneMember(t, nil), rescindtest.NewNode(time.Now)
+	for _, revoke := range []func(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error){
+		member.Revoke, open(t, nil, member.FollowAddr()).Revoke, kit.Revoke,
+	} {
+		if receipt := must(revoke(t.Context(), revocation("id\r"), rescind.AckLocal)); len(receipt.Warnings) != 1 {
+			t.Errorf("warnings: %q", receipt.Warnings)
+		}
+	}
+	for _, fault := range []bool{true, false} {
+		kit.SetTrouble(rescindtest.Trouble{Unconfirmed: fault})
+		_, _ = kit.Revoke(t.Context(), revocation("t"), rescind.AckDefault)
+		if isUnconfirmed(kit, "t") != fault {
+			t.Errorf("the test kit with Unconfirmed %v explains the opposite", fault)
+		}
+	}
+}
+
+// A refused write is logged, counted, and delivered once the cause is gone.
+func TestRefusedWriteStaysPending(t *testing.T) {
+	t.Parallel()
+	member, log := loneMember(t, func(c *cluster.Config) { c.MaxRevocations = 1 }), new(logBuffer)
+	must(member.Revoke(t.Context(), revocation("first"), rescind.AckLocal))
+	n := open(t, func(c *follower.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) }, member.FollowAddr())
+	for range 3 {
+		if _, err := n.Revoke(t.Context(), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrFull) {
+			t.Fatalf("a full member: %v", err)
+		}
+	}
+	s := n.Status()
+	if s.Pending != 1 || s.Refusal == "" || !isUnconfirmed(n, "t") || !log.has("refused a revocation") {
+		t.Fatalf("%d pending, refusal %q, unconfirmed %v", s.Pending, s.Refusal, isUnconfirmed(n, "t"))
+	}
+	if err := member.SetPolicy(cluster.Policy{}); err != nil {
+		t.Fatal(err)
+	}
+	refuses(t, member, "t")
+	await(t, "the write is confirmed", func() bool { return n.Status().Pending == 0 && !isUnconfirmed(n, "t") })
+}
+
+func TestCloseHandsOver(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, nil)
+	path := must(link.New(link.Config{To: member.FollowAddr()}))
+	defer path.Close()
+	n := open(t, nil, path.Addr())
+	path.There.Set(link.Drop)
+	if _, err := n.Revoke(impatient(t), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrPending) {
+		t.Fatal(err)
+	}
+	path.Break()
+	path.Mend()
+	n.Close()
+	if v := member.Check(tokenOf("t")); v != rescind.Revoked {
+		t.Errorf("after Close the member calls the token %v", v)
+	}
+}
+
+// The follower's parent is gone. Its backup holds the member's records and its own pending
+// one, and restores into an empty member, also after the cluster key has changed.
+func TestBackupOfTheLastCopy(t *testing.T) {
+	t.Parallel()
+	member, log := loneMember(t, nil), new(logBuffer)
+	must(member.Revoke(t.Context(), revocation("stored"), rescind.AckLocal))
+	n := open(t, func(c *follower.Config) { c.Logger = slog.New(slog.NewTextHandler(log, nil)) }, member.FollowAddr())
+	member.Close()
+	if _, err := n.Revoke(impatient(t), revocation("pending"), rescind.AckDefault); !errors.Is(err, rescind.ErrPending) {
+		t.Fatal(err)
+	}
+	var file bytes.Buffer
+	if count := must(n.Backup(t.Context(), &file)); count != 2 {
+		t.Fatalf("%d records in the backup", count)
+	}
+	if n.Close(); !log.has("no member has stored") || !log.has("pending=1") {
+		t.Error("Close does not log what is left")
+	}
+
+	ring := keys.RingOf(secret)
+	for step := range 4 { // unchanged, added, used, retired
+		rebuilt := loneMember(t, func(c *cluster.Config) { c.Key = ring.Text() })
+		done, err := rebuilt.Restore(t.Context(), bytes.NewReader(file.Bytes()))
+		if step == 3 {
+			if !errors.Is(err, backup.ErrRetired) {
+				t.Fatalf("a backup under a retired key: %v", err)
+			}
+			done, err = rebuilt.RestoreRetired(t.Context(), bytes.NewReader(file.Bytes()))
+		}
+		if err != nil || !done.FromFollower || rebuilt.Check(tokenOf("stored")) != rescind.Revoked ||
+			rebuilt.Check(tokenOf("pending")) != rescind.Revoked {
+			t.Fatalf("step %d: %+v, %v", step, done, err)
+		}
+		ring = must(ring.Step())
+	}
+
+	const versionAt = 8
+	relabelled := bytes.Clone(file.Bytes())
+	relabelled[versionAt] = 1
+	if _, err := loneMember(t, nil).Restore(t.Context(), bytes.NewReader(relabelled)); !errors.Is(err, backup.ErrForged) {
+		t.Errorf("a follower's backup passes for a member's: %v", err)
+	}
+	other := loneMember(t, func(c *cluster.Config) { c.Cluster = "other" })
+	if _, err := other.Restore(t.Context(), &file); !errors.Is(err, backup.ErrOtherCluster) {
+		t.Errorf("restored into another cluster: %v", err)
+	}
+}
+
+// An empty file could replace a good backup.
+func TestNoBackupBeforeTheFirstLoad(t *testing.T) {
+	t.Parallel()
+	member := loneMember(t, nil)
+	address := member.FollowAddr()
+	member.Close()
+	n := must(follower.Start(follower.Config{Parents: []string{address}, Logger: quiet}))
+	defer n.Close()
+	if _, err := n.Backup(t.Context(), new(bytes.Buffer)); !errors.Is(err, rescind.ErrNotReady) {
+		t.Error(err)
+	}
+}
