@@ -51,7 +51,9 @@ var notEntrances = map[string][]string{
 		"DELETE /v1/security-events/stream",
 	},
 	"It records that a key has stopped signing, which ends no token.": {"Issuer.RetireKeys"},
-	"It concerns an operator's dashboard session.":                    {"POST /dashboard/sign-in", "POST /dashboard/sign-out"},
+	"It concerns an operator's dashboard session.": {
+		"POST /dashboard/sign-in", "POST /dashboard/sign-out",
+	},
 	"Only the playground of 'rescind dev' has it, which calls the issuer's methods for its own demo users.": {
 		"POST PlaygroundPath/login", "POST PlaygroundPath/act", "POST PlaygroundPath/switch",
 	},

@@ -351,7 +351,9 @@ func inGo(call func(context.Context, *trial) error) func(*trial) answer {
 
 func errorOf[T any](_ T, err error) error { return err }
 
-func restoreInGo(restore func(*cluster.Node, context.Context, io.Reader) (cluster.Restored, error)) func(*trial) answer {
+func restoreInGo(
+	restore func(*cluster.Node, context.Context, io.Reader) (cluster.Restored, error),
+) func(*trial) answer {
 	return func(tr *trial) answer {
 		member, ok := tr.entry.node.(*cluster.Node)
 		if !ok {
