@@ -115,8 +115,8 @@ func (c *client) mint() token {
 // issue has node i issue a token that is about to be revoked, and reports whether the node did.
 func (c *client) issue(i int) (token, bool) {
 	t := token{id: fmt.Sprint("s", c.logins.Add(1)), expires: time.Now().Add(*lifetime).Truncate(time.Second)}
-	p, ok := c.login(i, t.subject(), phone)
-	if !ok {
+	p, result := c.login(i, t.subject(), phone)
+	if result == failed {
 		return t, false
 	}
 	t.raw, t.refresh, t.session = p.Access, p.Refresh, p.SessionID

@@ -79,11 +79,9 @@ var otherEntrances = []entrance{
 		return l.withReceipt(http.MethodPost, path, adminToken, []byte("{}"))
 	}},
 	{name: "POST /v1/session/end-others", issued: true, logOut: logout.fromAnotherDevice},
-
-	// A login hands out its tokens even if only one member has the record.
-	{name: "a login under single-session", ack: "local", issued: true, logOut: func(l logout) outcome {
-		_, ok := l.client.login(l.node, l.token.subject(), phone)
-		return confirmedIf(ok)
+	{name: "a login under single-session", ack: "majority", issued: true, logOut: func(l logout) outcome {
+		_, result := l.client.login(l.node, l.token.subject(), phone)
+		return result
 	}},
 	{name: "reuse of a refresh token", ack: "majority", issued: true, logOut: logout.byReuse},
 }
@@ -212,8 +210,8 @@ func (l logout) byEvent() outcome {
 }
 
 func (l logout) fromAnotherDevice() outcome {
-	other, ok := l.client.login(l.node, l.token.subject(), laptop)
-	if !ok {
+	other, result := l.client.login(l.node, l.token.subject(), laptop)
+	if result == failed {
 		return failed
 	}
 	status, _ := l.postForm("/v1/session/end-others"+l.query(),
@@ -248,11 +246,14 @@ type pair struct {
 	SessionID string `json:"session_id"`
 }
 
-// login begins a session at node i, and reports whether the node did.
-func (c *client) login(i int, subject, clientID string) (p pair, ok bool) {
+// login begins a session at node i. The outcome is that of ending the user's other session at the same client.
+func (c *client) login(i int, subject, clientID string) (p pair, _ outcome) {
 	status, answer := c.do(i, http.MethodPost, "/v1/sessions", adminToken,
 		encode(object{"sub": subject, "client_id": clientID}))
-	return p, status == http.StatusOK && json.Unmarshal(answer, &p) == nil
+	if json.Unmarshal(answer, &p) != nil {
+		return p, failed
+	}
+	return p, outcomeOfReceipt(status)
 }
 
 // pickEntrance returns byID three times out of four. Most other entrances write records that outlive the run.

@@ -20,7 +20,6 @@ type reply uint8
 
 const (
 	replyDone         reply = 1 << iota // The logout is as durable as ack asks.
-	replyLoggedIn                       // A login has handed out its tokens.
 	replyUnconfirmed                    // A member has the record, but fewer than ack asks for.
 	replyUnavailable                    // The logout has failed, and the caller is asked to try again.
 	replyTokenRefused                   // The token that authorizes the logout is not valid.
@@ -29,7 +28,7 @@ const (
 
 func (r reply) String() string {
 	var names []string
-	for i, name := range []string{"success", "a login", "unconfirmed", "unavailable", "token refused", "unsupported"} {
+	for i, name := range []string{"success", "unconfirmed", "unavailable", "token refused", "unsupported"} {
 		if r&(1<<i) != 0 {
 			names = append(names, name)
 		}
@@ -84,15 +83,21 @@ func (r httpAnswer) ofSuccess(success int) answer {
 	return a
 }
 
-// ofReceipt reads an answer with a receipt, whose status and member "confirmed" must agree.
-func (r httpAnswer) ofReceipt() answer {
+// ofStatus reads the answer of a protocol in which 202 means unconfirmed.
+func (r httpAnswer) ofStatus() answer {
 	if r.status/100 != 2 {
 		return r.ofSuccess(http.StatusOK)
 	}
+	return answer{replyOfStatus[r.status], r.String()}
+}
+
+// ofReceipt reads an answer with a receipt, whose member "confirmed" must agree with the status.
+func (r httpAnswer) ofReceipt() answer {
+	a := r.ofStatus()
 	var receipt struct{ Confirmed bool }
-	a := answer{seen: r.String()}
-	if json.Unmarshal([]byte(r.body), &receipt) == nil && receipt.Confirmed == (r.status != http.StatusAccepted) {
-		a.reply = replyOfStatus[r.status]
+	_ = json.Unmarshal([]byte(r.body), &receipt) // an unreadable receipt confirms nothing
+	if receipt.Confirmed != a.is(replyDone) {
+		a.reply = 0
 	}
 	return a
 }

@@ -10,7 +10,6 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/token"
 	"rescind/token/issuer"
 )
 
@@ -29,9 +28,6 @@ type entrance struct {
 
 	// endsCredential is set if the logout ends the token that authorizes it.
 	endsCredential bool
-
-	// isLogin is set if the entrance begins a session, and hands out its tokens once one member has the record.
-	isLogin bool
 
 	fromProvider   bool // The session is one of an external identity provider.
 	needsLiveToken bool // An expired token is refused.
@@ -102,10 +98,10 @@ var entrances = []entrance{
 
 	// The application's backend, which is an OAuth client.
 	{
-		via: "POST /v1/sessions", with: "single-session", ends: endsUser, isLogin: true,
+		via: "POST /v1/sessions", with: "single-session", ends: endsUser, receipt: true,
 		logOut: func(tr *trial) answer {
 			s, r := tr.backend.logInAt(tr.entry, tr.user)
-			return tr.grant(s, r.ofSuccess(http.StatusOK))
+			return tr.grant(s, r.ofStatus())
 		},
 	},
 	{
@@ -271,9 +267,9 @@ var entrances = []entrance{
 
 	// A program that embeds an issuer.
 	{
-		via: "Issuer.Logout", ends: endsSession, receipt: true,
+		via: "Issuer.Logout", ends: endsSession, receipt: true, endsCredential: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			verified, err := tr.entry.verifier.VerifyToRevoke(tr.target.Access, token.Inspection{AllowExpired: true})
+			verified, err := tr.entry.verifier.VerifyToEndSession(tr.target.Access)
 			if err != nil {
 				return err
 			}
@@ -316,11 +312,11 @@ var entrances = []entrance{
 		}),
 	},
 	{
-		via: "Issuer.Login", with: "OnePerSubject", ends: endsUser, isLogin: true,
+		via: "Issuer.Login", with: "OnePerSubject", ends: endsUser, receipt: true,
 		logOut: loginInGo(issuer.OnePerSubject),
 	},
 	{
-		via: "Issuer.Login", with: "OnePerClient", ends: endsSession, isLogin: true, prepare: (*trial).logInOnePerClient,
+		via: "Issuer.Login", with: "OnePerClient", ends: endsSession, receipt: true, prepare: (*trial).logInOnePerClient,
 		reserve: true, // The login updates the record of the earlier login, which takes no capacity.
 		logOut:  loginInGo(issuer.OnePerClient),
 	},
@@ -370,6 +366,9 @@ func loginInGo(only issuer.Only) func(*trial) answer {
 		var p issuer.Pair
 		got := inGo(func(ctx context.Context, tr *trial) (err error) {
 			p, err = tr.entry.issuer().Login(ctx, tr.user, issuer.LoginOptions{ClientID: tr.target.client, Only: only})
+			if p.Unconfirmed {
+				return rescind.ErrUnconfirmed
+			}
 			return err
 		})(tr)
 		return tr.grant(tr.backend.sessionOf(p, tr.target.client), got)

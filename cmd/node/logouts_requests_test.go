@@ -145,8 +145,8 @@ func (tr *trial) replaceOther(next tokens, got answer) answer {
 
 // grant keeps the session that a login has begun.
 func (tr *trial) grant(s userSession, got answer) answer {
-	if got.is(replyDone) {
-		tr.granted, got.reply = &s, replyLoggedIn
+	if got.is(replyDone | replyUnconfirmed) {
+		tr.granted = &s
 	}
 	return got
 }

@@ -83,19 +83,13 @@ var logoutConditions = []logoutCondition{
 // wantWithoutMajority is for a record that only one member has. A follower may also report that the answer of that
 // member came too late.
 func wantWithoutMajority(e entrance, role logoutRole) reply {
-	var want reply
 	switch {
-	case e.isLogin:
-		want = replyLoggedIn
-	case e.receipt:
-		want = replyUnconfirmed
-	default:
+	case !e.receipt:
 		return replyUnavailable
+	case role == atMember:
+		return replyUnconfirmed
 	}
-	if role != atMember {
-		want |= replyUnavailable
-	}
-	return want
+	return replyUnconfirmed | replyUnavailable
 }
 
 func wantWithoutMembers(e entrance, role logoutRole) reply {
@@ -282,7 +276,7 @@ func (tr *trial) succeed(recovering bool) error {
 		began := time.Now()
 		got := tr.entrance.logOut(tr)
 		slow := time.Since(began) >= timedOut
-		if got.is(replyDone|replyLoggedIn) || mayBeDurable && got.is(replyTokenRefused) {
+		if got.is(replyDone) || mayBeDurable && got.is(replyTokenRefused) {
 			tr.failed, tr.succeeded = false, true
 			return nil
 		}
