@@ -79,6 +79,10 @@ type TrustedIssuer struct {
 	// Issuer.Trust of package issuer.
 	Keys PublicKeySet `json:"-" yaml:"-"`
 
+	// Clock is where the verifier notes tokens that are dated ahead. Issuer.Trust sets it, so
+	// that the issuer's logouts cover all that was accepted. nil means one of the verifier's own.
+	Clock *IssuerClock `json:"-" yaml:"-"`
+
 	// HS256Secret is the secret for HS256, HS384 and HS512. It must be random
 	// and have at least 32, 48 or 64 bytes. It has no kid: that of a token is ignored.
 	HS256Secret []byte `json:"-" yaml:"-"`

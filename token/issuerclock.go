@@ -11,9 +11,9 @@ import (
 // whose clock was corrected would have each new login after a logout refused for a while.
 const offsetTrustedFor = 10 * time.Minute
 
-// issuerClock estimates how far an issuer's clock is ahead, from the tokens that arrive dated in
-// the future. The zero value has seen none. It takes no lock, since checks update it.
-type issuerClock struct {
+// IssuerClock estimates how far an issuer's clock is ahead, from the tokens that arrive dated in
+// the future. The zero value has seen none. It is safe for concurrent use, and takes no lock.
+type IssuerClock struct {
 	// latest is the latest time of issue of those tokens.
 	latest atomic.Int64
 
@@ -23,7 +23,7 @@ type issuerClock struct {
 }
 
 // observe notes an access or refresh token whose iat is later than now.
-func (c *issuerClock) observe(a *authentic, now rescind.Millis) {
+func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
 	issued := a.Token.IssuedAt
 	if a.login != "" { // a logout also covers this session by the time of its login
 		issued = a.loginAt
@@ -39,22 +39,23 @@ func (c *issuerClock) observe(a *authentic, now rescind.Millis) {
 	}
 }
 
-func (c *issuerClock) recentOffset(now rescind.Millis) rescind.Millis {
+func (c *IssuerClock) recentOffset(now rescind.Millis) rescind.Millis {
 	if now > rescind.Millis(c.measuredAt.Load()).Add(offsetTrustedFor) {
 		return 0
 	}
 	return rescind.Millis(c.offset.Load())
 }
 
-// ahead returns how far after now the tokens that the issuer has issued so far may be dated.
-func (c *issuerClock) ahead(now rescind.Millis) time.Duration {
-	return time.Duration(max(rescind.Millis(c.latest.Load())-now, c.recentOffset(now))) * time.Millisecond
+// Ahead returns how far after now the tokens that the issuer has issued so far may be dated.
+func (c *IssuerClock) Ahead(now time.Time) time.Duration {
+	at := rescind.MillisOf(now)
+	return time.Duration(max(rescind.Millis(c.latest.Load())-at, c.recentOffset(at))) * time.Millisecond
 }
 
 // cutoff returns the IssuedBefore that covers what t has issued by now, as far as a revocation
 // may reach. With AuthTime, other nodes may issue in the name of t, each by its own clock.
 func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
-	ahead := t.seen.clock.ahead(rescind.MillisOf(now))
+	ahead := t.Clock.Ahead(now)
 	if t.AuthTime {
 		ahead = max(ahead, ClocksAhead(v.config.Checker))
 	}

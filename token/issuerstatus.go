@@ -61,7 +61,7 @@ func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 		Issuer: t.Issuer, AnyAudience: len(t.Audience) == 0 && !t.EventsOnly,
 		Seen: t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
 		WithSubject: t.seen.shown(rescind.ScopeSub),
-		EventsOnly:  t.EventsOnly, Ahead: t.seen.clock.ahead(rescind.MillisOf(v.config.Now())),
+		EventsOnly:  t.EventsOnly, Ahead: t.Clock.Ahead(v.config.Now()),
 		IssuedAtPrecision: t.IssuedAtPrecision,
 		Keys:              v.keySource(t),
 	}
@@ -87,8 +87,6 @@ type seen struct {
 	// issuedAt is set once one has had iat. Neither is ever cleared.
 	scopes   atomic.Uint32
 	issuedAt atomic.Bool
-
-	clock issuerClock
 }
 
 func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }

@@ -2,6 +2,7 @@ package token
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -57,6 +58,10 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	if t.seen = new(seen); old != nil && old.SessionClaim == c.SessionClaim && old.SubjectClaim == c.SubjectClaim {
 		t.seen = old.seen
 	}
+	if old != nil {
+		t.Clock = cmp.Or(t.Clock, old.Clock)
+	}
+	t.Clock = cmp.Or(t.Clock, new(IssuerClock))
 	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // held once, by the key set
 	if err := t.findKeys(c, v, old); err != nil {
 		return nil, err

@@ -301,7 +301,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		return nil, err
 	}
 	if a.claims.iat > rescind.MillisOf(now) && (a.Type == TypeRefresh || a.isAccessToken()) {
-		a.issuer.seen.clock.observe(a, rescind.MillisOf(now))
+		a.issuer.Clock.observe(a, rescind.MillisOf(now))
 	}
 	*verified = a.Verified
 	verified.Token.ExpiresAt = v.expiry(a, r)

@@ -34,7 +34,7 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case !t.seen.issuedAt.Load():
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has iat, so new logins are "+
 			"refused too until the revocation expires. Have the issuer add iat.", issuer)}
-	case t.seen.clock.ahead(rescind.MillisOf(v.config.Now())) > rescind.MaxClockSkew:
+	case t.Clock.Ahead(v.config.Now()) > rescind.MaxClockSkew:
 		return []string{fmt.Sprintf("The clock of %q is more than %v ahead, so its latest tokens may stay valid. "+
 			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}
 	}

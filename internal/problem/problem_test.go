@@ -194,7 +194,7 @@ func TestTheFirstRowCounts(t *testing.T) {
 	}{
 		{fmt.Errorf("%w: %w", ErrUnknownKey, ErrNotReady), CannotKnow},
 		{errors.Join(ErrExpired, rescind.ErrStale), Stale},
-		{errors.Join(rescind.ErrFull, ErrReused), Token},
+		{errors.Join(rescind.ErrFull, ErrReused), Full},
 		{fmt.Errorf("%w: %w", rescind.ErrUnavailable, context.DeadlineExceeded), Unstored},
 		{errors.Join(rescind.ErrUnconfirmed, rescind.ErrConsumed), Consumed},
 		{&rescind.InvalidError{Field: "iss", Problem: "is wrong"}, InvalidField},

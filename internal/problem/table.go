@@ -22,12 +22,9 @@ type row struct {
 }
 
 // table is asked from top to bottom, so that of an error that wraps several the
-// first counts. Reuse of a refresh token stands above all, because it ends the
-// session also where saying so failed; then come failures of the node, which say
-// nothing about the token, however the token looks.
+// first counts. Failures of the node come first: the caller must try again,
+// however the token looks.
 var table = []row{
-	{ErrReused, Token},
-
 	{rescind.ErrStale, Stale},
 	{rescind.ErrUndecided, Undecided},
 	{rescind.ErrBehind, Behind},
@@ -58,6 +55,7 @@ var table = []row{
 	{ErrTarget, Target},
 	{ErrRequiredClaim, OtherClaim},
 
+	{ErrReused, Token},
 	{ErrNoToken, NoToken},
 	{ErrType, OtherType},
 	{rescind.ErrRevoked, Token},

@@ -133,6 +133,9 @@ type Issuer struct {
 
 	unfinished unfinished
 
+	// clock is shared with the verifiers that Trust configures.
+	clock *token.IssuerClock
+
 	spread func() rescind.Millis // see spreadOver
 
 	refreshed, retried, reused atomic.Uint64
@@ -166,7 +169,7 @@ func New(c Config) (*Issuer, error) {
 	}
 	i := &Issuer{
 		config: c, spread: spread, rotating: make(map[string]chan struct{}), claimed: make(map[string]claim),
-		contested: make(map[string]claim),
+		contested: make(map[string]claim), clock: new(token.IssuerClock),
 	}
 	v, err := token.NewVerifier(context.Background(), token.VerifierConfig{
 		Issuers:     []token.TrustedIssuer{i.Trust()},
@@ -241,6 +244,7 @@ func (i *Issuer) Trust() token.TrustedIssuer {
 		Audience:   i.config.Audience,
 		Algorithms: signing.Algorithms(),
 		Keys:       i.config.Keys,
+		Clock:      i.clock,
 		Types:      []string{token.TypeAccess},
 		AuthTime:   true,
 

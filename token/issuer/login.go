@@ -146,14 +146,16 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 // endOthersOfLogin ends the sessions that the new session s displaces, and no one-time token.
 func (i *Issuer) endOthersOfLogin(ctx context.Context, s session, key *signing.Key) (err error) {
 	if s.clientSession {
-		_, err = i.displace(ctx, s, key, rescind.AckDefault, i.named(names.ClientSessionID(s.subject, s.clientID)))
+		dates := i.before(&s, names.ClientDatesID(s.subject))
+		dates.ExpiresAt = s.valid().Add(dateClaimedFor).Time()
+		_, err = i.displace(ctx, s, key, rescind.AckDefault, i.named(names.ClientSessionID(s.subject, s.clientID)), dates)
 		return err
 	}
 	if err := i.keepLinksEnded(ctx, s.subject); err != nil {
 		return err
 	}
 	subject := subjectKey(i.config.Issuer, s.subject)
-	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.named(names.DisplacedID(s.subject)))
+	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.before(&s, names.DisplacedID(s.subject)))
 	return err
 }
 
@@ -188,7 +190,11 @@ func spread() rescind.Millis { return rescind.Millis(rand.N(spreadOver)) }
 // is later by so much. If that is ahead of the clock, the login still began when it did, or
 // PasswordChanged would miss it: a thief who logs in often could get far ahead.
 func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
-	first, err := i.issueTime(i.covering(s, kid))
+	after := i.covering(s, kid)
+	if later != 0 && !s.clientSession {
+		after = append(after, i.clientDates(s.subject))
+	}
+	first, err := i.issueTime(after)
 	if err != nil {
 		return err
 	}
@@ -211,23 +217,28 @@ func (i *Issuer) nextLogin(subject string) rescind.Millis {
 	return at
 }
 
-// displace ends everything that others names and that is dated before s. It stores the keys of
-// before first, with the same cutoff. The date of s was chosen beforehand, so that of several
+// displace ends everything that others names and that is dated before s. It stores the records
+// of first ahead of that. The date of s was chosen beforehand, so that of several
 // nodes that do this at once the one with the latest date wins everywhere, in whatever order
 // their records arrive. The error is ErrSuperseded if s has lost already.
 func (i *Issuer) displace(
-	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, before ...rescind.Key,
+	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, first ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	cutoff := (s.valid() - 1).Time()
-	var first []rescind.Revocation
-	for _, k := range before {
-		first = append(first, rescind.Revocation{Key: k, IssuedBefore: cutoff})
-	}
-	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: cutoff}, first...)
+	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()}, first...)
 	if logout.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
 		err = refuse(token.ErrSuperseded, "revocation", "a later login or logout has ended this session already")
 	}
 	return receipt, err
+}
+
+// before returns the revocation of a name from package names, up to just before the date of s.
+func (i *Issuer) before(s *session, id string) rescind.Revocation {
+	return rescind.Revocation{Key: i.named(id), IssuedBefore: (s.valid() - 1).Time()}
+}
+
+// clientDates is the look-up that says how far ahead OnePerClient has dated sessions of subject.
+func (i *Issuer) clientDates(subject string) rescind.Token {
+	return rescind.Token{Issuer: i.config.Issuer, ID: names.ClientDatesID(subject)}
 }
 
 // dateClaimedFor is how long a date stays taken: no node gives it once all clocks have passed it.
@@ -260,7 +271,7 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 	}
 	at := rescind.MillisOf(o.AuthenticatedAt)
 	// What ended sessions at another node is dated by the clock that is furthest ahead.
-	first, current := firstAfter(at, at.Add(token.ClocksAhead(i.config.Checker)), func(m rescind.Millis) bool {
+	first, current := firstAfter(at, at.Add(i.ahead()), func(m rescind.Millis) bool {
 		return i.coveredAt(i.covering(s, kid), m)
 	})
 	switch now := i.now(); {
@@ -383,7 +394,13 @@ func (i *Issuer) Complete(r rescind.Revocation) (whole rescind.Revocation, befor
 
 // latest returns what the clock that is furthest ahead of all nodes' shows: what another node
 // has issued by now may be dated so.
-func (i *Issuer) latest() time.Time { return i.config.Now().Add(token.ClocksAhead(i.config.Checker)) }
+func (i *Issuer) latest() time.Time { return i.config.Now().Add(i.ahead()) }
+
+// ahead returns how far that clock is ahead, as the Checker has measured it and as accepted tokens
+// have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
+func (i *Issuer) ahead() time.Duration {
+	return min(max(token.ClocksAhead(i.config.Checker), i.clock.Ahead(i.config.Now())), rescind.MaxClockSkew)
+}
 
 func latest(a, b time.Time) time.Time {
 	if a.After(b) {

@@ -98,6 +98,9 @@ func newModel(inGraceOnly bool) *model {
 	m.verifier = must(token.NewVerifier(context.Background(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{m.issuers[0].Trust()}, Checker: n, Now: clock, Logger: quiet,
 	}))
+	for _, i := range m.issuers {
+		i.clock = new(token.IssuerClock) // the model has no clock that is ahead
+	}
 	return m
 }
 
@@ -138,6 +141,11 @@ func (m *model) after(cuts ...rescind.Millis) rescind.Millis {
 	return max(m.millis(), slices.Max(cuts)+1)
 }
 
+// afterAll is after for a session that ends all others of subject, whichever client they have.
+func (m *model) afterAll(subject string) rescind.Millis {
+	return m.after(m.cut[subject], m.clientCut[[2]string{subject, "tv"}], m.clientCut[[2]string{subject, "app"}])
+}
+
 func (m *model) login(t *rapid.T) {
 	s := &modelSess{
 		subject: rapid.SampledFrom([]string{"alice", "bob"}).Draw(t, "subject"),
@@ -152,7 +160,7 @@ func (m *model) login(t *rapid.T) {
 	date := m.after(m.cut[s.subject])
 	switch s.only {
 	case OnePerSubject:
-		date = m.spread(t, pair, date)
+		date = m.spread(t, pair, m.afterAll(s.subject))
 		m.cut[s.subject] = date - 1
 	case OnePerClient:
 		date = m.spread(t, pair, m.after(m.cut[s.subject], m.clientCut[at]))
@@ -264,11 +272,7 @@ func (m *model) logoutOthers(t *rapid.T) {
 		p.ended = true
 	}
 	if want == nil {
-		first := m.after(m.cut[p.subject], m.clientCut[[2]string{p.subject, p.client}])
-		if p.only != OnePerClient {
-			first = m.after(m.cut[p.subject])
-		}
-		date := m.spread(t, got, max(first, p.date))
+		date := m.spread(t, got, max(m.afterAll(p.subject), p.date))
 		m.cut[p.subject] = date - 1
 		m.pairs = append(m.pairs, &modelPair{Pair: got, modelSess: p.modelSess, date: date, issued: date})
 	}

@@ -80,7 +80,7 @@ func (i *Issuer) resumeUnfinished(v *token.Verified, s *session) bool {
 // dateAfterOthers dates s later than its old tokens, which end too, and than what other nodes
 // have issued by now.
 func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
-	first, err := i.issueTime(append(i.covering(s, key.ID()), i.exception(s.subject)))
+	first, err := i.issueTime(append(i.covering(s, key.ID()), i.exception(s.subject), i.clientDates(s.subject)))
 	if err != nil {
 		return err
 	}
@@ -105,7 +105,8 @@ func (i *Issuer) keepOnly(
 	if err != nil {
 		return Pair{}, rescind.Receipt{}, err
 	}
-	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.config.Issuer, s.subject), i.named(names.LinksID(s.subject)))
+	links := i.before(&s, names.LinksID(s.subject))
+	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.config.Issuer, s.subject), links)
 	if !logout.Stored(err) {
 		i.unfinished.add(v.Token.ID, s.dated)
 		return Pair{}, receipt, err

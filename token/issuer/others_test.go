@@ -58,3 +58,24 @@ func TestLoginSaysThatEndingOthersIsUnconfirmed(t *testing.T) {
 		t.Error("an unconfirmed login is not marked")
 	}
 }
+
+// Each login under OnePerClient is dated after the one before, so frequent logins get far ahead.
+func TestEndingOthersReachesSessionsThatAreDatedAhead(t *testing.T) {
+	for name, endOthers := range map[string]func(*world, Pair) Pair{
+		"LogoutOthers": func(w *world, own Pair) Pair {
+			return must(pairOf(w.issuer.LogoutOthers(t.Context(), own.RefreshToken, RefreshOptions{}, 0)))
+		},
+		"OnePerSubject": func(w *world, _ Pair) Pair { return w.login(t, LoginOptions{Only: OnePerSubject}) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t, nil)
+			own := w.login(t, LoginOptions{Only: OnePerClient, ClientID: "laptop"})
+			var other Pair
+			for range 50 {
+				other = w.login(t, LoginOptions{Only: OnePerClient, ClientID: "phone"})
+			}
+			w.wantEnded(t, false, endOthers(w, own))
+			w.wantEnded(t, true, other)
+		})
+	}
+}

@@ -9,6 +9,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/go-json-experiment/json"
@@ -16,6 +17,7 @@ import (
 
 	"rescind"
 	"rescind/internal/logout"
+	"rescind/internal/problem"
 	"rescind/token"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
@@ -33,8 +35,9 @@ import (
 //     then; see also Config.RetryInGraceOnly. It writes nothing, so the refresh token
 //     expires when it would have.
 //   - Everything else is reuse, by a thief or after one: the whole session is
-//     revoked on every node and the error is ErrReused. It then also matches
-//     what went wrong if that revocation failed.
+//     revoked on every node and the error is ErrReused. If that revocation
+//     fails or is unconfirmed, the error also matches the cause and its Status is 503.
+//     Presenting the token again then repeats the revocation.
 //
 // This holds on every node whose Issuer has the same configuration and keys,
 // since the successors are computed from the used token and its time of use,
@@ -202,14 +205,16 @@ func (i *Issuer) release(id string, done chan struct{}) {
 // reused. For a retry it dates s to the first use, and returns when that was.
 func (i *Issuer) checkUse(ctx context.Context, v *token.Verified, s *session) (used rescind.Millis, err error) {
 	if err := token.VerdictError(i.check(i.family(v, s))); err != nil {
+		if used := i.lastUse(v.Token.ID, s); used != 0 && i.isReused(v, s, used) && i.endIsUnconfirmed(v) {
+			_, err = i.Logout(ctx, v, rescind.AckDefault)
+			return 0, reuseError(err)
+		}
 		return 0, err
 	}
 	if used = i.lastUse(v.Token.ID, s); used == 0 {
 		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
 	}
-	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
-	stolen := errors.Is(i.checkByID(v, v.Token.ID), token.ErrRevoked)
-	if stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0 {
+	if i.isReused(v, s, used) {
 		return 0, i.endReused(ctx, v)
 	}
 	s.issued = used
@@ -271,15 +276,40 @@ func derivedID(purpose, id string) string {
 func (i *Issuer) endReused(ctx context.Context, v *token.Verified) error {
 	i.reused.Add(1)
 	i.config.Logger.Warn("a refresh token was used again; its session is being revoked", "iss", v.Token.Issuer)
-	reused := refuse(token.ErrReused, "revocation", "the refresh token has been used before; its session has ended")
 	_, err := i.Logout(ctx, v, rescind.AckDefault)
 	if i.config.OnReuse != nil {
 		i.config.OnReuse(v.Token)
 	}
-	if !logout.Stored(err) {
-		return fmt.Errorf("%w; revoking the session: %w", reused, err)
+	return reuseError(err)
+}
+
+// reuseError returns the answer to a reused refresh token, given the result of ending its session.
+// Until that is confirmed the answer is a 503, so that the client presents the token again.
+func reuseError(ending error) error {
+	if ending == nil {
+		return refuse(token.ErrReused, "revocation", "the refresh token has been used before; its session has ended")
 	}
-	return reused
+	if errors.Is(ending, rescind.ErrUnconfirmed) {
+		ending = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, ending)
+	}
+	reused := refuse(token.ErrReused, "revocation", "the refresh token has been used before; ending its session has not "+
+		"succeeded yet, so send the request again")
+	return fmt.Errorf("%w: %w", reused, ending)
+}
+
+// isReused reports whether v, which was used at that time, is in the hands of two parties.
+func (i *Issuer) isReused(v *token.Verified, s *session, used rescind.Millis) bool {
+	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
+	stolen := errors.Is(i.checkByID(v, v.Token.ID), token.ErrRevoked)
+	return stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
+}
+
+// endIsUnconfirmed reports whether the session of v is revoked by a record that is not confirmed.
+func (i *Issuer) endIsUnconfirmed(v *token.Verified) bool {
+	explainer, ok := i.config.Checker.(token.Explainer)
+	return ok && slices.ContainsFunc(explainer.Explain(v.Token), func(f rescind.Finding) bool {
+		return f.Scope == rescind.ScopeSID && f.Unconfirmed
+	})
 }
 
 // revoke makes r durable here. Fewer acknowledgements than asked for are no

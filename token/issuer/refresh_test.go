@@ -116,6 +116,9 @@ func TestRefreshWhenRevokingFails(t *testing.T) {
 	next := w.refresh(t, w.refresh(t, p))
 	_, err := w.issuer.Refresh(t.Context(), p.RefreshToken)
 	wantError(t, err, token.ErrReused)
+	if status := token.Status(err); status != 503 {
+		t.Errorf("status %d while the end of the session is unconfirmed", status)
+	}
 	_, err = w.verifier.Verify(next.AccessToken)
 	wantError(t, err, token.ErrRevoked)
 

@@ -61,6 +61,10 @@ func ClientSessionID(subject, clientID string) string {
 // is dated later than its login can be revoked by that, too.
 func LoginsID(subject string) string { return derived("logins\x00" + subject) }
 
+// ClientDatesID names the latest date of subject's sessions under ClientSessionID, at any client.
+// It refuses no token. An issuer that ends all other sessions must reach beyond that date.
+func ClientDatesID(subject string) string { return derived("client dates\x00" + subject) }
+
 // ProofID names a DPoP proof, which counts once: a jti is unique among those of one key.
 func ProofID(thumbprint, jti string) string { return derived("proof\x00" + thumbprint + "\x00" + jti) }
 
