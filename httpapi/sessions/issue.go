@@ -1,6 +1,7 @@
 package sessions
 
 import (
+	"context"
 	"net/http"
 	"strconv"
 	"time"
@@ -114,6 +115,10 @@ type newSession struct {
 	SessionID string `json:"session_id"`
 }
 
+// leastLoginWait is the least time that a login has to end other sessions. It may first have to
+// wait for another login of the same user.
+const leastLoginWait = 2 * time.Second
+
 // PostSession begins a session of a user whom the caller has authenticated. It answers 202 if
 // the login ends other sessions and too few nodes have acknowledged that.
 func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
@@ -129,7 +134,9 @@ func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	pair, err := e.Issuer.Login(r.Context(), req.Subject.Value, issuer.LoginOptions{
+	ctx, cancel := context.WithTimeout(r.Context(), max(e.Logout.AckTimeout, leastLoginWait))
+	defer cancel()
+	pair, err := e.Issuer.Login(ctx, req.Subject.Value, issuer.LoginOptions{
 		ClientID: req.ClientID.Value, Audience: req.Audience, Claims: claims,
 		AuthenticatedAt: req.AuthTime.Value, Only: e.Only, BoundKey: req.Key.Value,
 	})
