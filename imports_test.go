@@ -67,7 +67,8 @@ var mayImport = map[string][]string{
 	"rescind/follow":        {"rescind", "rescind/gossip"},
 	"rescind/follow/stream": {"rescind", "rescind/gossip", "rescind/follow"},
 	"rescind/follow/follower": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow",
-		"rescind/follow/stream", "rescind/internal/clock", "rescind/internal/watch", "rescind/internal/replica"},
+		"rescind/follow/stream", "rescind/internal/backup", "rescind/internal/clock", "rescind/internal/watch",
+		"rescind/internal/replica"},
 	"rescind/gossip/transport":  {},
 	"rescind/gossip/model":      {},
 	"rescind/gossip/gossiptest": {"rescind", "rescind/gossip", "rescind/filter", "rescind/internal/store"},
@@ -166,7 +167,7 @@ var mayImport = map[string][]string{
 
 	"rescind/gossip/transport/embedded": {},
 	"rescind/follow/followermetrics": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow",
-		"rescind/follow/stream",
+		"rescind/follow/stream", "rescind/internal/backup",
 		"rescind/follow/follower", "rescind/internal/clock", "rescind/internal/watch", "rescind/internal/replica"},
 	"rescind/token/tokenmetrics": ofIssuers,
 	"rescind/rescindtest": slices.Concat(ofIssuers,

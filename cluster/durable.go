@@ -2,10 +2,10 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
 	"fmt"
 
 	"rescind"
+	"rescind/internal/keys"
 	"rescind/internal/natslogin"
 	"rescind/internal/sharedlog"
 	"rescind/internal/store"
@@ -69,10 +69,7 @@ func (logStore) BeginAbove(uint64) error { return nil }
 func (logStore) Notes() ([]store.Note, error) { return nil, nil }
 
 // keyCheckOf tells, in what is stored, which digests it holds.
-func keyCheckOf(digestKey [32]byte) [16]byte {
-	check := sha256.Sum256(digestKey[:])
-	return [16]byte(check[:16])
-}
+func keyCheckOf(digestKey [32]byte) [16]byte { return keys.Check(digestKey) }
 
 // openStore opens what the node is configured to keep its records in. keyCheck
 // tells which cluster and key they belong to.
