@@ -154,7 +154,7 @@ func replyOfExit(code int, output string) reply {
 		return replyDone
 	case code == exitUnconfirmed: // A follower that reaches no member causes this code too.
 		return replyUnconfirmed | replyUnavailable
-	case code == exitRefused && strings.Contains(output, "no backup can be restored"):
+	case code == exitRefused && strings.Contains(output, "answers 501"):
 		return replyUnsupported
 	case code == exitRefused:
 		return replyUnavailable

@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -194,8 +195,18 @@ func (*backendIssuing) name() string { return backendIssuer }
 func (b *backendIssuing) newIssuer(keys *signing.KeySet, idle bool) (*issuer.Issuer, error) {
 	return issuer.New(issuer.Config{
 		Issuer: backendIssuer, Audience: []string{backendAudience}, Keys: keys, Now: b.c.loginClock(idle),
-		Checker: b.c.entry.node, Revoker: b.c.entry.node, Logger: slog.New(slog.DiscardHandler),
+		Checker: b.c.entry.node, Revoker: backdated{b.c.entry.node}, Logger: slog.New(slog.DiscardHandler),
 	})
+}
+
+// backdated stores the records of a login that may lie in the past. It skips those that would have expired since.
+type backdated struct{ node revocations }
+
+func (b backdated) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+	if !r.ExpiresAt.IsZero() && time.Until(r.ExpiresAt) < -rescind.MaxLeeway {
+		return rescind.Receipt{}, nil
+	}
+	return b.node.Revoke(ctx, r, ack)
 }
 
 func (b *backendIssuing) sessionOf(p issuer.Pair, client string) userSession {
