@@ -72,8 +72,7 @@ func checkDescribed(t testing.TB, req *http.Request, rec *httptest.ResponseRecor
 	if _, ok := answer.Content[media]; !ok && rec.Body.Len() > 0 {
 		t.Errorf("openapi.json lacks the media type %s in status %d of %s %s", media, rec.Code, req.Method, path)
 	}
-	if _, ok := answer.Headers["Retry-After"]; !ok && rec.Header().Get("Retry-After") != "" && rec.Code == 503 &&
-		path != "/readyz" {
+	if _, ok := answer.Headers["Retry-After"]; !ok && rec.Header().Get("Retry-After") != "" && rec.Code == 503 {
 		t.Errorf("openapi.json lacks Retry-After in status %d of %s %s", rec.Code, req.Method, path)
 	}
 }

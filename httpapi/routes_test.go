@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"rescind/cluster"
 	"rescind/internal/problem"
@@ -64,6 +65,22 @@ func TestReadiness(t *testing.T) {
 		t.Error(got)
 	}
 	wantStatus(t, r.do("GET", "/healthz", "", "", ""), http.StatusOK)
+}
+
+func TestFreshReadiness(t *testing.T) {
+	r := newRig(t)
+	for staleness, want := range map[cluster.Staleness]int{
+		{Known: true, Bound: 10 * time.Second}: http.StatusOK,
+		{Known: true, Bound: 11 * time.Second}: http.StatusServiceUnavailable,
+		{}:                                     http.StatusServiceUnavailable,
+	} {
+		r.node.status.Staleness = staleness
+		wantStatus(t, r.do("GET", "/readyz/fresh", "", "", ""), want)
+		wantStatus(t, r.do("GET", "/readyz", "", "", ""), http.StatusOK)
+	}
+	r.node.status.Staleness = cluster.Staleness{Known: true}
+	r.api.Drain()
+	wantStatus(t, r.do("GET", "/readyz/fresh", "", "", ""), http.StatusServiceUnavailable)
 }
 
 func TestDrain(t *testing.T) {

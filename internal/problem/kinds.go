@@ -94,7 +94,7 @@ var (
 	// StrictOff: the request asks for what this node is not configured for.
 	StrictOff = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest,
 		OAuth: invalidRequest, GRPC: CodeFailedPrecondition,
-		Detail: "strict one-time tokens are not configured here; use mode available, or set one-time.strict"}
+		Detail: "strict one-time tokens are not configured; use mode available, or set one-time.strict on the members"}
 )
 
 // Faults of the token, or of its lack.
