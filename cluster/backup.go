@@ -49,9 +49,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 }
 
 // Restore merges a backup of a member or a follower of this cluster, which is safe at any time:
-// what this node knows better stays. It returns once all of it is durable here, and it
-// spreads like any revocation. Nothing but revocations comes back: the node is who
-// it is.
+// what this node knows better stays. It returns once all of it is as durable as Config.Ack
+// asks, and it spreads like any revocation. Nothing but revocations comes back: the node is
+// who it is.
 //
 // An error of package backup says that the file is of another cluster or a retired key,
 // cut off or forged; what came before, and was authentic, has been merged. Other errors
@@ -81,7 +81,7 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 			return Restored{}, err
 		}
 	}
-	lapsed := 0
+	lapsed, last := 0, rescind.Record{}
 	at, count, err := backup.Read(in, sealer, check, func(records []rescind.Record) error {
 		now := rescind.MillisOf(n.cfg.Now())
 		live := records[:0]
@@ -90,11 +90,25 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 				lapsed++
 				continue
 			}
-			live = append(live, rec)
+			live, last = append(live, rec), rec
 		}
 		return n.readmit(ctx, live)
 	})
+	if err == nil && last != (rescind.Record{}) {
+		err = n.confirmStream(ctx, last)
+	}
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
+}
+
+// confirmStream waits until the nodes that the policy's ack names hold this node's whole stream.
+// It appends record for that, which the set holds already: a stream is held without a gap.
+func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
+	ack := n.replica.Ack(rescind.AckDefault)
+	if ack == rescind.AckLocal {
+		return nil
+	}
+	_, err := n.commitRecord(ctx, time.Now(), record, true, ack)
+	return err
 }
 
 // readmit puts records into the set and this node's stream, and waits until all

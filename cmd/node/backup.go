@@ -99,7 +99,9 @@ func restoreCommand() *cobra.Command {
 		Args:  oneOperand("the file to read, or - for standard input"),
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
 member of the same cluster, from where they spread. Safe at any time: nothing that
-is known is undone.`}
+is known is undone.
+
+Exit code 5 means that fewer members than revocations.ack asks for have confirmed it: restore again.`}
 	retired := flagsOf(cmd).Bool("allow-retired-key", false,
 		"also take a backup from before a change of cluster.key, which a thief of the old key can forge")
 	flags := addClientFlags(flagsOf(cmd), adminAddr)

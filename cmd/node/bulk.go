@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"net/url"
 	"os"
+
+	"rescind/internal/problem"
 )
 
 // progressEvery is after how many lines a person is told how far it has got.
@@ -79,7 +81,7 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 		warnings.print(e.stderr, v.Line, v.Warnings)
 		if v.Status == http.StatusAccepted {
 			unconfirmed++
-		} else if v.Problem.Type == typePending {
+		} else if v.Problem.Type == problem.Pending.Type() {
 			pending++
 		}
 		switch {

@@ -17,6 +17,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"rescind/internal/problem"
 )
 
 // client talks to a running node.
@@ -236,9 +238,13 @@ func (c *client) wantsTLS(resp *http.Response, answer []byte) bool {
 
 // problemOf makes an error of a refusal.
 func problemOf(status int, answer []byte) error {
-	var p struct{ Title, Detail string }
+	var p struct{ Type, Title, Detail string }
 	_ = decodeAnswer(answer, &p) // what is not a problem+json has neither
-	return fmt.Errorf("the node answers %d: %s", status, cmp.Or(p.Detail, p.Title, http.StatusText(status)))
+	err := fmt.Errorf("the node answers %d: %s", status, cmp.Or(p.Detail, p.Title, http.StatusText(status)))
+	if p.Type == problem.Pending.Type() || p.Type == problem.NotConfirmed.Type() {
+		return &exitError{exitUnconfirmed, err}
+	}
+	return err
 }
 
 // print writes v as JSON or the words for people.

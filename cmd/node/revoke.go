@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -177,11 +178,8 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	}
 	if status != http.StatusCreated && status != http.StatusAccepted {
 		var p struct{ Type string }
-		if decodeAnswer(answer, &p) == nil && p.Type == typePending {
-			if c.json {
-				fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
-			}
-			return &exitError{exitUnconfirmed, problemOf(status, answer)}
+		if decodeAnswer(answer, &p) == nil && p.Type == problem.Pending.Type() && c.json {
+			fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
 		}
 		return problemOf(status, answer)
 	}
@@ -205,6 +203,3 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	}
 	return err
 }
-
-// typePending is the problem type of a revocation that a follower has applied and keeps for later.
-const typePending = "urn:rescind:problem:pending"

@@ -104,6 +104,9 @@ type restoredJSON struct {
 
 // refusedBackup tells a file that is wrong from a node that can't take it.
 func refusedBackup(err error) error {
+	if errors.Is(err, rescind.ErrUnconfirmed) {
+		return problem.ErrNotConfirmed
+	}
 	if errors.Is(err, backup.ErrRetired) {
 		return &problem.Error{Kind: problem.Malformed, Detail: backup.ErrRetired.Error()}
 	}

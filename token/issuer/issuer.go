@@ -55,7 +55,8 @@ type Config struct {
 	// later than this after its login. It must not exceed the cluster's maximum
 	// lifetime, for which a revoked session is remembered; that is checked where the
 	// Checker is a LifetimeChecker. 0 means DefaultMaxLifetime, or the Checker's if
-	// that is less. With a token.FollowingChecker, sessions are cut to its lifetime at the time.
+	// that is less. With a token.FollowingChecker, sessions also end by the Checker's lifetime
+	// at the time.
 	SessionLifetime time.Duration
 
 	// Checker and Revoker are the node: the same *cluster.Node for both. Other
