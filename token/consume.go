@@ -64,7 +64,7 @@ func ConsumeError(err error) error {
 			"use", "whether this is the first use could not be decided in time; the token may have been consumed")
 	case errors.Is(err, rescind.ErrStrictOff):
 		return refuse(ErrStrictOff,
-			"use", "strict one-time tokens are not configured here; use mode available, or set one-time.strict")
+			"use", "strict one-time tokens are not configured; use mode available, or set one-time.strict on the members")
 	case errors.Is(err, rescind.ErrRevoked):
 		return verdictError(rescind.Revoked, false)
 	case errors.Is(err, rescind.ErrStale):
