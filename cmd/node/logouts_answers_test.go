@@ -65,7 +65,8 @@ func (r httpAnswer) refusesToken() bool {
 	return r.status == http.StatusUnauthorized || r.status == http.StatusBadRequest && refusedWith400.MatchString(r.body)
 }
 
-var refusedWith400 = regexp.MustCompile(`invalid_grant|was used before|is not a refresh token of a live session`)
+var refusedWith400 = regexp.MustCompile(
+	`invalid_grant|was used before|is not a refresh token of a live session|has expired, but its session`)
 
 // ofSuccess reads the answer of a protocol that has no receipt, and reports success by one status.
 func (r httpAnswer) ofSuccess(success int) answer {
@@ -154,10 +155,13 @@ func replyOfExit(code int, output string) reply {
 		return replyDone
 	case code == exitUnconfirmed: // A follower that reaches no member causes this code too.
 		return replyUnconfirmed | replyUnavailable
-	case code == exitRefused && strings.Contains(output, "answers 501"):
-		return replyUnsupported
-	case code == exitRefused:
+	case code != exitRefused:
+	case strings.Contains(output, "answers 503"):
 		return replyUnavailable
+	case strings.Contains(output, "answers 501"):
+		return replyUnsupported
+	case refusedWith400.MatchString(output):
+		return replyTokenRefused
 	}
 	return 0
 }

@@ -177,8 +177,9 @@ var entrances = []entrance{
 		logOut: func(tr *trial) answer { return tr.revokeAsAdmin(named("sub", tr.user)) },
 	},
 	{
-		via: "POST /v1/revocations", with: "an access token", ends: endsTokenOrIdleSession, receipt: true, reserve: true,
-		logOut: func(tr *trial) answer { return tr.revokeAsAdmin(jsonObject{"token": tr.target.Access}) },
+		via: "POST /v1/revocations", with: "an access token", ends: endsToken, receipt: true, reserve: true,
+		needsLiveToken: true,
+		logOut:         func(tr *trial) answer { return tr.revokeAsAdmin(jsonObject{"token": tr.target.Access}) },
 	},
 	{
 		via: "POST /v1/revocations", with: "a refresh token", ends: endsSession, receipt: true, reserve: true,
@@ -201,7 +202,7 @@ var entrances = []entrance{
 		logOut: func(tr *trial) answer { return tr.revokeGlobally(asAdmin) },
 	},
 	{
-		via: "POST /v1/restore", ends: endsSession, reserve: true, membersOnly: true, prepare: (*trial).makeBackup,
+		via: "POST /v1/restore", ends: endsSession, membersOnly: true, prepare: (*trial).makeBackup,
 		logOut: func(tr *trial) answer {
 			file := typedBody{"application/octet-stream", tr.payload}
 			return tr.entry.send(http.MethodPost, "/v1/restore", asAdmin, file).ofSuccess(http.StatusOK)
@@ -230,15 +231,16 @@ var entrances = []entrance{
 		},
 	},
 	{
-		via: "rescind revoke", with: "--token", ends: endsTokenOrIdleSession, receipt: true, reserve: true,
-		logOut: func(tr *trial) answer { return tr.revokeByCommand(tr.target.Access, "--token", "-") },
+		via: "rescind revoke", with: "--token", ends: endsToken, receipt: true, reserve: true,
+		needsLiveToken: true,
+		logOut:         func(tr *trial) answer { return tr.revokeByCommand(tr.target.Access, "--token", "-") },
 	},
 	{
 		via: "rescind revoke", with: "--file", ends: endsSession, receipt: true, reserve: true,
 		logOut: func(tr *trial) answer { return tr.revokeByCommand(named("sid", tr.target.ID).String(), "--file", "-") },
 	},
 	{
-		via: "rescind restore", ends: endsSession, receipt: true, reserve: true, membersOnly: true,
+		via: "rescind restore", ends: endsSession, receipt: true, membersOnly: true,
 		prepare: (*trial).makeBackup,
 		logOut:  func(tr *trial) answer { return tr.command(tr.payload, "restore", "-") },
 	},
@@ -257,11 +259,11 @@ var entrances = []entrance{
 		}),
 	},
 	{
-		via: "Node.Restore", ends: endsSession, receipt: true, reserve: true, membersOnly: true,
+		via: "Node.Restore", ends: endsSession, receipt: true, membersOnly: true,
 		prepare: (*trial).makeBackup, logOut: restoreInGo((*cluster.Node).Restore),
 	},
 	{
-		via: "Node.RestoreRetired", ends: endsSession, receipt: true, reserve: true, membersOnly: true,
+		via: "Node.RestoreRetired", ends: endsSession, receipt: true, membersOnly: true,
 		prepare: (*trial).makeBackup, logOut: restoreInGo((*cluster.Node).RestoreRetired),
 	},
 
