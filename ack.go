@@ -99,7 +99,7 @@ type Receipt struct {
 	Reason string
 
 	// Warnings are sentences that say why the revocation may end nothing, or more than the
-	// caller meant. The revocation is stored as given all the same.
+	// caller meant. The node stores the revocation despite them.
 	Warnings []string
 }
 

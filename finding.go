@@ -10,8 +10,8 @@ type Finding struct {
 	Record Record // that record, if Held
 	Covers bool   // the record refuses this token
 
-	// Unconfirmed reports that the record covers the token only because of a revocation that
-	// this node accepted and that is not known to be durable as its ack asked: the call is
-	// still running, or it ended with an error. Such a logout may be repeated.
+	// Unconfirmed reports that only an unconfirmed revocation makes the record cover the token. This node has
+	// accepted that revocation, but does not know it to be as durable as its ack requires: the call to Revoke is
+	// still running, or has returned an error. The token's holder may repeat such a logout.
 	Unconfirmed bool
 }

@@ -49,9 +49,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 }
 
 // Restore merges a backup of a member or a follower of this cluster, which is safe at any time:
-// what this node knows better stays. It returns once all of it is as durable as Config.Ack
-// asks, and it spreads like any revocation. Nothing but revocations comes back: the node is
-// who it is.
+// a merge never undoes a revocation. Restore returns once all records are as durable as Config.Ack requires. They
+// replicate like any revocation. A backup holds only revocations, so the node keeps its identity.
 //
 // An error of package backup says that the file is of another cluster or a retired key,
 // cut off or forged; what came before, and was authentic, has been merged. Other errors
@@ -100,8 +99,9 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
 }
 
-// confirmStream waits until the nodes that the policy's ack names hold this node's whole stream.
-// It appends record for that, which the set holds already: a stream is held without a gap.
+// confirmStream waits until as many nodes as the policy's ack requires hold this node's whole stream. It appends
+// record, which is already in the set, to the stream once more. Nodes hold a stream without gaps, so a node that
+// acknowledges this record has all earlier records too.
 func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
 	ack := n.replica.Ack(rescind.AckDefault)
 	if ack == rescind.AckLocal {

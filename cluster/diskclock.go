@@ -15,8 +15,9 @@ import (
 // set right since.
 const diskLag = 6 * time.Hour
 
-// firstDrop is how long after its start a node first stores its clock. The interval then doubles up to dropEvery, so
-// that a run which ends in a crash still counts with about half of its time or more.
+// firstDrop is the time from a node's start to its first call of dropLapsed, which also stores the clock. The
+// interval then doubles up to dropEvery, so a crash loses at most about half of the run's time from the clock
+// trials.
 const firstDrop = time.Second
 
 // diskClock decides by which time the disk drops what memory has forgotten.
@@ -35,9 +36,9 @@ func (c *diskClock) turn(lapsing rescind.Millis, elapsed time.Duration) (drop re
 	return drop
 }
 
-// loadWithClock fills the set, and returns the stored clock. Whether this machine's clock is right is not known yet.
-// Records that expired in an earlier process run stay on disk for a while, and are loaded only if the clock has been
-// set back since.
+// loadWithClock fills the set, and returns the stored clock. The node does not know yet whether this machine's
+// clock is right. Records that expired in an earlier process run stay on disk for a while, and are loaded only if
+// the clock has been set back since.
 func (n *Node) loadWithClock(ctx context.Context) ([]store.Watermark, store.Clock, error) {
 	clock, err := n.store.Clock()
 	if err != nil {
@@ -79,8 +80,8 @@ func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Durati
 	return nil
 }
 
-// shareClock stores the clock in the shared log, if the node has one. That takes no I/O. Any node may start from the
-// clock that this node stores, so a clock in doubt is not stored.
+// shareClock stores the clock in the shared log, if the node has one. It does no I/O. Any node may start from the
+// stored clock, so shareClock stores nothing while the clock is in doubt.
 func (n *Node) shareClock() {
 	if n.shared == nil {
 		return

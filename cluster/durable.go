@@ -29,7 +29,7 @@ type durable interface {
 	// Notes returns what Commit was given of members.
 	Notes() ([]store.Note, error)
 
-	// Clock returns what KeepClock stored, or something older. The shared log knows it only after Load.
+	// Clock returns what KeepClock stored, or something older. With the shared log, call it after Load.
 	Clock() (store.Clock, error)
 	KeepClock(c store.Clock) error
 
@@ -55,7 +55,7 @@ func (d disk) Drop(_ context.Context, now rescind.Millis) error { return d.Store
 // Trouble is nil: a disk that fails stays failed.
 func (disk) Trouble() (<-chan struct{}, error) { return nil, nil }
 
-// logStore is the shared log. What is in the log is dropped by the servers' clock, too.
+// logStore is the shared log. The NATS servers also expire its messages, by their own clock.
 type logStore struct{ *sharedlog.Log }
 
 // Supersede does nothing: a node without a disk is a new origin at each start.

@@ -118,7 +118,8 @@ func (l *loop) feedFollowers(v *view) {
 func (n *Node) describe(v *view) follow.Cluster {
 	c := follow.Cluster{
 		ID: v.identity, Named: n.named(), Traits: []uint64{n.store.Identity().Origin}, Reachable: 1,
-		MaxLifetime: n.cfg.MaxLifetime, MaxRevocations: uint64(n.policy.Load().MaxRevocations), // #nosec G115 -- positive
+		MaxLifetime:    n.cfg.MaxLifetime,
+		MaxRevocations: uint64(n.policy.Load().MaxRevocations), // #nosec G115 -- positive
 	}
 	if v.identity != "" {
 		id := fnv.New64a()

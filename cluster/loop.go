@@ -77,7 +77,9 @@ func (n *Node) run(ctx context.Context) {
 // load fills the set from the store. Somebody may watch a token since before its record was there.
 func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Watermark, error) {
 	if d, ok := n.store.(disk); ok {
-		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) { n.set.MergeAll(shard, n.replica.Watches.Fire) })
+		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) {
+			n.set.MergeAll(shard, n.replica.Watches.Fire)
+		})
 		if withdrawals := n.set.Withdrawals(); err == nil && len(withdrawals) > 0 {
 			err = d.Commit(ctx, store.Batch{Records: withdrawals}) // so that those of an older version come first, too
 		}
@@ -111,7 +113,8 @@ func (n *Node) newCore(
 	}
 	trials, err := gossip.DecodeClockTrials([]byte(clock.Trials))
 	if err != nil {
-		n.log.Warn("expired revocations are kept for up to an hour longer", "error", err)
+		n.log.Warn("could not read the stored clock trials; expired revocations may be kept an hour longer",
+			"error", err)
 	}
 	return gossip.New(gossip.Config{
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: n.cfg.Name,
@@ -182,7 +185,7 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 	for {
 		select {
 		case <-ctx.Done():
-			_ = n.dropLapsed(ctx, &clock, steady()-dropped) // a disk that has failed is reported by Close
+			_ = n.dropLapsed(ctx, &clock, steady()-dropped) // Close reports a failed disk
 			return
 		case <-memory.C:
 			n.shareClock()

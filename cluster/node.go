@@ -31,7 +31,7 @@ type Node struct {
 	log     *slog.Logger
 	started time.Duration // on the steady clock
 	set     *filter.Set
-	replica *replica.Replica // of set
+	replica *replica.Replica // wraps set
 	store   durable
 	sealer  *transport.Ring
 	guard   transport.Guard // lets each message in once
@@ -166,7 +166,7 @@ func Start(cfg Config) (*Node, error) {
 	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.staleness, Changed: n.events.recordChanged,
-		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().shared(),
+		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
 	})
 	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
 		stop()
@@ -202,7 +202,7 @@ func Start(cfg Config) (*Node, error) {
 // t's strings: they may lie in a buffer that is used again.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
-// answersChecks reports whether the node is ready and most members agree with its clock.
+// answersChecks reports whether the node is ready and its clock is not known to be wrong.
 func (n *Node) answersChecks() bool { return n.ready.Load() && !n.clockOff.Load() }
 
 // GossipAddr returns the address that gossip listens on, for others to join,

@@ -37,9 +37,11 @@ func (c Config) policy() *Policy {
 	}
 }
 
-// shared returns the part of p that followers have too.
-func (p Policy) shared() replica.Policy {
-	return replica.Policy{RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack}
+// replicaPolicy returns the part of p that members and followers have in common.
+func (p Policy) replicaPolicy() replica.Policy {
+	return replica.Policy{
+		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,
+	}
 }
 
 // Validate returns what is wrong with p, or nil.
@@ -59,7 +61,7 @@ func (n *Node) SetPolicy(p Policy) error {
 		return err
 	}
 	n.policy.Store(c.policy())
-	n.replica.SetPolicy(c.policy().shared())
+	n.replica.SetPolicy(c.policy().replicaPolicy())
 	n.set.SetLimits(c.MaxRevocations, c.MaxBytes)
 	return nil
 }

@@ -45,7 +45,7 @@ const (
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
 	ReasonLifetime     ReasonKind = "lifetime"      // a follower and the members differ in the maximum token lifetime
 
-	// ReasonWritesPending: a follower holds revocations that no member has stored.
+	// ReasonWritesPending means that a follower holds revocations that no member has stored.
 	ReasonWritesPending ReasonKind = "writes-pending"
 )
 

@@ -37,8 +37,8 @@ const maxWithdrawn = 8
 // does not answer, or ErrFull of the stream: then it is in force here and spreads,
 // and its fate is unknown.
 //
-// Until a revocation is durable as ack asks, Explain reports it as Unconfirmed. Calling
-// Revoke again repeats the work.
+// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again repeats
+// the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := n.revoke(ctx, rev, ack)
 	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
@@ -88,8 +88,8 @@ func (n *Node) keep(
 	return receipt, err
 }
 
-// commitRecord makes a record of the set as durable as ack asks. changed is false if the
-// set held the record before the call.
+// commitRecord makes a record that is already in the set as durable as ack requires. changed is false if the set
+// held the record before the call.
 func (n *Node) commitRecord(
 	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {

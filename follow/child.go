@@ -93,7 +93,7 @@ type Child struct {
 	search  search
 
 	cluster    Cluster  // what the parents have stated
-	announced  *Cluster // what this connection brought before its Welcome; nil: nothing
+	announced  *Cluster // the description that preceded this connection's Welcome, or nil
 	identified bool     // the parent of this connection is known to be of the child's cluster
 	reachable  uint64   // the Cluster.Reachable of this connection; 0: not stated
 
@@ -111,7 +111,7 @@ type Child struct {
 
 // Ready is what the caller of a Child must do, in this order.
 type Ready struct {
-	Described bool             // Child.Cluster has news: apply them, and call Feed.Describe if there is a feed
+	Described bool             // Child.Cluster may have changed: apply it, and pass it to any Feed.Describe
 	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed
 	Loading   bool
@@ -332,7 +332,8 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 	case w.Resumed && !c.loaded:
 		return fmt.Errorf("%w: the parent goes on where nothing began", ErrUnexpected)
 	}
-	// A parent of version 2 announces nothing. It proves its identity with its first Mark, unless the child has none.
+	// A parent of version 2 announces nothing. The child checks that parent's identity at the Mark that ends the
+	// whole set, unless the child has no identifiers to compare.
 	c.identified = c.announced != nil || len(c.cluster.Traits)+len(c.vector) == 0
 	if c.announced != nil {
 		if err := c.checkIdentity(w.Name, c.announced); err != nil {
@@ -389,7 +390,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 		c.silences = 0
 	}
 	c.told, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
-	c.rate(now, e)
+	c.noteBound(now, e)
 	if !e.Known { // nor may it know the time
 		c.told.Kind = kind // that of the proof, which stands
 		return nil
@@ -436,8 +437,8 @@ func (c *Child) Proof() Proof { return c.proof }
 func (c *Child) Staleness(now Now) (bound time.Duration, known bool) { return c.proof.Staleness(now) }
 
 // Loaded reports whether the child has once held the whole set of a parent and has a
-// proof of how far it is behind: then it may answer checks. A stale proof counts only once
-// no other parent has offered a better one.
+// proof of how far it is behind: then it may answer checks. A proof from a stale parent is enough only after a
+// survey has found no better parent, or after settleWithin.
 func (c *Child) Loaded() bool { return c.loaded && c.proof.given && c.search.settled }
 
 // ClockOff reports whether this machine's wall clock is proven to differ from the

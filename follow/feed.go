@@ -80,7 +80,7 @@ func NewFeed(cfg FeedConfig) *Feed {
 	return &Feed{cfg: cfg, id: rand.Uint64(), ring: ring{most: cfg.ring}, news: make(chan struct{})}
 }
 
-// tell returns what the node says of itself, with a relay's own instance in the path.
+// tell returns the state that the node reports to its children, with a relay's own instance in the path.
 func (f *Feed) tell() Told {
 	told := f.cfg.Tell()
 	if own := f.cfg.Instance; own != 0 {

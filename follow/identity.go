@@ -14,7 +14,7 @@ import (
 // members restart. So a parent states several random identifiers, and two nodes belong to the same cluster if they
 // have one in common. No legitimate change replaces all identifiers at once.
 
-// maxTraits bounds Cluster.Traits. A child remembers that many, the latest first.
+// maxTraits bounds Cluster.Traits. A child remembers that many traits, the latest first.
 const maxTraits = 32
 
 // ErrOtherCluster means that a node belongs to another cluster with the same name and key.
@@ -30,13 +30,13 @@ type Cluster struct {
 	// origin of the member that sends them.
 	Traits []uint64
 
-	// Origins are those of all streams that the parent knows. They identify the cluster as Traits do. The Feed
-	// fills them in.
+	// Origins lists the origins of all streams that the parent knows. They identify the cluster as Traits do. The
+	// Feed fills them in.
 	Origins []uint64
 
 	MaxLifetime    time.Duration // of a token
 	MaxRevocations uint64        // the limit of the list
-	Reachable      uint64        // how many members the member can reach, itself included
+	Reachable      uint64        // how many members the describing member can reach, itself included
 }
 
 func (c *Cluster) equal(d *Cluster) bool {
@@ -45,7 +45,7 @@ func (c *Cluster) equal(d *Cluster) bool {
 	return sameIdentity && sameLimits && c.Reachable == d.Reachable
 }
 
-// updated returns the later description d, with those of c's traits that d lacks and that still fit.
+// updated returns the later description d, and adds the traits of c that d lacks, up to maxTraits in total.
 func (c *Cluster) updated(d *Cluster) Cluster {
 	next := *d
 	next.Traits, next.Origins = slices.Clone(d.Traits), nil
@@ -61,8 +61,8 @@ func (c *Cluster) updated(d *Cluster) Cluster {
 	return next
 }
 
-// foreign reports whether other is proven to be another cluster than c, of whose streams held is known. If either
-// side has no identifier, nothing is proven.
+// foreign reports whether other is proven to be a different cluster from c. held lists the known streams of c. If
+// either side has no identifier, nothing is proven.
 func (c *Cluster) foreign(held Vector, other *Cluster) bool {
 	if c.Named && other.Named {
 		return c.ID != other.ID
@@ -98,7 +98,7 @@ func (f *Feed) Describe(c Cluster) {
 	}
 }
 
-// clusterLocked returns the description with all that identifies the cluster.
+// clusterLocked returns the feed's description of its cluster, with Origins filled in.
 func (f *Feed) clusterLocked() *Cluster {
 	c := f.cluster
 	c.Origins = f.held.origins()

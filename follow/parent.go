@@ -145,7 +145,8 @@ func (p *Parent) describes() bool { return p.child.Newest >= 3 }
 func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 	switch {
 	case h.Newest < OldestVersion || h.Oldest > Version:
-		return &Busy{time.Minute, fmt.Sprintf("this node speaks versions %d to %d of the feed, and the follower %d to %d",
+		return &Busy{time.Minute, fmt.Sprintf(
+			"this node speaks versions %d to %d of the feed, and the follower %d to %d",
 			OldestVersion, Version, h.Oldest, h.Newest)}
 	case !f.open:
 		return &Busy{time.Second, "the node is not ready"}

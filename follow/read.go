@@ -51,8 +51,8 @@ type cursor struct {
 	feed, life, at uint64
 	held           Vector
 
-	// traits are the Cluster.Traits of the node. They are written as streams of which nothing is held, so that a
-	// node of version 2 can read the cursor. After parsing they are therefore part of held.
+	// traits are the Cluster.Traits of the node. The cursor encodes each trait as an empty stream, so that a node
+	// of version 2 can read the cursor. After parsing they are therefore part of held.
 	traits []uint64
 }
 

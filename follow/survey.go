@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// While its parent is stale, a child surveys the other parents on connections of their own. It keeps its parent
-// until another one has offered a better bound, so a survey that finds nothing costs no transfer.
+// While its parent is stale, a child surveys the other parents on separate connections. It keeps its parent until
+// another one has offered a better bound, so a survey that finds nothing costs no transfer.
 
 const (
 	// staleAfter is the bound from which a parent is stale. A healthy member on a shared log states up to 2 s.
@@ -70,24 +70,24 @@ func (f *Feed) Offer(q *Inquiry) *Offer {
 
 // search is a child's search for a fresher parent.
 type search struct {
-	bound time.Duration // that the parent stated last, or unknownBound
-	at    time.Duration // when it did
+	bound time.Duration // the parent's latest bound, or unknownBound
+	at    time.Duration // when the parent stated it
 
 	running  bool          // a survey is under way
 	deferred bool          // that survey has found a better parent, which is busy
-	surveys  int           // since the parent was last fresh, on this connection
-	due      time.Duration // the next survey
+	surveys  int           // how many have ended on this connection since the parent was last fresh
+	due      time.Duration // the earliest time for the next survey
 
-	blindMoves int           // since a parent was last fresh
-	blindAt    time.Duration // the earliest time for the next one
+	blindMoves int           // moves to a parent of unknown bound since a parent was last fresh
+	blindAt    time.Duration // the earliest time for the next such move
 	transfers  int           // of the whole set, since a parent was last fresh
 
-	settled  bool          // the child may be ready: its proof was fresh, or no better one is to be had
+	settled  bool          // the child may be ready: its proof was fresh, or no better proof is available
 	settleAt time.Duration // when it is settled in any case; 0 before the first proof
 }
 
-// rate takes the bound of an echo, and starts a survey if the parent is stale and one is due.
-func (c *Child) rate(now Now, e *Echo) {
+// noteBound records the bound that an echo states, and starts a survey if the parent is stale and one is due.
+func (c *Child) noteBound(now Now, e *Echo) {
 	s := &c.search
 	s.bound, s.at = boundOf(e.Known, e.Bound), now.Steady
 	if s.bound < staleAfter {
@@ -115,7 +115,7 @@ func boundOf(known bool, bound time.Duration) time.Duration {
 	return bound
 }
 
-// better reports whether the child should prefer the parent that made o to its own, stale one.
+// better reports whether the child should leave its stale parent for the parent that made the offer o.
 //
 // In an open cluster, one member that is cut off makes all members equally stale. The side with more members then
 // learns of more revocations.
@@ -143,9 +143,9 @@ func (c *Child) Offered(now Now, o *Offer) (move bool) {
 	return true
 }
 
-// Surveyed ends the running survey. mute says that a parent closed the connection without an Offer. Such a parent
-// is probably of version 2, and the child can learn its bound only by following it.
-func (c *Child) Surveyed(now Now, mute bool) {
+// Surveyed ends the running survey. unanswered is true if a parent closed the connection without an Offer. Such a
+// parent is probably of version 2, and the child can learn its bound only by following it.
+func (c *Child) Surveyed(now Now, unanswered bool) {
 	s := &c.search
 	if !s.running {
 		return
@@ -156,7 +156,7 @@ func (c *Child) Surveyed(now Now, mute bool) {
 	case s.bound < staleAfter:
 	case s.deferred && !s.settled: // readiness waits for this, so the child asks again soon
 		s.due = now.Steady + c.jitter(firstSurveyWait)
-	case mute && now.Steady >= s.blindAt:
+	case unanswered && now.Steady >= s.blindAt:
 		c.moveBlindly(now)
 	default:
 		s.surveys++

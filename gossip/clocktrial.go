@@ -10,12 +10,13 @@ import (
 )
 
 // A restart hides how much time has passed: a node that was off for a day and a clock that jumped by a day look
-// alike. So a restart must not confirm the new reading of the wall clock. It need not discard the old reading either.
-// Each process run starts a trial of its own, and the trials of earlier runs continue with the lead that they had.
-// The node thus expires records only by a time that its clock has reached or exceeded throughout the last
+// alike. So a node must not trust the wall clock's new reading after a restart, but it can keep testing the old
+// reading. Each process run starts a trial of its own, and the trials of earlier runs continue with the lead that
+// they had. The node thus expires records only by a time that its clock has reached or exceeded throughout the last
 // Config.BelieveAfter of running time, however many runs that took.
 
-// ClockTrial is a lead of the wall clock that has not been confirmed yet.
+// ClockTrial is a lead of the wall clock over the confirmed clock. The node confirms the lead once the wall clock
+// has kept it for Config.BelieveAfter of running time.
 type ClockTrial struct {
 	// Time is what Core.Lapsing would return if the lead were confirmed.
 	Time rescind.Millis
@@ -45,7 +46,8 @@ func (l *lapse) resume(now time.Duration, trials ClockTrials) {
 	}
 }
 
-// readResumed gives a reading to the resumed trials, and confirms those that have run for long enough.
+// readResumed applies a reading of the wall clock to the resumed trials, and confirms the trials that have run for
+// long enough.
 func (l *lapse) readResumed(now, wall time.Duration) {
 	for i := range l.resumed {
 		l.resumed[i].lowest = min(l.resumed[i].lowest, wall)
@@ -85,7 +87,7 @@ func (trials ClockTrials) Encode() []byte {
 
 var errClockTrials = errors.New("gossip: the stored trials of the wall clock are malformed")
 
-// DecodeClockTrials reads what Encode returned.
+// DecodeClockTrials parses the output of ClockTrials.Encode.
 func DecodeClockTrials(b []byte) (ClockTrials, error) {
 	if len(b)%clockTrialSize != 0 || len(b) > maxClockTrials*clockTrialSize {
 		return nil, errClockTrials

@@ -94,8 +94,8 @@ type Config struct {
 	// stored. 0: there was none, and nothing lapses within BelieveAfter.
 	Confirmed rescind.Millis
 
-	// ClockTrials is what Core.ClockTrials returned last in an earlier process run, as far
-	// as it was stored. Without it, each run waits for BelieveAfter by itself.
+	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. If it is empty, this
+	// run must wait for the whole of BelieveAfter.
 	ClockTrials ClockTrials
 
 	// BelieveAfter is how long a wall clock that is ahead of what was believed must

@@ -32,7 +32,7 @@ type lapse struct {
 	since         time.Duration
 
 	// resumed holds the trials that earlier process runs began, the oldest first.
-	// Whatever ends the trial above ends these too. See ClockTrial.
+	// A reading that fails the current trial fails these too. See ClockTrial.
 	resumed []resumedTrial
 }
 
@@ -79,7 +79,7 @@ func sinceEpoch(m rescind.Millis) time.Duration {
 // is believed, see lapse. So a clock that jumps ahead drops nothing early,
 // whoever jumps with it, and one that jumps back only keeps it longer. trusted is
 // false, and nothing may be forgotten, before this node has caught up with a member
-// or found that it is the first, and while most members contradict its clock.
+// or bootstrapped the cluster, and while most members contradict its clock.
 //
 // The caller stores it now and then, while it is trusted, for Config.Confirmed of
 // the next life.

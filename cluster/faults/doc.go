@@ -47,8 +47,8 @@
 // run are marked "warming up". Even then a disk follows a sawtooth. The
 // shared log drops records by the hour. A member keeps lapsed records for six to
 // twelve hours, and its write-ahead log grows until a memory table is full. Over
-// less than a few teeth, the slope is that of a tooth, and not zero. Records of
-// sessions and subjects outlive the run, so they add to every slope.
+// less than a few teeth, the slope is that of a tooth, and not zero. Records that revoke sessions and subjects do
+// not expire during the run, so they increase every slope.
 //
 // # Running it
 //

@@ -30,7 +30,8 @@ func (n *Node) MaxLifetime() time.Duration {
 // parent has stated a lifetime, it is Config.MaxLifetime, or 30 days. It does not block.
 func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() }
 
-// checkExpiry returns rescind.ErrNotReady if only a parent could tell whether rev expires too late.
+// checkExpiry returns rescind.ErrNotReady if rev expires beyond the assumed lifetime and the node has had no parent
+// yet. The members' lifetime may be longer, so rev is not known to be invalid.
 func (n *Node) checkExpiry(rev rescind.Revocation) error {
 	if n.standing.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
 		return fmt.Errorf("%w: no parent has stated the maximum token lifetime yet%s", rescind.ErrNotReady, n.why())
@@ -44,7 +45,7 @@ type notice struct {
 	at   time.Duration // on the steady clock
 }
 
-// recent returns the text for noticeFor after the conflict was seen, and then "".
+// recent returns the text, or "" if the conflict was seen more than noticeFor ago.
 func (n notice) recent() string {
 	if now().Steady-n.at > noticeFor {
 		return ""
@@ -52,7 +53,7 @@ func (n notice) recent() string {
 	return n.text
 }
 
-// conflicts is what a follower has found wrong with its parents.
+// conflicts holds the problems that a follower has found with its parents.
 type conflicts struct {
 	refused  notice // the latest parent of another cluster
 	orphaned bool   // no parent has been followed since that refusal
@@ -67,7 +68,8 @@ func (l *link) refuse(err error) {
 	c.refused, c.orphaned = notice{err.Error(), now().Steady}, true
 	if c.refusals++; seldom.Log(c.refusals) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
-			"If all members were rebuilt empty, it holds the last copy of their revocations: run 'rescind backup' first",
+			"If all members were rebuilt empty, this follower holds the last copy of their revocations: "+
+			"run 'rescind backup' first",
 			"node", l.cfg.Name, "error", err, "revocations", l.set.Len(), "refusals", c.refusals)
 	}
 }
@@ -92,10 +94,11 @@ func (l *link) reportLifetime(before time.Duration) {
 	log.Info("using the members' maximum token lifetime", "lifetime", l.ClusterLifetime(), "accepted", l.MaxLifetime())
 	if before != 0 {
 		l.conflicts.changed = notice{
-			fmt.Sprintf("the members' maximum token lifetime was %v, and %s now states %v", before, parent, l.statedLifetime),
+			fmt.Sprintf("the members' maximum token lifetime was %v, and %s now states %v",
+				before, parent, l.statedLifetime),
 			now().Steady,
 		}
-		log.Warn(l.conflicts.changed.text + "; all members must have the same")
+		log.Warn(l.conflicts.changed.text + "; set the same lifetime on all members")
 	}
 	if excess := l.excessLifetime(); excess != "" {
 		log.Warn(excess)

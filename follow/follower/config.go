@@ -19,8 +19,8 @@ import (
 // not on this machine.
 type Config struct {
 	// Parents are members, or relays, that this node may follow: host:port each, or
-	// dns+name:port for all addresses of a name. It follows one at a time, and only those
-	// of the cluster that its first parent belongs to.
+	// dns+name:port for all addresses of a name. The node follows one parent at a time, and refuses parents outside
+	// the cluster of its first parent.
 	Parents []string
 
 	// Key is the line that 'rescind keys follower' prints. It lets a node read

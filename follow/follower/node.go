@@ -26,7 +26,7 @@ import (
 type Node struct {
 	cfg      Config // of its Policy, what the node started with
 	set      *filter.Set
-	replica  *replica.Replica         // of set
+	replica  *replica.Replica         // wraps set
 	standing atomic.Pointer[standing] // never nil
 	events   watch.Hub[Event]
 	writes   *writes
@@ -90,7 +90,9 @@ func Start(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("follower: Config.Parents: %w", err)
 	}
-	n := &Node{cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{})}
+	n := &Node{
+		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{}),
+	}
 	n.standing.Store(&standing{})
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
@@ -143,8 +145,9 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	return nil
 }
 
-// tell returns what a relay says of itself. It states no bound before it is ready, because it may
-// still find a fresher parent, nor while its clock is off, because its followers would trust that clock.
+// tell returns the state that a relay reports to its followers. The relay states no bound before it is ready,
+// because it may still find a fresher parent. It also states none while its clock is off, because its followers
+// would trust that clock.
 func (n *Node) tell() follow.Told {
 	s := n.standing.Load()
 	told := s.told

@@ -24,14 +24,14 @@ const (
 // pendingWrite is a revocation that is in effect at this node and that no member has stored.
 type pendingWrite struct {
 	record        rescind.Record // the join of all calls for the digest
-	open          openExpiry     // of the latest call that left the expiry open
+	open          openExpiry     // from the latest call that named no expiry
 	administrator bool
-	ack           rescind.Ack // of its calls: an explicit ack replaces AckDefault, and both replace AckLocal
+	ack           rescind.Ack // the callers' ack: an explicit ack replaces AckDefault, and both replace AckLocal
 
 	requests int  // queued or under way; a background retry starts only at 0
 	listed   bool // in outbox.retries
 	overdue  bool // a call has failed to deliver the record
-	invalid  bool // a member has called the record invalid
+	invalid  bool // a member has rejected the record as invalid
 	done     bool // removed from the outbox
 
 	refusals int
@@ -53,11 +53,11 @@ type outbox struct {
 	retries   []*pendingWrite
 	nextRetry time.Duration // no entry of retries is due earlier
 
-	overdue  int    // entries with that flag
+	overdue  int    // how many entries are overdue
 	refusal  string // a member's latest refusal; empty while no entry is overdue
-	refusals int    // since no entry was overdue, for sampling the log
+	refusals int    // how many since overdue was last 0, for sampling the log
 
-	drained chan struct{} // nil until the node shuts down; closed when the outbox is empty then
+	drained chan struct{} // created when the shutdown starts, and closed once the outbox is empty
 }
 
 // add enters a revocation, applies it, and counts one request for it. If the outbox is full,
@@ -132,8 +132,8 @@ func (o *outbox) due(now follow.Now, limit int) (requests []*request) {
 	return requests
 }
 
-// delivered notes that a member has stored record, and reports whether that completes p. An
-// expiry that the members call invalid need not be matched.
+// delivered notes that a member has stored record, and reports whether that completes p. If a member has rejected p
+// as invalid, a record with an earlier expiry completes p too.
 func (o *outbox) delivered(p *pendingWrite, record rescind.Record) bool {
 	covered := record.IssuedBefore >= p.record.IssuedBefore && (p.invalid || record.ExpiresAt >= p.record.ExpiresAt)
 	if p.done || !covered {

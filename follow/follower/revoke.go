@@ -21,11 +21,11 @@ const memberWait = 5 * time.Second
 // Errors: *rescind.InvalidError; rescind.ErrUnconfirmed, beside a receipt, where too few
 // members have acknowledged in time; rescind.ErrPending where no member has answered; and
 // those of the member's Revoke. A revocation that no member has stored stays in effect here,
-// counts in Status.Pending, and is sent again for as long as this process runs. While 65,536
-// are pending, Revoke returns rescind.ErrUnavailable for others and has no effect.
+// counts in Status.Pending, and is sent again for as long as this process runs. While 65,536 revocations are
+// pending, a further one has no effect and fails with rescind.ErrUnavailable.
 //
-// Until a revocation is durable as ack asks, Explain reports it as Unconfirmed. Calling
-// Revoke again repeats the work.
+// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again repeats
+// the work.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := n.revoke(ctx, rev, ack)
 	receipt.Warnings = rev.Key.Warnings()
@@ -69,8 +69,8 @@ func (n *Node) write(ctx context.Context, q *request, apply func()) (rescind.Rec
 	case n.alive.Err() != nil:
 		return rescind.Receipt{}, fmt.Errorf("%w: closed before a member had answered", rescind.ErrUnavailable)
 	}
-	return rescind.Receipt{}, fmt.Errorf("%w%s; the revocation is in force where it was asked for, "+
-		"and goes to the members as soon as one is reached", rescind.ErrPending, n.why())
+	return rescind.Receipt{}, fmt.Errorf("%w%s; the revocation is in effect at the follower that accepted it, "+
+		"and is sent to a member as soon as one is reachable", rescind.ErrPending, n.why())
 }
 
 // handOverTime bounds how long Close waits for a member to store the pending revocations.
@@ -87,7 +87,8 @@ func (n *Node) handOver() {
 	if left, _, refusal := n.writes.backlog(); left > 0 {
 		n.cfg.Logger.Error("shutting down with revocations that no member has stored; "+
 			"their tokens stay valid until the logouts are repeated",
-			"node", n.cfg.Name, "pending", left, "reason", cmp.Or(n.standing.Load().trouble, refusal, "no member answered"))
+			"node", n.cfg.Name, "pending", left,
+			"reason", cmp.Or(n.standing.Load().trouble, refusal, "no member answered"))
 	}
 }
 

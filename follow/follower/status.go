@@ -21,8 +21,8 @@ type Status struct {
 	Trouble  string   // why no parent is followed, or what else an operator should know, or ""
 	ClockOff time.Duration
 
-	// Identity is that of the cluster, and MaxRevocations the limit of its list, as the parent
-	// states them. They are zero if no parent has stated them.
+	// Identity is the cluster's identity, and MaxRevocations is the limit of its list, as the parent states them.
+	// They are zero if no parent has stated them.
 	Identity       string
 	MaxRevocations int
 

@@ -11,7 +11,7 @@ import (
 type surveyed struct {
 	stream.Answer              // zero at the end
 	during        *stream.Conn // the connection to the parent when the survey began
-	mute          bool         // see follow.Child.Surveyed
+	unanswered    bool         // see follow.Child.Surveyed
 }
 
 // survey asks the other parents how stale they are. It ends within two seconds, or with ctx.
@@ -25,16 +25,19 @@ func (l *link) survey(ctx context.Context, order *follow.Survey, during *stream.
 			}
 		}
 	}
-	mute := l.dialer.Survey(ctx, order, during, func(a stream.Answer) { deliver(surveyed{Answer: a, during: during}) })
-	deliver(surveyed{during: during, mute: mute})
+	unanswered := l.dialer.Survey(ctx, order, during, func(a stream.Answer) {
+		deliver(surveyed{Answer: a, during: during})
+	})
+	deliver(surveyed{during: during, unanswered: unanswered})
 }
 
-// consider moves to the parent that has answered, if the child prefers it.
+// consider handles one answer to a survey, or the survey's end. It moves to the answering parent if the child
+// prefers that parent.
 func (l *link) consider(ctx context.Context, s surveyed) {
 	current := s.during == l.conn
 	switch {
 	case s.Offer == nil && current:
-		l.child.Surveyed(now(), s.mute)
+		l.child.Surveyed(now(), s.unanswered)
 	case s.Offer == nil:
 	case current && l.child.Offered(now(), s.Offer):
 		stale, _ := l.child.Parent()

@@ -22,7 +22,7 @@ const (
 type request struct {
 	write *follow.Write // exactly one of write and use is set
 	use   *follow.Use
-	open  openExpiry // of a revocation made here
+	open  openExpiry // set if a revocation made here names no expiry
 
 	// answer has capacity for the one answer. It is nil if no caller waits: the request is a
 	// background retry or a confirmation.
@@ -50,13 +50,13 @@ type writes struct {
 	wake    chan struct{} // signals the link that something may be due
 
 	mu       sync.Mutex
-	waiting  []*request // of callers that still wait, not sent yet
+	waiting  []*request // unsent requests whose callers still wait
 	underWay map[uint64]*request
 	last     uint64 // the latest request ID
 	outbox   outbox
 
-	// confirmations repeat, with the caller's ack, writes that a background retry delivered
-	// with AckLocal. They only update the ledger, so each is sent once.
+	// A background retry delivers a write with AckLocal. A confirmation then repeats that write with the caller's
+	// ack. Its result only updates the ledger, so each confirmation is sent once.
 	confirmations []*request
 }
 
@@ -143,7 +143,8 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 	return frames
 }
 
-// openExpiry is the basis of an expiry that a revocation left open. It is zero if the caller named the expiry.
+// openExpiry holds the time and the lifetime from which the node computed a revocation's expiry. It is zero if the
+// caller named the expiry.
 type openExpiry struct {
 	from     rescind.Millis
 	lifetime time.Duration
@@ -255,8 +256,8 @@ func (w *writes) drain() <-chan struct{} {
 	return w.outbox.drain()
 }
 
-// backlog returns the number of revocations that no member has, the number of those whose call
-// has already failed, and the latest refusal of a member, if any.
+// backlog returns the number of revocations that no member has, how many of them are overdue because a call has
+// failed, and the latest refusal of a member, if any.
 func (w *writes) backlog() (all, overdue int, refusal string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

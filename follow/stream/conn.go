@@ -33,7 +33,7 @@ type Conn struct {
 	in   *bufio.Reader
 	most int // bytes of a frame of the other side's
 
-	address string // that a Dialer connected to
+	address string // the parent's address, if a Dialer made the connection
 }
 
 func newConn(c net.Conn, most int) *Conn {

@@ -19,9 +19,10 @@ type Answer struct {
 	Conn  *Conn // the receiver closes it, or sends a Hello on it at once
 }
 
-// Survey asks parents other than that of current for their offers. It calls answered for each offer, possibly from
-// several goroutines, and returns when all calls have returned. mute is the argument for follow.Child.Surveyed.
-func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, current *Conn, answered func(Answer)) (mute bool) {
+// Survey asks for offers from parents other than the one that current is connected to. It calls answered for each
+// offer, possibly from several goroutines, and returns when all calls have returned. unanswered is the argument for
+// follow.Child.Surveyed.
+func (d *Dialer) Survey(ctx context.Context, s *follow.Survey, current *Conn, answered func(Answer)) (unanswered bool) {
 	ctx, cancel := context.WithTimeout(ctx, surveyWait)
 	defer cancel()
 	others, _ := d.resolve(ctx) // without addresses there is nobody to ask

@@ -110,7 +110,7 @@ type Set interface {
 	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
 }
 
-// WriteSet writes all records of set and the end of a file that is dated at.
+// WriteSet writes all records of set, and then ends the file with the date at.
 func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (records int, err error) {
 	for cursor, done := (rescind.Digest{}), false; !done; {
 		if err := context.Cause(ctx); err != nil {

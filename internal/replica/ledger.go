@@ -16,9 +16,9 @@ const maxFailed = 1 << 17
 // noCutoff is a cutoff that covers no token.
 const noCutoff = rescind.Millis(math.MinInt64)
 
-// Ledger tracks the revocations that a node has accepted and that are not known to be
-// durable as their ack asked. A token that only such a revocation covers may repeat its
-// logout. The ledger is kept in memory and never refuses a revocation.
+// Ledger tracks the revocations that a node has accepted and that are not known to be as durable as their ack
+// requires. A token that only such a revocation covers may repeat its logout. The ledger is kept in memory and
+// never refuses a revocation.
 //
 // A node calls Begin for each revocation, Confirm if it becomes durable, and End in any case.
 type Ledger struct {
@@ -34,11 +34,11 @@ type Ledger struct {
 
 // entry is the state of one digest. A cutoff stands for the tokens issued up to that time.
 type entry struct {
-	durable     rescind.Millis // cutoff that needs no more work: held before, or confirmed since
+	durable     rescind.Millis // cutoff that was in the set before the calls, or has been confirmed since
 	stored      rescind.Millis // cutoff that is on one member's disk
 	askedLocal  rescind.Millis // greatest cutoff asked for with rescind.AckLocal
 	askedOthers rescind.Millis // greatest cutoff asked for with another ack
-	ack         rescind.Ack    // the latest explicit one of those acks, or else AckDefault
+	ack         rescind.Ack    // the latest explicit ack of the calls in askedOthers, or else AckDefault
 
 	expiresAt rescind.Millis
 	open      int           // calls between Begin and End
@@ -108,7 +108,7 @@ func satisfies(ack rescind.Ack, receipt rescind.Receipt, wanted rescind.Ack) boo
 	return true
 }
 
-// End closes the call that Begin opened for d. What is still unconfirmed stays in the ledger.
+// End closes the call that Begin opened for d. An entry that is still unconfirmed stays in the ledger.
 func (l *Ledger) End(d rescind.Digest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -161,7 +161,7 @@ func (l *Ledger) unlistLocked(e *entry) {
 	}
 }
 
-// ask notes a call for cutoff with ack.
+// ask notes that a call has requested cutoff with ack.
 func (e *entry) ask(cutoff rescind.Millis, ack rescind.Ack) {
 	if ack == rescind.AckLocal {
 		e.askedLocal = max(e.askedLocal, cutoff)

@@ -40,7 +40,7 @@ func (r *Replica) SetPolicy(p Policy) {
 // Ack returns ack, or the policy's if ack is rescind.AckDefault.
 func (r *Replica) Ack(ack rescind.Ack) rescind.Ack { return cmp.Or(ack, r.Policy().Ack) }
 
-// MaxLifetime returns the maximum token lifetime that new records are made for.
+// MaxLifetime returns the maximum token lifetime from which Record computes expiries.
 func (r *Replica) MaxLifetime() time.Duration { return time.Duration(r.maxLifetime.Load()) }
 
 // SetMaxLifetime changes the lifetime for the records that are made afterwards.

@@ -28,7 +28,7 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 	return rescind.Record{Digest: r.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}, nil
 }
 
-// LatestExpiry returns a time that no record made by Record at now outlasts.
+// LatestExpiry returns an upper bound for the expiry of any record that Record makes at now.
 func (r *Replica) LatestExpiry(now rescind.Millis) rescind.Millis {
 	lifetime := r.MaxLifetime()
 	return layout.RoundExpiry(now.Add(lifetime+rescind.MaxLeeway+time.Millisecond), lifetime)
@@ -37,7 +37,8 @@ func (r *Replica) LatestExpiry(now rescind.Millis) rescind.Millis {
 // UseRecord returns the record that marks the one-time token t as consumed by use.
 func (r *Replica) UseRecord(t *rescind.Token, use rescind.Use) (rescind.Record, error) {
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
-	record, err := r.Record(rescind.Revocation{Key: key, ExpiresAt: t.ExpiresAt.Time()}, rescind.AckLocal, use.At.Time())
+	record, err := r.Record(
+		rescind.Revocation{Key: key, ExpiresAt: t.ExpiresAt.Time()}, rescind.AckLocal, use.At.Time())
 	if err != nil {
 		return rescind.Record{}, err
 	}

@@ -41,7 +41,7 @@ type Config struct {
 
 // Replica is one node's copy of the revocation list. It is safe for concurrent use.
 type Replica struct {
-	// Versions is how far the set holds each member's stream. The node publishes to it.
+	// Versions tracks how far the set holds each member's stream. The node publishes to it.
 	Versions watch.Versions
 
 	// Watches are the watched tokens. The node runs or flushes their callbacks.
@@ -75,9 +75,9 @@ func New(cfg Config) *Replica {
 // Check answers for a verified token. A token that is known to be revoked is Revoked even
 // while the node is not ready or is stale. Check does no I/O, takes no lock and does not allocate.
 func (r *Replica) Check(t *rescind.Token) rescind.Verdict {
-	// Readiness and staleness are read before the set. The set only grows, so it then holds
-	// all that they promise. In the other order, the node could catch up between the two
-	// reads and vouch for a lookup that missed a revocation.
+	// Readiness and staleness are read before the set. The set only grows, so at the lookup it holds every record
+	// that those two values promise. In the other order, the node could catch up between the two reads and vouch
+	// for a lookup that missed a revocation.
 	ready, p := r.ready(), r.policy.Load()
 	stale := p.RejectStale && !r.FreshWithin(p.MaxStaleness)
 	switch {
@@ -101,7 +101,7 @@ func (r *Replica) CheckWithin(t *rescind.Token, most time.Duration) (v rescind.V
 	return v, fresh
 }
 
-// FreshWithin reports whether the set is known to be at most so far behind.
+// FreshWithin reports whether the set is known to be no more than most behind.
 func (r *Replica) FreshWithin(most time.Duration) bool {
 	bound, known := r.staleness()
 	return known && bound <= most
@@ -119,7 +119,7 @@ func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
 // Digest returns the keyed digest of k.
 func (r *Replica) Digest(k rescind.Key) rescind.Digest { return r.set.Digest(k) }
 
-// WatchToken has revoked called once, as soon as the set holds a record that covers t.
+// WatchToken arranges for one call of revoked, as soon as the set holds a record that covers t.
 func (r *Replica) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return r.Watches.Watch(r.set, t, revoked)
 }

@@ -22,28 +22,28 @@ import (
 // clockHeader names the header.
 const clockHeader = "Rescind-Clock"
 
-// clocks holds what this node has read and what it writes.
+// clocks holds the clock that this node has read from the stream and the clock that it writes there.
 type clocks struct {
-	read atomic.Pointer[store.Clock] // is the clock of the last mark that had one.
-	kept atomic.Pointer[store.Clock] // goes out with this node's marks, unless it is nil.
+	received atomic.Pointer[store.Clock] // from the last mark that had a clock
+	outgoing atomic.Pointer[store.Clock] // sent with this node's marks; nil: none is sent
 }
 
 // Clock returns the Confirmed and Trials that any node stored last, as far as the stream has been read. Call it after
 // Load.
 func (l *Log) Clock() (store.Clock, error) {
-	if c := l.clocks.read.Load(); c != nil {
+	if c := l.clocks.received.Load(); c != nil {
 		return *c, nil
 	}
 	return store.Clock{}, nil
 }
 
-// KeepClock stores c.Confirmed and c.Trials with this node's next marks. The zero Clock stops that. KeepClock does
-// no I/O and never fails.
+// KeepClock stores c.Confirmed and c.Trials with this node's next marks. After a call with the zero Clock, the
+// marks carry no clock. KeepClock does no I/O and never fails.
 func (l *Log) KeepClock(c store.Clock) error {
 	if c == (store.Clock{}) {
-		l.clocks.kept.Store(nil)
+		l.clocks.outgoing.Store(nil)
 	} else {
-		l.clocks.kept.Store(&c)
+		l.clocks.outgoing.Store(&c)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func clockPrefix(stream, origin, number uint64) []byte {
 
 // markHeaders returns the headers of this node's mark number n.
 func (l *Log) markHeaders(s *stream, n uint64) nats.Header {
-	c := l.clocks.kept.Load()
+	c := l.clocks.outgoing.Load()
 	if c == nil {
 		return nil
 	}
@@ -76,5 +76,5 @@ func (l *Log) takeClock(m jetstream.Msg, of mark) {
 		return
 	}
 	confirmed := max(0, rescind.Millis(binary.BigEndian.Uint64(rest)))
-	l.clocks.read.Store(&store.Clock{Confirmed: confirmed, Trials: string(rest[8:])})
+	l.clocks.received.Store(&store.Clock{Confirmed: confirmed, Trials: string(rest[8:])})
 }

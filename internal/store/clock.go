@@ -24,7 +24,7 @@ type Clock struct {
 	Waiting rescind.Millis
 	Waited  time.Duration
 
-	// Trials holds the leads of the wall clock that are not confirmed yet. It is opaque here.
+	// Trials holds the leads of the wall clock that are not confirmed yet. The store does not interpret it.
 	Trials string
 }
 
@@ -68,8 +68,9 @@ func (s *Store) Clock() (c Clock, err error) {
 	return c, err
 }
 
-// trialsOf returns the trials that were stored together with clock. An older version replaces the clock and
-// leaves the trials, which then say nothing about what the wall clock has done since.
+// trialsOf returns the trials that were stored together with clock. It returns "" if the trials belong to another
+// clock: a release without trials overwrites only the clock, and the trials then miss all that the wall clock has
+// done since.
 func (s *Store) trialsOf(clock []byte) (string, error) {
 	b, err := s.get(keyTrials)
 	if err != nil && !errors.Is(err, pebble.ErrNotFound) {

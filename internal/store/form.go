@@ -19,7 +19,7 @@ import (
 //	i                         identity of an open cluster: the origin 8 that founded it; missing until it is known
 //	o                         own number of the last commit, 8 bytes
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
-//	u                         the value of t once more, then Clock.Trials; missing in those of older versions
+//	u                         the value of t once more, then Clock.Trials; older releases do not write it
 //	n                         what a named member knows of the members, opaque here
 //	f <origin 8>              watermark: epoch 8, seq 8
 //	g <origin 8>              note of that member: fate 1, epoch 8, heard 8, the length 2 of its leave and that
