@@ -212,8 +212,8 @@ type Config struct {
 
 	// MaxLifetime is the longest lifetime of any token, as the node is
 	// configured; a revocation may not reach beyond it. 0 means what the node says, or
-	// 30 days where it says nothing; more than the node's is refused. On a follower the
-	// cluster's applies instead.
+	// 30 days where it says nothing; more than the node's is refused. A follower uses its cluster's lifetime
+	// instead.
 	MaxLifetime time.Duration
 
 	// AckTimeout is how long a revocation waits for other nodes unless the

@@ -56,7 +56,7 @@ func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 	writeReadiness(w, ready)
 }
 
-// fail marks the node as not ready, with reason in the first place.
+// fail marks the node as not ready, and puts reason first in the list.
 func (r *readiness) fail(reason string) {
 	r.Ready = false
 	r.Reasons = append([]string{reason}, r.Reasons...)

@@ -180,8 +180,8 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 }
 
 // forAudience reports whether one of the audiences is expected: of those given,
-// or else the issuer's. A refresh token is meant for its issuer. A one-time token names its
-// audiences in a claim of its own, unless it has them in aud.
+// or else the issuer's. A refresh token is meant for its issuer. A one-time token whose aud is
+// names.OneTimeAudience has its audiences in the claim names.SessionAudience.
 func (a *authentic) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		expected = a.issuer.Audience

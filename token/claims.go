@@ -17,7 +17,7 @@ type claims struct {
 
 	aud []string
 
-	// These are of our own issuers: see package names.
+	// Only package issuer sets these claims; see package names.
 	sessionAud    []string
 	sessionIssued rescind.Millis
 	clientSession bool

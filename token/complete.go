@@ -9,9 +9,9 @@ import (
 // Safe for concurrent use.
 //
 // A revocation of a subject or an issuer that has no IssuedBefore gets one that covers every
-// token accepted here so far, also if the issuer's clock is ahead. For issuers with AuthTime, as
-// those of package issuer are, the sessions of a subject also end by the time of their login,
-// since they may be dated later than that. Any other r is returned as it is.
+// token accepted here so far, also if the issuer's clock is ahead. If the issuer has AuthTime, as those of package
+// issuer do, the revocation of a subject also ends its sessions by their login time, since their tokens may be
+// dated later than their login. Any other r is returned as it is.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	t := v.trust.Load().issuers[r.Issuer]
 	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {

@@ -79,8 +79,8 @@ type TrustedIssuer struct {
 	// Issuer.Trust of package issuer.
 	Keys PublicKeySet `json:"-" yaml:"-"`
 
-	// Clock is where the verifier notes tokens that are dated ahead. Issuer.Trust sets it, so
-	// that the issuer's logouts cover all that was accepted. nil means one of the verifier's own.
+	// Clock is where the verifier notes tokens that are dated ahead. Issuer.Trust sets it, so that the issuer's
+	// logouts cover every token that the verifier has accepted. If it is nil, the verifier creates an IssuerClock.
 	Clock *IssuerClock `json:"-" yaml:"-"`
 
 	// HS256Secret is the secret for HS256, HS384 and HS512. It must be random
@@ -205,8 +205,8 @@ type VerifierConfig struct {
 	// have no iat must not make longer-lived ones at all, since their age
 	// can't be told.
 	//
-	// With a FollowingChecker, 0 means the Checker's at the time of each check, and a greater
-	// value than the Checker's has no effect.
+	// With a FollowingChecker, each check uses the Checker's current lifetime if MaxLifetime is 0 or longer than
+	// that lifetime.
 	MaxLifetime time.Duration
 
 	// MaxTokenBytes refuses longer tokens. 0 means DefaultMaxTokenBytes; negative is

@@ -63,8 +63,8 @@ func ConsumeError(err error) error {
 		return refuse(ErrUndecided,
 			"use", "whether this is the first use could not be decided in time; the token may have been consumed")
 	case errors.Is(err, rescind.ErrStrictOff):
-		return refuse(ErrStrictOff,
-			"use", "strict one-time tokens are not configured; use mode available, or set one-time.strict on the members")
+		return refuse(ErrStrictOff, "use",
+			"strict one-time tokens are not configured; use mode available, or set one-time.strict on the members")
 	case errors.Is(err, rescind.ErrRevoked):
 		return verdictError(rescind.Revoked, false)
 	case errors.Is(err, rescind.ErrStale):

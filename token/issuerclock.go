@@ -7,8 +7,8 @@ import (
 	"rescind"
 )
 
-// offsetTrustedFor is how long a measured clock offset is applied. Without this limit an issuer
-// whose clock was corrected would have each new login after a logout refused for a while.
+// offsetTrustedFor is how long a measured clock offset is applied. Without this limit logouts would still reach
+// into the future after the issuer's clock was corrected, and would refuse new logins for a while.
 const offsetTrustedFor = 10 * time.Minute
 
 // IssuerClock estimates how far an issuer's clock is ahead, from the tokens that arrive dated in
@@ -31,8 +31,8 @@ func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
 	for old := c.latest.Load(); int64(issued) > old && !c.latest.CompareAndSwap(old, int64(issued)); {
 		old = c.latest.Load()
 	}
-	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Taken
-	// for a clock offset, that would push each logout further ahead than the one before.
+	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Treating such a date as a
+	// clock offset would push each logout further ahead than the one before.
 	if offset := a.claims.iat - now; !a.issuer.AuthTime && offset > c.recentOffset(now) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))
@@ -52,8 +52,8 @@ func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 	return time.Duration(max(rescind.Millis(c.latest.Load())-at, c.recentOffset(at))) * time.Millisecond
 }
 
-// cutoff returns the IssuedBefore that covers what t has issued by now, as far as a revocation
-// may reach. With AuthTime, other nodes may issue in the name of t, each by its own clock.
+// cutoff returns the IssuedBefore that covers the tokens that t has issued so far. It is at most
+// rescind.MaxClockSkew after now. With AuthTime, other nodes may issue in the name of t, each by its own clock.
 func (v *Verifier) cutoff(t *trusted, now time.Time) time.Time {
 	ahead := t.Clock.Ahead(now)
 	if t.AuthTime {

@@ -26,8 +26,8 @@ type IssuerStatus struct {
 	// EventsOnly: no access tokens are accepted of it.
 	EventsOnly bool
 
-	// Ahead is how far in the future the tokens that it has issued so far may be dated, judging by
-	// those of the last minutes. It is 0 if none was dated ahead of this machine's clock.
+	// Ahead is how far in the future the issuer's existing tokens may be dated, judging by the tokens verified in
+	// the last ten minutes. It is 0 if none was dated ahead of this machine's clock.
 	Ahead time.Duration
 
 	// IssuedAtPrecision is as configured.

@@ -62,8 +62,8 @@ func (v *Verifier) checkLifetime(a *authentic, r rules, now rescind.Millis) erro
 }
 
 // horizon returns the latest exp that a token issued at iat may have. A token without iat
-// counts as issued now. To be revoked, a token only has to expire before its revocation does:
-// another node may accept it although this one does not.
+// counts as issued now. A token that is to be revoked (r.toRevoke) only has to expire before its revocation does,
+// because another node may accept a token that this node refuses.
 func (v *Verifier) horizon(iat, now rescind.Millis, r rules) rescind.Millis {
 	switch {
 	case r.toRevoke:

@@ -6,9 +6,9 @@ import (
 )
 
 // surviveLogins dates a one-time token after the logins that have ended its subject's sessions,
-// so that a link in a mail still works after one. Such a login revokes the subject and states its
-// cutoff under names.DisplacedID. The token keeps its date if any logout covers it, or if it
-// belongs to a session, which the login has ended.
+// so that a link in a mail still works after a login. Such a login revokes the subject and states its cutoff under
+// names.DisplacedID. The token keeps its date if any logout covers it, or if it belongs to a session, which the
+// login has ended.
 func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	t := v.Token
 	revoked := func(id string, at rescind.Millis) bool {

@@ -30,7 +30,7 @@ func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
 }
 
 // VerifyToEndSubject is VerifyToEndSession for "log out everywhere". Revoke [Verified.Subject]
-// afterwards, by way of Complete. It refuses expired tokens. Where the logout is repeated,
+// afterwards, as Complete returns it. VerifyToEndSubject refuses expired tokens. Where the logout is repeated,
 // Subject keeps the first attempt's IssuedBefore, so that later logins are not affected.
 func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
@@ -44,8 +44,8 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	return v.verify(raw, Inspection{}.rules())
 }
 
-// verifyToLogOut verifies a token that asks for the revocation that logout returns. If that
-// revocation is unconfirmed and nothing else refuses the token, repeated is its record.
+// verifyToLogOut verifies the token of a logout. logout returns the revocation that the token's holder asks for. If
+// that revocation is unconfirmed and nothing else refuses the token, repeated is its record.
 func (v *Verifier) verifyToLogOut(
 	raw string, logout func(*Verified) rescind.Revocation,
 ) (verified *Verified, repeated *Finding, err error) {
@@ -90,14 +90,13 @@ func (v *Verifier) findRepeated(t *Verified, key rescind.Key) (*Finding, error) 
 	other := covering[0]
 	return nil, &UnconfirmedError{rescind.Revocation{
 		Key: other.key, IssuedBefore: other.Record.IssuedBefore.Time(),
-		// The stored expiry is rounded up and may exceed what Revoke takes. The later one stays.
+		// The stored expiry is rounded up and may exceed what Revoke takes. A merge keeps the later expiry.
 		ExpiresAt: min(other.Record.ExpiresAt, rescind.MillisOf(t.at.Add(v.clusterLifetime()))).Time(),
 	}}
 }
 
-// UnconfirmedError says that a token can't log out because a revocation refuses it that is not
-// durable yet. Its Status is 503. Once Revocation has been revoked again with success, the token
-// is refused with ErrRevoked.
+// UnconfirmedError reports that a token can't log out because a different, unconfirmed revocation covers it. Its
+// Status is 503. Pass Revocation to Revoke again; once that succeeds, the token is refused with ErrRevoked.
 type UnconfirmedError struct{ Revocation rescind.Revocation }
 
 func (*UnconfirmedError) Error() string { return "token refused by a revocation that is not confirmed" }
@@ -105,10 +104,9 @@ func (*UnconfirmedError) Error() string { return "token refused by a revocation 
 // Unwrap returns an error that says nothing about the token, only about the node.
 func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }
 
-// Revocation returns what it takes to end the token, for whoever is handed a token to revoke.
-// That is the session for a refresh token, used or not, and for an expired access token, because
-// newer tokens have replaced it. For other tokens it is This. ok is false if the token has
-// expired and leaves nothing to end.
+// Revocation returns the revocation to make when a caller submits this token to be revoked. For a refresh token,
+// used or not, and for an expired access token, that is Session, because newer tokens may have replaced this one.
+// For other tokens it is This. ok is false if the token has expired and leaves nothing to end.
 func (v *Verified) Revocation() (r rescind.Revocation, ok bool) {
 	r = v.This()
 	if v.Type == TypeRefresh || v.Type != TypeOneTime && !r.ExpiresAt.After(v.at) {
@@ -117,8 +115,9 @@ func (v *Verified) Revocation() (r rescind.Revocation, ok bool) {
 	return r, v.canEnd(r)
 }
 
-// canEnd reports whether the token may still ask for r, which is This or Session. A token can
-// end itself while the leeway of any verifier may accept it.
+// canEnd reports whether the token may still ask for r, which is This or Session. A token can revoke itself for as
+// long as any verifier's leeway may accept it, and its session for the cluster's maximum token lifetime after it
+// expires.
 func (v *Verified) canEnd(r rescind.Revocation) bool {
 	afterExpiry := rescind.MaxLeeway
 	if r.Scope == rescind.ScopeSID && v.verifier != nil {

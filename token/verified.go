@@ -140,7 +140,7 @@ func (v *Verified) Session() rescind.Revocation {
 
 // Subject returns the revocation of everything that the token's subject has
 // been issued by now, "log out everywhere". It covers this token and all others that the
-// verifier has accepted, also if the issuer's clock is ahead. A token without sub gives a revocation that Revoke
+// verifier has accepted, even if the issuer's clock is ahead. A token without sub gives a revocation that Revoke
 // refuses as invalid.
 func (v *Verified) Subject() rescind.Revocation {
 	r := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: v.Token.Issuer, ID: v.Token.Subject}}

@@ -261,7 +261,7 @@ type rules struct {
 	ignoreRevocation bool
 	checkStatus      bool // all the same
 	allowExpired     bool
-	toRevoke         bool          // see horizon
+	toRevoke         bool          // the token is verified in order to revoke it; see horizon
 	withoutExp       time.Duration // for how long a token without exp counts; 0: by its issuer's settings
 	early            time.Duration // that iat and nbf may be ahead beside the leeway
 	acceptStale      bool

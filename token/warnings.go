@@ -60,7 +60,7 @@ func (t *trust) publishes(uri string) bool {
 	return false
 }
 
-// closest returns the trusted issuer that differs from name in the shortest stretch of text.
+// closest returns the trusted issuer that is most similar to name, as differingStretch measures it.
 func (t *trust) closest(name string) (closest string) {
 	least := 0
 	for issuer := range t.issuers {
@@ -72,7 +72,7 @@ func (t *trust) closest(name string) (closest string) {
 	return closest
 }
 
-// differingStretch returns how many bytes a and b have beside their common start and end.
+// differingStretch returns how many bytes of a and b remain without their common prefix and suffix.
 func differingStretch(a, b string) int {
 	a, b = strings.TrimRight(a, "/ \r\n"), strings.TrimRight(b, "/")
 	for a != "" && b != "" && a[0] == b[0] {

@@ -101,7 +101,8 @@ func restoreCommand() *cobra.Command {
 member of the same cluster, from where they spread. Safe at any time: nothing that
 is known is undone.
 
-Exit code 5 means that fewer members than revocations.ack asks for have confirmed it: restore again.`}
+Exit code 5 means that fewer members have confirmed the restore than revocations.ack
+requires. Run the command again.`}
 	retired := flagsOf(cmd).Bool("allow-retired-key", false,
 		"also take a backup from before a change of cluster.key, which a thief of the old key can forge")
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
@@ -157,7 +158,7 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 	if done.FromFollower {
 		source = " from a follower's backup"
 	}
-	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s%s; %d more had lapsed\n",
+	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s%s; %d more had expired\n",
 		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), source, done.Lapsed)
 	return err
 }

@@ -40,8 +40,8 @@ func (c *client) revokeFile(ctx context.Context, e env, path string, query url.V
 	return c.printResults(e, answers, bar)
 }
 
-// maxWarnedLines is for how many lines of a file the warnings are printed. One mistake often
-// affects every line.
+// maxWarnedLines limits the number of lines of a file whose warnings are printed. One mistake often affects every
+// line.
 const maxWarnedLines = 20
 
 // bulkWarnings counts the lines of a file that got warnings.

@@ -120,7 +120,7 @@ func healthcheckCommand() *cobra.Command {
 	return cmd
 }
 
-// healthcheck is an error unless the readiness probe at path succeeds.
+// healthcheck returns an error unless the readiness probe at path succeeds.
 func (c *client) healthcheck(ctx context.Context, path string) error {
 	// It sends nothing that is secret, and the certificate is for the name by
 	// which others know this node.

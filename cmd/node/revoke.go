@@ -49,8 +49,8 @@ Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 revoked, but fewer no
 within --timeout than --ack asks for: it stands, and keeps spreading. A follower that reaches no
 member also causes 5, and holds the revocation only in memory: repeat the command until it exits with 0.
 
-If the node suspects that a revocation ends nothing, it stores it all the same, and the command prints a
-warning on standard error.`}
+If the node suspects that a revocation ends nothing, it still stores the revocation, and the command
+prints a warning on standard error.`}
 	fs := flagsOf(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])

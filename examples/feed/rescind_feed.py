@@ -231,7 +231,7 @@ class Token:
         return issued
 
     def names(self) -> list[Name]:
-        """Returns the names of which one record is enough to revoke the token."""
+        """Returns the token's names. A record under any one of them can revoke the token."""
         issuer = self._issuer.issuer
         subject = self._subject.encode()
         values = {*self._standard.items(), ("sid", self._session), ("sub", self._subject), ("client_id", self._client)}
@@ -251,14 +251,14 @@ class Token:
         return [Name("jti", entry["uri"], index, self._issued)] if isinstance(index, Number) else []
 
     def exception(self) -> Name | None:
-        """Returns the name which says that all but one session of the subject have ended, if it applies."""
+        """Returns the name that is revoked when all of the subject's sessions but one end, if that rule applies."""
         typ = str(self._header.get("typ", "")).lower().removeprefix("application/")
         if not self._issuer.auth_time or not self._login or typ not in ("at+jwt", "rt+jwt"):
             return None
         return Name("jti", self._issuer.issuer, derived(b"except\0" + self._subject.encode()), self._login)
 
     def halves(self, exception: Name) -> list[Name]:
-        """Returns the names of which one is revoked beside exception, unless this is the session that stays."""
+        """Returns the session's 32 further names. At least one is revoked with exception, unless the session stays."""
         bits = int.from_bytes(hashlib.sha256(self._session.encode()).digest(), "little")
         return [exception._replace(value=f"{exception.value}.{2 * i + (bits >> i & 1)}") for i in range(32)]
 
@@ -268,7 +268,7 @@ class NotReady(Exception):
 
 
 class Probe(NamedTuple):
-    """How far a node may be behind, and the connection on which the node said so."""
+    """How far a node may be behind, and the connection on which the node reported that."""
 
     bound: float
     node: int
@@ -375,7 +375,7 @@ class Feed:
                     connection = connect(self._nodes[node % len(self._nodes)])
                 bound = self._ask(connection)
                 if bound > STALE and now() - self._probed < PROBE_EVERY:
-                    pass  # the next search decides whether this node's word is the best that there is
+                    pass  # the next search decides whether a fresher node exists
                 elif bound > STALE and (fresher := self._find_fresher(bound)):
                     connection.close()
                     node, connection = fresher.node, fresher.connection
@@ -462,7 +462,7 @@ class Feed:
 
 
 def bound_of(answer: http.client.HTTPResponse) -> float:
-    """Returns how many seconds the node may be behind: infinitely many if the node cannot tell."""
+    """Returns how many seconds the node may be behind: infinity if the node states no bound."""
     return float(answer.headers.get("Rescind-Bound", math.inf))
 
 

@@ -33,7 +33,7 @@ type Endpoints struct {
 	Node Node
 
 	Issuer      string        // stands in for an iss that a revocation leaves out; "": none does
-	MaxLifetime time.Duration // of a token, which no revocation may outlast; a follower has its cluster's
+	MaxLifetime time.Duration // of a token, which no revocation may outlast; a follower uses ClusterLifetime
 
 	Version  string
 	Settings func() diagnosis.Settings  // nil: they are fixed

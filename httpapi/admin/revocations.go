@@ -77,7 +77,7 @@ func (e *Endpoints) maxLifetime() time.Duration {
 	return e.MaxLifetime
 }
 
-// byToken returns what revokes the token of req.
+// byToken returns the revocation of the token in req, and the revocations to store before it.
 func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, before []rescind.Revocation, err error) {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
 		return rev, nil, &rescind.InvalidError{
@@ -106,12 +106,13 @@ func (e *Endpoints) verifyNamed(raw string) (*token.Verified, error) {
 		return nil, rescind.ErrNotReady
 	}
 	return nil, &rescind.InvalidError{
-		Field: "token", Problem: "was refused: " + token.Reason(err) + "; to revoke it all the same, name its scope, iss and id",
+		Field:   "token",
+		Problem: "was refused: " + token.Reason(err) + "; to revoke it all the same, name its scope, iss and id",
 	}
 }
 
-// revocationOfToken returns what ends the token v: its session for a refresh token, and else the
-// token alone. An administrator who wants to end the session of an access token must say so.
+// revocationOfToken returns the revocation for v. It ends the session of a refresh token, and only the token
+// otherwise. An administrator who wants to end the session of an access token must say so.
 func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
 	rev, ok := v.Revocation()
 	switch {
@@ -121,7 +122,8 @@ func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
 		return v.This(), nil
 	case ok:
 		return rev, &rescind.InvalidError{
-			Field: "token", Problem: "has expired, but its session may still be refreshed; revoke its sid to end that",
+			Field:   "token",
+			Problem: "has expired, but its session may still be refreshed; revoke its sid to end the session",
 		}
 	}
 	return rev, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}

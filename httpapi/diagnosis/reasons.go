@@ -92,7 +92,7 @@ var known = map[cluster.ReasonKind]advice{
 		do: "Check cluster.follow, the members' follow.listen, the firewall between them, " +
 			"and that the key is that of the cluster."},
 	cluster.ReasonOtherCluster: {severity: Critical,
-		meaning: "It learns of no new revocations, and delivers none. " +
+		meaning: "This follower receives no new revocations, and delivers none. " +
 			"If all members were rebuilt empty, it holds the last copy of their revocations.",
 		do: "If cluster.follow leads to the wrong cluster, correct the address. If the members were rebuilt, " +
 			"run 'rescind backup' against this follower before it stops, and restore the file into a member. " +

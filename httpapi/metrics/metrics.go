@@ -45,7 +45,7 @@ type Config struct {
 	Providers *provider.Ledger
 	Verifier  *token.Verifier
 
-	Warnings     func() uint64 // in the receipts of revocations
+	Warnings     func() uint64 // counts the warnings in receipts
 	Issued       func() issuer.Stats
 	EventPolls   func() []ssf.PollStats
 	Transmitter  *ssf.Transmitter // may be nil

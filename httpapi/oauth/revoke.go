@@ -17,9 +17,9 @@ import (
 // revoke only what was issued to it; for others possession of the token is
 // enough. A refresh token
 // takes its whole session with it, so that the access tokens of the same grant
-// end, too (section 2.1); so does an expired access token. Any other token ends
-// alone. The answer is 200 also for tokens that are unknown or forged, or that leave nothing to
-// end: the client has nothing left to do, and an attacker learns nothing.
+// end, too (section 2.1); so does an expired access token. For any other token, only the token itself is revoked.
+// The answer is 200 also for tokens that are unknown or forged, or that leave nothing to end: the client has
+// nothing left to do, and an attacker learns nothing.
 func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = NoCache
 	r, form, client, err := e.Caller(w, r, "token")
@@ -40,7 +40,9 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	if err := e.Access.MayRevoke(client, form.Get("client_id"), verified.Token.ClientID); err != nil {
 		return err
 	}
-	return e.Serve(w, r, logout.Request{Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009})
+	return e.Serve(w, r, logout.Request{
+		Revocation: rev, Before: revoke.InList(verified, rev), Protocol: logout.RFC7009,
+	})
 }
 
 // Caller returns the form of a request, which must hold the field needed, the client

@@ -50,8 +50,9 @@ func (e *Endpoints) actOnLogout(w http.ResponseWriter, r *http.Request, asked Lo
 	}))
 }
 
-// reserve returns nil if no message of this name has been used, as far as this node can know. It
-// first waits for another request with the same message, which may still fail.
+// reserve takes a lock on the single-use message that used names. If another request holds the lock, reserve waits,
+// because that request may still fail. It returns ErrRepeated if this node knows that the message has been
+// consumed. Without an error, the caller must call release.
 func (e *Endpoints) reserve(ctx context.Context, used rescind.Key) (release func(), err error) {
 	done := make(chan struct{})
 	for {
@@ -75,7 +76,7 @@ func (e *Endpoints) reserve(ctx context.Context, used rescind.Key) (release func
 		err = ErrRepeated
 	case rescind.Unknown:
 		err = rescind.ErrNotReady
-	default: // Stale, too: a replay does no harm, a logout that is refused does
+	default: // also Stale: a replay is harmless, but a refused logout is not
 		return release, nil
 	}
 	release()

@@ -58,7 +58,9 @@ func (e *Endpoints) PostGlobalRevocation(w http.ResponseWriter, r *http.Request)
 		return e.revokeSubject(w, access.WithCaller(r, client.ID), requester{})
 	}
 	if e.Access.MayBeAdmin(r) {
-		e.Access.AdminOnly(func(w http.ResponseWriter, r *http.Request) { err = e.revokeSubject(w, r, requester{}) })(w, r)
+		e.Access.AdminOnly(func(w http.ResponseWriter, r *http.Request) {
+			err = e.revokeSubject(w, r, requester{})
+		})(w, r)
 		return err
 	}
 	return e.revokeForProvider(w, r)
@@ -144,15 +146,15 @@ func isEndpoint(aud string, urls []string) bool {
 	})
 }
 
-// requester is the provider that asks for a global revocation. It speaks for itself and for those
-// whom its settings name. The zero value is a caller who may speak for every issuer.
+// requester is the provider that asks for a global revocation. It may revoke its own subjects, and those of the
+// issuers that its settings name. The zero value is a caller who may revoke the subjects of every issuer.
 type requester struct {
 	issuer string
 	at     rescind.Millis     // when it signed the request, by its own clock
 	used   rescind.Revocation // records that its token was used
 }
 
-// revokeSubject revokes everything of the subject that the body of r names.
+// revokeSubject revokes all tokens of the subject that the body of r names.
 func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by requester) error {
 	body, err := wire.Read(w, r, "application/json")
 	if err != nil {

@@ -113,7 +113,7 @@ type Message struct {
 	// suggests that.
 	Empty string
 
-	tooEarly bool // it is dated further ahead than a revocation may reach yet
+	tooEarly bool // the message is dated further ahead than a revocation may reach
 }
 
 var errTooEarly = &problem.Error{
@@ -122,7 +122,7 @@ var errTooEarly = &problem.Error{
 		"send the message again, and correct the clock",
 }
 
-// request returns req with what m asks for, which must be at least one revocation.
+// request returns req with the revocations and the origin of m. m must have at least one revocation.
 func (m Message) request(req logout.Request) logout.Request {
 	req.Revocation, req.Also, req.Origin = m.Revocations[0], m.Revocations[1:], m.Origin
 	if m.tooEarly {
@@ -174,8 +174,9 @@ func (r *Reader) end(m *Message, e ending) {
 }
 
 // issuedBefore is the end of the second of e, since issuers date tokens in whole seconds, on
-// the clock of the issuer of its subject. If the teller is that issuer, e has the time by that
-// clock. Otherwise that clock may be ahead of ours, as far as the issuer's tokens have been.
+// the clock of the issuer of its subject. If that issuer sent the message, e.at is already on its clock. Otherwise
+// the time is moved ahead by the offset that the issuer's tokens have shown. The result is at most
+// rescind.MaxClockSkew ahead of this node's clock.
 func (r *Reader) issuedBefore(e ending) time.Time {
 	now := rescind.MillisOf(time.Now())
 	seen, _ := r.verifier.Issuer(e.subject.Issuer)

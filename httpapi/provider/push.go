@@ -52,7 +52,8 @@ func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
 }
 
 // actOnEvent revokes what an event ends, however it has arrived. from says where it comes from.
-// A fault of the node comes before one of the event, so that the event is sent again.
+// If both the node and the event are at fault, it returns the node's error, so that the transmitter sends the event
+// again.
 func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Request) (out logout.Outcome, err error) {
 	asked, err := p.Messages.Events(e)
 	if len(asked.Revocations) > 0 {

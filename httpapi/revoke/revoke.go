@@ -34,8 +34,7 @@ func (v *Revoker) Revoke(w http.ResponseWriter, r *http.Request, req logout.Requ
 	return out, err
 }
 
-// Serve makes the revocation req and answers r by req.Protocol. It returns an error where it has
-// not answered.
+// Serve carries out req and answers r as req.Protocol defines. If it returns an error, it has written no answer.
 func (v *Revoker) Serve(w http.ResponseWriter, r *http.Request, req logout.Request) error {
 	out, err := v.Revoke(w, r, req)
 	switch {

@@ -25,15 +25,15 @@ func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	return e.endBy(w, r, e.Verifier.VerifyToEndSubject, (*token.Verified).Subject)
 }
 
-// proxiedWait is how long a logout that comes through a proxy waits for other nodes. The recipes
-// ask the next node after 1.2 s, which may know the revocation by then and answer 401 in place of 202.
+// proxiedWait is how long a logout that comes through a proxy waits for other nodes. After 1.2 s the recipes ask
+// the next node. That node may have the revocation by then, and would answer 401 in place of 202.
 const proxiedWait = time.Second
 
 var errNoSubject = &rescind.InvalidError{
 	Field: "sub", Problem: "is missing in this token, which names no account to log out; use DELETE /v1/session",
 }
 
-// endBy verifies the caller's own token, and revokes what pick makes of it.
+// endBy verifies the caller's own token, and makes the revocation that pick returns for it.
 func (e *Endpoints) endBy(
 	w http.ResponseWriter,
 	r *http.Request,
@@ -65,8 +65,9 @@ func (e *Endpoints) endBy(
 	return e.Serve(w, r, req)
 }
 
-// confirmEarlier submits the unconfirmed revocation again that refuses the caller's token. Since
-// the caller has asked for another logout, the answer is 401 once it is confirmed, and 503 before.
+// confirmEarlier repeats earlier, an unconfirmed revocation that covers the caller's token. The caller has asked
+// for a different logout, which is not carried out. The answer is 401 once earlier is confirmed, and 503 until
+// then.
 func (e *Endpoints) confirmEarlier(w http.ResponseWriter, r *http.Request, earlier rescind.Revocation) error {
 	if _, err := e.Revoke(w, r, logout.Request{Revocation: earlier, Timeout: e.defaultWait(r)}); problem.OfNode(err) {
 		return err

@@ -115,9 +115,9 @@ type newSession struct {
 	SessionID string `json:"session_id"`
 }
 
-// leastLoginWait is the least time that a login has to end other sessions. It may first have to
-// wait for another login of the same user.
-const leastLoginWait = 2 * time.Second
+// minLoginTimeout is the shortest timeout for a login. A login that ends other sessions may first have to wait for
+// another login of the same user.
+const minLoginTimeout = 2 * time.Second
 
 // PostSession begins a session of a user whom the caller has authenticated. It answers 202 if
 // the login ends other sessions and too few nodes have acknowledged that.
@@ -134,7 +134,7 @@ func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), max(e.Logout.AckTimeout, leastLoginWait))
+	ctx, cancel := context.WithTimeout(r.Context(), max(e.Logout.AckTimeout, minLoginTimeout))
 	defer cancel()
 	pair, err := e.Issuer.Login(ctx, req.Subject.Value, issuer.LoginOptions{
 		ClientID: req.ClientID.Value, Audience: req.Audience, Claims: claims,

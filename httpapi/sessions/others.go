@@ -37,7 +37,9 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 	if err != nil {
 		return err
 	}
-	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: e.Issuer.Name(), ID: strings.TrimPrefix(r.URL.Path, SessionPrefix)}
+	session := rescind.Key{
+		Scope: rescind.ScopeSID, Issuer: e.Issuer.Name(), ID: strings.TrimPrefix(r.URL.Path, SessionPrefix),
+	}
 	return e.Serve(w, r, logout.Request{
 		Revocation: rescind.Revocation{Key: session}, Protocol: logout.Session, Ack: ack, Timeout: timeout,
 	})
@@ -143,14 +145,16 @@ func (e *Endpoints) keepOne(
 	req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
 	req.Protocol, req.Ack, req.Timeout = logout.Session, ack, timeout
 	var pair issuer.Pair
-	out, err := e.Logout.Run(r.Context(), e.Asked(r, req), func(ctx context.Context) (ended rescind.Receipt, err error) {
-		pair, ended, err = e.Issuer.LogoutOthers(ctx, refreshToken, o, ack)
-		return ended, err
-	})
+	out, err := e.Logout.Run(r.Context(), e.Asked(r, req),
+		func(ctx context.Context) (ended rescind.Receipt, err error) {
+			pair, ended, err = e.Issuer.LogoutOthers(ctx, refreshToken, o, ack)
+			return ended, err
+		})
 	if err != nil {
 		return err
 	}
 	w.Header().Set(token.VersionHeader, out.Version)
-	wire.Write(w, out.Status, endedOthers{revoke.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
+	wire.Write(w, out.Status,
+		endedOthers{revoke.NewReceipt(out.Receipt, out.Confirmed), &newSession{pair, pair.SessionID}})
 	return nil
 }

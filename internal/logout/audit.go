@@ -8,18 +8,19 @@ import (
 	"rescind/internal/problem"
 )
 
-// digester is a Node that tells under what name it holds a key.
+// digester is a Node that can return the digest of a key.
 type digester interface {
 	Digest(rescind.Key) rescind.Digest
 }
 
-// auditingFirst is the node of a Service that also audits the records of req.Before.
-type auditingFirst struct {
+// beforeAuditor is a Node that passes revocations to the service's node, and writes an audit line for each record
+// of req.Before. Service.Run audits the main record.
+type beforeAuditor struct {
 	service *Service
 	req     Request
 }
 
-func (a auditingFirst) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
+func (a beforeAuditor) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	receipt, err := a.service.Node.Revoke(ctx, rev, ack)
 	if req := a.req; rev.Key != req.Key {
 		req.Revocation = rev

@@ -3,8 +3,8 @@
 //
 // It judges a logout by its effect:
 //
-//   - Success means that every record is as durable as the ack asks. A [Protocol] says how its
-//     callers learn that a logout is stored but not confirmed.
+//   - Success means that every record is as durable as the ack requires. A [Protocol] says how its callers learn
+//     that a logout is stored but not confirmed.
 //   - A logout attempts all of its records even if one fails, and a repeated logout does the
 //     work again. A message that works once counts as used only after its logout is confirmed.
 //   - A logout that may end nothing is stored as given, and its receipt has warnings.
@@ -26,7 +26,7 @@ import (
 // LocalWait bounds a revocation that waits for no other node: a disk may hang.
 const LocalWait = 10 * time.Second
 
-// Node holds revocations. *cluster.Node and *follower.Node are such.
+// Node holds revocations. *cluster.Node and *follower.Node implement it.
 type Node interface {
 	// Revoke returns once the revocation is durable here and on as many other nodes
 	// as were asked for. If ctx ends between the two, it returns the receipt together
@@ -63,20 +63,20 @@ type Request struct {
 	// Before is revoked first; see Store.
 	Before []rescind.Revocation
 
-	// Also are further revocations that the same message asks for. Each is treated like
-	// Revocation, and the logout succeeds only if all do.
+	// Also lists further revocations that the same message asks for. Each is treated like Revocation, and the
+	// logout succeeds only if all do.
 	Also []rescind.Revocation
 
 	// Incomplete, if not nil, says why these revocations do not cover all that the caller means.
-	// They are stored all the same, and the caller then gets this error.
+	// The service still stores them, and then returns this error.
 	Incomplete error
 
-	// Used records that the message was used, if it works only once. It is stored after the
-	// logout is confirmed, so that the sender can retry until then. The zero value means none.
+	// Used is the revocation that marks a single-use message, such as a logout token, as consumed. It is stored
+	// after the logout is confirmed, so that the sender can retry until then. The zero value means none.
 	Used rescind.Revocation
 
-	// Announced is what the audit log and receivers of events show, where Revocation has a name
-	// that means nothing to them. The zero value means Revocation.
+	// Announced is the key that the audit log and security events show if Revocation has an internal name. The zero
+	// value means Revocation.
 	Announced rescind.Key
 
 	// Protocol says how the caller is answered.
@@ -103,8 +103,8 @@ type Origin struct {
 	NewPassword bool // the subject has changed its password, which receivers are told as well
 }
 
-// Revoke carries out a logout. It goes on when ctx ends: a browser that logs out and closes the
-// page must be logged out. An error is the answer for the caller, whatever its protocol.
+// Revoke carries out a logout. It continues after ctx ends: a browser that logs out and closes the page must be
+// logged out. An error is the answer for the caller, whatever its protocol.
 func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 	out, err := s.revoke(ctx, req)
 	for _, rev := range req.Also {
@@ -114,7 +114,7 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 			next.Timeout = afterFailureWait
 		}
 		nextOut, nextErr := s.revoke(ctx, next)
-		if err == nil || nextErr != nil && isInvalid(err) { // a fault of the node is retried, so it comes first
+		if err == nil || nextErr != nil && isInvalid(err) { // prefer a node's fault, which the sender retries
 			out, err = nextOut, nextErr
 		}
 	}
@@ -124,7 +124,7 @@ func (s *Service) Revoke(ctx context.Context, req Request) (Outcome, error) {
 	return out, err
 }
 
-// afterFailureWait is how long a revocation is awaited once its logout has failed. It is still
+// afterFailureWait is the timeout for the remaining revocations of a logout after one has failed. They are still
 // attempted, since many providers never retry.
 const afterFailureWait = time.Millisecond
 
@@ -142,7 +142,7 @@ func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
 		node := s.Node
 		if req.Announced == (rescind.Key{}) {
-			node = auditingFirst{s, req}
+			node = beforeAuditor{s, req}
 		}
 		return Store(ctx, node, req.Ack, req.Revocation, req.Before...)
 	})
@@ -168,8 +168,8 @@ func (s *Service) Run(
 	return out, err
 }
 
-// markUsed stores req.Used. A failure only allows a replay and does not fail the logout. The node
-// may have applied the record all the same, and would then refuse the sender's retry.
+// markUsed stores req.Used. A failure does not fail the logout, and at worst allows a replay. Reporting it would
+// not help: the node may have applied the record despite the error, and would then refuse the sender's retry.
 func (s *Service) markUsed(ctx context.Context, req Request) {
 	ctx, cancel := s.detach(ctx, req)
 	defer cancel()
@@ -178,7 +178,7 @@ func (s *Service) markUsed(ctx context.Context, req Request) {
 	s.audit(ctx, req, receipt, err)
 }
 
-// detach returns a context that ends by the timeout of req alone.
+// detach returns a context that ignores the cancellation of ctx and ends after the timeout of req.
 func (s *Service) detach(ctx context.Context, req Request) (context.Context, context.CancelFunc) {
 	wait := s.AckTimeout
 	if req.Ack == rescind.AckLocal {

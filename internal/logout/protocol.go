@@ -7,7 +7,7 @@ import (
 	"rescind/internal/problem"
 )
 
-// Protocol is how one kind of caller is answered. A logout has three results:
+// Protocol defines the answers for one kind of caller. A logout has one of three results:
 //
 //	result                     with a receipt        without one
 //	confirmed                  Success               Success

@@ -9,13 +9,13 @@ import (
 	"rescind"
 )
 
-// Store revokes before, and then main with ack. It returns the receipt of main, and an error
-// unless all records are stored.
+// Store makes the revocations in before, and then the revocation main with ack. It returns the receipt of main, and
+// an error unless all records are stored.
 //
 // The records of before need no acknowledgement of their own. A node's revocations are numbered
-// and held without a gap, so a node that acknowledges main has them too. main is attempted even
-// if one of them fails: a follower keeps such a record and delivers it later, and half a logout
-// would then refuse the token that has to retry.
+// and held without a gap, so a node that acknowledges main has them too. Store attempts main even if a record of
+// before fails, unless that record is invalid. A follower keeps a failed record and delivers it later. Without
+// main, that record would refuse the token that has to retry the logout.
 func Store(
 	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {

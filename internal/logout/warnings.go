@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// rememberCauseFor is how long after its last revocation a cause is reported.
+	// rememberCauseFor is how long a cause is reported after the last revocation that it affected.
 	rememberCauseFor = 24 * time.Hour
 
 	// maxCauses bounds the causes that are remembered, since callers choose the issuer.
@@ -91,7 +91,7 @@ type Lasting struct {
 	Revocations uint64
 }
 
-// Lasting returns those warnings, sorted by their text.
+// Lasting returns the warnings of recent revocations whose cause persists, sorted by their text.
 func (w *Warnings) Lasting(now time.Time) []Lasting {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -33,9 +33,9 @@ func (s *session) tokenType() string {
 	return "Bearer"
 }
 
-// checkHolder returns nil if whoever asks with o may use the refresh token v, and the key that
-// the caller has proven to have, or "". It runs before the token's use is looked at, so that the
-// attempt of a thief without the key is not taken for reuse.
+// checkHolder returns an error unless the caller that o describes may use the refresh token v. key is the key that
+// the caller has proven to hold, or "". It runs before the token's use is looked at, so that the attempt of a thief
+// without the key is not taken for reuse.
 func (i *Issuer) checkHolder(ctx context.Context, v *token.Verified, o *RefreshOptions) (key string, err error) {
 	if err := o.mayUse(v.Token.ClientID); err != nil {
 		return "", err
@@ -43,8 +43,8 @@ func (i *Issuer) checkHolder(ctx context.Context, v *token.Verified, o *RefreshO
 	if key = v.BoundKey(); o.DangerouslyWithoutProof || key == "" && len(o.Request.Proofs) == 0 {
 		return "", nil
 	}
-	// A proof costs a write, which a session that has ended shall not cause. A token that is
-	// revoked by its jti alone goes on to checkUse, which may find that it was stolen.
+	// A proof costs a write, so a session that has ended is refused first. A token that is revoked by its jti alone
+	// goes on to checkUse, which may find that it was stolen.
 	session := v.Token
 	session.ID = ""
 	if err := token.VerdictError(i.config.Checker.Check(session)); err != nil {

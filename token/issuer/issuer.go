@@ -55,8 +55,7 @@ type Config struct {
 	// later than this after its login. It must not exceed the cluster's maximum
 	// lifetime, for which a revoked session is remembered; that is checked where the
 	// Checker is a LifetimeChecker. 0 means DefaultMaxLifetime, or the Checker's if
-	// that is less. With a token.FollowingChecker, sessions also end by the Checker's lifetime
-	// at the time.
+	// that is less. With a token.FollowingChecker, the Checker's current lifetime also limits sessions.
 	SessionLifetime time.Duration
 
 	// Checker and Revoker are the node: the same *cluster.Node for both. Other
@@ -217,7 +216,7 @@ func (c Config) validate() error {
 	return nil
 }
 
-// fixedLifetime returns the Checker's maximum lifetime, unless that can still change.
+// fixedLifetime returns the Checker's maximum lifetime, or rescind.MaxLifetimeLimit if that lifetime can change.
 func (c Config) fixedLifetime() time.Duration {
 	if _, following := c.Checker.(token.FollowingChecker); following {
 		return rescind.MaxLifetimeLimit

@@ -31,7 +31,7 @@ const (
 
 	// OnePerSubject ends every other session of the subject. Every check of such a session's
 	// tokens asks the Checker once more, as for each that is dated later than its login. One-time
-	// tokens stay valid unless they belong to a session. A subject then takes two records.
+	// tokens stay valid unless they belong to a session. This takes two records per subject.
 	OnePerSubject
 
 	// OnePerClient ends the subject's other sessions at the same ClientID that
@@ -146,16 +146,17 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 // endOthersOfLogin ends the sessions that the new session s displaces, and no one-time token.
 func (i *Issuer) endOthersOfLogin(ctx context.Context, s session, key *signing.Key) (err error) {
 	if s.clientSession {
-		dates := i.before(&s, names.ClientDatesID(s.subject))
+		dates := i.revocationBefore(&s, names.ClientDatesID(s.subject))
 		dates.ExpiresAt = s.valid().Add(dateClaimedFor).Time()
-		_, err = i.displace(ctx, s, key, rescind.AckDefault, i.named(names.ClientSessionID(s.subject, s.clientID)), dates)
+		_, err = i.displace(ctx, s, key, rescind.AckDefault,
+			i.derivedKey(names.ClientSessionID(s.subject, s.clientID)), dates)
 		return err
 	}
 	if err := i.keepLinksEnded(ctx, s.subject); err != nil {
 		return err
 	}
 	subject := subjectKey(i.config.Issuer, s.subject)
-	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.before(&s, names.DisplacedID(s.subject)))
+	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.revocationBefore(&s, names.DisplacedID(s.subject)))
 	return err
 }
 
@@ -172,7 +173,7 @@ func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 			return nil
 		}
 	}
-	links := rescind.Revocation{Key: i.named(names.LinksID(subject)), IssuedBefore: ended.Time()}
+	links := rescind.Revocation{Key: i.derivedKey(names.LinksID(subject)), IssuedBefore: ended.Time()}
 	if _, err := i.end(ctx, rescind.AckLocal, links); !logout.Stored(err) {
 		return err
 	}
@@ -217,10 +218,9 @@ func (i *Issuer) nextLogin(subject string) rescind.Millis {
 	return at
 }
 
-// displace ends everything that others names and that is dated before s. It stores the records
-// of first ahead of that. The date of s was chosen beforehand, so that of several
-// nodes that do this at once the one with the latest date wins everywhere, in whatever order
-// their records arrive. The error is ErrSuperseded if s has lost already.
+// displace stores the revocations in first, and then revokes the key others for all tokens that are dated before s.
+// The date of s was chosen beforehand, so if several nodes do this at once, the session with the latest date wins
+// everywhere, in whatever order the records arrive. The error is ErrSuperseded if s has lost already.
 func (i *Issuer) displace(
 	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, first ...rescind.Revocation,
 ) (rescind.Receipt, error) {
@@ -231,9 +231,9 @@ func (i *Issuer) displace(
 	return receipt, err
 }
 
-// before returns the revocation of a name from package names, up to just before the date of s.
-func (i *Issuer) before(s *session, id string) rescind.Revocation {
-	return rescind.Revocation{Key: i.named(id), IssuedBefore: (s.valid() - 1).Time()}
+// revocationBefore returns the revocation of a name from package names, up to just before the date of s.
+func (i *Issuer) revocationBefore(s *session, id string) rescind.Revocation {
+	return rescind.Revocation{Key: i.derivedKey(id), IssuedBefore: (s.valid() - 1).Time()}
 }
 
 // clientDates is the look-up that says how far ahead OnePerClient has dated sessions of subject.
@@ -396,8 +396,8 @@ func (i *Issuer) Complete(r rescind.Revocation) (whole rescind.Revocation, befor
 // has issued by now may be dated so.
 func (i *Issuer) latest() time.Time { return i.config.Now().Add(i.ahead()) }
 
-// ahead returns how far that clock is ahead, as the Checker has measured it and as accepted tokens
-// have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
+// ahead returns the largest lead of any node's clock over this node's, as the Checker has measured it and as
+// accepted tokens have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
 func (i *Issuer) ahead() time.Duration {
 	return min(max(token.ClocksAhead(i.config.Checker), i.clock.Ahead(i.config.Now())), rescind.MaxClockSkew)
 }
@@ -409,8 +409,8 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// named returns the key of a name from package names.
-func (i *Issuer) named(id string) rescind.Key {
+// derivedKey returns the key of a name from package names.
+func (i *Issuer) derivedKey(id string) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: i.config.Issuer, ID: id}
 }
 

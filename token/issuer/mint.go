@@ -30,8 +30,8 @@ type Pair struct {
 	Subject   string `json:"-"`
 	ClientID  string `json:"-"`
 
-	// Unconfirmed reports that other sessions were ended for this one, and that fewer nodes have
-	// acknowledged that than Config.Ack asks for. The tokens are good.
+	// Unconfirmed reports that other sessions were ended for this one, and that too few nodes have acknowledged
+	// their revocation. The tokens are valid.
 	Unconfirmed bool `json:"-"`
 }
 

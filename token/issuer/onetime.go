@@ -41,10 +41,9 @@ type OneTimeOptions struct {
 
 // OneTime returns a token of subject that works once, for a link in a mail or a
 // download ticket. It is not an access token: only Verifier.Consume takes it, and its
-// aud is urn:rescind:one-time, so that no API does. Like a
-// login it is dated later than every revocation of the subject, so "password
-// changed" ends the links that were sent before. Errors are those of Login. Safe
-// for concurrent use.
+// aud is urn:rescind:one-time, so that an API that checks the audience refuses it. Like a login it is dated later
+// than every revocation of the subject, so "password changed" ends the links that were sent before. Errors are
+// those of Login. Safe for concurrent use.
 func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) (string, error) {
 	o.Lifetime = cmp.Or(o.Lifetime, DefaultOneTimeLifetime)
 	switch {

@@ -10,12 +10,11 @@ import (
 	"rescind/token/signing"
 )
 
-// LogoutOthers ends every session of the refresh token's subject on every node
-// but its own, and returns that session's next tokens. The session's old tokens
-// end as well, so the client must take up the new ones; if the answer is lost,
-// the user has to sign in again. auth_time and the hard end of the session stay
-// as they were. The errors are those of Refresh, of which this is one, and of
-// LogoutAll; of several at once one stays, as with LoginOptions.Only. Safe for concurrent use.
+// LogoutOthers ends, on every node, all sessions of the refresh token's subject except the token's own, and returns
+// that session's next tokens. The session's old tokens end as well, so the client must take up the new ones; if the
+// answer is lost, the user has to sign in again. auth_time and the hard end of the session stay as they were. The
+// call counts as a refresh, so its errors are those of Refresh and of LogoutAll. If several sessions call it at
+// once, one survives, as with LoginOptions.Only. Safe for concurrent use.
 //
 // With rescind.ErrUnconfirmed the tokens are good, and the client must get them. After another
 // failure to revoke, the client can repeat the call with the same token at this Issuer for an hour.
@@ -66,8 +65,8 @@ func (i *Issuer) LogoutOthers(
 	return i.keepOnly(ctx, v, s, key, repeated, ack)
 }
 
-// resumeUnfinished reports whether an earlier call with v has failed and left v refused. It then
-// gives v and s the date that this call had chosen, so that its revocation is repeated as it was.
+// resumeUnfinished reports whether an earlier call with v has failed and left v refused. If so, it gives v and s
+// the date that the earlier call chose, so that the retry makes the same revocation.
 func (i *Issuer) resumeUnfinished(v *token.Verified, s *session) bool {
 	date := i.unfinished.date(v.Token.ID, i.now())
 	if date == 0 || i.config.Checker.Check(v.Token) != rescind.Revoked {
@@ -77,8 +76,8 @@ func (i *Issuer) resumeUnfinished(v *token.Verified, s *session) bool {
 	return true
 }
 
-// dateAfterOthers dates s later than its old tokens, which end too, and than what other nodes
-// have issued by now.
+// dateAfterOthers dates s after its own old tokens, which end too, and after all tokens that other nodes have
+// issued so far.
 func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
 	first, err := i.issueTime(append(i.covering(s, key.ID()), i.exception(s.subject), i.clientDates(s.subject)))
 	if err != nil {
@@ -89,13 +88,13 @@ func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
 	return nil
 }
 
-// keepOnly ends what the subject was issued before the date of s, and returns the tokens that
-// replace the refresh token v.
+// keepOnly revokes the subject's tokens that were issued before the date of s, and returns the tokens that replace
+// the refresh token v.
 func (i *Issuer) keepOnly(
 	ctx context.Context, v *token.Verified, s session, key *signing.Key, repeated bool, ack rescind.Ack,
 ) (Pair, rescind.Receipt, error) {
-	// Derived, so that one token shown to two nodes has one line of successors, and not
-	// those of a retry, which may have been used where this node has not heard of it.
+	// The IDs are derived from v, so that one token presented at two nodes has one line of successors. They differ
+	// from the IDs of an ordinary refresh, whose tokens may have been used without this node's knowledge.
 	s.accessID = successorID("kept "+token.TypeAccess, v.Token.ID)
 	s.refreshID = successorID("kept "+token.TypeRefresh, v.Token.ID)
 	pair, err := i.mint(s, key)
@@ -105,7 +104,7 @@ func (i *Issuer) keepOnly(
 	if err != nil {
 		return Pair{}, rescind.Receipt{}, err
 	}
-	links := i.before(&s, names.LinksID(s.subject))
+	links := i.revocationBefore(&s, names.LinksID(s.subject))
 	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.config.Issuer, s.subject), links)
 	if !logout.Stored(err) {
 		i.unfinished.add(v.Token.ID, s.dated)

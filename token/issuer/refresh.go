@@ -221,7 +221,7 @@ func (i *Issuer) checkUse(ctx context.Context, v *token.Verified, s *session) (u
 	return used, i.checkByID(v, s.refreshID)
 }
 
-// checkByID refuses v if one of these jti, its own or its successor's, is revoked.
+// checkByID refuses v if any jti in ids is revoked. The IDs are those of v or of its successor.
 func (i *Issuer) checkByID(v *token.Verified, ids ...string) error {
 	var all []rescind.Token
 	for _, id := range ids {
@@ -292,12 +292,12 @@ func reuseError(ending error) error {
 	if errors.Is(ending, rescind.ErrUnconfirmed) {
 		ending = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, ending)
 	}
-	reused := refuse(token.ErrReused, "revocation", "the refresh token has been used before; ending its session has not "+
-		"succeeded yet, so send the request again")
+	reused := refuse(token.ErrReused, "revocation", "the refresh token has been used before; "+
+		"ending its session has not succeeded yet, so send the request again")
 	return fmt.Errorf("%w: %w", reused, ending)
 }
 
-// isReused reports whether v, which was used at that time, is in the hands of two parties.
+// isReused reports whether two parties hold v. used is the time at which v was consumed.
 func (i *Issuer) isReused(v *token.Verified, s *session, used rescind.Millis) bool {
 	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
 	stolen := errors.Is(i.checkByID(v, v.Token.ID), token.ErrRevoked)

@@ -117,6 +117,7 @@ func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
 	}
 	now := i.config.Now()
-	ahead := min(i.ahead(), max(0, now.Add(i.ahead()).Sub(at))) // nothing is dated later than the latest clock
+	// The result must not be later than the clock that is furthest ahead, because no token is dated later.
+	ahead := min(i.ahead(), max(0, now.Add(i.ahead()).Sub(at)))
 	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
 }

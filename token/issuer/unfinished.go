@@ -17,8 +17,8 @@ const (
 )
 
 // unfinished remembers the calls of LogoutOthers whose revocation has failed. The node may have
-// applied that revocation all the same, and then it refuses the refresh token that must retry.
-// The zero value is empty. It is safe for concurrent use.
+// applied that revocation despite the error, and then it refuses the refresh token that must retry. The zero value
+// is empty. It is safe for concurrent use.
 type unfinished struct {
 	mu    sync.Mutex                // guards dates
 	dates map[string]rescind.Millis // the date that the session was to get, by the jti of its refresh token

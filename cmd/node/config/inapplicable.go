@@ -19,7 +19,7 @@ func (r *reading) followerAck(c *Config) {
 }
 
 // Inapplicable returns one sentence for each setting that differs from its default and has no
-// effect because the node is a follower. Settings that ask for a member are refused by Load.
+// effect because the node is a follower. Load refuses the settings that would make the node a member.
 func (c *Config) Inapplicable() (warnings []string) {
 	if len(c.Follow.Parents) == 0 {
 		return nil
@@ -40,7 +40,7 @@ const imageDataDir = "/data"
 func (c *Config) whyInapplicable(key string) string {
 	switch key {
 	case "cluster.join-timeout", "cluster.max-members", "cluster.forget-after", "cluster.transport-keys-file":
-		return "it concerns the traffic between members; set it there"
+		return "it concerns the traffic between members; set it on the members"
 	case "revocations.max", "revocations.issuer-share":
 		return "a follower holds every revocation that the members accept; set it on the members"
 	case "revocations.isolated":
@@ -60,7 +60,7 @@ func (c *Config) whyInapplicable(key string) string {
 	case "store":
 		return "a follower keeps revocations in memory only"
 	case "one-time":
-		return "the members decide about one-time tokens; set it there"
+		return "the members decide about one-time tokens; set it on the members"
 	}
 	return ""
 }

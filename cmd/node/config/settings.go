@@ -140,8 +140,8 @@ func table() []setting {
 			"clock leeway in checking exp, nbf and iat, at most 60s; iat may be 30s ahead in any case"),
 		row("tokens.max-lifetime", "720h",
 			duration(func(c *Config) *time.Duration { return &c.Tokens.MaxLifetime }, time.Minute, rescind.MaxLifetimeLimit),
-			"longest lifetime of any token, and of revocations that state no expiry; a follower takes it from its parent, "+
-				"and a shorter value there limits only the tokens that the follower accepts"),
+			"longest lifetime of any token, and of revocations that state no expiry; a follower uses its parent's "+
+				"value, and a shorter value on a follower limits only the tokens that it accepts"),
 		row("tokens.issuers", "", issuerList(),
 			"whose tokens are accepted, and how they are verified; as a flag or variable, the path of a YAML or JSON "+
 				"file with that list").live().of(described(issuerFields)),
@@ -157,8 +157,8 @@ func table() []setting {
 				"from administrators; 0: no bound").live(),
 		row("revocations.ack", "local", ack(),
 			"nodes that must hold a revocation on disk before it is acknowledged: local, majority, all, or a "+
-				"number of other nodes; with cluster.members the default is majority, and with cluster.follow it is the "+
-				"member's setting").live(),
+				"number of other nodes; with cluster.members the default is majority, and with cluster.follow "+
+				"it is the member's setting").live(),
 		row("revocations.isolated", "accept",
 			text(func(c *Config) *string { return &c.Revocations.Isolated }, oneOf("accept", "refuse")),
 			"what happens to revocations when no peer has been reachable for cluster.forget-after: accept or refuse").live(),

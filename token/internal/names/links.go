@@ -12,11 +12,11 @@ import (
 const OneTimeAudience = "urn:rescind:one-time"
 
 // DisplacedID names the latest cutoff at which a login has ended the other sessions of subject.
-// Up to that cutoff, the revocation of the subject says nothing about its one-time tokens.
+// Up to that cutoff, the subject's record does not apply to the subject's one-time tokens.
 func DisplacedID(subject string) string { return derived("displaced\x00" + subject) }
 
-// LinksID names the one-time tokens of subject, by their time of issue. It keeps the cutoff of a
-// logout once a login has raised the revocation of the subject beyond it.
+// LinksID names the one-time tokens of subject, by their time of issue. Its record preserves the cutoff of a logout
+// after a login has moved the subject's record to a later cutoff.
 func LinksID(subject string) string { return derived("links\x00" + subject) }
 
 // Checker is token.Checker.
@@ -24,7 +24,7 @@ type Checker interface {
 	Check(rescind.Token) rescind.Verdict
 }
 
-// Cutoff returns the latest time of issue at which c refuses t, or 0 if c refuses it at none. It
+// Cutoff returns the latest time of issue at which c refuses t, or 0 if c refuses t at no time of issue. It
 // searches up to the latest cutoff that any node may have chosen by now.
 func Cutoff(c Checker, t rescind.Token, now time.Time) rescind.Millis {
 	refused := func(at rescind.Millis) bool {

@@ -39,7 +39,8 @@ const (
 	ClientSession = "urn:rescind:client_session"
 
 	// SessionAudience is whom the access tokens of a session are for, in its refresh
-	// tokens, where the login has said so. In a one-time token it is who may consume it.
+	// tokens, where the login has said so. In a one-time token, the claim names the audiences that may consume the
+	// token.
 	SessionAudience = "urn:rescind:aud"
 )
 
@@ -62,7 +63,7 @@ func ClientSessionID(subject, clientID string) string {
 func LoginsID(subject string) string { return derived("logins\x00" + subject) }
 
 // ClientDatesID names the latest date of subject's sessions under ClientSessionID, at any client.
-// It refuses no token. An issuer that ends all other sessions must reach beyond that date.
+// Its record refuses no token. To end all other sessions, an issuer must choose a cutoff that covers that date.
 func ClientDatesID(subject string) string { return derived("client dates\x00" + subject) }
 
 // ProofID names a DPoP proof, which counts once: a jti is unique among those of one key.
