@@ -13,13 +13,14 @@ import (
 
 // Pace of a child.
 const (
-	probeEvery = 250 * time.Millisecond
-	silentFor  = 1250 * time.Millisecond // without an echo, then the parent is given up
-	greetWait  = 5 * time.Second         // for a welcome, and for the next part of the set
-	firstPause = 100 * time.Millisecond  // between attempts to reach a parent, at most; it doubles
-	mostPause  = 10 * time.Second
-	calmAfter  = 30 * time.Second // without a late echo, then earlier silences are forgotten
-	maxProbes  = 64               // that wait for their echoes
+	probeEvery   = 250 * time.Millisecond
+	silentFor    = 1250 * time.Millisecond // without an echo, then the parent is given up
+	greetWait    = 5 * time.Second         // for a welcome, and for the next part of the set
+	firstPause   = 100 * time.Millisecond  // between attempts to reach a parent, at most; it doubles
+	mostPause    = 10 * time.Second
+	hurriedPause = 250 * time.Millisecond
+	calmAfter    = 30 * time.Second // without a late echo, then earlier silences are forgotten
+	maxProbes    = 64               // that wait for their echoes
 	// drift is by what part of it a duration is taken to be longer than it was measured:
 	// clocks differ in rate by less.
 	drift = 1000
@@ -82,6 +83,7 @@ type Child struct {
 	busy     time.Duration // for how long a parent said that it is
 	dialAt   time.Duration
 	dialing  bool
+	hurried  bool          // see Hurry
 	until    time.Duration // when the connection is given up
 
 	silences int           // parents that were given up as silent, see patience
@@ -174,10 +176,22 @@ func (c *Child) Lost(now Now) {
 			pause = c.busy/2 + c.jitter(c.busy)
 		}
 	}
+	if c.hurried {
+		pause = min(pause, hurriedPause)
+	}
 	c.failures++
 	c.busy = 0
 	c.search.running, c.search.surveys, c.search.due, c.ready.Survey = false, 0, 0, nil
 	c.state, c.dialing, c.dialAt = Seeking, false, now.Steady+pause
+}
+
+// Hurry cuts the pauses between attempts to reach a parent short, from now on. A node calls it when it
+// shuts down and has little time left to deliver its writes.
+func (c *Child) Hurry(now Now) {
+	if !c.hurried && c.state == Seeking && !c.dialing {
+		c.dialAt = min(c.dialAt, now.Steady)
+	}
+	c.hurried = true
 }
 
 func (c *Child) jitter(d time.Duration) time.Duration {

@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -183,5 +184,25 @@ func TestChildOutwaitsOverloadedParents(t *testing.T) {
 	hangUps(2*calmAfter, 50*time.Millisecond)
 	if n := hangUps(silentFor+probeEvery, time.Hour); n != 1 {
 		t.Errorf("after a calm minute it hung up %d times on a parent that hangs", n)
+	}
+}
+
+func TestHurriedChildDialsAtOnceAndOften(t *testing.T) {
+	c, now := NewChild(ChildConfig{Instance: 1, Rand: rand.New(rand.NewPCG(1, 1))}), Now{}
+	fail := func() time.Duration {
+		now.Steady = c.Next()
+		c.Tick(now)
+		c.Lost(now)
+		return c.Next() - now.Steady
+	}
+	for fail() < 5*time.Second {
+	}
+	if c.Hurry(now); c.Next() > now.Steady {
+		t.Errorf("it pauses for another %v", c.Next()-now.Steady)
+	}
+	for range 10 {
+		if pause := fail(); pause > hurriedPause {
+			t.Errorf("it pauses for %v", pause)
+		}
 	}
 }

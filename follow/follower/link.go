@@ -80,6 +80,9 @@ func (l *link) run(ctx context.Context) {
 		case s := <-l.surveyed:
 			l.consider(ctx, s)
 		case <-l.writes.wake:
+			if l.writes.draining() {
+				l.child.Hurry(now())
+			}
 		}
 	}
 }

@@ -228,3 +228,28 @@ func TestNoBackupBeforeTheFirstLoad(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestCallerLearnsThatItsExpiryWasCutShort(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	member := single(t, dir, 7*day)
+	way := balancer(t, member.FollowAddr())
+	n := open(t, nil, way.Addr())
+	member.Close()
+	rev := revocation("long")
+	rev.ExpiresAt = time.Now().Add(6 * day)
+	done := make(chan error, 1)
+	go func() {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := n.Revoke(ctx, rev, rescind.AckLocal)
+		done <- err
+	}()
+	refuses(t, n, "long")
+	member = single(t, dir, time.Hour)
+	redirect(way, member)
+	if invalid, ok := errors.AsType[*rescind.InvalidError](<-done); !ok || invalid.Field != "expires_at" {
+		t.Errorf("the error is %v", invalid)
+	}
+	refuses(t, member, "long")
+}

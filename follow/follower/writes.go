@@ -33,6 +33,7 @@ type request struct {
 	pending *pendingWrite
 
 	sentUnder time.Duration // the maximum token lifetime when the write was last sent
+	shortened bool          // that lifetime has cut short an expiry that the caller had named
 }
 
 func (q *request) reply(r *follow.Receipt) {
@@ -137,6 +138,7 @@ func (w *writes) due(now follow.Now) (frames []follow.Frame) {
 		write.ID = w.last
 		if q.pending != nil { // the record may predate the parent's statement of a shorter lifetime
 			write.Record.ExpiresAt = min(write.Record.ExpiresAt, w.replica.LatestExpiry(now.Wall))
+			q.shortened = q.open == (openExpiry{}) && write.Record.ExpiresAt < q.write.Record.ExpiresAt
 		}
 		frames = append(frames, &write)
 	}
@@ -193,7 +195,11 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 		w.repeatLocked(q) // a relay has held the write while the lifetime changed, so the expiry may be wrong
 		return
 	}
-	defer q.reply(r) // last, so that the caller finds the ledger up to date
+	answer := r
+	if q.shortened && r.Record.ExpiresAt != 0 {
+		answer = follow.Outcome(errShortened)
+	}
+	defer q.reply(answer) // last, so that the caller finds the ledger up to date
 	if q.write == nil {
 		return
 	}
@@ -211,6 +217,11 @@ func (w *writes) answered(r *follow.Receipt, now time.Duration) {
 		w.confirmLocked(p)
 	}
 	w.outbox.release(p)
+}
+
+var errShortened = &rescind.InvalidError{
+	Field:   "expires_at",
+	Problem: "lies further ahead than the members' tokens.max-lifetime; the revocation lasts only for that lifetime",
 }
 
 // confirmLocked asks whether p, which one member has stored, is also as durable as its caller wanted.
@@ -254,6 +265,12 @@ func (w *writes) drain() <-chan struct{} {
 	defer w.mu.Unlock()
 	defer w.signal()
 	return w.outbox.drain()
+}
+
+func (w *writes) draining() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.outbox.drained != nil
 }
 
 // backlog returns the number of revocations that no member has, how many of them are overdue because a call has
