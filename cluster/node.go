@@ -164,6 +164,7 @@ func Start(cfg Config) (*Node, error) {
 	n.logKey()
 	digestKey := keys.OfDigests(cfg.Key, cfg.Cluster)
 	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
+	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.staleness, Changed: n.events.recordChanged,
 		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),

@@ -48,6 +48,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 		if scope := r.Digest.Scope(); quietScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
 			inserted[i], more = true, more.and(r)
 			counted[scope]++
+			s.noteLegacy(r)
 		}
 	}
 	s.census.addAll(counted)

@@ -12,7 +12,7 @@ import (
 type census struct {
 	// scopes has a bit for each scope that holds records. A bit is set before
 	// the first record becomes visible and cleared after the last has gone: a
-	// scope without its bit need not be looked up.
+	// scope without its bit need not be looked up. See also legacyHeld.
 	scopes     atomic.Uint64
 	total      atomic.Int64
 	quietAdded atomic.Uint64 // how many records of quietScopes have been added

@@ -14,11 +14,21 @@ func (s *Set) Explain(t rescind.Token) []rescind.Finding {
 	for _, scope := range rescind.Scopes() {
 		f := rescind.Finding{Scope: scope}
 		if id := t.Value(scope); id != "" {
-			f.Digest = s.Digest(rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id})
-			f.Record, f.Held = s.Lookup(f.Digest)
-			f.Covers = f.Held && f.Record.Covers(t.IssuedAt)
+			f = s.find(rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id}, t.IssuedAt)
 		}
 		findings = append(findings, f)
 	}
 	return findings
+}
+
+// find returns the finding of k for a token issued at issuedAt. If k has both a current and a legacy
+// record, the finding shows the one with the later cutoff, as the join of two records would.
+func (s *Set) find(k rescind.Key, issuedAt rescind.Millis) rescind.Finding {
+	f := rescind.Finding{Scope: k.Scope, Digest: s.Digest(k)}
+	f.Record, f.Held = s.Lookup(f.Digest)
+	if old, held := s.lookupLegacy(k); held && old.IssuedBefore >= f.Record.IssuedBefore {
+		f.Digest, f.Record, f.Held = old.Digest, old.Join(f.Record), true
+	}
+	f.Covers = f.Held && f.Record.Covers(issuedAt)
+	return f
 }

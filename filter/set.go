@@ -37,6 +37,7 @@ type Set struct {
 
 	writers [numShards]writer
 	renewal renewal
+	legacy  legacyState
 }
 
 // writer is who may change the view of one shard.
@@ -99,6 +100,9 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 		k = s.issuers.get(s.prf, t.Issuer, &stranger)
 	}
 	if held != 1<<rescind.ScopeJTI {
+		if held&legacyHeld != 0 && s.revokedByLegacy(t, held) {
+			return true
+		}
 		return s.revokedByAny(k, t, held)
 	}
 	h := s.prf.one(&k.start, t.ID)
@@ -216,6 +220,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 	shard := r.Digest.Hi >> shardShift
 	w := &s.writers[shard]
 	v := s.views[shard].Load()
+	s.noteLegacy(r)
 	if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) != 0 {
 		if t, i, ok := v.find(r.Digest); ok {
 			old := t.record(shard, i)
@@ -267,6 +272,7 @@ func (s *Set) SetLimits(records, bytes int) {
 // doubts it passes 0, so that only what is withdrawn goes.
 func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	defer s.renew(max(renewStep, s.Len()/(numShards/4))) // done in a quarter of a round
+	s.sweepLegacy(now)
 	shard := turn % numShards
 	w := &s.writers[shard]
 	w.mu.Lock()

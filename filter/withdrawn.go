@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
+	"rescind/internal/legacy"
 	"rescind/internal/ranges"
 )
 
@@ -20,10 +21,10 @@ type withdrawn struct {
 	byIssuer atomic.Pointer[map[uint32]rescind.Record]
 }
 
-// replace reports whether one of them replaces r.
+// replace reports whether one of them replaces r. The issuer of a legacy record is unknown, so it stays.
 func (w *withdrawn) replace(r rescind.Record) bool {
 	all := w.byIssuer.Load()
-	return all != nil && (*all)[r.Digest.Issuer()].Replaces(r)
+	return all != nil && !legacy.Is(r) && (*all)[r.Digest.Issuer()].Replaces(r)
 }
 
 // add takes a record that withdraws. Of two issuers that share their bits by chance,

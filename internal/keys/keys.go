@@ -20,9 +20,14 @@ func Derive(secret []byte, purpose string) [32]byte {
 }
 
 // OfDigests derives the key of a cluster's digests from the first secret of RingOf(key). The
-// number changes with what filter makes of it, and what was stored before is refused.
+// number changes with what filter makes of it.
 func OfDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
+}
+
+// OfLegacyDigests is OfDigests as the first release derived it: see package legacy.
+func OfLegacyDigests(key []byte, cluster string) [32]byte {
+	return Derive(RingOf(key).Secrets[0], "digest 3 of "+cluster)
 }
 
 // Check returns a value that identifies the key of a cluster's digests without revealing it.

@@ -1,0 +1,56 @@
+// Package legacy defines legacy records: the records that the first release stored, under digests
+// that it derived with another key (label 3 instead of 4) and that have no issuer bits.
+//
+// A digest cannot be turned into the current digest of its identifier. So a node looks tokens up
+// under both digests for as long as it holds a legacy record.
+//
+// Whatever reads data of the first release passes each record through [Convert], which puts one
+// reserved value into the issuer bits. From then on a legacy record identifies itself, in a data
+// directory, a message, a backup or the feed, and replicates and expires like any other record.
+// No withdrawal matches it by chance. Every holder knows the latest expiry from the records
+// themselves, so no separate flag can be lost, or arrive later than the records.
+//
+// Software that knows only the current digest would accept the tokens that these records revoke.
+// So every format and protocol keeps them from such software: see the files named legacy.go, and
+// "Legacy records" in docs/protocol.md.
+package legacy
+
+import (
+	"slices"
+
+	"rescind"
+)
+
+// IssuerBits is the rescind.Digest.Issuer of every legacy record: "leg3" in ASCII. A real issuer has
+// these bits with a probability of 2^-32. Its records then only cause needless second look-ups.
+const IssuerBits = 0x6c656733
+
+// Convert returns the digest under which nodes hold a record that the first release stored under
+// d. Converting twice changes nothing.
+func Convert(d rescind.Digest) rescind.Digest { return d.OfIssuer(IssuerBits) }
+
+// ConvertAll converts the digests of records in place.
+func ConvertAll(records []rescind.Record) {
+	for i := range records {
+		records[i].Digest = Convert(records[i].Digest)
+	}
+}
+
+// Is reports whether r is a legacy record.
+func Is(r rescind.Record) bool { return r.Digest.Issuer() == IssuerBits }
+
+// Any reports whether records has a legacy record.
+func Any(records []rescind.Record) bool { return slices.ContainsFunc(records, Is) }
+
+// Until returns the latest expiry of the legacy records among records, or 0 if there are none.
+func Until(records []rescind.Record) (until rescind.Millis) {
+	for _, r := range records {
+		if Is(r) {
+			until = max(until, r.ExpiresAt)
+		}
+	}
+	return until
+}
+
+// Over reports whether all records that expire up to until may be dropped at now.
+func Over(until, now rescind.Millis) bool { return rescind.Record{ExpiresAt: until}.Lapsed(now) }
