@@ -11,12 +11,15 @@ import (
 // login has ended.
 func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	t := v.Token
+	if t.Session != "" {
+		return
+	}
 	revoked := func(id string, at rescind.Millis) bool {
 		return c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
 	}
 	// A login stores names.LinksID first, so it must be read last.
 	displaced := names.Cutoff(c, rescind.Token{Issuer: t.Issuer, ID: names.DisplacedID(t.Subject)}, v.at)
-	if t.Session != "" || displaced < t.IssuedAt {
+	if displaced < t.IssuedAt {
 		return
 	}
 	if revoked(names.LoginsID(t.Subject), loginAt) || revoked(names.LinksID(t.Subject), t.IssuedAt) {

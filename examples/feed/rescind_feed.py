@@ -41,6 +41,7 @@ STALE = 2.0  # seconds: a node that may be further behind makes the reader look 
 FRESHER_BY = 1.0  # seconds that a move must gain, because a move can cost a transfer of all records
 PROBE_EVERY = 1.0  # seconds between two searches for a fresher node
 PROBE_TIMEOUT = 1.0  # seconds
+BUSY_WAIT = 30.0  # seconds after the start for which a busy node is preferred to a stale one
 
 
 class Digests:
@@ -273,6 +274,7 @@ class Probe(NamedTuple):
     bound: float
     node: int
     connection: http.client.HTTPConnection
+    busy: bool = False  # the node answered 503, so its bound is unknown
 
 
 class Feed:
@@ -297,6 +299,7 @@ class Feed:
         self._after = ""
         self._as_of: float | None = None
         self._probed = -math.inf  # when the last search for a fresher node ended
+        self._busy = False  # whether a node was busy in that search
         self._forgotten = 0
         self._lifetime: int | None = None  # the members' maximum token lifetime, in milliseconds
         self._stop = threading.Event()
@@ -367,7 +370,7 @@ class Feed:
 
     def _run(self) -> None:
         pause = most = 0.0
-        node = 0
+        node, started = 0, now()
         connection = None
         while not self._stop.wait(pause):
             try:
@@ -379,6 +382,8 @@ class Feed:
                 elif bound > STALE and (fresher := self._find_fresher(bound)):
                     connection.close()
                     node, connection = fresher.node, fresher.connection
+                elif bound > STALE and self._busy and now() - started < BUSY_WAIT:
+                    pass  # the busy node may be fresher
                 elif bound < math.inf:
                     self.ready.set()
                 pause, most, self.trouble = 0, 0, ""
@@ -427,7 +432,7 @@ class Feed:
         """
         with ThreadPoolExecutor(len(self._nodes)) as pool:
             probes = list(pool.map(self._probe, range(len(self._nodes))))
-        self._probed = now()
+        self._probed, self._busy = now(), any(probe.busy for probe in probes)
         best = min(probes, key=lambda probe: probe.bound)
         fresher = best if best.bound + FRESHER_BY < bound else None
         for probe in probes:
@@ -440,7 +445,7 @@ class Feed:
         try:
             answer = self._request(connection, "HEAD", 0, PROBE_TIMEOUT)
             answer.read()
-            return Probe(bound_of(answer), node, connection)
+            return Probe(bound_of(answer), node, connection, answer.status == 503)
         except (OSError, http.client.HTTPException, ValueError):
             return Probe(math.inf, node, connection)
 

@@ -1,8 +1,12 @@
 package feed_test
 
 import (
+	"net/http"
 	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -58,6 +62,10 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 	if refuses, _ := startReader(t, followerKey, urls...).ask(map[string]any{}, claims); !refuses {
 		t.Error("a new reader became ready from the stale member")
 	}
+	patient := startReader(t, followerKey, urls[0], busyAtFirst(t, urls[1]))
+	if refuses, _ := patient.ask(map[string]any{}, claims); !refuses {
+		t.Error("a new reader became ready from the stale member while the fresh one was busy")
+	}
 	awaitRefusal(t, attached, map[string]any{}, claims)
 	if refuses, _ := startReader(t, followerKey, urls[0]).ask(map[string]any{}, claims); refuses {
 		t.Error("the first member is not cut off, so the test shows nothing")
@@ -73,6 +81,26 @@ func await(t *testing.T, what string, done func() bool) {
 			t.Fatalf("timed out waiting for %s", what)
 		}
 	}
+}
+
+// busyAtFirst returns the URL of a proxy for node that answers its first two requests with 503.
+func busyAtFirst(t *testing.T, node string) string {
+	t.Helper()
+	target, err := url.Parse(node)
+	if err != nil {
+		t.Fatal(err)
+	}
+	proxy := httputil.NewSingleHostReverseProxy(target)
+	var requests atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if requests.Add(1) <= 2 {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
 }
 
 // serve returns the URL of an HTTP API for n.
