@@ -125,6 +125,10 @@ func (c *logoutCluster) start(nodes ...*logoutNode) {
 		await(c.t, n.name+" is ready", func() bool {
 			return n.send(http.MethodGet, "/readyz", nil, nil).status == http.StatusOK
 		})
+		// The node hashes the secret at its first use, and turns away requests that wait too long for that.
+		await(c.t, n.name+" knows the backend", func() bool {
+			return n.send(http.MethodPost, "/v1/sessions", asBackend, jsonObject{}).status == http.StatusBadRequest
+		})
 	}
 }
 

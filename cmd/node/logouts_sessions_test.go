@@ -224,7 +224,11 @@ func (b *backendIssuing) logInWith(
 	if err != nil {
 		return userSession{}, err
 	}
-	p, err := sessions.Login(b.c.t.Context(), user, o)
+	var p issuer.Pair
+	err = eventually(func() (err error) {
+		p, err = sessions.Login(b.c.t.Context(), user, o)
+		return err
+	})
 	return b.sessionOf(p, o.ClientID), err
 }
 
@@ -256,8 +260,11 @@ func (tr *trial) refreshTwice() error {
 	}
 	tr.usedRefresh = tr.target.Refresh
 	for range 2 {
-		p, err := sessions.Refresh(tr.t.Context(), tr.target.Refresh)
-		if err != nil {
+		var p issuer.Pair
+		if err := eventually(func() (err error) { // A retry gets the same successor.
+			p, err = sessions.Refresh(tr.t.Context(), tr.target.Refresh)
+			return err
+		}); err != nil {
 			return err
 		}
 		tr.target.tokens = tokens{p.AccessToken, p.RefreshToken}

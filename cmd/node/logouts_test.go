@@ -3,6 +3,8 @@ package main
 import (
 	"errors"
 	"fmt"
+	"runtime/debug"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -24,9 +26,8 @@ func TestLogouts(t *testing.T) {
 		t.Skip("starts many clusters")
 	}
 	t.Parallel()
-	// The clusters mostly wait for timeouts, so more of them run at once than t.Parallel would allow.
 	var clusters sync.WaitGroup
-	slots := make(chan struct{}, 16)
+	slots := make(chan struct{}, clustersAtOnce())
 	for _, condition := range logoutConditions {
 		for _, role := range logoutRoles {
 			slots <- struct{}{}
@@ -37,6 +38,16 @@ func TestLogouts(t *testing.T) {
 		}
 	}
 	clusters.Wait()
+}
+
+// clustersAtOnce is more than t.Parallel would allow, because a cluster with a fault mostly waits for timeouts. With
+// the race detector a cluster mostly computes, and many at once would make each other's requests time out.
+func clustersAtOnce() int {
+	info, ok := debug.ReadBuildInfo()
+	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return 2
+	}
+	return 12
 }
 
 // logoutRole is the role of the node that receives the logouts.
@@ -115,48 +126,52 @@ func wantWhenExpired(e entrance, _ logoutRole) reply {
 
 func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
 	c := startLogoutCluster(t, role, condition)
-	var trials []*trial
-	for i, e := range entrances {
-		trials = append(trials, newTrial(c, e, fmt.Sprint("user", i)))
-	}
-	// step runs one step of all trials that have not failed, and waits for all of them.
-	step := func(name string, do func(*trial) error) {
-		var running sync.WaitGroup
-		for _, tr := range trials {
-			if tr.err == nil {
-				running.Go(func() {
-					if err := do(tr); err != nil {
-						tr.err = fmt.Errorf("%s: %w", name, err)
-					}
-				})
-			}
-		}
-		running.Wait()
-	}
 	bystanders := c.logInBystanders()
-	step("before the logout", (*trial).logIn)
+	var all trials
+	for i, e := range entrances {
+		all = append(all, newTrial(c, e, fmt.Sprint("user", i)))
+	}
+	all.step("before the logout", (*trial).logIn)
 	repair := func() {}
 	if condition.fault != nil {
 		repair = condition.fault(c)
 	}
-	step("the logout", (*trial).logOut)
+	all.step("the logout", (*trial).logOut)
 	repair()
-	step("the retry after the repair", (*trial).retryAfterRepair)
-	step("after the success", (*trial).checkAcceptingNode)
+	all.step("the retry after the repair", (*trial).retryAfterRepair)
+	all.step("after the success", (*trial).checkAcceptingNode)
 	c.removeAcceptingNodes()
-	step("without the accepting node", (*trial).checkOtherNodes)
-	step("the next login", (*trial).logInAgain)
+	all.step("without the accepting node", (*trial).checkOtherNodes)
+	all.step("the next login", (*trial).logInAgain)
 
 	for _, s := range bystanders {
 		if err := c.expectAlive(s); err != nil {
 			t.Errorf("a bystander of %s: %v", s.issuer.name(), err)
 		}
 	}
-	for _, tr := range trials {
+	for _, tr := range all {
 		if tr.err != nil {
 			t.Errorf("%s: %v", tr.entrance, tr.err)
 		}
 	}
+}
+
+type trials []*trial
+
+// step runs one step of all trials that have not failed, and waits for all of them.
+func (all trials) step(name string, do func(*trial) error) {
+	var running sync.WaitGroup
+	for _, tr := range all {
+		if tr.err != nil {
+			continue
+		}
+		running.Go(func() {
+			if err := do(tr); err != nil {
+				tr.err = fmt.Errorf("%s: %w", name, err)
+			}
+		})
+	}
+	running.Wait()
 }
 
 // trial is the logout of one user by one entrance.
