@@ -167,7 +167,7 @@ func Start(cfg Config) (*Node, error) {
 	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.staleness, Changed: n.events.recordChanged,
-		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
+		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(), StoreFailing: n.storeFailing,
 	})
 	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
 		stop()

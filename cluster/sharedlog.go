@@ -162,3 +162,9 @@ func lingering(ctx context.Context, later time.Duration) (context.Context, conte
 	})
 	return longer, func() { stop(); cancel() }
 }
+
+// storeFailing reports whether the shared log takes no writes for now.
+func (n *Node) storeFailing() bool {
+	_, trouble := n.store.Trouble()
+	return trouble != nil
+}

@@ -237,8 +237,17 @@ func TestStreamGoneForAWhile(t *testing.T) {
 		}
 	}
 	await(t, "a reason", func() bool {
-		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway)
+		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) && r.nodes[1].storeFailing()
 	})
+	if err := revoke("retried elsewhere"); !errors.Is(err, rescind.ErrUnavailable) {
+		t.Errorf("revoke without a server: %v", err)
+	}
+	r.refused("retried elsewhere")
+	for id, want := range map[string]bool{"before": false, "retried elsewhere": true} {
+		if got := r.nodes[1].Explain(rescind.Token{Issuer: iss, ID: id})[0].Unconfirmed; got != want {
+			t.Errorf("%s: the other member says unconfirmed: %v", id, got)
+		}
+	}
 	r.serve()
 	await(t, "revocations again", func() bool { return revoke("after") == nil })
 	for i := range r.nodes {

@@ -22,8 +22,9 @@ const noCutoff = rescind.Millis(math.MinInt64)
 //
 // A node calls Begin for each revocation, Confirm if it becomes durable, and End in any case.
 type Ledger struct {
-	set   *filter.Set
-	limit int // of failed.Len()
+	doubted doubted
+	set     *filter.Set
+	limit   int // of failed.Len()
 
 	// mu is held while Begin changes the set, so a reader that has seen a record in the set
 	// also finds the record's entry.
@@ -78,6 +79,7 @@ func (l *Ledger) Begin(record rescind.Record, ack rescind.Ack, apply func() erro
 
 // Confirm notes that a write of record with ack has succeeded with receipt.
 func (l *Ledger) Confirm(record rescind.Record, ack rescind.Ack, receipt rescind.Receipt) {
+	l.doubted.remove(record.Digest)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	e := l.entries[record.Digest]

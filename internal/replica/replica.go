@@ -17,7 +17,7 @@ import (
 	"rescind/internal/watch"
 )
 
-// Config connects a Replica to its node. All fields but Changed are required.
+// Config connects a Replica to its node. All fields but Changed and StoreFailing are required.
 type Config struct {
 	// Set holds the records. The node calls [Replica.Notify] for each record that changes it.
 	Set *filter.Set
@@ -33,6 +33,9 @@ type Config struct {
 
 	// Changed receives every record passed to Notify. It must not block.
 	Changed func(r rescind.Record, here bool)
+
+	// StoreFailing reports whether a store that all members share takes no writes. It must not block.
+	StoreFailing func() bool
 
 	// MaxLifetime and Policy are the initial values; both can change later.
 	MaxLifetime time.Duration
@@ -56,6 +59,8 @@ type Replica struct {
 	staleness func() (time.Duration, bool)
 	changed   func(rescind.Record, bool)
 
+	storeFailing func() bool
+
 	policy      atomic.Pointer[Policy] // never nil
 	maxLifetime atomic.Int64           // a time.Duration
 	sweeper     sweeper
@@ -66,6 +71,7 @@ func New(cfg Config) *Replica {
 	r := &Replica{
 		Watches: watch.NewTokens(), Ledger: newLedger(cfg.Set, maxFailed),
 		set: cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
+		storeFailing: cfg.StoreFailing,
 	}
 	r.SetPolicy(cfg.Policy)
 	r.SetMaxLifetime(cfg.MaxLifetime)
@@ -111,7 +117,8 @@ func (r *Replica) FreshWithin(most time.Duration) bool {
 func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
 	findings := r.set.Explain(t) // before the ledger, which knows every record that the set shows
 	for i, f := range findings {
-		findings[i].Unconfirmed = f.Covers && r.Ledger.unconfirmed(f.Record, t.IssuedAt)
+		doubted := r.Ledger.doubted.has(f.Record.Digest) && r.inOutage()
+		findings[i].Unconfirmed = f.Covers && (doubted || r.Ledger.unconfirmed(f.Record, t.IssuedAt))
 	}
 	return findings
 }
@@ -133,6 +140,9 @@ func (r *Replica) WaitFor(ctx context.Context, version string) error {
 // Notify reports to the watchers that record has changed the set. here is true if this node
 // accepted the revocation. Notify never blocks.
 func (r *Replica) Notify(record rescind.Record, here bool) {
+	if _, used := record.Use(); !here && !used && r.inOutage() {
+		r.Ledger.doubted.add(record.Digest)
+	}
 	r.Watches.Fire(record)
 	if r.changed != nil {
 		r.changed(record, here)

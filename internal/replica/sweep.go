@@ -34,6 +34,9 @@ func (r *Replica) Sweep(now rescind.Millis, auditShards int) (dropped, corrupted
 		}
 		s.audited++
 	}
+	if !r.inOutage() {
+		r.Ledger.doubted.clear()
+	}
 	if s.calls++; s.calls%ledgerEvery == 0 {
 		r.Ledger.dropExpired(now)
 	}
