@@ -166,6 +166,24 @@ func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 	}
 }
 
+func TestWarningsAboutWhatANodeHasSeen(t *testing.T) {
+	r := newRig(t)
+	warnings := func() string {
+		return strings.Join(decode[revoke.Receipt](t, r.post("/v1/revocations", `{"scope":"sub","id":"bob"}`).Body).Warnings, "")
+	}
+	if got := warnings(); !strings.Contains(got, "seen no token") || strings.Contains(r.findings(), "revocation-warning") {
+		t.Errorf("before any token: %q, findings %s", got, r.findings())
+	}
+	r.wantCheck(accessToken(t), http.StatusOK)
+	if got := warnings(); got != "" {
+		t.Errorf("after an ordinary token: %q", got)
+	}
+	r.wantCheck(accessToken(t, "iat", time.Now().Add(25*time.Second).Unix()), http.StatusOK)
+	if got := warnings(); !strings.Contains(got, "dated in the future") {
+		t.Errorf("after a token from the future: %q", got)
+	}
+}
+
 func TestDashboardWarnsBeforeItAsksForConfirmation(t *testing.T) {
 	r := newRig(t)
 	form := url.Values{"scope": {"sub"}, "id": {"alice"}, "iss": {testIssuer + "/"}, "ack": {"all"}}

@@ -9,7 +9,8 @@ import (
 
 // offsetTrustedFor is how long a measured clock offset is applied. Without this limit logouts would still reach
 // into the future after the issuer's clock was corrected, and would refuse new logins for a while.
-const offsetTrustedFor = 10 * time.Minute
+// A single token with a wrong date has the same effect, so the limit is short.
+const offsetTrustedFor = time.Minute
 
 // IssuerClock estimates how far an issuer's clock is ahead, from the tokens that arrive dated in
 // the future. The zero value has seen none. It is safe for concurrent use, and takes no lock.
@@ -17,7 +18,7 @@ type IssuerClock struct {
 	// latest is the latest time of issue of those tokens.
 	latest atomic.Int64
 
-	// offset is the greatest recent difference between iat and the time of arrival, and
+	// offset is the greatest recent difference between iat and the time of arrival, to a second, and
 	// measuredAt is that time of arrival. The true offset is at least as great.
 	offset, measuredAt atomic.Int64
 }
@@ -33,7 +34,7 @@ func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
 	}
 	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Treating such a date as a
 	// clock offset would push each logout further ahead than the one before.
-	if offset := a.claims.iat - now; !a.issuer.AuthTime && offset > c.recentOffset(now) {
+	if offset := a.claims.iat - now; !a.issuer.AuthTime && offset > c.recentOffset(now).Add(-time.Second) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))
 	}

@@ -220,7 +220,7 @@ func TestWarningsOfAnIssuer(t *testing.T) {
 	for _, typo := range []string{providerName + "/", "http://id.test", "https://ID.test", "id.test"} {
 		check(typo, rescind.ScopeSub, `closest trusted issuer is "https://id.test"`)
 	}
-	check(providerName, rescind.ScopeSub, "") // no token has been seen
+	check(providerName, rescind.ScopeSID, "") // no token has been seen
 	_, err := p.verify(0, time.Hour, rescindtest.Claims{"id": "7"})
 	expect(t, "a token without sub", err, nil)
 	check(providerName, rescind.ScopeSub, "subject-claim")

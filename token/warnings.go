@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // Warnings returns the reasons to suspect that a revocation of this issuer and scope ends
@@ -24,8 +26,10 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case t.EventsOnly && scope != rescind.ScopeKID && scope != rescind.ScopeIss:
 		return []string{fmt.Sprintf("The issuer %q is trusted for security events only, so the revocation matches "+
 			"no token. Name the issuer of the access tokens.", issuer)}
+	case !t.seen.shown(rescind.ScopeIss) && scope == rescind.ScopeSub && t.Keys == nil:
+		return []string{problem.NoTokenSeen}
 	case !t.seen.shown(rescind.ScopeIss):
-		return nil // no token has been seen
+		return nil
 	case !t.seen.shown(scope):
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has %s, so the revocation may "+
 			"match none. %s", issuer, scope, missingClaimAdvice[scope])}
@@ -37,9 +41,15 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case t.Clock.Ahead(v.config.Now()) > rescind.MaxClockSkew:
 		return []string{fmt.Sprintf("The clock of %q is more than %v ahead, so its latest tokens may stay valid. "+
 			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}
+	case t.Keys == nil && t.Clock.Ahead(v.config.Now()) > noticeablyAhead: // an issuer in this process dates logins later
+		return []string{fmt.Sprintf("Recent tokens of %q are dated in the future, so the revocation reaches as far "+
+			"ahead. A login until then is refused unless it is dated ahead too. Check the issuer's clock.", issuer)}
 	}
 	return nil
 }
+
+// noticeablyAhead is how far a revocation may reach into the future before a user can log in again within that time.
+const noticeablyAhead = 2 * time.Second
 
 var missingClaimAdvice = map[rescind.Scope]string{
 	rescind.ScopeJTI:      "Revoke such a token by the token itself.",

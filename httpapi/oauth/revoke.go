@@ -80,8 +80,10 @@ var NoCache = []string{"no-cache"}
 // waiting helps, and else 400. A genuine token of another type gets 400 too (section 2.2.1).
 func unverified(w http.ResponseWriter, err error) error {
 	switch {
-	case problem.OfNode(err) || tooEarly(err):
+	case problem.OfNode(err):
 		return rescind.ErrNotReady
+	case tooEarly(err):
+		return errNotValidYet
 	case errors.Is(err, token.ErrLifetime):
 		return errOutlivesRevocation
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
@@ -89,6 +91,11 @@ func unverified(w http.ResponseWriter, err error) error {
 	}
 	w.WriteHeader(http.StatusOK)
 	return nil
+}
+
+var errNotValidYet = &problem.Error{
+	Kind:   problem.CannotKnow,
+	Detail: "the token was not revoked: its nbf or iat lies in the future; send the request again once it is valid",
 }
 
 var errOutlivesRevocation = &problem.Error{

@@ -158,7 +158,7 @@ func (s *Service) Run(
 	receipt, err := store(ctx)
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && Stored(err) {
-		receipt.Warnings = s.Warnings.note(req.Key, time.Now())
+		receipt.Warnings = s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)

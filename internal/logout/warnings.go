@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 const (
@@ -54,16 +55,24 @@ func (w *Warnings) ofIssuer(key rescind.Key) []string {
 }
 
 // note returns the warnings of a revocation that has been stored, and counts them.
-func (w *Warnings) note(key rescind.Key, now time.Time) []string {
-	lasting := w.ofIssuer(key)
-	if len(lasting) > 0 {
+func (w *Warnings) note(key rescind.Key, hasReceipt bool, now time.Time) []string {
+	ofIssuer := w.ofIssuer(key)
+	if len(faults(ofIssuer)) > 0 {
 		w.remember(cause{strings.Clone(key.Issuer), key.Scope}, now)
 	}
-	all := append(key.Warnings(), lasting...)
+	all := append(key.Warnings(), ofIssuer...)
+	if !hasReceipt {
+		all = faults(all)
+	}
 	if len(all) > 0 {
 		w.count.Add(uint64(len(all)))
 	}
 	return all
+}
+
+// faults returns the warnings that point to something wrong.
+func faults(warnings []string) []string {
+	return slices.DeleteFunc(slices.Clone(warnings), func(w string) bool { return w == problem.NoTokenSeen })
 }
 
 func (w *Warnings) remember(c cause, now time.Time) {
@@ -98,7 +107,7 @@ func (w *Warnings) Lasting(now time.Time) []Lasting {
 	w.forgetLocked(now)
 	counts := make(map[string]uint64)
 	for c, o := range w.causes {
-		for _, warning := range w.OfIssuer(c.issuer, c.scope) {
+		for _, warning := range faults(w.OfIssuer(c.issuer, c.scope)) {
 			counts[warning] += o.count
 		}
 	}
