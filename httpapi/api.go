@@ -235,6 +235,10 @@ type Config struct {
 	// for metrics. nil means that there is no issuer here.
 	Issued func() issuer.Stats
 
+	// NoDeprecatedMetrics leaves the deprecated names and label values out of /metrics. False
+	// exports them beside the current ones.
+	NoDeprecatedMetrics bool
+
 	// Links are pages of the embedder's own that the dashboard leads to.
 	Links []dashboard.Link
 
@@ -321,7 +325,7 @@ func New(cfg Config) (*API, error) {
 	}
 	a.cfg.AdminToken, a.cfg.Admins, a.cfg.Clients = nil, nil, nil // the digests are enough
 	a.metrics = metrics.New(metrics.Config{
-		Node: cfg.Node, Draining: a.draining.Load, Version: cfg.Version,
+		Node: cfg.Node, Draining: a.draining.Load, Version: cfg.Version, NoDeprecated: cfg.NoDeprecatedMetrics,
 		Callers: a.settings.Load().access.Stats(), Providers: &a.ledger, Warnings: a.logout.Warnings.Count,
 		Verifier: cfg.Verifier, Issued: cfg.Issued, EventPolls: cfg.EventPolls, Transmitter: cfg.Transmitter,
 		Settings: cfg.Settings, Certificates: cfg.Certificates, Rooms: cfg.Rooms, Logger: cfg.Logger,

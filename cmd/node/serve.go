@@ -243,6 +243,7 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate),
 		AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
 		AdminScope: cfg.Admin.Scope, Origins: cfg.HTTP.Origins, Name: cfg.OAuth.Issuer, Resource: cfg.OAuth.Resource,
+		NoDeprecatedMetrics: !cfg.Metrics.Deprecated,
 	}
 	c.ForwardAuth = forwardauth.Settings{
 		TokenCookie: cfg.Checks.TokenCookie,

@@ -41,6 +41,9 @@ type Config struct {
 	Draining func() bool
 	Version  string
 
+	// NoDeprecated leaves out the names and label values that only earlier releases used.
+	NoDeprecated bool
+
 	Callers   *access.Stats
 	Providers *provider.Ledger
 	Verifier  *token.Verifier
@@ -69,17 +72,21 @@ type Metrics struct {
 type Node interface{ Status() cluster.Status }
 
 // OfNode returns the metrics of an embedded node, for a registry of the caller's. They are
-// named as at /metrics, so the alert rules and the Grafana dashboard fit. Package
-// token/tokenmetrics has those of verifiers and issuers.
-func OfNode(n Node) prometheus.Collector { return nodeCollector(n, func() bool { return false }) }
+// named as at /metrics, so the alert rules and the Grafana dashboard fit; the deprecated names
+// are left out. Package token/tokenmetrics has those of verifiers and issuers.
+func OfNode(n Node) prometheus.Collector {
+	return nodeCollector(n, func() bool { return false }, ofStatus)
+}
 
-func nodeCollector(n Node, draining func() bool) prometheus.Collector {
+var ofStatus = slices.Concat(ofNode, ofPeers, ofReplication, ofStore, ofTransports)
+
+func nodeCollector(n Node, draining func() bool, rows []metric[status]) prometheus.Collector {
 	look := func() status {
 		s := status{Status: n.Status(), draining: draining()}
 		s.count()
 		return s
 	}
-	return series.Of(look, slices.Concat(ofNode, ofPeers, ofReplication, ofStore, ofTransports))
+	return series.Of(look, rows)
 }
 
 // New registers everything that there is to show.
@@ -89,10 +96,14 @@ func New(cfg Config) *Metrics {
 	if cfg.Transmitter != nil {
 		receivers = cfg.Transmitter.Stats
 	}
+	statusRows, receiverRows := ofStatus, ofReceivers
+	if !cfg.NoDeprecated {
+		statusRows, receiverRows = withDeprecated(statusRows), withDeprecated(receiverRows)
+	}
 	m.Registry.MustRegister(
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		nodeCollector(cfg.Node, cfg.Draining),
+		nodeCollector(cfg.Node, cfg.Draining, statusRows),
 		series.Of(func() string { return cfg.Version }, ofBuild),
 		series.Of(func() *Metrics { return m }, ofServers),
 		series.Of(func() *access.Stats { return cfg.Callers }, ofCallers),
@@ -101,7 +112,7 @@ func New(cfg Config) *Metrics {
 		tokenmetrics.OfVerifier(cfg.Verifier),
 		tokenmetrics.OfIssuer(cfg.Issued),
 		series.Of(orNothing(cfg.EventPolls), ofPolls),
-		series.Of(receivers, ofReceivers),
+		series.Of(receivers, receiverRows),
 		series.Of(optional(cfg.Settings), ofSettings),
 		series.Of(orNothing(cfg.Certificates), ofCertificates),
 		series.Of(orNothing(cfg.Rooms), ofRooms),

@@ -112,6 +112,7 @@ type Config struct {
 	OneTime  OneTime
 	Store    Store
 	Shutdown struct{ Delay time.Duration } // 0 or more
+	Metrics  struct{ Deprecated bool }     // also export the names of earlier releases
 	Tracing  struct{ OTLPEndpoint string } // an http or https URL; empty: no spans
 	Log      struct {
 		Level  slog.Level

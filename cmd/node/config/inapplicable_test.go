@@ -14,7 +14,7 @@ var asFollower = []string{"--cluster.follow", "127.0.0.1:7947"}
 func TestEverySettingIsDecidedForFollowers(t *testing.T) {
 	honouredSections := []string{
 		"node", "http", "admin", "grpc", "oauth", "tokens", "memory", "checks", "shutdown", "tracing", "log", "issuer",
-		"events",
+		"events", "metrics",
 	}
 	honoured := []string{
 		"cluster.name", "cluster.key-file", "cluster.follow", "follow.listen", "follow.key-file", "revocations.ack",

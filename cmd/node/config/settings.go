@@ -182,6 +182,8 @@ func table() []setting {
 				"bound to one; the proxy must always set it, or clients can; empty: none").live(),
 		row("shutdown.delay", "5s", duration(func(c *Config) *time.Duration { return &c.Shutdown.Delay }, 0, 0),
 			"how long to go on serving after SIGTERM, with /readyz at 503").live().own(),
+		row("metrics.deprecated", "true", onOff(func(c *Config) *bool { return &c.Metrics.Deprecated }),
+			"also export the metric names and label values of earlier releases: true or false").own(),
 		row("tracing.otlp-endpoint", "",
 			text(func(c *Config) *string { return &c.Tracing.OTLPEndpoint }, optional(collectorURL)),
 			"URL of an OpenTelemetry collector that takes spans of the HTTP and gRPC interfaces by OTLP over HTTP; "+

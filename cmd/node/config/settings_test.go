@@ -79,6 +79,7 @@ var good = map[string][3]string{
 	"store.replicas":  {"3", "5", "1"},
 	"store.max-bytes": {"1MiB", "512MiB", "30GiB"}, "store.dangerously-assume-sync": {"true", "false", "true"},
 	"shutdown.delay":        {"0s", "1s", "100h"},
+	"metrics.deprecated":    {"false", "true", "false"},
 	"tracing.otlp-endpoint": {"http://c:4318", "https://c/v1/traces", "http://127.0.0.1:1"},
 	"log.level":             {"debug", "warn", "error"}, "log.format": {"json", "text", "json"},
 }
