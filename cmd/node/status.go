@@ -49,8 +49,11 @@ type clusterView struct {
 		Failing     []string
 		NeedRestart []string `json:"need_restart"`
 	}
-	Problems []struct{ Severity, What, Meaning, Do string }
-	Follows  *struct {
+	Problems []struct {
+		Severity, What, Meaning, Do string
+		Deprecated                  bool // it repeats another entry
+	}
+	Follows *struct {
 		Parent, State string
 		Relays        int
 		Members       []string
@@ -208,6 +211,9 @@ func statusTable(w io.Writer, v clusterView) {
 		row("note", "%s", r)
 	}
 	for _, p := range v.Problems {
+		if p.Deprecated {
+			continue
+		}
 		row(p.Severity, "%s", p.What)
 		row("", "%s", p.Meaning)
 		row("", "What to do: %s", p.Do)

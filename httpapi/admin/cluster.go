@@ -106,6 +106,9 @@ type problemJSON struct {
 	What     string `json:"what"`
 	Meaning  string `json:"meaning"`
 	Do       string `json:"do"`
+
+	// Deprecated marks a copy of the preceding entry under the name that an earlier release used.
+	Deprecated bool `json:"deprecated,omitzero"`
 }
 
 type memberJSON struct {
@@ -188,7 +191,9 @@ func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 func problemsOf(found []diagnosis.Problem) []problemJSON {
 	out := make([]problemJSON, 0, len(found))
 	for _, p := range found {
-		out = append(out, problemJSON{p.Name, p.Severity.String(), p.What, p.Meaning, p.Do})
+		out = appendProblem(out, problemJSON{
+			Name: p.Name, Severity: p.Severity.String(), What: p.What, Meaning: p.Meaning, Do: p.Do,
+		})
 	}
 	return out
 }
