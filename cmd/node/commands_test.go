@@ -231,7 +231,7 @@ func TestHelp(t *testing.T) {
 	for line, want := range map[string]string{
 		"sttus": "did you mean 'status'?", "keys rotat": "did you mean 'rotate'?", "help chekc": "did you mean 'check'?",
 		"status --adr x": "did you mean --addr?", "serve --http.adr x": "did you mean --http.addr?",
-		"revoke --expires_at x": "did you mean --expires-at?", "members gone": "gone", "version --jsn": "version --help",
+		"revoke -expire-at x": "did you mean --expires-at?", "members gone": "gone", "version --jsn": "version --help",
 	} {
 		var out, errs bytes.Buffer
 		if code := run(t.Context(), env{strings.Fields(line), strings.NewReader(""), &out, &errs}); code != exitUsage ||

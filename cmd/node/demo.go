@@ -9,7 +9,10 @@ import (
 )
 
 // demo is the protected endpoint of 'node dev'.
-type demo struct{ node string }
+type demo struct {
+	node     string
+	sessions demoSessions
+}
 
 // handler serves the paths below /demo/.
 func (d demo) handler(v *token.Verifier, playground http.HandlerFunc) http.Handler {
@@ -17,6 +20,7 @@ func (d demo) handler(v *token.Verifier, playground http.HandlerFunc) http.Handl
 	mux.HandleFunc(dashboard.PlaygroundPath, playground)
 	mux.HandleFunc(dashboard.PlaygroundPath+"/", playground)
 	mux.Handle("GET /demo/hello", token.Middleware(v)(http.HandlerFunc(d.hello)))
+	d.sessions.register(mux)
 	return mux
 }
 

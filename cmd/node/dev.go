@@ -225,7 +225,8 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service
 			Issued: sessions.Stats, Sessions: sessions,
 			Links: []dashboard.Link{{Path: dashboard.PlaygroundPath, Name: "Playground"}},
 		},
-		extra: demo{name}.handler(v, d.play), extraPrefix: "/demo/", log: d.log.With("node", name),
+		extra: demo{name, demoSessions{sessions}}.handler(v, d.play), extraPrefix: "/demo/",
+		log: d.log.With("node", name),
 	})
 }
 

@@ -72,7 +72,7 @@ func main() {
 // run runs the command that e.args names and returns the exit code.
 func run(ctx context.Context, e env) int {
 	root := commands()
-	root.SetArgs(append([]string{}, e.args...)) // nil would mean those of the process
+	root.SetArgs(respell(root, e.args))
 	root.SetIn(e.stdin)
 	root.SetOut(e.stdout)
 	root.SetErr(e.stderr)
