@@ -41,7 +41,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if err != nil {
 		return 0, err
 	}
-	out, err := backup.NewWriter(w, sealer, check)
+	out, err := backup.NewWriter(w, sealer, backup.Options{KeyCheck: check, Legacy: n.set.LegacyUntil() != 0})
 	if err != nil {
 		return 0, err
 	}
@@ -81,7 +81,8 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 		}
 	}
 	lapsed, last := 0, rescind.Record{}
-	at, count, err := backup.Read(in, sealer, check, func(records []rescind.Record) error {
+	checks := backup.KeyChecks{Current: check, Legacy: n.cfg.legacyKeyCheck()}
+	at, count, err := backup.Read(in, sealer, checks, func(records []rescind.Record) error {
 		now := rescind.MillisOf(n.cfg.Now())
 		live := records[:0]
 		for _, rec := range records {
@@ -90,6 +91,9 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 				continue
 			}
 			live, last = append(live, rec), rec
+		}
+		if err := n.checkRestorable(live); err != nil {
+			return err
 		}
 		return n.readmit(ctx, live)
 	})

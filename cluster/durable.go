@@ -75,7 +75,9 @@ func keyCheckOf(digestKey [32]byte) [16]byte { return keys.Check(digestKey) }
 // tells which cluster and key they belong to.
 func (n *Node) openStore(keyCheck [16]byte) error {
 	if n.cfg.SharedLog == nil {
-		s, err := store.Open(n.cfg.DataDir, store.Options{KeyCheck: keyCheck, Logger: n.log})
+		s, err := store.Open(n.cfg.DataDir, store.Options{
+			KeyCheck: keyCheck, LegacyKeyCheck: n.cfg.legacyKeyCheck(), Logger: n.log,
+		})
 		if err != nil {
 			return fmt.Errorf("open the revocations in %s: %w", n.cfg.DataDir, err)
 		}
@@ -91,7 +93,8 @@ func (n *Node) openStore(keyCheck [16]byte) error {
 		Cluster: n.cfg.Cluster, URL: n.natsURL(), Login: n.cfg.NATS.login(),
 		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
 		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
-		KeyCheck: keyCheck, Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: n.log,
+		KeyCheck: keyCheck, LegacyKeyCheck: n.cfg.legacyKeyCheck(),
+		Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: n.log,
 	})
 	if err != nil {
 		return fmt.Errorf("open %w", err)

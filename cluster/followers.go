@@ -12,6 +12,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/legacy"
 )
 
 // Followers configures the feed, by which nodes that only check tokens hold the
@@ -50,7 +51,7 @@ func (n *Node) listenToFollowers() error {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
 	n.feed = follow.NewFeed(follow.FeedConfig{
-		Name: n.cfg.Name, Tell: n.tellFollowers, Set: n.set, Snapshots: limits.Snapshots,
+		Name: n.cfg.Name, Tell: n.tellFollowers, Set: n.set, LegacyKey: n.set.LegacyKey, Snapshots: limits.Snapshots,
 	})
 	keys := stream.DeriveKeys(n.cfg.Key, n.cfg.Cluster)
 	n.readerTokens = keys.ReaderTokens()
@@ -202,6 +203,8 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
+	case legacy.Is(r): // it would shut out the nodes of earlier releases
+		return &rescind.InvalidError{Field: "digest", Problem: "has issuer bits that are reserved for the first release"}
 	case r.ExpiresAt > most:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
@@ -268,11 +271,14 @@ func (f forFollowers) use(ctx context.Context, u *follow.Use) (record rescind.Re
 func (f forFollowers) usable(u *follow.Use) error {
 	able := f.n.usable(rescind.Token{}, u.Digests[0]) // before the set is asked, see Check
 	for i, d := range u.Digests {
+		if i > 0 && d.Scope() == rescind.ScopeJTI {
+			d = legacy.Convert(d)
+		}
 		held, found := f.n.set.Lookup(d)
 		if !found || !held.Covers(u.IssuedAt) {
 			continue
 		}
-		if _, used := held.Use(); used && i == 0 {
+		if _, used := held.Use(); used {
 			return rescind.ErrConsumed
 		}
 		return rescind.ErrRevoked

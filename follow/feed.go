@@ -31,6 +31,9 @@ type FeedConfig struct {
 
 	Set Set // the node's
 
+	// LegacyKey is filter.Set.LegacyKey of the node's set. nil means that the key is never needed.
+	LegacyKey func() (key [32]byte, needed bool)
+
 	Snapshots int           // transfers of the whole set at a time; 0 means 1
 	Flush     time.Duration // how long records are gathered under load, at most; 0 means 5 ms
 

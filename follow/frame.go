@@ -10,9 +10,9 @@ import (
 
 // Version is what this package speaks, and OldestVersion the oldest that it still
 // understands: the pods of many teams are not upgraded in one night. Version 2 added Report,
-// Compare, Sums and Shard. Version 3 added Cluster, Inquiry and Offer.
+// Compare, Sums and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey.
 const (
-	Version       = 3
+	Version       = 4
 	OldestVersion = 1
 )
 
@@ -125,7 +125,7 @@ type Write struct {
 // Use asks a member for the use of a one-time token. It is never sent twice.
 type Use struct {
 	ID        uint64
-	Digests   []rescind.Digest // of the token's identifiers: its jti first, then others it may be revoked by
+	Digests   []rescind.Digest // of the token's identifiers: its jti first, then others, then any legacy digest of its jti
 	Session   rescind.Record   // to be revoked if the token is used twice; without a digest: none
 	IssuedAt  rescind.Millis
 	ExpiresAt rescind.Millis

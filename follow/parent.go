@@ -38,6 +38,9 @@ type Parent struct {
 
 	described uint64 // feed.described when the child was last sent a Cluster
 
+	sentKey bool  // the child has been sent the LegacyKey
+	delayed Frame // what follows that key; nil: nothing
+
 	snapshot *snapshot // nil unless the whole set is being sent
 	loaded   bool      // it has been, which is still to be said
 	base     Vector    // what the node held before it
@@ -148,6 +151,8 @@ func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 		return &Busy{time.Minute, fmt.Sprintf(
 			"this node speaks versions %d to %d of the feed, and the follower %d to %d",
 			OldestVersion, Version, h.Oldest, h.Newest)}
+	case h.Newest < legacyVersion && f.legacyKey() != nil:
+		return &Busy{time.Minute, ErrLegacy.Error()}
 	case !f.open:
 		return &Busy{time.Second, "the node is not ready"}
 	case slices.Contains(path, h.Instance):
@@ -170,7 +175,19 @@ func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err erro
 		return nil, 0, ErrOver
 	case !p.greeted:
 		return nil, 0, nil
-	case p.snapshot != nil:
+	case p.delayed != nil:
+		f, p.delayed = p.delayed, nil
+		return f, 0, nil
+	}
+	if f, again, err = p.afterGreeting(now); f != nil {
+		f, err = p.keyFirst(f)
+	}
+	return f, again, err
+}
+
+// afterGreeting is Next for a child that has been welcomed.
+func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration, err error) {
+	if p.snapshot != nil {
 		return p.scan(), 0, nil
 	}
 	if p.probe != nil && p.echo == nil {

@@ -38,6 +38,9 @@ type Reading struct {
 
 	MaxLifetime time.Duration // of a token, as the members state it; 0: not stated
 
+	// LegacyKey is the digest key of the first release, or nil if no record needs it. See ReadLegacy.
+	LegacyKey *LegacyKey
+
 	feed     *Feed     // nil: the end has been read
 	at, end  uint64    // of the records of the feed, if not All
 	life     uint64    // of the feed, if All
@@ -102,8 +105,26 @@ func parseCursor(s string) (p cursor, err error) {
 // everything if after is "". If there is nothing new, it waits until there is or ctx ends.
 // Records that arrive within FeedConfig.Flush are returned together, so that readers do not
 // send one request per record under load. The caller must close the Reading. The error is
-// ErrOtherCluster if after came from a node of another cluster.
+// ErrOtherCluster if after came from a node of another cluster, and ErrLegacy while the node
+// holds revocations of the first release.
 func (f *Feed) Read(ctx context.Context, after string) (*Reading, error) {
+	if f.legacyKey() != nil {
+		return nil, ErrLegacy
+	}
+	return f.await(ctx, after) // if the key becomes necessary meanwhile, Next fails
+}
+
+// ReadLegacy is Read for a reader that also looks tokens up under Reading.LegacyKey.
+func (f *Feed) ReadLegacy(ctx context.Context, after string) (*Reading, error) {
+	r, err := f.await(ctx, after)
+	if err == nil {
+		r.LegacyKey = f.legacyKey()
+	}
+	return r, err
+}
+
+// await is Read without regard to legacy records.
+func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 	var from cursor
 	if after != "" {
 		var err error
@@ -167,6 +188,15 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 // other error the answer is incomplete, and After must not be used. That error is ErrSlow
 // if the feed has already dropped the records that come next.
 func (r *Reading) Next() ([]rescind.Record, error) {
+	f := r.feed
+	records, err := r.next()
+	if len(records) > 0 && r.LegacyKey == nil && f.legacyKey() != nil {
+		return nil, ErrLegacy
+	}
+	return records, err
+}
+
+func (r *Reading) next() ([]rescind.Record, error) {
 	switch {
 	case r.feed == nil:
 		return nil, io.EOF

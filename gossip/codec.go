@@ -125,10 +125,11 @@ func (r *reader) proof(b []byte, from Origin, verify Verifier) *Proof {
 }
 
 func (m Message) appendSaid(b []byte) []byte {
-	b = append(b, m.version(), m.Body.kind())
+	b = append(b, m.version()|legacyFlag(m.Body), m.Body.kind())
 	b = binary.BigEndian.AppendUint64(b, uint64(m.From))
 	b = binary.AppendUvarint(b, m.Epoch)
 	b = binary.AppendUvarint(b, uint64(m.Clock))
+	m.Body = packLegacy(m.Body)
 	return m.appendBody(b)
 }
 
@@ -140,7 +141,11 @@ func Decode(b []byte) (Message, error) { return DecodeBy(b, identity.Verify) }
 // DecodeBy is Decode with another way to verify signatures, such as one that
 // remembers.
 func DecodeBy(b []byte, verify Verifier) (Message, error) {
-	if err := checkVersion(b); err != nil {
+	if len(b) == 0 {
+		return Message{}, ErrVersion
+	}
+	number := b[0] &^ legacyBit
+	if err := checkVersion([]byte{number}); err != nil {
 		return Message{}, err
 	}
 	r := &reader{b: b[1:]}
@@ -149,8 +154,9 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 		return Message{}, fmt.Errorf("%w: unknown kind", errMalformed)
 	}
 	m := Message{From: r.origin(), Epoch: r.uvarint(), Clock: rescind.Millis(r.uvarint()), Body: body}
-	m.Older = b[0] < version
+	m.Older = number < version
 	m.readBody(r)
+	unpackLegacy(body)
 	if isSigned(body) && !r.failed {
 		m.Proof = r.proof(b, m.From, verify)
 	}
@@ -159,6 +165,8 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 		return Message{}, errMalformed
 	case len(r.b) != 0:
 		return Message{}, fmt.Errorf("%w: %d bytes too many", errMalformed, len(r.b))
+	case b[0]&legacyBit != legacyFlag(body):
+		return Message{}, fmt.Errorf("%w: its version does not fit its records", errMalformed)
 	case m.From == 0 || m.Epoch == 0:
 		return Message{}, fmt.Errorf("%w: no sender", errMalformed)
 	case m.Clock < 0 || m.Clock > maxClock:

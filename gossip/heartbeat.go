@@ -31,6 +31,8 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		Previous: c.previous,
 		Clock:    c.wallAt(now),
 		Newest:   version,
+
+		ReadsLegacy: true,
 	}
 	if c.named != nil {
 		b.Roll = c.roll()

@@ -18,6 +18,9 @@ type Member struct {
 	// Protocol is the version that this node speaks with it; 0 before its first heartbeat.
 	Protocol int
 
+	// ReadsLegacy is Heartbeat.ReadsLegacy of its latest heartbeat.
+	ReadsLegacy bool
+
 	Alive  bool          // heard within a few heartbeats
 	Left   bool          // said that it goes
 	Echoes bool          // has answered a heartbeat of ours
@@ -106,7 +109,7 @@ func (p *peer) shown() string {
 
 func (p *peer) member(now time.Duration) Member {
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(),
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(), ReadsLegacy: p.readsLegacy(),
 		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
 		Staleness: now - p.asOf, Known: p.proven,
 		Skew: p.skew.middle(), SkewError: p.skew.doubt(),

@@ -36,6 +36,7 @@ from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
 SCOPES = {"jti": 1, "sid": 2, "sub": 3, "client_id": 4, "kid": 5, "iss": 6}
 RECORD = 32  # bytes
+LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of the first release
 
 STALE = 2.0  # seconds: a node that may be further behind makes the reader look for a fresher one
 FRESHER_BY = 1.0  # seconds that a move must gain, because a move can cost a transfer of all records
@@ -47,7 +48,9 @@ BUSY_WAIT = 30.0  # seconds after the start for which a busy node is preferred t
 class Digests:
     """The keyed function under which revocations are known: see "Digests" in the page."""
 
-    def __init__(self, key: bytes) -> None:
+    def __init__(self, key: bytes, legacy: bool = False) -> None:
+        """legacy selects the digests of the first release, whose key comes in Rescind-Legacy-Key."""
+        self._legacy = legacy
         label = b"rescind filter: AES key, start, offset, tails"
         secret = expand(key[:16], label, 20 * 16)
         parts = [secret[i:i + 16] for i in range(0, len(secret), 16)]
@@ -71,7 +74,8 @@ class Digests:
         digest = self._hash(start, value.encode())
         first, second = digest & (1 << 64) - 1, digest >> 64
         shared = (1 << 35) - 8  # 32 bits that all digests of an issuer have in common
-        second = second & ~(shared | 7) | self._hash(start, issuer.encode()) >> 64 & shared | SCOPES[scope]
+        of_issuer = LEGACY_ISSUER << 3 if self._legacy else self._hash(start, issuer.encode()) >> 64 & shared
+        second = second & ~(shared | 7) | of_issuer | SCOPES[scope]
         return max(first, 1).to_bytes(8, "big") + second.to_bytes(8, "big")
 
 
@@ -293,6 +297,8 @@ class Feed:
         if len(key) != 96:
             raise ValueError(f"{key_file} does not hold what 'rescind keys follower' prints")
         self.digests = Digests(key[:32])
+        self._legacy: Digests | None = None  # while the nodes hold revocations of the first release
+        self._legacy_until = 0  # the latest expiry of those, in milliseconds
         self._token = reader_token(key[32:64])
         self._nodes, self._wait = list(nodes), wait
         self._records: dict[bytes, tuple[int, int]] = {}  # digest: (issued before, expires), in milliseconds
@@ -365,8 +371,11 @@ class Feed:
         return self._lifetime is not None and expires > issued + self._lifetime
 
     def _covered(self, name: Name) -> bool:
-        record = self._records.get(self.digests.of(name.scope, name.issuer, name.value))
-        return record is not None and name.at <= record[0]
+        for digests in filter(None, (self.digests, self._legacy)):
+            record = self._records.get(digests.of(name.scope, name.issuer, name.value))
+            if record is not None and name.at <= record[0]:
+                return True
+        return False
 
     def _run(self) -> None:
         pause = most = 0.0
@@ -401,7 +410,8 @@ class Feed:
         if connection.sock is not None:
             connection.sock.settimeout(timeout)
         query = urllib.parse.urlencode({"after": self._after, "wait": f"{wait}s"})
-        connection.request(method, "/v1/feed?" + query, headers={"Authorization": "Bearer " + self._token})
+        headers = {"Authorization": "Bearer " + self._token, "Rescind-Accept-Legacy": "1"}
+        connection.request(method, "/v1/feed?" + query, headers=headers)
         return connection.getresponse()
 
     def _ask(self, connection: http.client.HTTPConnection) -> float:
@@ -413,6 +423,8 @@ class Feed:
             if answer.status == 400:
                 self._after = ""  # no node knows the cursor: start over
             raise ValueError(f"the node answers {answer.status}: {body[:300].decode(errors='replace')}")
+        if self._legacy is None and "Rescind-Legacy-Key" in answer.headers:  # before the records that need it
+            self._legacy = Digests(base64.b64decode(answer.headers["Rescind-Legacy-Key"], validate=True), legacy=True)
         self._merge(body)
         self._after = answer.headers["Rescind-After"]
         if "Rescind-Max-Lifetime" in answer.headers:
@@ -457,11 +469,15 @@ class Feed:
             digest, times = body[i:i + 16], (number(body, i + 16), number(body, i + 24))
             held = self._records.get(digest, (0, 0))
             self._records[digest] = (max(held[0], times[0]), max(held[1], times[1]))
+            if self._legacy and number(digest, 8) >> 3 & 0xFFFFFFFF == LEGACY_ISSUER:
+                self._legacy_until = max(self._legacy_until, times[1])
 
     def _forget(self, before: int) -> None:
         if before - self._forgotten < 60_000:
             return  # to look at all once a minute is enough
         self._forgotten = before
+        if self._legacy_until < before:
+            self._legacy = None  # a node that still needs the key sends it again
         for digest in [d for d, times in list(self._records.items()) if times[1] < before]:
             del self._records[digest]
 

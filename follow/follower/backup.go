@@ -31,7 +31,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if err != nil {
 		return 0, err
 	}
-	out, err := backup.NewFollowerWriter(w, own.BackupKey(), keys.Check(own.Digests))
+	options := backup.Options{KeyCheck: keys.Check(own.Digests), Legacy: n.set.LegacyUntil() != 0}
+	out, err := backup.NewFollowerWriter(w, own.BackupKey(), options)
 	if err != nil {
 		return 0, err
 	}

@@ -170,6 +170,9 @@ func (l *link) work(ctx context.Context) {
 	if r.Refused != nil {
 		l.refuse(r.Refused)
 	}
+	if r.LegacyKey != nil {
+		l.set.SetLegacyKey(r.LegacyKey.Key)
+	}
 	if r.Described {
 		l.adoptCluster()
 	}

@@ -131,6 +131,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 			Instance:  instance,
 			Tell:      n.tell,
 			Set:       n.set,
+			LegacyKey: n.set.LegacyKey,
 			Snapshots: n.cfg.Limits.Snapshots,
 		},
 	)

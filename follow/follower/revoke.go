@@ -103,7 +103,8 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if !mode.Valid() {
 		return &rescind.InvalidError{Field: "mode", Problem: "must be available or strict"}
 	}
-	if err := (rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}).Validate(); err != nil {
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}
+	if err := key.Validate(); err != nil {
 		return err
 	}
 	session := n.replica.SessionRecord(&t, time.Now())
@@ -116,8 +117,11 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 			return rescind.ErrRevoked
 		}
 		if f.Digest != (rescind.Digest{}) {
-			u.Digests = append(u.Digests, f.Digest)
+			u.Digests = append(u.Digests, n.Digest(rescind.Key{Scope: f.Scope, Issuer: t.Issuer, ID: t.Value(f.Scope)}))
 		}
+	}
+	if d, ok := n.set.LegacyDigest(key); ok {
+		u.Digests = append(u.Digests, d)
 	}
 	r, err := n.use(ctx, u)
 	if err != nil {

@@ -110,7 +110,9 @@ func refusedBackup(err error) error {
 	if errors.Is(err, backup.ErrRetired) {
 		return &problem.Error{Kind: problem.Malformed, Detail: backup.ErrRetired.Error()}
 	}
-	for _, wrong := range []error{backup.ErrFormat, backup.ErrOtherCluster, backup.ErrTruncated, backup.ErrForged} {
+	for _, wrong := range []error{
+		backup.ErrVersion, backup.ErrFormat, backup.ErrOtherCluster, backup.ErrTruncated, backup.ErrForged,
+	} {
 		if errors.Is(err, wrong) {
 			return &problem.Error{
 				Kind: problem.Malformed, Detail: wrong.Error() +

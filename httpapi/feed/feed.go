@@ -10,6 +10,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"crypto/subtle"
+	"encoding/base64"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -45,7 +46,14 @@ const (
 	// MaxLifetime is the members' maximum token lifetime, in seconds. A token that lives longer
 	// can outlive its revocation, so readers must refuse it.
 	MaxLifetime = "Rescind-Max-Lifetime"
+
+	// LegacyKey is the digest key of the first release, in Base64. It is sent while the node
+	// holds revocations of that release, and readers must then look tokens up under both keys.
+	LegacyKey = "Rescind-Legacy-Key"
 )
+
+// AcceptLegacy is the header by which a request states, with the value 1, that the reader uses LegacyKey.
+const AcceptLegacy = "Rescind-Accept-Legacy"
 
 // MaxWait bounds ?wait=.
 const MaxWait = 30 * time.Second
@@ -85,7 +93,11 @@ func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Conte
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()
 	defer context.AfterFunc(closing, cancel)()
-	reading, err := feed.Read(ctx, after)
+	read := feed.Read
+	if r.Header.Get(AcceptLegacy) == "1" {
+		read = feed.ReadLegacy
+	}
+	reading, err := read(ctx, after)
 	switch {
 	case errors.Is(err, follow.ErrCursor):
 		problem.InvalidField.Write(w, "after must be the "+After+" of an earlier answer, or be left out")
@@ -142,6 +154,9 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 	}
 	if reading.MaxLifetime != 0 {
 		h.Set(MaxLifetime, strconv.FormatFloat(reading.MaxLifetime.Seconds(), 'f', -1, 64))
+	}
+	if reading.LegacyKey != nil {
+		h.Set(LegacyKey, base64.StdEncoding.EncodeToString(reading.LegacyKey.Key[:]))
 	}
 	if r.Method == http.MethodHead {
 		return

@@ -12,7 +12,9 @@
 //	magic 8 | version 1 | key check 16 | name of the file 16 | frames
 //
 // Version 1 is a member's backup. Version 2 is a follower's, and differs only in its key and
-// cipher: anyone with the follower key can read or make one. The form of a frame is
+// cipher: anyone with the follower key can read or make one. Versions 3 and 4 are 1 and 2 with
+// legacy records (see package legacy). A file of the first release has version 1 and that
+// release's key check. The form of a frame is
 // length 4 | sealed, where what is sealed is
 //
 //	name of the file 16 | number of the frame, from 0 8 | kind 1 | content
@@ -40,6 +42,9 @@ import (
 var (
 	// ErrFormat: this is not a backup, or one of another version.
 	ErrFormat = errors.New("this is not a backup that this version can read")
+
+	// ErrVersion is the ErrFormat of a backup whose version this release does not know.
+	ErrVersion = fmt.Errorf("%w: a later release wrote it, so restore it with that release", ErrFormat)
 
 	// ErrOtherCluster: made under another cluster name or key, whose digests mean
 	// nothing here.
@@ -87,18 +92,22 @@ type Writer struct {
 	name   [nameSize]byte
 	frames uint64
 	count  uint64
+	legacy bool // the version allows legacy records
 }
 
-// NewWriter writes the head of a file for those that have the same keyCheck.
-func NewWriter(w io.Writer, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
-	return newWriter(w, memberVersion, sealer, keyCheck)
+// NewWriter writes the head of a file for those that have the same key check.
+func NewWriter(w io.Writer, sealer Sealer, o Options) (*Writer, error) {
+	return newWriter(w, memberVersion, sealer, o)
 }
 
-func newWriter(w io.Writer, version byte, sealer Sealer, keyCheck [16]byte) (*Writer, error) {
-	b := &Writer{w: w, sealer: sealer}
+func newWriter(w io.Writer, version byte, sealer Sealer, o Options) (*Writer, error) {
+	b := &Writer{w: w, sealer: sealer, legacy: o.Legacy}
+	if o.Legacy {
+		version += legacyStep
+	}
 	rand.Read(b.name[:]) // never fails
 	head := append([]byte(magic), version)
-	head = append(append(head, keyCheck[:]...), b.name[:]...)
+	head = append(append(head, o.KeyCheck[:]...), b.name[:]...)
 	if _, err := w.Write(head); err != nil {
 		return nil, fmt.Errorf("write the backup: %w", err)
 	}
@@ -108,6 +117,7 @@ func newWriter(w io.Writer, version byte, sealer Sealer, keyCheck [16]byte) (*Wr
 // Set is a list of records that can be read in parts, such as a *filter.Set.
 type Set interface {
 	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
+	LegacyUntil() rescind.Millis
 }
 
 // WriteSet writes all records of set, and then ends the file with the date at.
@@ -118,6 +128,9 @@ func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (reco
 		}
 		var part []rescind.Record
 		part, cursor, done = set.Scan(cursor, FrameRecords)
+		if err := b.checkLegacy(set); err != nil {
+			return 0, err
+		}
 		for frame := range slices.Chunk(part, FrameRecords) { // Scan exceeds the limit where digests share a half
 			if err := b.Add(frame); err != nil {
 				return 0, err
@@ -156,10 +169,13 @@ func (b *Writer) frame(kind byte, content []byte) error {
 	return nil
 }
 
+// KeyChecks identify a cluster's digest key, and the one that the first release derived.
+type KeyChecks struct{ Current, Legacy [16]byte }
+
 // Read hands the records of a backup to take, a frame at a time and each only
 // after it has proved authentic. It returns when the backup was made and how many
 // records it holds. After an error what was taken is authentic, and not all.
-func Read(r io.Reader, sealer Sealer, keyCheck [16]byte, take func([]rescind.Record) error) (
+func Read(r io.Reader, sealer Sealer, checks KeyChecks, take func([]rescind.Record) error) (
 	at rescind.Millis, records uint64, err error,
 ) {
 	in := bufio.NewReaderSize(r, 64<<10)
@@ -170,10 +186,17 @@ func Read(r io.Reader, sealer Sealer, keyCheck [16]byte, take func([]rescind.Rec
 		}
 		return 0, 0, ErrFormat
 	}
-	if v := head[len(magic)]; string(head[:len(magic)]) != magic || v != memberVersion && v != followerVersion {
+	if string(head[:len(magic)]) != magic {
 		return 0, 0, ErrFormat
 	}
-	if [16]byte(head[len(magic)+1:]) != keyCheck {
+	if v := head[len(magic)]; v < memberVersion || v > followerVersion+legacyStep {
+		return 0, 0, ErrVersion
+	}
+	switch [16]byte(head[len(magic)+1:]) {
+	case checks.Current:
+	case checks.Legacy:
+		take = converting(take)
+	default:
 		return 0, 0, ErrOtherCluster
 	}
 	name := head[headerSize-nameSize:]

@@ -33,7 +33,7 @@ func sum(b []byte) (s byte) {
 func file(t testing.TB, frames ...int) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	w, err := NewWriter(&b, key(1), [16]byte{7})
+	w, err := NewWriter(&b, key(1), Options{KeyCheck: [16]byte{7}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,7 +55,7 @@ func file(t testing.TB, frames ...int) []byte {
 }
 
 func read(r io.Reader) (got []rescind.Record, at rescind.Millis, count uint64, err error) {
-	at, count, err = Read(r, key(1), [16]byte{7}, func(records []rescind.Record) error {
+	at, count, err = Read(r, key(1), KeyChecks{Current: [16]byte{7}}, func(records []rescind.Record) error {
 		got = append(got, records...)
 		return nil
 	})
@@ -116,14 +116,14 @@ func TestRefusals(t *testing.T) {
 	join := func(parts ...[]byte) []byte { return bytes.Join(parts, nil) }
 	head := one[:headerSize]
 	older := bytes.Clone(one)
-	older[len(magic)] = followerVersion + 1
+	older[len(magic)] = followerVersion + legacyStep + 1
 	huge := join(head, []byte{0xff, 0xff, 0xff, 0xff})
 	for name, c := range map[string]struct {
 		file []byte
 		want error
 	}{
 		"something else":       {[]byte("PK\x03\x04 this is a zip, and it is long enough to be read"), ErrFormat},
-		"another version":      {older, ErrFormat},
+		"another version":      {older, ErrVersion},
 		"frames the other way": {join(head, frame(one, 1), frame(one, 0), frame(one, 2)), ErrForged},
 		"one left out":         {join(head, frame(one, 0), frame(one, 2)), ErrForged},
 		"one twice":            {join(head, frame(one, 0), frame(one, 0), frame(one, 1), frame(one, 2)), ErrForged},
@@ -135,14 +135,14 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
-	if _, _, err := Read(bytes.NewReader(one), key(1), [16]byte{8}, nil); !errors.Is(err, ErrOtherCluster) {
+	if _, _, err := Read(bytes.NewReader(one), key(1), KeyChecks{Current: [16]byte{8}}, nil); !errors.Is(err, ErrOtherCluster) {
 		t.Errorf("another cluster: %v", err)
 	}
-	if _, _, err := Read(bytes.NewReader(one), key(2), [16]byte{7}, nil); !errors.Is(err, ErrForged) {
+	if _, _, err := Read(bytes.NewReader(one), key(2), KeyChecks{Current: [16]byte{7}}, nil); !errors.Is(err, ErrForged) {
 		t.Errorf("another key under the same check: %v", err)
 	}
 	down := errors.New("down")
-	if _, _, err := Read(bytes.NewReader(one), key(1), [16]byte{7},
+	if _, _, err := Read(bytes.NewReader(one), key(1), KeyChecks{Current: [16]byte{7}},
 		func([]rescind.Record) error { return down }); !errors.Is(err, down) {
 		t.Errorf("who takes them fails: %v", err)
 	}

@@ -10,19 +10,22 @@ import (
 
 // NewFollowerWriter is NewWriter for a follower, which lacks the cluster's key. The file has
 // its own version number, and opens with FollowerSealer(key).
-func NewFollowerWriter(w io.Writer, key [32]byte, keyCheck [16]byte) (*Writer, error) {
+func NewFollowerWriter(w io.Writer, key [32]byte, o Options) (*Writer, error) {
 	sealer, err := FollowerSealer(key)
 	if err != nil {
 		return nil, err
 	}
-	return newWriter(w, followerVersion, sealer, keyCheck)
+	return newWriter(w, followerVersion, sealer, o)
 }
 
 // IsFromFollower reports whether in starts with the header of a follower's backup. It consumes
 // nothing. The header is not authenticated, but it selects the only key that can open the frames.
 func IsFromFollower(in *bufio.Reader) bool {
 	head, _ := in.Peek(len(magic) + 1) // Read reports a short file
-	return len(head) > len(magic) && head[len(magic)] == followerVersion
+	if len(head) <= len(magic) {
+		return false
+	}
+	return head[len(magic)] == followerVersion || head[len(magic)] == followerVersion+legacyStep
 }
 
 // FollowerSealer returns the Sealer of followers' backups: AES-256-GCM with a random nonce

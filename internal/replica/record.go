@@ -5,6 +5,7 @@ import (
 
 	"rescind"
 	"rescind/internal/layout"
+	"rescind/internal/legacy"
 )
 
 // Record validates the arguments of a Revoke and returns the record to store. An expiry that
@@ -66,6 +67,10 @@ func (r *Replica) Usable(t *rescind.Token, d rescind.Digest) error {
 		// The lookup follows the check. In the other order, a use that arrives in between
 		// would look like a revocation.
 		held, _ := r.set.Lookup(d)
+		if old, ok := r.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}); ok {
+			before, _ := r.set.Lookup(legacy.Convert(old))
+			held = rescind.Record{Digest: d}.Join(held).Join(before)
+		}
 		if _, used := held.Use(); used {
 			return rescind.ErrConsumed
 		}

@@ -75,6 +75,9 @@ func (l *Log) persistAll(ctx context.Context, s *stream, parts []part, own uint6
 	if len(parts) == 0 {
 		return nil
 	}
+	if err := l.admitLegacy(ctx, s, parts, allowed); err != nil {
+		return err
+	}
 	last := &parts[len(parts)-1]
 	last.at = store.Position{Epoch: l.identity.Epoch, Seq: own}
 	var group errgroup.Group

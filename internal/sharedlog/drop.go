@@ -54,7 +54,7 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 			return fmt.Errorf("drop the marks of a node that is gone from the stream %s: %w", l.cfg.Stream, err)
 		}
 	}
-	return nil
+	return l.adjustFormat(ctx, s, info.Config, now)
 }
 
 // dropped notes that nothing of a bucket need be in the stream any more.

@@ -13,8 +13,8 @@ import (
 //
 //	version 1 | origin 8 | epoch 8 | own 8 | number 8 | records 32 each
 //
-// with all numbers big-endian. Nodes of before 2026-11-29 write a number of 0,
-// and read others' numbers without harm.
+// with all numbers big-endian. Only the first release wrote a number of 0, so the
+// records of such an entry are read as legacy records (see takeLegacy).
 type entry struct {
 	origin uint64
 	at     store.Position // all of origin's records up to here are in the stream; a Seq of 0 says nothing

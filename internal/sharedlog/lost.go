@@ -123,13 +123,13 @@ func (l *Log) forbidRollup(ctx context.Context, s *stream) {
 	if l.reader.withEarlier() {
 		return
 	}
-	c := s.CachedInfo().Config
-	c.AllowRollup = false
-	ctx, cancel := l.attempt(ctx, "STREAM.UPDATE")
-	defer cancel()
-	if _, err := l.js.UpdateStream(ctx, c); err != nil {
+	err := l.reconfigure(ctx, s, func(c *jetstream.StreamConfig) (changed bool) {
+		c.AllowRollup = false
+		return true
+	})
+	if err != nil {
 		l.log.Warn("the stream of revocations allows roll-up headers: whoever may publish there can wipe it. It could "+
-			"not be forbidden (nats stream edit --no-allow-rollup)", "stream", l.cfg.Stream, "error", l.cause(ctx, err))
+			"not be forbidden (nats stream edit --no-allow-rollup)", "stream", l.cfg.Stream, "error", err)
 		return
 	}
 	s.rollup.Store(false)

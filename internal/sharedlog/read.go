@@ -449,6 +449,7 @@ func (l *Log) takeRecords(m jetstream.Msg, text string, seq uint64, handle func(
 		l.skip(m, err)
 		return handle(seq, entry{})
 	}
+	l.takeLegacy(e)
 	more = handle(seq, e)
 	l.reader.takeEntry(e, bucket, l.identity.Origin)
 	return more

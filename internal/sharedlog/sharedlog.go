@@ -72,8 +72,8 @@ type Config struct {
 	SyncingServer         string
 	DangerouslyAssumeSync bool
 
-	// KeyCheck is that of store.Options.
-	KeyCheck [16]byte
+	// KeyCheck and LegacyKeyCheck are those of store.Options.
+	KeyCheck, LegacyKeyCheck [16]byte
 
 	// Keys are all that the cluster has had, oldest first; one is required. Keys[Current] seals,
 	// or the next one once another node has retired it.
@@ -143,6 +143,8 @@ type Log struct {
 	history history
 	size    size
 	clocks  clocks
+
+	legacyUntil atomic.Int64 // the latest expiry of the legacy records that were read or written
 
 	marking chan struct{} // holds something while a mark is being written
 

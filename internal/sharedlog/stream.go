@@ -82,6 +82,11 @@ func (l *Log) open(ctx context.Context) (*stream, error) {
 		}
 		return nil, fmt.Errorf("the stream %s: %w", l.cfg.Stream, err)
 	}
+	if l.ofFirstRelease(s.CachedInfo().Config) {
+		if err := l.setFormat(ctx, opened, true); err != nil {
+			return nil, err
+		}
+	}
 	l.size.set(s.CachedInfo(), l.cfg.Steady())
 	return opened, nil
 }
@@ -91,6 +96,25 @@ func (l *Log) lookUp(ctx context.Context) (jetstream.Stream, error) {
 	defer cancel()
 	s, err := l.js.Stream(ctx, l.cfg.Stream)
 	return s, l.cause(ctx, err)
+}
+
+// reconfigure applies change to the configuration that s has now, which other nodes may have updated.
+func (l *Log) reconfigure(ctx context.Context, s *stream, change func(*jetstream.StreamConfig) (changed bool)) error {
+	found, err := l.lookUp(ctx)
+	if err != nil {
+		return err
+	}
+	if now, err := l.check(found); err != nil || now.prefix != s.prefix {
+		return cmp.Or(err, ErrReplaced)
+	}
+	c := found.CachedInfo().Config
+	if !change(&c) {
+		return nil
+	}
+	ctx, cancel := l.attempt(ctx, "STREAM.UPDATE")
+	defer cancel()
+	_, err = l.js.UpdateStream(ctx, c)
+	return l.cause(ctx, err)
 }
 
 // make makes the stream, after it has looked whether that can work.
@@ -158,15 +182,16 @@ func (l *Log) subjects() string { return "rescind." + l.cfg.Cluster + ".log." }
 // can't be undone and harms nobody: what has such a header is not counted.
 func (l *Log) check(found jetstream.Stream) (*stream, error) {
 	c := found.CachedInfo().Config
-	if c.Metadata[keyCheckName] != hex.EncodeToString(l.cfg.KeyCheck[:]) {
-		return nil, store.ErrOtherCluster
+	subjects, err := l.checkFormat(c)
+	if err != nil {
+		return nil, err
 	}
 	s := &stream{Stream: found}
 	fits := false
-	if len(c.Subjects) == 1 {
-		text, after := strings.CutSuffix(c.Subjects[0], ".>")
+	if len(subjects) == 1 {
+		text, after := strings.CutSuffix(subjects[0], ".>")
 		text, before := strings.CutPrefix(text, l.subjects())
-		s.prefix = strings.TrimSuffix(c.Subjects[0], ">")
+		s.prefix = strings.TrimSuffix(subjects[0], ">")
 		s.id, fits = idOf(text)
 		fits = fits && after && before
 	}
@@ -199,5 +224,6 @@ func (s *stream) markSubject(origin uint64) string { return fmt.Sprintf("%sm.%01
 
 // fatal reports whether trying again can't help.
 func fatal(err error) bool {
-	return errors.Is(err, store.ErrOtherCluster) || errors.Is(err, ErrWrongStream) || errors.Is(err, ErrMayNotSync)
+	return errors.Is(err, store.ErrOtherCluster) || errors.Is(err, store.ErrFormat) ||
+		errors.Is(err, ErrWrongStream) || errors.Is(err, ErrMayNotSync)
 }

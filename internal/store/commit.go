@@ -126,6 +126,9 @@ func (s *Store) Commit(b Batch) error {
 		return err
 	}
 	err := s.shared(func() error {
+		if err := s.admitLegacy(b.Records); err != nil {
+			return err
+		}
 		if s.compactions.postpone(b.Filling) && len(b.Records) >= minTable {
 			if err := s.ingest(b.Records); err != nil {
 				return err
@@ -148,6 +151,9 @@ func (s *Store) Drop(now rescind.Millis) error {
 	return s.shared(func() error {
 		s.compactions.postpone(false) // in a quiet cluster no batch may come to end it
 		end := firstLive(now)
+		if err := s.endLegacy(end); err != nil {
+			return err
+		}
 		some, err := s.any(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end))
 		if err != nil || !some { // a range deletion a minute of nothing would add up
 			return err

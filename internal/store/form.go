@@ -33,6 +33,10 @@ import (
 // harmless because records join.
 const format = 1
 
+// legacyFormat is format for a directory that may hold legacy records (see package legacy), which
+// earlier releases would load without effect. The value of m then ends with their latest expiry.
+const legacyFormat = 2
+
 const (
 	prefixComplete   = 'c'
 	prefixWatermark  = 'f'

@@ -61,28 +61,41 @@ type Identity struct {
 
 // meta is the identity as stored under keyMeta.
 type meta struct {
-	format        uint64
 	origin, epoch uint64
 	keyCheck      [16]byte
+	legacyUntil   rescind.Millis // the latest expiry of a legacy record; not 0 exactly in legacyFormat
 }
 
 func (m meta) append(b []byte) []byte {
-	b = binary.BigEndian.AppendUint64(b, m.format)
+	number := uint64(format)
+	if m.legacyUntil != 0 {
+		number = legacyFormat
+	}
+	b = binary.BigEndian.AppendUint64(b, number)
 	b = binary.BigEndian.AppendUint64(b, m.origin)
 	b = binary.BigEndian.AppendUint64(b, m.epoch)
-	return append(b, m.keyCheck[:]...)
+	b = append(b, m.keyCheck[:]...)
+	if m.legacyUntil != 0 {
+		b = binary.BigEndian.AppendUint64(b, uint64(m.legacyUntil))
+	}
+	return b
 }
 
 // metaOf reads what append wrote. Of another format only the number is read.
-func metaOf(b []byte) (meta, error) {
+func metaOf(b []byte) (m meta, err error) {
 	if len(b) < 8 {
-		return meta{}, damaged("an identity of %d bytes", len(b))
+		return m, damaged("an identity of %d bytes", len(b))
 	}
-	m := meta{format: binary.BigEndian.Uint64(b)}
-	if m.format != format {
-		return m, fmt.Errorf("%w: format %d instead of %d", ErrFormat, m.format, format)
-	}
-	if len(b) != 40 {
+	switch number := binary.BigEndian.Uint64(b); {
+	case number != format && number != legacyFormat:
+		return m, fmt.Errorf("%w: it has format %d, and this release reads %d and %d",
+			ErrFormat, number, format, legacyFormat)
+	case number == format && len(b) == 40:
+	case number == legacyFormat && len(b) == 48:
+		if m.legacyUntil = rescind.Millis(binary.BigEndian.Uint64(b[40:])); m.legacyUntil <= 0 {
+			return m, damaged("legacy records that expire at %d", m.legacyUntil)
+		}
+	default:
 		return m, damaged("an identity of %d bytes", len(b))
 	}
 	m.origin = binary.BigEndian.Uint64(b[8:])
@@ -102,7 +115,13 @@ func (s *Store) begin(opt Options) error {
 		return err
 	}
 	if m.keyCheck != opt.KeyCheck {
-		return ErrOtherCluster
+		if opt.LegacyKeyCheck == [16]byte{} || m.keyCheck != opt.LegacyKeyCheck {
+			return ErrOtherCluster
+		}
+		if m, err = s.convert(m); err != nil {
+			return err
+		}
+		m.keyCheck = opt.KeyCheck
 	}
 	s.identity.Previous = Position{m.epoch, own}
 	complete, err := s.readComplete()
@@ -126,6 +145,7 @@ func (s *Store) begin(opt Options) error {
 	m.epoch = max(m.epoch+1, reached+1, uint64(max(opt.Now().UnixMilli(), 0)))
 	s.identity.Epoch = m.epoch
 	s.identity.Complete = complete == 1
+	s.meta.meta = m
 	seed := s.identity.Key.Seed()
 	err = s.write("raise the epoch", func(b *pebble.Batch) error {
 		return errors.Join(
@@ -190,7 +210,7 @@ func (s *Store) readKey(origin uint64) error {
 func (s *Store) readIdentity(keyCheck [16]byte) (m meta, own uint64, err error) {
 	stored, err := s.get(keyMeta)
 	if errors.Is(err, pebble.ErrNotFound) {
-		return meta{format: format, keyCheck: keyCheck}, 0, s.mustBeEmpty()
+		return meta{keyCheck: keyCheck}, 0, s.mustBeEmpty()
 	}
 	if err != nil {
 		return m, 0, fmt.Errorf("read the identity: %w", corrupt(err))

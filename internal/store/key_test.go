@@ -19,7 +19,7 @@ func TestFolderGetsAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	epoch := s.Identity().Epoch
-	old := meta{format: format, origin: 42, epoch: epoch}
+	old := meta{origin: 42, epoch: epoch}
 	if err := errors.Join(s.db.Delete(keySeed, pebble.Sync), s.db.Set(keyMeta, old.append(nil), pebble.Sync)); err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func FuzzEntries(f *testing.F) {
 	f.Add(recordKey(r), recordValue(r), recordValue(record(8, far)))
 	f.Add(watermarkKey(1), watermarkValue(at), watermarkValue(at))
 	f.Add(keyOwn, make([]byte, 8), []byte("12345678"))
-	f.Add(keyMeta, meta{format: format, origin: 1, epoch: 1}.append(nil), []byte{})
+	f.Add(keyMeta, meta{origin: 1, epoch: 1}.append(nil), []byte{})
 	f.Fuzz(func(t *testing.T, key, value, other []byte) {
 		if r, err := recordOf(key, value); err == nil &&
 			!(bytes.Equal(recordKey(r)[1:], key[1:]) && bytes.Equal(recordValue(r), value)) {

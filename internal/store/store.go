@@ -22,11 +22,11 @@ var (
 
 	// ErrOtherCluster: the folder was written under another cluster name or key,
 	// whose digests mean nothing here.
-	ErrOtherCluster = errors.New("the folder belongs to another cluster name or cluster key; " +
-		"use the one that it was made with, or an empty folder")
+	ErrOtherCluster = errors.New("the stored revocations belong to another cluster name or cluster key; " +
+		"start the node with the name and the key that they were stored under")
 
-	// ErrFormat: the folder was written by a version that this one can't read.
-	ErrFormat = errors.New("the folder was written by another version of the software")
+	// ErrFormat: the data was written by a version that this one can't read.
+	ErrFormat = errors.New("the data was written by another version of the software; keep it, and run that version")
 
 	// ErrCorrupt: what is on disk is not what was written. An empty folder is
 	// the way on: the node gets a new identity and its peers' revocations.
@@ -44,6 +44,10 @@ type Options struct {
 	// KeyCheck is a fingerprint of the cluster's key and name, under which
 	// digests are made. Zero is a fingerprint like any other.
 	KeyCheck [16]byte
+
+	// LegacyKeyCheck is the fingerprint that the first release stored for the same cluster. Open
+	// converts a directory that has it. Zero means that there is none.
+	LegacyKeyCheck [16]byte
 
 	// Logger receives what an operator should know. nil means slog.Default().
 	Logger *slog.Logger
@@ -80,6 +84,7 @@ type Store struct {
 	fs       vfs.FS
 	log      *slog.Logger
 	identity Identity
+	meta     storedMeta
 	fence    *fence
 	counters counters
 	space    atomic.Pointer[vfs.DiskUsage] // nil: not known

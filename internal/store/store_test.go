@@ -136,9 +136,10 @@ func TestOpenRefusals(t *testing.T) {
 	set := func(key, value []byte) func(*Store) error {
 		return func(s *Store) error { return s.db.Set(key, value, pebble.Sync) }
 	}
-	fine := meta{format: format, origin: 1, epoch: 1}
-	newer, last, nobody := fine, fine, fine
-	newer.format++
+	fine := meta{origin: 1, epoch: 1}
+	last, nobody := fine, fine
+	newer := fine.append(nil)
+	newer[7] = legacyFormat + 1
 	last.epoch--
 	last.epoch-- // wraps round to the largest
 	nobody.origin = 0
@@ -148,7 +149,7 @@ func TestOpenRefusals(t *testing.T) {
 		want    error
 	}{
 		"another key":       {func(*Store) error { return nil }, [16]byte{1}, ErrOtherCluster},
-		"a newer format":    {set(keyMeta, newer.append(nil)), [16]byte{}, ErrFormat},
+		"a newer format":    {set(keyMeta, newer), [16]byte{}, ErrFormat},
 		"no epoch left":     {set(keyMeta, last.append(nil)), [16]byte{}, ErrCorrupt},
 		"nobody":            {set(keyMeta, nobody.append(nil)), [16]byte{}, ErrCorrupt},
 		"a short identity":  {set(keyMeta, fine.append(nil)[:39]), [16]byte{}, ErrCorrupt},

@@ -46,7 +46,7 @@ func refuseSuperseded(fs vfs.FS, dir string) error {
 	case err != nil:
 		return fmt.Errorf("look for %s: %w", path, err)
 	default:
-		return fmt.Errorf("%w: another process runs from a copy of it; give this node an empty folder, or, "+
+		return fmt.Errorf("%w: another process runs from a copy of it; give this node a new data directory, or, "+
 			"if that process has ended and its folder is not used again, remove %s", ErrSuperseded, path)
 	}
 }

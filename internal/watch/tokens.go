@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/layout"
+	"rescind/internal/legacy"
 )
 
 // Tokens are watched tokens. Its zero value is not ready for use, see NewTokens.
@@ -22,14 +23,14 @@ type Tokens struct {
 // tokenWatch is one watched token. It is a member of one list for each of its
 // identifiers, which other tokens may share.
 type tokenWatch struct {
-	links    [layout.NumScopes - 1]watchLink
+	links    []watchLink
+	legacy   legacyWatch
 	issuedAt rescind.Millis
 	revoked  func()
 	gone     bool // in no list any more
 }
 
-// watchLink is one watch's place in the list of one digest, the zero one being
-// none.
+// watchLink is one watch's place in the list of one digest.
 type watchLink struct {
 	watch          *tokenWatch
 	digest         rescind.Digest
@@ -46,10 +47,13 @@ func NewTokens() *Tokens {
 // returns.
 func (t *Tokens) Watch(set Set, tk rescind.Token, revoked func()) (stop func()) {
 	w := &tokenWatch{issuedAt: tk.IssuedAt, revoked: revoked}
-	for i, scope := range rescind.Scopes() {
-		w.links[i].watch = w
+	w.legacy = newLegacyWatch(set, &tk)
+	w.links = make([]watchLink, 1, layout.NumScopes)
+	w.links[0] = watchLink{watch: w, digest: awaitsLegacy}
+	for _, scope := range rescind.Scopes() {
 		if id := tk.Value(scope); id != "" {
-			w.links[i].digest = set.Digest(rescind.Key{Scope: scope, Issuer: tk.Issuer, ID: id})
+			key := rescind.Key{Scope: scope, Issuer: tk.Issuer, ID: id}
+			w.links = append(w.links, watchLink{watch: w, digest: set.Digest(key)})
 		}
 	}
 	t.add(w)
@@ -67,23 +71,26 @@ func (t *Tokens) Len() int { return int(t.count.Load()) }
 // Set is where records are put before Fire is told of them.
 type Set interface {
 	Digest(rescind.Key) rescind.Digest
+	LegacyDigest(rescind.Key) (d rescind.Digest, ok bool)
 	Revoked(*rescind.Token) bool
 }
 
 func (t *Tokens) add(w *tokenWatch) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	t.linkLocked(w)
+	t.count.Add(1)
+}
+
+// linkLocked puts w into the list of each of its digests.
+func (t *Tokens) linkLocked(w *tokenWatch) {
 	for i := range w.links {
 		link := &w.links[i]
-		if link.digest == (rescind.Digest{}) {
-			continue
-		}
 		if first := t.byDigest[link.digest]; first != nil {
 			link.next, first.previous = first, link
 		}
 		t.byDigest[link.digest] = link
 	}
-	t.count.Add(1)
 }
 
 // remove ends w if nothing else has.
@@ -98,11 +105,16 @@ func (t *Tokens) removeLocked(w *tokenWatch) (was bool) {
 		return false
 	}
 	w.gone = true
+	t.unlinkLocked(w)
+	t.count.Add(-1)
+	return true
+}
+
+// unlinkLocked undoes linkLocked.
+func (t *Tokens) unlinkLocked(w *tokenWatch) {
 	for i := range w.links {
 		link := &w.links[i]
 		switch {
-		case link.digest == (rescind.Digest{}):
-			continue
 		case link.previous != nil:
 			link.previous.next = link.next
 		case link.next != nil:
@@ -114,8 +126,6 @@ func (t *Tokens) removeLocked(w *tokenWatch) (was bool) {
 			link.next.previous = link.previous
 		}
 	}
-	t.count.Add(-1)
-	return true
 }
 
 // take ends w and has it told.
@@ -135,6 +145,9 @@ func (t *Tokens) Fire(r rescind.Record) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if legacy.Is(r) {
+		t.linkLegacyLocked()
+	}
 	for link := t.byDigest[r.Digest]; link != nil; {
 		next := link.next // removing clears nothing, but the list moves on
 		if r.Covers(link.watch.issuedAt) && t.removeLocked(link.watch) {

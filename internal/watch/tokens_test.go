@@ -24,11 +24,11 @@ func TestTokensModel(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"add": func(t *rapid.T) {
 				w := &tokenWatch{issuedAt: rescind.Millis(rapid.IntRange(0, 3).Draw(t, "issued"))}
-				for i, scope := range rescind.Scopes() {
-					w.links[i].watch = w
+				for _, scope := range rescind.Scopes() {
 					if id := rapid.IntRange(0, 3).Draw(t, "id"); id > 0 {
-						w.links[i].digest = layout.MakeDigest(scope, uint64(id), 0)
-						live[w] = append(live[w], w.links[i].digest)
+						d := layout.MakeDigest(scope, uint64(id), 0)
+						w.links = append(w.links, watchLink{watch: w, digest: d})
+						live[w] = append(live[w], d)
 					}
 				}
 				if live[w] == nil {

@@ -1,0 +1,60 @@
+package follow
+
+import (
+	"errors"
+	"fmt"
+)
+
+// While a node holds legacy records (see package legacy), a copy of its set is useless without
+// their digest key. So a parent sends that key before any such record, and refuses a child or a
+// reader that cannot use it. A record is in the set before it is in the feed, so it is enough to
+// ask the set after the records have been taken and before they are sent.
+
+// legacyVersion is the first version that has the frame LegacyKey.
+const legacyVersion = 4
+
+// ErrLegacy means that the node holds revocations which the child or reader cannot look up.
+var ErrLegacy = errors.New("the cluster holds revocations of the first release, which need a second digest key; " +
+	"upgrade this follower or feed reader, or wait until they have expired")
+
+// LegacyKey brings the digest key of the first release: see filter.Set.SetLegacyKey.
+type LegacyKey struct{ Key [32]byte }
+
+func (*LegacyKey) kind() byte { return 19 }
+
+func (f *LegacyKey) code(c *coder) {
+	if c.writes {
+		c.b = append(c.b, f.Key[:]...)
+		return
+	}
+	copy(f.Key[:], c.take(len(f.Key)))
+}
+
+// legacyKey returns the key if the node's children need it, and else nil.
+func (f *Feed) legacyKey() *LegacyKey {
+	if f.cfg.LegacyKey == nil {
+		return nil
+	}
+	key, needed := f.cfg.LegacyKey()
+	if !needed {
+		return nil
+	}
+	return &LegacyKey{key}
+}
+
+// keyFirst returns the frame to send in place of f. That is the legacy key if the child still needs
+// it, and f is then sent next.
+func (p *Parent) keyFirst(f Frame) (Frame, error) {
+	if p.sentKey {
+		return f, nil
+	}
+	key := p.feed.legacyKey()
+	switch {
+	case key == nil:
+		return f, nil
+	case p.child.Newest < legacyVersion:
+		return nil, fmt.Errorf("%w: %w", ErrOver, ErrLegacy)
+	}
+	p.sentKey, p.delayed = true, f
+	return key, nil
+}
