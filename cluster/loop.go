@@ -221,6 +221,8 @@ type loop struct {
 	readAsOf  time.Duration // all that was acknowledged by then has been read in the shared log
 	fromLog   bool          // the shared log alone has told this node all that there is
 	warned    bool          // that it serves without having met a peer
+	wasReady  bool          // the node has been ready at some time
+	metAt     time.Duration // when the first peer was met, see listensForOutdated
 	mergedAt  time.Duration // when the meeting of clusters was that has been logged
 	told      states        // to whoever watches
 	due       *time.Timer   // when the core has a commit

@@ -86,7 +86,7 @@ func (n *Node) receive(via string, sealed []byte) {
 		return
 	case errors.Is(err, gossip.ErrVersion):
 		n.counters.OtherVersion.Add(1)
-		n.lastOther.Store(int64(steady()))
+		n.noteOtherVersion(path, sealed, plain)
 		n.refuse("a node of another version; upgrade the older ones", err)
 		return
 	case errors.Is(err, gossip.ErrUnsigned):

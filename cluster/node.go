@@ -68,6 +68,7 @@ type Node struct {
 	lastOther atomic.Int64 // when a message of another version came, on the steady clock; 0: never
 
 	lastForeign atomic.Int64 // when a message came that another key seals, in Unix nanoseconds; 0: never
+	outdated    outdatedNodes
 
 	onetime   *onetime.Store // nil if strict one-time tokens are off
 	storeTold atomic.Int64   // when others were told which store decides, on the steady clock; 0: not yet

@@ -11,9 +11,28 @@ import (
 // node that takes part sends, or is tried, every few seconds.
 const foreignFor = time.Minute
 
-// decideReady returns what an operator should know, and whether the node may be
-// ready. Core.Standing decides; what it can't know is in surroundings.
+// decideReady returns what an operator should know, and whether the node may be ready. Only an outdated node can
+// take readiness away from a running node.
 func (l *loop) decideReady(v *view) (reasons []Reason, ready bool) {
+	if reasons := l.awaitOutdated(v); reasons != nil {
+		if l.node.ready.Swap(false) {
+			l.node.log.Warn("no longer ready: " + reasons[0].Text)
+		}
+		v.synced = false
+		return reasons, false
+	}
+	listening := l.listensForOutdated(v)
+	reasons, ready = l.decideByPeers(v)
+	if ready && listening {
+		v.synced = false
+		return []Reason{because(ReasonLooking, "listening for further peers")}, false
+	}
+	return reasons, ready
+}
+
+// decideByPeers decides by the nodes that speak this node's protocol. Core.Standing decides; what it can't know is in
+// surroundings.
+func (l *loop) decideByPeers(v *view) (reasons []Reason, ready bool) {
 	if l.node.named() {
 		return l.namedReady(v)
 	}
@@ -117,7 +136,10 @@ func (l *loop) becomeReady() {
 		l.node.ready.Store(false) // it ended meanwhile, see terminate
 		return
 	}
-	close(l.node.readyCh)
+	if !l.wasReady {
+		l.wasReady = true
+		close(l.node.readyCh)
+	}
 	l.node.acks.Again()
 	l.node.log.Info("ready", "revocations", l.node.set.Len())
 }
