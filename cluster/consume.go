@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/internal/acks"
+	"rescind/internal/keys"
 	"rescind/internal/layout"
 	"rescind/internal/natslogin"
 	"rescind/internal/onetime"
@@ -75,16 +76,20 @@ func (n *Node) consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if n.cfg.RevokeDoubleUsed {
 		session = n.replica.SessionRecord(&t, n.cfg.Now())
 	}
-	return n.useUp(ctx, start, record, use, session, mode)
+	var legacyDigest rescind.Digest
+	if mode == rescind.Strict {
+		legacyDigest, _ = n.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID})
+	}
+	return n.useUp(ctx, start, record, legacyDigest, use, session, mode)
 }
 
 // useUp makes a use of a token, which nobody here has used or revoked, the first one.
 func (n *Node) useUp(
-	ctx context.Context, start time.Time, record rescind.Record, use rescind.Use, session rescind.Record,
-	mode rescind.Mode,
+	ctx context.Context, start time.Time, record rescind.Record, legacyDigest rescind.Digest, use rescind.Use,
+	session rescind.Record, mode rescind.Mode,
 ) (err error) {
 	if mode == rescind.Strict {
-		err = n.claim(ctx, record, use)
+		err = n.claim(ctx, record, legacyDigest, use)
 	}
 	if err == nil {
 		record, err = n.enterUse(record, use, session, mode)
@@ -108,11 +113,11 @@ func (n *Node) useNode() uint32 { return layout.NodeOf(n.store.Identity().Origin
 
 // claim asks the shared store. A use that lost may be the first that this node
 // hears of the winner's, whose node may have died before it could tell.
-func (n *Node) claim(ctx context.Context, record rescind.Record, use rescind.Use) error {
+func (n *Node) claim(ctx context.Context, record rescind.Record, legacyDigest rescind.Digest, use rescind.Use) error {
 	if err := n.oneStore(ctx); err != nil {
 		return err
 	}
-	out, err := n.onetime.Claim(ctx, record.Digest, use, record.ExpiresAt)
+	out, err := n.claimBoth(ctx, record, legacyDigest, use)
 	if err != nil {
 		return err
 	}
@@ -192,7 +197,8 @@ func (n *Node) openOneTime(nats transport.NATSConfig) error {
 		Cluster: n.cfg.Cluster, URL: nats.URL, Login: nats.Login,
 		Buckets: c.Buckets, Replicas: c.Replicas,
 		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
-		Logger: n.log,
+		KeyCheck: keys.Check(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), Now: n.cfg.Now, Logger: n.log,
+		Knows: func(d rescind.Digest) bool { _, found := n.set.Lookup(d); return found },
 	})
 	if err != nil {
 		return fmt.Errorf("cluster: %w", err)

@@ -261,7 +261,7 @@ func (f forFollowers) use(ctx context.Context, u *follow.Use) (record rescind.Re
 	if !n.cfg.RevokeDoubleUsed {
 		session = rescind.Record{}
 	}
-	if err := n.useUp(ctx, start, used, use, session, u.Mode); err != nil {
+	if err := n.useUp(ctx, start, used, legacyJTI(u.Digests), use, session, u.Mode); err != nil {
 		return record, err
 	}
 	return used, nil

@@ -20,6 +20,8 @@ const bucketPrefix = "rescind-onetime-"
 // key an expiry of its own.
 const markerTTL = time.Second
 
+func (s *Store) bucketName(i int) string { return fmt.Sprint(bucketPrefix, s.cfg.Cluster, "-", i) }
+
 // open returns bucket number i, and makes it if need be.
 func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	s.mu.Lock()
@@ -28,7 +30,7 @@ func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	if known != nil {
 		return known, nil
 	}
-	name := fmt.Sprint(bucketPrefix, s.cfg.Cluster, "-", i)
+	name := s.bucketName(i)
 	kv, err := s.js.KeyValue(ctx, name)
 	if errors.Is(err, jetstream.ErrBucketNotFound) {
 		kv, err = s.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{

@@ -59,7 +59,7 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 		held, err := s.attempt(ctx, d, mine, expires)
 		switch {
 		case err == nil && bytes.Equal(held, mine):
-			if lapsed(expires) {
+			if s.lapsed(expires) {
 				return Outcome{}, fmt.Errorf("%w: the token expired meanwhile", rescind.ErrUndecided)
 			}
 			if after, err := s.Identity(ctx); err != nil || after != before {
@@ -110,7 +110,7 @@ func (s *Store) attempt(
 	if err != nil {
 		return nil, err
 	}
-	_, err = kv.Create(ctx, d.String(), mine, jetstream.KeyTTL(keyTTL(expires)))
+	_, err = kv.Create(ctx, d.String(), mine, jetstream.KeyTTL(s.keyTTL(expires)))
 	if err == nil {
 		return mine, nil
 	}
@@ -129,15 +129,15 @@ func (s *Store) attempt(
 
 // keyTTL is until no verifier accepts the token any more: Create succeeds again
 // afterwards. NATS counts in whole seconds.
-func keyTTL(expires rescind.Millis) time.Duration {
-	left := time.Until(expires.Time().Add(rescind.RetentionMargin))
+func (s *Store) keyTTL(expires rescind.Millis) time.Duration {
+	left := expires.Time().Add(rescind.RetentionMargin).Sub(s.cfg.Now())
 	return max(left, 0).Truncate(time.Second) + 2*time.Second
 }
 
 // lapsed reports whether the token can no longer be accepted anywhere, and its
 // key may be gone: whoever won then has won against nobody.
-func lapsed(expires rescind.Millis) bool {
-	return time.Now().After(expires.Time().Add(rescind.MaxLeeway))
+func (s *Store) lapsed(expires rescind.Millis) bool {
+	return s.cfg.Now().After(expires.Time().Add(rescind.MaxLeeway))
 }
 
 func newClaim(use rescind.Use) []byte {

@@ -2,6 +2,7 @@ package onetime
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -14,39 +15,58 @@ import (
 // in the form of a time of issue. It is asked for again with each new connection,
 // which may lead to another server, and waits for one.
 func (s *Store) Identity(ctx context.Context) (rescind.Millis, error) {
+	d, err := s.describe(ctx)
+	return d.identity, err
+}
+
+// description is what a Store knows about the buckets that its connection leads to.
+type description struct {
+	identity    rescind.Millis // see Identity; never 0
+	legacyUntil rescind.Millis // see LegacyUntil
+}
+
+// describe returns the description of buckets whose format this node can use. It writes the format if there is none.
+func (s *Store) describe(ctx context.Context) (description, error) {
 	for {
-		id, err := s.identify(ctx)
-		if err == nil || fatal(err) {
-			return id, err
+		d, err := s.identify(ctx)
+		if errors.Is(err, errUnversioned) {
+			if err = s.writeFormat(ctx); err == nil {
+				d, err = s.identify(ctx)
+			}
 		}
-		if !retry.Pause(ctx, retryPause) {
-			return 0, err
+		if err == nil || fatal(err) || !retry.Pause(ctx, retryPause) {
+			return d, err
 		}
 	}
 }
 
-func (s *Store) identify(ctx context.Context) (id rescind.Millis, err error) {
+func (s *Store) identify(ctx context.Context) (d description, err error) {
 	ctx, cancel := s.request(ctx)
 	defer cancel()
 	defer func() { err = s.cause(ctx, err) }()
 	connected := s.conn.Stats().Reconnects
 	s.mu.Lock()
-	held, asOf := s.identity, s.asOf
+	held, asOf := s.described, s.asOf
 	s.mu.Unlock()
-	if held != 0 && asOf == connected {
+	if held.identity != 0 && asOf == connected {
 		return held, nil
 	}
 	kv, err := s.bucket(ctx, rescind.Digest{})
 	if err != nil {
-		return 0, err
+		return d, err
 	}
 	info, err := s.js.Stream(ctx, "KV_"+kv.Bucket())
 	if err != nil {
-		return 0, fmt.Errorf("ask for the identity of bucket %s: %w", kv.Bucket(), err)
+		return d, fmt.Errorf("ask for the identity of bucket %s: %w", kv.Bucket(), err)
 	}
-	id = rescind.Millis(max(info.CachedInfo().Created.UnixNano()/int64(time.Microsecond), 1))
+	f, err := s.readFormat(ctx, kv)
+	if err != nil {
+		return d, err
+	}
+	created := info.CachedInfo().Created.UnixNano() / int64(time.Microsecond)
+	d = description{identity: rescind.Millis(max(created, 1)), legacyUntil: f.LegacyUntil}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.identity, s.asOf = id, connected
-	return id, nil
+	s.described, s.asOf = d, connected
+	return d, nil
 }

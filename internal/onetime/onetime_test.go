@@ -142,7 +142,7 @@ func TestKeysOutliveTheirTokens(t *testing.T) {
 	if least := time.Minute + rescind.RetentionMargin; err != nil || ttl < least || ttl > least+3*time.Second {
 		t.Errorf("TTL %v, %v", ttl, err)
 	}
-	if got := keyTTL(in(-time.Hour)); got < time.Second {
+	if got := store.keyTTL(in(-time.Hour)); got < time.Second {
 		t.Errorf("a lapsed token has a TTL of %v, which NATS takes for none", got)
 	}
 }

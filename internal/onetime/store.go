@@ -14,6 +14,9 @@
 // servers that are not known to sync. It also rests on nobody deleting keys by
 // hand.
 //
+// The first bucket states the format version and the cluster key of all buckets,
+// and a Store refuses any other. Unversioned buckets get both at their first use.
+//
 // A key occupies some 260 bytes of the server's memory until its token has
 // lapsed. Measured speed: see 'bench consume'.
 package onetime
@@ -26,6 +29,7 @@ import (
 	"log/slog"
 	"regexp"
 	"sync"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -72,6 +76,16 @@ type Config struct {
 	// its clients; otherwise a power failure can give a token a second use.
 	DangerouslyAssumeSync bool
 
+	// KeyCheck identifies the key of the digests. Buckets that were written with another one are refused.
+	KeyCheck [16]byte
+
+	// Knows reports whether the node holds a record under a digest, which is then no legacy digest. It is asked
+	// only about the keys of unversioned buckets. nil means that the node knows none.
+	Knows func(rescind.Digest) bool
+
+	// Now is the node's wall clock. nil means time.Now.
+	Now func() time.Time
+
 	// Logger receives what an operator should know. nil means slog.Default().
 	Logger *slog.Logger
 }
@@ -80,6 +94,12 @@ var clusterNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
 func (c *Config) validate() error {
 	c.Buckets, c.Replicas = cmp.Or(c.Buckets, DefaultBuckets), cmp.Or(c.Replicas, 1)
+	if c.Knows == nil {
+		c.Knows = func(rescind.Digest) bool { return false }
+	}
+	if c.Now == nil {
+		c.Now = time.Now
+	}
 	switch {
 	case !clusterNames.MatchString(c.Cluster):
 		return fmt.Errorf("the cluster's name %.80q can't be part of a bucket's; use letters, digits, - and _", c.Cluster)
@@ -107,10 +127,12 @@ type Store struct {
 	conn *natslink.Link
 	js   jetstream.JetStream
 
-	mu       sync.Mutex // guards the fields below; never held during I/O
-	buckets  []jetstream.KeyValue
-	identity rescind.Millis // of the first bucket; 0: not known
-	asOf     uint64         // how often the connection had been made anew by then
+	writingFormat chan struct{} // has capacity 1, and is full while a call of writeFormat runs
+
+	mu        sync.Mutex // guards the fields below; never held during I/O
+	buckets   []jetstream.KeyValue
+	described description // the zero value: not known
+	asOf      uint64      // how often the connection had been made anew by then
 }
 
 // Open returns a Store before there is a connection, and fails only for
@@ -120,6 +142,7 @@ func Open(cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("one-time tokens: %w", err)
 	}
 	s := &Store{cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), buckets: make([]jetstream.KeyValue, cfg.Buckets)}
+	s.writingFormat = make(chan struct{}, 1)
 	conn, err := natslink.Dial(natslink.Config{
 		URL: cfg.URL, Login: cfg.Login, Name: "rescind one-time tokens", Logger: s.log,
 	})
