@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"time"
 
 	"rescind"
 	"rescind/internal/backup"
@@ -36,5 +35,5 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	if err != nil {
 		return 0, err
 	}
-	return out.WriteSet(ctx, n.set, rescind.MillisOf(time.Now()))
+	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.wallClock()))
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/clock"
 	"rescind/internal/seldom"
 )
 
@@ -47,7 +48,7 @@ type notice struct {
 
 // recent returns the text, or "" if the conflict was seen more than noticeFor ago.
 func (n notice) recent() string {
-	if now().Steady-n.at > noticeFor {
+	if clock.Steady()-n.at > noticeFor {
 		return ""
 	}
 	return n.text
@@ -65,7 +66,7 @@ type conflicts struct {
 // refuse reports a parent of another cluster.
 func (l *link) refuse(err error) {
 	c := &l.conflicts
-	c.refused, c.orphaned = notice{err.Error(), now().Steady}, true
+	c.refused, c.orphaned = notice{err.Error(), clock.Steady()}, true
 	if c.refusals++; seldom.Log(c.refusals) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
 			"If all members were rebuilt empty, this follower holds the last copy of their revocations: "+
@@ -96,7 +97,7 @@ func (l *link) reportLifetime(before time.Duration) {
 		l.conflicts.changed = notice{
 			fmt.Sprintf("the members' maximum token lifetime was %v, and %s now states %v",
 				before, parent, l.statedLifetime),
-			now().Steady,
+			clock.Steady(),
 		}
 		log.Warn(l.conflicts.changed.text + "; set the same lifetime on all members")
 	}

@@ -49,6 +49,8 @@ type Config struct {
 
 	// Logger receives what an operator should know. nil means slog.Default().
 	Logger *slog.Logger
+
+	wall func() time.Time // the wall clock, which tests set; nil means time.Now
 }
 
 // Policy is what Node.SetPolicy can change.

@@ -62,17 +62,17 @@ func (l *link) run(ctx context.Context) {
 	tick := time.NewTimer(0)
 	defer tick.Stop()
 	defer l.disconnect()
-	l.child.Tick(now())
+	l.child.Tick(l.now())
 	for {
 		l.work(ctx)
 		l.publish()
-		at := now().Steady
+		at := l.now().Steady
 		tick.Reset(max(min(l.child.Next(), l.writes.next(at))-at, 0))
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			l.child.Tick(now())
+			l.child.Tick(l.now())
 		case d := <-l.dialed:
 			l.connect(ctx, d)
 		case r := <-l.received:
@@ -81,7 +81,7 @@ func (l *link) run(ctx context.Context) {
 			l.consider(ctx, s)
 		case <-l.writes.wake:
 			if l.writes.draining() {
-				l.child.Hurry(now())
+				l.child.Hurry(l.now())
 			}
 		}
 	}
@@ -91,12 +91,12 @@ func (l *link) connect(ctx context.Context, d dialed) {
 	l.child.SetParents(l.dialer.Parents())
 	if d.err != nil {
 		l.failed(d.err)
-		l.child.Lost(now())
+		l.child.Lost(l.now())
 		return
 	}
 	l.conn = d.conn
 	l.running.Go(func() { l.read(ctx, d.conn) })
-	l.child.Connected(now())
+	l.child.Connected(l.now())
 }
 
 // read hands over what a connection brings, until that ends.
@@ -127,16 +127,16 @@ func (l *link) take(ctx context.Context, r received) {
 			return
 		}
 		if receipt, ok := f.(*follow.Receipt); ok {
-			l.writes.answered(receipt, now().Steady)
+			l.writes.answered(receipt, l.now().Steady)
 			continue
 		}
-		_ = l.child.Step(now(), f) // it hangs up, and says why in Ready
+		_ = l.child.Step(l.now(), f) // it hangs up, and says why in Ready
 		l.work(ctx)
 	}
 	if r.err != nil && r.conn == l.conn {
 		l.failed(r.err)
 		l.disconnect()
-		l.child.Lost(now())
+		l.child.Lost(l.now())
 	}
 }
 
@@ -210,7 +210,7 @@ func (l *link) work(ctx context.Context) {
 		l.running.Go(func() { l.survey(ctx, r.Survey, parent) })
 	}
 	if l.child.MayWrite() {
-		r.Send = append(r.Send, l.writes.due(now())...)
+		r.Send = append(r.Send, l.writes.due(l.now())...)
 	}
 	if l.conn == nil || len(r.Send) == 0 {
 		return
@@ -218,7 +218,7 @@ func (l *link) work(ctx context.Context) {
 	if err := l.conn.Send(r.Send...); err != nil {
 		l.failed(err)
 		l.disconnect()
-		l.child.Lost(now())
+		l.child.Lost(l.now())
 	}
 }
 

@@ -138,7 +138,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
 		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: clock.Steady,
-		Wall: func() rescind.Millis { return rescind.MillisOf(time.Now()) }, Limits: n.cfg.Limits, Logger: n.cfg.Logger,
+		Wall: func() rescind.Millis { return rescind.MillisOf(n.wallClock()) }, Limits: n.cfg.Limits, Logger: n.cfg.Logger,
 	})
 	if err != nil {
 		return fmt.Errorf("follower: %w", err)
@@ -152,14 +152,21 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 func (n *Node) tell() follow.Told {
 	s := n.standing.Load()
 	told := s.told
-	told.Bound, told.Known = s.proof.Staleness(now())
+	told.Bound, told.Known = s.proof.Staleness(n.now())
 	told.Known = told.Known && s.ready && s.clockOff == 0
 	return told
 }
 
+func (n *Node) wallClock() time.Time {
+	if n.cfg.wall != nil {
+		return n.cfg.wall()
+	}
+	return time.Now()
+}
+
 // now reads both clocks.
-func now() follow.Now {
-	return follow.Now{Steady: clock.Steady(), Wall: rescind.MillisOf(time.Now())}
+func (n *Node) now() follow.Now {
+	return follow.Now{Steady: clock.Steady(), Wall: rescind.MillisOf(n.wallClock())}
 }
 
 // Check answers for a token whose signature and times have been verified. A token that is
@@ -186,7 +193,7 @@ func (n *Node) Staleness() (bound time.Duration, known bool) {
 	if n.alive.Err() != nil {
 		return 0, false
 	}
-	return n.standing.Load().proof.Staleness(now())
+	return n.standing.Load().proof.Staleness(n.now())
 }
 
 // KnowsTime reports whether the node is ready and its parent does not contradict this
@@ -253,13 +260,13 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	return n.events.Watch(ctx, n.alive, func(e Event, lost int) Event {
 		e.Lost = lost
 		return e
-	}, func() Event { return Event{At: time.Now(), Ended: context.Cause(n.alive)} })
+	}, func() Event { return Event{At: n.wallClock(), Ended: context.Cause(n.alive)} })
 }
 
 // publishEvent reports a record that has changed the set to the readers of Watch.
 func (n *Node) publishEvent(r rescind.Record, here bool) {
 	if n.events.Watched() {
-		n.events.Publish(Event{At: time.Now(), Record: r, Here: here})
+		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here})
 	}
 }
 

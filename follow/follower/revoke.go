@@ -41,9 +41,9 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	}
 	var open openExpiry
 	if rev.ExpiresAt.IsZero() {
-		open = openExpiry{from: now().Wall, lifetime: n.ClusterLifetime()}
+		open = openExpiry{from: n.now().Wall, lifetime: n.ClusterLifetime()}
 	}
-	record, err := n.replica.Record(rev, ack, time.Now())
+	record, err := n.replica.Record(rev, ack, n.wallClock())
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
@@ -107,7 +107,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	if err := key.Validate(); err != nil {
 		return err
 	}
-	session := n.replica.SessionRecord(&t, time.Now())
+	session := n.replica.SessionRecord(&t, n.wallClock())
 	u := &follow.Use{IssuedAt: t.IssuedAt, ExpiresAt: t.ExpiresAt, Mode: mode, Session: session}
 	for _, f := range n.Explain(t) { // the jti comes first
 		if _, used := f.Record.Use(); f.Covers && used {

@@ -37,9 +37,9 @@ func (l *link) consider(ctx context.Context, s surveyed) {
 	current := s.during == l.conn
 	switch {
 	case s.Offer == nil && current:
-		l.child.Surveyed(now(), s.unanswered)
+		l.child.Surveyed(l.now(), s.unanswered)
 	case s.Offer == nil:
-	case current && l.child.Offered(now(), s.Offer):
+	case current && l.child.Offered(l.now(), s.Offer):
 		stale, _ := l.child.Parent()
 		l.cfg.Logger.Info("leaving a stale parent", "node", l.cfg.Name, "from", stale, "to", s.Offer.Name)
 		l.disconnect()

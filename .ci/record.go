@@ -1,0 +1,150 @@
+//go:build ignore
+
+// Record makes a released commit write everything that a node stores, and packs it into the zip file that its
+// argument names. .ci/record-release runs it inside the source of that commit, so it uses only what every release has.
+// follow/follower/released_test.go reads the result, and repeats the key and the tokens of this program.
+//
+//	recorded-at   the time at which the recording ended, in RFC 3339
+//	data/         the data directory of a member with strict one-time tokens
+//	buckets/      the store of that member's NATS server
+//	backup        that member's backup
+//	outbox/       one security event that waits for the receiver "partner"
+//	shared-log/   the store of a NATS server with the shared log and the buckets of a member without a disk
+package main
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"log"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/httpapi/ssf"
+)
+
+const (
+	issuer = "https://issuer.example"
+
+	// lifetime is short on purpose: a test that depends on real time then fails at once, and not years later.
+	lifetime = 5 * time.Minute
+)
+
+var revoked = []rescind.Key{
+	{Scope: rescind.ScopeJTI, Issuer: issuer, ID: "an identifier that is longer than two blocks"},
+	{Scope: rescind.ScopeSID, Issuer: issuer, ID: "phone"},
+	{Scope: rescind.ScopeSub, Issuer: issuer, ID: "alice"},
+	{Scope: rescind.ScopeClientID, Issuer: issuer, ID: "app"},
+	{Scope: rescind.ScopeKID, Issuer: issuer, ID: "k1"},
+	{Scope: rescind.ScopeIss, Issuer: "https://other.example"},
+}
+
+var (
+	ctx   = context.Background()
+	quiet = slog.New(slog.DiscardHandler)
+)
+
+func main() {
+	dir := must(os.MkdirTemp("", "record-"))
+	defer os.RemoveAll(dir)
+
+	backup := recordMember(filepath.Join(dir, "buckets"), cluster.Config{DataDir: filepath.Join(dir, "data")})
+	check(os.WriteFile(filepath.Join(dir, "backup"), backup, 0o600))
+	recordMember(filepath.Join(dir, "shared-log"), cluster.Config{
+		SharedLog: &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true},
+	})
+	recordOutbox(filepath.Join(dir, "outbox"))
+	check(os.WriteFile(filepath.Join(dir, "recorded-at"), []byte(time.Now().UTC().Format(time.RFC3339Nano)), 0o600))
+
+	var packed bytes.Buffer
+	archive := zip.NewWriter(&packed)
+	check(archive.AddFS(os.DirFS(dir)))
+	check(archive.Close())
+	check(os.WriteFile(os.Args[1], packed.Bytes(), 0o644))
+}
+
+// recordMember runs a member and its NATS server, revokes and consumes tokens, and returns the member's backup.
+func recordMember(natsDir string, cfg cluster.Config) []byte {
+	nats := must(server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: -1, JetStream: true, StoreDir: natsDir, SyncAlways: true, NoSigs: true,
+	}))
+	nats.Start()
+	defer nats.WaitForShutdown()
+	defer nats.Shutdown()
+	if !nats.ReadyForConnections(time.Minute) {
+		log.Fatal("the NATS server did not start")
+	}
+	cfg.Name, cfg.Key, cfg.Logger = "n0", bytes.Repeat([]byte{7}, 32), quiet
+	cfg.MaxLifetime, cfg.JoinTimeout = lifetime, time.Second
+	cfg.NATS = &cluster.NATS{URL: nats.ClientURL()}
+	cfg.OneTime = &cluster.OneTime{DangerouslyAssumeSync: true}
+	node := must(cluster.Open(ctx, cfg))
+	for _, key := range revoked {
+		must(node.Revoke(ctx, rescind.Revocation{Key: key}, rescind.AckLocal))
+	}
+	check(node.Consume(ctx, oneTime("available"), rescind.Available))
+	for i := range 10 {
+		check(node.Consume(ctx, oneTime(fmt.Sprint("strict ", i)), rescind.Strict))
+	}
+	var backup bytes.Buffer
+	must(node.Backup(ctx, &backup))
+	check(node.Close())
+	return backup.Bytes()
+}
+
+func oneTime(id string) rescind.Token {
+	now := time.Now()
+	return rescind.Token{
+		Issuer: issuer, ID: id, IssuedAt: rescind.MillisOf(now), ExpiresAt: rescind.MillisOf(now.Add(lifetime)),
+	}
+}
+
+// recordOutbox leaves one event waiting. A transmitter has no clock that a test could set, so the revocation in
+// the event lasts for a century.
+func recordOutbox(dir string) {
+	outbox := must(ssf.OpenLog(dir, quiet))
+	transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
+		Issuer: "https://rescind.example", Signer: unusedSigner{}, Log: outbox, Logger: quiet,
+		Receivers: []ssf.Receiver{
+			{Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner")))},
+		},
+	}))
+	var receipt rescind.Receipt
+	setTime(&receipt.IssuedBefore, time.Now())
+	setTime(&receipt.ExpiresAt, time.Now().AddDate(100, 0, 0))
+	transmitter.Announce(rescind.Revocation{Key: revoked[2]}, receipt, ssf.Origin{Txn: "t1"})
+	transmitter.Close()
+	check(outbox.Close())
+}
+
+// setTime sets a field of a receipt. The first release has another type there than the later ones.
+func setTime(field any, to time.Time) {
+	switch field := field.(type) {
+	case *rescind.Millis:
+		*field = rescind.MillisOf(to)
+	case *time.Time:
+		*field = to
+	}
+}
+
+// unusedSigner is never called, because an event is signed when it is delivered.
+type unusedSigner struct{ ssf.Signer }
+
+func must[T any](v T, err error) T {
+	check(err)
+	return v
+}
+
+func check(err error) {
+	if err != nil {
+		log.Fatal(err)
+	}
+}

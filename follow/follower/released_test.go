@@ -1,0 +1,281 @@
+package follower_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/httpapi/ssf"
+	"rescind/internal/natstest"
+)
+
+// These tests open what each released commit has really written. .ci/record.go describes the recordings, and has
+// the same key and tokens as this file. The tests are in this package because they set a follower's clock.
+
+const recordedIssuer = "https://issuer.example"
+
+var recordedKey = bytes.Repeat([]byte{7}, 32)
+
+// recordedRevoked holds, for each scope, a token that only the revocation of that scope covers.
+var recordedRevoked = map[rescind.Scope]rescind.Token{
+	rescind.ScopeJTI:      {Issuer: recordedIssuer, ID: "an identifier that is longer than two blocks"},
+	rescind.ScopeSID:      {Issuer: recordedIssuer, Session: "phone"},
+	rescind.ScopeSub:      {Issuer: recordedIssuer, Subject: "alice"},
+	rescind.ScopeClientID: {Issuer: recordedIssuer, ClientID: "app"},
+	rescind.ScopeKID:      {Issuer: recordedIssuer, KeyID: "k1"},
+	rescind.ScopeIss:      {Issuer: "https://other.example"},
+}
+
+const recordedStrictUses = 10
+
+// recording is a private copy of what one release has written.
+type recording struct {
+	t      *testing.T
+	dir    string
+	at     time.Time     // when the recording ended
+	behind time.Duration // how far the clocks of the nodes are behind real time
+}
+
+// eachRelease runs test with the recording of each commit in .ci/releases.
+func eachRelease(t *testing.T, test func(*testing.T, *recording)) {
+	t.Parallel()
+	for line := range strings.Lines(string(must(os.ReadFile("../../.ci/releases")))) {
+		commit, _, _ := strings.Cut(line, "#")
+		if commit = strings.TrimSpace(commit); commit == "" {
+			continue
+		}
+		t.Run(commit, func(t *testing.T) {
+			t.Parallel()
+			archive, err := zip.OpenReader(filepath.Join("testdata", "releases", commit+".zip"))
+			if err != nil {
+				t.Fatalf("%v; record it with .ci/record-release %s", err, commit)
+			}
+			defer archive.Close()
+			r := &recording{t: t, dir: t.TempDir()}
+			must(0, os.CopyFS(r.dir, archive))
+			r.at = must(time.Parse(time.RFC3339, string(must(os.ReadFile(r.path("recorded-at"))))))
+			r.behind = time.Since(r.at) - time.Minute
+			test(t, r)
+		})
+	}
+}
+
+func (r *recording) path(name string) string { return filepath.Join(r.dir, name) }
+
+// now is the clock of all nodes. It starts a minute after the recording, whatever the real time is.
+func (r *recording) now() time.Time { return time.Now().Add(-r.behind) }
+
+// strict starts a NATS server on a recorded store, and returns the settings of a member that uses its buckets.
+func (r *recording) strict(store string) cluster.Config {
+	natstest.ShiftStore(r.t, r.path(store), r.behind)
+	s := must(server.NewServer(&server.Options{
+		Host: "127.0.0.1", Port: server.RANDOM_PORT, JetStream: true, StoreDir: r.path(store), NoSigs: true,
+	}))
+	s.Start()
+	r.t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
+	if !s.ReadyForConnections(patience) {
+		r.t.Fatal("the NATS server does not start")
+	}
+	return cluster.Config{
+		NATS: &cluster.NATS{URL: s.ClientURL()}, OneTime: &cluster.OneTime{DangerouslyAssumeSync: true},
+	}
+}
+
+// member opens a member, by default with the recorded key and an empty data directory.
+func (r *recording) member(cfg cluster.Config) *cluster.Node {
+	r.t.Helper()
+	cfg.Name, cfg.Now, cfg.Logger, cfg.JoinTimeout = "n0", r.now, quiet, 50*time.Millisecond
+	cfg.Followers, cfg.Bootstrap = &cluster.Followers{Listen: "127.0.0.1:0"}, cfg.SharedLog == nil
+	if cfg.Key == nil {
+		cfg.Key = recordedKey
+	}
+	if cfg.DataDir == "" {
+		cfg.DataDir = r.t.TempDir()
+	}
+	ctx, cancel := context.WithTimeout(r.t.Context(), patience)
+	defer cancel()
+	n, err := cluster.Open(ctx, cfg)
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { n.Close() })
+	return n
+}
+
+type consumer interface {
+	checker
+	Consume(context.Context, rescind.Token, rescind.Mode) error
+}
+
+// withFollower returns the member and a new follower of it, by a name for messages.
+func (r *recording) withFollower(member *cluster.Node) map[string]consumer {
+	return map[string]consumer{"member": member, "follower": open(r.t, func(c *follower.Config) {
+		c.Key = stream.DeriveKeys(recordedKey, "rescind").FollowerText()
+		follower.SetClock(c, r.now)
+	}, member.FollowAddr())}
+}
+
+// dated returns t as issued before the recording, and as not expired.
+func (r *recording) dated(t rescind.Token) rescind.Token {
+	t.IssuedAt, t.ExpiresAt = rescind.MillisOf(r.at.Add(-time.Minute)), rescind.MillisOf(r.at.Add(4*time.Minute))
+	return t
+}
+
+// consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key.
+func (r *recording) consume(n consumer, id string, mode rescind.Mode) (err error) {
+	await(r.t, "a use is decided", func() bool {
+		err = n.Consume(r.t.Context(), r.dated(rescind.Token{Issuer: recordedIssuer, ID: id}), mode)
+		return !errors.Is(err, rescind.ErrUndecided) && !errors.Is(err, rescind.ErrNotReady)
+	})
+	return err
+}
+
+// wantEverything checks that a member and its follower know every recorded revocation and use.
+func (r *recording) wantEverything(member *cluster.Node) {
+	for name, n := range r.withFollower(member) {
+		for _, scope := range rescind.Scopes() {
+			if v := n.Check(r.dated(recordedRevoked[scope])); v != rescind.Revoked {
+				r.t.Errorf("%s: the token that was revoked by %v is %v", name, scope, v)
+			}
+		}
+		for what, token := range map[string]rescind.Token{
+			"an unrevoked token": r.dated(rescind.Token{
+				Issuer: recordedIssuer, ID: "other", Session: "laptop", Subject: "bob", ClientID: "web", KeyID: "k2",
+			}),
+			"a later login": {Issuer: recordedIssuer, Subject: "alice", IssuedAt: rescind.MillisOf(r.now())},
+		} {
+			if v := n.Check(token); v != rescind.Valid {
+				r.t.Errorf("%s: %s is %v", name, what, v)
+			}
+		}
+		for _, id := range []string{"available", "strict 0"} {
+			if err := r.consume(n, id, rescind.Available); !errors.Is(err, rescind.ErrConsumed) {
+				r.t.Errorf("%s: a second use of %q returns %v", name, id, err)
+			}
+		}
+	}
+}
+
+// wantStrictUses checks that no recorded strict use can be repeated, and that a new token has one use. The member
+// and the follower try different tokens, because a member remembers each claim that it has lost.
+func (r *recording) wantStrictUses(member *cluster.Node) {
+	nodes := r.withFollower(member)
+	for i := range recordedStrictUses {
+		name := []string{"follower", "member"}[i%2]
+		if err := r.consume(nodes[name], fmt.Sprint("strict ", i), rescind.Strict); !errors.Is(err, rescind.ErrConsumed) {
+			r.t.Errorf("%s: a second use of token %d returns %v", name, i, err)
+		}
+	}
+	for name, n := range nodes {
+		id := fmt.Sprint("new at ", member.FollowAddr(), name)
+		for _, want := range []error{nil, rescind.ErrConsumed} {
+			if err := r.consume(n, id, rescind.Strict); !errors.Is(err, want) {
+				r.t.Errorf("%s: the use of a new token returns %v, want %v", name, err, want)
+			}
+		}
+	}
+}
+
+func TestReleasedDataDirectory(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		cfg := r.strict("buckets")
+		cfg.DataDir = r.path("data")
+		for range 2 { // the second start reads what the first one has made of the directory
+			member := r.member(cfg)
+			r.wantEverything(member)
+			r.wantStrictUses(member)
+			must(0, member.Close())
+		}
+		cfg.DataDir = "" // the directory is lost after the upgrade
+		r.wantStrictUses(r.member(cfg))
+	})
+}
+
+func TestReleasedBackup(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		member := r.member(cluster.Config{})
+		if _, err := member.Restore(t.Context(), bytes.NewReader(must(os.ReadFile(r.path("backup"))))); err != nil {
+			t.Fatal(err)
+		}
+		r.wantEverything(member)
+	})
+}
+
+func TestReleasedSharedLog(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		cfg := r.strict("shared-log")
+		cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
+		member := r.member(cfg)
+		r.wantEverything(member)
+		r.wantStrictUses(member)
+	})
+}
+
+// The buckets alone keep consumed tokens consumed, and from then on refuse another cluster key.
+func TestReleasedBuckets(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		cfg := r.strict("buckets")
+		member := r.member(cfg)
+		r.wantStrictUses(member)
+		must(0, member.Close())
+
+		cfg.Key = bytes.Repeat([]byte{8}, 32)
+		token := r.dated(rescind.Token{Issuer: recordedIssuer, ID: "strict 0"})
+		err := r.member(cfg).Consume(t.Context(), token, rescind.Strict)
+		if !errors.Is(err, rescind.ErrUndecided) || !strings.Contains(err.Error(), "another cluster key") {
+			t.Errorf("with another key a use returns %v", err)
+		}
+	})
+}
+
+// claimsInHex is a signer whose tokens are their claims.
+type claimsInHex struct{}
+
+func (claimsInHex) SignJWT(_ string, claims any) (string, error) {
+	text, err := json.Marshal(claims)
+	return hex.EncodeToString(text), err
+}
+
+func TestReleasedOutbox(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		outbox := must(ssf.OpenLog(r.path("outbox"), quiet))
+		defer outbox.Close()
+		transmitter := must(ssf.NewTransmitter(ssf.TransmitterConfig{
+			Issuer: "https://rescind.example", Signer: claimsInHex{}, Log: outbox, Logger: quiet,
+			Receivers: []ssf.Receiver{
+				{Name: "partner", Audience: "partner", SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte("partner")))},
+			},
+		}))
+		defer transmitter.Close()
+		var answer struct{ Sets map[string]string }
+		body := must(transmitter.Poll(t.Context(), "partner", []byte(`{"returnImmediately":true}`)))
+		must(0, json.Unmarshal(body, &answer))
+		if len(answer.Sets) != 1 {
+			t.Errorf("%d events wait, want 1", len(answer.Sets))
+		}
+		for jti, event := range answer.Sets {
+			claims := string(must(hex.DecodeString(event)))
+			for _, want := range []string{jti, recordedIssuer, `"sub":"alice"`, `"txn":"t1"`, "session-revoked"} {
+				if !strings.Contains(claims, want) {
+					t.Errorf("the event lacks %s: %s", want, claims)
+				}
+			}
+		}
+	})
+}
