@@ -148,12 +148,15 @@ func TestDrillUpgrade(t *testing.T) {
 	}
 	for name, settings := range map[string][]string{"named": namedMembers, "open": nil} {
 		t.Run(name, func(t *testing.T) {
-			d := newDrill(t, old, settings...)
+			d := newDrill(t, old, slices.Concat(settings, strictOneTime)...)
+			d.raceOneTimeTokens()
 			d.replace(old, 0, 1, 2, 3, 4)
 			d.load.logStaleness("restarts alone")
 			d.replace(next, 4, 0, 1)
 			d.load.awaitFresh()
-			if m := d.load.view(0).Members; len(m) != 2 || m[0].Protocol != m[1].Protocol+1 {
+			d.raceOneTimeTokens()
+			// A released binary may speak the same protocol version as the sources.
+			if m := d.load.view(0).Members; len(m) != 2 || *drillFrom == "" && m[0].Protocol != m[1].Protocol+1 {
 				t.Errorf("n0 does not speak the new version with n1 and the old one with n2: %+v", m)
 			}
 			d.replace(next, 2, 3)
@@ -161,6 +164,7 @@ func TestDrillUpgrade(t *testing.T) {
 				d.load.awaitProgress()
 			}
 			d.load.awaitFresh()
+			d.raceOneTimeTokens()
 			d.load.logStaleness("upgrade")
 			d.replace(old, 4, 0, 1)
 			d.load.awaitFresh()
