@@ -16,9 +16,11 @@ var (
 		"rescind", "rescind/internal/problem", "rescind/token", "rescind/token/internal/fetch",
 		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks",
 		"rescind/token/statuslist",
+		// The deprecated token.Issuer needs these.
+		"rescind/token/internal/issuing", "rescind/token/signing",
 	}
 	ofIssuers = slices.Concat(ofTokens,
-		[]string{"rescind/token/issuer", "rescind/token/signing", "rescind/token/tokenmetrics", "rescind/internal/logout"})
+		[]string{"rescind/token/issuer", "rescind/token/tokenmetrics", "rescind/internal/logout"})
 	ofNodes = []string{
 		"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip",
 		"rescind/gossip/transport", "rescind/internal/acks", "rescind/internal/backup", "rescind/internal/clock",
@@ -73,10 +75,10 @@ var mayImport = map[string][]string{
 	"rescind/gossip/model":      {},
 	"rescind/gossip/gossiptest": {"rescind", "rescind/gossip", "rescind/filter", "rescind/internal/store"},
 	"rescind/internal/store":    {"rescind"},
-	"rescind/token": {
-		"rescind", "rescind/internal/problem", "rescind/token/internal/fetch", "rescind/token/internal/names",
-		"rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks", "rescind/token/statuslist",
-	},
+	"rescind/token":             ofTokens,
+	"rescind/token/internal/issuing": {"rescind", "rescind/internal/problem",
+		"rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict",
+		"rescind/token/jwks", "rescind/token/signing"},
 	"rescind/token/internal/fetch":  {},
 	"rescind/token/internal/strict": {"rescind"},
 	"rescind/token/jwks": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
@@ -166,6 +168,7 @@ var mayImport = map[string][]string{
 		[]string{"rescind/httpapi/forwardauth", "rescind/httpapi/oauth", "rescind/httpapi/sse"}),
 
 	"rescind/gossip/transport/embedded": {},
+	"rescind/gossip/carrier":            {"rescind/gossip/transport", "rescind/gossip/transport/embedded"},
 	"rescind/follow/followermetrics": {"rescind", "rescind/filter", "rescind/gossip", "rescind/follow",
 		"rescind/follow/stream", "rescind/internal/backup",
 		"rescind/follow/follower", "rescind/internal/clock", "rescind/internal/watch", "rescind/internal/replica"},
@@ -191,6 +194,7 @@ var leaves = []string{
 	"rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin",
 	"rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback",
 	"rescind/internal/seldom", "rescind/internal/atomicfile", "rescind/internal/stages",
+	"rescind/internal/logout/records",
 }
 
 // withoutGRPC are the packages that people embed who serve HTTP only.

@@ -104,6 +104,12 @@ type Config struct {
 	// Members names the members, of which Name is one. nil: the cluster is open,
 	// and its members are whoever is heard.
 	Members *Membership
+
+	// Deprecated: Use Watermarks.
+	Frontiers map[Origin]Position
+
+	// Deprecated: Use HeartbeatViews.
+	BeatViews int
 }
 
 // Core is the replication state of one node. It is not safe for concurrent
@@ -186,6 +192,7 @@ type Core struct {
 
 // New returns a Core at the given readings of the clock and the wall clock.
 func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
+	cfg = cfg.withDeprecated()
 	if cfg.CompareEvery == 0 {
 		cfg.CompareEvery = compareEvery
 	}

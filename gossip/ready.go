@@ -43,6 +43,9 @@ type Commit struct {
 	Complete bool
 	Roll     *RollState // to replace the stored one; nil: it stays
 	Founder  Origin     // likewise, the identity of the cluster; 0: it stays
+
+	// Deprecated: Use Watermarks, which is the same map.
+	Frontiers map[Origin]Position
 }
 
 // PeerAck says that a member has committed our records up to Seq.
@@ -103,7 +106,7 @@ func (c *Core) commit(now time.Duration) *Commit {
 	}
 	c.committing = &Commit{
 		Records: c.uncommitted, Own: c.own.received, Watermarks: moved, Notes: notes, Forget: c.forget,
-		Complete: completes, Founder: founder,
+		Complete: completes, Founder: founder, Frontiers: moved,
 	}
 	for _, p := range c.list {
 		p.committing = p.at()

@@ -249,6 +249,11 @@ type Config struct {
 	// Logger receives the audit trail and internal errors. nil means
 	// slog.Default().
 	Logger *slog.Logger
+
+	// LogoutAudience, EventAudience and EventSubjects add, by issuer, to the fields of the same names in Providers.
+	//
+	// Deprecated: Use Providers.
+	LogoutAudience, EventAudience, EventSubjects map[string][]string
 }
 
 func (c Config) withDefaults() (Config, error) {

@@ -191,6 +191,11 @@ type Inspection struct {
 	// AnyAudience accepts tokens that are meant for others, whatever Audience
 	// says: to revoke one, it need not be meant for this verifier.
 	AnyAudience bool
+
+	// AllowNoExp accepts a token without exp for MaxLifetime after its iat.
+	//
+	// Deprecated: Use WithoutExp.
+	AllowNoExp bool
 }
 
 // Inspected is what a token says that may have been revoked long ago. It is a type of its
@@ -207,7 +212,7 @@ func (v *Verifier) VerifyIgnoringRevocation(raw string, i Inspection) (*Inspecte
 
 func (i Inspection) rules() rules {
 	return rules{
-		ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.WithoutExp,
+		ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.withoutExp(),
 		early: i.Early, types: i.Types, audience: i.Audience, anyAudience: i.AnyAudience,
 	}
 }

@@ -54,6 +54,9 @@ type Options struct {
 	Replay   float64       // per tick: a message that was recorded is sent again, to whom it was sent or to anybody
 	Night    time.Duration // how long all are down after the first moments, of which messages are sent again to the end
 	Store    bool          // the nodes have the real store, on disks that lose what was not synced
+
+	// Deprecated: Use HeartbeatViews.
+	BeatViews int
 }
 
 const tick = 2 * time.Millisecond
@@ -196,6 +199,7 @@ func origin(i int) gossip.Origin { return firstOrigins[i] }
 
 // New prepares a run.
 func New(seed uint64, opt Options) *Sim {
+	opt.HeartbeatViews = cmp.Or(opt.HeartbeatViews, opt.BeatViews)
 	s := &Sim{
 		scanPart: 20,
 		opt:      opt, rng: rand.New(rand.NewPCG(seed, 0)), now: time.Second,

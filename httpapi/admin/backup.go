@@ -30,6 +30,11 @@ type backupSource interface {
 	Backup(ctx context.Context, w io.Writer) (records int, err error)
 }
 
+// restorer is the part of Archive that restores a backup under the current key.
+type restorer interface {
+	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
+}
+
 const (
 	octets     = "application/octet-stream"
 	BackupPath = "/v1/backup"
@@ -69,8 +74,13 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 
 // PostBackup merges a backup that the body holds.
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
-	archive, ok := e.Node.(Archive)
-	if !ok {
+	var restore func(context.Context, io.Reader) (cluster.Restored, error)
+	retired := r.URL.Query().Get("allow_retired_key") == "true"
+	if node, ok := e.Node.(restorer); ok && !retired {
+		restore = node.Restore
+	} else if node, ok := e.Node.(Archive); ok {
+		restore = node.RestoreRetired
+	} else {
 		problem.NotHere.Write(w, "this node stores no revocations; restore the backup at a member")
 		return nil
 	}
@@ -78,10 +88,6 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	control := http.NewResponseController(w)
-	restore, retired := archive.Restore, r.URL.Query().Get("allow_retired_key") == "true"
-	if retired {
-		restore = archive.RestoreRetired
-	}
 	done, err := restore(r.Context(), slowReader{r.Body, control})
 	control.SetWriteDeadline(time.Now().Add(bulkIdle))
 	if err != nil {

@@ -2,9 +2,9 @@
 // node that make, store and send them. Users of package rescind need none of it.
 package layout
 
+//lint:file-ignore SA1019 Package rescind defines these names, and deprecates them only for programs outside the module.
+
 import (
-	"encoding/binary"
-	"errors"
 	"time"
 
 	"rescind"
@@ -14,39 +14,22 @@ import (
 const NumScopes = int(rescind.ScopeIss) + 1
 
 // RecordSize is the length of a record's binary form in bytes.
-const RecordSize = 32
+const RecordSize = rescind.RecordSize
 
-// MakeDigest marks 128 pseudo-random bits with their scope. Hi is never 0,
-// which tables use to mean "no entry"; two keys collide for that reason with a
-// probability of 2^-64.
+// MakeDigest marks 128 pseudo-random bits with their scope. Hi is never 0.
 func MakeDigest(scope rescind.Scope, hi, lo uint64) rescind.Digest {
-	return rescind.Digest{Hi: max(hi, 1), Lo: lo&^0b111 | uint64(scope)}
+	return rescind.MakeDigest(scope, hi, lo)
 }
 
 // DigestOf reads a digest from the first 16 bytes of b, which must be there.
-func DigestOf(b []byte) rescind.Digest {
-	return rescind.Digest{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
-}
-
-var errBadRecord = errors.New("record without a digest, of an unknown scope, or with a time before 1970")
+func DigestOf(b []byte) rescind.Digest { return rescind.DigestOf(b) }
 
 // RecordOf reads a record from the first RecordSize bytes of b, which must be
 // there. It refuses an empty digest, an invalid scope and negative times.
-func RecordOf(b []byte) (rescind.Record, error) {
-	r := rescind.Record{
-		Digest:       DigestOf(b),
-		IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(b[16:])),
-		ExpiresAt:    rescind.Millis(binary.BigEndian.Uint64(b[24:])),
-	}
-	if r.Digest.Hi == 0 || !r.Digest.Scope().Valid() || r.IssuedBefore < 0 || r.ExpiresAt < 0 {
-		return rescind.Record{}, errBadRecord
-	}
-	return r, nil
-}
+func RecordOf(b []byte) (rescind.Record, error) { return rescind.RecordOf(b) }
 
-// NodeOf returns the part of a node's origin that a Use keeps. Of 100 nodes,
-// two share it with a probability of 1 in 400.
-func NodeOf(origin uint64) uint32 { return uint32(origin % (1 << 21)) }
+// NodeOf returns the part of a node's origin that a Use keeps.
+func NodeOf(origin uint64) uint32 { return rescind.NodeOf(origin) }
 
 // RoundExpiry rounds an expiry that nobody has stated up to a 720th of the longest
 // lifetime: an hour of 30 days. What is revoked again within that time is then the same

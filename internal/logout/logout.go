@@ -92,6 +92,11 @@ type Request struct {
 	Reason, Caller, Remote, Endpoint string
 
 	Origin Origin
+
+	// AsItIs leaves out what Service.Complete would add. Programs reach this field through revoke.Revoker.
+	//
+	// Deprecated: A logout without those records can leave tokens valid.
+	AsItIs bool
 }
 
 // Origin says by what security event a revocation came about, so that it is not told
@@ -135,7 +140,7 @@ func isInvalid(err error) bool {
 
 // revoke carries out req.Revocation with all the records that belong to it.
 func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
-	if s.Complete != nil {
+	if s.Complete != nil && !req.AsItIs {
 		whole, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = whole, append(slices.Clip(req.Before), before...)
 	}

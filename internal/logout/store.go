@@ -2,42 +2,17 @@ package logout
 
 import (
 	"context"
-	"errors"
-
-	"golang.org/x/sync/errgroup"
 
 	"rescind"
+	"rescind/internal/logout/records"
 )
 
-// Store makes the revocations in before, and then the revocation main with ack. It returns the receipt of main, and
-// an error unless all records are stored.
-//
-// The records of before need no acknowledgement of their own. A node's revocations are numbered
-// and held without a gap, so a node that acknowledges main has them too. Store attempts main even if a record of
-// before fails, unless that record is invalid. A follower keeps a failed record and delivers it later. Without
-// main, that record would refuse the token that has to retry the logout.
+// Store makes the revocations in before, and then the revocation main with ack; see [records.Store].
 func Store(
 	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	var first errgroup.Group // at once, so that they share a commit
-	for _, rev := range before {
-		first.Go(func() error {
-			if _, err := n.Revoke(ctx, rev, rescind.AckLocal); !Stored(err) {
-				return err
-			}
-			return nil
-		})
-	}
-	failure := first.Wait()
-	if isInvalid(failure) {
-		return rescind.Receipt{}, failure
-	}
-	receipt, err := n.Revoke(ctx, main, ack)
-	if failure != nil {
-		return rescind.Receipt{}, failure
-	}
-	return receipt, err
+	return records.Store(ctx, n, ack, main, before...)
 }
 
 // Stored reports whether a revocation that ended with err is durable on at least one member.
-func Stored(err error) bool { return err == nil || errors.Is(err, rescind.ErrUnconfirmed) }
+func Stored(err error) bool { return records.Stored(err) }

@@ -87,3 +87,18 @@ func wantError(t testing.TB, err, want error) {
 // errorOf and pairOf drop the receipt.
 func errorOf(_ rescind.Receipt, err error) error                { return err }
 func pairOf(p Pair, _ rescind.Receipt, err error) (Pair, error) { return p, err }
+
+func subjectKey(issuer, subject string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
+}
+
+// held returns how many tokens i keeps in memory.
+func held(i *Issuer) (n struct{ rotating, claimed, contested int }) {
+	n.rotating, n.claimed, n.contested = i.core.Held()
+	return n
+}
+
+// refreshToken returns the refresh token of p, whether it is revoked or not.
+func (w *world) refreshToken(p Pair) *token.Verified {
+	return must(tokens{w.issuer}.Inspect(p.RefreshToken, token.TypeRefresh)).Details.(*token.Verified)
+}

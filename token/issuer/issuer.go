@@ -1,27 +1,21 @@
 package issuer
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/internal/issuing"
 	"rescind/token/signing"
 )
 
 // Defaults and bounds of Config.
 const (
-	DefaultAccessLifetime = 15 * time.Minute
-	DefaultRetryGrace     = 10 * time.Second
-	MaxRetryGrace         = time.Minute
+	DefaultAccessLifetime = issuing.DefaultAccessLifetime // 15 minutes
+	DefaultRetryGrace     = issuing.DefaultRetryGrace     // 10 seconds
+	MaxRetryGrace         = issuing.MaxRetryGrace         // 1 minute
 )
 
 // Config configures an Issuer. Issuer, Keys, Checker and Revoker are
@@ -116,29 +110,12 @@ type Config struct {
 // a session (sid) and a time of issue in milliseconds. It is safe for concurrent
 // use and keeps no sessions; what is logged out is known to the cluster.
 type Issuer struct {
-	config   Config
-	verifier *token.Verifier // of its own refresh tokens
+	// core does the work. It is a separate package because the deprecated token.Issuer uses it too, and package token
+	// cannot import this one.
+	core *issuing.Issuer
 
-	// mu guards rotating: the jti of every refresh token that is being used
-	// up, and every subject whose other sessions are being ended, with a channel that
-	// is closed when that is done. Each thus has one user at a time on this node.
-	mu       sync.Mutex
-	rotating map[string]chan struct{}
-
-	// claimed holds the refresh tokens that StrictRefresh has granted to this
-	// node and that could not be used up yet, for the next try, and contested
-	// when those that it had granted to another node were first asked about
-	// here. Both forget a token when it has expired. Guarded by mu.
-	claimed, contested map[string]claim
-
-	unfinished unfinished
-
-	// clock is shared with the verifiers that Trust configures.
-	clock *token.IssuerClock
-
-	spread func() rescind.Millis // see spreadOver
-
-	refreshed, retried, reused atomic.Uint64
+	verifier *token.Verifier    // verifies this issuer's refresh tokens
+	clock    *token.IssuerClock // is shared with the verifiers that Trust configures
 }
 
 // Stats counts what an Issuer has seen since it was made, for metrics.
@@ -150,107 +127,57 @@ type Stats struct {
 
 // Stats returns the counts so far. Safe for concurrent use.
 func (i *Issuer) Stats() Stats {
-	return Stats{i.refreshed.Load(), i.retried.Load(), i.reused.Load()}
+	return Stats(i.core.Stats())
 }
 
 // New returns an Issuer, or says what is wrong with c.
-func New(c Config) (*Issuer, error) {
-	c = c.owned()
-	c.AccessLifetime = cmp.Or(c.AccessLifetime, DefaultAccessLifetime)
-	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(token.DefaultMaxLifetime, c.fixedLifetime()))
-	c.RefreshLifetime = cmp.Or(c.RefreshLifetime, c.SessionLifetime)
-	c.RetryGrace = cmp.Or(c.RetryGrace, DefaultRetryGrace)
-	if c.Now == nil {
-		c.Now = time.Now
+func New(c Config) (_ *Issuer, err error) {
+	i := &Issuer{clock: new(token.IssuerClock)}
+	i.core, err = issuing.New(issuing.Config{
+		Issuer: c.Issuer, Audience: c.Audience, Keys: c.Keys, PublishedLists: c.PublishedLists,
+		AccessLifetime: c.AccessLifetime, RefreshLifetime: c.RefreshLifetime, SessionLifetime: c.SessionLifetime,
+		Checker: c.Checker, Revoker: c.Revoker, StrictRefresh: c.StrictRefresh, StrictOnly: c.StrictOnly,
+		RetryGrace: c.RetryGrace, RetryInGraceOnly: c.RetryInGraceOnly, DPoPNonce: c.DPoPNonce, OnReuse: c.OnReuse,
+		Ack: c.Ack, Now: c.Now, Logger: c.Logger,
+	}, tokens{i})
+	if err != nil {
+		return nil, err
 	}
-	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
-	if err := c.validate(); err != nil {
-		return nil, fmt.Errorf("issuer: Config: %w", err)
-	}
-	i := &Issuer{
-		config: c, spread: spread, rotating: make(map[string]chan struct{}), claimed: make(map[string]claim),
-		contested: make(map[string]claim), clock: new(token.IssuerClock),
-	}
-	v, err := token.NewVerifier(context.Background(), token.VerifierConfig{
+	i.verifier, err = token.NewVerifier(context.Background(), token.VerifierConfig{
 		Issuers:     []token.TrustedIssuer{i.Trust()},
 		Checker:     c.Checker,
-		MaxLifetime: c.SessionLifetime,
+		MaxLifetime: i.core.Config.SessionLifetime,
 		CacheTokens: -1, // a refresh token is used once
 		Now:         c.Now,
 	})
 	if err != nil {
 		return nil, err
 	}
-	i.verifier = v
 	return i, nil
 }
 
-// owned returns c with copies of its strings, which may lie in a buffer that is used again.
-func (c Config) owned() Config {
-	c.Issuer, c.Audience, c.PublishedLists = strings.Clone(c.Issuer), owned(c.Audience), owned(c.PublishedLists)
-	return c
-}
-
-func owned(list []string) []string {
-	list = slices.Clone(list)
-	for i, s := range list {
-		list[i] = strings.Clone(s)
-	}
-	return list
-}
-
-func (c Config) validate() error {
-	switch {
-	case c.Keys.Public() == nil:
-		return errors.New("no Keys; use signing.Generate or signing.Load")
-	case c.Checker == nil || c.Revoker == nil:
-		return errors.New("no Checker or Revoker; pass a *cluster.Node")
-	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime || c.RefreshLifetime > c.SessionLifetime:
-		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
-	case c.SessionLifetime > c.fixedLifetime():
-		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+
-			"raise its MaxLifetime on every node first", c.SessionLifetime, token.Remembers(c.Checker))
-	case c.RetryGrace > MaxRetryGrace:
-		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
-	}
-	return nil
-}
-
-// fixedLifetime returns the Checker's maximum lifetime, or rescind.MaxLifetimeLimit if that lifetime can change.
-func (c Config) fixedLifetime() time.Duration {
-	if _, following := c.Checker.(token.FollowingChecker); following {
-		return rescind.MaxLifetimeLimit
-	}
-	return token.Remembers(c.Checker)
-}
-
-// sessionLifetime returns how long a session may live now.
-func (i *Issuer) sessionLifetime() time.Duration {
-	return min(i.config.SessionLifetime, token.Remembers(i.config.Checker))
-}
-
 // Name returns Config.Issuer.
-func (i *Issuer) Name() string { return i.config.Issuer }
+func (i *Issuer) Name() string { return i.core.Config.Issuer }
 
 // Trust returns the configuration with which a Verifier in this process accepts
 // the access tokens of i. It follows key rotation.
 func (i *Issuer) Trust() token.TrustedIssuer {
 	bound := token.BoundRefuse
-	if _, once := i.config.Checker.(token.Consumer); once {
+	if _, once := i.core.Config.Checker.(token.Consumer); once {
 		bound = token.BoundCheck
 	}
 	return token.TrustedIssuer{
-		Issuer:     i.config.Issuer,
-		Audience:   i.config.Audience,
+		Issuer:     i.core.Config.Issuer,
+		Audience:   i.core.Config.Audience,
 		Algorithms: signing.Algorithms(),
-		Keys:       i.config.Keys,
+		Keys:       i.core.Config.Keys,
 		Clock:      i.clock,
 		Types:      []string{token.TypeAccess},
 		AuthTime:   true,
 
 		SenderConstrained: bound,
-		DPoPNonce:         i.config.DPoPNonce,
-		PublishedLists:    i.config.PublishedLists,
+		DPoPNonce:         i.core.Config.DPoPNonce,
+		PublishedLists:    i.core.Config.PublishedLists,
 	}
 }
 
@@ -258,10 +185,5 @@ func (i *Issuer) Trust() token.TrustedIssuer {
 // on every node, because it has leaked. If it signs here, Drop it first: logins
 // and refreshes fail with ErrNotReady until another signs. Durable like Logout. Safe for concurrent use.
 func (i *Issuer) RevokeKey(ctx context.Context, kid string, ack rescind.Ack) (rescind.Receipt, error) {
-	key := rescind.Key{Scope: rescind.ScopeKID, Issuer: i.config.Issuer, ID: kid}
-	return i.end(ctx, ack, rescind.Revocation{Key: key})
-}
-
-func refuse(err error, check, reason string) error {
-	return &token.Error{Check: check, Reason: reason, Err: err}
+	return i.core.RevokeKey(ctx, kid, ack)
 }

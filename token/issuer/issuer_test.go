@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/internal/issuing"
 	"rescind/token/internal/tokentest"
 	"rescind/token/signing"
 )
@@ -17,6 +18,7 @@ import (
 // world is an Issuer, a token.Verifier that trusts it and the node they share, on one
 // clock.
 type world struct {
+	config   Config
 	now      time.Time
 	node     *node
 	issuer   *Issuer
@@ -35,6 +37,7 @@ func newWorld(t *testing.T, change func(*Config)) *world {
 	if change != nil {
 		change(&c)
 	}
+	w.config = c
 	var err error
 	if w.issuer, err = New(c); err != nil {
 		t.Fatal(err)
@@ -90,7 +93,7 @@ func TestLoginGivesRevocableTokens(t *testing.T) {
 }
 
 func TestLoginRightAfterLogoutEverywhere(t *testing.T) {
-	for _, ahead := range []time.Duration{0, time.Millisecond, 3 * time.Second, maxAhead - time.Millisecond} {
+	for _, ahead := range []time.Duration{0, time.Millisecond, 3 * time.Second, issuing.MaxAhead - time.Millisecond} {
 		t.Run(ahead.String(), func(t *testing.T) {
 			w := newWorld(t, nil)
 			old := w.login(t, LoginOptions{})
@@ -118,7 +121,7 @@ func TestLoginRightAfterLogoutEverywhere(t *testing.T) {
 func TestLoginThatCannotSucceed(t *testing.T) {
 	w := newWorld(t, nil)
 	key := rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "alice"}
-	w.node.MustRevoke(t, rescind.Revocation{Key: key, IssuedBefore: w.now.Add(maxAhead)})
+	w.node.MustRevoke(t, rescind.Revocation{Key: key, IssuedBefore: w.now.Add(issuing.MaxAhead)})
 	_, err := w.issuer.Login(t.Context(), "alice", LoginOptions{})
 	wantError(t, err, token.ErrTooSoon)
 	if token.Status(err) != 503 {
@@ -168,7 +171,7 @@ func TestOnlySession(t *testing.T) {
 
 func TestRotatingKeysLogsNobodyOut(t *testing.T) {
 	w := newWorld(t, nil)
-	keys := w.issuer.config.Keys
+	keys := w.config.Keys
 	first := keys.Keys(epoch)[0].KeyID
 	p := w.login(t, LoginOptions{})
 	must(keys.RotateNow(epoch, signing.Rotation{}))

@@ -24,7 +24,7 @@ func (w *world) consume(t *testing.T, raw string) error {
 
 func TestLinkIsNoAccessTokenForOtherLibraries(t *testing.T) {
 	w := newWorld(t, nil)
-	key := w.issuer.config.Keys.Public().Keys[0].Public
+	key := w.config.Keys.Public().Keys[0].Public
 	parse := func(raw string) error {
 		_, err := jwt.Parse(raw, func(*jwt.Token) (any, error) { return key, nil },
 			jwt.WithIssuer(testIssuer), jwt.WithAudience(testAudience), jwt.WithTimeFunc(atEpoch))
@@ -40,7 +40,7 @@ func TestLinkIsNoAccessTokenForOtherLibraries(t *testing.T) {
 
 func TestLinkKeepsItsAudience(t *testing.T) {
 	w := newWorld(t, nil)
-	withAPIAudience := must(must(w.issuer.nextSigner()).Sign(token.TypeOneTime, map[string]any{
+	withAPIAudience := must(w.config.Keys.Signer(rescind.MillisOf(w.now)).Sign(token.TypeOneTime, map[string]any{
 		"iss": testIssuer, "aud": testAudience, "sub": "alice", "jti": "released",
 		"iat": w.now.Unix(), "auth_time": w.now.Unix(), "exp": w.now.Unix() + 60,
 	}))

@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/internal/issuing"
 	"rescind/token/jwks"
 	"rescind/token/signing"
 )
@@ -177,8 +178,8 @@ func (m *model) spread(t *rapid.T, p Pair, first rescind.Millis) rescind.Millis 
 	if err != nil {
 		t.Fatal(err)
 	}
-	if at := v.Token.IssuedAt; at <= first || at > first+spreadOver {
-		t.Fatalf("a session that ends others is dated %d; want up to %d ms after %d", at, spreadOver, first)
+	if at := v.Token.IssuedAt; at <= first || at > first+issuing.SpreadOver {
+		t.Fatalf("a session that ends others is dated %d; want up to %d ms after %d", at, issuing.SpreadOver, first)
 	}
 	return v.Token.IssuedAt
 }

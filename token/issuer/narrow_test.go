@@ -127,13 +127,13 @@ func TestStrictSingleSession(t *testing.T) {
 		once := tokentest.NewConsumer(newNode(atEpoch))
 		live := 0
 		for range 2 { // nodes, which have not heard of each other
-			c := w.issuer.config
+			c := w.config
 			n := newNode(c.Now)
 			if c.Checker, c.Revoker = n, n; strict {
 				c.StrictOnly = once
 			}
 			i := must(New(c))
-			i.spread = func() rescind.Millis { return 7 }
+			i.core.Spread = func() rescind.Millis { return 7 }
 			_, err := i.Login(t.Context(), "alice", LoginOptions{Only: OnePerSubject})
 			if err == nil {
 				live++

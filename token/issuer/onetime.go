@@ -1,23 +1,17 @@
 package issuer
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"fmt"
-	"maps"
 	"time"
 
-	"rescind"
-	"rescind/token"
-	"rescind/token/internal/names"
+	"rescind/token/internal/issuing"
 )
 
 // DefaultOneTimeLifetime is how long a one-time token may be used by default.
-const DefaultOneTimeLifetime = 15 * time.Minute
+const DefaultOneTimeLifetime = issuing.DefaultOneTimeLifetime // 15 minutes
 
 // PurposeClaim says what a one-time token is for.
-const PurposeClaim = "purpose"
+const PurposeClaim = issuing.PurposeClaim // "purpose"
 
 // OneTimeOptions are the particulars of a one-time token.
 type OneTimeOptions struct {
@@ -45,42 +39,5 @@ type OneTimeOptions struct {
 // than every revocation of the subject, so "password changed" ends the links that were sent before. Errors are
 // those of Login. Safe for concurrent use.
 func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) (string, error) {
-	o.Lifetime = cmp.Or(o.Lifetime, DefaultOneTimeLifetime)
-	switch {
-	case subject == "":
-		return "", &rescind.InvalidError{Field: "sub", Problem: "must not be empty"}
-	case o.Lifetime < time.Second || o.Lifetime > i.sessionLifetime():
-		return "", &rescind.InvalidError{
-			Field: "lifetime", Problem: fmt.Sprintf("must be from 1s to %v", i.sessionLifetime()),
-		}
-	case ctx.Err() != nil:
-		return "", fmt.Errorf("issuer: minting a one-time token: %w", ctx.Err())
-	}
-	claims := maps.Clone(o.Claims)
-	if o.Purpose != "" {
-		if _, twice := claims[PurposeClaim]; twice {
-			return "", &rescind.InvalidError{Field: PurposeClaim, Problem: "is there twice"}
-		}
-		if claims == nil {
-			claims = make(map[string]any)
-		}
-		claims[PurposeClaim] = o.Purpose
-	}
-	s, err := newSession(subject, LoginOptions{ClientID: o.ClientID, Claims: claims})
-	if err != nil {
-		return "", err
-	}
-	s.id, s.audience = o.SessionID, i.config.Audience
-	key, err := i.nextSigner()
-	if err != nil {
-		return "", err
-	}
-	if err := i.date(&s, key.ID(), 0); err != nil {
-		return "", err
-	}
-	raw, err := i.sign(key, token.TypeOneTime, s, rand.Text(), i.expiry(s, o.Lifetime), []string{names.OneTimeAudience})
-	if err != nil {
-		return "", fmt.Errorf("issuer: minting a one-time token: %w", err)
-	}
-	return raw, nil
+	return i.core.OneTime(ctx, subject, issuing.OneTimeOptions(o))
 }

@@ -1,26 +1,10 @@
 package issuer
 
 import (
-	"cmp"
 	"context"
-	"crypto/rand"
-	"crypto/sha256"
-	"encoding/base32"
-	"encoding/base64"
-	"errors"
-	"fmt"
-	"slices"
-	"time"
 
-	"github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-
-	"rescind"
-	"rescind/internal/logout"
-	"rescind/internal/problem"
 	"rescind/token"
-	"rescind/token/internal/names"
-	"rescind/token/internal/strict"
+	"rescind/token/internal/issuing"
 )
 
 // Refresh uses up a refresh token and returns the next tokens of its session
@@ -61,323 +45,67 @@ func (i *Issuer) Refresh(ctx context.Context, refreshToken string) (Pair, error)
 // RefreshWith is Refresh for a client that the caller has recognised, or for tokens that differ
 // from the last ones.
 func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o RefreshOptions) (Pair, error) {
-	v, err := i.verifyRefresh(refreshToken)
-	if err != nil {
-		return Pair{}, err
-	}
-	key, err := i.checkHolder(ctx, v, &o)
-	if err != nil {
-		return Pair{}, err
-	}
-	release, err := i.acquire(ctx, v.Token.ID)
-	if err != nil {
-		return Pair{}, err
-	}
-	defer release()
-	return i.rotate(ctx, v, key, o)
+	pair, err := i.core.RefreshWith(ctx, refreshToken, o.forCore())
+	return Pair(pair), err
 }
 
-// verifyRefresh judges everything about a refresh token but its revocation.
-func (i *Issuer) verifyRefresh(raw string) (*token.Verified, error) {
-	v, err := i.verifier.VerifyIgnoringRevocation(raw, token.Inspection{Types: []string{token.TypeRefresh}})
-	if err != nil {
-		return nil, err
-	}
-	if v.Type != token.TypeRefresh {
-		return nil, refuse(token.ErrType, "type", "the token is not a refresh token")
-	}
-	return (*token.Verified)(v), nil // its use is recorded as its revocation, which rotate looks up
+// RefreshOptions say who refreshes and what the next tokens differ in. The zero value takes
+// any client and changes nothing. Whatever is refused leaves the refresh token as good as it was.
+type RefreshOptions struct {
+	// ClientID is the client that refreshes. A token that was issued to another is refused
+	// with token.ErrOtherClient. Empty: clients are not compared.
+	ClientID string
+
+	// MayUse, if not nil, is asked about the client_id that the token was issued to, which
+	// is "" where the login named none. Its error is returned as it is.
+	MayUse func(clientID string) error
+
+	// Request holds the DPoP proof, if there is one: the next tokens are then bound to its key
+	// (RFC 9449 section 5). A refresh token that is bound is refused with token.ErrProof unless
+	// the proof is by that key. Config.Checker must be a token.Consumer.
+	Request token.TokenRequest
+
+	// Confidential says that the client has authenticated. It may then change to another key.
+	Confidential bool
+
+	// DangerouslyWithoutProof takes a bound token without a proof, for a backend that has
+	// authenticated the user itself. The next tokens stay bound to the same key.
+	DangerouslyWithoutProof bool
+
+	// Scope is what the access token may do, parted by blanks, where that is less than the
+	// session may. What the session may not is refused with token.ErrScope. The next refresh
+	// may have all again (RFC 6749 section 6). Empty: all.
+	Scope string
+
+	// Audience is the aud of the access token, where it is for fewer than the session is
+	// (RFC 8707). Any other is refused with token.ErrTarget. Empty: all.
+	Audience []string
+
+	// Claims, if not nil, returns claims as they are now, such as the roles of the subject:
+	// else they stay for as long as the session as they were at the login. They
+	// replace those of the same name, and nil takes one out. Claims that the issuer sets
+	// itself are refused. An error is returned as it is. It is called for a retry, too.
+	Claims func(ctx context.Context, refreshToken *token.Verified) (map[string]any, error)
 }
 
-// rotate does what Refresh says. The caller has acquired the token.
-func (i *Issuer) rotate(ctx context.Context, v *token.Verified, key string, o RefreshOptions) (Pair, error) {
-	s, err := i.resume(v)
-	if err != nil {
-		return Pair{}, err
+func (o RefreshOptions) forCore() issuing.RefreshOptions {
+	options := issuing.RefreshOptions{
+		ClientID: o.ClientID, MayUse: o.MayUse, Request: issuing.TokenRequest(o.Request), Confidential: o.Confidential,
+		DangerouslyWithoutProof: o.DangerouslyWithoutProof, Scope: o.Scope, Audience: o.Audience,
 	}
-	used, err := i.checkUse(ctx, v, &s)
-	if err != nil {
-		return Pair{}, err
-	}
-	if err := o.change(ctx, v, &s, key, i.config.Audience); err != nil {
-		return Pair{}, err
-	}
-	next, err := i.successor(s)
-	if err != nil {
-		return Pair{}, err
-	}
-	if used != 0 {
-		i.retried.Add(1)
-		return i.renewed(next, s)
-	}
-	if err := i.useUp(ctx, v, s); err != nil {
-		return Pair{}, err
-	}
-	i.refreshed.Add(1)
-	return next, nil
-}
-
-// successor returns the next tokens of s, the same ones for the same date.
-func (i *Issuer) successor(s session) (Pair, error) {
-	key, err := i.signer(s.issued, s.valid())
-	if err != nil {
-		return Pair{}, err
-	}
-	return i.mint(s, key)
-}
-
-// renewed returns p, which a retry gets, as it is within the grace, and later with an access
-// token that begins now: the first may have expired on its way.
-func (i *Issuer) renewed(p Pair, s session) (Pair, error) {
-	if i.inGrace(s.issued) {
-		return p, nil
-	}
-	s.issued, s.accessID = max(i.now(), s.valid()), rand.Text()
-	now, err := i.successor(s)
-	if err != nil {
-		return Pair{}, err
-	}
-	now.RefreshToken = p.RefreshToken
-	return now, nil
-}
-
-// useUpWithin bounds the using up of a refresh token.
-const useUpWithin = 5 * time.Second
-
-// useUp claims v and records its use as of s. Once begun it is not cut short because
-// the client has hung up: a claim without a revocation would keep everybody from
-// refreshing.
-func (i *Issuer) useUp(ctx context.Context, v *token.Verified, s session) error {
-	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("issuer: using up the refresh token: %w", err)
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), useUpWithin)
-	defer cancel()
-	if err := i.claim(ctx, v); err != nil {
-		return err
-	}
-	use := rescind.Revocation{
-		Key:          rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID)},
-		IssuedBefore: s.issued.Time(),
-		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
-	}
-	if err := i.revoke(ctx, use); err != nil {
-		return fmt.Errorf("issuer: using up the refresh token: %w", err)
-	}
-	i.unclaim(v)
-	return nil
-}
-
-// acquire waits until nobody else on this node is using the token called id.
-func (i *Issuer) acquire(ctx context.Context, id string) (release func(), err error) {
-	for {
-		i.mu.Lock()
-		busy := i.rotating[id]
-		if busy == nil {
-			done := make(chan struct{})
-			i.rotating[id] = done
-			i.mu.Unlock()
-			return func() { i.release(id, done) }, nil
-		}
-		i.mu.Unlock()
-		select {
-		case <-busy:
-		case <-ctx.Done():
-			return nil, fmt.Errorf("issuer: waiting for another request of the same session or subject: %w", ctx.Err())
+	if o.Claims != nil {
+		options.Claims = func(ctx context.Context, v *issuing.Verified) (map[string]any, error) {
+			return o.Claims(ctx, v.Details.(*token.Verified))
 		}
 	}
+	return options
 }
 
-// acquireSubject waits until nobody else on this node ends other sessions of subject for
-// a new one: of two at once, the later ends the earlier.
-func (i *Issuer) acquireSubject(ctx context.Context, subject string) (release func(), err error) {
-	return i.acquire(ctx, "\x00"+subject) // no jti begins so
-}
-
-func (i *Issuer) release(id string, done chan struct{}) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	delete(i.rotating, id)
-	close(done)
-}
-
-// checkUse refuses a refresh token whose session has ended or that is being
-// reused. For a retry it dates s to the first use, and returns when that was.
-func (i *Issuer) checkUse(ctx context.Context, v *token.Verified, s *session) (used rescind.Millis, err error) {
-	if err := token.VerdictError(i.check(i.family(v, s))); err != nil {
-		if used := i.lastUse(v.Token.ID, s); used != 0 && i.isReused(v, s, used) && i.endIsUnconfirmed(v) {
-			_, err = i.Logout(ctx, v, rescind.AckDefault)
-			return 0, reuseError(err)
-		}
-		return 0, err
-	}
-	if used = i.lastUse(v.Token.ID, s); used == 0 {
-		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
-	}
-	if i.isReused(v, s, used) {
-		return 0, i.endReused(ctx, v)
-	}
-	s.issued = used
-	return used, i.checkByID(v, s.refreshID)
-}
-
-// checkByID refuses v if any jti in ids is revoked. The IDs are those of v or of its successor.
-func (i *Issuer) checkByID(v *token.Verified, ids ...string) error {
-	var all []rescind.Token
-	for _, id := range ids {
-		all = append(all, rescind.Token{Issuer: i.config.Issuer, ID: id, IssuedAt: v.Token.IssuedAt})
-	}
-	return token.VerdictError(i.check(all))
-}
-
-// mayRetry reports whether a refresh token that was used then may be presented again,
-// as long as its successor is unused.
-func (i *Issuer) mayRetry(used rescind.Millis) bool {
-	return i.config.RetryGrace >= 0 && (!i.config.RetryInGraceOnly || i.inGrace(used))
-}
-
-func (i *Issuer) inGrace(used rescind.Millis) bool { return i.now() <= used.Add(i.config.RetryGrace) }
-
-// family returns every name under which the session of the refresh token v can be revoked.
-func (i *Issuer) family(v *token.Verified, s *session) []rescind.Token {
-	all := i.covering(s, v.Token.KeyID)
-	if entry, ok := v.Published(rescind.Revocation{}); ok {
-		all = append(all, rescind.Token{Issuer: entry.Issuer, ID: entry.ID})
-	}
-	for k := range all {
-		all[k].IssuedAt, all[k].ExpiresAt = cmp.Or(all[k].IssuedAt, v.Token.IssuedAt), v.Token.ExpiresAt
-	}
-	return all
-}
-
-// lastUse returns when the refresh token of s called id was used, or 0. The Checker only
-// answers yes or no, which is monotone in the time, so a binary search finds it.
-func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
-	use := rescind.Token{Issuer: i.config.Issuer, ID: derivedID("refresh use", id)}
-	from := s.valid()
-	unused, _ := firstAfter(from, max(from, i.now().Add(rescind.MaxClockSkew)), func(m rescind.Millis) bool {
-		use.IssuedAt = m
-		return i.config.Checker.Check(use) == rescind.Revoked
-	})
-	if unused == from {
-		return 0
-	}
-	return unused - 1
-}
-
-// derivedID names what is recorded of the token called id for a purpose, apart from the
-// token itself: that is revoked by administrators alone. No jti has this form.
-func derivedID(purpose, id string) string {
-	sum := sha256.Sum256([]byte(purpose + "\x00" + id))
-	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
-}
-
-// endReused ends the session of a refresh token that was used again.
-func (i *Issuer) endReused(ctx context.Context, v *token.Verified) error {
-	i.reused.Add(1)
-	i.config.Logger.Warn("a refresh token was used again; its session is being revoked", "iss", v.Token.Issuer)
-	_, err := i.Logout(ctx, v, rescind.AckDefault)
-	if i.config.OnReuse != nil {
-		i.config.OnReuse(v.Token)
-	}
-	return reuseError(err)
-}
-
-// reuseError returns the answer to a reused refresh token, given the result of ending its session.
-// Until that is confirmed the answer is a 503, so that the client presents the token again.
-func reuseError(ending error) error {
-	if ending == nil {
-		return refuse(token.ErrReused, "revocation", "the refresh token has been used before; its session has ended")
-	}
-	if errors.Is(ending, rescind.ErrUnconfirmed) {
-		ending = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, ending)
-	}
-	reused := refuse(token.ErrReused, "revocation", "the refresh token has been used before; "+
-		"ending its session has not succeeded yet, so send the request again")
-	return fmt.Errorf("%w: %w", reused, ending)
-}
-
-// isReused reports whether two parties hold v. used is the time at which v was consumed.
-func (i *Issuer) isReused(v *token.Verified, s *session, used rescind.Millis) bool {
-	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
-	stolen := errors.Is(i.checkByID(v, v.Token.ID), token.ErrRevoked)
-	return stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
-}
-
-// endIsUnconfirmed reports whether the session of v is revoked by a record that is not confirmed.
-func (i *Issuer) endIsUnconfirmed(v *token.Verified) bool {
-	explainer, ok := i.config.Checker.(token.Explainer)
-	return ok && slices.ContainsFunc(explainer.Explain(v.Token), func(f rescind.Finding) bool {
-		return f.Scope == rescind.ScopeSID && f.Unconfirmed
-	})
-}
-
-// revoke makes r durable here. Fewer acknowledgements than asked for are no
-// failure: the revocation stands and goes on spreading, and the client would
-// lose its session over it.
-func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
-	_, err := i.config.Revoker.Revoke(ctx, r, i.config.Ack)
-	if logout.Stored(err) {
-		return nil
-	}
-	return err
-}
-
-// resume returns the session that a refresh token belongs to, dated now, with
-// the identifiers of the token's successors.
-func (i *Issuer) resume(v *token.Verified) (session, error) {
-	var c sessionClaims
-	if err := strict.ReadObject(v.Claims(), token.DefaultMaxDepth, names.Claims, c.read); err != nil {
-		return session{}, refuse(token.ErrClaims, "claims", "the claims of the session can't be read")
-	}
-	s := session{
-		id:            v.Token.Session,
-		subject:       v.Token.Subject,
-		clientID:      v.Token.ClientID,
-		clientSession: c.clientSession,
-		accessID:      successorID(token.TypeAccess, v.Token.ID),
-		refreshID:     successorID(token.TypeRefresh, v.Token.ID),
-		began:         c.authTime,
-		dated:         c.sessionIssued,
-		audience:      c.audience,
-	}
-	s.issued = max(i.now(), s.valid()) // a login may have been dated ahead
-	if err := v.Decode(&s.extra); err != nil {
-		return session{}, err
-	}
-	for _, name := range names.Claims {
-		delete(s.extra, name)
-	}
-	return s, nil
-}
-
-// successorID returns the jti of the token of type typ that replaces the refresh token
-// called id. It depends on nothing else, so that the copies of a token that two nodes
-// have signed at a rotation of the keys have one successor.
-func successorID(typ, id string) string {
-	sum := sha256.Sum256([]byte(typ + "\x00" + id))       // typ is a constant without NUL
-	return base32.StdEncoding.EncodeToString(sum[:])[:26] // 130 bits, like rand.Text
-}
-
-// sessionClaims are those that only a refresh reads.
-type sessionClaims struct {
-	authTime, sessionIssued rescind.Millis
-	clientSession           bool
-	audience                []string
-}
-
-func (c *sessionClaims) read(name string, dec *jsontext.Decoder) (err error) {
-	switch name {
-	case "auth_time":
-		c.authTime, err = strict.ReadNumericDate(dec)
-	case names.SessionIssued:
-		c.sessionIssued, err = strict.ReadNumericDate(dec)
-	case names.ClientSession:
-		c.clientSession, err = strict.ReadBool(dec)
-	case names.SessionAudience:
-		err = json.UnmarshalDecode(dec, &c.audience)
-	default:
-		err = strict.Skip(dec)
-	}
-	return err
+// RetireKeys tells the cluster which of Config.Keys have been replaced. An Issuer on a node
+// that has missed the rotation then fails with ErrNotReady, where it would consume good
+// refresh tokens for new ones that the other nodes refuse. Call it about once a minute; it
+// writes once for each key. It returns an error, too, if this is such a node. Safe for
+// concurrent use.
+func (i *Issuer) RetireKeys(ctx context.Context) error {
+	return i.core.RetireKeys(ctx)
 }

@@ -77,8 +77,8 @@ func TestConcurrentRefreshesHaveOneSuccessor(t *testing.T) {
 	if len(outcomes) != 1 {
 		t.Errorf("%d different outcomes", len(outcomes))
 	}
-	if len(w.issuer.rotating) != 0 {
-		t.Errorf("%d tokens are left locked", len(w.issuer.rotating))
+	if held(w.issuer).rotating != 0 {
+		t.Errorf("%d tokens are left locked", held(w.issuer).rotating)
 	}
 	if got, want := w.issuer.Stats(), (Stats{Refreshed: 1, Retried: 7}); got != want {
 		t.Errorf("got %+v; want %+v", got, want)
@@ -90,7 +90,7 @@ func TestRefreshWaitsNoLongerThanItsContext(t *testing.T) {
 	p := w.login(t, LoginOptions{})
 	v, err := w.verifier.VerifyIgnoringRevocation(p.RefreshToken, token.Inspection{Types: []string{token.TypeRefresh}})
 	wantError(t, err, nil)
-	release, err := w.issuer.acquire(t.Context(), v.Token.ID)
+	release, err := w.issuer.core.Acquire(t.Context(), v.Token.ID)
 	wantError(t, err, nil)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -6,13 +6,14 @@ import (
 	"testing"
 
 	"rescind/token"
+	"rescind/token/internal/issuing"
 	"rescind/token/signing"
 )
 
 // TestNodeThatMissedARotation refuses to sign, consumes nothing, and is well once it has the file.
 func TestNodeThatMissedARotation(t *testing.T) {
 	w, file := newWorld(t, nil), filepath.Join(t.TempDir(), "keys")
-	keys, config := w.issuer.config.Keys, w.issuer.config
+	keys, config := w.config.Keys, w.config
 	wantError(t, keys.Save(file), nil)
 	config.Keys = must(signing.Load(file))
 	behind := must(New(config))
@@ -20,7 +21,7 @@ func TestNodeThatMissedARotation(t *testing.T) {
 	wantError(t, w.issuer.RetireKeys(t.Context()), nil)
 	pair := must(behind.Login(t.Context(), "ada", LoginOptions{})) // the file may be on its way
 
-	w.now = w.now.Add(retireAfter)
+	w.now = w.now.Add(issuing.RetireAfter)
 	wantError(t, w.issuer.RetireKeys(t.Context()), nil)
 	wantError(t, behind.RetireKeys(t.Context()), token.ErrNotReady)
 	_, err := behind.Refresh(t.Context(), pair.RefreshToken)

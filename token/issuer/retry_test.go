@@ -25,7 +25,7 @@ func (w *world) retry(t *testing.T, i *Issuer, used, want Pair) {
 // everything.
 func (w *world) peer(t *testing.T) *Issuer {
 	t.Helper()
-	return must(New(w.issuer.config))
+	return must(New(w.config))
 }
 
 func TestRetryWithinTheGraceGivesTheSameTokens(t *testing.T) {
@@ -85,7 +85,7 @@ func TestRetryOfAnOlderTokenIsReuse(t *testing.T) {
 	p := w.login(t, LoginOptions{})
 	last := w.refresh(t, w.refresh(t, p))
 	var told []rescind.Token
-	w.issuer.config.OnReuse = func(used rescind.Token) { told = append(told, used) }
+	w.issuer.core.Config.OnReuse = func(used rescind.Token) { told = append(told, used) }
 	_, err := w.issuer.Refresh(t.Context(), p.RefreshToken)
 	wantError(t, err, token.ErrReused)
 	_, err = w.verifier.Verify(last.AccessToken)
@@ -147,7 +147,7 @@ func TestNoGrace(t *testing.T) {
 func TestRefreshTokenRevokedByID(t *testing.T) {
 	w := newWorld(t, nil)
 	revoke := func(p Pair, until time.Time) {
-		r := must(w.issuer.verifyRefresh(p.RefreshToken)).This()
+		r := w.refreshToken(p).This()
 		r.IssuedBefore = until
 		w.node.MustRevoke(t, r)
 	}
@@ -178,7 +178,7 @@ func TestRefreshOnTwoNodesThatDoNotHearEachOther(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})
 	other := newNode(func() time.Time { return w.now })
-	c := w.issuer.config
+	c := w.config
 	c.Checker, c.Revoker = other, other
 	here, there := w.issuer, must(New(c))
 
@@ -209,17 +209,17 @@ func TestARotationLeavesOneLine(t *testing.T) {
 	p := w.login(t, LoginOptions{})
 	first := w.refresh(t, p)
 	w.now = w.now.Add(time.Second)
-	must(w.issuer.config.Keys.RotateNow(w.now, signing.Rotation{}))
+	must(w.config.Keys.RotateNow(w.now, signing.Rotation{}))
 	w.retry(t, w.issuer, p, first)
 
-	c := w.issuer.config
+	c := w.config
 	clock := c.Now
 	late := newNode(clock)
 	c.Checker, c.Revoker, c.Now = late, late, func() time.Time { return clock().Add(-2 * time.Second) }
 	there := must(New(c))
 	byOld, byNew := must(there.Refresh(t.Context(), first.RefreshToken)), w.refresh(t, first)
 	ids := func(p Pair) string {
-		v := must(w.issuer.verifyRefresh(p.RefreshToken))
+		v := w.refreshToken(p)
 		return v.Token.ID + must(w.verifier.VerifyIgnoringRevocation(p.AccessToken, token.Inspection{})).Token.ID
 	}
 	if byOld == byNew || ids(byOld) != ids(byNew) {
@@ -239,7 +239,7 @@ func TestARotationLeavesOneLine(t *testing.T) {
 func TestAUseIsKnownToTheEndOfTheSession(t *testing.T) {
 	w := newWorld(t, func(c *Config) { c.RefreshLifetime, c.SessionLifetime = 20*time.Minute, time.Hour })
 	p := w.login(t, LoginOptions{})
-	c := w.issuer.config
+	c := w.config
 	cutOff := newNode(c.Now)
 	c.Checker, c.Revoker = cutOff, cutOff
 	first := w.refresh(t, p)

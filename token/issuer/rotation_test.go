@@ -216,7 +216,7 @@ func TestRevokedKeyIsRefusedEverywhere(t *testing.T) {
 	if _, err := w.verifier.Verify(before.AccessToken); err != nil {
 		t.Fatal(err)
 	}
-	leaked := w.issuer.config.Keys.Signer(w.issuer.now()).ID()
+	leaked := w.config.Keys.Signer(rescind.MillisOf(w.now)).ID()
 	if err := errorOf(w.issuer.RevokeKey(t.Context(), leaked, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +225,7 @@ func TestRevokedKeyIsRefusedEverywhere(t *testing.T) {
 	_, err = w.issuer.Refresh(t.Context(), before.RefreshToken)
 	wantError(t, err, token.ErrRevoked)
 
-	must(w.issuer.config.Keys.RotateNow(w.now, signing.Rotation{}))
+	must(w.config.Keys.RotateNow(w.now, signing.Rotation{}))
 	if _, err := w.verifier.Verify(w.login(t, LoginOptions{}).AccessToken); err != nil {
 		t.Errorf("by the next key: %v", err)
 	}
@@ -237,7 +237,7 @@ func TestARevokedSigningKeyUsesNothingUp(t *testing.T) {
 	w := newWorld(t, nil)
 	p, other := w.login(t, LoginOptions{}), w.login(t, LoginOptions{})
 	w.now = w.now.Add(time.Second)
-	leaked := must(w.issuer.config.Keys.RotateNow(w.now, signing.Rotation{}))
+	leaked := must(w.config.Keys.RotateNow(w.now, signing.Rotation{}))
 	if err := errorOf(w.issuer.RevokeKey(t.Context(), leaked, 0)); err != nil {
 		t.Fatal(err)
 	}
@@ -253,7 +253,7 @@ func TestARevokedSigningKeyUsesNothingUp(t *testing.T) {
 		}
 	}
 	w.now = w.now.Add(time.Minute)
-	if err := w.issuer.config.Keys.Drop(leaked, w.now); err != nil {
+	if err := w.config.Keys.Drop(leaked, w.now); err != nil {
 		t.Fatal(err)
 	}
 	w.wantEnded(t, false, w.refresh(t, p), other)
@@ -265,11 +265,11 @@ func TestARetryOutlivesTheKeyOfTheFirstAnswer(t *testing.T) {
 	w := newWorld(t, nil)
 	p := w.login(t, LoginOptions{})
 	w.now = w.now.Add(time.Minute)
-	leaked := must(w.issuer.config.Keys.RotateNow(w.now, signing.Rotation{}))
+	leaked := must(w.config.Keys.RotateNow(w.now, signing.Rotation{}))
 	w.refresh(t, p)
 	w.now = w.now.Add(time.Minute)
 	wantError(t, errorOf(w.issuer.RevokeKey(t.Context(), leaked, 0)), nil)
-	must(w.issuer.config.Keys.RotateNow(w.now, signing.Rotation{}))
+	must(w.config.Keys.RotateNow(w.now, signing.Rotation{}))
 	next := w.refresh(t, p)
 	w.wantEnded(t, false, next, w.refresh(t, next))
 }
@@ -280,8 +280,8 @@ func TestARetiredKeyEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t, func(c *Config) { c.Now = time.Now })
 		w.verifier = newVerifier(t, w.node, func(c *token.VerifierConfig) { c.Now = time.Now }, w.issuer.Trust())
-		keys := w.issuer.config.Keys
-		stolen := keys.Signer(w.issuer.now())
+		keys := w.config.Keys
+		stolen := keys.Signer(rescind.MillisOf(w.now))
 		forge := func(issued time.Time) error {
 			claims := map[string]any{
 				"iss": testIssuer, "aud": testAudience, "sub": "alice", "jti": rand.Text(),

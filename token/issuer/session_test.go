@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/token"
+	"rescind/token/internal/issuing"
 	"rescind/token/internal/names"
 	"rescind/token/internal/tokentest"
 	"rescind/token/signing"
@@ -29,10 +30,7 @@ func (w *world) wantEnded(t *testing.T, ended bool, pairs ...Pair) {
 		if !errors.Is(err, want) {
 			t.Fatalf("access token %d: %v; want %v", n, err, want)
 		}
-		v, err := w.issuer.verifyRefresh(p.RefreshToken)
-		wantError(t, err, nil)
-		s := must(w.issuer.resume(v))
-		if got := w.issuer.check(append(w.issuer.family(v, &s), v.Token)); (got == rescind.Revoked) != ended {
+		if got := must(w.issuer.core.Verdict(p.RefreshToken)); (got == rescind.Revoked) != ended {
 			t.Fatalf("refresh token %d: %v", n, got)
 		}
 	}
@@ -205,11 +203,11 @@ func TestAKeptSessionEndsByItsLogin(t *testing.T) {
 			w.wantEnded(t, false, kept, after)
 
 			now := w.now
-			w.issuer.config.Checker, w.issuer.config.Revoker = late, late // where it was changed
+			w.issuer.core.Config.Checker, w.issuer.core.Config.Revoker = late, late // where it was changed
 			if err := end(w, at); err != nil {
 				t.Fatal(err)
 			}
-			w.now, w.issuer.config.Checker, w.issuer.config.Revoker = now, here, here
+			w.now, w.issuer.core.Config.Checker, w.issuer.core.Config.Revoker = now, here, here
 			for key, r := range late.Records {
 				here.Records[key] = here.Records[key].Join(r)
 			}
@@ -225,7 +223,7 @@ func TestWhoLogsInOftenIsNotAhead(t *testing.T) {
 	for name, last := range map[string]Only{"any number": AnyNumber, "subject": OnePerSubject, "client": OnePerClient} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t, nil)
-			w.issuer.spread = func() rescind.Millis { return spreadOver - 1 }
+			w.issuer.core.Spread = func() rescind.Millis { return issuing.SpreadOver - 1 }
 			for range 50 {
 				w.login(t, LoginOptions{Only: OnePerSubject})
 			}
@@ -388,7 +386,7 @@ func TestOfManyAtOnceOneStays(t *testing.T) {
 					for k := range nodes {
 						c.Checker, c.Revoker = all[k], member{all[k], all}
 						issuers = append(issuers, must(New(c)))
-						issuers[k].spread = func() rescind.Millis { return rescind.Millis(k) } // else they tie, rarely
+						issuers[k].core.Spread = func() rescind.Millis { return rescind.Millis(k) } // else they tie, rarely
 					}
 					p := must(issuers[0].Login(t.Context(), "alice", LoginOptions{}))
 					got := make([]Pair, 4)

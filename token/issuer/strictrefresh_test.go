@@ -11,6 +11,7 @@ import (
 	"rescind/token/internal/tokentest"
 
 	"rescind"
+	"rescind/token/internal/issuing"
 )
 
 // strictPair is two issuers whose nodes don't hear each other, with one store
@@ -20,7 +21,7 @@ func strictPair(t *testing.T) (w *world, there *Issuer, other *node) {
 	shared := tokentest.NewConsumer(newNode(atEpoch))
 	w = newWorld(t, func(c *Config) { c.StrictRefresh = shared })
 	other = newNode(func() time.Time { return w.now })
-	c := w.issuer.config
+	c := w.config
 	c.Checker, c.Revoker = other, other
 	return w, must(New(c)), other
 }
@@ -74,8 +75,8 @@ func TestStrictRefreshAfterAFailedRevocation(t *testing.T) {
 	}
 	w.node.Fail = nil
 	must(w.issuer.Refresh(t.Context(), p.RefreshToken))
-	if len(w.issuer.claimed) != 0 {
-		t.Errorf("%d claims are remembered", len(w.issuer.claimed))
+	if held(w.issuer).claimed != 0 {
+		t.Errorf("%d claims are remembered", held(w.issuer).claimed)
 	}
 }
 
@@ -148,15 +149,15 @@ func TestStrictRefreshOfANodeThatDied(t *testing.T) {
 // What is remembered of claims ends with the tokens.
 func TestStrictRefreshForgetsClaims(t *testing.T) {
 	w, there, _ := strictPair(t)
-	for range 3 * sweepClaims {
+	for range 3 * issuing.SweepClaims {
 		p := w.login(t, LoginOptions{})
 		w.node.Fail = errors.New("disk")
 		_, _ = w.issuer.Refresh(t.Context(), p.RefreshToken)
 		w.node.Fail = nil
 		_, _ = there.Refresh(t.Context(), p.RefreshToken)
-		w.now = w.now.Add(w.issuer.config.RefreshLifetime / 10)
+		w.now = w.now.Add(w.issuer.core.Config.RefreshLifetime / 10)
 	}
-	if a, b := len(w.issuer.claimed), len(there.contested); a > 2*sweepClaims || b > 2*sweepClaims || b == 0 {
+	if a, b := held(w.issuer).claimed, held(there).contested; a > 2*issuing.SweepClaims || b > 2*issuing.SweepClaims || b == 0 {
 		t.Errorf("%d claims and %d contested ones are remembered", a, b)
 	}
 }

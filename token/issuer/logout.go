@@ -1,16 +1,12 @@
 package issuer
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"regexp"
 	"time"
 
 	"rescind"
-	"rescind/internal/logout"
 	"rescind/token"
-	"rescind/token/internal/names"
+	"rescind/token/internal/issuing"
 )
 
 // Logout ends the session of v, "log out this device", on every node: its
@@ -23,22 +19,32 @@ import (
 // Config.Ack. With rescind.ErrUnconfirmed it stands, and the receipt says who is missing.
 // Any other error says why revoking failed.
 func (i *Issuer) Logout(ctx context.Context, v *token.Verified, ack rescind.Ack) (rescind.Receipt, error) {
-	r := v.Session()
-	if entry, ok := v.Published(r); ok {
-		return i.end(ctx, ack, r, entry)
-	}
-	return i.end(ctx, ack, r)
+	return i.core.Logout(ctx, &issuing.Verified{Token: v.Token, Details: v}, ack)
 }
 
-// end revokes before and then r; see logout.Store.
-func (i *Issuer) end(
-	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
-) (rescind.Receipt, error) {
-	receipt, err := logout.Store(ctx, i.config.Revoker, cmp.Or(ack, i.config.Ack), r, before...)
-	if err != nil {
-		err = fmt.Errorf("issuer: revoking: %w", err)
-	}
-	return receipt, err
+// LogoutAll ends every session of subject on every node: everything that it has
+// been issued by now, also in this very millisecond, and where a clock is ahead of this
+// one's, as far as the Checker knows of that (token.PeersChecker). A login right afterwards,
+// on this node or on one that has heard of it, is later and stands.
+// ack, the receipt and the errors are as for Logout; the error is an
+// *rescind.InvalidError for an unacceptable subject. Safe for concurrent use.
+func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack) (rescind.Receipt, error) {
+	return i.core.LogoutAll(ctx, subject, ack)
+}
+
+// LogoutOthers ends, on every node, all sessions of the refresh token's subject except the token's own, and returns
+// that session's next tokens. The session's old tokens end as well, so the client must take up the new ones; if the
+// answer is lost, the user has to sign in again. auth_time and the hard end of the session stay as they were. The
+// call counts as a refresh, so its errors are those of Refresh and of LogoutAll. If several sessions call it at
+// once, one survives, as with LoginOptions.Only. Safe for concurrent use.
+//
+// With rescind.ErrUnconfirmed the tokens are good, and the client must get them. After another
+// failure to revoke, the client can repeat the call with the same token at this Issuer for an hour.
+func (i *Issuer) LogoutOthers(
+	ctx context.Context, refreshToken string, o RefreshOptions, ack rescind.Ack,
+) (_ Pair, receipt rescind.Receipt, _ error) {
+	pair, receipt, err := i.core.LogoutOthers(ctx, refreshToken, o.forCore(), ack)
+	return Pair(pair), receipt, err
 }
 
 // PasswordChanged ends every session of subject that began at or before at, on every node,
@@ -57,12 +63,12 @@ func (i *Issuer) end(
 func (i *Issuer) PasswordChanged(
 	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	return i.endLogins(ctx, subject, i.changedAt(subject, at), ack)
+	return i.core.PasswordChanged(ctx, subject, at, ack)
 }
 
 // OldPassword returns what PasswordChanged revokes, for whoever does that himself; see Complete.
 func (i *Issuer) OldPassword(subject string, at time.Time) rescind.Revocation {
-	return rescind.Revocation{Key: subjectKey(i.config.Issuer, subject), IssuedBefore: i.changedAt(subject, at)}
+	return i.core.OldPassword(subject, at)
 }
 
 // PasswordChangedExcept is PasswordChanged for all sessions but the one with this sid, whose
@@ -72,52 +78,18 @@ func (i *Issuer) OldPassword(subject string, at time.Time) rescind.Revocation {
 func (i *Issuer) PasswordChangedExcept(
 	ctx context.Context, subject, session string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	last, before, err := i.OldPasswordExcept(subject, session, at)
-	if err != nil {
-		return rescind.Receipt{}, err
-	}
-	return i.end(ctx, ack, last, before...)
+	return i.core.PasswordChangedExcept(ctx, subject, session, at, ack)
 }
-
-// sessionID matches what rand.Text returns.
-var sessionID = regexp.MustCompile(`^[A-Z2-7]{26,64}$`)
 
 // OldPasswordExcept returns what PasswordChangedExcept revokes: first before, and then last.
 func (i *Issuer) OldPasswordExcept(
 	subject, session string, at time.Time,
 ) (last rescind.Revocation, before []rescind.Revocation, err error) {
-	last = i.OldPassword(subject, at)
-	if err := last.Validate(); err != nil {
-		return last, nil, err
-	}
-	if !sessionID.MatchString(session) {
-		return last, nil, &rescind.InvalidError{Field: "except", Problem: "is not a session_id; no session was ended"}
-	}
-	except := i.exception(subject)
-	last.Scope = rescind.ScopeJTI
-	for _, name := range append(names.Halves(except, session, true), except) {
-		last.ID = name.ID
-		before = append(before, last)
-	}
-	// Nobody looks this one up. It is there to be acknowledged: any of the others may repeat a
-	// record of an earlier change, and would be answered with the receipt of that.
-	last.ID = except.ID + "." + session
-	return last, before, nil
+	return i.core.OldPasswordExcept(subject, session, at)
 }
 
-// exception is the look-up that says up to when all but one session of subject have been ended.
-func (i *Issuer) exception(subject string) rescind.Token {
-	return rescind.Token{Issuer: i.config.Issuer, ID: names.ExceptID(subject)}
-}
-
-// changedAt returns what the clock that is furthest ahead of all nodes' showed at at, as far as
-// a revocation may reach. The zero time covers every login of subject until now.
-func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
-	if at.IsZero() {
-		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
-	}
-	now := i.config.Now()
-	// The result must not be later than the clock that is furthest ahead, because no token is dated later.
-	ahead := min(i.ahead(), max(0, now.Add(i.ahead()).Sub(at)))
-	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
+// Complete is for whoever revokes without LogoutAll and PasswordChanged. See
+// [token.Verifier.Complete].
+func (i *Issuer) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
+	return i.verifier.Complete(r)
 }

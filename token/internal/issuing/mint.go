@@ -1,48 +1,32 @@
-package issuer
+package issuing
 
 import (
 	"cmp"
 	"crypto/rand"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/token"
+	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/signing"
 )
 
-// Pair is what a client gets from Login and Refresh. Its JSON form is the token
-// response of RFC 6749 section 5.1; printed or logged, it hides the tokens.
+// Pair has the fields of issuer.Pair, which describes them.
 type Pair struct {
-	AccessToken  string `json:"access_token"`
-	TokenType    string `json:"token_type"` // "Bearer", or "DPoP" for tokens that are bound to a key
-	ExpiresIn    int    `json:"expires_in"` // of the access token, in seconds
-	RefreshToken string `json:"refresh_token"`
-	Scope        string `json:"scope,omitempty"` // of the access token, parted by blanks
-
-	// SessionID, Subject and ClientID are the sid, sub and client_id of both tokens.
-	SessionID string `json:"-"`
-	Subject   string `json:"-"`
-	ClientID  string `json:"-"`
-
-	// Unconfirmed reports that other sessions were ended for this one, and that too few nodes have acknowledged
-	// their revocation. The tokens are valid.
-	Unconfirmed bool `json:"-"`
+	AccessToken  string
+	TokenType    string
+	ExpiresIn    int
+	RefreshToken string
+	Scope        string
+	SessionID    string
+	Subject      string
+	ClientID     string
+	Unconfirmed  bool
 }
-
-// String hides the tokens from fmt.
-func (p Pair) String() string { return "issuer.Pair(redacted)" }
-
-// GoString hides the tokens from fmt's %#v.
-func (p Pair) GoString() string { return p.String() }
-
-// LogValue hides the tokens from log/slog.
-func (p Pair) LogValue() slog.Value { return slog.StringValue(p.String()) }
 
 // session is what the tokens of one login have in common.
 type session struct {
@@ -90,18 +74,19 @@ func newSession(subject string, o LoginOptions) (session, error) {
 // mint signs an access token and a refresh token for s.
 func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	now := i.now()
-	accessEnd, refreshEnd := i.expiry(s, i.config.AccessLifetime), i.expiry(s, i.config.RefreshLifetime)
+	accessEnd, refreshEnd := i.expiry(s, i.Config.AccessLifetime), i.expiry(s, i.Config.RefreshLifetime)
 	if end := i.expiry(s, i.sessionLifetime()); end <= now || end <= s.issued {
-		if !token.KnowsTime(i.config.Checker) {
-			return Pair{}, refuse(token.ErrNotReady, "time", "this node can not tell right now whether its clock is right")
+		if !i.tokens.KnowsTime(i.Config.Checker) {
+			return Pair{}, i.tokens.Refuse(problem.ErrNotReady, "time",
+				"this node can not tell right now whether its clock is right")
 		}
-		return Pair{}, refuse(token.ErrExpired, "time", "the session has reached its hard time-out")
+		return Pair{}, i.tokens.Refuse(problem.ErrExpired, "time", "the session has reached its hard time-out")
 	}
-	access, err := i.sign(key, token.TypeAccess, s, s.accessID, accessEnd, i.audienceOf(&s))
+	access, err := i.sign(key, names.Access, s, s.accessID, accessEnd, i.audienceOf(&s))
 	if err != nil {
 		return Pair{}, fmt.Errorf("issuer: minting an access token: %w", err)
 	}
-	refresh, err := i.sign(key, token.TypeRefresh, s, s.refreshID, refreshEnd, []string{i.config.Issuer})
+	refresh, err := i.sign(key, names.Refresh, s, s.refreshID, refreshEnd, []string{i.Config.Issuer})
 	if err != nil {
 		return Pair{}, fmt.Errorf("issuer: minting a refresh token: %w", err)
 	}
@@ -124,7 +109,7 @@ func (i *Issuer) audienceOf(s *session) []string {
 			return aud
 		}
 	}
-	return i.config.Audience
+	return i.Config.Audience
 }
 
 // expiry returns when a token of s expires: after lifetime or at the session's
@@ -146,7 +131,7 @@ func (i *Issuer) sign(
 	aud []string,
 ) (string, error) {
 	payload := map[string]any{
-		"iss": i.config.Issuer, "sub": s.subject, "jti": id,
+		"iss": i.Config.Issuer, "sub": s.subject, "jti": id,
 		"iat": strict.NumericDate(s.issued), "auth_time": strict.NumericDate(s.began), "exp": int64(expires / 1000),
 	}
 	if s.id != "" { // a one-time token may have no session
@@ -166,9 +151,9 @@ func (i *Issuer) sign(
 	}
 	claims := s.extra
 	switch typ {
-	case token.TypeAccess:
+	case names.Access:
 		claims = s.accessClaims()
-	case token.TypeRefresh, token.TypeOneTime:
+	case names.Refresh, names.OneTime:
 		if len(s.audience) > 0 {
 			payload[names.SessionAudience] = s.audience
 		}
@@ -180,8 +165,9 @@ func (i *Issuer) sign(
 	if err != nil {
 		return "", err
 	}
-	if err := token.Readable(raw); err != nil { // the caller's claims may be too many, too deep or misnamed
-		return "", &rescind.InvalidError{Field: "claims", Problem: "make a token that would be refused: " + token.Reason(err)}
+	if err := i.tokens.Readable(raw); err != nil { // the caller's claims may be too many, too deep or misnamed
+		return "", &rescind.InvalidError{Field: "claims",
+			Problem: "make a token that would be refused: " + i.tokens.Reason(err)}
 	}
 	return raw, nil
 }
@@ -191,25 +177,25 @@ func (i *Issuer) sign(
 // refuse what the present one signs for a session dated valid, it has leaked, and this node has
 // not read the next one yet: that must be asked before anything is used up or ended for new tokens.
 func (i *Issuer) signer(issued, valid rescind.Millis) (*signing.Key, error) {
-	if i.isRetired(i.config.Keys.Signer(i.now()).ID()) {
-		return nil, errRetired
+	if i.isRetired(i.Config.Keys.Signer(i.now()).ID()) {
+		return nil, i.retiredError()
 	}
 	for _, at := range []rescind.Millis{issued, i.now()} {
-		key := i.config.Keys.Signer(at)
-		signed := rescind.Token{Issuer: i.config.Issuer, KeyID: key.ID(), IssuedAt: valid}
-		if i.config.Checker.Check(signed) != rescind.Revoked {
+		key := i.Config.Keys.Signer(at)
+		signed := rescind.Token{Issuer: i.Config.Issuer, KeyID: key.ID(), IssuedAt: valid}
+		if i.Config.Checker.Check(signed) != rescind.Revoked {
 			return key, nil
 		}
 	}
-	return nil, refuse(
-		token.ErrNotReady,
+	return nil, i.tokens.Refuse(
+		problem.ErrNotReady,
 		"key",
 		"the signing key is revoked, and this node does not have the next one yet",
 	)
 }
 
 // nextSigner is signer for a session that is to begin now.
-func (i *Issuer) nextSigner() (*signing.Key, error) { return i.signer(i.now(), i.now().Add(maxAhead)) }
+func (i *Issuer) nextSigner() (*signing.Key, error) { return i.signer(i.now(), i.now().Add(MaxAhead)) }
 
 // now is what the clock shows.
-func (i *Issuer) now() rescind.Millis { return rescind.MillisOf(i.config.Now()) }
+func (i *Issuer) now() rescind.Millis { return rescind.MillisOf(i.Config.Now()) }

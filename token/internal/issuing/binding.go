@@ -1,4 +1,4 @@
-package issuer
+package issuing
 
 import (
 	"context"
@@ -8,7 +8,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/token"
 )
 
 // confirmationClaim says to which key a token is bound (RFC 7800).
@@ -36,8 +35,8 @@ func (s *session) tokenType() string {
 // checkHolder returns an error unless the caller that o describes may use the refresh token v. key is the key that
 // the caller has proven to hold, or "". It runs before the token's use is looked at, so that the attempt of a thief
 // without the key is not taken for reuse.
-func (i *Issuer) checkHolder(ctx context.Context, v *token.Verified, o *RefreshOptions) (key string, err error) {
-	if err := o.mayUse(v.Token.ClientID); err != nil {
+func (i *Issuer) checkHolder(ctx context.Context, v *Verified, o *RefreshOptions) (key string, err error) {
+	if err := i.mayUse(o, v.Token.ClientID); err != nil {
 		return "", err
 	}
 	if key = v.BoundKey(); o.DangerouslyWithoutProof || key == "" && len(o.Request.Proofs) == 0 {
@@ -47,11 +46,11 @@ func (i *Issuer) checkHolder(ctx context.Context, v *token.Verified, o *RefreshO
 	// goes on to checkUse, which may find that it was stolen.
 	session := v.Token
 	session.ID = ""
-	if err := token.VerdictError(i.config.Checker.Check(session)); err != nil {
+	if err := i.tokens.VerdictError(i.Config.Checker.Check(session)); err != nil {
 		return "", err
 	}
 	if o.Confidential && v.Token.ClientID != "" {
 		key = "" // the token is bound to the client's credentials
 	}
-	return i.verifier.VerifyProof(ctx, i.config.Issuer, key, o.Request)
+	return i.tokens.VerifyProof(ctx, key, o.Request)
 }

@@ -1,4 +1,4 @@
-package issuer
+package issuing
 
 import (
 	"context"
@@ -8,23 +8,22 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token"
 )
 
 // claim is what is remembered of one refresh token and StrictRefresh.
 type claim struct{ since, expires time.Time }
 
-// sweepClaims is how many claims there are before those of expired tokens are
+// SweepClaims is how many claims there are before those of expired tokens are
 // looked for: claims that were not settled at once are few.
-const sweepClaims = 256
+const SweepClaims = 256
 
 // claim asks StrictRefresh, if there is one, whether v may be used up here. The
 // caller has acquired v.
-func (i *Issuer) claim(ctx context.Context, v *token.Verified) error {
-	if i.config.StrictRefresh == nil || i.hasClaimed(v) {
+func (i *Issuer) claim(ctx context.Context, v *Verified) error {
+	if i.Config.StrictRefresh == nil || i.hasClaimed(v) {
 		return nil
 	}
-	err := i.config.StrictRefresh.Consume(ctx, rescind.Token{
+	err := i.Config.StrictRefresh.Consume(ctx, rescind.Token{
 		Issuer: v.Token.Issuer, ID: derivedID("strict refresh", v.Token.ID), IssuedAt: v.Token.IssuedAt,
 		ExpiresAt: v.Token.ExpiresAt,
 	}, rescind.Strict)
@@ -33,15 +32,17 @@ func (i *Issuer) claim(ctx context.Context, v *token.Verified) error {
 		i.remember(i.claimed, v)
 		return nil
 	case !errors.Is(err, rescind.ErrConsumed):
-		return fmt.Errorf("issuer: using up the refresh token: %w", token.ConsumeError(err))
-	case i.config.Now().Sub(i.remember(i.contested, v)) > i.config.RetryGrace+rescind.MaxClockSkew:
-		return refuse(token.ErrRevoked, "use", "the refresh token was consumed by a node that did not finish; sign in again")
+		return fmt.Errorf("issuer: using up the refresh token: %w", i.tokens.ConsumeError(err))
+	case i.Config.Now().Sub(i.remember(i.contested, v)) > i.Config.RetryGrace+rescind.MaxClockSkew:
+		return i.tokens.Refuse(rescind.ErrRevoked, "use",
+			"the refresh token was consumed by a node that did not finish; sign in again")
 	default:
-		return refuse(token.ErrUndecided, "use", "the refresh token is being used on another node; try again")
+		return i.tokens.Refuse(rescind.ErrUndecided, "use",
+			"the refresh token is being used on another node; try again")
 	}
 }
 
-func (i *Issuer) hasClaimed(v *token.Verified) bool {
+func (i *Issuer) hasClaimed(v *Verified) bool {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	_, ok := i.claimed[v.Token.ID]
@@ -50,11 +51,11 @@ func (i *Issuer) hasClaimed(v *token.Verified) bool {
 
 // remember puts v into one of the two maps of claims and returns since when it
 // has been there.
-func (i *Issuer) remember(claims map[string]claim, v *token.Verified) (since time.Time) {
+func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	now := i.config.Now()
-	if len(claims) >= sweepClaims {
+	now := i.Config.Now()
+	if len(claims) >= SweepClaims {
 		maps.DeleteFunc(claims, func(_ string, c claim) bool { return c.expires.Before(now) })
 	}
 	c, ok := claims[v.Token.ID]
@@ -67,7 +68,7 @@ func (i *Issuer) remember(claims map[string]claim, v *token.Verified) (since tim
 
 // unclaim forgets a claim that has served: from here on the revocation of the
 // used token tells.
-func (i *Issuer) unclaim(v *token.Verified) {
+func (i *Issuer) unclaim(v *Verified) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	delete(i.claimed, v.Token.ID)

@@ -1,23 +1,15 @@
-package issuer
+package issuing
 
 import (
 	"context"
 
 	"rescind"
-	"rescind/internal/logout"
-	"rescind/token"
+	"rescind/internal/logout/records"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
 )
 
-// LogoutOthers ends, on every node, all sessions of the refresh token's subject except the token's own, and returns
-// that session's next tokens. The session's old tokens end as well, so the client must take up the new ones; if the
-// answer is lost, the user has to sign in again. auth_time and the hard end of the session stay as they were. The
-// call counts as a refresh, so its errors are those of Refresh and of LogoutAll. If several sessions call it at
-// once, one survives, as with LoginOptions.Only. Safe for concurrent use.
-//
-// With rescind.ErrUnconfirmed the tokens are good, and the client must get them. After another
-// failure to revoke, the client can repeat the call with the same token at this Issuer for an hour.
+// LogoutOthers implements issuer.Issuer.LogoutOthers.
 func (i *Issuer) LogoutOthers(
 	ctx context.Context, refreshToken string, o RefreshOptions, ack rescind.Ack,
 ) (_ Pair, receipt rescind.Receipt, _ error) {
@@ -25,7 +17,7 @@ func (i *Issuer) LogoutOthers(
 	if err != nil {
 		return Pair{}, receipt, err
 	}
-	release, err := i.acquire(ctx, v.Token.ID)
+	release, err := i.Acquire(ctx, v.Token.ID)
 	if err != nil {
 		return Pair{}, receipt, err
 	}
@@ -47,7 +39,7 @@ func (i *Issuer) LogoutOthers(
 	if _, err := i.checkUse(ctx, v, &s); err != nil {
 		return Pair{}, receipt, err
 	}
-	if err := o.change(ctx, v, &s, proven, i.config.Audience); err != nil {
+	if err := i.change(ctx, &o, v, &s, proven); err != nil {
 		return Pair{}, receipt, err
 	}
 	key, err := i.nextSigner()
@@ -67,9 +59,9 @@ func (i *Issuer) LogoutOthers(
 
 // resumeUnfinished reports whether an earlier call with v has failed and left v refused. If so, it gives v and s
 // the date that the earlier call chose, so that the retry makes the same revocation.
-func (i *Issuer) resumeUnfinished(v *token.Verified, s *session) bool {
+func (i *Issuer) resumeUnfinished(v *Verified, s *session) bool {
 	date := i.unfinished.date(v.Token.ID, i.now())
-	if date == 0 || i.config.Checker.Check(v.Token) != rescind.Revoked {
+	if date == 0 || i.Config.Checker.Check(v.Token) != rescind.Revoked {
 		return false
 	}
 	v.Token.IssuedAt, s.dated, s.issued = date, date, max(date, i.now())
@@ -83,7 +75,7 @@ func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
 	if err != nil {
 		return err
 	}
-	s.dated = max(first, s.valid(), rescind.MillisOf(i.latest())) + 1 + i.spread()
+	s.dated = max(first, s.valid(), rescind.MillisOf(i.latest())) + 1 + i.Spread()
 	s.issued = s.dated
 	return nil
 }
@@ -91,12 +83,12 @@ func (i *Issuer) dateAfterOthers(s *session, key *signing.Key) error {
 // keepOnly revokes the subject's tokens that were issued before the date of s, and returns the tokens that replace
 // the refresh token v.
 func (i *Issuer) keepOnly(
-	ctx context.Context, v *token.Verified, s session, key *signing.Key, repeated bool, ack rescind.Ack,
+	ctx context.Context, v *Verified, s session, key *signing.Key, repeated bool, ack rescind.Ack,
 ) (Pair, rescind.Receipt, error) {
 	// The IDs are derived from v, so that one token presented at two nodes has one line of successors. They differ
 	// from the IDs of an ordinary refresh, whose tokens may have been used without this node's knowledge.
-	s.accessID = successorID("kept "+token.TypeAccess, v.Token.ID)
-	s.refreshID = successorID("kept "+token.TypeRefresh, v.Token.ID)
+	s.accessID = successorID("kept "+names.Access, v.Token.ID)
+	s.refreshID = successorID("kept "+names.Refresh, v.Token.ID)
 	pair, err := i.mint(s, key)
 	if err == nil && !repeated {
 		err = i.claimDate(ctx, &s)
@@ -105,8 +97,8 @@ func (i *Issuer) keepOnly(
 		return Pair{}, rescind.Receipt{}, err
 	}
 	links := i.revocationBefore(&s, names.LinksID(s.subject))
-	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.config.Issuer, s.subject), links)
-	if !logout.Stored(err) {
+	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.Config.Issuer, s.subject), links)
+	if !records.Stored(err) {
 		i.unfinished.add(v.Token.ID, s.dated)
 		return Pair{}, receipt, err
 	}

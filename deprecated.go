@@ -1,0 +1,162 @@
+package rescind
+
+// This file keeps names of earlier releases. They describe how nodes store and compare records. They are defined
+// here, and the internal packages ranges and layout refer to them, because those packages import this one.
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"math"
+	"math/bits"
+	"time"
+)
+
+// NumScopes is the length of an array that is indexed by scope.
+//
+// Deprecated: Use ScopeIss + 1.
+const NumScopes = numScopes
+
+// RecordSize is the length of a record's binary form in bytes.
+//
+// Deprecated: Only nodes need it.
+const RecordSize = 32
+
+// MakeDigest marks 128 pseudo-random bits with their scope. Hi is never 0, which tables use to mean "no entry"; two
+// keys collide for that reason with a probability of 2^-64.
+//
+// Deprecated: Only nodes need it.
+func MakeDigest(scope Scope, hi, lo uint64) Digest {
+	return Digest{Hi: max(hi, 1), Lo: lo&^scopeMask | uint64(scope)}
+}
+
+// DigestOf reads a digest from the first 16 bytes of b, which must be there.
+//
+// Deprecated: Only nodes need it.
+func DigestOf(b []byte) Digest {
+	return Digest{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
+}
+
+var errBadRecord = errors.New("record without a digest, of an unknown scope, or with a time before 1970")
+
+// RecordOf reads a record from the first RecordSize bytes of b, which must be there. It refuses an empty digest, an
+// invalid scope and negative times.
+//
+// Deprecated: Only nodes need it.
+func RecordOf(b []byte) (Record, error) {
+	r := Record{
+		Digest:       DigestOf(b),
+		IssuedBefore: Millis(binary.BigEndian.Uint64(b[16:])),
+		ExpiresAt:    Millis(binary.BigEndian.Uint64(b[24:])),
+	}
+	if r.Digest.Hi == 0 || !r.Digest.Scope().Valid() || r.IssuedBefore < 0 || r.ExpiresAt < 0 {
+		return Record{}, errBadRecord
+	}
+	return r, nil
+}
+
+// NodeOf returns the part of a node's origin that a Use keeps. Of 100 nodes, two share it with a probability of 1 in
+// 400.
+//
+// Deprecated: Only nodes need it.
+func NodeOf(origin uint64) uint32 { return uint32(origin % (1 << 21)) }
+
+// BucketWidth is the span of expiry times that share a bucket.
+//
+// Deprecated: Only nodes need it.
+const BucketWidth = 10 * time.Minute
+
+// Bucket numbers a span of BucketWidth, counted from the Unix epoch.
+//
+// Deprecated: Only nodes need it.
+type Bucket int64
+
+// BucketOf returns the bucket of records that expire at t.
+//
+// Deprecated: Only nodes need it.
+func BucketOf(t Millis) Bucket { return Bucket(t) / Bucket(BucketWidth.Milliseconds()) }
+
+// FirstUnswept returns the first bucket of which no node sweeps a record before
+// the given time from now has passed, if the clocks of nodes differ by at most
+// MaxClockSkew. Sets that hold the same agree on the range from there to End.
+//
+// Deprecated: Only nodes need it.
+func FirstUnswept(now Millis, within time.Duration) Bucket {
+	lapsing := now.Add(MaxClockSkew + within - RetentionMargin) // what expires before may be gone
+	return BucketOf(lapsing) + 1
+}
+
+// Bound is a place in the order of expiry buckets and, within one, of digests:
+// right before the records of Bucket with digests from Digest on.
+//
+// Deprecated: Only nodes need it.
+type Bound struct {
+	Bucket Bucket
+	Digest Digest
+}
+
+// PlaceOf returns the bound right before r.
+//
+// Deprecated: Only nodes need it.
+func PlaceOf(r Record) Bound { return Bound{BucketOf(r.ExpiresAt), r.Digest} }
+
+// End is the Bound behind every record.
+//
+// Deprecated: Only nodes need it.
+var End = Bound{Bucket: math.MaxInt64}
+
+// Compare returns -1, 0 or 1 as b lies before, at or behind o.
+func (b Bound) Compare(o Bound) int {
+	return cmp.Or(cmp.Compare(b.Bucket, o.Bucket), cmp.Compare(b.Digest.Hi, o.Digest.Hi),
+		cmp.Compare(b.Digest.Lo, o.Digest.Lo))
+}
+
+// Less reports whether b lies before o.
+func (b Bound) Less(o Bound) bool { return b.Compare(o) < 0 }
+
+// Range is what lies from From on and before To. It is empty unless From is
+// less than To.
+//
+// Deprecated: Only nodes need it.
+type Range struct{ From, To Bound }
+
+// Holds reports whether r lies in the range.
+func (g Range) Holds(r Record) bool {
+	at := PlaceOf(r)
+	return !at.Less(g.From) && at.Less(g.To)
+}
+
+// Sum is a digest of a set of records: the sum modulo 2^128 of a keyed
+// pseudo-random function of each (AdHash; Bellare and Micciancio, "A New
+// Paradigm for Collision-Free Hashing", 1997). It depends on what the records
+// are and not on the order in which they came. Equal sets have equal sums;
+// different ones do with a probability of 2^-128, unless somebody who holds the
+// cluster's key has chosen them.
+//
+// Deprecated: Only nodes need it.
+type Sum struct {
+	Hi, Lo uint64
+	Count  uint64 // how many records
+}
+
+// Plus returns the sum of two disjoint sets.
+func (s Sum) Plus(t Sum) Sum {
+	lo, carry := bits.Add64(s.Lo, t.Lo, 0)
+	hi, _ := bits.Add64(s.Hi, t.Hi, carry)
+	return Sum{hi, lo, s.Count + t.Count}
+}
+
+// Minus returns the sum of s without t, a part of it.
+func (s Sum) Minus(t Sum) Sum {
+	lo, borrow := bits.Sub64(s.Lo, t.Lo, 0)
+	hi, _ := bits.Sub64(s.Hi, t.Hi, borrow)
+	return Sum{hi, lo, s.Count - t.Count}
+}
+
+// Part is a range and the sum of what a set holds of it.
+//
+// Deprecated: Only nodes need it.
+type Part struct {
+	Range Range
+	Sum   Sum
+}

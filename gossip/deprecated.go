@@ -1,0 +1,22 @@
+package gossip
+
+import "cmp"
+
+// Beat says that the sender lives.
+//
+// Deprecated: Use [Heartbeat].
+type Beat = Heartbeat
+
+// BeatEvery is the time between two heartbeats.
+//
+// Deprecated: Use [HeartbeatEvery].
+const BeatEvery = HeartbeatEvery
+
+// withDeprecated fills each unset field of c from the deprecated field that it replaces.
+func (c Config) withDeprecated() Config {
+	c.HeartbeatViews = cmp.Or(c.HeartbeatViews, c.BeatViews)
+	if c.Watermarks == nil {
+		c.Watermarks = c.Frontiers
+	}
+	return c
+}

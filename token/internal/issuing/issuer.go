@@ -1,0 +1,155 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/token/signing"
+)
+
+// Defaults and bounds of Config.
+const (
+	DefaultAccessLifetime = 15 * time.Minute
+	DefaultRetryGrace     = 10 * time.Second
+	MaxRetryGrace         = time.Minute
+)
+
+// Config has the fields of issuer.Config, which describes them.
+type Config struct {
+	Issuer           string
+	Audience         []string
+	Keys             *signing.KeySet
+	PublishedLists   []string
+	AccessLifetime   time.Duration
+	RefreshLifetime  time.Duration
+	SessionLifetime  time.Duration
+	Checker          Checker
+	Revoker          Revoker
+	StrictRefresh    Consumer
+	StrictOnly       Consumer
+	RetryGrace       time.Duration
+	RetryInGraceOnly bool
+	DPoPNonce        bool
+	OnReuse          func(rescind.Token)
+	Ack              rescind.Ack
+	Now              func() time.Time
+	Logger           *slog.Logger
+}
+
+// Issuer issues, refreshes and revokes tokens. It is safe for concurrent use.
+type Issuer struct {
+	// Config has its defaults filled in. It must not change while the Issuer is in use.
+	Config Config
+
+	// Spread returns a random number below SpreadOver.
+	Spread func() rescind.Millis
+
+	tokens Tokens
+
+	// mu guards rotating: the jti of every refresh token that is being used
+	// up, and every subject whose other sessions are being ended, with a channel that
+	// is closed when that is done. Each thus has one user at a time on this node.
+	mu       sync.Mutex
+	rotating map[string]chan struct{}
+
+	// claimed holds the refresh tokens that StrictRefresh has granted to this
+	// node and that could not be used up yet, for the next try, and contested
+	// when those that it had granted to another node were first asked about
+	// here. Both forget a token when it has expired. Guarded by mu.
+	claimed, contested map[string]claim
+
+	unfinished unfinished
+
+	refreshed, retried, reused atomic.Uint64
+}
+
+// Stats has the fields of issuer.Stats, which describes them.
+type Stats struct {
+	Refreshed uint64
+	Retried   uint64
+	Reused    uint64
+}
+
+// Stats implements issuer.Issuer.Stats.
+func (i *Issuer) Stats() Stats {
+	return Stats{i.refreshed.Load(), i.retried.Load(), i.reused.Load()}
+}
+
+// New returns an Issuer, or says what is wrong with c.
+func New(c Config, tokens Tokens) (*Issuer, error) {
+	c = c.owned()
+	c.AccessLifetime = cmp.Or(c.AccessLifetime, DefaultAccessLifetime)
+	c.SessionLifetime = cmp.Or(c.SessionLifetime, min(DefaultMaxLifetime, c.fixedLifetime(tokens)))
+	c.RefreshLifetime = cmp.Or(c.RefreshLifetime, c.SessionLifetime)
+	c.RetryGrace = cmp.Or(c.RetryGrace, DefaultRetryGrace)
+	if c.Now == nil {
+		c.Now = time.Now
+	}
+	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
+	if err := c.validate(tokens); err != nil {
+		return nil, fmt.Errorf("issuer: Config: %w", err)
+	}
+	return &Issuer{
+		Config: c, Spread: spread, tokens: tokens, rotating: make(map[string]chan struct{}),
+		claimed: make(map[string]claim), contested: make(map[string]claim),
+	}, nil
+}
+
+// owned returns c with copies of its strings, which may lie in a buffer that is used again.
+func (c Config) owned() Config {
+	c.Issuer, c.Audience, c.PublishedLists = strings.Clone(c.Issuer), owned(c.Audience), owned(c.PublishedLists)
+	return c
+}
+
+func owned(list []string) []string {
+	list = slices.Clone(list)
+	for i, s := range list {
+		list[i] = strings.Clone(s)
+	}
+	return list
+}
+
+func (c Config) validate(tokens Tokens) error {
+	switch {
+	case c.Keys.Public() == nil:
+		return errors.New("no Keys; use signing.Generate or signing.Load")
+	case c.Checker == nil || c.Revoker == nil:
+		return errors.New("no Checker or Revoker; pass a *cluster.Node")
+	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime || c.RefreshLifetime > c.SessionLifetime:
+		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
+	case c.SessionLifetime > c.fixedLifetime(tokens):
+		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+
+			"raise its MaxLifetime on every node first", c.SessionLifetime, tokens.Remembers(c.Checker))
+	case c.RetryGrace > MaxRetryGrace:
+		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)
+	}
+	return nil
+}
+
+// fixedLifetime returns the Checker's maximum lifetime, or rescind.MaxLifetimeLimit if that lifetime can change.
+func (c Config) fixedLifetime(tokens Tokens) time.Duration {
+	if _, following := c.Checker.(followingChecker); following {
+		return rescind.MaxLifetimeLimit
+	}
+	return tokens.Remembers(c.Checker)
+}
+
+// sessionLifetime returns how long a session may live now.
+func (i *Issuer) sessionLifetime() time.Duration {
+	return min(i.Config.SessionLifetime, i.tokens.Remembers(i.Config.Checker))
+}
+
+// RevokeKey implements issuer.Issuer.RevokeKey.
+func (i *Issuer) RevokeKey(ctx context.Context, kid string, ack rescind.Ack) (rescind.Receipt, error) {
+	key := rescind.Key{Scope: rescind.ScopeKID, Issuer: i.Config.Issuer, ID: kid}
+	return i.end(ctx, ack, rescind.Revocation{Key: key})
+}

@@ -1,0 +1,372 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"sort"
+	"time"
+
+	"rescind"
+	"rescind/internal/logout/records"
+	"rescind/internal/problem"
+	"rescind/token/internal/names"
+	"rescind/token/signing"
+)
+
+// MaxAhead bounds how far ahead of its clock an Issuer dates a token: nearly as far as the
+// clocks of nodes may differ, which is what a Verifier accepts. Others refuse such a token
+// until then.
+const MaxAhead = rescind.MaxClockSkew - time.Second
+
+// Only has the values of issuer.Only, which describes them.
+type Only uint8
+
+const (
+	AnyNumber Only = iota
+	OnePerSubject
+	OnePerClient
+)
+
+// LoginOptions has the fields of issuer.LoginOptions, which describes them.
+type LoginOptions struct {
+	ClientID        string
+	Audience        []string
+	Claims          map[string]any
+	BoundKey        string
+	AuthenticatedAt time.Time
+	Only            Only
+}
+
+// Login implements issuer.Issuer.Login.
+func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pair, error) {
+	switch {
+	case subject == "":
+		return Pair{}, &rescind.InvalidError{Field: "sub", Problem: "must not be empty"}
+	case o.Only > OnePerClient:
+		return Pair{}, &rescind.InvalidError{Field: "only", Problem: "is none of AnyNumber, OnePerSubject and OnePerClient"}
+	case o.Only == OnePerClient && o.ClientID == "":
+		return Pair{}, &rescind.InvalidError{Field: "client_id", Problem: "must not be empty with OnePerClient"}
+	}
+	for _, aud := range o.Audience {
+		if len(i.Config.Audience) > 0 && !slices.Contains(i.Config.Audience, aud) {
+			return Pair{}, &rescind.InvalidError{
+				Field:   "audience",
+				Problem: "must be among the audiences of this issuer",
+			}
+		}
+	}
+	s, err := newSession(subject, o)
+	if err != nil {
+		return Pair{}, err
+	}
+	key, err := i.nextSigner()
+	if err != nil {
+		return Pair{}, err
+	}
+	if o.Only != AnyNumber {
+		release, err := i.acquireSubject(ctx, subject)
+		if err != nil {
+			return Pair{}, err
+		}
+		defer release()
+	}
+	authenticated, err := i.authenticated(&s, key.ID(), o)
+	if err != nil {
+		return Pair{}, err
+	}
+	var later rescind.Millis
+	if o.Only != AnyNumber {
+		later = 1 + i.Spread()
+	}
+	if err := i.date(&s, key.ID(), later); err != nil {
+		return Pair{}, err
+	}
+	if authenticated != 0 {
+		s.began, s.dated = min(authenticated, s.issued), 0
+		if o.Only != AnyNumber {
+			s.dated = s.issued // what ended the others does not end this one
+		}
+	}
+	pair, err := i.mint(s, key)
+	if err != nil || o.Only == AnyNumber {
+		return pair, err
+	}
+	if err = i.claimDate(ctx, &s); err == nil {
+		err = i.endOthersOfLogin(ctx, s, key)
+	}
+	if !records.Stored(err) {
+		return Pair{}, err
+	}
+	pair.Unconfirmed = err != nil
+	return pair, nil
+}
+
+// endOthersOfLogin ends the sessions that the new session s displaces, and no one-time token.
+func (i *Issuer) endOthersOfLogin(ctx context.Context, s session, key *signing.Key) (err error) {
+	if s.clientSession {
+		dates := i.revocationBefore(&s, names.ClientDatesID(s.subject))
+		dates.ExpiresAt = s.valid().Add(dateClaimedFor).Time()
+		_, err = i.displace(ctx, s, key, rescind.AckDefault,
+			i.derivedKey(names.ClientSessionID(s.subject, s.clientID)), dates)
+		return err
+	}
+	if err := i.keepLinksEnded(ctx, s.subject); err != nil {
+		return err
+	}
+	subject := subjectKey(i.Config.Issuer, s.subject)
+	_, err = i.displace(ctx, s, key, rescind.AckDefault, subject, i.revocationBefore(&s, names.DisplacedID(s.subject)))
+	return err
+}
+
+// keepLinksEnded copies the cutoff of the subject to names.LinksID if a logout has set it. The
+// login that follows replaces that cutoff by one that spares one-time tokens.
+func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
+	cutoff := func(t rescind.Token) rescind.Millis {
+		t.Issuer = i.Config.Issuer
+		return names.Cutoff(i.Config.Checker, t, i.Config.Now())
+	}
+	ended := cutoff(rescind.Token{Subject: subject}) // read first: a login stores it last
+	for _, id := range []string{names.DisplacedID(subject), names.LoginsID(subject), names.LinksID(subject)} {
+		if ended <= cutoff(rescind.Token{ID: id}) {
+			return nil
+		}
+	}
+	links := rescind.Revocation{Key: i.derivedKey(names.LinksID(subject)), IssuedBefore: ended.Time()}
+	if _, err := i.end(ctx, rescind.AckLocal, links); !records.Stored(err) {
+		return err
+	}
+	return nil
+}
+
+// SpreadOver is over how many milliseconds dates of sessions are spread that end all
+// earlier ones. Two nodes that open such sessions at once, and pick the same date,
+// leave both alive: within one millisecond once in so many times.
+const SpreadOver = 64
+
+func spread() rescind.Millis { return rescind.Millis(rand.N(SpreadOver)) }
+
+// date gives s the first date from now on that no revocation known here covers, or one that
+// is later by so much. If that is ahead of the clock, the login still began when it did, or
+// PasswordChanged would miss it: a thief who logs in often could get far ahead.
+func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
+	after := i.covering(s, kid)
+	if later != 0 && !s.clientSession {
+		after = append(after, i.clientDates(s.subject))
+	}
+	first, err := i.issueTime(after)
+	if err != nil {
+		return err
+	}
+	s.issued = first
+	if later != 0 { // it ends others, also those that another node dates by a clock that is ahead
+		s.issued = max(first, rescind.MillisOf(i.latest())) + later
+	}
+	s.began = min(i.nextLogin(s.subject), s.issued)
+	if s.began < s.issued {
+		s.dated = s.issued
+	}
+	return nil
+}
+
+// nextLogin returns when a login of subject counts as begun that happens now. Just after a logout
+// that is a little ahead of the clock.
+func (i *Issuer) nextLogin(subject string) rescind.Millis {
+	logins := rescind.Token{Issuer: i.Config.Issuer, ID: names.LoginsID(subject)}
+	at, _ := i.firstUncovered([]rescind.Token{logins, i.exception(subject)})
+	return at
+}
+
+// displace stores the revocations in first, and then revokes the key others for all tokens that are dated before s.
+// The date of s was chosen beforehand, so if several nodes do this at once, the session with the latest date wins
+// everywhere, in whatever order the records arrive. The error is ErrSuperseded if s has lost already.
+func (i *Issuer) displace(
+	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, first ...rescind.Revocation,
+) (rescind.Receipt, error) {
+	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()}, first...)
+	if records.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
+		err = i.tokens.Refuse(problem.ErrSuperseded, "revocation",
+			"a later login or logout has ended this session already")
+	}
+	return receipt, err
+}
+
+// revocationBefore returns the revocation of a name from package names, up to just before the date of s.
+func (i *Issuer) revocationBefore(s *session, id string) rescind.Revocation {
+	return rescind.Revocation{Key: i.derivedKey(id), IssuedBefore: (s.valid() - 1).Time()}
+}
+
+// clientDates is the look-up that says how far ahead OnePerClient has dated sessions of subject.
+func (i *Issuer) clientDates(subject string) rescind.Token {
+	return rescind.Token{Issuer: i.Config.Issuer, ID: names.ClientDatesID(subject)}
+}
+
+// dateClaimedFor is how long a date stays taken: no node gives it once all clocks have passed it.
+const dateClaimedFor = 2 * rescind.MaxClockSkew
+
+// claimDate asks StrictOnly, if there is one, whether the date of s is that of no other session
+// of the subject.
+func (i *Issuer) claimDate(ctx context.Context, s *session) error {
+	if i.Config.StrictOnly == nil {
+		return nil
+	}
+	date := fmt.Sprint(s.subject, "\x00", s.valid())
+	err := i.Config.StrictOnly.Consume(ctx, rescind.Token{
+		Issuer: i.Config.Issuer, ID: derivedID("date of a session", date),
+		IssuedAt: s.valid(), ExpiresAt: max(i.now(), s.valid()).Add(dateClaimedFor),
+	}, rescind.Strict)
+	switch {
+	case errors.Is(err, rescind.ErrConsumed):
+		return i.tokens.Refuse(problem.ErrSuperseded, "revocation", "another login at the same moment has won")
+	case err != nil:
+		return fmt.Errorf("issuer: ending sessions: %w", i.tokens.ConsumeError(err))
+	}
+	return nil
+}
+
+// authenticated returns when the user of s proved who it is, or 0 if that is now.
+func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.Millis, error) {
+	if o.AuthenticatedAt.IsZero() {
+		return 0, nil
+	}
+	at := rescind.MillisOf(o.AuthenticatedAt)
+	// What ended sessions at another node is dated by the clock that is furthest ahead.
+	first, current := firstAfter(at, at.Add(i.ahead()), func(m rescind.Millis) bool {
+		return i.coveredAt(i.covering(s, kid), m)
+	})
+	switch now := i.now(); {
+	case at > now.Add(MaxAhead):
+		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "lies in the future"}
+	case at <= now.Add(-i.sessionLifetime()):
+		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "is longer ago than a session may live"}
+	case !current:
+		return 0, i.tokens.Refuse(
+			problem.ErrSuperseded,
+			"revocation",
+			"the subject was logged out after it had authenticated; authenticate again",
+		)
+	}
+	return first, nil
+}
+
+// covering returns what revocations would see of an access token of s: it, and each
+// further name under which it can be revoked. Only what does not depend on the date of
+// the session is dated.
+func (i *Issuer) covering(s *session, kid string) []rescind.Token {
+	all := []rescind.Token{{Issuer: i.Config.Issuer, Session: s.id, Subject: s.subject, ClientID: s.clientID, KeyID: kid}}
+	if s.clientSession {
+		all = append(all, rescind.Token{Issuer: i.Config.Issuer, ID: names.ClientSessionID(s.subject, s.clientID)})
+	}
+	if s.dated != 0 {
+		all = append(all, rescind.Token{Issuer: i.Config.Issuer, ID: names.LoginsID(s.subject), IssuedAt: s.began})
+	}
+	except := rescind.Token{Issuer: i.Config.Issuer, ID: names.ExceptID(s.subject), IssuedAt: s.began}
+	if i.Config.Checker.Check(except) == rescind.Revoked {
+		all = append(all, names.Halves(except, s.id, false)...)
+	}
+	return all
+}
+
+// check asks the Checker about every name of one token. What is revoked under one is
+// revoked, whatever can't be known of the others.
+func (i *Issuer) check(all []rescind.Token) rescind.Verdict {
+	verdict := rescind.Valid
+	for _, t := range all {
+		switch answer := i.Config.Checker.Check(t); {
+		case answer == rescind.Revoked:
+			return answer
+		case verdict == rescind.Valid:
+			verdict = answer
+		}
+	}
+	return verdict
+}
+
+// issueTime returns the earliest instant from now on at which t is not covered
+// by a revocation that the Checker knows.
+func (i *Issuer) issueTime(t []rescind.Token) (rescind.Millis, error) {
+	at, ok := i.firstUncovered(t)
+	switch {
+	case ok:
+		return at, nil
+	case i.coveredAt(t, rescind.Ever):
+		return 0, i.tokens.Refuse(rescind.ErrRevoked, "revocation", "the client is revoked for good")
+	default:
+		return 0, i.tokens.Refuse(problem.ErrTooSoon, "revocation",
+			"the subject is revoked up to a time that lies too far ahead")
+	}
+}
+
+// firstUncovered is issueTime without a reason where there is no such instant
+// within MaxAhead; at then is just beyond.
+func (i *Issuer) firstUncovered(t []rescind.Token) (at rescind.Millis, ok bool) {
+	now := i.now()
+	return firstAfter(now, now.Add(MaxAhead), func(m rescind.Millis) bool { return i.coveredAt(t, m) })
+}
+
+// coveredAt reports whether t would be revoked if its session were dated m.
+func (i *Issuer) coveredAt(t []rescind.Token, m rescind.Millis) bool {
+	dated := slices.Clone(t)
+	for k := range dated {
+		dated[k].IssuedAt = cmp.Or(dated[k].IssuedAt, m)
+	}
+	return i.check(dated) == rescind.Revoked
+}
+
+// firstAfter returns the first instant from from to to at which covered does
+// not hold. What a revocation covers is monotone in the time of issue, so a
+// binary search finds it.
+func firstAfter(from, to rescind.Millis, covered func(rescind.Millis) bool) (first rescind.Millis, ok bool) {
+	if !covered(from) {
+		return from, true
+	}
+	n := int(to - from)
+	ahead := sort.Search(n+1, func(k int) bool { return !covered(from + rescind.Millis(k)) })
+	return from + rescind.Millis(ahead), ahead <= n
+}
+
+// LogoutAll implements issuer.Issuer.LogoutAll.
+func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack) (rescind.Receipt, error) {
+	// Up to the earliest date that a session could now get, so that one which was dated
+	// ahead is covered, and the next one will be dated later.
+	at, _ := i.firstUncovered([]rescind.Token{{Issuer: i.Config.Issuer, Subject: subject}, i.exception(subject)})
+	return i.endLogins(ctx, subject, latest(at.Time(), i.latest()), ack)
+}
+
+// endLogins ends the sessions of subject that began at or before at, also those that are
+// dated later.
+func (i *Issuer) endLogins(
+	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
+) (rescind.Receipt, error) {
+	all, logins := i.tokens.Complete(rescind.Revocation{Key: subjectKey(i.Config.Issuer, subject), IssuedBefore: at})
+	return i.end(ctx, ack, all, logins...)
+}
+
+// latest returns what the clock that is furthest ahead of all nodes' shows: what another node
+// has issued by now may be dated so.
+func (i *Issuer) latest() time.Time { return i.Config.Now().Add(i.ahead()) }
+
+// ahead returns the largest lead of any node's clock over this node's, as the Checker has measured it and as
+// accepted tokens have shown it. A follower that issues tokens is not among the clocks that the Checker knows.
+func (i *Issuer) ahead() time.Duration {
+	return min(i.tokens.Ahead(i.Config.Checker, i.Config.Now()), rescind.MaxClockSkew)
+}
+
+func latest(a, b time.Time) time.Time {
+	if a.After(b) {
+		return a
+	}
+	return b
+}
+
+// derivedKey returns the key of a name from package names.
+func (i *Issuer) derivedKey(id string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: i.Config.Issuer, ID: id}
+}
+
+func subjectKey(issuer, subject string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}
+}

@@ -1,0 +1,347 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base32"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind"
+	"rescind/internal/logout/records"
+	"rescind/internal/problem"
+	"rescind/token/internal/names"
+	"rescind/token/internal/strict"
+)
+
+// RefreshWith implements issuer.Issuer.RefreshWith.
+func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o RefreshOptions) (Pair, error) {
+	v, err := i.verifyRefresh(refreshToken)
+	if err != nil {
+		return Pair{}, err
+	}
+	key, err := i.checkHolder(ctx, v, &o)
+	if err != nil {
+		return Pair{}, err
+	}
+	release, err := i.Acquire(ctx, v.Token.ID)
+	if err != nil {
+		return Pair{}, err
+	}
+	defer release()
+	return i.rotate(ctx, v, key, o)
+}
+
+// verifyRefresh judges everything about a refresh token but its revocation.
+func (i *Issuer) verifyRefresh(raw string) (*Verified, error) {
+	v, err := i.tokens.Inspect(raw, names.Refresh)
+	if err != nil {
+		return nil, err
+	}
+	if v.Type != names.Refresh {
+		return nil, i.tokens.Refuse(problem.ErrType, "type", "the token is not a refresh token")
+	}
+	return v, nil // its use is recorded as its revocation, which rotate looks up
+}
+
+// rotate does what Refresh says. The caller has acquired the token.
+func (i *Issuer) rotate(ctx context.Context, v *Verified, key string, o RefreshOptions) (Pair, error) {
+	s, err := i.resume(v)
+	if err != nil {
+		return Pair{}, err
+	}
+	used, err := i.checkUse(ctx, v, &s)
+	if err != nil {
+		return Pair{}, err
+	}
+	if err := i.change(ctx, &o, v, &s, key); err != nil {
+		return Pair{}, err
+	}
+	next, err := i.successor(s)
+	if err != nil {
+		return Pair{}, err
+	}
+	if used != 0 {
+		i.retried.Add(1)
+		return i.renewed(next, s)
+	}
+	if err := i.useUp(ctx, v, s); err != nil {
+		return Pair{}, err
+	}
+	i.refreshed.Add(1)
+	return next, nil
+}
+
+// successor returns the next tokens of s, the same ones for the same date.
+func (i *Issuer) successor(s session) (Pair, error) {
+	key, err := i.signer(s.issued, s.valid())
+	if err != nil {
+		return Pair{}, err
+	}
+	return i.mint(s, key)
+}
+
+// renewed returns p, which a retry gets, as it is within the grace, and later with an access
+// token that begins now: the first may have expired on its way.
+func (i *Issuer) renewed(p Pair, s session) (Pair, error) {
+	if i.inGrace(s.issued) {
+		return p, nil
+	}
+	s.issued, s.accessID = max(i.now(), s.valid()), rand.Text()
+	now, err := i.successor(s)
+	if err != nil {
+		return Pair{}, err
+	}
+	now.RefreshToken = p.RefreshToken
+	return now, nil
+}
+
+// useUpWithin bounds the using up of a refresh token.
+const useUpWithin = 5 * time.Second
+
+// useUp claims v and records its use as of s. Once begun it is not cut short because
+// the client has hung up: a claim without a revocation would keep everybody from
+// refreshing.
+func (i *Issuer) useUp(ctx context.Context, v *Verified, s session) error {
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("issuer: using up the refresh token: %w", err)
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), useUpWithin)
+	defer cancel()
+	if err := i.claim(ctx, v); err != nil {
+		return err
+	}
+	use := rescind.Revocation{
+		Key:          rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID)},
+		IssuedBefore: s.issued.Time(),
+		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
+	}
+	if err := i.revoke(ctx, use); err != nil {
+		return fmt.Errorf("issuer: using up the refresh token: %w", err)
+	}
+	i.unclaim(v)
+	return nil
+}
+
+// Acquire waits until nobody else on this node is using the token called id.
+func (i *Issuer) Acquire(ctx context.Context, id string) (release func(), err error) {
+	for {
+		i.mu.Lock()
+		busy := i.rotating[id]
+		if busy == nil {
+			done := make(chan struct{})
+			i.rotating[id] = done
+			i.mu.Unlock()
+			return func() { i.release(id, done) }, nil
+		}
+		i.mu.Unlock()
+		select {
+		case <-busy:
+		case <-ctx.Done():
+			return nil, fmt.Errorf("issuer: waiting for another request of the same session or subject: %w", ctx.Err())
+		}
+	}
+}
+
+// acquireSubject waits until nobody else on this node ends other sessions of subject for
+// a new one: of two at once, the later ends the earlier.
+func (i *Issuer) acquireSubject(ctx context.Context, subject string) (release func(), err error) {
+	return i.Acquire(ctx, "\x00"+subject) // no jti begins so
+}
+
+func (i *Issuer) release(id string, done chan struct{}) {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	delete(i.rotating, id)
+	close(done)
+}
+
+// checkUse refuses a refresh token whose session has ended or that is being
+// reused. For a retry it dates s to the first use, and returns when that was.
+func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
+	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
+		if used := i.lastUse(v.Token.ID, s); used != 0 && i.isReused(v, s, used) && i.endIsUnconfirmed(v) {
+			_, err = i.Logout(ctx, v, rescind.AckDefault)
+			return 0, i.reuseError(err)
+		}
+		return 0, err
+	}
+	if used = i.lastUse(v.Token.ID, s); used == 0 {
+		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
+	}
+	if i.isReused(v, s, used) {
+		return 0, i.endReused(ctx, v)
+	}
+	s.issued = used
+	return used, i.checkByID(v, s.refreshID)
+}
+
+// checkByID refuses v if any jti in ids is revoked. The IDs are those of v or of its successor.
+func (i *Issuer) checkByID(v *Verified, ids ...string) error {
+	var all []rescind.Token
+	for _, id := range ids {
+		all = append(all, rescind.Token{Issuer: i.Config.Issuer, ID: id, IssuedAt: v.Token.IssuedAt})
+	}
+	return i.tokens.VerdictError(i.check(all))
+}
+
+// mayRetry reports whether a refresh token that was used then may be presented again,
+// as long as its successor is unused.
+func (i *Issuer) mayRetry(used rescind.Millis) bool {
+	return i.Config.RetryGrace >= 0 && (!i.Config.RetryInGraceOnly || i.inGrace(used))
+}
+
+func (i *Issuer) inGrace(used rescind.Millis) bool { return i.now() <= used.Add(i.Config.RetryGrace) }
+
+// family returns every name under which the session of the refresh token v can be revoked.
+func (i *Issuer) family(v *Verified, s *session) []rescind.Token {
+	all := i.covering(s, v.Token.KeyID)
+	if entry, ok := v.Published(rescind.Revocation{}); ok {
+		all = append(all, rescind.Token{Issuer: entry.Issuer, ID: entry.ID})
+	}
+	for k := range all {
+		all[k].IssuedAt, all[k].ExpiresAt = cmp.Or(all[k].IssuedAt, v.Token.IssuedAt), v.Token.ExpiresAt
+	}
+	return all
+}
+
+// lastUse returns when the refresh token of s called id was used, or 0. The Checker only
+// answers yes or no, which is monotone in the time, so a binary search finds it.
+func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
+	use := rescind.Token{Issuer: i.Config.Issuer, ID: derivedID("refresh use", id)}
+	from := s.valid()
+	unused, _ := firstAfter(from, max(from, i.now().Add(rescind.MaxClockSkew)), func(m rescind.Millis) bool {
+		use.IssuedAt = m
+		return i.Config.Checker.Check(use) == rescind.Revoked
+	})
+	if unused == from {
+		return 0
+	}
+	return unused - 1
+}
+
+// derivedID names what is recorded of the token called id for a purpose, apart from the
+// token itself: that is revoked by administrators alone. No jti has this form.
+func derivedID(purpose, id string) string {
+	sum := sha256.Sum256([]byte(purpose + "\x00" + id))
+	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
+}
+
+// endReused ends the session of a refresh token that was used again.
+func (i *Issuer) endReused(ctx context.Context, v *Verified) error {
+	i.reused.Add(1)
+	i.Config.Logger.Warn("a refresh token was used again; its session is being revoked", "iss", v.Token.Issuer)
+	_, err := i.Logout(ctx, v, rescind.AckDefault)
+	if i.Config.OnReuse != nil {
+		i.Config.OnReuse(v.Token)
+	}
+	return i.reuseError(err)
+}
+
+// reuseError returns the answer to a reused refresh token, given the result of ending its session.
+// Until that is confirmed the answer is a 503, so that the client presents the token again.
+func (i *Issuer) reuseError(ending error) error {
+	if ending == nil {
+		return i.tokens.Refuse(problem.ErrReused, "revocation",
+			"the refresh token has been used before; its session has ended")
+	}
+	if errors.Is(ending, rescind.ErrUnconfirmed) {
+		ending = fmt.Errorf("%w: %w", problem.ErrNotConfirmed, ending)
+	}
+	reused := i.tokens.Refuse(problem.ErrReused, "revocation", "the refresh token has been used before; "+
+		"ending its session has not succeeded yet, so send the request again")
+	return fmt.Errorf("%w: %w", reused, ending)
+}
+
+// isReused reports whether two parties hold v. used is the time at which v was consumed.
+func (i *Issuer) isReused(v *Verified, s *session, used rescind.Millis) bool {
+	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
+	stolen := errors.Is(i.checkByID(v, v.Token.ID), rescind.ErrRevoked)
+	return stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
+}
+
+// endIsUnconfirmed reports whether the session of v is revoked by a record that is not confirmed.
+func (i *Issuer) endIsUnconfirmed(v *Verified) bool {
+	checker, ok := i.Config.Checker.(explainer)
+	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
+		return f.Scope == rescind.ScopeSID && f.Unconfirmed
+	})
+}
+
+// revoke makes r durable here. Fewer acknowledgements than asked for are no
+// failure: the revocation stands and goes on spreading, and the client would
+// lose its session over it.
+func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
+	_, err := i.Config.Revoker.Revoke(ctx, r, i.Config.Ack)
+	if records.Stored(err) {
+		return nil
+	}
+	return err
+}
+
+// resume returns the session that a refresh token belongs to, dated now, with
+// the identifiers of the token's successors.
+func (i *Issuer) resume(v *Verified) (session, error) {
+	var c sessionClaims
+	if err := strict.ReadObject(v.Claims(), DefaultMaxDepth, names.Claims, c.read); err != nil {
+		return session{}, i.tokens.Refuse(problem.ErrClaims, "claims", "the claims of the session can't be read")
+	}
+	s := session{
+		id:            v.Token.Session,
+		subject:       v.Token.Subject,
+		clientID:      v.Token.ClientID,
+		clientSession: c.clientSession,
+		accessID:      successorID(names.Access, v.Token.ID),
+		refreshID:     successorID(names.Refresh, v.Token.ID),
+		began:         c.authTime,
+		dated:         c.sessionIssued,
+		audience:      c.audience,
+	}
+	s.issued = max(i.now(), s.valid()) // a login may have been dated ahead
+	if err := v.Decode(&s.extra); err != nil {
+		return session{}, err
+	}
+	for _, name := range names.Claims {
+		delete(s.extra, name)
+	}
+	return s, nil
+}
+
+// successorID returns the jti of the token of type typ that replaces the refresh token
+// called id. It depends on nothing else, so that the copies of a token that two nodes
+// have signed at a rotation of the keys have one successor.
+func successorID(typ, id string) string {
+	sum := sha256.Sum256([]byte(typ + "\x00" + id))       // typ is a constant without NUL
+	return base32.StdEncoding.EncodeToString(sum[:])[:26] // 130 bits, like rand.Text
+}
+
+// sessionClaims are those that only a refresh reads.
+type sessionClaims struct {
+	authTime, sessionIssued rescind.Millis
+	clientSession           bool
+	audience                []string
+}
+
+func (c *sessionClaims) read(name string, dec *jsontext.Decoder) (err error) {
+	switch name {
+	case "auth_time":
+		c.authTime, err = strict.ReadNumericDate(dec)
+	case names.SessionIssued:
+		c.sessionIssued, err = strict.ReadNumericDate(dec)
+	case names.ClientSession:
+		c.clientSession, err = strict.ReadBool(dec)
+	case names.SessionAudience:
+		err = json.UnmarshalDecode(dec, &c.audience)
+	default:
+		err = strict.Skip(dec)
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package issuing
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// RetireAfter is how long after a key was replaced the cluster is told so. A key file has
+// reached every healthy node by then, and verifiers accept the old key for as long again.
+const RetireAfter = 5 * time.Minute
+
+// retirement names the record which says that the key called kid no longer signs. It is apart
+// from the issuer's own records, so that no revocation of the issuer looks like it.
+func (i *Issuer) retirement(kid string) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: "urn:rescind:retired-key", ID: derivedID(i.Config.Issuer, kid)}
+}
+
+func (i *Issuer) isRetired(kid string) bool {
+	key := i.retirement(kid)
+	return i.Config.Checker.Check(rescind.Token{Issuer: key.Issuer, ID: key.ID}) == rescind.Revoked
+}
+
+// RetireKeys implements issuer.Issuer.RetireKeys.
+func (i *Issuer) RetireKeys(ctx context.Context) error {
+	if !i.tokens.KnowsTime(i.Config.Checker) {
+		return nil
+	}
+	now := i.now()
+	for _, k := range i.Config.Keys.Public().Keys {
+		if k.SignsUntil == 0 || now < k.SignsUntil.Add(RetireAfter) || i.isRetired(k.KeyID) {
+			continue
+		}
+		if err := i.revoke(ctx, rescind.Revocation{Key: i.retirement(k.KeyID)}); err != nil {
+			return fmt.Errorf("issuer: retiring a key: %w", err)
+		}
+	}
+	if own := i.Config.Keys.Signer(now).ID(); i.isRetired(own) {
+		// The others drop the key one day, and would not renew the record then.
+		return errors.Join(i.retiredError(), i.revoke(ctx, rescind.Revocation{Key: i.retirement(own)}))
+	}
+	return nil
+}
+
+func (i *Issuer) retiredError() error {
+	return i.tokens.Refuse(problem.ErrNotReady, "key",
+		"other nodes have replaced the signing key, and this node needs their key file")
+}

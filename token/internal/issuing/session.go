@@ -1,0 +1,101 @@
+package issuing
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"rescind"
+	"rescind/internal/logout/records"
+	"rescind/token/internal/names"
+)
+
+// Logout implements issuer.Issuer.Logout.
+func (i *Issuer) Logout(ctx context.Context, v *Verified, ack rescind.Ack) (rescind.Receipt, error) {
+	r := v.Session()
+	if entry, ok := v.Published(r); ok {
+		return i.end(ctx, ack, r, entry)
+	}
+	return i.end(ctx, ack, r)
+}
+
+// end revokes before and then r; see records.Store.
+func (i *Issuer) end(
+	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
+) (rescind.Receipt, error) {
+	receipt, err := records.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
+	if err != nil {
+		err = fmt.Errorf("issuer: revoking: %w", err)
+	}
+	return receipt, err
+}
+
+// PasswordChanged implements issuer.Issuer.PasswordChanged.
+func (i *Issuer) PasswordChanged(
+	ctx context.Context, subject string, at time.Time, ack rescind.Ack,
+) (rescind.Receipt, error) {
+	return i.endLogins(ctx, subject, i.changedAt(subject, at), ack)
+}
+
+// OldPassword implements issuer.Issuer.OldPassword.
+func (i *Issuer) OldPassword(subject string, at time.Time) rescind.Revocation {
+	return rescind.Revocation{Key: subjectKey(i.Config.Issuer, subject), IssuedBefore: i.changedAt(subject, at)}
+}
+
+// PasswordChangedExcept implements issuer.Issuer.PasswordChangedExcept.
+func (i *Issuer) PasswordChangedExcept(
+	ctx context.Context, subject, session string, at time.Time, ack rescind.Ack,
+) (rescind.Receipt, error) {
+	last, before, err := i.OldPasswordExcept(subject, session, at)
+	if err != nil {
+		return rescind.Receipt{}, err
+	}
+	return i.end(ctx, ack, last, before...)
+}
+
+// isSessionID reports whether rand.Text may have returned s.
+func isSessionID(s string) bool {
+	return len(s) >= 26 && len(s) <= 64 && strings.Trim(s, "ABCDEFGHIJKLMNOPQRSTUVWXYZ234567") == ""
+}
+
+// OldPasswordExcept implements issuer.Issuer.OldPasswordExcept.
+func (i *Issuer) OldPasswordExcept(
+	subject, session string, at time.Time,
+) (last rescind.Revocation, before []rescind.Revocation, err error) {
+	last = i.OldPassword(subject, at)
+	if err := last.Validate(); err != nil {
+		return last, nil, err
+	}
+	if !isSessionID(session) {
+		return last, nil, &rescind.InvalidError{Field: "except", Problem: "is not a session_id; no session was ended"}
+	}
+	except := i.exception(subject)
+	last.Scope = rescind.ScopeJTI
+	for _, name := range append(names.Halves(except, session, true), except) {
+		last.ID = name.ID
+		before = append(before, last)
+	}
+	// Nobody looks this one up. It is there to be acknowledged: any of the others may repeat a
+	// record of an earlier change, and would be answered with the receipt of that.
+	last.ID = except.ID + "." + session
+	return last, before, nil
+}
+
+// exception is the look-up that says up to when all but one session of subject have been ended.
+func (i *Issuer) exception(subject string) rescind.Token {
+	return rescind.Token{Issuer: i.Config.Issuer, ID: names.ExceptID(subject)}
+}
+
+// changedAt returns what the clock that is furthest ahead of all nodes' showed at at, as far as
+// a revocation may reach. The zero time covers every login of subject until now.
+func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
+	if at.IsZero() {
+		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
+	}
+	now := i.Config.Now()
+	// The result must not be later than the clock that is furthest ahead, because no token is dated later.
+	ahead := min(i.ahead(), max(0, now.Add(i.ahead()).Sub(at)))
+	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
+}
