@@ -15,7 +15,8 @@ func TestDeprecatedMetrics(t *testing.T) {
 	page, current := scrape(t, with), scrape(t, without)
 	wantLines(t, page, `rescind_members{state="silent"} 1`, `rescind_members{state="unreachable"} 1`,
 		`rescind_carrier_sent_messages_total{carrier="gossip"} 11`, `rescind_healed_total 17`, `rescind_unsound_total 18`,
-		`rescind_records_swept_total 5`, `rescind_comparison_bytes_total 21`, `rescind_comparisons_total{outcome="equal"} 22`)
+		`rescind_records_swept_total 5`, `rescind_comparison_bytes_total 21`,
+		`rescind_comparisons_total{outcome="equal"} 22`)
 	if strings.Contains(current, "eprecated") || strings.Contains(current, `"silent"`) {
 		t.Errorf("deprecated metrics are exported although they are turned off:\n%s", current)
 	}
