@@ -253,3 +253,26 @@ func TestCallerLearnsThatItsExpiryWasCutShort(t *testing.T) {
 	}
 	refuses(t, member, "long")
 }
+
+// A load balancer may send the retry to a follower of the relay that could not deliver the logout.
+func TestRelaysPendingRevocationIsUnconfirmedBelow(t *testing.T) {
+	t.Parallel()
+	member := single(t, t.TempDir(), day)
+	way := balancer(t, member.FollowAddr())
+	relay := open(t, asRelay, way.Addr())
+	child := open(t, nil, relay.FollowAddr())
+	must(child.Revoke(t.Context(), revocation("durable"), rescind.AckLocal))
+	way.Break()
+	revokeInVain(t, relay, revocation("early"))
+	await(t, "a stale relay", func() bool { return !relay.FreshWithin(2 * time.Second) })
+	revokeInVain(t, relay, revocation("late"))
+	refuses(t, child, "late")
+	for id, want := range map[string]bool{"durable": true, "early": false, "late": false} {
+		if f := child.Explain(tokenOf(id))[0]; (f.Covers && !f.Unconfirmed) != want {
+			t.Errorf("%s: %+v", id, f)
+		}
+	}
+	way.Mend()
+	refuses(t, child, "early")
+	await(t, "a confirmed revocation", func() bool { return !isUnconfirmed(child, "late") })
+}

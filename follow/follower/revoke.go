@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
+	"rescind/internal/replica"
 )
 
 // memberWait is how long a caller waits for a member whose context has no deadline.
@@ -48,11 +49,13 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 		return rescind.Receipt{}, err
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
-	return n.write(ctx, &request{write: w, open: open}, func() {
-		if joined := n.replica.Merge(record, true); n.feed != nil {
-			n.feed.Append(joined)
-		}
-	})
+	receipt, err := n.write(ctx, &request{write: w, open: open}, func() { n.replica.Merge(record, true) })
+	// A relay's followers get the record from the member. Without one they get it from here, but only
+	// once they are stale too: otherwise they would take it for durable and refuse the retry.
+	if n.feed != nil && errors.Is(err, rescind.ErrPending) && !n.FreshWithin(replica.DoubtAfter) {
+		n.feed.Append(record)
+	}
+	return receipt, err
 }
 
 // write sends q to a member and waits for the receipt. For apply, see writes.add.
