@@ -60,6 +60,9 @@ type Status struct {
 
 	Followers *FollowStats // that follow this node; nil: none may
 	Follows   *Following   // set on a follower; nil on a member
+
+	// Deprecated: Use Transports, which is the same slice.
+	Carriers []TransportStatus `json:"-"`
 }
 
 // KeyStatus says how far a member has got with changing the cluster key.

@@ -309,6 +309,7 @@ func (n *Node) Status() Status {
 		s.Transports = append(s.Transports, st)
 		s.Counters.Refused += st.Foreign
 	}
+	s.Carriers = s.Transports
 	v := n.view.Load()
 	if v == nil {
 		s.Reasons = n.loading()
