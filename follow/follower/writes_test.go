@@ -195,7 +195,7 @@ func TestAUseIsAskedOnce(t *testing.T) {
 func TestForgetsByTheParentsClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{set: filter.New(filter.Options{})}
-		n.replica = replica.New(replica.Config{Set: n.set})
+		n.replica = replica.New(replica.Config{Set: n.set, Ready: func() bool { return false }})
 		n.set.Merge(rescind.Record{Digest: rescind.Digest{Hi: 1, Lo: 1}, ExpiresAt: now().Wall})
 		n.standing.Store(&standing{})
 		go n.sweep(t.Context())
