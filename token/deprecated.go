@@ -257,8 +257,9 @@ type Issuer struct {
 // NewIssuer returns an Issuer, or says what is wrong with c.
 //
 // Deprecated: Use [rescind/token/issuer.New].
-func NewIssuer(c SignerConfig) (_ *Issuer, err error) {
+func NewIssuer(c SignerConfig) (*Issuer, error) {
 	i := new(Issuer)
+	var err error
 	i.core, err = issuing.New(issuing.Config{
 		Issuer: c.Issuer, Audience: c.Audience, Keys: c.Keys.keys(), PublishedLists: c.PublishedLists,
 		AccessLifetime: c.AccessLifetime, RefreshLifetime: c.RefreshLifetime, SessionLifetime: c.SessionLifetime,

@@ -40,7 +40,8 @@ func TestNoRefreshIsRefusedByAClockInDoubt(t *testing.T) {
 				claims[name] = epoch.Add(offset(name)).Unix()
 			}
 		}
-		_, err := i.Refresh(t.Context(), must(i.core.Config.Keys.Signer(rescind.MillisOf(i.core.Config.Now())).Sign(token.TypeRefresh, claims)))
+		key := i.core.Config.Keys.Signer(rescind.MillisOf(i.core.Config.Now()))
+		_, err := i.Refresh(t.Context(), must(key.Sign(token.TypeRefresh, claims)))
 		ofTime := false
 		for _, e := range []error{token.ErrExpired, token.ErrNotYetValid, token.ErrIssuedInFuture, token.ErrLifetime} {
 			ofTime = ofTime || errors.Is(err, e)

@@ -131,8 +131,9 @@ func (i *Issuer) Stats() Stats {
 }
 
 // New returns an Issuer, or says what is wrong with c.
-func New(c Config) (_ *Issuer, err error) {
+func New(c Config) (*Issuer, error) {
 	i := &Issuer{clock: new(token.IssuerClock)}
+	var err error
 	i.core, err = issuing.New(issuing.Config{
 		Issuer: c.Issuer, Audience: c.Audience, Keys: c.Keys, PublishedLists: c.PublishedLists,
 		AccessLifetime: c.AccessLifetime, RefreshLifetime: c.RefreshLifetime, SessionLifetime: c.SessionLifetime,

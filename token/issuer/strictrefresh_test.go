@@ -157,7 +157,8 @@ func TestStrictRefreshForgetsClaims(t *testing.T) {
 		_, _ = there.Refresh(t.Context(), p.RefreshToken)
 		w.now = w.now.Add(w.issuer.core.Config.RefreshLifetime / 10)
 	}
-	if a, b := held(w.issuer).claimed, held(there).contested; a > 2*issuing.SweepClaims || b > 2*issuing.SweepClaims || b == 0 {
+	a, b := held(w.issuer).claimed, held(there).contested
+	if a > 2*issuing.SweepClaims || b > 2*issuing.SweepClaims || b == 0 {
 		t.Errorf("%d claims and %d contested ones are remembered", a, b)
 	}
 }
