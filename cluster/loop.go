@@ -120,7 +120,8 @@ func (n *Node) newCore(
 	return gossip.New(gossip.Config{
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: n.cfg.Name,
 		Previous: gossip.Position(id.Previous), Watermarks: known, Notes: fates, Complete: id.Complete || n.shared != nil,
-		Founder:     gossip.Origin(id.Founder),
+		Founder: gossip.Origin(id.Founder), Former: gossip.Origin(id.Former),
+		HoldsLegacy: func() bool { return n.set.LegacyUntil() != 0 },
 		ForgetAfter: n.policy.Load().ForgetAfter, Members: members, MaxMembers: n.cfg.MaxMembers,
 		Confirmed: clock.Confirmed, ClockTrials: trials,
 	}, steady(), rescind.MillisOf(n.cfg.Now()))
@@ -183,6 +184,7 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 	defer memory.Stop()
 	defer disk.Stop()
 	dropped := steady()
+	var reported legacyReport
 	for {
 		select {
 		case <-ctx.Done():
@@ -190,6 +192,7 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 			return
 		case <-memory.C:
 			n.shareClock()
+			n.reportLegacy(&reported)
 			now, trusted := n.lapsing()
 			if !trusted {
 				now = 0 // what was withdrawn goes all the same: peers have dropped it
@@ -305,7 +308,7 @@ func (l *loop) tick() error {
 		}
 	case l.core.Replaced():
 		return fmt.Errorf("another folder has taken the name %s: a majority of the members counts that one; "+
-			"empty this folder, or give this node another name", l.node.cfg.Name)
+			"start this node with a new data directory, or give it another name", l.node.cfg.Name)
 	}
 	l.work()
 	next := l.core.Next()
@@ -324,7 +327,7 @@ func (l *loop) tick() error {
 func (l *loop) superseded(copied bool) error {
 	if copied {
 		return errors.Join(errors.New("the cluster knows a later epoch of this data folder: another process runs "+
-			"from a copy of it; give each node a folder of its own, or an empty one"), l.node.store.Supersede())
+			"from a copy of it; give each node a data directory of its own"), l.node.store.Supersede())
 	}
 	return errors.Join(errors.New("the cluster knows a later epoch of this data folder: it was restored from an old "+
 		"copy while the clock was behind; start this node again, and it begins above that"),

@@ -56,6 +56,12 @@ type Config struct {
 	// folder is new.
 	Previous Position
 
+	// Former is the origin that this folder had under the first release, or 0.
+	Former Origin
+
+	// HoldsLegacy reports whether the node holds records of the first release. nil means never.
+	HoldsLegacy func() bool
+
 	// Watermarks are those of the last commit, by origins, and Notes what was kept
 	// of their members. One without a note was present. That of this origin is
 	// kept where members are named.

@@ -109,6 +109,7 @@ func (c *Core) disown(p *peer, epoch uint64) {
 // they were heard. What they say next settles it; else two members of which false epochs
 // are told would wait for each other's echo. Who is left out says it again.
 func (c *Core) answers() (said []Answer) {
+	said = c.succession()
 	for _, p := range c.list {
 		if p.denies.Epoch > 0 && len(said) < maxAnswers-1 { // appendBody may add one
 			said = append(said, Answer{p.origin, p.denies.Epoch, p.denies.Seq})

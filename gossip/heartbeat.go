@@ -176,6 +176,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 		}
 	}
 	p.countViews(b)
+	c.retireFormer(now, p, b)
 	if crowded {
 		c.crowded.Hidden++
 		p.toldAll = false // it has said more than is remembered, so it can't vouch for us

@@ -79,7 +79,7 @@ func (n *named) estranged(p *peer) bool {
 // namesakeNote says why p is of no use to this node although it is heard, and what to do; or nothing.
 func (c *Core) namesakeNote(now time.Duration, p *peer) string {
 	const advice = "if that one is gone for good, and a majority of the other members count each other, " +
-		"empty the folder %v, which then joins anew"
+		"start the node of the data directory %v with a new directory, and it joins again"
 	n := c.named
 	switch {
 	case !p.alive(now) || p.named.roll == nil:

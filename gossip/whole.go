@@ -205,6 +205,7 @@ func (c *Core) unfoundedOthers(now time.Duration) (others []*peer, whole []*peer
 		switch {
 		case p.named.roll.Whole:
 			whole = append(whole, p)
+		case c.lacksLegacy(p):
 		case p.named.roll.unfounded() && slices.Equal(names, n.want.Names):
 			others = append(others, p)
 		}
@@ -280,6 +281,11 @@ func (c *Core) foundingReason(now time.Duration) string {
 	case n.want.Vote != 0 && n.want.Vote != n.origin:
 		return fmt.Sprintf("waiting for the member with the folder %v to found the cluster; if that folder is lost, "+
 			"empty this one, which holds nothing", n.want.Vote)
+	}
+	for _, name := range n.want.Names {
+		if p := c.memberNamed(name); p != nil && p.alive(now) && c.lacksLegacy(p) {
+			return name + " cannot look up this node's revocations of the first release; upgrade that member"
+		}
 	}
 	missing := slices.Clone(n.want.Names)
 	missing = slices.DeleteFunc(missing, func(name string) bool {

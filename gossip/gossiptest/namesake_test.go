@@ -153,7 +153,7 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 		s.run(3 * time.Second)
 		for i, other := range map[int]string{0: "n2", 2: "n0"} {
 			if q := s.quorum(i); !slices.Equal(q.Missing, []string{other}) ||
-				!strings.Contains(strings.Join(q.Notes, "\n"), "empty the folder "+s.nodes[0].origin.String()) {
+				!strings.Contains(strings.Join(q.Notes, "\n"), "data directory "+s.nodes[0].origin.String()) {
 				t.Errorf("n%d does not say why %s is of no use to it: %+v", i, other, q)
 			}
 		}

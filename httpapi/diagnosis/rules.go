@@ -116,7 +116,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 		return Problem{"identity-conflict", Critical,
 			fmt.Sprintf("Two processes have run from copies of one data folder, that of %s.", m.Name),
 			"The older one has stopped, and its folder stays closed. What only that one had accepted may be missing elsewhere.",
-			"Give the node that stopped a data folder of its own, or an empty one: never copy folders, " +
+			"Give the node that stopped a new data directory of its own: never copy folders, " +
 				"use rescind backup and restore."}, true
 	case m.State == cluster.MemberUnreachable:
 		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, readable.Duration(m.LastHeard))

@@ -17,6 +17,7 @@ import (
 //	c                         0 in a new folder, 1 once it was complete; missing in those of older versions
 //	e                         an epoch that others have heard the folder in, see BeginAbove, 8 bytes; missing: none
 //	i                         identity of an open cluster: the origin 8 that founded it; missing until it is known
+//	p                         the origin 8 that the folder had before it got a key; missing: none
 //	o                         own number of the last commit, 8 bytes
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
 //	u                         the value of t once more, then Clock.Trials; older releases do not write it
@@ -57,6 +58,7 @@ var (
 	keyRoll     = []byte{prefixRoll}
 	keyClock    = []byte{'t'}
 	keyTrials   = []byte{'u'}
+	keyFormer   = []byte{'p'}
 	keyReached  = []byte{'e'}
 	keyComplete = []byte{prefixComplete}
 	keyFounder  = []byte{prefixFounder}

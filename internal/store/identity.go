@@ -57,6 +57,9 @@ type Identity struct {
 	// Founder is the identity of the open cluster that the folder belongs to, the
 	// origin of the member that founded it. 0: none was known.
 	Founder uint64
+
+	// Former is the origin that the folder had before it got a key, or 0.
+	Former uint64
 }
 
 // meta is the identity as stored under keyMeta.
@@ -134,7 +137,11 @@ func (s *Store) begin(opt Options) error {
 	if err := s.readFounder(); err != nil {
 		return err
 	}
+	if err := s.readFormer(); err != nil {
+		return err
+	}
 	if m.epoch > 0 && m.origin != s.identity.Origin {
+		s.identity.Former = m.origin
 		s.log.Info("the data folder has got a key, and with it a new identity", "before", fmt.Sprintf("%016x", m.origin))
 	}
 	reached, err := s.readReached()
@@ -151,6 +158,7 @@ func (s *Store) begin(opt Options) error {
 		return errors.Join(
 			b.Set(keyComplete, []byte{complete}, nil),
 			b.Set(keySeed, seed[:], nil),
+			s.storeFormer(b),
 			b.Set(keyMeta, m.append(nil), nil),
 			b.Set(keyOwn, make([]byte, 8), nil), // a set, not a merge: numbers start again
 		)

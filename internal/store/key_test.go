@@ -31,6 +31,8 @@ func TestFolderGetsAKey(t *testing.T) {
 	switch {
 	case id.Origin == 42 || id.Origin != id.Key.Origin():
 		t.Errorf("the origin is %x, that of its key %x", id.Origin, id.Key.Origin())
+	case id.Former != 42:
+		t.Errorf("the former origin is %x, want 2a", id.Former)
 	case id.Previous != Position{epoch, 7} || id.Epoch <= epoch:
 		t.Errorf("the new origin begins epoch %d after %v, want one after %d, 7", id.Epoch, id.Previous, epoch)
 	}
@@ -38,7 +40,8 @@ func TestFolderGetsAKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	s = open(t, fs)
-	if again := s.Identity(); again.Key.Public() != id.Key.Public() || again.Previous.Epoch != id.Epoch {
+	if again := s.Identity(); again.Key.Public() != id.Key.Public() || again.Previous.Epoch != id.Epoch ||
+		again.Former != 42 {
 		t.Errorf("opened again it is %x after %v, want %x after epoch %d", again.Origin, again.Previous, id.Origin, id.Epoch)
 	}
 	if err := s.Close(); err != nil {

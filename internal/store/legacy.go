@@ -1,6 +1,8 @@
 package store
 
 import (
+	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -15,7 +17,7 @@ import (
 // legacyFormat for as long as it holds legacy records (see package legacy).
 
 // convertAtOnce is how many records one batch of a conversion rewrites.
-const convertAtOnce = 1 << 14
+const convertAtOnce = 1 << 10
 
 // storedMeta is the value under keyMeta.
 type storedMeta struct {
@@ -74,6 +76,29 @@ func (s *Store) rewrite(records []rescind.Record) error {
 		legacy.ConvertAll(converted)
 		return fillRecords(b, converted)
 	}, pebble.NoSync) // the synced write of the new key check follows in the same log
+}
+
+// readFormer reads Identity.Former.
+func (s *Store) readFormer() error {
+	value, err := s.get(keyFormer)
+	switch {
+	case errors.Is(err, pebble.ErrNotFound):
+		return nil
+	case err != nil:
+		return fmt.Errorf("read the former origin: %w", corrupt(err))
+	case len(value) != 8:
+		return damaged("%x for the former origin", value)
+	}
+	s.identity.Former = binary.BigEndian.Uint64(value)
+	return nil
+}
+
+// storeFormer adds Identity.Former to b, if there is one.
+func (s *Store) storeFormer(b *pebble.Batch) error {
+	if s.identity.Former == 0 {
+		return nil
+	}
+	return b.Set(keyFormer, binary.BigEndian.AppendUint64(nil, s.identity.Former), nil)
 }
 
 // admitLegacy durably raises the format and the latest expiry before records are stored.

@@ -1,0 +1,26 @@
+package cluster
+
+import (
+	"strings"
+	"testing"
+
+	"rescind"
+	"rescind/gossip"
+	"rescind/internal/legacy"
+)
+
+func TestLegacyRecordsAreNotRestoredBesideOlderMembers(t *testing.T) {
+	var n Node
+	n.view.Store(&view{members: []gossip.Member{
+		{Name: "upgraded", Protocol: 9, ReadsLegacy: true}, {Name: "left", Protocol: 9, Left: true},
+		{Name: "never heard"}, {Name: "older", Protocol: 9},
+	}})
+	records := []rescind.Record{{Digest: rescind.Digest{Hi: 1, Lo: 1}}}
+	if err := n.checkRestorable(records); err != nil {
+		t.Errorf("current records are refused: %v", err)
+	}
+	legacy.ConvertAll(records)
+	if err := n.checkRestorable(records); err == nil || !strings.Contains(err.Error(), "the members older cannot") {
+		t.Errorf("got %v, want an error that names the older member alone", err)
+	}
+}
