@@ -123,16 +123,13 @@ func FuzzParseOutdatedHeartbeat(f *testing.F) {
 	})
 }
 
-// Empty nodes can catch up with each other between two heartbeats of an outdated node, so they listen for longer. A
+// An empty node can catch up with another one between two heartbeats of an outdated node, so it listens for longer. A
 // slow machine cannot break this lower bound.
 func TestEmptyNodesListenForOutdatedNodes(t *testing.T) {
 	t.Parallel()
-	r := &rig{t: t, nodes: make([]*Node, 2)}
-	for _, name := range threeNames[:2] {
-		r.cfgs = append(r.cfgs,
-			Config{Name: name, DataDir: t.TempDir(), Logger: quiet, Gossip: &Gossip{Bind: "127.0.0.1:0"}})
-	}
-	r.start(0)
+	r := newRig(t, 2, true, false)
+	r.stop(1)
+	r.cfgs[1].DataDir = t.TempDir()
 	began := time.Now()
 	await(t, "ready", r.start(1).ready.Load)
 	if took := time.Since(began); took < listenForOutdated {
