@@ -125,7 +125,7 @@ type Write struct {
 // Use asks a member for the use of a one-time token. It is never sent twice.
 type Use struct {
 	ID        uint64
-	Digests   []rescind.Digest // of the token's identifiers: its jti first, then others, then any legacy digest of its jti
+	Digests   []rescind.Digest // of the token's jti, of its other identifiers, and any legacy digest of its jti
 	Session   rescind.Record   // to be revoked if the token is used twice; without a digest: none
 	IssuedAt  rescind.Millis
 	ExpiresAt rescind.Millis

@@ -66,7 +66,8 @@ func TestLegacyRecordsNeedTheKey(t *testing.T) {
 	if busy, ok := f.(*follow.Busy); !ok || busy.Reason != follow.ErrLegacy.Error() {
 		t.Errorf("a new follower gets %+v", f)
 	}
-	if w := ask(n, "", secret); w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "upgrade") {
+	w := ask(n, "", secret)
+	if w.Code != http.StatusServiceUnavailable || !strings.Contains(w.Body.String(), "upgrade") {
 		t.Errorf("a reader without %s gets %d %s", AcceptLegacy, w.Code, w.Body)
 	}
 	if w := askBoth(); records(t, w) != 1 || w.Header().Get(LegacyKey) != base64.StdEncoding.EncodeToString(key[:]) {

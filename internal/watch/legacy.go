@@ -42,7 +42,8 @@ func (t *Tokens) linkLegacyLocked() {
 		for _, current := range w.links[1:] {
 			scope, token := current.digest.Scope(), &w.legacy.token
 			old, _ := w.legacy.set.LegacyDigest(rescind.Key{Scope: scope, Issuer: token.Issuer, ID: token.Value(scope)})
-			links = append(links, watchLink{watch: w, digest: current.digest}, watchLink{watch: w, digest: legacy.Convert(old)})
+			links = append(links, watchLink{watch: w, digest: current.digest})
+			links = append(links, watchLink{watch: w, digest: legacy.Convert(old)})
 		}
 		w.links, w.legacy = links, legacyWatch{}
 		t.linkLocked(w)
