@@ -13,6 +13,6 @@ type Finding struct {
 	// Unconfirmed reports that only an unconfirmed revocation makes the record cover the token. This node has
 	// accepted that revocation, but does not know it to be as durable as its ack requires: the call to Revoke is
 	// still running, or has returned an error. The token's holder may repeat such a logout.
-	// During an outage it is also true for records that other nodes have sent meanwhile.
+	// During an outage Unconfirmed is also true for records that have arrived from other nodes since it began.
 	Unconfirmed bool
 }

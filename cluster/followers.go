@@ -203,8 +203,9 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
-	case legacy.Is(r): // it would shut out the nodes of earlier releases
-		return &rescind.InvalidError{Field: "digest", Problem: "has issuer bits that are reserved for the first release"}
+	case legacy.Is(r): // storing a legacy record would shut out the nodes of earlier releases
+		return &rescind.InvalidError{Field: "digest",
+			Problem: "has issuer bits that are reserved for the first release"}
 	case r.ExpiresAt > most:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",

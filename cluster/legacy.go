@@ -48,7 +48,7 @@ type legacyReport struct {
 	blind []string
 }
 
-// reportLegacy logs what has changed since last, and updates last.
+// reportLegacy logs how the node's state differs from the report last, and then updates that report.
 func (n *Node) reportLegacy(last *legacyReport) {
 	until := n.set.LegacyUntil()
 	now := legacyReport{held: until != 0}

@@ -229,7 +229,8 @@ func (n *Node) Alive() context.Context { return n.alive }
 // revocation. Constructors of package token ask for it.
 func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
 
-// Ready is closed when the node answers checks.
+// Ready is closed when the node first answers checks. The channel stays closed if a running node of the first
+// release later makes this node unready.
 func (n *Node) Ready() <-chan struct{} { return n.readyCh }
 
 // Failed is closed when the node can no longer keep revocations: its disk has

@@ -12,10 +12,12 @@ import (
 )
 
 // The buckets of strict one-time tokens may hold claims of the first release even if no node holds a legacy record,
-// because the data directories may be lost. While they do, a use is claimed under both digests.
+// because the data directories may be lost. While the buckets hold such claims, a use is claimed under
+// both digests.
 
-// legacyClaimsKey names a legacy record that covers no token. Followers get the legacy key only while such a record
-// is alive, and a member cannot compute a legacy digest from the digest that a follower sends.
+// legacyClaimsKey names a placeholder: a legacy record that covers no token. A member cannot compute a legacy digest
+// from the digest that a follower sends, so followers need the legacy key. They get that key only while the member
+// holds an unexpired legacy record.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
 
 // claimBoth claims a token under its digest, and also under legacyDigest while the buckets may hold legacy claims.

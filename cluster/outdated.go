@@ -17,7 +17,7 @@ import (
 // node must not be ready. It reads just enough of their heartbeats to know who they are.
 //
 // Only a heartbeat that the cluster key authenticates, that carries the current time and that has not arrived before
-// has an effect. A recording therefore stops working rescind.MaxClockSkew after it was made.
+// has an effect. A replayed heartbeat therefore has no effect once it is older than rescind.MaxClockSkew.
 
 const (
 	outdatedProtocol  = 3 // the first byte of the first release's messages
@@ -37,7 +37,7 @@ const (
 // concurrent use, and the zero value is empty.
 type outdatedNodes struct {
 	mu    sync.Mutex
-	heard map[string]time.Duration // the last heartbeat by node name, on the steady clock
+	heard map[string]time.Duration // when each node's last heartbeat arrived, by name, on the steady clock
 }
 
 func (o *outdatedNodes) note(name string, now time.Duration) {
@@ -68,7 +68,8 @@ func (o *outdatedNodes) remaining(
 
 // parseOutdatedHeartbeat reads the sender's name and wall clock from a heartbeat of the first release:
 //
-//	protocol 1 | kind 1 | origin 8 | epoch | number | length 1 | name | head | synced | previous epoch, seq | clock | ...
+//	protocol 1 | kind 1 | origin 8 | epoch | number | length 1 | name |
+//	head | synced | previous epoch, seq | clock | ...
 //
 // The numbers without a size are unsigned varints.
 func parseOutdatedHeartbeat(b []byte) (name string, clock rescind.Millis, ok bool) {
@@ -125,9 +126,9 @@ func (l *loop) awaitOutdated(v *view) []Reason {
 	if len(names) == 0 {
 		return nil
 	}
-	return []Reason{because(ReasonOtherVersion, "waiting for %.200q to be upgraded: this node cannot fetch revocations "+
-		"from protocol version %d. Stop all nodes of that version, and start them with this version and their data "+
-		"directories. If one is gone for good or has a new name, restart this node",
+	return []Reason{because(ReasonOtherVersion, "waiting for %.200q to be upgraded: this node cannot fetch "+
+		"revocations from protocol version %d. Stop all nodes of that version, and start them with this version and "+
+		"their data directories. If one is gone for good or has a new name, restart this node",
 		strings.Join(names, ", "), outdatedProtocol)}
 }
 

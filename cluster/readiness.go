@@ -30,8 +30,8 @@ func (l *loop) decideReady(v *view) (reasons []Reason, ready bool) {
 	return reasons, ready
 }
 
-// decideByPeers decides by the nodes that speak this node's protocol. Core.Standing decides; what it can't know is in
-// surroundings.
+// decideByPeers decides readiness from the nodes that speak this node's protocol. Core.Standing makes the decision,
+// and surroundings supplies the facts that the core cannot know.
 func (l *loop) decideByPeers(v *view) (reasons []Reason, ready bool) {
 	if l.node.named() {
 		return l.namedReady(v)

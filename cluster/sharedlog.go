@@ -163,7 +163,7 @@ func lingering(ctx context.Context, later time.Duration) (context.Context, conte
 	return longer, func() { stop(); cancel() }
 }
 
-// storeFailing reports whether the shared log takes no writes for now.
+// storeFailing reports whether writes to the shared log are currently failing.
 func (n *Node) storeFailing() bool {
 	_, trouble := n.store.Trouble()
 	return trouble != nil

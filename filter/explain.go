@@ -21,7 +21,7 @@ func (s *Set) Explain(t rescind.Token) []rescind.Finding {
 	return findings
 }
 
-// find returns the finding of k for a token issued at issuedAt. If k has both a current and a legacy
+// find returns the finding for k for a token issued at issuedAt. If k has both a current and a legacy
 // record, the finding shows the one with the later cutoff, as the join of two records would.
 func (s *Set) find(k rescind.Key, issuedAt rescind.Millis) rescind.Finding {
 	f := rescind.Finding{Scope: k.Scope, Digest: s.Digest(k)}

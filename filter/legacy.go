@@ -35,8 +35,8 @@ func (s *Set) SetLegacyKey(key [32]byte) {
 	}
 }
 
-// LegacyKey returns the key of SetLegacyKey if a copy of this set needs it, which is as long as
-// LegacyUntil is not 0.
+// LegacyKey returns the key that was passed to SetLegacyKey, if a copy of this set needs it. A copy
+// needs the key while LegacyUntil is not 0.
 func (s *Set) LegacyKey() (key [32]byte, needed bool) {
 	h := s.legacy.hasher.Load()
 	if h == nil || s.LegacyUntil() == 0 {
@@ -50,7 +50,7 @@ func (s *Set) LegacyKey() (key [32]byte, needed bool) {
 func (s *Set) LegacyUntil() rescind.Millis { return rescind.Millis(s.legacy.until.Load()) }
 
 // LegacyDigest returns the digest that the first release derived for k, which must be valid. ok is
-// false before SetLegacyKey. The set holds that release's record of k under other issuer bits.
+// false before SetLegacyKey. The set stores that release's record of k under legacy.Convert(d).
 func (s *Set) LegacyDigest(k rescind.Key) (d rescind.Digest, ok bool) {
 	h := s.legacy.hasher.Load()
 	if h == nil {

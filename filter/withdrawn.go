@@ -21,7 +21,7 @@ type withdrawn struct {
 	byIssuer atomic.Pointer[map[uint32]rescind.Record]
 }
 
-// replace reports whether one of them replaces r. The issuer of a legacy record is unknown, so it stays.
+// replace reports whether a withdrawal replaces r. No withdrawal replaces a legacy record, whose issuer is unknown.
 func (w *withdrawn) replace(r rescind.Record) bool {
 	all := w.byIssuer.Load()
 	return all != nil && !legacy.Is(r) && (*all)[r.Digest.Issuer()].Replaces(r)

@@ -113,7 +113,7 @@ type Child struct {
 
 // Ready is what the caller of a Child must do, in this order.
 type Ready struct {
-	LegacyKey *LegacyKey       // pass its key to filter.Set.SetLegacyKey; nil: none has come
+	LegacyKey *LegacyKey       // pass its Key to filter.Set.SetLegacyKey; nil: no key has arrived
 	Described bool             // Child.Cluster may have changed: apply it, and pass it to any Feed.Describe
 	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed

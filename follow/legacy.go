@@ -17,7 +17,7 @@ const legacyVersion = 4
 var ErrLegacy = errors.New("the cluster holds revocations of the first release, which need a second digest key; " +
 	"upgrade this follower or feed reader, or wait until they have expired")
 
-// LegacyKey brings the digest key of the first release: see filter.Set.SetLegacyKey.
+// LegacyKey carries the digest key of the first release: see filter.Set.SetLegacyKey.
 type LegacyKey struct{ Key [32]byte }
 
 func (*LegacyKey) kind() byte { return 19 }
@@ -42,8 +42,8 @@ func (f *Feed) legacyKey() *LegacyKey {
 	return &LegacyKey{key}
 }
 
-// keyFirst returns the frame to send in place of f. That is the legacy key if the child still needs
-// it, and f is then sent next.
+// keyFirst returns the frame to send now. If the child still needs the legacy key, keyFirst returns
+// the key and delays f until the next call of Next. Otherwise it returns f.
 func (p *Parent) keyFirst(f Frame) (Frame, error) {
 	if p.sentKey {
 		return f, nil

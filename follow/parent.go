@@ -39,7 +39,7 @@ type Parent struct {
 	described uint64 // feed.described when the child was last sent a Cluster
 
 	sentKey bool  // the child has been sent the LegacyKey
-	delayed Frame // what follows that key; nil: nothing
+	delayed Frame // the frame to send after that key, or nil
 
 	snapshot *snapshot // nil unless the whole set is being sent
 	loaded   bool      // it has been, which is still to be said

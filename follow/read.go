@@ -186,7 +186,8 @@ func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 
 // Next returns the next batch of records, or io.EOF when all have been read. After any
 // other error the answer is incomplete, and After must not be used. That error is ErrSlow
-// if the feed has already dropped the records that come next.
+// if the feed has already dropped the records that come next. It returns ErrLegacy if the
+// records need a legacy key that the Reading lacks.
 func (r *Reading) Next() ([]rescind.Record, error) {
 	f := r.feed
 	records, err := r.next()

@@ -56,7 +56,7 @@ type Config struct {
 	// folder is new.
 	Previous Position
 
-	// Former is the origin that this folder had under the first release, or 0.
+	// Former is the origin that this data directory had under the first release, or 0.
 	Former Origin
 
 	// HoldsLegacy reports whether the node holds records of the first release. nil means never.

@@ -2,7 +2,7 @@ package gossip
 
 import "cmp"
 
-// Beat says that the sender lives.
+// Beat reports that the sender is alive.
 //
 // Deprecated: Use [Heartbeat].
 type Beat = Heartbeat

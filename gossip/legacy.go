@@ -9,8 +9,8 @@ import (
 
 // A node of a release that knows only the current digests would store legacy records (see package
 // legacy), become ready, and accept the tokens that they revoke. So a message that carries such a
-// record has legacyBit set in its version, and that node refuses it as of an unknown version. It
-// still meets the members and learns what they hold, so it never counts itself as caught up.
+// record has legacyBit set in its version, and the older node rejects the version as unknown.
+// That node still learns from heartbeats what the members hold, so it never considers itself caught up.
 //
 // In a heartbeat's newest version, the same bit states that the sender reads such messages.
 const legacyBit = 0x80
@@ -36,7 +36,7 @@ func legacyFlag(b Body) byte {
 	return 0
 }
 
-// packLegacy returns b as it travels: a heartbeat's ReadsLegacy is a bit of Newest.
+// packLegacy returns b in its wire form, in which a heartbeat's ReadsLegacy is a bit of Newest.
 func packLegacy(b Body) Body {
 	beat, ok := b.(*Heartbeat)
 	if !ok || !beat.ReadsLegacy {
@@ -64,9 +64,9 @@ func (p *peer) readsLegacy() bool {
 	return ok && beat.ReadsLegacy
 }
 
-// lacksLegacy reports whether this node holds legacy records that p cannot read. The node founds no
-// cluster of named members with p: the founders count at once, so a majority of members like p would
-// become ready without those records.
+// lacksLegacy reports whether this node holds legacy records that p cannot read. The node then does
+// not bootstrap a cluster of named members with p. The initial members are voters at once, so a majority
+// of members like p would become ready without those records.
 func (c *Core) lacksLegacy(p *peer) bool {
 	return c.cfg.HoldsLegacy != nil && !p.readsLegacy() && c.cfg.HoldsLegacy()
 }
@@ -84,9 +84,9 @@ func (c *Core) succession() []Answer {
 	return []Answer{{Origin: c.cfg.Former}}
 }
 
-// retireFormer stops counting the former origins of p and of this node. It waits until p counts,
-// because p's new stream builds on all that its former origin acknowledged. An origin that has
-// ever signed a heartbeat has a name, and no member can retire it.
+// retireFormer removes the former origins of p and of this node from the members. It does nothing
+// until p is admitted, because p's new stream builds on all records that its former origin
+// acknowledged. An origin that has ever signed a heartbeat has a name, and no member can retire it.
 func (c *Core) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 	if c.named != nil || !p.admitted {
 		return

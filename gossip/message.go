@@ -77,7 +77,7 @@ type Heartbeat struct {
 	Clock    rescind.Millis // its wall clock when it sent this
 	Newest   byte           // the newest version of the protocol that it speaks; 0: that of this message
 
-	ReadsLegacy bool // it looks tokens up under the digests of the first release, too
+	ReadsLegacy bool // the sender looks tokens up under the digests of the first release, too
 
 	// Views are of the sender's own stream and of all streams it knows with
 	// origins after After and up to UpTo, going on from the largest to the

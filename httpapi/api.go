@@ -235,8 +235,8 @@ type Config struct {
 	// for metrics. nil means that there is no issuer here.
 	Issued func() issuer.Stats
 
-	// NoDeprecatedMetrics leaves the deprecated names and label values out of /metrics. False
-	// exports them beside the current ones.
+	// NoDeprecatedMetrics leaves the deprecated names and label values out of /metrics. By default
+	// they are exported beside the current ones.
 	NoDeprecatedMetrics bool
 
 	// Links are pages of the embedder's own that the dashboard leads to.

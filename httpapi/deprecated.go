@@ -63,7 +63,7 @@ func (a *API) Judge(ctx context.Context, q Question) (*token.Verified, error) {
 			"Authorization": q.Authorization, token.VersionHeader: q.Version, token.MaxStalenessHeader: q.MaxStaleness,
 		},
 		Terms: func() (terms forwardauth.Terms, err error) {
-			// Authorize also asks whether a missing token is allowed, which a Question never does.
+			// Authorize also calls Terms when the token is missing. Question.Require must not be called then.
 			if _, missing := token.BearerOf(q.Authorization); missing == nil && q.Require != nil {
 				terms.Requirement, err = q.Require()
 			}

@@ -13,8 +13,8 @@ import (
 // issuer do, the revocation of a subject also ends its sessions by their login time, since their tokens may be
 // dated later than their login. Any other r is returned as it is.
 //
-// Revoke before with rescind.AckLocal, and then whole even if that has failed. The logout has succeeded
-// only if all of these calls have.
+// Revoke each entry of before with rescind.AckLocal. Then revoke whole, even if an entry has failed. The
+// logout has succeeded only if all of these calls have.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
 	t := v.trust.Load().issuers[r.Issuer]
 	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {

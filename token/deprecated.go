@@ -27,7 +27,7 @@ func (v *Verifier) VerifyAcceptingStale(raw string) (*Verified, error) {
 	return v.VerifyFresh(context.Background(), raw, Freshness{AcceptStale: true})
 }
 
-// withoutExp returns WithoutExp, or what the deprecated AllowNoExp stands for.
+// withoutExp returns WithoutExp, or the longest possible lifetime if only the deprecated AllowNoExp is set.
 func (i Inspection) withoutExp() time.Duration {
 	if i.WithoutExp == 0 && i.AllowNoExp {
 		return rescind.MaxLifetimeLimit
@@ -187,7 +187,7 @@ type SignerConfig struct {
 // Deprecated: Use [rescind/token/issuer.Only].
 type Only uint8
 
-// A login ends no other session, all of the subject, or those at the same client.
+// A login ends no other session, all other sessions of the subject, or the subject's sessions at the same client.
 //
 // Deprecated: Use the same names in [rescind/token/issuer].
 const (
@@ -319,7 +319,8 @@ func (i *Issuer) LogoutAll(ctx context.Context, subject string) error {
 	return unlessStored(i.core.LogoutAll(ctx, subject, rescind.AckDefault))
 }
 
-// LogoutOthers ends the other sessions of the refresh token's subject, and returns the next tokens of its own.
+// LogoutOthers ends the other sessions of the refresh token's subject, and returns the next tokens of the session
+// that it keeps.
 func (i *Issuer) LogoutOthers(ctx context.Context, refreshToken string) (Pair, error) {
 	pair, receipt, err := i.core.LogoutOthers(ctx, refreshToken, issuing.RefreshOptions{}, rescind.AckDefault)
 	return asPair(pair, unlessStored(receipt, err))
@@ -335,7 +336,7 @@ func (i *Issuer) RevokeKey(ctx context.Context, kid string) error {
 	return unlessStored(i.core.RevokeKey(ctx, kid, rescind.AckDefault))
 }
 
-// unlessStored returns err, or nil if the revocation is durable on this node.
+// unlessStored returns err, or nil if the revocation is durable on at least one member.
 func unlessStored(_ rescind.Receipt, err error) error {
 	if records.Stored(err) {
 		return nil

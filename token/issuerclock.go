@@ -18,8 +18,8 @@ type IssuerClock struct {
 	// latest is the latest time of issue of those tokens.
 	latest atomic.Int64
 
-	// offset is the greatest recent difference between iat and the time of arrival, to a second, and
-	// measuredAt is that time of arrival. The true offset is at least as great.
+	// offset is the greatest recent difference between iat and the time of arrival, to within a second,
+	// and measuredAt is that time of arrival. The true offset is at least as great.
 	offset, measuredAt atomic.Int64
 }
 

@@ -27,7 +27,7 @@ type IssuerStatus struct {
 	EventsOnly bool
 
 	// Ahead is how far in the future the issuer's existing tokens may be dated, judging by the tokens verified in
-	// the last ten minutes. It is 0 if none was dated ahead of this machine's clock.
+	// the last minute. It is 0 if none was dated ahead of this machine's clock.
 	Ahead time.Duration
 
 	// IssuedAtPrecision is as configured.

@@ -41,14 +41,16 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	case t.Clock.Ahead(v.config.Now()) > rescind.MaxClockSkew:
 		return []string{fmt.Sprintf("The clock of %q is more than %v ahead, so its latest tokens may stay valid. "+
 			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}
-	case t.Keys == nil && t.Clock.Ahead(v.config.Now()) > noticeablyAhead: // an issuer in this process dates logins later
+	case t.Keys == nil && t.Clock.Ahead(v.config.Now()) > noticeablyAhead:
+		// With Keys, the issuer is in this process and dates a new login after the revocation.
 		return []string{fmt.Sprintf("Recent tokens of %q are dated in the future, so the revocation reaches as far "+
 			"ahead. A login until then is refused unless it is dated ahead too. Check the issuer's clock.", issuer)}
 	}
 	return nil
 }
 
-// noticeablyAhead is how far a revocation may reach into the future before a user can log in again within that time.
+// noticeablyAhead is how far a revocation may reach into the future without a warning. Beyond that, a user has time
+// to log in again before the cutoff, and the new token would be refused.
 const noticeablyAhead = 2 * time.Second
 
 var missingClaimAdvice = map[rescind.Scope]string{

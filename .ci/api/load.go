@@ -127,7 +127,7 @@ func (l *loader) Import(path string) (*types.Package, error) {
 	return checked, err
 }
 
-// merge moves the names of all packages into one package, each prefixed with the path of its own.
+// merge moves the names of all packages into one package, and prefixes each name with its package's path.
 //
 // apidiff follows a type only within one package. Without merging, it would report each type that has moved to another
 // package behind an alias, and would then not compare the fields and methods of that type. It would also overlook

@@ -51,7 +51,7 @@ type clusterView struct {
 	}
 	Problems []struct {
 		Severity, What, Meaning, Do string
-		Deprecated                  bool // it repeats another entry
+		Deprecated                  bool // the entry repeats another one under a deprecated name
 	}
 	Follows *struct {
 		Parent, State string

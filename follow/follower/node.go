@@ -138,7 +138,8 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
 		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: clock.Steady,
-		Wall: func() rescind.Millis { return rescind.MillisOf(n.wallClock()) }, Limits: n.cfg.Limits, Logger: n.cfg.Logger,
+		Wall:   func() rescind.Millis { return rescind.MillisOf(n.wallClock()) },
+		Limits: n.cfg.Limits, Logger: n.cfg.Logger,
 	})
 	if err != nil {
 		return fmt.Errorf("follower: %w", err)

@@ -50,8 +50,9 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
 	receipt, err := n.write(ctx, &request{write: w, open: open}, func() { n.replica.Merge(record, true) })
-	// A relay's followers get the record from the member. Without one they get it from here, but only
-	// once they are stale too: otherwise they would take it for durable and refuse the retry.
+	// A relay's followers normally get the record after a member has stored it. If no member answers, the
+	// relay sends the record itself, but only when it is stale, and its followers with it. A fresh follower
+	// would treat the record as durable and refuse the retry of the logout.
 	if n.feed != nil && errors.Is(err, rescind.ErrPending) && !n.FreshWithin(replica.DoubtAfter) {
 		n.feed.Append(record)
 	}

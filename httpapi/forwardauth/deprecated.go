@@ -11,7 +11,7 @@ type Question struct {
 	Version       []string // the values of token.VersionHeader
 	MaxStaleness  []string // the values of token.MaxStalenessHeader
 
-	// Require returns what the route requires, or why that cannot be read. It is called only for a token that is
-	// valid otherwise.
+	// Require returns the route's requirement, or an error if it cannot be read. It is called only for a token that
+	// is otherwise valid.
 	Require func() (token.Requirement, error)
 }

@@ -95,7 +95,7 @@ type Writer struct {
 	legacy bool // the version allows legacy records
 }
 
-// NewWriter writes the head of a file for those that have the same key check.
+// NewWriter writes the header of a backup that only nodes with the same key check can restore.
 func NewWriter(w io.Writer, sealer Sealer, o Options) (*Writer, error) {
 	return newWriter(w, memberVersion, sealer, o)
 }

@@ -20,7 +20,7 @@ type Options struct {
 	Legacy   bool     // the set holds legacy records
 }
 
-// checkLegacy returns an error if set has got legacy records that the file's version does not allow.
+// checkLegacy returns an error if set has received legacy records that the file's version does not allow.
 func (b *Writer) checkLegacy(set Set) error {
 	if !b.legacy && set.LegacyUntil() != 0 {
 		return errLegacyArrived
@@ -28,7 +28,7 @@ func (b *Writer) checkLegacy(set Set) error {
 	return nil
 }
 
-// converting returns take for the records of a file that the first release wrote.
+// converting wraps take so that it first converts the records of the first release to legacy records.
 func converting(take func([]rescind.Record) error) func([]rescind.Record) error {
 	return func(records []rescind.Record) error {
 		legacy.ConvertAll(records)

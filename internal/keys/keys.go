@@ -20,7 +20,7 @@ func Derive(secret []byte, purpose string) [32]byte {
 }
 
 // OfDigests derives the key of a cluster's digests from the first secret of RingOf(key). The
-// number changes with what filter makes of it.
+// number in the label changes whenever package filter changes how it computes digests.
 func OfDigests(key []byte, cluster string) [32]byte {
 	return Derive(RingOf(key).Secrets[0], "digest 4 of "+cluster)
 }

@@ -4,14 +4,14 @@
 // A digest cannot be turned into the current digest of its identifier. So a node looks tokens up
 // under both digests for as long as it holds a legacy record.
 //
-// Whatever reads data of the first release passes each record through [Convert], which puts one
+// Code that reads data of the first release passes each record through [Convert], which puts one
 // reserved value into the issuer bits. From then on a legacy record identifies itself, in a data
 // directory, a message, a backup or the feed, and replicates and expires like any other record.
 // No withdrawal matches it by chance. Every holder knows the latest expiry from the records
 // themselves, so no separate flag can be lost, or arrive later than the records.
 //
 // Software that knows only the current digest would accept the tokens that these records revoke.
-// So every format and protocol keeps them from such software: see the files named legacy.go, and
+// So no format or protocol lets such software load them: see the files named legacy.go, and
 // "Legacy records" in docs/protocol.md.
 package legacy
 

@@ -93,7 +93,8 @@ type Request struct {
 
 	Origin Origin
 
-	// AsItIs leaves out what Service.Complete would add. Programs reach this field through revoke.Revoker.
+	// AsItIs omits the records that Service.Complete would add. Programs reach this field through
+	// revoke.Revoker.
 	//
 	// Deprecated: A logout without those records can leave tokens valid.
 	AsItIs bool

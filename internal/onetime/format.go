@@ -34,7 +34,7 @@ type format struct {
 // errUnversioned reports that the buckets have no formatKey yet.
 var errUnversioned = errors.New("the buckets have no format version yet")
 
-// readFormat returns the format in the first bucket. It refuses an unknown version and another key.
+// readFormat returns the format in the first bucket. It refuses an unknown version and another cluster key.
 func (s *Store) readFormat(ctx context.Context, first jetstream.KeyValue) (format, error) {
 	entry, err := first.Get(ctx, formatKey)
 	if errors.Is(err, jetstream.ErrKeyNotFound) {
@@ -65,7 +65,7 @@ func (s *Store) parseFormat(value []byte) (f format, err error) {
 	return f, nil
 }
 
-// writeFormat gives unversioned buckets their format, unless another node is faster.
+// writeFormat gives unversioned buckets their format, unless another node writes it first.
 func (s *Store) writeFormat(ctx context.Context) error {
 	select {
 	case s.writingFormat <- struct{}{}:

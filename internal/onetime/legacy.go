@@ -27,7 +27,7 @@ const (
 )
 
 // LegacyUntil returns the latest expiry of the claims that may be stored under legacy digests, or 0 if there are none.
-// Until a record with that expiry may be dropped, a use has won only if its claims win under both digests.
+// Until a record with that expiry may be dropped, a use succeeds only if it wins the claims under both digests.
 func (s *Store) LegacyUntil(ctx context.Context) (rescind.Millis, error) {
 	d, err := s.describe(ctx)
 	return d.legacyUntil, err

@@ -14,8 +14,9 @@
 // servers that are not known to sync. It also rests on nobody deleting keys by
 // hand.
 //
-// The first bucket states the format version and the cluster key of all buckets,
-// and a Store refuses any other. Unversioned buckets get both at their first use.
+// The first bucket holds the format version of all buckets and a check value of
+// the cluster key. A Store refuses buckets with another version or check value.
+// Unversioned buckets get both at their first use.
 //
 // A key occupies some 260 bytes of the server's memory until its token has
 // lapsed. Measured speed: see 'bench consume'.
@@ -79,8 +80,8 @@ type Config struct {
 	// KeyCheck identifies the key of the digests. Buckets that were written with another one are refused.
 	KeyCheck [16]byte
 
-	// Knows reports whether the node holds a record under a digest, which is then no legacy digest. It is asked
-	// only about the keys of unversioned buckets. nil means that the node knows none.
+	// Knows reports whether the node holds a record under a digest. Such a digest is not a legacy digest.
+	// Knows is called only for the keys of unversioned buckets. nil means that the node holds no records.
 	Knows func(rescind.Digest) bool
 
 	// Now is the node's wall clock. nil means time.Now.
@@ -132,7 +133,7 @@ type Store struct {
 	mu        sync.Mutex // guards the fields below; never held during I/O
 	buckets   []jetstream.KeyValue
 	described description // the zero value: not known
-	asOf      uint64      // how often the connection had been made anew by then
+	asOf      uint64      // the connection's number of reconnects when described was read
 }
 
 // Open returns a Store before there is a connection, and fails only for

@@ -54,10 +54,11 @@ var (
 // ErrNotConfirmed is rescind.ErrUnconfirmed for a caller that gets no receipt and must try again.
 var ErrNotConfirmed = errors.New("the revocation is not confirmed yet")
 
-// NoTokenSeen is the warning of a node that knows nothing about an issuer's tokens. It points to no
-// fault, since members often check no tokens, so it appears in receipts alone.
-const NoTokenSeen = "This node has seen no token of the issuer. It cannot tell whether the tokens have sub, or whether " +
-	"the issuer's clock is ahead. Check a token afterwards, or revoke at a node that checks tokens."
+// NoTokenSeen is the warning of a node that knows nothing about an issuer's tokens. It indicates no
+// fault, since members often check no tokens. So it never becomes a finding, and a logout without a
+// receipt omits it.
+const NoTokenSeen = "This node has seen no token of the issuer. It cannot tell whether the tokens have sub, or " +
+	"whether the issuer's clock is ahead. Check a token afterwards, or revoke at a node that checks tokens."
 
 // Error is a failure of a request that is described where it is found.
 type Error struct {

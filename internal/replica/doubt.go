@@ -13,7 +13,7 @@ const DoubtAfter = 1500 * time.Millisecond
 
 // doubted holds the digests of records that arrived from other nodes during an outage. The nodes
 // that accepted those records may have been unable to make them durable, and a load balancer can
-// send the retry of such a logout here. It holds at most maxFailed digests.
+// send the retry of such a logout here. doubted holds at most maxFailed digests.
 type doubted struct {
 	mu      sync.Mutex
 	digests map[rescind.Digest]struct{}
@@ -49,7 +49,8 @@ func (d *doubted) clear() {
 	d.digests = nil
 }
 
-// inOutage reports whether the node has been ready, but cannot tell now that what reaches it is durable.
+// inOutage reports whether the node is ready, but cannot assume that arriving records are durable, because
+// it is stale or the shared store is failing.
 func (r *Replica) inOutage() bool {
 	return r.ready() && (!r.FreshWithin(DoubtAfter) || r.storeFailing != nil && r.storeFailing())
 }

@@ -34,7 +34,7 @@ type Config struct {
 	// Changed receives every record passed to Notify. It must not block.
 	Changed func(r rescind.Record, here bool)
 
-	// StoreFailing reports whether a store that all members share takes no writes. It must not block.
+	// StoreFailing reports whether writes to a store that all members share are failing. It must not block.
 	StoreFailing func() bool
 
 	// MaxLifetime and Policy are the initial values; both can change later.

@@ -18,16 +18,16 @@ import (
 // The first release's messages stay as they are: takeLegacy converts their records.
 //
 // Earlier releases read no format number. The first release refuses format 2 because of the key
-// check. The second refuses a stream with two subjects and prints them, so format 2 has a second,
-// unused subject that states the reason.
+// check. The second release refuses a stream with two subjects and prints them, so format 2 has an
+// extra, unused subject whose name states the reason.
 const (
 	formatName    = "rescind-format" // in the stream's metadata; absent in format 1
 	legacyFormat  = "2"
 	legacySubject = "-has-format-2.upgrade-this-node"
 )
 
-// checkFormat returns the subjects of c without that of format 2, or an error if c has an unknown
-// format or belongs to another cluster.
+// checkFormat returns the subjects of c except the extra subject of format 2, or an error if c has an
+// unknown format or belongs to another cluster.
 func (l *Log) checkFormat(c jetstream.StreamConfig) (subjects []string, err error) {
 	format := c.Metadata[formatName]
 	switch {

@@ -17,7 +17,7 @@ import (
 //	c                         0 in a new folder, 1 once it was complete; missing in those of older versions
 //	e                         an epoch that others have heard the folder in, see BeginAbove, 8 bytes; missing: none
 //	i                         identity of an open cluster: the origin 8 that founded it; missing until it is known
-//	p                         the origin 8 that the folder had before it got a key; missing: none
+//	p                         the origin 8 that the directory had before it got a key; missing: none
 //	o                         own number of the last commit, 8 bytes
 //	t                         clock, see Clock: confirmed 8, waiting 8, waited 8
 //	u                         the value of t once more, then Clock.Trials; older releases do not write it
@@ -34,8 +34,9 @@ import (
 // harmless because records join.
 const format = 1
 
-// legacyFormat is format for a directory that may hold legacy records (see package legacy), which
-// earlier releases would load without effect. The value of m then ends with their latest expiry.
+// legacyFormat replaces format while a directory may hold legacy records (see package legacy). Earlier
+// releases refuse this number; they would load those records but never match a token against them.
+// In this format, the value of m ends with the latest expiry of the legacy records.
 const legacyFormat = 2
 
 const (

@@ -58,7 +58,7 @@ type Identity struct {
 	// origin of the member that founded it. 0: none was known.
 	Founder uint64
 
-	// Former is the origin that the folder had before it got a key, or 0.
+	// Former is the origin that the data directory had before it got a key, or 0.
 	Former uint64
 }
 
@@ -66,7 +66,7 @@ type Identity struct {
 type meta struct {
 	origin, epoch uint64
 	keyCheck      [16]byte
-	legacyUntil   rescind.Millis // the latest expiry of a legacy record; not 0 exactly in legacyFormat
+	legacyUntil   rescind.Millis // the latest expiry of a legacy record in legacyFormat, and otherwise 0
 }
 
 func (m meta) append(b []byte) []byte {

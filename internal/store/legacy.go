@@ -25,8 +25,8 @@ type storedMeta struct {
 	meta
 }
 
-// convert rewrites the records of the first release as legacy records, and returns the meta to
-// store afterwards, apart from its key check. A crash at any point is safe. The first write raises
+// convert rewrites the records of the first release as legacy records, and returns the updated meta.
+// The caller must replace its key check and store it. A crash at any point is safe. The first write raises
 // the format, so no earlier release opens a half-converted directory. The old key check stays until
 // the caller replaces it, so the next start converts again, which changes no record twice.
 func (s *Store) convert(m meta) (meta, error) {

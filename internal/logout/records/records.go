@@ -1,5 +1,5 @@
-// Package records stores the revocations that make up one logout. It is apart from package logout because every
-// program that verifies tokens imports it.
+// Package records stores the revocations that make up one logout. It is separate from package logout because every
+// program that verifies tokens imports this package.
 package records
 
 import (

@@ -124,7 +124,8 @@ func (c Config) validate(tokens Tokens) error {
 		return errors.New("no Keys; use signing.Generate or signing.Load")
 	case c.Checker == nil || c.Revoker == nil:
 		return errors.New("no Checker or Revoker; pass a *cluster.Node")
-	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime || c.RefreshLifetime > c.SessionLifetime:
+	case c.AccessLifetime < time.Second || c.AccessLifetime > c.RefreshLifetime ||
+		c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
 	case c.SessionLifetime > c.fixedLifetime(tokens):
 		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+

@@ -47,7 +47,8 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 	case subject == "":
 		return Pair{}, &rescind.InvalidError{Field: "sub", Problem: "must not be empty"}
 	case o.Only > OnePerClient:
-		return Pair{}, &rescind.InvalidError{Field: "only", Problem: "is none of AnyNumber, OnePerSubject and OnePerClient"}
+		return Pair{}, &rescind.InvalidError{Field: "only",
+			Problem: "is none of AnyNumber, OnePerSubject and OnePerClient"}
 	case o.Only == OnePerClient && o.ClientID == "":
 		return Pair{}, &rescind.InvalidError{Field: "client_id", Problem: "must not be empty with OnePerClient"}
 	}
@@ -256,7 +257,9 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 // further name under which it can be revoked. Only what does not depend on the date of
 // the session is dated.
 func (i *Issuer) covering(s *session, kid string) []rescind.Token {
-	all := []rescind.Token{{Issuer: i.Config.Issuer, Session: s.id, Subject: s.subject, ClientID: s.clientID, KeyID: kid}}
+	all := []rescind.Token{
+		{Issuer: i.Config.Issuer, Session: s.id, Subject: s.subject, ClientID: s.clientID, KeyID: kid},
+	}
 	if s.clientSession {
 		all = append(all, rescind.Token{Issuer: i.Config.Issuer, ID: names.ClientSessionID(s.subject, s.clientID)})
 	}

@@ -120,7 +120,9 @@ func (i *Issuer) useUp(ctx context.Context, v *Verified, s session) error {
 		return err
 	}
 	use := rescind.Revocation{
-		Key:          rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID)},
+		Key: rescind.Key{
+			Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: derivedID("refresh use", v.Token.ID),
+		},
 		IssuedBefore: s.issued.Time(),
 		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
 	}

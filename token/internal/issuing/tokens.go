@@ -1,7 +1,7 @@
 // Package issuing implements package issuer, which documents the behaviour.
 //
 // Package issuer imports package token, and package token keeps the deprecated token.Issuer. Both forward to this
-// package, which therefore cannot import token. They pass in what it needs of token as [Tokens].
+// package, which therefore cannot import token. Each passes in the functions of token as [Tokens].
 //
 // Every program that verifies tokens imports this package. It must have no package-level variable that is computed at
 // start, because the linker would keep that code in programs that issue nothing.
@@ -14,14 +14,14 @@ import (
 	"rescind"
 )
 
-// These are the defaults of a token.Verifier, which an Issuer keeps to.
+// These are the defaults of a token.Verifier, and an Issuer's tokens stay within them.
 const (
 	DefaultMaxLifetime = 30 * 24 * time.Hour
 	DefaultMaxDepth    = 16
 )
 
-// Tokens is what an Issuer needs of package token. A method without a comment is the function or the method of
-// token.Verifier that has the same name. The verifier trusts only the Issuer.
+// Tokens is the part of package token that an Issuer needs. A method without a comment forwards to the function of
+// package token, or the method of token.Verifier, that has the same name. That verifier trusts only the Issuer.
 type Tokens interface {
 	// Refuse returns a *token.Error.
 	Refuse(err error, check, reason string) error
