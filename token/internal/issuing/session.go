@@ -95,7 +95,8 @@ func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
 	}
 	now := i.Config.Now()
-	// The result must not be later than the clock that is furthest ahead, because no token is dated later.
-	ahead := min(i.ahead(), max(0, now.Add(i.ahead()).Sub(at)))
+	// An at in the future gets the offset too, but only as far as leaves a date for the next login.
+	limit := latest(i.latest(), now.Add(MaxAhead-time.Second))
+	ahead := min(i.ahead(), max(0, limit.Sub(at)))
 	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
 }
