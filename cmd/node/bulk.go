@@ -40,24 +40,30 @@ func (c *client) revokeFile(ctx context.Context, e env, path string, query url.V
 	return c.printResults(e, answers, bar)
 }
 
-// maxWarnedLines limits the number of lines of a file whose warnings are printed. One mistake often affects every
-// line.
-const maxWarnedLines = 20
+// maxRepeatedWarnings is how often the same warning is printed for one file. One mistake often
+// affects every line, and must not hide another.
+const maxRepeatedWarnings = 5
 
-// bulkWarnings counts the lines of a file that got warnings.
-type bulkWarnings struct{ lines int }
+// bulkWarnings prints the warnings of a file's lines.
+type bulkWarnings struct {
+	lines int            // that got a warning
+	times map[string]int // how often each warning was given
+}
 
 func (b *bulkWarnings) print(to io.Writer, line int, warnings []string) {
 	if len(warnings) == 0 {
 		return
 	}
-	switch b.lines++; {
-	case b.lines <= maxWarnedLines:
-		for _, warning := range warnings {
+	if b.lines++; b.times == nil {
+		b.times = make(map[string]int)
+	}
+	for _, warning := range warnings {
+		switch b.times[warning]++; {
+		case b.times[warning] <= maxRepeatedWarnings:
 			fmt.Fprintf(to, "warning: line %d: %s\n", line, warning)
+		case b.times[warning] == maxRepeatedWarnings+1:
+			fmt.Fprintf(to, "warning: line %d and maybe more (--json prints all): %s\n", line, warning)
 		}
-	case b.lines == maxWarnedLines+1:
-		fmt.Fprintln(to, "warning: more lines have warnings; --json prints all of them")
 	}
 }
 

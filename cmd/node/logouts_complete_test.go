@@ -28,6 +28,7 @@ var notEntrances = map[string][]string{
 		"POST /oauth2/introspect", "POST /dashboard/check", "POST /dashboard/revoke",
 		"rescind backup", "rescind check", "rescind healthcheck", "rescind members", "rescind status", "rescind watch",
 		"Node.Backup", "Node.WaitFor", "Node.Watch", "Verifier.Observe", "Verifier.VerifyFresh",
+		"API.Judge", "API.RefusalOf",
 	},
 	"It talks to no node.": {
 		"rescind completion bash", "rescind completion fish", "rescind completion powershell", "rescind completion zsh",
@@ -135,7 +136,7 @@ func methodsWithContext(pointers ...any) (names []string) {
 var revokingPackages = []string{
 	// TestLogouts covers their entrances.
 	"httpapi", "httpapi/admin", "httpapi/dashboard", "httpapi/oauth", "httpapi/provider", "httpapi/revoke",
-	"httpapi/sessions", "internal/logout", "token/issuer",
+	"httpapi/sessions", "internal/logout", "internal/logout/records", "token/internal/issuing",
 
 	"httpapi/ssf", // It keeps the settings of streams in records.
 

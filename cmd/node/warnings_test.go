@@ -18,11 +18,11 @@ func TestRevokePrintsWarningsOnStandardError(t *testing.T) {
 	await(t, "it is ready", func() bool { code, _ := request(t, "GET", "http://"+addr+"/readyz", ""); return code == 200 })
 	for what, want := range map[string][]string{
 		"--scope sub --id ada --iss https://demo.rescind.invalid/": {"warning: ", `"https://demo.rescind.invalid"`},
-		"--file -": {"warning: line 2: The identifier contains a carriage return", "--json prints all", "25 with warnings"},
+		"--file -": {"warning: line 26: The identifier contains a carriage return", "--json prints all", "26 with warnings"},
 	} {
 		var out, errs strings.Builder
 		args := append(strings.Fields("revoke --addr "+addr+" "+what), "--admin-token-file", filepath.Join(dir, "admin.token"))
-		lines := `{"scope":"sub","id":"bob"}` + "\n" + strings.Repeat(`{"scope":"sub","id":"eve\r"}`+"\n", 25)
+		lines := strings.Repeat(`{"scope":"sub","id":"bob"}`+"\n", 25) + `{"scope":"sub","id":"eve\r"}`
 		code := run(t.Context(), env{args, strings.NewReader(lines), &out, &errs})
 		for _, part := range want {
 			if code != 0 || !strings.Contains(errs.String(), part) || strings.Contains(out.String(), "warning") {

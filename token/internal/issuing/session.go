@@ -21,7 +21,7 @@ func (i *Issuer) Logout(ctx context.Context, v *Verified, ack rescind.Ack) (resc
 	return i.end(ctx, ack, r)
 }
 
-// end revokes before and then r; see records.Store.
+// end stores the revocations in before, and then r; see records.Store.
 func (i *Issuer) end(
 	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
