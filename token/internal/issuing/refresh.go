@@ -170,17 +170,17 @@ func (i *Issuer) release(id string, done chan struct{}) {
 // reused. For a retry it dates s to the first use, and returns when that was.
 func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
 	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
-		if used := i.lastUse(v.Token.ID, s); used != 0 && i.isReused(v, s, used) && i.endIsUnconfirmed(v) {
+		if i.endIsUnconfirmed(v) && i.isReused(v, s, i.lastUse(v.Token.ID, s)) {
 			_, err = i.Logout(ctx, v, rescind.AckDefault)
 			return 0, i.reuseError(err)
 		}
 		return 0, err
 	}
-	if used = i.lastUse(v.Token.ID, s); used == 0 {
-		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
-	}
-	if i.isReused(v, s, used) {
+	if used = i.lastUse(v.Token.ID, s); i.isReused(v, s, used) {
 		return 0, i.endReused(ctx, v)
+	}
+	if used == 0 {
+		return 0, i.checkByID(v, v.Token.ID, s.refreshID)
 	}
 	s.issued = used
 	return used, i.checkByID(v, s.refreshID)
@@ -263,11 +263,14 @@ func (i *Issuer) reuseError(ending error) error {
 	return fmt.Errorf("%w: %w", reused, ending)
 }
 
-// isReused reports whether two parties hold v. used is the time at which v was consumed.
+// isReused reports whether two parties hold v. used is when v was used, or 0 if there is no record of that.
 func (i *Issuer) isReused(v *Verified, s *session, used rescind.Millis) bool {
+	revokedByID := errors.Is(i.checkByID(v, v.Token.ID), rescind.ErrRevoked)
+	if used == 0 {
+		return revokedByID && i.usedUnderFirstRelease(v)
+	}
 	// A used token that has been revoked by its jti was stolen, and the thief has its successor.
-	stolen := errors.Is(i.checkByID(v, v.Token.ID), rescind.ErrRevoked)
-	return stolen || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
+	return revokedByID || !i.mayRetry(used) || i.lastUse(s.refreshID, s) != 0
 }
 
 // endIsUnconfirmed reports whether the session of v is revoked by a record that is not confirmed.

@@ -1,0 +1,19 @@
+package issuing
+
+import (
+	"slices"
+
+	"rescind"
+	"rescind/internal/legacy"
+)
+
+// usedUnderFirstRelease reports whether the first release has consumed the refresh token v, longer ago than a retry may
+// take. That release recorded a use by revoking the token's jti up to the time of the use. It derived the successor in
+// another way, so a retry within the grace can only be refused.
+func (i *Issuer) usedUnderFirstRelease(v *Verified) bool {
+	checker, ok := i.Config.Checker.(explainer)
+	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
+		used := f.Record.IssuedBefore
+		return f.Scope == rescind.ScopeJTI && f.Covers && legacy.Is(f.Record) && (used == rescind.Ever || !i.inGrace(used))
+	})
+}
