@@ -169,7 +169,8 @@ func TestRevocationsThatMayEndNothingGetWarnings(t *testing.T) {
 func TestWarningsAboutWhatANodeHasSeen(t *testing.T) {
 	r := newRig(t)
 	warnings := func() string {
-		return strings.Join(decode[revoke.Receipt](t, r.post("/v1/revocations", `{"scope":"sub","id":"bob"}`).Body).Warnings, "")
+		rec := r.post("/v1/revocations", `{"scope":"sub","id":"bob"}`)
+		return strings.Join(decode[revoke.Receipt](t, rec.Body).Warnings, "")
 	}
 	if got := warnings(); !strings.Contains(got, "seen no token") || strings.Contains(r.findings(), "revocation-warning") {
 		t.Errorf("before any token: %q, findings %s", got, r.findings())

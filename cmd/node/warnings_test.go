@@ -21,7 +21,8 @@ func TestRevokePrintsWarningsOnStandardError(t *testing.T) {
 		"--file -": {"warning: line 26: The identifier contains a carriage return", "--json prints all", "26 with warnings"},
 	} {
 		var out, errs strings.Builder
-		args := append(strings.Fields("revoke --addr "+addr+" "+what), "--admin-token-file", filepath.Join(dir, "admin.token"))
+		args := strings.Fields("revoke --addr " + addr + " " + what)
+		args = append(args, "--admin-token-file", filepath.Join(dir, "admin.token"))
 		lines := strings.Repeat(`{"scope":"sub","id":"bob"}`+"\n", 25) + `{"scope":"sub","id":"eve\r"}`
 		code := run(t.Context(), env{args, strings.NewReader(lines), &out, &errs})
 		for _, part := range want {

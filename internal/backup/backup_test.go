@@ -135,7 +135,8 @@ func TestRefusals(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
 		}
 	}
-	if _, _, err := Read(bytes.NewReader(one), key(1), KeyChecks{Current: [16]byte{8}}, nil); !errors.Is(err, ErrOtherCluster) {
+	otherCluster := KeyChecks{Current: [16]byte{8}}
+	if _, _, err := Read(bytes.NewReader(one), key(1), otherCluster, nil); !errors.Is(err, ErrOtherCluster) {
 		t.Errorf("another cluster: %v", err)
 	}
 	if _, _, err := Read(bytes.NewReader(one), key(2), KeyChecks{Current: [16]byte{7}}, nil); !errors.Is(err, ErrForged) {
