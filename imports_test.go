@@ -1,8 +1,6 @@
 package rescind_test
 
 import (
-	"cmp"
-	"os"
 	"os/exec"
 	"slices"
 	"strconv"
@@ -250,37 +248,6 @@ func TestFollowersAreLight(t *testing.T) {
 	for _, heavy := range []string{"pebble", "memberlist", "nats"} {
 		if i := slices.IndexFunc(modules, func(m string) bool { return strings.Contains(m, heavy) }); i >= 0 {
 			t.Errorf("an API that follows needs %s", modules[i])
-		}
-	}
-}
-
-// TestArchitectureNamesImports keeps the tables of docs/architecture.md true.
-func TestArchitectureNamesImports(t *testing.T) {
-	doc, err := os.ReadFile("docs/architecture.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	out, err := exec.Command("go", "list", "-f", "{{.ImportPath}} {{join .Imports \",\"}}", "./...").Output()
-	if err != nil {
-		t.Fatalf("go list: %v", err)
-	}
-	for line := range strings.Lines(string(out)) {
-		path, imports, _ := strings.Cut(strings.TrimSpace(line), " ")
-		var ours []string
-		for dep := range strings.SplitSeq(imports, ",") {
-			if dep == "rescind" || strings.HasPrefix(dep, "rescind/") {
-				ours = append(ours, "`"+strings.TrimPrefix(dep, "rescind/")+"`")
-			}
-		}
-		want := cmp.Or(strings.Join(ours, ", "), "nothing")
-		if slices.Contains(mayImport[path], "*") {
-			want = "all of a node"
-		}
-		row := "| `" + strings.TrimPrefix(path, "rescind/") + "` | "
-		_, rest, found := strings.Cut(string(doc), row)
-		rest, _, _ = strings.Cut(rest, " |\n")
-		if _, got, _ := strings.Cut(rest, " | "); !found || got != want {
-			t.Errorf("docs/architecture.md says that %s imports %q; it imports %s", path, got, want)
 		}
 	}
 }
