@@ -2,7 +2,7 @@
 //
 //	api TREE COMMIT RELEASED-TREE
 //
-// It fails on each incompatible change that docs/howto/upgrade.md does not list for the commit, and on each listed
+// It fails on each incompatible change that docs/upgrade.md does not list for the commit, and on each listed
 // name that has not changed. A removal fails even if it is listed.
 package main
 
@@ -19,7 +19,7 @@ import (
 	"golang.org/x/exp/apidiff"
 )
 
-const upgradePage = "docs/howto/upgrade.md"
+const upgradePage = "docs/upgrade.md"
 
 func main() {
 	log.SetFlags(0)

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The drills follow docs/howto/upgrade.md, change-cluster-key.md and restore.md with real
+// The drills follow docs/upgrade.md, keys.md and backup.md with real
 // processes under load.
 
 var (
