@@ -156,7 +156,7 @@ func replyOfExit(code int, output string) reply {
 	case code == exitUnconfirmed: // A follower that reaches no member causes this code too.
 		return replyUnconfirmed | replyUnavailable
 	case code != exitRefused:
-	case strings.Contains(output, "answers 503"), strings.Contains(output, "could not finish this in time"):
+	case strings.Contains(output, "answers 503"), strings.Contains(output, "did not finish the request in time"):
 		return replyUnavailable
 	case strings.Contains(output, "answers 501"):
 		return replyUnsupported

@@ -68,7 +68,7 @@ var (
 	Malformed    = badRequest("malformed-body", "Malformed body", http.StatusBadRequest)
 	TooLarge     = badRequest("body-too-large", "Body too large", http.StatusRequestEntityTooLarge)
 	MediaType    = badRequest("unsupported-media-type", "Unsupported media type", http.StatusUnsupportedMediaType)
-	SlowBody     = badRequest("body-timeout", "The body did not arrive in time", http.StatusRequestTimeout)
+	SlowBody     = badRequest("body-timeout", "Request body timeout", http.StatusRequestTimeout)
 	Accept       = badRequest("not-acceptable", "Not acceptable", http.StatusNotAcceptable)
 
 	NotFound = Kind{
@@ -84,12 +84,12 @@ var (
 	}
 	TooMany = Kind{Name: "too-many-requests", Title: "Too many requests", Status: http.StatusTooManyRequests,
 		Retry: time.Second, OAuth: unavailable, GRPC: CodeResourceExhausted,
-		Detail: "this caller makes more requests a second than this node is configured to take from one"}
+		Detail: "the caller has exceeded its rate limit on this node; retry later"}
 
 	// GrantType is a token request of a kind that is not served.
 	GrantType = Kind{Title: "Unsupported grant type", Status: http.StatusBadRequest, OAuth: "unsupported_grant_type",
 		GRPC:   CodeUnimplemented,
-		Detail: "this endpoint takes grant_type=refresh_token only"}
+		Detail: "this endpoint supports only grant_type=refresh_token"}
 
 	// StrictOff: the request asks for what this node is not configured for.
 	StrictOff = Kind{Name: "invalid-request", Title: "Invalid request", Status: http.StatusBadRequest,
@@ -164,7 +164,7 @@ var (
 	// Superseded is a login that began before its subject was logged out.
 	Superseded = Kind{
 		Name:        "superseded",
-		Title:       "Logged out since",
+		Title:       "User logged out after authenticating",
 		Status:      http.StatusConflict,
 		OAuth:       invalidGrant,
 		OAuthStatus: http.StatusBadRequest,
@@ -178,7 +178,7 @@ var (
 	}
 
 	Consumed = Kind{
-		Name: "consumed", Title: "Token used before", Status: http.StatusConflict, OAuth: invalidGrant,
+		Name: "consumed", Title: "Token already used", Status: http.StatusConflict, OAuth: invalidGrant,
 		OAuthStatus: http.StatusBadRequest, GRPC: CodeAlreadyExists,
 	}
 )
@@ -199,70 +199,75 @@ var (
 		Status: http.StatusUnauthorized,
 		OAuth:  "invalid_client",
 		GRPC:   CodeUnauthenticated,
-		Detail: "readers of the feed show the token that follows from a follower's key",
+		Detail: "the feed requires a bearer token derived from a follower key; see docs/feed.md",
 	}
 	AdminOff = Kind{
-		Name: "admin-disabled", Title: "Admin endpoints are off", Status: http.StatusForbidden, OAuth: accessDenied,
+		Name: "admin-disabled", Title: "Admin endpoints are disabled",
+		Status: http.StatusForbidden, OAuth: accessDenied,
 		GRPC: CodePermissionDenied,
 	}
 
 	InvalidClient = Kind{Name: "client-needed", Title: "Unauthorized", Status: http.StatusUnauthorized,
 		OAuth: "invalid_client", GRPC: CodeUnauthenticated,
-		Detail: "the client must authenticate, by HTTP Basic or in the form"}
+		Detail: "the client must authenticate, with HTTP Basic or with form parameters"}
 	OtherClient = Kind{Title: "Issued to another client", Status: http.StatusBadRequest, OAuth: invalidGrant,
 		GRPC:   CodePermissionDenied,
 		Detail: "the token was issued to another client"}
 	MayNot = Kind{Name: "client-may-not", Title: "Forbidden", Status: http.StatusForbidden, OAuth: accessDenied,
 		GRPC:   CodePermissionDenied,
-		Detail: "this client may not introspect"}
+		Detail: "this client is not allowed to introspect tokens"}
 )
 
 // Of this node: it can't know, or can't promise, right now. A full node answers
 // 503 and not 429, because it is the node that is at its limit and not the client
 // that asks too often; it asks to wait longest, since only expiry makes room.
 var (
-	CannotKnow = passing("cannot-know", "Node cannot know right now", time.Second,
-		"the node is not ready to judge this token, or has not got the issuer's keys yet")
-	Stale = passing("stale", "Node may be too far behind", time.Second,
-		"the node may be further behind than is allowed here")
-	Undecided = passing("undecided", "Whether the token has been used could not be decided", time.Second,
-		"whether this is the first use could not be decided in time; the token may have been consumed")
-	Behind = passing("behind", "Node does not hold that version yet", time.Second,
-		"the node did not come to hold the version that the request presents")
-	Busy = passing("busy", "Too many requests wait", time.Second,
-		"as many requests as are allowed wait already")
+	CannotKnow = passing("cannot-know", "Token cannot be checked right now", time.Second,
+		"the node is not ready to check this token, or has not loaded the issuer's keys yet; retry shortly")
+	Stale = passing("stale", "Node may be stale", time.Second,
+		"the node may be missing recent revocations: its staleness is unknown or above the limit; retry, or use "+
+			"another node")
+	Undecided = passing("undecided", "First use could not be determined", time.Second,
+		"the node could not determine in time whether this is the token's first use; the token may have been consumed")
+	Behind = passing("behind", "Node has not reached the requested version", time.Second,
+		"the revocation that the request's version refers to has not reached this node yet; retry shortly")
+	Busy = passing("busy", "Too many waiting requests", time.Second,
+		"the node has reached its limit of waiting requests; retry shortly")
 	Full = passing("full", "Revocation limit reached", time.Minute,
-		"the node holds as many live revocations as it, or as one issuer, may have; it never evicts one, "+
-			"so room comes with expiry or a higher revocations.max")
+		"the node's or the issuer's revocation limit is reached, and revocations are never evicted; wait for some to "+
+			"expire, or raise revocations.max (for one issuer, revocations.issuer-share)")
 	FullStore = passing("full", "Revocation limit reached", time.Minute,
-		"the stream that the cluster keeps its revocations in is full; the revocation is in force where it has "+
-			"arrived, but not durable. Room comes with expiry, or once an operator raises the limit of the stream")
+		"the JetStream stream that stores the revocations is full; the revocation is in effect on the nodes that "+
+			"received it, but is not durable. Raise the stream's size limit or wait for revocations to "+
+			"expire, then retry")
 	NotReady = passing("not-ready", "Node not ready", time.Second,
-		"the node has not loaded and synchronised yet")
+		"the node has not finished loading and synchronising revocations; retry shortly")
 	Closing = passing("closing", "Node is shutting down", time.Second,
-		"the node is leaving; ask another one")
+		"the node is shutting down; use another node")
 	Isolated = passing("isolated", "Node isolated from its peers", 5*time.Second,
-		"the node has heard from no peer for too long and is configured to refuse revocations then")
+		"the node cannot reach any peer and revocations.isolated is refuse; retry, or use another node")
 	Pending = passing("pending", "No member is reachable", 5*time.Second,
-		"no member has answered; this follower has applied the revocation and sends it on later, "+
-			"unless it ends first: sending it again is harmless")
-	Unstored = passing("unavailable", "Store of revocations does not answer", 5*time.Second,
-		"the store of revocations does not answer, or has failed; the revocation is in force where it has arrived, "+
-			"but not durable: send it again")
+		"no member answered; this follower has applied the revocation and will forward it later, but loses it if the "+
+			"process exits first. It is safe to retry")
+	Unstored = passing("unavailable", "Write could not be stored", 5*time.Second,
+		"the write was not stored durably: the revocation store is unavailable or, on a follower, the parent is "+
+			"unreachable or rejects writes (follow.writes is refuse, or follow.writes-per-second is exceeded). A "+
+			"revocation may already be in effect on some nodes. Retry, or send the request to a member")
 	NotConfirmed = passing("not-confirmed", "Revocation not confirmed", 5*time.Second,
 		"fewer nodes than required have stored the revocation, so it could still be lost; send the request again")
-	Timeout = passing("not-accepted-in-time", "Not accepted in time", time.Second,
-		"the node could not finish this in time; it may be or not be done, and sending a revocation again is harmless")
+	Timeout = passing("not-accepted-in-time", "Request timed out", time.Second,
+		"the node did not finish the request in time, so it may or may not have taken effect; it is safe to retry "+
+			"a revocation")
 )
 
 // Unconfirmed is a revocation that stands, and of which fewer nodes than asked for
 // have said so. It is not a failure over HTTP. gRPC has no code for it but this one,
 // which says that it may have been done.
-var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than asked for",
+var Unconfirmed = Kind{Name: "unconfirmed", Title: "Fewer nodes acknowledged than requested",
 	Status: http.StatusAccepted, OAuth: unavailable, OAuthStatus: http.StatusServiceUnavailable,
 	GRPC: CodeDeadlineExceeded,
-	Detail: "the revocation is durable on the member that accepted it and is spreading, " +
-		"but fewer nodes than asked for acknowledged it in time; nothing is rolled back"}
+	Detail: "the revocation is durable on the member that accepted it and is propagating, but fewer nodes than " +
+		"requested acknowledged it in time; nothing is rolled back"}
 
 // Unexpected is what has no row. RFC 7009 has clients try again after a 503.
 var Unexpected = Kind{Name: "internal", Title: "Internal error", Status: http.StatusInternalServerError,

@@ -22,7 +22,7 @@ func Log(log *slog.Logger, r *http.Request, err error) {
 // LogPanic logs where a panic was. The value is logged only if it comes from the
 // runtime: any other may quote the request, and the request may hold a token.
 func LogPanic(log *slog.Logger, r *http.Request, value any) {
-	words := "withheld, it may quote the request"
+	words := "withheld because it may contain request data"
 	if err, ok := value.(runtime.Error); ok {
 		words = err.Error()
 	}

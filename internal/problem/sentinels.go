@@ -27,18 +27,18 @@ var (
 	ErrExpired        = errors.New("token expired")
 	ErrNotYetValid    = errors.New("token not yet valid")
 	ErrIssuedInFuture = errors.New("token issued in the future")
-	ErrLifetime       = errors.New("token lives too long")
-	ErrIssuer         = errors.New("issuer not taken here")
+	ErrLifetime       = errors.New("token lifetime too long")
+	ErrIssuer         = errors.New("issuer not accepted here")
 	ErrScope          = errors.New("insufficient scope")
 	ErrRequiredClaim  = errors.New("a required claim is missing")
 
 	ErrHolder     = errors.New("the token is bound to a key")
-	ErrProof      = errors.New("the token is bound to a key, and not shown with a good proof of having it")
+	ErrProof      = errors.New("the token is bound to a key, and the request has no valid proof of possession")
 	ErrSuspended  = errors.New("token suspended")
 	ErrStatus     = errors.New("the status of the token does not allow its use")
 	ErrReused     = errors.New("refresh token used twice")
 	ErrNotReady   = fmt.Errorf("%w to judge tokens", rescind.ErrNotReady)
-	ErrSuperseded = errors.New("the subject was logged out after it had authenticated")
+	ErrSuperseded = errors.New("the subject was logged out after it authenticated")
 	ErrTarget     = errors.New("audience not granted")
 	ErrTooSoon    = errors.New("tokens of this subject are revoked up to a later time")
 )
@@ -46,9 +46,9 @@ var (
 // The errors of the OAuth endpoints alone.
 var (
 	ErrInvalidClient = errors.New("the client did not authenticate")
-	ErrTooManyTries  = errors.New("too many secrets were tried from this network")
+	ErrTooManyTries  = errors.New("too many failed authentication attempts from this network")
 	ErrOtherClient   = errors.New("the token was issued to another client")
-	ErrMayNot        = errors.New("the client may not do this")
+	ErrMayNot        = errors.New("the client is not allowed to do this")
 )
 
 // ErrNotConfirmed is rescind.ErrUnconfirmed for a caller that gets no receipt and must try again.
