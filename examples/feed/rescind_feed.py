@@ -10,7 +10,7 @@
     except NotReady:
         return 503
 
-The key is what `rescind keys follower` prints. docs/reference/feed.md describes what is
+The key is what `rescind keys follower` prints. docs/feed.md describes what is
 read here. It needs Python 3.9 and the package cryptography (Debian: python3-cryptography).
 """
 
@@ -46,7 +46,7 @@ BUSY_WAIT = 30.0  # seconds after the start for which a busy node is preferred t
 
 
 class Digests:
-    """The keyed function under which revocations are known: see "Digests" in the page."""
+    """The keyed function under which revocations are known: see docs/reference/digests.json."""
 
     def __init__(self, key: bytes, legacy: bool = False) -> None:
         """legacy selects the digests of the first release, whose key comes in Rescind-Legacy-Key."""

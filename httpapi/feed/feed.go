@@ -1,5 +1,5 @@
 // Package feed lets programs in any language hold the revocations of a cluster in their
-// own memory: they ask over HTTP, again and again, for what is new. docs/reference/feed.md
+// own memory: they ask over HTTP, again and again, for what is new. docs/feed.md
 // describes the requests, the records and the digests; examples/feed has a reader.
 //
 // Each request is a proof of how far the reader is behind: once it has merged the whole

@@ -39,12 +39,30 @@ var (
 	encode     = base64.RawURLEncoding.EncodeToString
 )
 
-// vectorFile is the form of docs/reference/tokens.json, which docs/reference/feed.md describes.
+// specification opens docs/reference/tokens.json. It has the rules of parsing that docs/feed.md leaves to that file.
+var specification = []string{
+	"Times count in milliseconds, rounded down from the decimal text. Binary floating point can be a millisecond " +
+		"off. An absent time is 0, and a time of 0 counts as absent.",
+	"The path in session-claim, subject-claim or client-claim is first tried as one claim name. Then each dot, " +
+		"from the left, is tried as the end of the name of a nested object. At such a path, a signed 64-bit " +
+		"integer counts as its decimal text.",
+	"Identifiers are strings of 1 to 1,024 bytes without NUL, and are never normalized. Refuse a token with an " +
+		"identifier or a time of another form, such as a number in sub. Nodes refuse such a token, so its holder " +
+		"cannot log it out.",
+	"follower_key is the output of rescind keys follower. jwks has the key that signed the tokens, and now is a " +
+		"time in milliseconds at which they have not expired.",
+	"Each vector has the issuer's settings, the names that were revoked, their records as the feed sends them " +
+		"(in hexadecimal), a token and its verdict. The verdict is valid, revoked, or malformed for a token that " +
+		"is refused for the form of a claim.",
+}
+
+// vectorFile is the form of docs/reference/tokens.json.
 type vectorFile struct {
-	FollowerKey string          `json:"follower_key"`
-	JWKS        json.RawMessage `json:"jwks"`
-	Now         rescind.Millis  `json:"now"`
-	Vectors     []vector        `json:"vectors"`
+	Specification []string        `json:"specification"`
+	FollowerKey   string          `json:"follower_key"`
+	JWKS          json.RawMessage `json:"jwks"`
+	Now           rescind.Millis  `json:"now"`
+	Vectors       []vector        `json:"vectors"`
 }
 
 type vector struct {
@@ -79,7 +97,8 @@ type revokedName struct {
 func TestTokenVectors(t *testing.T) {
 	node := openVectorNode(t)
 	file := vectorFile{
-		FollowerKey: stream.DeriveKeys(clusterKey, clusterName).FollowerText(),
+		Specification: specification,
+		FollowerKey:   stream.DeriveKeys(clusterKey, clusterName).FollowerText(),
 		JWKS: fmt.Appendf(nil, `{"keys":[{"kty":"OKP","crv":"Ed25519","kid":%q,"x":%q}]}`,
 			signerID, encode(signer.Public().(ed25519.PublicKey))),
 		Now: vectorsNow,
@@ -204,5 +223,7 @@ func (f vectorFile) marshal(t *testing.T) []byte {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return []byte(strings.ReplaceAll(string(b), `{"name":`, "\n"+`{"name":`) + "\n")
+	// Each vector, and each paragraph of the specification, gets a line.
+	lines := strings.NewReplacer(`{"name":`, "\n"+`{"name":`, `.","`, `.",`+"\n"+`"`, `."],`, `."],`+"\n")
+	return []byte(lines.Replace(string(b)) + "\n")
 }
