@@ -62,7 +62,7 @@ func (b *bulkWarnings) print(to io.Writer, line int, warnings []string) {
 		case b.times[warning] <= maxRepeatedWarnings:
 			fmt.Fprintf(to, "warning: line %d: %s\n", line, warning)
 		case b.times[warning] == maxRepeatedWarnings+1:
-			fmt.Fprintf(to, "warning: line %d and maybe more (--json prints all): %s\n", line, warning)
+			fmt.Fprintf(to, "warning: line %d and possibly later lines (--json prints all): %s\n", line, warning)
 		}
 	}
 }
@@ -79,7 +79,7 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 			Warnings                              []string
 		}
 		if err := decodeAnswer(lines.Bytes(), &v); err != nil {
-			return errors.New("what the node answers can't be read")
+			return errors.New("cannot parse the node's response")
 		}
 		if c.json {
 			fmt.Fprintf(e.stdout, "%s\n", legibleJSON(lines.Bytes()))
@@ -105,12 +105,13 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 			case !v.Done || v.Failed > 0:
 				return fmt.Errorf("%d lines failed", v.Failed)
 			case pending > 0:
-				return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of them; they are lost if "+
-					"the follower stops before it reaches one. Sending the file again is harmless", pending)}
+				return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of the revocations; they are lost "+
+					"if the follower stops before it reaches a member. Send the file again; that is safe", pending)}
 			case unconfirmed > 0:
 				return &exitError{
 					exitUnconfirmed,
-					fmt.Errorf("fewer nodes than asked for have confirmed %d of them; they stand, and keep spreading", unconfirmed),
+					fmt.Errorf("too few nodes confirmed %d of the revocations in time; they are in effect and continue to "+
+						"replicate", unconfirmed),
 				}
 			}
 			return nil
@@ -121,7 +122,7 @@ func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
 		}
 	}
 	return &exitError{
-		exitUnreachable, fmt.Errorf("the answer breaks off; sending the file again is harmless: %w",
+		exitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to send the file again: %w",
 			cmp.Or(lines.Err(), io.ErrUnexpectedEOF)),
 	}
 }

@@ -20,13 +20,13 @@ func checkCommand() *cobra.Command {
 		Use:   "check [FILE]",
 		Short: "Ask a node whether a token is accepted",
 		Args:  cobra.MaximumNArgs(1),
-		Long: `Reads the token from FILE or standard input and asks a node whether it is accepted.
-With --explain an administrator is told why, step by step and scope by scope.
+		Long: `Reads a token from FILE or standard input and asks a node whether it accepts the token.
+With --explain, the command also prints each verification step and each revocation scope that was looked up.
 
 Exit code: 0 valid, 1 revoked or invalid, 2 usage, 3 unreachable, 4 stale or not ready.`}
 	fs := flagsOf(cmd)
 	explain := fs.Bool("explain", false,
-		"say why, step by step and scope by scope; needs the admin token, and goes to admin.addr if there is one")
+		"print the reason for the result; requires admin credentials, and uses RESCIND_ADMIN_ADDR if that is set")
 	flags := addClientFlags(fs)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		raw, err := readToken(e, operand(e))
@@ -64,7 +64,8 @@ func (c *client) check(ctx context.Context, e env, raw string) error {
 		return err
 	case status == http.StatusOK && len(header["X-Auth-Subject"]) == 0:
 		return &exitError{
-			exitUnreachable, errors.New("what answers is not a Rescind node: it says 200 without saying whose token that is"),
+			exitUnreachable, errors.New("the server is not a Rescind node: it answered 200 without an X-Auth-Subject " +
+				"header; check --addr"),
 		}
 	}
 	code, word := exitRefused, "refused"
@@ -105,7 +106,7 @@ func readToken(e env, file string) (string, error) {
 
 func healthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "healthcheck", Short: "Exit with 0 if the node is ready", Args: cobra.NoArgs}
-	fresh := flagsOf(cmd).Bool("fresh", false, "also fail while the node may be more than checks.max-staleness behind")
+	fresh := flagsOf(cmd).Bool("fresh", false, "also fail while the node's staleness exceeds checks.max-staleness")
 	flags := addClientFlags(flagsOf(cmd))
 	cmd.RunE = action(func(ctx context.Context, _ env) error {
 		c, err := flags.client()

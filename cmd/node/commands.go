@@ -19,7 +19,7 @@ func commands() *cobra.Command {
 	addGroup(root, "Run nodes:", devCommand(), serveCommand(), healthcheckCommand())
 	addGroup(root, "Talk to a running node:", checkCommand(), revokeCommand(), statusCommand(), membersCommand(),
 		watchCommand(), backupCommand(), restoreCommand())
-	addGroup(root, "Prepare:", keysCommand(), configCommand())
+	addGroup(root, "Manage keys and settings:", keysCommand(), configCommand())
 	root.AddCommand(versionCommand())
 	root.Version = buildVersion()
 	root.SetVersionTemplate("{{.Version}}\n")
@@ -34,6 +34,9 @@ func commands() *cobra.Command {
 		switch c.Name() {
 		case "completion":
 			refuseOthers(c)
+			c.Short = "Print a shell completion script"
+			c.Long = "COMMAND is the shell: bash, zsh, fish or powershell.\n" +
+				"Run 'rescind completion bash --help' to see how to install the script."
 		case "help":
 			c.RunE = help
 		}

@@ -34,7 +34,7 @@ func withoutAudience(cfg *config.Config) (warnings []string) {
 	for k, i := range cfg.Tokens.Issuers {
 		if len(i.Audience) == 0 && !i.EventsOnly {
 			warnings = append(warnings, fmt.Sprintf(
-				"tokens.issuers[%d] has no audience: what %s issues for other services is accepted here", k, i.Issuer))
+				"tokens.issuers[%d] has no audience: tokens that %s issues for other services are accepted here", k, i.Issuer))
 		}
 	}
 	return warnings

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
+
+	"rescind"
 )
 
 // receiptView is what the table shows of a receipt.
@@ -41,4 +43,11 @@ func (r receiptView) print(to io.Writer) error {
 		fmt.Fprintf(w, "missing\t%s\n", cmp.Or(strings.Join(r.Missing, ", "), "-"))
 	}
 	return w.Flush()
+}
+
+// noteEnforcement tells a user who chose the expiry that the revocation outlasts it.
+func (r receiptView) noteEnforcement(to io.Writer) {
+	fmt.Fprintf(to, "note: nodes enforce this revocation until at least %s (%.0fs after it expires), "+
+		"and then until a background sweep removes it\n",
+		r.ExpiresAt.Add(rescind.RetentionMargin).Format(time.RFC3339), rescind.RetentionMargin.Seconds())
 }

@@ -39,6 +39,11 @@ func TestReferenceOfCommands(t *testing.T) {
 	var page strings.Builder
 	root := commands()
 	root.InitDefaultVersionFlag()
+	for _, c := range root.Commands() {
+		if c.Name() == "completion" {
+			c.RemoveCommand(c.Commands()...) // cobra's instructions for each shell stay in --help
+		}
+	}
 	describeCommand(&page, root)
 	checkReference(t, "cli.md", "Commands", commandsIntroduction+page.String())
 }

@@ -20,12 +20,13 @@ import (
 
 // revocationFlags are the members of a revocation, named as in JSON but with dashes.
 var revocationFlags = [][2]string{
-	{"scope", "jti, sid, sub, client_id, kid or iss"},
-	{"id", "identifier in that scope"},
-	{"iss", "issuer; may be left out if the node has one"},
-	{"issued-before", "RFC 3339; default now for sub and iss, and for ever for the others"},
-	{"expires-at", "RFC 3339; default the maximum token lifetime from now"},
-	{"reason", "for the audit log"},
+	{"scope", "what --id identifies: jti, sid, sub, client_id, kid or iss"},
+	{"id", "the token ID, session ID, subject, client ID or key ID to revoke"},
+	{"iss", "issuer of the tokens; optional if the node trusts only one issuer"},
+	{"issued-before", "revoke only tokens issued before this time (RFC 3339); the default is now for sub and iss, and " +
+		"no cutoff for the other scopes"},
+	{"expires-at", "when the revocation expires (RFC 3339); the default is tokens.max-lifetime from now"},
+	{"reason", "reason to record in the audit log"},
 }
 
 // revokeFlags say what to revoke: something by its name, a token, or the lines of a file.
@@ -41,30 +42,37 @@ type revokeFlags struct {
 func revokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke {--scope SCOPE --id ID | --token FILE | --file FILE}",
-		Short: "Revoke on a running node",
+		Short: "Revoke a token, session, subject, client, key or issuer",
 		Args:  cobra.NoArgs,
-		Long: `Revokes what is named, a token, or each line of a file, on a running node, from where it spreads.
+		Long: `Sends a revocation to a running node, which replicates it to the cluster. Name what to revoke with
+--scope and --id, pass a token with --token, or pass many revocations with --file.
 
-Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 revoked, but fewer nodes have confirmed it
-within --timeout than --ack asks for: it stands, and keeps spreading. A follower that reaches no
-member also causes 5, and holds the revocation only in memory: repeat the command until it exits with 0.
+A revocation does not end exactly at its expiry. To allow for clock skew, each node enforces it for at least
+90 seconds longer, until a background sweep removes it. So --expires-in 5s blocks tokens for 95 seconds or more.
 
-If the node suspects that a revocation ends nothing, it still stores the revocation, and the command
+Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that fewer nodes than --ack
+requires confirmed the revocation within --timeout; it is in effect and continues to replicate. A follower that
+cannot reach a member also causes code 5, and holds the revocation only in memory: repeat the command until it
+exits with 0.
+
+If the node suspects that a revocation matches no token, it still stores the revocation, and the command
 prints a warning on standard error.`}
 	fs := flagsOf(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])
 	}
 	what := revokeFlags{
-		FlagSet:   fs,
-		expiresIn: fs.Duration("expires-in", 0, "in place of --expires-at: how long from now, such as 12h"),
+		FlagSet: fs,
+		expiresIn: fs.Duration("expires-in", 0, "time until the revocation expires, such as 12h, instead of "+
+			"--expires-at; nodes enforce it for at least 90s longer"),
 		withdraw: fs.Bool("withdraw", false,
-			"with --scope iss --iss ISSUER: refuse every token of the issuer for the maximum token lifetime, "+
-				"and drop its other revocations"),
-		token: fs.String("token", "", "file with the token to revoke, - for standard input"),
+			"with --scope iss --iss ISSUER: reject every token of the issuer, including future ones, for "+
+				"tokens.max-lifetime, and drop its other revocations; at most 8 issuers can be withdrawn at a time"),
+		token: fs.String("token", "", "file with the token to revoke, or - for standard input"),
 		file: fs.String("file", "",
-			"file with one revocation a line, as JSON for POST /v1/revocations; - for standard input"),
-		ack:     fs.String("ack", "", "local, majority, all or a number of other nodes"),
+			"file with one revocation per line, each a JSON body for POST /v1/revocations, or - for standard input"),
+		ack: fs.String("ack", "", "which nodes must confirm the revocation: local, majority, all or a number of "+
+			"other nodes; the default is the node's revocations.ack"),
 		timeout: fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
 	}
 	flags := addClientFlags(fs, adminAddr)
@@ -101,7 +109,7 @@ func (f revokeFlags) validate() error {
 		}
 	}
 	if len(sources) != 1 {
-		return usage("revoke: say what to revoke, by one of --scope with --id, --token and --file")
+		return usage("revoke: specify what to revoke with exactly one of --scope (with --id), --token and --file")
 	}
 	if err := f.validateBeside(sources[0]); err != nil {
 		return err
@@ -119,7 +127,7 @@ func (f revokeFlags) validate() error {
 		}
 	}
 	if f.Changed("expires-in") && (*f.expiresIn <= 0 || f.Changed("expires-at")) {
-		return usage("revoke: --expires-in takes a duration above 0, and not beside --expires-at")
+		return usage("revoke: --expires-in must be above 0s and cannot be combined with --expires-at")
 	}
 	return nil
 }
@@ -132,15 +140,15 @@ func (f revokeFlags) validateBeside(source string) error {
 		case err != nil:
 			return usage("revoke: --%w", err)
 		case scope != rescind.ScopeIss && f.Lookup("id").Value.String() == "":
-			return usage("revoke: --scope %v needs --id, which says whose tokens of that scope", scope)
+			return usage("revoke: --scope %v needs --id", scope)
 		case scope != rescind.ScopeIss && *f.withdraw:
-			return usage("revoke: --withdraw goes with --scope iss")
+			return usage("revoke: --withdraw needs --scope iss")
 		}
 		return nil
 	}
 	for _, name := range []string{"id", "iss", "issued-before", "expires-at", "expires-in", "withdraw", "reason"} {
 		if f.Changed(name) && (source == "file" || name != "reason") {
-			return usage("revoke: --%s can't stand beside --%s, which says it", name, source)
+			return usage("revoke: --%s cannot be combined with --%s", name, source)
 		}
 	}
 	return nil
@@ -191,6 +199,9 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 		_, err = fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
 	} else {
 		err = receipt.print(e.stdout)
+		if body["expires_at"] != nil {
+			receipt.noteEnforcement(e.stderr)
+		}
 	}
 	for _, warning := range receipt.Warnings {
 		fmt.Fprintf(e.stderr, "warning: %s\n", warning)
@@ -198,7 +209,8 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	if err == nil && status == http.StatusAccepted {
 		err = &exitError{
 			exitUnconfirmed,
-			errors.New(cmp.Or(receipt.Note, "fewer nodes than asked for have confirmed it; it stands, and keeps spreading")),
+			errors.New(cmp.Or(receipt.Note, "too few nodes confirmed the revocation in time; it is in effect and "+
+				"continues to replicate")),
 		}
 	}
 	return err

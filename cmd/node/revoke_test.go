@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
@@ -8,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind"
 )
 
 // TestRevokeMistakes: what is wrong with a command is said before a node is asked.
@@ -15,9 +18,9 @@ func TestRevokeMistakes(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("a node was asked") }))
 	t.Cleanup(node.Close)
 	for line, want := range map[string]string{
-		"":                                     "by one of --scope with --id, --token and --file",
-		"--id ada":                             "by one of --scope",
-		"--scope sub --id ada --token -":       "by one of --scope",
+		"":                                     "exactly one of --scope (with --id), --token and --file",
+		"--id ada":                             "exactly one of --scope",
+		"--scope sub --id ada --token -":       "exactly one of --scope",
 		"--scope user --id ada":                "--scope",
 		"--scope sub":                          "--scope sub needs --id",
 		"--scope sub --id ada --withdraw":      "--scope iss",
@@ -25,9 +28,9 @@ func TestRevokeMistakes(t *testing.T) {
 		"--scope sub --id ada --timeout 2m":    "at most 1m",
 		"--scope sub --id ada --expires-at 12": "use a time such as 2",
 		"--scope sub --id ada --expires-in 0s": "above 0",
-		"--token - --id ada":                   "--id can't stand beside --token",
-		"--file - --reason theft":              "--reason can't stand beside --file",
-		"--scope sub --id a --expires-in 1h --expires-at 2030-01-01T00:00:00Z": "not beside --expires-at",
+		"--token - --id ada":                   "--id cannot be combined with --token",
+		"--file - --reason theft":              "--reason cannot be combined with --file",
+		"--scope sub --id a --expires-in 1h --expires-at 2030-01-01T00:00:00Z": "combined with --expires-at",
 	} {
 		var out, errs strings.Builder
 		args := append([]string{"revoke", "--addr", node.URL}, strings.Fields(line)...)
@@ -35,6 +38,29 @@ func TestRevokeMistakes(t *testing.T) {
 			!strings.Contains(errs.String(), want) {
 			t.Errorf("%q: exit code %d, %s, want %q", line, code, errs.String(), want)
 		}
+	}
+}
+
+// TestRevokeSaysHowLongItIsEnforced: a user who chooses an expiry learns that nodes enforce the revocation for longer.
+func TestRevokeSaysHowLongItIsEnforced(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusCreated)
+		io.WriteString(w, `{"scope":"sub","confirmed":true,"expires_at":"2030-01-01T00:00:05Z"}`)
+	}))
+	t.Cleanup(node.Close)
+	for flags, want := range map[string]bool{
+		"--expires-in 5s": true, "--expires-at 2030-01-01T00:00:05Z": true, "": false,
+	} {
+		var out, errs strings.Builder
+		args := strings.Fields("revoke --scope sub --id ada --addr " + node.URL + " " + flags)
+		code := run(t.Context(), env{args, nil, &out, &errs})
+		if code != exitOK || strings.Contains(errs.String(), "until at least 2030-01-01T00:01:35Z") != want {
+			t.Errorf("%q: exit code %d, %s", flags, code, &errs)
+		}
+	}
+	margin := fmt.Sprintf("at least %.0fs longer", rescind.RetentionMargin.Seconds())
+	if help := revokeCommand().Flag("expires-in").Usage; !strings.Contains(help, margin) {
+		t.Errorf("the help of --expires-in is %q, want %q in it", help, margin)
 	}
 }
 
@@ -57,7 +83,7 @@ func TestRevokeUnconfirmed(t *testing.T) {
 	for line, want := range map[string]string{
 		"--scope sub --id ada --expires-in 1h":        "kept for later",
 		"--scope sub --id ada --expires-in 1h --json": "kept for later",
-		"--file -": "confirmed 1 of them",
+		"--file -": "confirmed 1 of the revocations",
 	} {
 		var out, errs strings.Builder
 		args := append([]string{"revoke", "--addr", node.URL}, strings.Fields(line)...)

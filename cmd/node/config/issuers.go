@@ -40,72 +40,74 @@ type Issuer struct {
 // is kept in token.TrustedIssuer.
 var issuerFields = []field[Issuer]{
 	in("issuer", func(i *Issuer) any { return &i.Issuer },
-		"the iss of its tokens; required"),
+		"the iss claim of the issuer's tokens; required"),
 	in("audience", func(i *Issuer) any { return &i.Audience },
-		"accept only tokens whose aud holds one of these; empty: any"),
+		"accepted audiences: a token's aud claim must contain one of them; if unset, any audience is accepted"),
 	in("logout-audience", func(i *Issuer) any { return &i.LogoutAudience },
-		"the client_id in its logout tokens; empty: audience"),
+		"accepted audiences (client IDs) of back-channel logout tokens; if unset, audience is used"),
 	in("logout-ends", func(i *Issuer) any { return &i.LogoutEnds },
-		"what ends where its logouts name a session and a subject: session, subject or both; empty: the session, and "+
-			"the subject's other sessions, too, while no access token has been seen that names a session",
+		"what to revoke when a logout token names both a session and a subject: session, subject or both; if unset, the "+
+			"session is revoked, and so is the subject until the node has seen an access token that names a session",
 		"session", "subject", "both"),
 	in("events-audience", func(i *Issuer) any { return &i.EventsAudience },
-		"the aud of its security events; empty: none are taken"),
+		"accepted audiences of the issuer's security events; if unset, all its events are rejected"),
 	in("events-poll-url", func(i *Issuer) any { return &i.EventsPollURL },
-		"where its security events are polled; empty: they are pushed"),
+		"URL to poll for security events; if unset, the issuer must push them"),
 	in("events-poll-token-file", func(i *Issuer) any { return &i.EventsPollTokenFile },
-		"file with the bearer token for that"),
+		"file with the bearer token for events-poll-url"),
 	in("events-subjects", func(i *Issuer) any { return &i.EventsSubjects },
-		"other issuers whose subjects and sessions its events may name"),
+		"other issuers whose subjects and sessions this issuer's events may revoke"),
 	in("events-only", func(i *Issuer) any { return &i.EventsOnly },
-		"true for a transmitter of events that issues no access tokens: its tokens open nothing"),
+		"set to true for an event transmitter that issues no access tokens; checks then reject its tokens"),
 	in("algorithms", func(i *Issuer) any { return &i.Algorithms },
-		"with which it signs; empty: RS256, PS256, ES256, ES384 and EdDSA, or HS256 with a secret"),
+		"accepted signature algorithms; the default is RS256, PS256, ES256, ES384 and EdDSA, or HS256 with "+
+			"hs256-secret-file"),
 	in("jwks-url", func(i *Issuer) any { return &i.JWKSURL },
-		"where it publishes its keys; without jwks-url, jwks-file and hs256-secret-file its metadata say where, which "+
-			"are found by the URL that issuer is"),
+		"URL of the issuer's JWK Set; if jwks-url, jwks-file and hs256-secret-file are all unset, keys are discovered "+
+			"from the issuer's metadata"),
 	in("jwks-file", func(i *Issuer) any { return &i.JWKSFile },
-		"file with its keys: a JWK Set, or public keys or certificates in PEM"),
+		"file with the issuer's keys: a JWK Set, or public keys or certificates in PEM"),
 	in("hs256-secret-file", func(i *Issuer) any { return &i.HS256SecretFile },
-		"file with the secret for HS256, HS384 and HS512"),
+		"file with the shared secret for HS256, HS384 and HS512"),
 	in("hs256-more-secret-files", func(i *Issuer) any { return &i.HS256MoreSecretFiles },
-		"files with further secrets that it signs with, for as long as it replaces one by another"),
+		"files with additional secrets to accept while the issuer rotates its secret"),
 	in("session-claim", func(i *Issuer) any { return &i.SessionClaim },
-		"the claim of its tokens that names the session, such as session_id at Supabase; dots lead into objects; "+
-			"empty: sid"),
+		"claim that holds the session ID, such as session_id for Supabase; use dots for nested claims; the default is sid"),
 	in("subject-claim", func(i *Issuer) any { return &i.SubjectClaim },
-		"the claim that names the subject; empty: sub"),
+		"claim that holds the subject; the default is sub"),
 	in("client-claim", func(i *Issuer) any { return &i.ClientClaim },
-		"the claim that names the client; empty: client_id, else azp"),
+		"claim that holds the client ID; the default is client_id, or azp if a token has no client_id"),
 	in("forward-claims", func(i *Issuer) any { return &i.ForwardClaims },
-		"claims that /v1/check passes on beside the standard's, and in which headers, such as {realm_access.roles: "+
-			"X-Auth-Roles}; name them in your proxy's recipe, too"),
+		"additional claims that /v1/check returns as headers, such as {realm_access.roles: X-Auth-Roles}; also list "+
+			"these headers in your proxy's configuration"),
 	in("decryption-keys-file", func(i *Issuer) any { return &i.DecryptionKeysFile },
-		"file with the keys for encrypted tokens; empty: they are refused"),
+		"file with the keys that decrypt encrypted tokens (JWE); if unset, encrypted tokens are rejected"),
 	in("status-lists", func(i *Issuer) any { return &i.StatusLists },
-		"where its Token Status Lists are: https URLs, one that ends in / stands for all below it; empty: they "+
-			"do not count"),
+		"https URLs of the issuer's Token Status Lists; a URL that ends in / allows every URL below it; if unset, "+
+			"status lists are not fetched"),
 	in("status-jwks-url", func(i *Issuer) any { return &i.StatusKeysURL },
-		"where the keys that sign those are published; empty: its own keys do"),
+		"URL of the JWK Set that verifies the status lists; if unset, the issuer's own keys verify them"),
 	in("accept-unknown-status", func(i *Issuer) any { return &i.AcceptUnknownStatus },
-		"true accepts tokens while their status list can't be had"),
+		"set to true to accept tokens while their status list is unavailable"),
 	in("publish-status", func(i *Issuer) any { return &i.PublishStatus },
-		"names of the status lists that this cluster publishes for its tokens"),
+		"names of the status lists that this cluster publishes for the issuer's tokens"),
 	in("types", func(i *Issuer) any { return &i.Types },
-		"the typ of its access tokens, such as at+jwt; empty: at+jwt, JWT or none, save what betrays an ID, "+
-			"refresh or logout token"),
+		"accepted typ headers of access tokens, such as at+jwt; if unset, at+jwt, JWT and no typ are accepted, but "+
+			"tokens that look like ID, refresh or logout tokens are rejected"),
 	in("auth-time", func(i *Issuer) any { return &i.AuthTime },
-		"true counts auth_time as the time of issue"),
+		"set to true to compare revocations with a token's auth_time if that is earlier than its iat, so that a refresh "+
+			"does not escape a logout"),
 	in("sender-constrained", func(i *Issuer) any { return &i.SenderConstrained },
-		"tokens that are bound to a key of their holder (cnf): refuse them, check the holder's DPoP proof or client "+
-			"certificate, or ignore that they are bound; empty: refuse"),
+		"how to treat sender-constrained tokens (cnf claim): refuse (the default), check (verify the DPoP proof or "+
+			"client certificate) or ignore (accept them as bearer tokens)"),
 	in("dpop-nonce", func(i *Issuer) any { return &i.DPoPNonce },
-		"true makes DPoP proofs carry a nonce of this cluster, so that none can be signed long before"),
+		"set to true to require a nonce from this cluster in DPoP proofs, so that proofs cannot be signed far in advance"),
 	in("allow-no-exp", func(i *Issuer) any { return &i.AllowNoExp },
-		"true accepts tokens without exp, for tokens.max-lifetime after their iat"),
+		"set to true to accept tokens without exp; they expire tokens.max-lifetime after their iat"),
 	in("issued-at-precision", func(i *Issuer) any { return &i.IssuedAtPrecision },
-		"1s where it writes iat in whole seconds and users log in again within a second of \"log out everywhere\": "+
-			"tokens issued in the second of the logout, before it or after it, are then accepted; empty: they are refused"),
+		"set to 1s if the issuer writes iat in whole seconds and users log in again within a second of \"log out "+
+			"everywhere\"; all tokens issued in the second of the logout are then accepted, even those issued before it; "+
+			"if unset, they are all rejected"),
 }
 
 // issuerList is tokens.issuers: the list in the settings file, or the path of a
@@ -158,11 +160,11 @@ type issuerReader struct {
 // check completes the algorithms of i and reports what does not fit together.
 func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 	if line, again := r.lines[i.Issuer]; again && i.Issuer != "" {
-		r.badField(key, "issuer", i.Issuer, n, fmt.Sprintf("use each issuer once; it is on line %d already", line))
+		r.badField(key, "issuer", i.Issuer, n, fmt.Sprintf("use each issuer once; it is already on line %d", line))
 	}
 	r.lines[i.Issuer] = fieldOf(n, "issuer").Line
 	if i.Issuer == "" {
-		r.bad(key, "", n, "name its issuer, the iss of its tokens")
+		r.bad(key, "", n, "set issuer to the iss claim of the issuer's tokens")
 	}
 	for _, a := range []struct {
 		name   string
@@ -174,8 +176,8 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 	}
 	for _, header := range i.ForwardClaims {
 		if !forwardauth.ValidHeader(header) {
-			r.badField(key, "forward-claims", header, n, "use names of headers such as X-Auth-Roles, of letters, digits and "+
-				"dashes, and none that has another meaning")
+			r.badField(key, "forward-claims", header, n, "use a header name such as X-Auth-Roles: letters, digits and "+
+				"dashes, and not a reserved header")
 		}
 	}
 	r.events(key, i, n)
@@ -191,8 +193,8 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 		r.bad(key, i.Issuer, n, "use only one of jwks-url, jwks-file and hs256-secret-file")
 		return // which algorithms fit depends on it
 	case sources == 0 && i.Issuer != "" && !goodJWKSURL(i.Issuer):
-		r.bad(key, i.Issuer, n, "use one of jwks-url, jwks-file and hs256-secret-file; only of an issuer that is an "+
-			"https URL can the keys be found without")
+		r.bad(key, i.Issuer, n, "use one of jwks-url, jwks-file and hs256-secret-file; keys can be discovered only if "+
+			"the issuer is an https URL")
 		return
 	case i.HS256SecretFile == "" && len(i.HS256MoreSecretFiles) > 0:
 		r.badField(key, "hs256-more-secret-files", "", n, "use it only with hs256-secret-file")
@@ -201,12 +203,12 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 	}
 	if i.JWKSURL != "" && !goodJWKSURL(i.JWKSURL) {
 		r.bad(key+".jwks-url", i.JWKSURL, fieldOf(n, "jwks-url"),
-			wantURL+"; who can change the keys in transit can sign tokens")
+			wantURL+"; an attacker who can change the keys in transit can forge tokens")
 	}
 	r.algorithms(key+".algorithms", i, fieldOf(n, "algorithms"))
 }
 
-const wantAudience = "name events-audience too, the aud of the events; without it none is taken"
+const wantAudience = "set events-audience too; without it, all events are rejected"
 
 // events checks where events come from and whom they may name.
 func (r *issuerReader) events(key string, i *Issuer, n *yaml.Node) {
@@ -241,11 +243,11 @@ func (r *issuerReader) status(key string, i *Issuer, n *yaml.Node) {
 	for _, name := range i.PublishStatus {
 		if !listNames.MatchString(name) {
 			r.badField(key, "publish-status", name, n,
-				"use names of 1 to 64 letters, digits, -, _ and dots, with no dot at the beginning")
+				"use names of 1 to 64 letters, digits, -, _ and dots that do not start with a dot")
 		}
 		if other, again := r.published[name]; again {
 			r.badField(key, "publish-status", name, n,
-				"use each name once; an entry of a list belongs to one issuer, and "+other+" has it already")
+				"use each name once; a status list belongs to one issuer, and "+other+" already uses this name")
 		}
 		r.published[name] = i.Issuer
 	}

@@ -32,51 +32,53 @@ type Issuing struct {
 func issuingRows() []setting {
 	return []setting{
 		row("issuer.url", "", text(func(c *Config) *string { return &c.Issuer.URL }, optional(issuerURL)),
-			"URL that names this cluster as an issuer, the iss of the tokens that it issues to your backends and "+
-				"accepts; empty: it issues none"),
+			"issuer URL (the iss claim) of the tokens that this cluster issues and accepts; if unset, the cluster issues "+
+				"no tokens"),
 		row("issuer.keys-file", "", text(func(c *Config) *string { return &c.Issuer.KeysFile }, anyText),
-			"file with the keys that sign them, as 'rescind keys generate' makes it and 'rescind keys rotate' "+
-				"changes it; the same on all nodes; read again when it changes").own(),
+			"file with the signing keys, created by 'rescind keys generate' and changed by 'rescind keys rotate'; must be "+
+				"the same on all nodes; reloaded when it changes").own(),
 		row("issuer.rotate-every", "0s",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.RotateEvery }, 0, 0),
-			"how often this node writes a new key into issuer.keys-file, which must then reach all other nodes "+
-				"within 15 minutes; set it on one node; 0s: only 'rescind keys rotate' does").own(),
+			"how often this node adds a new key to issuer.keys-file; set it on one node only, and copy the file to all "+
+				"other nodes within 15 minutes of each change; 0s turns automatic rotation off").own(),
 		row("issuer.algorithm", "",
 			text(func(c *Config) *string { return &c.Issuer.Algorithm }, optional(oneOf("ES256", "RS256", "EdDSA"))),
-			"how the tokens are signed: ES256, RS256 or EdDSA; a node whose latest key is for another does not start, and "+
-				"'rescind keys rotate --algorithm' adds one; empty: by what there is"),
+			"signature algorithm: ES256, RS256 or EdDSA; the node does not start if its newest key has another algorithm "+
+				"(add a key with 'rescind keys rotate --algorithm'); the default is the newest key's algorithm"),
 		row("issuer.audience", "", audience(),
-			"aud of access tokens: a list, or separated by commas; empty: none"),
+			"aud claim of issued access tokens, as a list or comma-separated; if unset, they have no aud"),
 		row("issuer.access-lifetime", "15m",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.AccessLifetime }, time.Second, 0),
-			"how long an access token lives"),
+			"lifetime of an access token"),
 		row("issuer.idle-timeout", "0s",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.IdleTimeout }, 0, 0),
-			"how long a session lives without being refreshed; 0s: as issuer.session-lifetime"),
+			"how long a session lasts without a refresh; 0s means issuer.session-lifetime"),
 		row("issuer.session-lifetime", "0s",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.SessionLifetime }, 0, 0),
-			"how long a session lives at the most; 0s: tokens.max-lifetime, which it may not exceed"),
+			"maximum lifetime of a session, at most tokens.max-lifetime; 0s means tokens.max-lifetime"),
 		row("issuer.refresh-grace", "10s",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.RefreshGrace }, time.Millisecond, time.Minute),
-			"how long a retry with a used refresh token gets the very same answer"),
+			"how long a retry with a used refresh token gets an identical response"),
 		row("issuer.retry-until-used", "true", onOff(func(c *Config) *bool { return &c.Issuer.RetryUntilUsed }),
-			"a used refresh token may be presented again until its successor is used, so that a lost answer logs "+
-				"nobody out; false: within issuer.refresh-grace only, later it is taken for theft"),
+			"if true, a used refresh token may be retried until its successor is used, so that a lost response logs "+
+				"nobody out; if false, a retry after issuer.refresh-grace is treated as theft"),
 		row("issuer.dpop-nonce", "false", onOff(func(c *Config) *bool { return &c.Issuer.DPoPNonce }),
-			"DPoP proofs for its tokens must carry a nonce of this cluster, at refreshes and at checks"),
+			"if true, DPoP proofs for issued tokens must carry a nonce from this cluster, in refreshes and in checks"),
 		row("issuer.refresh-mode", "available",
 			text(func(c *Config) *string { return &c.Issuer.RefreshMode }, oneOf("available", "strict")),
-			"available: nodes that do not hear each other may both answer one refresh token; strict: JetStream "+
-				"decides, which needs one-time.strict"),
+			"available (nodes that cannot reach each other may both accept the same refresh token) or strict (JetStream "+
+				"picks one winner; requires one-time.strict)"),
 		row("issuer.single-session", "off",
 			text(func(c *Config) *string { return &c.Issuer.SingleSession }, oneOf("off", "subject", "client")),
-			"what a login ends: off, the other sessions of the subject, or those at the same client"),
+			"which sessions a new login ends: off (none), subject (all other sessions of the subject) or client (the "+
+				"subject's other sessions with the same client)"),
 		row("issuer.single-session-mode", "available",
 			text(func(c *Config) *string { return &c.Issuer.SingleMode }, oneOf("available", "strict")),
-			"available: of two logins within one millisecond at two nodes, both stay once in 64 times; strict: never, "+
-				"by JetStream, which needs one-time.strict"),
+			"available (if two nodes handle logins of one subject in the same millisecond, both sessions survive 1 time "+
+				"in 64) or strict (JetStream picks one winner; requires one-time.strict)"),
 		row("issuer.claims-max-bytes", "4KiB", size(func(c *Config) *int64 { return &c.Issuer.MaxClaims }, 1),
-			"how many bytes of claims a backend may add to a token; at most 6KiB, since proxies take headers of 8 KiB"),
+			"maximum size of the claims that a backend may add to a token; at most 6KiB, because proxies often limit a "+
+				"header to 8 KiB"),
 	}
 }
 
@@ -95,24 +97,26 @@ func (r *reading) issuing(c *Config) {
 	switch {
 	case i.URL == "" || i.KeysFile == "": // issues nothing, or is refused when it is to start
 	case slices.ContainsFunc(c.Tokens.Issuers, func(t Issuer) bool { return t.Issuer == i.URL }):
-		bad("issuer.url", "leave it out in tokens.issuers: a node accepts what it issues")
+		bad("issuer.url", "remove this issuer from tokens.issuers; a node always accepts the tokens that it issues")
 	case i.RefreshMode == "strict" && !strict:
-		bad("issuer.refresh-mode", "set one-time.strict: true as well, by which JetStream decides")
+		bad("issuer.refresh-mode", "set one-time.strict: true as well; strict mode requires it")
 	case i.SingleMode == "strict" && !strict:
-		bad("issuer.single-session-mode", "set one-time.strict: true as well, by which JetStream decides")
+		bad("issuer.single-session-mode", "set one-time.strict: true as well; strict mode requires it")
 	case i.RotateEvery != 0 && i.RotateEvery < max(time.Hour, c.Tokens.MaxLifetime/200):
-		bad("issuer.rotate-every", "at least 1h and a 200th of tokens.max-lifetime, for which old keys are kept")
+		bad("issuer.rotate-every", "use at least 1h and at least 1/200 of tokens.max-lifetime, because old keys are "+
+			"kept for that lifetime")
 	case i.MaxClaims > 6<<10:
-		bad("issuer.claims-max-bytes", "at most 6KiB")
+		bad("issuer.claims-max-bytes", "use at most 6KiB")
 	}
 	session := cmp.Or(i.SessionLifetime, c.Tokens.MaxLifetime)
 	idle := cmp.Or(i.IdleTimeout, session)
 	if i.URL != "" && idle > session {
-		bad("issuer.idle-timeout", "at most issuer.session-lifetime")
+		bad("issuer.idle-timeout", "use at most issuer.session-lifetime")
 	} else if i.URL != "" && i.AccessLifetime > idle {
-		bad("issuer.access-lifetime", "at most issuer.idle-timeout, which ends the session")
+		bad("issuer.access-lifetime", "use at most issuer.idle-timeout, so that an access token does not outlive its "+
+			"session")
 	}
 	if i.SessionLifetime > c.Tokens.MaxLifetime {
-		bad("issuer.session-lifetime", "at most tokens.max-lifetime, for which a logout is remembered")
+		bad("issuer.session-lifetime", "use at most tokens.max-lifetime, so that a session does not outlive its revocation")
 	}
 }

@@ -257,10 +257,10 @@ func TestIssuerProblems(t *testing.T) {
 			"tokens.issuers is \"x\" (node.yaml:2): use a file that can be read: file does not exist"},
 		"entry": {"\n    - x", `tokens.issuers[0] is "x" (node.yaml:3): use an entry with ` + fields},
 		"no issuer": {"\n    - {jwks-file: f}",
-			"tokens.issuers[0] (node.yaml:3): name its issuer, the iss of its tokens"},
+			"tokens.issuers[0] (node.yaml:3): set issuer to the iss claim of the issuer's tokens"},
 		"no source": {
 			"\n    - issuer: x", `tokens.issuers[0] is "x" (node.yaml:3): use one of jwks-url, ` +
-				`jwks-file and hs256-secret-file; only of an issuer that is an https URL can the keys be found without`,
+				`jwks-file and hs256-secret-file; keys can be discovered only if the issuer is an https URL`,
 		},
 		"two sources": {"\n    - {issuer: x, jwks-file: f, hs256-secret-file: s}",
 			`tokens.issuers[0] is "x" (node.yaml:3): use only one of jwks-url, jwks-file and hs256-secret-file`},
@@ -273,7 +273,7 @@ func TestIssuerProblems(t *testing.T) {
 		"field twice": {"\n    - issuer: x\n      issuer: y",
 			"tokens.issuers[0].issuer (node.yaml:4): use each key once"},
 		"issuer twice": {"\n    - {issuer: x, jwks-file: y}\n    - {issuer: x, jwks-file: z}",
-			`tokens.issuers[1].issuer is "x" (node.yaml:4): use each issuer once; it is on line 3 already`},
+			`tokens.issuers[1].issuer is "x" (node.yaml:4): use each issuer once; it is already on line 3`},
 		"none": {"\n    - issuer: x\n      jwks-file: y\n      algorithms: [none]",
 			`tokens.issuers[0].algorithms is "none" (node.yaml:5): use RS256, RS384, RS512, PS256, PS384, PS512, ` +
 				`ES256, ES384, ES512, EdDSA, HS256, HS384, HS512`},
@@ -285,20 +285,20 @@ func TestIssuerProblems(t *testing.T) {
 			`tokens.issuers[0].algorithms (node.yaml:5): use a list of plain values`},
 		"http": {"\n    - issuer: x\n      jwks-url: http://example.com/jwks",
 			`tokens.issuers[0].jwks-url is "http://example.com/jwks" (node.yaml:4): use an https URL without user and ` +
-				`password, or http on loopback; who can change the keys in transit can sign tokens`},
+				`password, or http on loopback; an attacker who can change the keys in transit can forge tokens`},
 		"poll": {
 			"\n    - issuer: x\n      jwks-file: y\n      events-audience: e\n      events-poll-url: " +
 				"http://example.com", `tokens.issuers[0].events-poll-url is "http://example.com" (node.yaml:6): ` +
 				`use an https URL without user and password, or http on loopback`,
 		},
 		"poll without audience": {"\n    - issuer: x\n      jwks-file: y\n      events-poll-url: https://e",
-			`tokens.issuers[0].events-poll-url is "https://e" (node.yaml:5): name events-audience too, ` +
-				`the aud of the events; without it none is taken`},
+			`tokens.issuers[0].events-poll-url is "https://e" (node.yaml:5): set events-audience too; ` +
+				`without it, all events are rejected`},
 		"poll without URL": {"\n    - issuer: x\n      jwks-file: y\n      events-poll-token-file: f",
 			`tokens.issuers[0].events-poll-token-file is "f" (node.yaml:5): use it only with events-poll-url`},
 		"subjects of no events": {"\n    - issuer: x\n      jwks-file: y\n      events-subjects: s",
-			`tokens.issuers[0].events-subjects (node.yaml:5): name events-audience too, the aud of the events; ` +
-				`without it none is taken`},
+			`tokens.issuers[0].events-subjects (node.yaml:5): set events-audience too; ` +
+				`without it, all events are rejected`},
 		"status": {"\n    - issuer: x\n      jwks-file: y\n      status-lists: [http://example.com/l/]",
 			`tokens.issuers[0].status-lists is "http://example.com/l/" (node.yaml:5): ` +
 				`use an https URL without user and password, or http on loopback`},
@@ -306,16 +306,16 @@ func TestIssuerProblems(t *testing.T) {
 			`tokens.issuers[0] is "x" (node.yaml:3): use status-jwks-url and accept-unknown-status only with status-lists`},
 		"status name": {"\n    - {issuer: x, jwks-file: y, publish-status: a/b}",
 			`tokens.issuers[0].publish-status is "a/b" (node.yaml:3): use names of 1 to 64 letters, digits, -, ` +
-				`_ and dots, with no dot at the beginning`},
+				`_ and dots that do not start with a dot`},
 		"status twice": {
 			"\n    - {issuer: x, jwks-file: y, publish-status: a}\n    - {issuer: z, jwks-file: y, publish-status: a}",
 			`tokens.issuers[1].publish-status is "a" (node.yaml:4): use each name once; ` +
-				`an entry of a list belongs to one issuer, and x has it already`,
+				`a status list belongs to one issuer, and x already uses this name`,
 		},
 		"two entries": {"\n    - {issuer: x, jwks: f}\n    - {issuer: y}",
 			"tokens.issuers[0].jwks (node.yaml:3): there is no such field; use " + fields + "\n" +
 				`tokens.issuers[1] is "y" (node.yaml:4): use one of jwks-url, jwks-file and hs256-secret-file; ` +
-				`only of an issuer that is an https URL can the keys be found without`},
+				`keys can be discovered only if the issuer is an https URL`},
 	} {
 		t.Run(name, func(t *testing.T) { wantProblems(t, nil, nil, "tokens:\n  issuers:"+c.list+"\n", c.want) })
 	}

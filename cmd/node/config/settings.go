@@ -39,159 +39,163 @@ type setting struct {
 func table() []setting {
 	return slices.Concat([]setting{
 		row("node.name", "", text(func(c *Config) *string { return &c.Node.Name }, anyText),
-			"name of this node, unique in the cluster; empty: the host's name").own(),
+			"name of this node, unique in the cluster; the default is the host name").own(),
 		row("cluster.name", "rescind", text(func(c *Config) *string { return &c.Cluster.Name }, clusterName),
-			"name that all members share: 1 to 64 letters, digits, - and _"),
+			"name of the cluster, the same on all nodes: 1 to 64 letters, digits, - and _"),
 		row("cluster.key-file", "", text(func(c *Config) *string { return &c.Cluster.KeyFile }, anyText),
-			"file with the cluster's key, 32 bytes in base64 until `rescind keys cluster` changes it; "+
-				"without it only loopback addresses are allowed").own(),
+			"file with the cluster key (32 bytes in base64); rotate it with 'rescind keys cluster'; without a key, only "+
+				"loopback addresses are allowed").own(),
 		row("cluster.transport-keys-file", "",
 			text(func(c *Config) *string { return &c.Cluster.TransportKeysFile }, anyText),
-			"file with the keys that encrypt messages between nodes, one a line, each like the cluster's key: the "+
-				"first encrypts, all decrypt; read again when it changes; empty: the cluster's key").live().own(),
+			"file with the keys that encrypt messages between nodes, one per line, each 32 bytes in base64; the first key "+
+				"encrypts and all keys decrypt; reloaded when it changes; if unset, the cluster key is used").live().own(),
 		row("cluster.members", "", members(),
-			"names of the nodes that keep revocations, this one among them, the same on all: 1, or 3 to 9, as a "+
-				"list or separated by commas; the flag may be repeated; acknowledgements and the staleness go by "+
-				"majorities of them; empty: whoever is heard is a member"),
+			"names of the members that store revocations, including this node: 1, or 3 to 9, as a list, comma-separated "+
+				"or in repeated flags; must be the same on all members; acknowledgements and staleness are based on a "+
+				"majority of them; if unset, every node that joins is a member"),
 		row("cluster.join-timeout", "10s",
 			duration(func(c *Config) *time.Duration { return &c.Cluster.JoinTimeout }, 1, 0),
 			"how long a starting node looks for a peer"),
 		row("cluster.bootstrap", "false", onOff(func(c *Config) *bool { return &c.Cluster.Bootstrap }),
-			"this is the first node of a new cluster: with an empty folder it becomes ready although its seeds "+
-				"don't answer; ignored once a member is met; with cluster.members: it may found the cluster with a "+
-				"majority of them, on the first start only: true or false").own(),
+			"set to true on the first node of a new cluster, so that it becomes ready with an empty data directory even "+
+				"if no seed answers; ignored once the node has met a member; with cluster.members, it lets a majority of "+
+				"the members bootstrap the cluster, on the first start only").own(),
 		row("cluster.max-members", "64", between(func(c *Config) *int { return &c.Cluster.MaxMembers }, 2, 1000),
-			"how many members there may be without cluster.members; further nodes are turned away: those that only check "+
-				"follow the members by cluster.follow, at a fraction of the cost"),
+			"maximum number of members if cluster.members is unset; further nodes are refused; run nodes that only check "+
+				"tokens as followers (cluster.follow), which cost far less"),
 		row("cluster.forget-after", "1h",
 			duration(func(c *Config) *time.Duration { return &c.Cluster.ForgetAfter }, 1, 0),
-			"how long a member that can't be reached still counts").live(),
+			"how long an unreachable member still counts toward staleness and acknowledgements").live(),
 		row("http.addr", "127.0.0.1:8080", text(func(c *Config) *string { return &c.HTTP.Addr }, listenAddr),
-			"host:port of the HTTP interface").own(),
+			"host:port on which the HTTP API listens").own(),
 		row("http.trusted-proxies", "", proxies(),
-			"addresses and networks of the proxies whose X-Forwarded-For tells the client's address: a list, or "+
-				"separated by commas; the flag may be repeated").live(),
+			"addresses and networks of the proxies whose X-Forwarded-For header is trusted, as a list, comma-separated or "+
+				"in repeated flags").live(),
 		row("http.cors-origins", "", origins(),
-			"origins of the web pages that may call the endpoints that are not for administrators and read their "+
-				"answers, also refusals of /v1/check: a list, or separated by commas; the flag may be repeated; "+
-				"empty: none").live(),
+			"origins of the web pages that may call the non-admin endpoints and read the responses, including rejections "+
+				"by /v1/check, as a list, comma-separated or in repeated flags; if unset, none may").live(),
 		row("http.client-rate", "0", number(func(c *Config) *int { return &c.HTTP.ClientRate }, 0),
-			"logouts, revocations and events a second that one client address may make; 0: no limit, but 50 of "+
-				"logouts and revocations by a token alone from one public address").live(),
+			"maximum logouts, revocations and events per second from one client address; 0 means no limit, except that a "+
+				"public address may make only 50 logouts and revocations per second that are authorized by a token "+
+				"alone").live(),
 		row("http.tls-cert-file", "", text(func(c *Config) *string { return &c.HTTP.CertFile }, anyText),
-			"file with the certificate chain, in PEM; read again when it changes; empty: no TLS").live().own(),
+			"file with the TLS certificate chain, in PEM; reloaded when it changes; if unset, TLS is off").live().own(),
 		row("http.tls-key-file", "", text(func(c *Config) *string { return &c.HTTP.KeyFile }, anyText),
-			"file with its private key, in PEM").live().own(),
+			"file with the private key for http.tls-cert-file, in PEM").live().own(),
 		row("admin.token-file", "", text(func(c *Config) *string { return &c.Admin.TokenFile }, anyText),
-			"file with the admin token, at least 16 characters; without any, admin endpoints are off").live().own(),
+			"file with the admin token, at least 16 characters; the admin endpoints are off if no admin credential is "+
+				"configured").live().own(),
 		row("admin.tokens-file", "", text(func(c *Config) *string { return &c.Admin.TokensFile }, anyText),
-			"YAML file with a list of several; read again when it changes").live().own().of(described(adminFields)),
+			"YAML file with a list of named admin tokens; reloaded when it changes").live().own().of(described(adminFields)),
 		row("admin.rate", "0", number(func(c *Config) *int { return &c.Admin.Rate }, 0),
-			"requests a second that one operator may make; 0: no limit").live(),
+			"maximum requests per second from one administrator; 0 means no limit").live(),
 		row("admin.addr", "", text(func(c *Config) *string { return &c.Admin.Addr }, optional(listenAddr)),
-			"host:port of a listener of their own for the admin endpoints, which http.addr then does not serve; "+
-				"empty: none").own(),
+			"host:port of a separate listener for the admin endpoints; if unset, http.addr serves them").own(),
 		row("admin.scope", "", text(func(c *Config) *string { return &c.Admin.Scope }, anyText),
-			"scope by which an access token of any configured issuer makes its subject an operator; empty: none "+
-				"does").live(),
+			"OAuth scope that makes the subject of an access token from any configured issuer an administrator; if unset, "+
+				"access tokens grant no admin rights").live(),
 		row("admin.client-ca-file", "", text(func(c *Config) *string { return &c.Admin.ClientCAFile }, anyText),
-			"file with the authorities whose TLS client certificates may make operators, in PEM; needs "+
-				"http.tls-cert-file; empty: none does").live().own(),
+			"file with the CA certificates that verify administrators' TLS client certificates, in PEM; requires "+
+				"http.tls-cert-file; if unset, client certificates grant no admin rights").live().own(),
 		row("admin.client-crl-file", "", text(func(c *Config) *string { return &c.Admin.ClientCRLFile }, anyText),
-			"file with their lists of revoked certificates, in PEM, one of each; a list that is out of date lets "+
-				"nobody in; empty: none is revoked").live().own(),
+			"file with one certificate revocation list (CRL) for each CA in admin.client-ca-file, in PEM; while a CRL is "+
+				"out of date, its CA's certificates are rejected; if unset, revocation is not checked").live().own(),
 		row("admin.client-names", "", clientNames(),
-			"who of them may be an operator, as uri:, dns: or cn: and a name of the certificate: a list, or "+
-				"separated by commas; the flag may be repeated").live(),
+			"names in client certificates that grant admin rights, each prefixed with uri:, dns: or cn:, as a list, "+
+				"comma-separated or in repeated flags").live(),
 		row("grpc.addr", "", text(func(c *Config) *string { return &c.GRPC.Addr }, optional(listenAddr)),
-			"host:port at which Envoy asks by gRPC (ext_authz); empty: none").own(),
+			"host:port of the gRPC listener for Envoy's ext_authz; if unset, gRPC is off").own(),
 		row("oauth.clients-file", "", text(func(c *Config) *string { return &c.OAuth.ClientsFile }, anyText),
-			"YAML file with the list of clients of the OAuth endpoints; read again when it changes").live().own().of(
+			"YAML file with the list of clients that may use the OAuth endpoints; reloaded when it changes").live().own().of(
 			described(clientFields)),
 		row("oauth.issuer", "", text(func(c *Config) *string { return &c.OAuth.Issuer }, optional(issuerURL)),
-			"URL under which clients know this node: the iss of what oauth.key-file signs, and without "+
-				"issuer.url the issuer in its metadata; empty: metadata name http.addr").live(),
+			"public URL of this node; it is the iss claim of responses signed with oauth.key-file and, unless issuer.url "+
+				"is set, the issuer in the OAuth metadata; if unset, the metadata uses http.addr").live(),
 		row("oauth.resource", "", text(func(c *Config) *string { return &c.OAuth.Resource }, optional(issuerURL)),
-			"URL of the API that this node guards; refusals of /v1/check then lead clients to its metadata "+
-				"(RFC 9728); empty: they do not").live(),
+			"URL of the API that this node protects; if set, rejections by /v1/check point clients to its resource "+
+				"metadata (RFC 9728)").live(),
 		row("oauth.key-file", "", text(func(c *Config) *string { return &c.OAuth.KeyFile }, anyText),
-			"file with the keys that sign introspection and status lists, the same on all nodes; empty: answers "+
-				"are not signed").live().own(),
+			"file with the keys that sign introspection responses and status lists; must be the same on all nodes; if "+
+				"unset, responses are not signed").live().own(),
 		row("oauth.status-list-size", "131072", statusListSize(),
-			"entries of each status list that publish-status in tokens.issuers names, a multiple of 8").live(),
+			"number of entries in each published status list (publish-status in tokens.issuers); a multiple of 8").live(),
 		row("oauth.status-list-ttl", "1m",
 			duration(func(c *Config) *time.Duration { return &c.OAuth.StatusListTTL }, time.Second, time.Hour),
-			"how long readers may keep such a list; a node that may be further behind publishes none").live(),
+			"how long clients may cache a published status list; a node whose staleness exceeds this serves no list").live(),
 		row("gossip.bind", "", text(func(c *Config) *string { return &c.Gossip.Bind }, optional(gossipListen)),
-			"host:port of memberlist, UDP and TCP, port 7946 if left out; empty: off, unless gossip.join is set").own(),
+			"host:port on which gossip listens, UDP and TCP; the default port is 7946; if unset, gossip is off unless "+
+				"gossip.join is set").own(),
 		row("gossip.advertise", "", text(func(c *Config) *string { return &c.Gossip.Advertise }, optional(advertised)),
-			"host:port at which other members reach this one; empty: derived from gossip.bind").own(),
+			"host:port at which other members reach this node; if unset, it is derived from gossip.bind").own(),
 		row("gossip.join", "", join(),
-			"seeds, host:port, dns+name:port or dnssrv+name (SRV records): a list, or separated by commas; the "+
-				"flag may be repeated").own(),
+			"seed nodes to join, each host:port, dns+name:port or dnssrv+name (SRV records), as a list, comma-separated "+
+				"or in repeated flags").own(),
 		row("gossip.regional", "false", onOff(func(c *Config) *bool { return &c.Gossip.Regional }),
-			"gossip stays within a region and NATS connects regions, so that members which gossip does not reach "+
-				"are not reported as a problem: true or false"),
+			"set to true if gossip stays within a region and NATS connects the regions; members that gossip cannot reach "+
+				"are then not reported as a problem"),
 	}, natsRows(), []setting{
 		row("data.dir", "./rescind-data", text(func(c *Config) *string { return &c.Data.Dir }, notEmpty),
-			"folder of this node's revocations, for it alone").own(),
+			"data directory in which this node stores revocations; each node needs its own").own(),
 		row("tokens.leeway", "5s",
 			duration(func(c *Config) *time.Duration { return &c.Tokens.Leeway }, 0, rescind.MaxLeeway),
-			"clock leeway in checking exp, nbf and iat, at most 60s; iat may be 30s ahead in any case"),
+			"clock skew allowed when checking exp, nbf and iat, at most 60s; iat may always be up to 30s in the future"),
 		row("tokens.max-lifetime", "720h",
 			duration(func(c *Config) *time.Duration { return &c.Tokens.MaxLifetime }, time.Minute, rescind.MaxLifetimeLimit),
-			"longest lifetime of any token, and of revocations that state no expiry; a follower uses its parent's "+
-				"value, and a shorter value on a follower limits only the tokens that it accepts"),
+			"maximum lifetime of a token, and the lifetime of revocations that have no explicit expiry; a follower uses "+
+				"its parent's value, and a shorter value on a follower limits only the tokens that it accepts"),
 		row("tokens.issuers", "", issuerList(),
-			"whose tokens are accepted, and how they are verified; as a flag or variable, the path of a YAML or JSON "+
-				"file with that list").live().of(described(issuerFields)),
+			"list of the trusted issuers and how to verify their tokens; as a flag or environment variable, the path of a "+
+				"YAML or JSON file with that list").live().of(described(issuerFields)),
 		row("memory.limit", "", size(func(c *Config) *int64 { return &c.Memory.Limit }, 1<<20),
-			"memory that the process may take, such as 2GiB; with it revocations.max is by default what fits, and "+
-				"else is refused if it does not, and it bounds what clients may take before they are authenticated; "+
-				"empty: GOMEMLIMIT, else 90 % of the limit of the process's control group, or no limit").live().own(),
+			"memory limit of the process, such as 2GiB; it sets the default of revocations.max (an explicit value that "+
+				"does not fit is an error) and limits the memory used for unauthenticated clients; if unset, GOMEMLIMIT is "+
+				"used, or else 90% of the cgroup's limit, or else no limit").live().own(),
 		row("revocations.max", "10000000", count(func(c *Config) *int { return &c.Revocations.Max }),
-			"live revocations at which new ones are refused; see memory.limit").live(),
+			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
+				"memory.limit), the default is the number that fits").live(),
 		row("revocations.issuer-share", "50",
 			between(func(c *Config) *int { return &c.Revocations.IssuerShare }, 0, 100),
-			"percent of revocations.max that a node accepts on behalf of one issuer, if several are trusted, save "+
-				"from administrators; 0: no bound").live(),
+			"percentage of revocations.max that a node accepts for one issuer if several are trusted; administrators' "+
+				"revocations are exempt; 0 means no limit").live(),
 		row("revocations.ack", "local", ack(),
-			"nodes that must hold a revocation on disk before it is acknowledged: local, majority, all, or a "+
-				"number of other nodes; with cluster.members the default is majority, and with cluster.follow "+
-				"it is the member's setting").live(),
+			"which nodes must have a revocation on disk before it is acknowledged: local, majority, all, or a number of "+
+				"other nodes; with cluster.members the default is majority, and with cluster.follow it is the member's "+
+				"setting").live(),
 		row("revocations.isolated", "accept",
 			text(func(c *Config) *string { return &c.Revocations.Isolated }, oneOf("accept", "refuse")),
-			"what happens to revocations when no peer has been reachable for cluster.forget-after: accept or refuse").live(),
+			"whether to accept or refuse revocations when no peer has been reachable for cluster.forget-after").live(),
 		row("checks.on-stale", "serve",
 			text(func(c *Config) *string { return &c.Checks.OnStale }, oneOf("serve", "reject")),
-			"checks while this node may be too far behind: serve or reject").live(),
+			"what checks do while the node's staleness exceeds checks.max-staleness: serve (answer from local data, which "+
+				"may accept a revoked token) or reject (answer 503)").live(),
 		row("checks.max-staleness", "10s",
 			duration(func(c *Config) *time.Duration { return &c.Checks.MaxStaleness }, 1, 0),
-			"how far behind is too far").live(),
+			"how far the node may lag behind the cluster before it counts as stale; see checks.on-stale").live(),
 		row("checks.version-wait", "1s",
 			duration(func(c *Config) *time.Duration { return &c.Checks.VersionWait }, time.Millisecond, time.Minute),
-			"how long a check that presents the version of a revocation waits for it").live(),
+			"how long a check that carries a revocation's version waits for that revocation to arrive").live(),
 		row("checks.token-cookie", "", text(func(c *Config) *string { return &c.Checks.TokenCookie }, optional(tokenName)),
-			"name of a cookie that may hold the token in requests that a proxy asks about; empty: none").live(),
+			"name of a cookie that may carry the token in forward-auth requests; if unset, cookies are ignored").live(),
 		row("checks.token-query", "", text(func(c *Config) *string { return &c.Checks.TokenQuery }, optional(tokenName)),
-			"name of a parameter in the URL of such requests that may hold it, for the WebSockets of browsers; URLs end "+
-				"up in logs; empty: none").live(),
+			"name of a query parameter that may carry the token in forward-auth requests, for browsers' WebSockets; "+
+				"beware that URLs end up in logs; if unset, the query is ignored").live(),
 		row("checks.certificate-header", "",
 			text(func(c *Config) *string { return &c.Checks.CertificateHeader }, optional(tokenName)),
-			"name of a header, such as Client-Cert, in which your proxy tells each client's certificate, for tokens that are "+
-				"bound to one; the proxy must always set it, or clients can; empty: none").live(),
+			"name of the header, such as Client-Cert, in which your proxy passes the client's certificate for "+
+				"certificate-bound tokens; the proxy must always overwrite it, or clients can forge it; if unset, no header "+
+				"is trusted").live(),
 		row("shutdown.delay", "5s", duration(func(c *Config) *time.Duration { return &c.Shutdown.Delay }, 0, 0),
-			"how long to go on serving after SIGTERM, with /readyz at 503").live().own(),
+			"how long the node keeps serving after SIGTERM while /readyz answers 503").live().own(),
 		row("metrics.deprecated", "true", onOff(func(c *Config) *bool { return &c.Metrics.Deprecated }),
 			"also export the metric names and label values of earlier releases: true or false").own(),
 		row("tracing.otlp-endpoint", "",
 			text(func(c *Config) *string { return &c.Tracing.OTLPEndpoint }, optional(collectorURL)),
-			"URL of an OpenTelemetry collector that takes spans of the HTTP and gRPC interfaces by OTLP over HTTP; "+
-				"empty: no spans").own(),
+			"URL of an OpenTelemetry collector that receives spans of HTTP and gRPC requests by OTLP over HTTP; if unset, "+
+				"tracing is off").own(),
 		row("log.level", "info", logLevel(),
-			"debug, info, warn or error").live().own(),
+			"lowest level to log: debug, info, warn or error").live().own(),
 		row("log.format", "text", text(func(c *Config) *string { return &c.Log.Format }, oneOf("text", "json")),
-			"text or json").own(),
+			"log format: text or json").own(),
 	}, followRows(), issuingRows(), eventRows(), oneTimeRows(), storeRows())
 }
 
