@@ -49,7 +49,7 @@ func TestNamedPagesExist(t *testing.T) {
 
 func TestIndexNamesEveryPage(t *testing.T) {
 	const index = "docs/README.md"
-	listed := slices.Concat([]string{index}, links(t, index), links(t, "docs/runbooks/README.md"))
+	listed := slices.Concat([]string{index}, links(t, index))
 	for _, page := range files(t, "docs", ".md") {
 		if !slices.Contains(listed, page) {
 			t.Errorf("%s has no link to %s", index, page)

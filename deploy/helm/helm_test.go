@@ -301,7 +301,7 @@ extraVolumeMounts: [{name: tls, mountPath: /tls}]
 		}
 	}
 	has(at(t, o["PrometheusRule/r-rescind"], "spec", "groups", 0, "rules", 0),
-		"https://git.example/docs/runbooks/RescindDown.md", "{{ $labels.instance }}")
+		"https://git.example/docs/runbooks.md#rescinddown", "{{ $labels.instance }}")
 }
 
 var schemas = flag.String("schemas", "", "kubeconform's schema locations, separated by commas; see .ci/step schemas")

@@ -37,52 +37,52 @@ type advice map[string]string
 
 var matrix = []drill{
 	{"crash", advice{
-		"RescindDown":              "Start it again with its folder",
+		"RescindDown":              "start the node with its data directory",
 		"RescindMemberUnreachable": "Start it again",
 	}, crash},
-	{"crash loop", advice{"RescindRestarts": "Free the disk"}, crashLoop},
+	{"crash loop", advice{"RescindRestarts": "Free disk space"}, crashLoop},
 	{"machine lost", advice{"RescindStale": "`rescind members forget NAME` against every other"}, machineLost},
 	{"majority lost", advice{
 		"RescindNotReady": "Bring back the peers",
 		"RescindStale":    "Bring back a majority",
 	}, majorityLost},
-	{"isolated", advice{"RescindRefuses": "or the network to them"}, isolated},
+	{"isolated", advice{"RescindRefuses": "restore its peers or the network"}, isolated},
 	{"parent lost", advice{"RescindStale": "restore its connection to a parent"}, parentLost},
-	{"cloned folder", advice{"RescindIdentityConflict": "the node that has stopped an empty folder"}, clonedFolder},
+	{"cloned folder", advice{"RescindIdentityConflict": "Rebuild the stopped node"}, clonedFolder},
 	{"wrong key", advice{
-		"RescindMembersInconsistent": "needs an empty folder",
-		"RescindForeignMessages":     "needs an empty folder",
+		"RescindMembersInconsistent": "Rebuild a node that ran with the wrong",
+		"RescindForeignMessages":     "Rebuild a node that ran with the wrong",
 	}, wrongKey},
-	{"wrong clock", advice{"RescindClockSkew": "Set its clock right"}, wrongClock},
+	{"wrong clock", advice{"RescindClockSkew": "Correct its clock"}, wrongClock},
 	{"half an upgrade", advice{"RescindVersionsMixed": "Finish the"}, halfAnUpgrade},
 	{"other protocol", advice{"RescindOtherProtocol": "one version"}, otherProtocol},
 	{"rogue", advice{"RescindRogueMember": "change the cluster key"}, rogue},
 	{"flood", advice{"RescindMessagesDropped": "slow down or stop the node that sends"}, flood},
 	{"NATS down", advice{
 		"RescindTransportDown":    "Bring the NATS servers back",
-		"RescindOneTimeUndecided": "Bring a majority of the servers",
+		"RescindOneTimeUndecided": "Bring back a majority of the NATS servers",
 	}, natsDown},
-	{"NATS token changed", advice{"RescindTransportRefused": "Put the right file in place"}, natsTokenChanged},
+	{"NATS token changed", advice{"RescindTransportRefused": "Replace the [credentials file]"}, natsTokenChanged},
 	{"flapping balancer", advice{"RescindReconnects": "name the servers in `nats.url` directly"}, flappingBalancer},
-	{"use in a partition", advice{"RescindDoubleUse": "mode strict"}, useInAPartition},
+	{"use in a partition", advice{"RescindDoubleUse": "mode `strict`"}, useInAPartition},
 	{"checks in a partition", advice{"RescindQueueFilling": "repair the network"}, checksInAPartition},
 
 	{"flipped bits", advice{"RescindMemoryCorrupted": "Restart the node"}, flippedBits},
-	{"bad memory", advice{"RescindDigestsDiverge": "with an empty folder"}, badMemory},
+	{"bad memory", advice{"RescindDigestsDiverge": "Rebuild that node"}, badMemory},
 	{"slow disk", advice{
 		"RescindStoreSlow":       "Move `data.dir` to a faster disk",
 		"RescindPropagationSlow": "a faster disk",
 	}, slowDisk},
-	{"filling disk", advice{"RescindDiskFilling": "remove what else is on it"}, fillingDisk},
-	{"unreadable tables", advice{"RescindStoreErrors": "with an empty folder"}, unreadableTables},
+	{"filling disk", advice{"RescindDiskFilling": "remove other data from it"}, fillingDisk},
+	{"unreadable tables", advice{"RescindStoreErrors": "rebuild the node"}, unreadableTables},
 	{"full list", advice{
 		"RescindNearLimit": "raise `revocations.max`",
-		"RescindFull":      "Raise it on every node",
+		"RescindFull":      "Raise that limit on every node",
 	}, fullList},
 	{"busy caller", advice{"RescindCallersNearLimit": "`admin.rate`"}, busyCaller},
-	{"odd settings", advice{"RescindConfigInconsistent": "Roll the same settings out"}, oddSettings},
+	{"odd settings", advice{"RescindConfigInconsistent": "Deploy the same settings"}, oddSettings},
 	{"broken settings", advice{"RescindConfigReloadFailed": "Correct the file"}, brokenSettings},
-	{"pending settings", advice{"RescindRestartRequired": "Restart one node after the other"}, pendingSettings},
+	{"pending settings", advice{"RescindRestartRequired": "Restart one node at a time"}, pendingSettings},
 	{"old certificate", advice{"RescindCertificateExpires": "Replace the file"}, oldCertificate},
 
 	{"stolen refresh token", advice{"RescindRefreshReuse": "rescind revoke --scope sub --id"}, stolenRefreshToken},
@@ -107,7 +107,7 @@ func TestEveryAlertHasADrill(t *testing.T) {
 	for _, d := range matrix {
 		for alert, words := range d.advice {
 			drilled[alert] = true
-			checkRunbook(t, "docs/runbooks/"+alert+".md", words)
+			checkRunbook(t, alert, words)
 		}
 	}
 	for _, rule := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "rules.yml"), -1) {
@@ -117,12 +117,14 @@ func TestEveryAlertHasADrill(t *testing.T) {
 	}
 }
 
-func checkRunbook(t *testing.T, page, words string) {
+// checkRunbook fails unless the fix in the alert's section of the runbooks contains words.
+func checkRunbook(t *testing.T, alert, words string) {
 	t.Helper()
-	_, fix, _ := strings.Cut(read(t, filepath.Join("..", "..", page)), "**Fix.**")
-	fix, _, _ = strings.Cut(strings.Join(strings.Fields(fix), " "), "**Time to heal.**")
+	_, section, _ := strings.Cut(read(t, "../../docs/runbooks.md"), "\n### "+alert+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	_, fix, _ := strings.Cut(strings.Join(strings.Fields(section), " "), "**Fix.**")
 	if !strings.Contains(fix, words) {
-		t.Errorf("the fix in %s does not say %q, which its drill does: change them together", page, words)
+		t.Errorf("the runbook of %s does not say %q, which its drill does: change them together", alert, words)
 	}
 }
 
@@ -152,7 +154,7 @@ func (d drill) run(f *fixture) {
 	for _, name := range slices.Sorted(maps.Keys(d.advice)) {
 		a := f.awaitFiring(name)
 		f.Logf("%s fires after %.0f s: %s", name, time.Since(began).Seconds(), a.Annotations["summary"])
-		checkRunbook(f.T, a.Annotations["runbook_url"], d.advice[name])
+		checkRunbook(f.T, name, d.advice[name])
 	}
 	f.Logf("active: %s", f.active())
 

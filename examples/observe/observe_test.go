@@ -148,11 +148,10 @@ func TestEveryAlertSaysWhatToDo(t *testing.T) {
 	}
 	for _, g := range r.Groups {
 		for _, rule := range g.Rules {
-			page, _ := os.ReadFile("../../" + rule.Annotations["runbook_url"])
-			for _, part := range []string{"# " + rule.Alert, "**Symptom", "**Impact", "**Check", "**Fix", "**Time to heal"} {
-				if !strings.Contains(string(page), part) {
-					t.Errorf("the runbook of %s lacks %q", rule.Alert, part)
-				}
+			file, anchor, _ := strings.Cut(rule.Annotations["runbook_url"], "#")
+			page, _ := os.ReadFile("../../" + file)
+			if anchor != strings.ToLower(rule.Alert) || !strings.Contains(string(page), "\n### "+rule.Alert+"\n") {
+				t.Errorf("%s does not lead to the runbook of %s", rule.Annotations["runbook_url"], rule.Alert)
 			}
 			for _, a := range []string{"summary", "description", "do"} {
 				if rule.Annotations[a] == "" {

@@ -66,9 +66,8 @@ func TestTextsNameSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	runbooks, _ := filepath.Glob(filepath.Join(root, "docs", "runbooks", "*.md"))
-	for _, file := range append(runbooks, filepath.Join(root, "deploy", "observe", "rules.yml")) {
-		text, err := os.ReadFile(file)
+	for _, file := range []string{"docs/runbooks.md", "deploy/observe/rules.yml"} {
+		text, err := os.ReadFile(filepath.Join(root, file))
 		if err != nil {
 			t.Fatal(err)
 		}
