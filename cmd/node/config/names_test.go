@@ -36,7 +36,8 @@ func TestTextsNameSettings(t *testing.T) {
 				return
 			}
 			key := rest[at[4]:at[7]]
-			if section := rest[at[4]:at[5]]; sections[section] && !slices.Contains(notSettings, key) {
+			isPage := strings.HasSuffix(key, ".md")
+			if section := rest[at[4]:at[5]]; sections[section] && !isPage && !slices.Contains(notSettings, key) {
 				if found++; !known[key] {
 					t.Errorf("%s names %s, which is not a setting: %.100q", file, key, text)
 				}
