@@ -23,10 +23,10 @@ func adminCertificates(c *config.Config) (*httpapi.AdminCertificates, error) {
 	case !ca && !names && c.Admin.ClientCRLFile == "":
 		return nil, nil
 	case !ca || !names:
-		return nil, errors.New("admin.client-ca-file and admin.client-names go together, and admin.client-crl-file with both")
+		return nil, errors.New("set admin.client-ca-file and admin.client-names together; admin.client-crl-file needs both")
 	case c.HTTP.CertFile == "":
-		return nil, errors.New("admin.client-ca-file: set http.tls-cert-file and http.tls-key-file, too; " +
-			"client certificates are shown by TLS")
+		return nil, errors.New("admin.client-ca-file: set http.tls-cert-file and http.tls-key-file too; client " +
+			"certificates require TLS")
 	}
 	a := &httpapi.AdminCertificates{Names: c.Admin.ClientNames}
 	err := eachPEM("admin.client-ca-file", c.Admin.ClientCAFile, "CERTIFICATE", func(der []byte) error {
@@ -67,9 +67,9 @@ func eachPEM(key, path, kind string, parse func(der []byte) error) error {
 		case block == nil && n > 1 && len(bytes.TrimSpace(rest)) == 0:
 			return nil
 		case block == nil:
-			return fmt.Errorf("%s: %s holds something besides PEM blocks of type %s, or nothing", key, path, kind)
+			return fmt.Errorf("%s: %s must contain one or more PEM blocks of type %s and nothing else", key, path, kind)
 		case block.Type != kind:
-			return fmt.Errorf("%s: block %d of %s is of another type than %s", key, n, path, kind)
+			return fmt.Errorf("%s: block %d of %s is not of type %s", key, n, path, kind)
 		}
 		if err := parse(block.Bytes); err != nil {
 			return fmt.Errorf("%s: block %d of %s: %w", key, n, path, err)

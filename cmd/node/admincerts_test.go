@@ -131,14 +131,14 @@ func TestClientCertificateFiles(t *testing.T) {
 	}{
 		"good":                {"cert.pem", "alice.crl", "cn:alice", "cert.pem", ""},
 		"no file":             {"none", "", "cn:alice", "cert.pem", "no such file"},
-		"a key":               {"key.pem", "", "cn:alice", "cert.pem", "another type"},
-		"empty":               {"empty", "", "cn:alice", "cert.pem", "or nothing"},
-		"something after it":  {"more", "", "cn:alice", "cert.pem", "besides PEM blocks"},
+		"a key":               {"key.pem", "", "cn:alice", "cert.pem", "is not of type"},
+		"empty":               {"empty", "", "cn:alice", "cert.pem", "one or more PEM blocks"},
+		"something after it":  {"more", "", "cn:alice", "cert.pem", "and nothing else"},
 		"broken":              {"broken", "", "cn:alice", "cert.pem", "block 1"},
-		"a list of none":      {"cert.pem", "cert.pem", "cn:alice", "cert.pem", "another type"},
-		"nobody named":        {"cert.pem", "", "", "cert.pem", "go together"},
-		"nobody certifies":    {"", "", "cn:alice", "cert.pem", "go together"},
-		"a list for nobody":   {"", "alice.crl", "", "cert.pem", "go together"},
+		"a list of none":      {"cert.pem", "cert.pem", "cn:alice", "cert.pem", "is not of type"},
+		"nobody named":        {"cert.pem", "", "", "cert.pem", "admin.client-names together"},
+		"nobody certifies":    {"", "", "cn:alice", "cert.pem", "admin.client-names together"},
+		"a list for nobody":   {"", "alice.crl", "", "cert.pem", "admin.client-names together"},
 		"no TLS to show them": {"cert.pem", "", "cn:alice", "", "http.tls-cert-file"},
 	} {
 		cfg := new(config.Config)

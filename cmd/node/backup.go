@@ -17,7 +17,7 @@ import (
 func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "backup FILE",
-		Short: "Write all revocations of a running node to a file",
+		Short: "Back up the revocations of a running node",
 		Args:  oneOperand("the file to write, or - for standard output"),
 		Long: `Writes all revocations of a running node to FILE, or to standard output if it is -.
 The file holds no identifiers and is encrypted with the cluster's key. A follower's
@@ -89,22 +89,22 @@ func broken(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &exitError{exitUnreachable, fmt.Errorf("the backup breaks off: %w", err)}
+	return &exitError{exitUnreachable, fmt.Errorf("the backup was cut off: %w", err)}
 }
 
 func restoreCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "restore FILE",
-		Short: "Merge the revocations of such a file into a running node",
+		Short: "Restore a backup into a running node",
 		Args:  oneOperand("the file to read, or - for standard input"),
 		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
-member of the same cluster, from where they spread. Safe at any time: nothing that
-is known is undone.
+member of the same cluster, which replicates them. A restore is safe at any time:
+it never undoes a revocation.
 
 Exit code 5 means that fewer members have confirmed the restore than revocations.ack
 requires. Run the command again.`}
 	retired := flagsOf(cmd).Bool("allow-retired-key", false,
-		"also take a backup from before a change of cluster.key, which a thief of the old key can forge")
+		"also accept a backup made before cluster.key was rotated; anyone who has the old key can forge such a backup")
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		c, err := flags.client()
@@ -140,7 +140,8 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 	defer answer.Close()
 	b, err := io.ReadAll(io.LimitReader(answer, 1<<16))
 	if err != nil {
-		return &exitError{exitUnreachable, fmt.Errorf("the node's answer breaks off; restoring again is harmless: %w", err)}
+		return &exitError{exitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to restore again: "+
+			"%w", err)}
 	}
 	if c.json {
 		_, err := fmt.Fprintf(e.stdout, "%s\n", legibleJSON(b))
@@ -158,7 +159,7 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 	if done.FromFollower {
 		source = " from a follower's backup"
 	}
-	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s%s; %d more had expired\n",
+	_, err = fmt.Fprintf(e.stdout, "restored %d revocations of %s%s; skipped %d expired\n",
 		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), source, done.Lapsed)
 	return err
 }

@@ -43,11 +43,12 @@ func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
 		adminFile: fs.String("admin-token-file", os.Getenv("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
 		caFile: fs.String("ca-file", os.Getenv("RESCIND_HTTP_TLS_CERT_FILE"),
-			"file with the certificates to trust besides the system's, in PEM"),
+			"file with CA certificates to trust in addition to the system's, in PEM"),
 		certFile: fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"),
 			"file with an administrator's client certificate, in PEM"),
-		keyFile: fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with its private key, in PEM"),
-		json:    fs.Bool("json", false, "print JSON"),
+		keyFile: fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with the private key for "+
+			"--cert-file, in PEM"),
+		json: fs.Bool("json", false, "print JSON"),
 	}
 }
 
@@ -114,7 +115,7 @@ func (f clientFlags) tls() (*tls.Config, error) {
 		c.RootCAs = roots
 	}
 	if (*f.certFile == "") != (*f.keyFile == "") {
-		return nil, usage("--cert-file and --key-file go together")
+		return nil, usage("set both --cert-file and --key-file, or neither")
 	}
 	if *f.certFile != "" {
 		pair, err := tls.LoadX509KeyPair(*f.certFile, *f.keyFile)
@@ -218,7 +219,7 @@ func (c *client) send(
 	}
 	resp, err := c.http.Do(req)
 	if err != nil && strings.Contains(err.Error(), "server gave HTTP response to HTTPS client") {
-		return nil, usage("the node does not speak TLS there; use --addr http://HOST:PORT")
+		return nil, usage("the node does not use TLS at this address; use --addr http://HOST:PORT")
 	}
 	if err != nil {
 		return nil, &exitError{exitUnreachable, fmt.Errorf("reach the node: %w", err)}
@@ -226,8 +227,8 @@ func (c *client) send(
 	return resp, nil
 }
 
-var errWantsTLS = usage("the node speaks TLS there; use --addr https://HOST:PORT, " +
-	"and --ca-file if its certificate is not of a public authority")
+var errWantsTLS = usage("the node uses TLS at this address; use --addr https://HOST:PORT, and --ca-file if a " +
+	"private CA issued its certificate")
 
 // wantsTLS reports whether answer is what web servers say in plain text to a client that
 // does not speak TLS. A node's own refusals are JSON.

@@ -20,9 +20,9 @@ import (
 )
 
 func keysClusterCommand() *cobra.Command {
-	steps := group("cluster", "Change cluster.key in three steps: add, use, retire")
+	steps := group("cluster", "Rotate the cluster key in three steps: add, use, retire")
 	for _, step := range []struct{ name, short, then string }{
-		{"add", "Step 1: add a new key, which nodes accept and do not use yet",
+		{"add", "Step 1: add a new key, which nodes accept but do not use yet",
 			"Restart each member and relay with its new file. Then run 'rescind keys cluster use'."},
 		{"use", "Step 2: use the new key, and still accept the old one",
 			"Restart each member, relay and follower with its new file. Then run 'rescind keys cluster retire'."},
@@ -82,7 +82,7 @@ func changeClusterKey(e env, dir, clusterName, step string) error {
 func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return "", fmt.Errorf("read the key of followers: %w", err)
+		return "", fmt.Errorf("read the follower key: %w", err)
 	}
 	switch old, err := stream.ParseKeys(string(text)); {
 	case err != nil || old.Digests != renewed.Digests:

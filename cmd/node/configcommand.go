@@ -20,14 +20,14 @@ import (
 
 // configCommand looks at the settings of serve without starting anything.
 func configCommand() *cobra.Command {
-	check := &cobra.Command{Use: "check [--section.key VALUE ...]", Short: "Say what is wrong with the settings of serve"}
+	check := &cobra.Command{Use: "check [--section.key VALUE ...]", Short: "Validate the settings for 'rescind serve'"}
 	print := &cobra.Command{
 		Use:   "print [--section.key VALUE ...]",
-		Short: "Print the settings in force, and where each comes from",
+		Short: "Print the effective settings and the source of each",
 	}
-	changed := print.Flags().Bool("changed", false, "only those that are not at their default")
+	changed := print.Flags().Bool("changed", false, "print only the settings that differ from their defaults")
 	asJSON := print.Flags().Bool("json", false, "print JSON")
-	return group("config", "Check or print the settings of serve", withSettings(check, checkConfig),
+	return group("config", "Check or print the settings for 'rescind serve'", withSettings(check, checkConfig),
 		withSettings(print, func(_ context.Context, e env) error {
 			cfg, err := usableConfig(e)
 			if err != nil {
@@ -45,7 +45,7 @@ func checkConfig(_ context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	err = checkExpiries(cfg, time.Now(), func(text string) { fmt.Fprintln(e.stderr, "rescind: soon "+text) })
+	err = checkExpiries(cfg, time.Now(), func(text string) { fmt.Fprintln(e.stderr, "rescind: warning: "+text) })
 	if err != nil {
 		return &exitError{exitUsage, err}
 	}
@@ -65,13 +65,13 @@ func doubts(cfg *config.Config) []string {
 	if cfg.Gossip.Bind == "" && cfg.NATS.URL == "" && cfg.NATS.Embedded == "" && len(cfg.Follow.Parents) == 0 {
 		found = append(
 			found,
-			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other",
+			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other node",
 		)
 	}
 	if a := cfg.Admin; a.TokenFile == "" && a.TokensFile == "" && a.ClientCAFile == "" && a.Scope == "" {
 		found = append(found,
-			"admin.token-file is not set, nor is another way to be an administrator: "+
-				"nobody can revoke by name or see the node's state")
+			"admin.token-file is not set, and there is no other admin credential: nobody can revoke by name or see the "+
+				"node's status")
 	}
 	if runtime.GOOS == "windows" { // whose files have no such mode
 		return found
@@ -81,8 +81,8 @@ func doubts(cfg *config.Config) []string {
 		if info, err := os.Stat(files[setting]); err == nil && info.Mode().Perm()&0o007 != 0 {
 			found = append(
 				found,
-				fmt.Sprintf("%s: every user of this machine can open %s, which holds a secret; "+
-					"chmod o= takes that away", setting, files[setting]),
+				fmt.Sprintf("%s: every user of this machine can open %s, which holds a secret; run chmod o= on "+
+					"it", setting, files[setting]),
 			)
 		}
 	}

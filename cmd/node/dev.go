@@ -39,9 +39,10 @@ const maxDevNodes = 50
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "dev", Short: "Run a whole cluster in this process, with a demo issuer", Args: cobra.NoArgs}
 	flags := flagsOf(cmd)
-	nodes := flags.Int("nodes", 3, "how many nodes")
-	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the others take the next ports")
-	data := flags.String("data", "", "folder for the nodes' data; a temporary one if empty")
+	nodes := flags.Int("nodes", 3, "number of nodes")
+	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the other nodes use the following "+
+		"ports")
+	data := flags.String("data", "", "directory for the nodes' data; the default is a temporary directory")
 	level := flags.String("log", "warn", "log level: debug, info, warn or error")
 	cmd.RunE = action(func(ctx context.Context, e env) (err error) {
 		if *nodes < 1 || *nodes > maxDevNodes {
@@ -53,7 +54,7 @@ func devCommand() *cobra.Command {
 		}
 		if *data == "" {
 			if *data, err = os.MkdirTemp("", "rescind-dev-"); err != nil {
-				return fmt.Errorf("make a temporary data folder: %w", err)
+				return fmt.Errorf("create a temporary data directory: %w", err)
 			}
 			defer func() { err = errors.Join(err, os.RemoveAll(*data)) }()
 		}
@@ -171,7 +172,7 @@ func keysFor(path, algorithm string) (*signing.KeySet, error) {
 		return keys, err
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		return nil, fmt.Errorf("make the data folder: %w", err)
+		return nil, fmt.Errorf("create the data directory: %w", err)
 	}
 	if keys, err = signing.GenerateFor(algorithm); err != nil {
 		return nil, err
@@ -287,7 +288,7 @@ Use both on every node:
   hello() { for n in%[2]s; do curl -s -w '%%{http_code}\n' http://$n/demo/hello -H "Authorization: Bearer $1"; done; }
   hello $PHONE; hello $LAPTOP
 
-Log out the phone on node1, see how long each node took, and try again: 401 everywhere, the laptop goes on:
+Log out the phone on node1, see how long each node took, and try again: 401 everywhere, but the laptop still works:
   curl -s -X DELETE "http://%[1]s/v1/session?ack=all" -H "Authorization: Bearer $PHONE"
   hello $PHONE; hello $LAPTOP
 
@@ -295,7 +296,7 @@ Log out everywhere:
   curl -s -X DELETE "http://%[1]s/v1/sessions?ack=all" -H "Authorization: Bearer $LAPTOP"
   hello $LAPTOP
 
-See the cluster as node1 does, with the window of every logout so far:
+See the cluster as node1 sees it, with how long logouts took to propagate:
   curl -s http://%[1]s/v1/cluster -H "Authorization: Bearer %[3]s"
 `, first, ports, d.admin)
 }

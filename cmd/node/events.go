@@ -69,7 +69,7 @@ func (p *eventPolls) set(streams map[pollKey]ssf.Stream, log *slog.Logger) {
 		}
 		poller, err := ssf.StartPoller(s)
 		if err != nil {
-			log.Error("security events that can be polled are not", "transmitter", s.Issuer, "error", err)
+			log.Error("cannot start polling for security events", "transmitter", s.Issuer, "error", err)
 			continue
 		}
 		next[key] = poller

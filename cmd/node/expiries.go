@@ -28,9 +28,9 @@ func (e *expiries) follow(c *config.Config) {
 	for _, one := range list {
 		switch now := time.Now(); {
 		case one.Expired(now):
-			e.log.Error("a file with certificates is out of date", "setting", one.Setting, "expired", one.Expires)
+			e.log.Error("a certificate or CRL has expired; replace the file", "setting", one.Setting, "expired", one.Expires)
 		case one.Soon(now):
-			e.log.Warn("a file with certificates will soon be out of date", "setting", one.Setting, "expires", one.Expires)
+			e.log.Warn("a certificate or CRL expires soon; replace the file", "setting", one.Setting, "expires", one.Expires)
 		}
 	}
 }
@@ -89,7 +89,7 @@ func expiriesOf(c *config.Config) ([]httpapi.Certificate, error) {
 func checkExpiries(c *config.Config, now time.Time, warn func(text string)) error {
 	list, err := expiriesOf(c)
 	for _, one := range list {
-		text := fmt.Sprintf("%s: out of date from %s", one.Setting, one.Expires.UTC().Format(time.RFC3339))
+		text := fmt.Sprintf("%s: not valid after %s; replace the file", one.Setting, one.Expires.UTC().Format(time.RFC3339))
 		switch {
 		case one.Expired(now):
 			err = errors.Join(err, errors.New(text))

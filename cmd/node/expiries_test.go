@@ -45,7 +45,7 @@ func TestExpiries(t *testing.T) {
 		t.Errorf("shortly before: %v, %v", err, warned)
 	}
 	err = checkExpiries(cfg, time.Now().Add(2*time.Hour), warn)
-	if err == nil || strings.Count(err.Error(), "out of date") != 3 {
+	if err == nil || strings.Count(err.Error(), "not valid after") != 3 {
 		t.Errorf("afterwards: %v", err)
 	}
 	var out bytes.Buffer

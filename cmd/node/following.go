@@ -151,26 +151,28 @@ func (f *following) Status() cluster.Status {
 	case s.ClockOff != 0:
 		status.Reasons = append(status.Reasons, cluster.Reason{
 			Kind: cluster.ReasonClockOff,
-			Text: fmt.Sprintf("this machine's clock is %v off that of %s; at most %v are allowed: set it right",
+			Text: fmt.Sprintf("this machine's clock is %v off from the clock of %s, and the limit is %v; synchronize the "+
+				"clocks",
 				readable.Duration(s.ClockOff.Abs()), s.Parent, rescind.MaxClockSkew),
 		})
 	case s.Orphaned:
 		status.Reasons = append(status.Reasons, cluster.Reason{
 			Kind: cluster.ReasonOtherCluster,
-			Text: fmt.Sprintf("no parent is followed: %s; if all members were rebuilt empty, this follower holds "+
-				"the last copy of %d revocations: save them with 'rescind backup'", s.OtherCluster, status.Total),
+			Text: fmt.Sprintf("not connected to any parent: %s; if all members were rebuilt empty, this follower holds "+
+				"the last copy of %d revocations: save them with 'rescind backup'",
+				s.OtherCluster, status.Total),
 		})
 	case s.Trouble != "":
 		status.Reasons = append(
 			status.Reasons,
-			cluster.Reason{Kind: cluster.ReasonNoParent, Text: "no parent is followed: " + s.Trouble},
+			cluster.Reason{Kind: cluster.ReasonNoParent, Text: "not connected to any parent: " + s.Trouble},
 		)
 	case !s.Ready:
 		status.Reasons = append(
 			status.Reasons,
 			cluster.Reason{
 				Kind: cluster.ReasonLoading,
-				Text: strings.TrimSpace("reading the revocations of " + s.Parent),
+				Text: strings.TrimSpace("loading revocations from " + s.Parent),
 			},
 		)
 	}

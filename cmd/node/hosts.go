@@ -50,8 +50,8 @@ func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !h.takes(r) {
-			http.Error(w, "this node listens on loopback, and takes requests for localhost and loopback addresses only; "+
-				"if a proxy on this host passes on other names, set http.trusted-proxies to its address",
+			http.Error(w, "this node listens on loopback and accepts only requests for localhost or a loopback address; "+
+				"if a proxy on this host forwards other host names, add its address to http.trusted-proxies",
 				http.StatusMisdirectedRequest)
 			return
 		}

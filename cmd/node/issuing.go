@@ -67,7 +67,7 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 	case is.URL == "" && is.KeysFile == "":
 		return issuer.Config{}, nil
 	case is.URL == "" || is.KeysFile == "":
-		return issuer.Config{}, errors.New("issuer.url and issuer.keys-file go together; set both or none")
+		return issuer.Config{}, errors.New("set both issuer.url and issuer.keys-file, or neither")
 	}
 	keys, err := signing.Load(is.KeysFile)
 	if err != nil {
@@ -76,8 +76,8 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 	// The latest key counts, so that nodes start also while it is published and does not sign yet.
 	if got := keys.Signer(rescind.Ever).Algorithm(); is.Algorithm != "" && got != is.Algorithm {
 		return issuer.Config{}, fmt.Errorf(
-			"issuer.algorithm is %s, and the latest key in issuer.keys-file signs by %s; "+
-				"'rescind keys rotate --algorithm %[1]s' adds one",
+			"issuer.algorithm is %s, but the newest key in issuer.keys-file uses %s; add a key with 'rescind keys rotate "+
+				"--algorithm %[1]s'",
 			is.Algorithm,
 			got,
 		)
@@ -123,7 +123,7 @@ func (i *issuing) run(ctx context.Context) {
 	defer retiring.Wait()
 	retiring.Go(func() { i.retire(ctx) })
 	if err := i.keys.Follow(ctx, i.file, i.rotation, i.log); err != nil {
-		i.log.Error("the file with the signing keys is not followed", "error", err)
+		i.log.Error("cannot watch issuer.keys-file for changes", "error", err)
 	}
 }
 
@@ -135,7 +135,7 @@ func (i *issuing) retire(ctx context.Context) {
 		case <-minutes:
 		}
 		if err := i.sessions.RetireKeys(ctx); err != nil && ctx.Err() == nil {
-			i.log.Error("the signing keys are not in step with the cluster", "file", i.file, "error", err)
+			i.log.Error("cannot synchronize the signing keys with the cluster", "file", i.file, "error", err)
 		}
 	}
 }

@@ -30,31 +30,33 @@ type keyFile struct {
 
 func keyFiles() []keyFile {
 	return []keyFile{
-		{"cluster.key", "encrypts what nodes send each other, and keys the digests; the same on every member",
+		{"cluster.key", "the cluster key (cluster.key-file); must be the same on every member",
 			0o600, func(string) ([]byte, error) {
 				return []byte(base64.StdEncoding.EncodeToString(random(32)) + "\n"), nil
 			}},
-		{"follower.key", "for nodes that follow (follow.key-file); it can't pose as a member",
+		{"follower.key", "the key for followers (follow.key-file); it cannot be used to act as a member",
 			0o600, func(dir string) ([]byte, error) {
 				keys, err := feedKeys(dir, "rescind")
 				return []byte(keys.FollowerText() + "\n"), err
 			}},
-		{"relay.key", "the same for nodes that others may follow in turn", 0o600, func(dir string) ([]byte, error) {
-			keys, err := feedKeys(dir, "rescind")
-			return []byte(keys.RelayText() + "\n"), err
-		}},
-		{"admin.token", "authorises the admin endpoints", 0o600, func(string) ([]byte, error) {
+		{"relay.key", "the key for relays, which are followers that have followers (follow.key-file)",
+			0o600, func(dir string) ([]byte, error) {
+				keys, err := feedKeys(dir, "rescind")
+				return []byte(keys.RelayText() + "\n"), err
+			}},
+		{"admin.token", "the token for the admin endpoints (admin.token-file)", 0o600, func(string) ([]byte, error) {
 			return []byte(rand.Text() + "\n"), nil
 		}},
 		{"jwks.json", "the demo issuer's public keys", 0o644, demoJWKS},
-		{"issuers.yaml", "trusts the demo issuer; the value of tokens.issuers", 0o644, func(dir string) ([]byte, error) {
-			return fmt.Appendf(
-				nil,
-				"- issuer: %s\n  algorithms: [ES256, RS256, EdDSA]\n  jwks-file: %s\n",
-				demoIssuer,
-				filepath.Join(dir, "jwks.json"),
-			), nil
-		}},
+		{"issuers.yaml", "an issuer list that trusts the demo issuer (tokens.issuers)",
+			0o644, func(dir string) ([]byte, error) {
+				return fmt.Appendf(
+					nil,
+					"- issuer: %s\n  algorithms: [ES256, RS256, EdDSA]\n  jwks-file: %s\n",
+					demoIssuer,
+					filepath.Join(dir, "jwks.json"),
+				), nil
+			}},
 	}
 }
 
@@ -76,24 +78,24 @@ func demoJWKS(dir string) ([]byte, error) {
 }
 
 func keysCommand() *cobra.Command {
-	return group("keys", "Make and look after the files with secrets and keys",
+	return group("keys", "Create and rotate keys and secrets",
 		keysGenerateCommand(), keysRotateCommand(), keysListCommand(), keysTokenCommand(), keysAdminCommand(),
 		keysHashCommand(), keysFollowerCommand(), keysClusterCommand())
 }
 
 // keysDir adds the flag that names the folder of 'keys generate'.
 func keysDir(cmd *cobra.Command) *string {
-	return flagsOf(cmd).String("dir", "keys", "folder of 'keys generate'")
+	return flagsOf(cmd).String("dir", "keys", "directory of the key files")
 }
 
 func keysGenerateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "generate",
-		Short: "Make the files that are missing, and overwrite none",
+		Short: "Create the key files that are missing; existing files are kept",
 		Args:  cobra.NoArgs,
 	}
 	dir := keysDir(cmd)
-	algorithm := flagsOf(cmd).String("algorithm", signing.ES256, "of new signing keys: ES256, RS256 or EdDSA")
+	algorithm := flagsOf(cmd).String("algorithm", signing.ES256, "algorithm of new signing keys: ES256, RS256 or EdDSA")
 	cmd.RunE = action(func(_ context.Context, e env) error { return generateKeys(e, *dir, *algorithm) })
 	return cmd
 }
@@ -104,7 +106,7 @@ func generateKeys(e env, dir, algorithm string) error {
 		return usage("keys generate: --algorithm is %q; use ES256, RS256 or EdDSA", algorithm)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the folder for keys: %w", err)
+		return fmt.Errorf("create the key directory: %w", err)
 	}
 	signs := filepath.Join(dir, issuerFile)
 	keys, err := keysFor(signs, algorithm)
@@ -112,7 +114,7 @@ func generateKeys(e env, dir, algorithm string) error {
 		return fmt.Errorf("make %s: %w", issuerFile, err)
 	}
 	by := keys.Signer(rescind.Ever).Algorithm()
-	fmt.Fprintf(e.stderr, "ready %s: signs tokens by %s; the value of issuer.keys-file\n", signs, by)
+	fmt.Fprintf(e.stderr, "ready %s: signs tokens with %s (issuer.keys-file)\n", signs, by)
 	for _, f := range keyFiles() {
 		path := filepath.Join(dir, f.name)
 		if _, err := os.Stat(path); err == nil {
@@ -131,7 +133,7 @@ func generateKeys(e env, dir, algorithm string) error {
 	if _, err := keysFor(filepath.Join(dir, oauthFile), signing.RS256); err != nil {
 		return fmt.Errorf("make %s: %w", oauthFile, err)
 	}
-	fmt.Fprintf(e.stderr, "ready %s: signs introspection; the value of oauth.key-file\n", filepath.Join(dir, oauthFile))
+	fmt.Fprintf(e.stderr, "ready %s: signs introspection responses (oauth.key-file)\n", filepath.Join(dir, oauthFile))
 	return nil
 }
 
@@ -174,7 +176,7 @@ func keysTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "token --user NAME", Short: "Print an access token of the demo issuer", Args: cobra.NoArgs}
 	flags := flagsOf(cmd)
 	user := flags.String("user", "", "subject of the token")
-	device := flags.String("device", "", "device, for people")
+	device := flags.String("device", "", "device name to put in the token")
 	life := flags.Duration("lifetime", time.Hour, "how long the token is valid")
 	dir := keysDir(cmd)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
@@ -236,15 +238,15 @@ func feedKeys(dir, cluster string) (stream.Keys, error) {
 func keysFollowerCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "follower",
-		Short: "Print the key for nodes that follow: it can't pose as a member",
-		Long: `Prints the value for follow.key-file or follower.Config.Key. It is derived from the cluster key, so it is
-the same each time. Its holder can read the digests of what is revoked, and can revoke.`,
+		Short: "Print the key for followers, which cannot be used to act as a member",
+		Long: `Prints the key for follow.key-file or follower.Config.Key. It is derived from the cluster key, so it is
+the same each time. Anyone who has it can read the digests of all revocations, and can revoke.`,
 		Args: cobra.NoArgs,
 	}
 	dir := keysDir(cmd)
 	flags := flagsOf(cmd)
 	name := keysClusterName(cmd)
-	relay := flags.Bool("relay", false, "for nodes that others may follow in turn")
+	relay := flags.Bool("relay", false, "print the key for a relay, which is a follower that accepts followers")
 	cmd.RunE = action(func(_ context.Context, e env) error {
 		keys, err := feedKeys(*dir, *name)
 		if err != nil {

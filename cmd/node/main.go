@@ -25,12 +25,12 @@ const (
 	exitRefused = 1
 	// The command line or the settings are wrong, or a file that they name cannot be read.
 	exitUsage = 2
-	// The node cannot be reached, or its answer was cut off.
+	// The node cannot be reached, or its response was cut off.
 	exitUnreachable = 3
-	// For `check`, the node cannot know, because it is stale or not ready. For `status --check`, its state is critical.
+	// For `check`, the node cannot decide, because it is stale or not ready. For `status --check`, its state is critical.
 	exitStale = 4
-	// The revocation stands and keeps spreading, but fewer nodes confirmed it in time than `--ack` asks for. Or a
-	// follower that reaches no member has applied it, and keeps it in memory for later.
+	// The revocation is in effect and continues to replicate, but fewer nodes confirmed it in time than `--ack`
+	// requires. Or a follower that cannot reach a member has applied it, and holds it only in memory until it can.
 	exitUnconfirmed = 5
 )
 

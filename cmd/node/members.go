@@ -26,10 +26,10 @@ func (q *quorumView) String() string {
 			q.Reached, q.Size, q.Need, q.List, strings.Join(q.Names, ", ")),
 	}
 	if len(q.Before) > 0 {
-		words = append(words, "a majority of the list before is needed, too: "+strings.Join(q.Before, ", "))
+		words = append(words, "a majority of the previous member list is also needed: "+strings.Join(q.Before, ", "))
 	}
 	if !q.Whole {
-		words = append(words, "this node does not count")
+		words = append(words, "this node does not count toward the majority")
 	}
 	if len(q.Missing) > 0 {
 		words = append(words, "missing: "+strings.Join(q.Missing, ", "))
@@ -42,20 +42,20 @@ func (q *quorumView) String() string {
 func acceptLossCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "accept-loss",
-		Short: "Have a member count again after the folders of several were lost",
+		Short: "Recover quorum after several members lost their data directories",
 		Args:  cobra.NoArgs,
 	}
 	fs := flagsOf(cmd)
-	yes := fs.Bool("yes", false, "give up every revocation that only lost folders held")
+	yes := fs.Bool("yes", false, "confirm the loss of every revocation that only the lost data directories held")
 	flags := addClientFlags(fs, adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		if !*yes {
-			return usage("members accept-loss: this gives up every revocation that only the lost folders held, " +
-				"so that tokens which were " +
-				"logged out may be good again; wait for the other members if their disks still exist, else say --yes")
+			return usage("members accept-loss: this gives up every revocation that only the lost data directories held, " +
+				"so logged-out tokens may become valid again; if the other members' disks still exist, wait for those " +
+				"members; otherwise pass --yes")
 		}
 		return changeMembers(ctx, e, flags, "accept-loss",
-			"The loss is accepted. 'rescind members' shows when this node counts.")
+			"The loss is accepted. 'rescind members' shows when this node counts toward the majority again.")
 	})
 	return cmd
 }
@@ -63,17 +63,17 @@ func acceptLossCommand() *cobra.Command {
 func forgetCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "forget NAME",
-		Short: "Stop waiting for a member that is gone for good",
-		Long: `Removes an unreachable member, by name or origin, from one node's staleness bound and from
-"all" and "majority", without waiting for cluster.forget-after. Run it against every member.
-Revocations that only the removed member holds are missing until it is back; then it counts
-again by itself. With cluster.members, change that list instead.`,
+		Short: "Stop waiting for a member that is permanently gone",
+		Long: `Makes one node stop counting an unreachable member in its staleness and in the ack levels
+"all" and "majority", without waiting for cluster.forget-after. NAME is the member's name or origin.
+Run the command against every member. Revocations that only the removed member holds are missing
+until it returns; it then counts again automatically. With cluster.members, change that list instead.`,
 		Args: oneOperand("the member, as 'rescind members' shows it"),
 	}
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		return changeMembers(ctx, e, flags, url.PathEscape(e.args[0])+"/forget",
-			"This node no longer waits for that member. Repeat this against each of the others.")
+			"This node no longer waits for that member. Run the same command against every other member.")
 	})
 	return cmd
 }

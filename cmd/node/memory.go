@@ -55,13 +55,14 @@ func memoryOf(c *config.Config) (memory, error) {
 	fit := m.setBytes / recordBytes
 	switch {
 	case fit < 1000:
-		return m, fmt.Errorf("%s is %d MiB, of which a node takes %d MiB besides its revocations; raise it",
+		return m, fmt.Errorf("%s is %d MiB, but a node needs %d MiB before it stores any revocation; raise the limit",
 			from, m.limit>>20, (memoryReserve+m.clients)>>20)
 	case !c.Given("revocations.max"):
 		m.records = min(fit, math.MaxInt32)
 	case m.records > fit:
-		return m, fmt.Errorf("revocations.max is %d, but %s leaves room for %d: "+
-			"lower the one or raise the other to %d MiB", m.records, from, fit, limitFor(m.records)>>20+1)
+		return m, fmt.Errorf("revocations.max is %d, but %s is only enough for %d: lower revocations.max, or raise the "+
+			"limit to %d MiB",
+			m.records, from, fit, limitFor(m.records)>>20+1)
 	}
 	return m, nil
 }
@@ -78,11 +79,12 @@ func (m memory) log(c *config.Config, log *slog.Logger) {
 	if !c.Memory.FromCgroup {
 		return
 	}
-	log.Info("memory.limit is not set: taken from the control group of this process",
+	log.Info("memory.limit is not set; using the memory limit of this process's control group",
 		"limit_mib", m.limit>>20, "revocations_max", m.records)
 	if least := int64(memoryReserve) + m.clients; m.limit < least {
-		log.Warn("the control group leaves this node less memory than it takes besides its revocations; "+
-			"it may be killed", "limit_mib", m.limit>>20, "besides_mib", least>>20)
+		log.Warn("the control group's memory limit is below what a node needs without any revocations; the node may be "+
+			"killed",
+			"limit_mib", m.limit>>20, "besides_mib", least>>20)
 	}
 }
 

@@ -29,11 +29,11 @@ func TestMemoryIsSharedOut(t *testing.T) {
 			(4<<30 - 128<<20) / 2, ""},
 		"as set, too many": {[]string{"--memory.limit=428MiB", "--revocations.max=10_000_000"}, math.MaxInt64, 0,
 			0,
-			"revocations.max is 10000000, but memory.limit leaves room for 5617371: " +
-				"lower the one or raise the other to 663 MiB"},
+			"revocations.max is 10000000, but memory.limit is only enough for 5617371: " +
+				"lower revocations.max, or raise the limit to 663 MiB"},
 		"as set, what it says": {[]string{"--memory.limit=663MiB", "--revocations.max=10_000_000"}, math.MaxInt64,
 			10_000_000, 535 << 20 / 4 * 2, ""},
-		"the default, but set": {[]string{"--revocations.max=10000000"}, 428 << 20, 0, 0, "but GOMEMLIMIT leaves room"},
+		"the default, but set": {[]string{"--revocations.max=10000000"}, 428 << 20, 0, 0, "but GOMEMLIMIT is only enough"},
 		"small, what it says": {[]string{"--memory.limit=162MiB", "--revocations.max=232_000"}, math.MaxInt64,
 			232_000, 10 << 20 / 3 * 2, ""},
 		"too little at all": {[]string{"--memory.limit=128MiB"}, math.MaxInt64, 0, 0, "memory.limit is 128 MiB"},
@@ -80,7 +80,7 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 		"too small, and it starts": {nil, nil, 64 << 20, 57 << 20, 57 << 20 / 8 / 28,
 			"90 % of the control group's 64MiB", ""},
 		"more than fit were wanted": {[]string{"--revocations.max=10_000_000"}, nil, 512 << 20, 0, 0,
-			"", "revocations.max is 10000000, but the control group's memory limit leaves room for"},
+			"", "revocations.max is 10000000, but the control group's memory limit is only enough for"},
 	} {
 		cfg, err := config.Loader{Args: c.args, Environ: c.environ, CgroupMemory: func() int64 { return c.cgroup }}.Load()
 		if err != nil {

@@ -11,10 +11,10 @@ import (
 )
 
 func keysHashCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "hash", Short: "Print what a file keeps of a secret", Args: cobra.NoArgs,
-		Long: `Reads a secret from standard input and prints its hash: sha256 for admin.tokens-file,
-secret-hash for oauth.clients-file.`}
-	use := flagsOf(cmd).String("for", "", "admin or client")
+	cmd := &cobra.Command{Use: "hash", Short: "Hash an admin token or a client secret", Args: cobra.NoArgs,
+		Long: `Reads a secret from standard input and prints its hash. With --for admin, the hash is the sha256 field of
+admin.tokens-file. With --for client, it is the secret-hash field of oauth.clients-file.`}
+	use := flagsOf(cmd).String("for", "", "kind of secret: admin or client")
 	cmd.RunE = action(func(_ context.Context, e env) error { return printHash(e, *use) })
 	return cmd
 }
@@ -35,7 +35,7 @@ func printHash(e env, use string) error {
 		}
 		_, err = fmt.Fprintf(e.stdout, "%s\n", hash)
 	default:
-		return usage("keys hash: say --for admin or --for client")
+		return usage("keys hash: pass --for admin or --for client")
 	}
 	return err
 }

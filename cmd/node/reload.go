@@ -80,7 +80,7 @@ func (r *reloader) run(ctx context.Context, every time.Duration, hangup <-chan o
 		case <-hangup:
 			r.settings.told = nil // who asks is answered
 			if r.all() {
-				r.log.Info("SIGHUP: settings and files read again")
+				r.log.Info("SIGHUP: reloaded settings and files")
 			}
 		case <-poll.C:
 			if !r.settings.changed(stamps(r.config().Files())) || !r.all() {
@@ -108,7 +108,7 @@ func (r *reloader) all() bool {
 		c()
 	}
 	if !slices.Equal(before, r.settings.read) {
-		r.log.Info("read again", "what", settingsName, "changed", strings.Join(r.config().Changed(cfg), ", "))
+		r.log.Info("reloaded", "what", settingsName, "changed", strings.Join(r.config().Changed(cfg), ", "))
 	}
 	r.settings = watched{read: stampsBefore(before, r.config().Files(), cfg.Files()), good: true}
 	r.tellRestart(cfg)
@@ -119,7 +119,7 @@ func (r *reloader) all() bool {
 	}
 	for i, u := range r.units {
 		if !slices.Equal(read[i], r.named[i].read) {
-			r.log.Info("read again", "what", u.name)
+			r.log.Info("reloaded", "what", u.name)
 		}
 		r.named[i] = watched{read: read[i], good: true}
 	}
@@ -158,7 +158,7 @@ func (r *reloader) each() {
 		}
 		commit()
 		if !slices.Equal(now, w.read) {
-			r.log.Info("read again", "what", u.name)
+			r.log.Info("reloaded", "what", u.name)
 		}
 		*w = watched{read: now, good: true}
 		r.mended(u.name)
@@ -173,7 +173,7 @@ func (r *reloader) failed(what string, w *watched, now []stamp, err error) {
 		return
 	}
 	w.told = now
-	r.log.Error("what has changed can't be used; what was read before stays in force", "what", what, "error", err)
+	r.log.Error("reload failed; the previous configuration stays in effect", "what", what, "error", err)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.failing[what] = err.Error()
@@ -210,7 +210,7 @@ func (r *reloader) tellRestart(cfg *config.Config) {
 		return
 	}
 	for _, key := range now {
-		r.log.Warn("this setting has changed, but takes a restart", "setting", key)
+		r.log.Warn("this setting has changed, but needs a restart to take effect", "setting", key)
 	}
 }
 

@@ -104,7 +104,7 @@ func TestReloadIsAllOrNothing(t *testing.T) {
 		rig.put(t, "node.yaml", "log: {level: nonsense}\n")
 		rig.passed(5)
 		rig.want(t, "first", "first", "info", "b", "settings")
-		if n := strings.Count(rig.log.String(), "stays in force"); n != 3 {
+		if n := strings.Count(rig.log.String(), "stays in effect"); n != 3 {
 			t.Errorf("three faults are told %d times:\n%s", n, rig.log.String())
 		}
 		if got := rig.r.status().Failures; got != 3 {
@@ -142,7 +142,7 @@ func TestReloadAtHangup(t *testing.T) {
 			synctest.Wait()
 		}
 		rig.want(t, "first", "first", "info", "settings")
-		if n := strings.Count(rig.log.String(), "stays in force"); n != 2 {
+		if n := strings.Count(rig.log.String(), "stays in effect"); n != 2 {
 			t.Errorf("told %d times:\n%s", n, rig.log.String())
 		}
 	})

@@ -32,7 +32,7 @@ func newRooms(c *config.Config, m memory, log *slog.Logger) *rooms {
 		r.grpc = admission.NewRoom("connections to grpc.addr", plan.GRPC, log)
 		r.calls = admission.NewRoom("calls of gRPC without a message", plan.Calls, log)
 	}
-	log.Debug("what clients may take", "http", plan.HTTP, "admin", plan.Admin, "grpc", plan.GRPC,
+	log.Debug("admission limits", "http", plan.HTTP, "admin", plan.Admin, "grpc", plan.GRPC,
 		"requests", plan.Requests, "calls", plan.Calls, "gossip_bytes", plan.GossipBytes)
 	return r
 }

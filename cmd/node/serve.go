@@ -48,7 +48,7 @@ func withSettings(cmd *cobra.Command, run func(context.Context, env) error) *cob
 	cmd.SetHelpFunc(func(c *cobra.Command, _ []string) {
 		_ = config.WriteUsage(c.OutOrStdout(), c.CommandPath())
 		if switches {
-			fmt.Fprintf(c.OutOrStdout(), "\nOf this command alone:\n%s", c.LocalFlags().FlagUsages())
+			fmt.Fprintf(c.OutOrStdout(), "\nFlags of this command only:\n%s", c.LocalFlags().FlagUsages())
 		}
 	})
 	cmd.ValidArgsFunction = func(c *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
@@ -258,7 +258,7 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 	}
 	c.EmailIsSubject, c.Providers = cfg.Events.Email == "subject", providers(cfg.Tokens.Issuers)
 	if cfg.OAuth.KeyFile != "" && cfg.OAuth.Issuer == "" {
-		return c, errors.New("oauth.key-file needs oauth.issuer, the name under which it signs")
+		return c, errors.New("oauth.key-file needs oauth.issuer, which is the iss claim of signed responses")
 	}
 	if cfg.OAuth.KeyFile != "" {
 		keys, err := signing.Load(cfg.OAuth.KeyFile)
@@ -270,8 +270,8 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 	c.StatusTTL = cfg.OAuth.StatusListTTL
 	for k, i := range cfg.Tokens.Issuers {
 		if len(i.PublishStatus) > 0 && c.Signer == nil {
-			return c, fmt.Errorf("tokens.issuers[%d].publish-status: set oauth.issuer and oauth.key-file, "+
-				"which name and sign the list", k)
+			return c, fmt.Errorf("tokens.issuers[%d].publish-status: set oauth.issuer and oauth.key-file too; they are "+
+				"needed to sign the list", k)
 		}
 		for _, name := range i.PublishStatus {
 			c.StatusLists = append(c.StatusLists, statuslist.List{Name: name, Size: cfg.OAuth.StatusListSize})

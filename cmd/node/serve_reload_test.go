@@ -261,7 +261,7 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	code := run(t.Context(), env{
 		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out,
 	})
-	if code != 0 || !strings.Contains(out.String(), "take a restart to change: gossip.bind\n") {
+	if code != 0 || !strings.Contains(out.String(), "changed, but need a restart: gossip.bind\n") {
 		t.Errorf("status ends with %d and prints\n%s", code, out.String())
 	}
 }
@@ -337,7 +337,7 @@ func TestHangupWhileStarting(t *testing.T) {
 		return resp.StatusCode == 200
 	})
 	await(t, "the signal is obeyed", func() bool {
-		return strings.Contains(p.out.String(), "SIGHUP: settings and files read again")
+		return strings.Contains(p.out.String(), "SIGHUP: reloaded settings and files")
 	})
 	if err := p.end(t, os.Interrupt); err != nil {
 		t.Errorf("after SIGINT: %v", err)

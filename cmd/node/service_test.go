@@ -256,7 +256,7 @@ func TestInterfaces(t *testing.T) {
 
 	// All of it is replaced, and once by nonsense, which changes nothing.
 	put(t, file("admins.yaml"), "- {name: alice, token: x}\n")
-	await(t, "the nonsense is noticed", func() bool { return strings.Contains(p.out.String(), "stays in force") })
+	await(t, "the nonsense is noticed", func() bool { return strings.Contains(p.out.String(), "stays in effect") })
 	if got := status(addrs[1], "/v1/cluster", alice); got != 200 {
 		t.Errorf("after a bad file alice gets %d", got)
 	}

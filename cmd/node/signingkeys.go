@@ -23,16 +23,19 @@ const publishAhead = 15 * time.Minute
 func keysRotateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "rotate",
-		Short: "Add a signing key, which takes over later, or drop one that has leaked",
+		Short: "Rotate the token signing key, or remove a leaked key",
 		Args:  cobra.NoArgs,
 	}
 	flags := flagsOf(cmd)
 	dir := keysDir(cmd)
 	ahead := flags.Duration("ahead", publishAhead,
-		"how long the new key is published before it signs; verifiers fetch keys every 10 minutes")
-	keep := flags.Duration("keep", token.DefaultMaxLifetime, "how long old keys verify: the longest lifetime of any token")
-	algorithm := flags.String("algorithm", "", "of the new key: ES256, RS256 or EdDSA; empty: that of the latest")
-	leaked := flags.String("leaked", "", "kid of a key to drop at once; its tokens end")
+		"how long to publish the new key before it starts signing; verifiers fetch keys every 10 minutes")
+	keep := flags.Duration("keep", token.DefaultMaxLifetime, "how long to keep old keys for verification; use the "+
+		"longest lifetime of any token")
+	algorithm := flags.String("algorithm", "", "algorithm of the new key: ES256, RS256 or EdDSA; the default is the "+
+		"newest key's algorithm")
+	leaked := flags.String("leaked", "", "kid of a leaked key to remove immediately; tokens signed with it become "+
+		"invalid")
 	cmd.RunE = action(func(_ context.Context, e env) error {
 		return rotateKeys(e, *dir, signing.Rotation{Ahead: *ahead, Keep: *keep, Algorithm: *algorithm}, *leaked)
 	})
@@ -56,7 +59,7 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 		return err
 	})
 	if errors.Is(err, token.ErrUnknownKey) {
-		return usage("keys rotate: there is no key %.130q in %s; 'keys list' shows them", leaked, path)
+		return usage("keys rotate: there is no key %.130q in %s; 'rescind keys list' shows the keys", leaked, path)
 	}
 	if err != nil {
 		return err
@@ -66,14 +69,14 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 	}
 	if leaked != "" {
 		fmt.Fprintf(e.stderr,
-			"rescind: nodes that don't fetch the keys again at once still trust the one that leaked; "+
-				"end its tokens there with\n  rescind revoke --scope kid --id %s\n", leaked)
+			"rescind: nodes trust the leaked key until they reload the keys; to reject its tokens now, run\n  rescind "+
+				"revoke --scope kid --id %s\n", leaked)
 	}
 	return listKeys(e, path, false)
 }
 
 func keysListCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "Show the signing keys", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "list", Short: "List the token signing keys", Args: cobra.NoArgs}
 	dir := keysDir(cmd)
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
 	cmd.RunE = action(func(_ context.Context, e env) error {

@@ -113,12 +113,12 @@ func (f fleetView) tree() (lines []string) {
 }
 
 func statusCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "status", Short: "Show a node and its staleness", Args: cobra.NoArgs,
-		Long: `Shows a node, its staleness, what is wrong and what to do about it.
+	cmd := &cobra.Command{Use: "status", Short: "Show a node's status and problems", Args: cobra.NoArgs,
+		Long: `Shows a node's status and staleness, any problems, and how to fix them.
 
-With --check, the exit code says the worst of it: 0 nothing or a notice, 1 a warning, 4 critical,
-and 3 where the node did not say.`}
-	check := flagsOf(cmd).Bool("check", false, "have the exit code say how the node is, for scripts and monitoring")
+With --check, the exit code reflects the worst problem: 0 none or a notice, 1 a warning, 4 critical or not ready,
+and 3 if the status could not be fetched.`}
+	check := flagsOf(cmd).Bool("check", false, "report the node's health in the exit code, for scripts and monitoring")
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		v, err := showCluster(ctx, e, flags, statusTable)
@@ -168,13 +168,13 @@ func statusTable(w io.Writer, v clusterView) {
 		row("revocations", "%d", v.Revocations.Total)
 	}
 	if f := v.Follows; f != nil {
-		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "nobody yet"), f.Relays+1)
+		row(f.State, "%s, at depth %d", cmp.Or(f.Parent, "no parent yet"), f.Relays+1)
 		row("members", "%s", cmp.Or(strings.Join(f.Members, ", "), "unknown"))
 	} else {
 		row("members", "%s", states(v))
 	}
 	if f := v.Followers; f != nil {
-		row("followers", "%d of %d, and %d in all", len(f.Connected), f.Most, f.Total)
+		row("followers", "%d of %d connected, %d including those below relays", len(f.Connected), f.Most, f.Total)
 		for _, line := range f.tree() {
 			row("", "%s", line)
 		}
@@ -201,10 +201,10 @@ func statusTable(w io.Writer, v clusterView) {
 	if s := v.Settings; s.Digest != "" {
 		row("settings", "%s", s.Digest)
 		if len(s.Failing) > 0 {
-			row("", "can't be read again: %s", strings.Join(s.Failing, ", "))
+			row("", "reload failed: %s", strings.Join(s.Failing, ", "))
 		}
 		if len(s.NeedRestart) > 0 {
-			row("", "take a restart to change: %s", strings.Join(s.NeedRestart, ", "))
+			row("", "changed, but need a restart: %s", strings.Join(s.NeedRestart, ", "))
 		}
 	}
 	for _, r := range v.Reasons {
@@ -237,7 +237,7 @@ func states(v clusterView) string {
 }
 
 func membersCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "members", Short: "Show the other nodes as one node sees them", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "members", Short: "List the other members as one node sees them", Args: cobra.NoArgs}
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		_, err := showCluster(ctx, e, flags, membersTable)
@@ -249,7 +249,7 @@ func membersCommand() *cobra.Command {
 
 func membersTable(w io.Writer, v clusterView) {
 	if f := v.Follows; f != nil {
-		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only their names; ask one of them for more.\n",
+		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only the members' names. Ask a member for details.\n",
 			strings.Join(f.Members, "\n"))
 		return
 	}

@@ -36,7 +36,7 @@ ready        false
 staleness    unknown
 revocations  7 of 9
 members      2 alive, 1 silent
-followers    2 of 9, and 6 in all
+followers    2 of 9 connected, 6 including those below relays
              ├─ relay, 300 ms
              │  └─ 4 below it; stalest: pod, 7.0 s
              └─ loading, unknown
@@ -44,7 +44,7 @@ stalest      pod, 7.0 s
 gossip       connected
 nats         down: no * route
 settings     12ab
-             can't be read again: certificate
+             reload failed: certificate
 critical     NATS is down.
              Nobody is told.
              What to do: Start it.

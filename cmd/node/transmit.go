@@ -79,8 +79,8 @@ func (t *transmitting) prepare(cfg *config.Config) (commit func(), err error) {
 	return func() { t.SetIdentity(cfg.OAuth.Issuer, keys) }, nil
 }
 
-var errNoIdentity = errors.New("events.receivers-file: set oauth.issuer and oauth.key-file too, " +
-	"the name and the keys under which events are sent")
+var errNoIdentity = errors.New("events.receivers-file: set oauth.issuer and oauth.key-file too; they are needed to " +
+	"sign events")
 
 // close may be called on nil.
 func (t *transmitting) close() error {

@@ -85,7 +85,7 @@ func (f *service) prepareTransport(c *config.Config) (func(), error) {
 	}
 	return func() {
 		if err := f.node.SetTransportKeys(keys); err != nil {
-			f.log.Error("transport keys that are good can't be set", "error", err)
+			f.log.Error("cannot apply the new transport keys", "error", err)
 		}
 	}, nil
 }
@@ -115,7 +115,7 @@ func (f *service) preparePolicy(c *config.Config) (func(), error) {
 	return func() {
 		m.keepTo()
 		if err := f.node.SetPolicy(p); err != nil {
-			f.log.Error("a policy that is good can't be set", "error", err)
+			f.log.Error("cannot apply the new policy settings", "error", err)
 		}
 	}, nil
 }
@@ -150,7 +150,7 @@ func anonymousRate(c *config.Config) float64 {
 
 func readCertificate(certFile, keyFile string) (*tls.Certificate, error) {
 	if certFile == "" || keyFile == "" {
-		return nil, fmt.Errorf("http.tls-cert-file and http.tls-key-file go together; set both or none")
+		return nil, fmt.Errorf("set both http.tls-cert-file and http.tls-key-file, or neither")
 	}
 	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
 	if err != nil {

@@ -27,7 +27,8 @@ type watchedEvent struct {
 }
 
 func watchCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "watch", Short: "Print revocations and members as they change", Args: cobra.NoArgs}
+	cmd := &cobra.Command{Use: "watch", Short: "Print revocations and membership changes as they " +
+		"happen", Args: cobra.NoArgs}
 	flags := addClientFlags(flagsOf(cmd), adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		c, err := flags.client()
@@ -50,7 +51,7 @@ func (c *client) watch(ctx context.Context, e env) error {
 	if ctx.Err() != nil {
 		return nil // it was stopped
 	}
-	return &exitError{exitUnreachable, fmt.Errorf("the node has ended the stream: %w", cmp.Or(err, io.EOF))}
+	return &exitError{exitUnreachable, fmt.Errorf("the node closed the stream: %w", cmp.Or(err, io.EOF))}
 }
 
 // printEvents copies the events of a stream: as JSON, one a line, or in words.
@@ -63,7 +64,7 @@ func (c *client) printEvents(w io.Writer, stream io.Reader) error {
 		}
 		var v watchedEvent
 		if err := decodeAnswer([]byte(data), &v); err != nil {
-			return errors.New("what it sends is not an event")
+			return errors.New("the node sent data that is not an event")
 		}
 		if c.json {
 			fmt.Fprintf(w, "%s\n", legibleJSON([]byte(data)))
@@ -80,7 +81,7 @@ func (c *client) printEvents(w io.Writer, stream io.Reader) error {
 func (v watchedEvent) words() string {
 	switch {
 	case v.Cause != "":
-		return "the node has ended: " + v.Cause
+		return "the node has stopped: " + v.Cause
 	case v.Member != "":
 		return fmt.Sprintf("member %s is %s", v.Member, v.State)
 	case v.Here:

@@ -105,7 +105,7 @@ func proxies() codec {
 				if err != nil {
 					a, err := netip.ParseAddr(s)
 					if err != nil {
-						return errors.New("addresses and networks, such as 10.0.0.0/8, several as a list or separated by commas")
+						return errors.New("addresses and networks, such as 10.0.0.0/8, as a list or comma-separated")
 					}
 					p = netip.PrefixFrom(a, a.BitLen())
 				}
@@ -133,8 +133,8 @@ func origins() codec {
 				u, err := url.Parse(s)
 				if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Hostname() == "" ||
 					s != strings.ToLower(u.Scheme+"://"+u.Host) {
-					return errors.New("origins as browsers send them, such as https://app.example: in lower case, " +
-						"without a path or a final slash")
+					return errors.New("origins as browsers send them, such as https://app.example: lower case, with no path " +
+						"or trailing slash")
 				}
 			}
 			c.HTTP.Origins = all
@@ -157,7 +157,7 @@ func join() codec {
 				name, dns := strings.CutPrefix(s, "dns+")
 				full, err := gossipPeer(name)
 				if err != nil {
-					return errors.New("host:port, dns+name:port or dnssrv+name, several as a list or separated by commas")
+					return errors.New("host:port, dns+name:port or dnssrv+name, as a list or comma-separated")
 				}
 				if dns {
 					full = "dns+" + full

@@ -13,8 +13,8 @@ func clientNames() codec {
 			for _, s := range names {
 				kind, name, _ := strings.Cut(s, ":")
 				if name == "" || kind != "uri" && kind != "dns" && kind != "cn" {
-					return errors.New("uri:, dns: or cn: and a name without commas, " +
-						"such as uri:spiffe://example/ops or cn:alice, several as a list or separated by commas")
+					return errors.New("uri:, dns: or cn: followed by a name without commas, such as uri:spiffe://example/ops " +
+						"or cn:alice, as a list or comma-separated")
 				}
 			}
 			c.Admin.ClientNames = names

@@ -112,7 +112,7 @@ func (r *reading) onlyLoopback(c *Config) {
 		for _, a := range s.addresses {
 			if a != "" && !loopback.Is(strings.TrimPrefix(a, "dns+")) {
 				r.bad(s.key, r.values[s.key],
-					"beyond loopback, set cluster.key-file to a key that `rescind keys generate` makes")
+					"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`")
 				break
 			}
 		}

@@ -17,17 +17,17 @@ func eventRows() []setting {
 	return []setting{
 		row("events.email", "refuse",
 			text(func(c *Config) *string { return &c.Events.Email }, oneOf("refuse", "subject")),
-			"security events about an email address: refuse, or subject where it is the sub of your tokens").live(),
+			"how to treat security events that identify a user by email address: refuse, or subject (use the address as "+
+				"the sub of your tokens)").live(),
 		row("events.receivers-file", "", text(func(c *Config) *string { return &c.Events.ReceiversFile }, anyText),
-			"YAML file with the list of receivers that are told of revocations by security events; needs "+
+			"YAML file with the list of receivers that are notified of revocations by security events; requires "+
 				"oauth.issuer and oauth.key-file").own().of(described(receiverFields)),
 		row("events.queue-bytes", "67108864", count(func(c *Config) *int { return &c.Events.QueueBytes }),
-			"bytes of events that may wait for one receiver; beyond them the oldest are dropped"),
+			"maximum bytes of events queued for one receiver; above this, the oldest events are dropped"),
 		row("events.poll-wait", "1m",
 			duration(func(c *Config) *time.Duration { return &c.Events.PollWait }, time.Second, 5*time.Minute),
-			"how long a poll for security events may stay open, at most 5m; more than the transmitter keeps one "+
-				"open that brings nothing").live(),
+			"timeout of a poll for security events, at most 5m; must exceed the transmitter's long-poll timeout").live(),
 		row("events.poll-max", "100", between(func(c *Config) *int { return &c.Events.PollMax }, 1, 500),
-			"security events that one poll asks for, 1 to 500").live(),
+			"maximum number of security events requested in one poll, 1 to 500").live(),
 	}
 }

@@ -46,7 +46,7 @@ func (r *reading) mapping(path, prefix string, n *yaml.Node, each func(name, con
 		name, content := n.Content[i], n.Content[i+1]
 		if line, again := first[name.Value]; again {
 			r.bad(prefix+name.Value, value{source: at(path, name.Line)},
-				fmt.Sprintf("use each key once; it is on line %d already", line))
+				fmt.Sprintf("use each key once; it is already on line %d", line))
 			continue
 		}
 		first[name.Value] = name.Line
@@ -80,7 +80,7 @@ func (r *reading) setting(key, path string, n *yaml.Node) {
 		}
 		v.text = strings.Join(all, ",")
 	default:
-		r.bad(key, v, "use a single value, not a list and not keys")
+		r.bad(key, v, "use a single value, not a list or a mapping")
 		return
 	}
 	r.values[key] = v

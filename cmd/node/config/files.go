@@ -12,52 +12,55 @@ import (
 // clientFields are the fields of an entry of oauth.clients-file.
 var clientFields = []field[httpapi.Client]{
 	in("id", func(c *httpapi.Client) any { return &c.ID },
-		"the client_id or azp in tokens that were issued to it; required"),
+		"the client's ID, as in the client_id or azp claim of its tokens; required"),
 	in("secret-hash", func(c *httpapi.Client) any { return &c.SecretHash },
-		"the bcrypt hash of its secret, as 'rescind keys hash --for client' prints it; without it and "+
-			"without public-keys the client is public"),
+		"bcrypt hash of the client's secret, from 'rescind keys hash --for client'; a client with neither this nor "+
+			"public-keys is a public client"),
 	in("public-keys", func(c *httpapi.Client) any { return &c.PublicKeys },
-		"a JWK Set or PEM, as text, with the keys by which it signs assertions (private_key_jwt)"),
+		"public keys that verify the client's assertions (private_key_jwt), as inline JWK Set or PEM text"),
 	in("claims", func(c *httpapi.Client) any { return &c.Claims },
-		"what it is told of a token beside what RFC 7662 lists; empty: all that the token says"),
+		"claims that introspection returns to the client in addition to those of RFC 7662; if unset, all claims are "+
+			"returned"),
 	in("introspect", func(c *httpapi.Client) any { return &c.Introspect },
-		"true lets it ask about any token, as a resource server must"),
+		"set to true to let the client introspect any token; required for a resource server"),
 	in("issue", func(c *httpapi.Client) any { return &c.Issue },
-		"true lets it have tokens issued for any subject, as the backend must that authenticates users; see issuer.url"),
+		"set to true to let the client request tokens for any subject; required for your login backend; see issuer.url"),
 	in("audience", func(c *httpapi.Client) any { return &c.Audience },
-		"who it is as a resource server: tokens for none of these are inactive to it; empty: it is told of all"),
+		"the client's audiences as a resource server; introspection reports tokens for other audiences as inactive; if "+
+			"unset, the audience is not checked"),
 }
 
 // adminFields are the fields of an entry of admin.tokens-file.
 var adminFields = []field[httpapi.Admin]{
 	in("name", func(a *httpapi.Admin) any { return &a.Name },
-		"who it is, for the audit log; required"),
+		"the administrator's name in the audit log; required"),
 	in("sha256", func(a *httpapi.Admin) any { return &a.SHA256 },
-		"the SHA-256 digest of the token, as 'rescind keys hash --for admin' prints it; required"),
+		"SHA-256 digest of the token, from 'rescind keys hash --for admin'; required"),
 }
 
 // receiverFields are the fields of an entry of events.receivers-file.
 var receiverFields = []field[ssf.Receiver]{
 	in("name", func(r *ssf.Receiver) any { return &r.Name },
-		"1 to 64 letters, digits, - and _, in logs and metrics and as stream_id; required"),
+		"the receiver's name in logs and metrics, and its stream_id: 1 to 64 letters, digits, - and _; required"),
 	in("audience", func(r *ssf.Receiver) any { return &r.Audience },
-		"the aud of its events; required"),
+		"aud claim of the events sent to the receiver; required"),
 	in("push", func(r *ssf.Receiver) any { return &r.Push },
-		"URL to which its events are sent; empty: it polls"),
+		"URL to push events to; if unset, the receiver polls for them"),
 	in("token-file", func(r *ssf.Receiver) any { return &r.TokenFile },
-		"file with the bearer token for that"),
+		"file with the bearer token to send with pushed events"),
 	in("sha256", func(r *ssf.Receiver) any { return &r.SHA256 },
-		"the SHA-256 digest of the bearer token with which it polls and manages its stream"),
+		"SHA-256 digest of the bearer token that the receiver uses to poll and to manage its stream"),
 	in("client", func(r *ssf.Receiver) any { return &r.Client },
-		"the client_id of the access tokens with which it may do that instead; they need the scope ssf.manage"),
+		"client_id of the access tokens that the receiver may use instead of that bearer token; they need the scope "+
+			"ssf.manage"),
 	in("client-issuer", func(r *ssf.Receiver) any { return &r.ClientIssuer },
-		"the iss of these tokens, one of tokens.issuers; required with client"),
+		"issuer of the receiver's access tokens, one of tokens.issuers; required with client"),
 	in("creates-stream", func(r *ssf.Receiver) any { return &r.CreatesStream },
-		"true: it gets nothing until it has created its stream; false: it has one from the start"),
+		"if true, the receiver gets no events until it creates its stream; if false, its stream exists from the start"),
 	in("issuer", func(r *ssf.Receiver) any { return &r.Issuer },
-		"the iss of the events that it transmits itself, which are not sent back to it"),
+		"iss claim of the events that the receiver itself transmits; they are not sent back to it"),
 	in("issuers", func(r *ssf.Receiver) any { return &r.Issuers },
-		"whose tokens' revocations it is told of; empty: those of all"),
+		"issuers whose revocations the receiver is notified of; if unset, all issuers"),
 }
 
 // Clients reads oauth.clients-file. Errors never repeat a value of it.

@@ -59,9 +59,9 @@ Every setting is a flag, an environment variable and a key in the YAML file,
 nested as in
   http:
     addr: 127.0.0.1:8080
-A flag beats the environment, which beats the file, which beats the default. An
-empty environment variable counts as not set. 'rescind config print' shows what
-is in force and where it comes from.
+Flags override environment variables, which override the file. An empty
+environment variable counts as unset. 'rescind config print' shows the effective
+settings and the source of each.
 
   --config (RESCIND_CONFIG)
       settings file, YAML

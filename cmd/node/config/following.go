@@ -34,31 +34,32 @@ func (c *Config) OwnMaxLifetime() time.Duration {
 func followRows() []setting {
 	return []setting{
 		row("cluster.follow", "", parents(),
-			"members or relays that this node follows, host:port or dns+name:port: it holds the revocations in memory "+
-				"and keeps none, so it needs no folder; a list, or separated by commas; the flag may be repeated"),
+			"members or relays to follow, each host:port or dns+name:port, as a list, comma-separated or in repeated "+
+				"flags; this makes the node a follower, which holds revocations in memory and needs no data directory"),
 		row("follow.listen", "", text(func(c *Config) *string { return &c.Follow.Listen }, optional(listenAddr)),
-			"host:port at which nodes with cluster.follow follow this one, TCP; empty: none does").own(),
+			"host:port (TCP) on which this node accepts followers; if unset, it accepts none").own(),
 		row("follow.key-file", "", text(func(c *Config) *string { return &c.Follow.KeyFile }, anyText),
-			"of a node with cluster.follow: file with the line that `rescind keys follower` prints, which can't "+
-				"pose as a member; empty: derived from cluster.key-file").own(),
+			"file with a follower's key, from 'rescind keys follower'; this key cannot be used to act as a member; if "+
+				"unset, it is derived from cluster.key-file").own(),
 		row("follow.max", "1000", count(func(c *Config) *int { return &c.Follow.Max }),
-			"how many nodes may follow this one; others ask elsewhere"),
+			"maximum number of followers connected to this node; further followers try another parent"),
 		row("follow.snapshots", "0", number(func(c *Config) *int { return &c.Follow.Snapshots }, 0),
-			"how many of them are sent all revocations at a time; 0: one for each processor"),
+			"maximum number of followers that receive a full snapshot at the same time; 0 means one per CPU"),
 		row("follow.max-age", "15m",
 			duration(func(c *Config) *time.Duration { return &c.Follow.MaxAge }, time.Second, 0),
-			"after about that time a follower chooses again whom it follows, so that new members get some"),
+			"approximate time after which a follower chooses its parent again, so that followers spread to new members"),
 		row(
 			"follow.writes",
 			"allow",
 			text(func(c *Config) *string { return &c.Follow.Writes }, oneOf("allow", "refuse")),
-			"what followers revoke or use up: allow or refuse",
+			"whether followers may revoke and consume tokens: allow or refuse",
 		),
 		row(
 			"follow.writes-per-second",
 			"0",
 			number(func(c *Config) *int { return &c.Follow.WritesPerSecond }, 0),
-			"how much of that this node makes durable for all followers together, one of which may have a quarter; 0: no bound",
+			"maximum writes per second that this node accepts from all followers together; one follower may use a quarter "+
+				"of it; 0 means no limit",
 		),
 	}
 }
@@ -69,7 +70,7 @@ func parents() codec {
 			names := listOf(v)
 			for _, a := range names {
 				if stream.CheckAddress(a) != nil {
-					return errors.New("host:port or dns+name:port, of the members' follow.listen")
+					return errors.New("the members' follow.listen addresses, each host:port or dns+name:port")
 				}
 			}
 			c.Follow.Parents = names
@@ -87,7 +88,7 @@ func (r *reading) following(c *Config) {
 		if c.Follow.KeyFile != "" {
 			bad(
 				"follow.key-file",
-				"leave it out, or set cluster.follow: a node that keeps revocations has cluster.key-file",
+				"remove it, or set cluster.follow; a member uses cluster.key-file instead",
 			)
 		}
 		return
@@ -97,21 +98,22 @@ func (r *reading) following(c *Config) {
 		"cluster.members": len(c.Cluster.Members) > 0, "cluster.bootstrap": c.Cluster.Bootstrap,
 	} {
 		if set {
-			bad(key, "leave it out with cluster.follow: a follower is not a member")
+			bad(key, "remove it when cluster.follow is set: a follower is not a member")
 		}
 	}
 	if c.Store.Kind == "jetstream" {
-		bad("store.kind", "leave it out with cluster.follow: a follower keeps no revocations")
+		bad("store.kind", "remove it when cluster.follow is set: a follower holds revocations in memory only")
 	}
 	if c.Follow.KeyFile != "" && c.Cluster.KeyFile != "" {
-		bad("follow.key-file", "use it or cluster.key-file; with the former alone this node can't pose as a member")
+		bad("follow.key-file", "set either this or cluster.key-file; prefer this, because a follower key cannot be used "+
+			"to act as a member")
 	}
 	if c.Follow.KeyFile == "" && c.Cluster.KeyFile == "" {
 		for _, a := range c.Follow.Parents {
 			if !loopback.Is(strings.TrimPrefix(a, "dns+")) {
 				bad(
 					"cluster.follow",
-					"beyond loopback, set follow.key-file to a file with what `rescind keys follower` prints",
+					"a non-loopback address needs follow.key-file; print the key with `rescind keys follower`",
 				)
 				break
 			}

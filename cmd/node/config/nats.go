@@ -26,29 +26,29 @@ func natsRows() []setting {
 	}
 	return []setting{
 		row("nats.url", "", text(func(c *Config) *string { return &c.NATS.URL }, optional(natsURLs)),
-			"NATS servers, nats://host:port (or tls, ws, wss), separated by commas; empty: no NATS").own(),
+			"comma-separated URLs of NATS servers, each nats://host:port (or tls, ws, wss); if unset, no external NATS "+
+				"server is used").own(),
 		row("nats.embedded", "false", embedded(),
-			"run a NATS server in this process: false, host:port, or true for the address in nats.url, else "+
-				"127.0.0.1:4222").own(),
+			"run a NATS server in this process: false, the host:port to listen on, or true to listen on the address in "+
+				"nats.url (127.0.0.1:4222 if that is unset)").own(),
 		file("nats.creds-file", func(n *NATS) *string { return &n.CredsFile },
-			"file with the JWT and seed of this node's NATS user, as nsc writes it; it and the nats.*-file below "+
-				"are read again when they change").own(),
+			"credentials file with the JWT and seed of this node's NATS user, as written by nsc; this file and the other "+
+				"NATS credential and TLS files are reloaded when they change").own(),
 		file("nats.nkey-file", func(n *NATS) *string { return &n.NKeyFile },
-			"file with the seed (SU...) of this node's NATS user, in place of credentials").own(),
+			"file with the NKey seed (SU...) of this node's NATS user, instead of nats.creds-file").own(),
 		file("nats.token-file", func(n *NATS) *string { return &n.TokenFile },
-			"file with the token that the NATS servers ask for, in place of credentials").own(),
+			"file with the NATS authentication token, instead of nats.creds-file").own(),
 		file("nats.user", func(n *NATS) *string { return &n.User },
-			"this node's user at the NATS servers, in place of credentials; needs nats.password-file").own(),
+			"NATS user name, instead of nats.creds-file; requires nats.password-file").own(),
 		file("nats.password-file", func(n *NATS) *string { return &n.PasswordFile },
-			"file with that user's password").own(),
+			"file with the password for nats.user").own(),
 		file("nats.tls-ca-file", func(n *NATS) *string { return &n.CAFile },
-			"file with the authorities of the NATS servers' certificates, in PEM; no connection without TLS is "+
-				"used; empty: the system's").own(),
+			"file with the CA certificates that verify the NATS servers, in PEM; setting it makes TLS mandatory; if "+
+				"unset, the system's CAs are used").own(),
 		file("nats.tls-cert-file", func(n *NATS) *string { return &n.CertFile },
-			"file with this node's certificate chain for NATS servers that ask for one, in PEM; needs "+
-				"nats.tls-key-file").own(),
+			"file with this node's client certificate chain for NATS, in PEM; requires nats.tls-key-file").own(),
 		file("nats.tls-key-file", func(n *NATS) *string { return &n.KeyFile },
-			"file with its private key, in PEM").own(),
+			"file with the private key for nats.tls-cert-file, in PEM").own(),
 	}
 }
 
@@ -66,6 +66,6 @@ func (r *reading) oneLogin(c *Config) {
 	}
 	if len(given) > 1 {
 		r.bad(given[0], r.values[given[0]],
-			"set one of "+strings.Join(given, ", ")+"; a node logs in at NATS in one way")
+			"set only one of "+strings.Join(given, ", ")+"; a node uses one NATS authentication method")
 	}
 }

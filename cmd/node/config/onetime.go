@@ -18,20 +18,21 @@ type OneTime struct {
 func oneTimeRows() []setting {
 	return []setting{
 		row("one-time.strict", "false", onOff(func(c *Config) *bool { return &c.OneTime.Strict }),
-			"let strict one-time tokens be used, which the servers in nats.url decide about with JetStream: true "+
-				"or false"),
+			"set to true to enable strict one-time tokens, for which JetStream on the servers in nats.url decides which "+
+				"use is the first"),
 		row("one-time.buckets", "4", between(func(c *Config) *int { return &c.OneTime.Buckets }, 1, 64),
-			"over how many JetStream buckets strict one-time tokens are spread, 1 to 64; the same on every node, "+
-				"and fixed once one was used"),
+			"number of JetStream buckets for strict one-time tokens, 1 to 64; must be the same on all nodes, and cannot "+
+				"change after the first use"),
 		row("one-time.replicas", "1", replicas(func(c *Config) *int { return &c.OneTime.Replicas }),
-			"servers that hold each bucket: 1, 3 or 5"),
+			"number of JetStream replicas of each bucket: 1, 3 or 5"),
 		row("one-time.dangerously-assume-sync", "false",
 			onOff(func(c *Config) *bool { return &c.OneTime.DangerouslyAssumeSync }),
-			"true: every server in nats.url has sync_interval: always, which it does not tell; if one has not, a "+
-				"power failure can let a token be used twice"),
+			"set to true to confirm that every server in nats.url sets sync_interval: always; Rescind cannot check this, "+
+				"and if it is false, a power failure can let a token be used twice"),
 		row("one-time.on-double-use", "report",
 			text(func(c *Config) *string { return &c.OneTime.OnDoubleUse }, oneOf("report", "end-session")),
-			"what to do about a token that two nodes accepted in mode available: report, or end-session"),
+			"what to do when two nodes accepted the same one-time token in mode available: report, or end-session (also "+
+				"revoke the token's session)"),
 	}
 }
 

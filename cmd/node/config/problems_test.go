@@ -87,13 +87,13 @@ func TestProblems(t *testing.T) {
 				`use local, majority, all, or a number of other nodes up to 10000`,
 		},
 		"twice in the file": {
-			file: "http:\n  addr: :1\n  addr: :2\n", want: "http.addr (node.yaml:3): use each key once; it is on line 2 already",
+			file: "http:\n  addr: :1\n  addr: :2\n", want: "http.addr (node.yaml:3): use each key once; it is already on line 2",
 		},
 		"section twice": {
-			file: "log: {}\nhttp: {}\nlog: {}\n", want: "log (node.yaml:3): use each key once; it is on line 1 already",
+			file: "log: {}\nhttp: {}\nlog: {}\n", want: "log (node.yaml:3): use each key once; it is already on line 1",
 		},
 		"list for a value": {
-			file: "http:\n  addr: [a]\n", want: "http.addr (node.yaml:2): use a single value, not a list and not keys",
+			file: "http:\n  addr: [a]\n", want: "http.addr (node.yaml:2): use a single value, not a list or a mapping",
 		},
 		"alias": {
 			file: "log:\n  level: &a info\n  format: *a\n",
@@ -124,7 +124,7 @@ func TestProblems(t *testing.T) {
 		},
 		"origin with a path": {args: []string{"--http.cors-origins=https://app.example/"},
 			want: "http.cors-origins is \"https://app.example/\" (--http.cors-origins): use " +
-				"origins as browsers send them, such as https://app.example: in lower case, without a path or a final slash"},
+				"origins as browsers send them, such as https://app.example: lower case, with no path or trailing slash"},
 		"flag without value": {
 			args: []string{"--http.addr", "--log.level=warn"}, want: "http.addr (--http.addr): use a value after the flag",
 		},
@@ -134,26 +134,26 @@ func TestProblems(t *testing.T) {
 		},
 		"no key, gossip": {
 			args: []string{"--gossip.bind", "0.0.0.0:1"}, want: "gossip.bind is \"0.0.0.0:1\" (--gossip.bind): " +
-				"beyond loopback, set cluster.key-file to a key that `rescind keys generate` makes",
+				"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`",
 		},
 		"no key, advertise": {
 			args: []string{"--gossip.advertise", "10.0.0.1"},
-			want: "gossip.advertise is \"10.0.0.1\" (--gossip.advertise): beyond loopback, " +
-				"set cluster.key-file to a key that `rescind keys generate` makes",
+			want: "gossip.advertise is \"10.0.0.1\" (--gossip.advertise): a non-loopback address needs " +
+				"cluster.key-file; create the key with `rescind keys generate`",
 		},
 		"no key, join": {
 			args: []string{"--gossip.join", "localhost,dns+peers:1"},
-			want: "gossip.join is \"localhost,dns+peers:1\" (--gossip.join): beyond loopback, " +
-				"set cluster.key-file to a key that `rescind keys generate` makes",
+			want: "gossip.join is \"localhost,dns+peers:1\" (--gossip.join): a non-loopback address needs " +
+				"cluster.key-file; create the key with `rescind keys generate`",
 		},
 		"no key, NATS": {
 			args: []string{"--nats.url", "nats://127.0.0.1,nats://nats"},
-			want: "nats.url is \"nats://127.0.0.1,nats://nats\" (--nats.url): beyond loopback, " +
-				"set cluster.key-file to a key that `rescind keys generate` makes",
+			want: "nats.url is \"nats://127.0.0.1,nats://nats\" (--nats.url): a non-loopback address needs " +
+				"cluster.key-file; create the key with `rescind keys generate`",
 		},
 		"no key, embedded": {
 			args: []string{"--nats.embedded", ":4222"}, want: "nats.embedded is \":4222\" (--nats.embedded): " +
-				"beyond loopback, set cluster.key-file to a key that `rescind keys generate` makes",
+				"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`",
 		},
 		"which is embedded": {
 			args: []string{"--nats.embedded", "--nats.url=nats://[::1]:1,nats://[::1]:2"},
@@ -166,8 +166,8 @@ func TestProblems(t *testing.T) {
 		},
 		"two logins": {
 			args: []string{"--nats.creds-file=c", "--nats.user=u", "--nats.password-file=p"},
-			want: `nats.creds-file is "c" (--nats.creds-file): set one of nats.creds-file, nats.user; ` +
-				`a node logs in at NATS in one way`,
+			want: `nats.creds-file is "c" (--nats.creds-file): set only one of nats.creds-file, nats.user; ` +
+				`a node uses one NATS authentication method`,
 		},
 		"with a comma": {
 			args: []string{"--nats.url", "nats://u:hun,ter2@127.0.0.1"},
@@ -205,8 +205,8 @@ func TestProblems(t *testing.T) {
 				"http.addr is \"z\" (node.yaml:2): use host:port, such as 127.0.0.1:8080 or 0.0.0.0:8080\n" +
 				"log.level is \"x\" (--log.level): use debug, info, warn or error\n" +
 				"log.format is \"y\" (RESCIND_LOG_FORMAT): use text or json\n" +
-				"gossip.bind is \"10.1.1.1\" (--gossip.bind): beyond loopback, " +
-				"set cluster.key-file to a key that `rescind keys generate` makes"},
+				"gossip.bind is \"10.1.1.1\" (--gossip.bind): a non-loopback address needs " +
+				"cluster.key-file; create the key with `rescind keys generate`"},
 	} {
 		t.Run(name, func(t *testing.T) { wantProblems(t, c.args, c.environ, c.file, c.want) })
 	}

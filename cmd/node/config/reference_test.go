@@ -35,7 +35,7 @@ func referencePage() string {
 Each setting is a key in the YAML file, nested below its section, an environment variable and a flag: ` +
 		"`http.addr`" + ` is
 ` + "`--http.addr`" + ` and ` + "`RESCIND_HTTP_ADDR`" +
-		`. A flag beats the environment, which beats the file, which beats the default.
+		`. Flags override environment variables, which override the file.
 ` + "`--config`" + ` or ` + "`RESCIND_CONFIG`" + ` names the file. An empty environment variable counts as not set.
 ` + "`rescind config check`" + ` lists every mistake. There is a commented [example file](node.yaml).
 

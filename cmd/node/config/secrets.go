@@ -48,20 +48,22 @@ func (c *Config) TransportKeys() (all [][]byte, err error) {
 		return nil, err
 	}
 	if c.Cluster.KeyFile == "" {
-		return nil, errors.New("cluster.transport-keys-file: set cluster.key-file too; it keys the digests of revocations")
+		return nil, errors.New("cluster.transport-keys-file: set cluster.key-file too; the digests of revocations are " +
+			"derived from it")
 	}
 	line := 0
 	for text := range strings.Lines(string(b)) {
 		line++
 		key, ok := keys.Decode(strings.TrimSpace(text))
 		if !ok {
-			return nil, fmt.Errorf("cluster.transport-keys-file: line %d of %s is not a key; each line must be 32 "+
-				"bytes in base64, as `rescind keys generate` makes them", line, c.Cluster.TransportKeysFile)
+			return nil, fmt.Errorf("cluster.transport-keys-file: line %d of %s is not a key; each line must be 32 bytes "+
+				"in base64, like the cluster.key that `rescind keys generate` creates",
+				line, c.Cluster.TransportKeysFile)
 		}
 		all = append(all, key)
 	}
 	if all == nil {
-		return nil, fmt.Errorf("cluster.transport-keys-file: %s holds no key; write one, or leave the setting out",
+		return nil, fmt.Errorf("cluster.transport-keys-file: %s holds no key; add a key, or remove the setting",
 			c.Cluster.TransportKeysFile)
 	}
 	return all, nil
@@ -79,7 +81,8 @@ func (c *Config) AdminToken() ([]byte, error) {
 	}
 	if len(b) < minAdminToken || bytes.ContainsFunc(b, unprintable) {
 		return nil, fmt.Errorf("admin.token-file: %s does not hold a token; it must be at least %d printable ASCII "+
-			"characters without spaces, as `rescind keys generate` makes them", c.Admin.TokenFile, minAdminToken)
+			"characters without spaces; `rescind keys generate` creates one",
+			c.Admin.TokenFile, minAdminToken)
 	}
 	return b, nil
 }

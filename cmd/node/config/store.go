@@ -14,21 +14,22 @@ type Store struct {
 func storeRows() []setting {
 	return []setting{
 		row("store.kind", "disk", text(func(c *Config) *string { return &c.Store.Kind }, oneOf("disk", "jetstream")),
-			"where revocations are kept: disk (data.dir), or jetstream: one stream on the servers in nats.url that "+
-				"all nodes share, so that they need no disk"),
+			"where revocations are stored: disk (in data.dir) or jetstream (in one shared stream on the servers in "+
+				"nats.url, so that nodes need no disk)"),
 		row("store.stream", "", text(func(c *Config) *string { return &c.Store.Stream }, optional(clusterName)),
-			"name of the stream; empty: rescind-log- and the cluster's name"),
+			"name of the JetStream stream; the default is rescind-log- followed by cluster.name"),
 		row("store.domain", "", text(func(c *Config) *string { return &c.Store.Domain }, optional(clusterName)),
-			"JetStream domain that the stream is in, where nats.url names leaf nodes of it; empty: the servers' "+
-				"own"),
+			"JetStream domain of the stream, needed if nats.url points to leaf nodes; if unset, the servers' own domain "+
+				"is used"),
 		row("store.replicas", "1", replicas(func(c *Config) *int { return &c.Store.Replicas }),
-			"servers that hold the stream: 1, 3 or 5; counts when it is made"),
+			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created"),
 		row("store.max-bytes", "1GiB", size(func(c *Config) *int64 { return &c.Store.MaxBytes }, 1<<20),
-			"size at which the stream refuses more, such as 512MiB; counts when it is made"),
+			"maximum size of the stream, such as 512MiB; a full stream refuses new revocations; applies only when the "+
+				"stream is created"),
 		row("store.dangerously-assume-sync", "false",
 			onOff(func(c *Config) *bool { return &c.Store.DangerouslyAssumeSync }),
-			"true: every server in nats.url has sync_interval: always, which it does not tell; if one has not, a "+
-				"power failure can take acknowledged revocations"),
+			"set to true to confirm that every server in nats.url sets sync_interval: always; Rescind cannot check this, "+
+				"and if it is false, a power failure can lose acknowledged revocations"),
 	}
 }
 
