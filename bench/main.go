@@ -5,6 +5,20 @@
 //	go run ./bench all --quick   runs most of them in short
 //
 // Every command takes --out report.html for a page and --json FILE for figures.
+//
+// # Method
+//
+//   - The systems that are compared take turns within each round, so that noise affects them all. Ratios are taken
+//     within a round, and a figure is the median of the rounds. If a round has too few samples for a percentile, all
+//     rounds are pooled.
+//   - Calls are made on schedule, whether or not earlier calls have returned. A revocation that does not arrive in
+//     time counts at the timeout's value.
+//   - The propagation delay ("window") is measured to the last node, unless the figure's name contains "each".
+//   - Against a running cluster, the delay is measured twice. The acknowledgement needs no common clock, but includes
+//     the other node's fsync and the return trip. The first refused check includes the latency from bench to the nodes.
+//   - A run is marked noisy if other processes took more than 15 % of the processors' time, if the hypervisor took
+//     more than 2 %, or if the quartiles of the rounds are more than 25 % apart.
+//   - diff compares medians with the Mann-Whitney U test at 5 %. It compares counts that must be 0 exactly.
 package main
 
 import (

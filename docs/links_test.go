@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // repository is what all paths in these tests are relative to.
@@ -57,28 +59,45 @@ func TestIndexNamesEveryPage(t *testing.T) {
 	}
 }
 
-// TestNamedSettingsAndMetricsExist compares the guides with the two references that are generated from the code.
+// TestNamedSettingsAndMetricsExist compares every page with the two references that are generated from the code.
+// A page may also name a value of the Helm chart, since those look like settings.
 func TestNamedSettingsAndMetricsExist(t *testing.T) {
 	settings, metrics := read(t, "docs/reference/configuration.md"), read(t, "docs/reference/metrics.md")
 	setting := regexp.MustCompile("`(([a-z-]+)\\.[a-z-]+)[`:]")
-	fileName := regexp.MustCompile(`\.(key|token|jwks|yaml|conf|log)$`)
+	fileName := regexp.MustCompile(`\.(key|token|jwks|yaml|conf|log|go)$`)
 	metric := regexp.MustCompile("`(rescind_\\w+)[`{ ]")
-	for _, folder := range []string{"tutorials", "howto", "reference", "explanation"} {
-		for _, page := range files(t, "docs/"+folder, ".md") {
-			text := read(t, page)
-			for _, m := range setting.FindAllStringSubmatch(text, -1) {
-				isSetting := strings.Contains(settings, "\n## "+m[2]+"\n") && !fileName.MatchString(m[1])
-				if isSetting && !strings.Contains(settings, "| `"+m[1]+"`") {
-					t.Errorf("%s names %s, which is not a setting", page, m[1])
-				}
+	helm := helmValues(t)
+	for _, page := range append(files(t, "docs", ".md"), "README.md", "CONTRIBUTING.md", "SECURITY.md") {
+		text := read(t, page)
+		for _, m := range setting.FindAllStringSubmatch(text, -1) {
+			isSetting := strings.Contains(settings, "\n## "+m[2]+"\n") && !fileName.MatchString(m[1])
+			if isSetting && !helm[m[1]] && !strings.Contains(settings, "| `"+m[1]+"`") {
+				t.Errorf("%s names %s, which is not a setting", page, m[1])
 			}
-			for _, m := range metric.FindAllStringSubmatch(text, -1) {
-				if page != "docs/reference/metrics.md" && !strings.Contains(metrics, "`"+m[1]+"`") {
-					t.Errorf("%s names %s, which is not a metric", page, m[1])
-				}
+		}
+		for _, m := range metric.FindAllStringSubmatch(text, -1) {
+			if page != "docs/reference/metrics.md" && !strings.Contains(metrics, "`"+m[1]+"`") {
+				t.Errorf("%s names %s, which is not a metric", page, m[1])
 			}
 		}
 	}
+}
+
+// helmValues returns the chart's values of the form "section.name".
+func helmValues(t *testing.T) map[string]bool {
+	t.Helper()
+	var chart map[string]any
+	if err := yaml.Unmarshal([]byte(read(t, "deploy/helm/rescind/values.yaml")), &chart); err != nil {
+		t.Fatal(err)
+	}
+	values := map[string]bool{}
+	for section, content := range chart {
+		fields, _ := content.(map[string]any)
+		for name := range fields {
+			values[section+"."+name] = true
+		}
+	}
+	return values
 }
 
 // checkTarget reports a target whose file or anchor does not exist.

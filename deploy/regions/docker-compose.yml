@@ -22,8 +22,8 @@
 #   docker network disconnect regions_wan "$(dc ps -q nats-b)"
 #   docker network connect --alias nats-b regions_wan "$(dc ps -q nats-b)"
 #
-# Make the way 80 ms long, as root, on a kernel that has netem (docs/scale.md
-# has another way):
+# Delay the link by 80 ms, as root, on a kernel that has netem ("go run ./bench
+# regions" measures a delayed link without it):
 #
 #   for s in nats-a nats-b; do
 #     pid=$(docker inspect -f '{{.State.Pid}}' "$(dc ps -q $s)")
