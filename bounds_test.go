@@ -39,17 +39,27 @@ func TestEveryBoundIsSaid(t *testing.T) {
 	}
 }
 
-// TestProtocolNamesTests keeps docs/protocol.md true: whatever test it names exists.
+// TestProtocolNamesTests checks that every test named in docs/protocol.md or testdata/promises.yaml exists.
 func TestProtocolNamesTests(t *testing.T) {
-	tests := testsOfModule(t)
+	exist := testsOfModule(t)
 	doc, err := os.ReadFile("docs/protocol.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range testName.FindAllString(string(doc), -1) {
-		if !tests[name] {
-			t.Errorf("%s does not exist", name)
+	checkTests(t, exist, "docs/protocol.md", regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(string(doc), -1))
+
+	type promiseMap struct {
+		Promises []struct {
+			Promise string
+			Tests   []string
 		}
+	}
+	promises := readYAML[promiseMap](t, "testdata/promises.yaml").Promises
+	if len(promises) == 0 {
+		t.Error("no promise is listed")
+	}
+	for _, p := range promises {
+		checkTests(t, exist, p.Promise, p.Tests)
 	}
 }
 

@@ -2,37 +2,36 @@ package rescind_test
 
 import (
 	"os"
-	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
-var testName = regexp.MustCompile(`\bTest[A-Z]\w+`)
-
-// TestEveryThreatHasItsTest keeps docs/threat-model.md true: each row of its first
-// table names tests, and each of them exists.
+// TestEveryThreatHasItsTest checks that the first table of docs/threat-model.md and testdata/attacks.yaml name the
+// same attackers, and that each attacker has at least three existing tests.
 func TestEveryThreatHasItsTest(t *testing.T) {
 	exist := testsOfModule(t)
+	var tested []string
+	for _, a := range readYAML[attackMap](t, "testdata/attacks.yaml").Attackers {
+		tested = append(tested, a.Attacker)
+		if len(a.Tests) < 3 {
+			t.Errorf("%q has only %d tests", a.Attacker, len(a.Tests))
+		}
+		checkTests(t, exist, a.Attacker, a.Tests)
+	}
+
 	doc, err := os.ReadFile("docs/threat-model.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, rest, _ := strings.Cut(string(doc), "|---|---|---|---|\n")
+	_, rest, _ := strings.Cut(string(doc), "---|\n")
 	table, _, _ := strings.Cut(rest, "\n\n")
-	rows := strings.Split(table, "\n")
-	if len(rows) < 6 {
-		t.Errorf("only %d attackers", len(rows))
+	var described []string
+	for row := range strings.Lines(table) {
+		attacker, _, _ := strings.Cut(strings.TrimPrefix(row, "| "), " | ")
+		described = append(described, attacker)
 	}
-	for _, row := range rows {
-		attacker := strings.TrimSpace(strings.Split(row, "|")[1])
-		names := testName.FindAllString(row, -1)
-		if len(names) < 3 {
-			t.Errorf("%s: only %d tests", attacker, len(names))
-		}
-		for _, name := range names {
-			if !exist[name] {
-				t.Errorf("%s: %s does not exist", attacker, name)
-			}
-		}
+	if len(tested) < 6 || !slices.Equal(described, tested) {
+		t.Errorf("the threat model describes the attackers %q, but the map has tests for %q", described, tested)
 	}
 }

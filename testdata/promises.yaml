@@ -1,0 +1,56 @@
+# The map from each promise of docs/protocol.md to its tests. bounds_test.go checks that the tests exist.
+promises:
+  - promise: Three named members survive the loss of one; the last one refuses checks until another returns
+    tests: [TestNamedMajority, TestNamedRestartOfAll]
+  - promise: A new data directory does not count until it has fetched what the others hold
+    tests: [TestNamedFolderLost, TestFolderThatWentBack, TestNamedAcceptLoss]
+  - promise: The member list changes by one name at a time, and no record is missed meanwhile
+    tests: [TestNamedListGrowsAndShrinks, TestTwoChanges, TestRemovedMemberIsStoppedEarly]
+  - promise: A node that is not named is directed to follow
+    tests: [TestNotNamed]
+  - promise: No timeout makes a node ready once it has met a member or begun a transfer
+    tests: [TestPeerMetIsNotAlone, TestReadyHoldsAll, TestNamedFolderLost]
+  - promise: Members that left occupy no slot, and a full cluster notifies joining nodes
+    tests: [TestLeaversTakeNoPlace, TestFullClusterTellsNewcomers]
+  - promise: A mismatched key or an unreachable seed is no proof that a node is alone
+    tests: [TestKeyThatDoesNotFit, TestNobodyReached]
+  - promise: The staleness bound does not depend on how many members have left
+    tests: [TestLeaversDoNotSlowTheLiving]
+  - promise: A member that left or was removed stays unlisted after all nodes restart
+    tests: [TestWhoLeftStaysGone, TestRestartRevivesNobody]
+  - promise: Two processes with copies of one data directory do not stop each other for ever
+    tests: [TestClonedFolderDoesNotFlap]
+  - promise: A replayed message revives no member and causes little traffic
+    tests: [TestReplayOfTheDead, TestReplayedMessages, TestAnsweredOnce, TestOneMemberMakesANodeSendSoMuch]
+  - promise: A closed or failed node never accepts a token, and its watches end
+    tests: [TestOneTerminalState, TestWatchEndsWhereNothingWasLoaded]
+  - promise: A node whose clock is in doubt answers 503 instead of judging by its clock
+    tests: [TestClockInDoubt]
+  - promise: Ambiguous settings are refused, and no token outlives its revocation
+    tests: [TestNoNumberIsNegative, TestTokensMustNotOutliveTheirRevocation]
+  - promise: Repair logs and measurements are bounded
+    tests: [TestLogsOfAllStreamsAreBounded, TestMeasuredIsPruned]
+  - promise: Clocks that jump together lose no revocation
+    tests: [TestClocksJumpTogether, TestDiskDropsLater]
+  - promise: A member that reaches no peer confirms nothing
+    tests: [TestBackOutOfReach, TestNobodyIsNotAll, TestMajorityOfSeeds]
+  - promise: No position is acknowledged without its base, and no entry of a version vector decreases
+    tests: [TestNoAcknowledgementWithoutABase, TestVectorNeverGoesBack, TestManyForgottenMembers]
+  - promise: Two members that reach each other only through a third keep their staleness bound
+    tests: [TestThroughAThird]
+  - promise: Two joining nodes do not vouch for each other beside a third that has data
+    tests: [TestNewcomersThatAreNotHeard, TestNewcomersDoNotVouchForEachOther]
+  - promise: Every member is shown with a name
+    tests: [TestNoMemberIsNameless]
+  - promise: Forwarding keeps a detour open, and overload does not amplify it
+    tests: [TestDetoursLast, TestDelayIsNotAmplified, TestLossIsNotAmplified]
+  - promise: Open clusters that meet merge and report it, unless they have no identity yet
+    tests: [TestClustersMeet, TestSplitAtTheStart]
+  - promise: An administrator's removal of a member affects one node only
+    tests: [TestRemovedMember]
+
+  # These tests show known limits.
+  - promise: A witness that has recorded a second data directory under a name never counts the first again
+    tests: [TestNamesakeThatWasNoted]
+  - promise: A restored snapshot can go unnoticed, unless the member starts with an empty data directory
+    tests: [TestSnapshotWithoutTheStep, TestSnapshotIsMovedAside]
