@@ -1,23 +1,79 @@
-// Package model explores the protocol of named members: every order of events of
-// a small cluster, to the last one. It guarantees nothing about the code of
-// package gossip; it says that the rules which that code follows are enough, and
-// that none of them can be left out.
+// Package model explores every order of events in a small cluster of named members. It proves nothing about the code
+// of package gossip. It shows that the rules in docs/protocol.md are sufficient, and which of them are necessary;
+// package gossiptest checks that the code follows them.
 //
-// A [Quorum] is about who counts: one record, members that are replaced while
-// their old processes live on, founding, changes of the list, and folders that
-// are rolled back. [Streams] is about what a statement covers: two records and more,
-// origins that restart, bases, crashes, and vectors that come in parts.
+// The method is explicit-state model checking as in TLC (Yu, Manolios, Lamport, 1999). The model is written in Go
+// instead of TLA+, so that it runs with the other tests and needs no second language.
 //
-// Time is one event, σ: a member, the reader, sends a heartbeat, and from then on
-// echoes of it count. The oracle after every step is the sentence that a node
-// states: a reader that could now state a bound back to σ, or become ready, refuses
-// everything that a majority had acknowledged before σ. A message may be as late as
-// one likes: what is said is what its sender knew when it sent it.
+// # What is modelled
 //
-// [Explore] visits the states breadth first, so what it finds is the shortest way
-// there. It keeps 64 bits of each state; that two of a hundred million coincide has a
-// probability of three in ten thousand.
+// A [Quorum] models who is a voter. It has one record, lost disks, crashes, members that are replaced while their old
+// processes keep running, bootstrap, changes of the list, dropped vector entries and rolled-back data directories.
 //
-// The method is explicit-state model checking as in TLC (Yu, Manolios, Lamport, 1999).
-// What was explored, and what was found, is in docs/model.md.
+// [Streams] models what a statement covers. It has three members, four records of two origins, a restart of one
+// origin, bases, crashes, state transfers, and version vectors that arrive in parts.
+//
+// Time is one event, σ: one member, the reader, sends a heartbeat, and echoes count from then on. After every step the
+// oracle asks whether the reader could state a bound back to σ, or become ready, without a record that a majority had
+// acknowledged before σ. A message may be delayed arbitrarily, and reflects what its sender knew when it was sent.
+//
+// rules_test.go explores four more rules, each by itself and to the end:
+//
+//	rule                    modelled                                  left out
+//	readiness               a cold start of three nodes               unreachable nodes
+//	staleness               one peer, three heartbeats and records    epochs
+//	staleness of followers  a member, a relay and a leaf              clock drift
+//	replay                  nine messages, two transports             a restart of the receiver, and timestamps
+//
+// # What is left out
+//
+// The model has no members that lie, no crash of the reader, no more than two replaced members, and no replaced
+// process that keeps running while the list changes. Members that differ only in name are treated as identical.
+//
+// If an event can happen at several times and the earliest is the worst case, only the earliest is explored. For
+// example, an acknowledgement is sent and counted at once, because later its sender would know more and be refused
+// more often. That the earliest time is the worst is argued, not checked.
+//
+// [Explore] searches breadth first, so every counterexample is a shortest one. It keeps 64 bits of each state. Among a
+// hundred million states, the probability of a collision is three in ten thousand.
+//
+// "go test ./gossip/model" explores the small configurations, and ".ci/step model" explores all of them, up to 40
+// million states each. Two searches reach that limit without a violation and are incomplete: Streams with one crash
+// (complete to 19 steps), and three members with three replacements, two of the same name (complete to 24 steps).
+//
+// # Why each rule exists
+//
+// "go test ./gossip/model -run Plants -v" removes the rules one at a time and prints the counterexamples.
+//
+//	without                               what goes wrong
+//	W1                                    a record of an epoch without a base is in no vector that its holder states
+//	W2                                    the holder reports nothing of the origin, so the reader seems up to date
+//	W3                                    a replaced origin still counts towards a majority
+//	R1                                    one part of a vector is echoed before the record arrives
+//	R2                                    a replaced process reads, with an echo from its successor's witness
+//	I1: q witnesses                       the only remaining holder is not asked
+//	I1: more than half as witnesses       two replaced members have no witness in common
+//	I1: void sets of witnesses            two new directories each have the other's old process as a witness
+//	I1: stored before it counts           a crash loses what the new directory had fetched
+//	I2                                    nobody can tell the old process from the new one, or a crash erases that
+//	I3                                    an empty directory echoes
+//	a durable bootstrap vote              a disk that is lost during the bootstrap leads to two clusters
+//	removing cluster.bootstrap            two empty directories bootstrap a second cluster
+//	keeping vector entries                a new directory never learns of a record that all others hold
+//	checking a restarted directory        a rolled-back directory echoes, and no peer that knows better is asked
+//	both majorities during a change       readers of the old list and writers of the new list do not meet
+//	one list for each number              two lists take effect
+//	one change at a time                  five members become two, whose majority is disjoint from the old one
+//	void sets if one knows a later list   three of five read, although the other two have long been the list
+//	reporting after learning of a list    a member reports its vector and then acknowledges under the old list
+//	the new majority catching up          the new majority holds nothing
+//	a full majority of the old list       two lists with the same number take effect
+//	discarding echoes at a new list       an echo counts from before its sender had caught up
+//
+// Majorities of lists that differ by one name always overlap. The rules about both majorities, catching up and
+// discarding echoes make any list safe after any other. The second round of I1 is an extra safeguard: while void sets
+// of witnesses are refused, removing the round breaks nothing with five members and two lost disks.
+//
+// The simulator finds violations of W1 to I3, and a list that takes effect at once (-run Plant -sim.plant). Only the
+// model finds the removal of both safeguards of I1, and a second change that begins before the first is in effect.
 package model
