@@ -1,4 +1,4 @@
-// Mutate shows that the tests of docs/attacks.md would notice: it takes one defence after
+// Mutate shows that the tests of testdata/attacks.yaml would notice: it takes one defence after
 // the other out of the code, as .ci/mutations says, and runs the tests that are to fail
 // then. The working tree is left alone: the compiler sees changed files in place of it. All
 // mutations for the tests of one package are in one program, which is told by a variable

@@ -35,6 +35,9 @@ const (
 // Hash- and Space-Efficient Bloom Filters", 2007): all bits of a record are in
 // one cache line. Once it has readers, Go accesses its words atomically, and their
 // bits are never cleared, so readers and writers need nothing else.
+//
+// The library only sizes and holds the bits: its own Test spreads a record over many cache lines. One filter serves
+// all shards, so that a check need not read a shard's header first. Blocks of 64 bytes and huge pages are no faster.
 type blocked struct {
 	blocks []block
 	bloom  *bloom.BloomFilter // holds the memory of blocks

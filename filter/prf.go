@@ -37,7 +37,10 @@ import (
 // the advantage against AES-128 as a pseudo-random permutation.
 //
 // This variant has not been reviewed by a cryptographer outside the project, and wants such a
-// review. docs/decisions.md says why no established keyed hash takes its place.
+// review. An established keyed hash would be preferred if it cost at most a quarter more. But hashing and looking up
+// three identifiers takes 1.4 times as long with SipHash-2-4, 3 times with GMAC, CMAC or HighwayHash, and 18 times with
+// BLAKE2s (BenchmarkKeyedHashes). In a large set the processor overlaps checks while it waits for memory, so the hash
+// with the fewest instructions wins.
 type prf struct {
 	rounds  [11]uint128 // the key schedule of AES-128
 	offsets [2]uint128  // of the first two blocks

@@ -14,5 +14,7 @@ var hasVAES = cpu.X86.HasAVX512VAES && cpu.X86.HasAVX2
 // hash sets n hashes from out on to the function p of start and each of n
 // strings. n is at least 1. It reads nothing of the strings but their bytes.
 //
+// It takes pointers because a 16-byte load of two words that Go has just written stalls store forwarding.
+//
 //go:noescape
 func hash(p *prf, start *uint128, strings *string, n int, out *uint128)

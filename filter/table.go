@@ -18,6 +18,8 @@ import (
 // first byte of the digest is the shard's and makes room for the top of the
 // expiry. A wide table holds any record, in 32.
 //
+// A fuller table would save a few bytes a record, but at 95 % an insert probes some 200 slots and checks slow down.
+//
 // One writer at a time; readers of find need no lock. Invariant: low is
 // written last, and once it is not 0, the digest in its slot never changes and
 // issuedBefore only grows.

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// These are the shortest ways of docs/model.md, on the code. Random days take them too seldom.
+// These tests replay the counterexamples of package model on the code. Random simulations reach them too seldom.
 // Each step checks what the nodes claim.
 
 func founded(t *testing.T, members int) scenario {

@@ -57,6 +57,9 @@ const (
 )
 
 // encoder writes an answer in the wire format of protobuf.
+//
+// Bypassing the generated types saves most allocations of a check. The price is that this package knows some twenty
+// field numbers of Envoy's stable API, so fuzz tests compare both directions with the protobuf library.
 type encoder struct {
 	wire []byte
 

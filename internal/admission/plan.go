@@ -21,6 +21,9 @@ type Plan struct {
 
 // What each takes at its worst, in bytes. TestAttackMemory in cmd/node holds the sum
 // against what a process takes.
+//
+// An idle connection takes far less, but the client decides what its connection becomes. Idle connections are not
+// evicted, because that would also cost honest clients theirs.
 const (
 	connectionBytes = 128 << 10 // a header of 36 KiB and a body of 64 KiB, with what reading them left behind
 	requestBytes    = 64 << 10  // a header

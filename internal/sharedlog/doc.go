@@ -24,6 +24,10 @@
 // also says how many messages its origin has written into each bucket, and nobody
 // believes its position who has read fewer.
 //
+// Marks travel in the stream itself, because only reading one back proves that everything before it has been read. A
+// consumer's heartbeat does not: a server that lags behind its leader sends those too. Roll-up is off, because it would
+// let one published message wipe the stream.
+//
 // A node without a disk has no identity to keep: each start is a new origin. Its
 // marks carry its confirmed clock, so that the next node continues from there.
 //

@@ -75,6 +75,9 @@ func (i *Issuer) OldPassword(subject string, at time.Time) rescind.Revocation {
 // tokens stay as good as they are. It takes 34 records. Verifiers with AuthTime know these; a
 // Checker that is asked about a rescind.Token directly does not. What can't be a sid of this issuer
 // is an *rescind.InvalidError, and ends nothing.
+//
+// No record can exempt a session. So for each of 32 bits of the sid's hash, one record revokes the half of the
+// subject's sessions that the kept session is not in. Another session escapes once in 2^32 times.
 func (i *Issuer) PasswordChangedExcept(
 	ctx context.Context, subject, session string, at time.Time, ack rescind.Ack,
 ) (rescind.Receipt, error) {

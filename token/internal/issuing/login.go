@@ -146,6 +146,9 @@ func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 // SpreadOver is over how many milliseconds dates of sessions are spread that end all
 // earlier ones. Two nodes that open such sessions at once, and pick the same date,
 // leave both alive: within one millisecond once in so many times.
+//
+// A session is dated before it revokes the others, so that the latest of concurrent logins wins on every node. The
+// date is random because nobody assigns fixed slots to nodes.
 const SpreadOver = 64
 
 func spread() rescind.Millis { return rescind.Millis(rand.N(SpreadOver)) }

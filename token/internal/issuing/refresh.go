@@ -323,6 +323,8 @@ func (i *Issuer) resume(v *Verified) (session, error) {
 // successorID returns the jti of the token of type typ that replaces the refresh token
 // called id. It depends on nothing else, so that the copies of a token that two nodes
 // have signed at a rotation of the keys have one successor.
+//
+// The hash needs no secret: a jti grants nothing, and whoever can compute the next one already holds this token.
 func successorID(typ, id string) string {
 	sum := sha256.Sum256([]byte(typ + "\x00" + id))       // typ is a constant without NUL
 	return base32.StdEncoding.EncodeToString(sum[:])[:26] // 130 bits, like rand.Text
