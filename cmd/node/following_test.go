@@ -120,7 +120,7 @@ func TestServeFollows(t *testing.T) {
 	}
 	await(t, "the member shows the tree", func() bool {
 		status := command("status", "--addr", "http://"+addrs[0], "--admin-token-file", file("admin.token"))
-		return strings.Contains(status, "and 2 in all") && strings.Contains(status, "└─ 1 below it") &&
+		return strings.Contains(status, "2 including those below relays") && strings.Contains(status, "└─ 1 below it") &&
 			strings.Contains(status, "\nstalest")
 	})
 	if left, err := os.ReadDir(filepath.Join(dir, "rescind-data")); err == nil {

@@ -167,7 +167,7 @@ func TestAnotherAlgorithm(t *testing.T) {
 		t.Error("the latest key signs by EdDSA, and ES256 is good")
 	}
 	keys("generate", "--algorithm", "RS256")
-	if !strings.Contains(out.String(), "signs tokens by EdDSA") {
+	if !strings.Contains(out.String(), "signs tokens with EdDSA") {
 		t.Errorf("it is not said that the keys stay: %s", &out)
 	}
 }

@@ -49,6 +49,7 @@ func revokeCommand() *cobra.Command {
 
 A revocation does not end exactly at its expiry. To allow for clock skew, each node enforces it for at least
 90 seconds longer, until a background sweep removes it. So --expires-in 5s blocks tokens for 95 seconds or more.
+A member that started within the last hour may enforce it for much longer, until it trusts its clock.
 
 Exit code: 0 revoked, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that fewer nodes than --ack
 requires confirmed the revocation within --timeout; it is in effect and continues to replicate. A follower that
