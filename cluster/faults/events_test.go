@@ -1,7 +1,6 @@
 package faults
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,30 +15,6 @@ import (
 
 	"rescind"
 )
-
-const eventsHead = `
-What happens to a cluster that runs when the network changes under it. Revocations go on at one node meanwhile, and each answer of the
-others is held against what they say of their staleness. "Converges" means that all nodes that are left know each other and refuse what was revoked.
-
-| what happens | the nodes converge | their staleness is truthful | what is said |
-|---|---|---|---|
-`
-
-const othersTail = `
-Beside these, each with real servers:
-
-| what happens | what is seen | test |
-|---|---|---|
-| the link of a NATS leaf node comes and goes | both sides stay connected, their staleness says that they are parted, and nothing is missing afterwards | TestLeafNodeFlaps |
-| two of three JetStream servers of ` +
-	"`store.kind: jetstream`" +
-	` end, and come back | revocations get 503 and still reach the others, checks go on, store-away is said; then all goes on without a restart | TestLogWithoutQuorum |
-| NATS no longer accepts a node's credentials while it is connected | nats-login is said, with the setting; a new file is used without a restart | TestNATSLogin |
-| a link to NATS swallows everything | it is noticed within seconds and made anew | TestNATSBlackHole |
-| seeds are named by SRV records | they are joined at the ports that the records tell | TestSeedsBySRV |
-| a load balancer before a node forgets connections that are idle for 20 s | a client that keeps its connection is answered on it after 30 s | TestIdleConnections |
-| nodes behind a Kubernetes-like service are stopped and started one after the other, under load | no request fails, on kept connections either | TestEndpoints |
-`
 
 // eventCase is something that happens to a running cluster.
 type eventCase struct {
@@ -175,9 +150,8 @@ var eventCases = []eventCase{
 		}, told: "merged"},
 }
 
-// row runs c and says what was seen. A case in which the nodes do not converge, or one understates
-// its staleness, fails.
-func (c eventCase) row(t *testing.T) string {
+// check runs c. It fails if the nodes do not converge, or if one understates its staleness.
+func (c eventCase) check(t *testing.T) {
 	s := &scene{network: newNetwork(t, c.hosts), told: c.told}
 	c.run(s)
 	s.converge(c.nodes)
@@ -188,7 +162,6 @@ func (c eventCase) row(t *testing.T) string {
 	if c.told != "" && !within(30*time.Second, func() bool { s.states(c.nodes); return s.said != "" }) {
 		t.Errorf("nobody says %q", c.told)
 	}
-	return fmt.Sprintf("| %s | yes | yes | %s |", c.name, strings.ReplaceAll(cmp.Or(s.said, "nothing"), "|", "/"))
 }
 
 // trio starts a node in each of three hosts.

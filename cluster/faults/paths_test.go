@@ -23,10 +23,7 @@ import (
 	"rescind/internal/netns"
 )
 
-var (
-	paths      = flag.Bool("faults.paths", false, "try faults of the network between two nodes")
-	writeTable = flag.Bool("write-networks", false, "write docs/networks.md from what was seen")
-)
+var paths = flag.Bool("faults.paths", false, "try faults of the network between two nodes")
 
 // TestMain also serves as a node, to be run inside a host of a network.
 func TestMain(m *testing.M) {
@@ -173,7 +170,7 @@ const pathRecords = 3000
 
 // TestPaths: faults of the network between two nodes. A newcomer that becomes ready
 // holds everything; it states no staleness that is smaller than the truth; and what
-// does not get through is named.
+// does not get through is named. docs/troubleshooting.md summarises the cases.
 func TestPaths(t *testing.T) {
 	if why := netns.Missing(); why != "" {
 		t.Skip(why)
@@ -181,34 +178,15 @@ func TestPaths(t *testing.T) {
 	if !*paths {
 		t.Skip("takes minutes: -faults.paths")
 	}
-	rows, events := make([]string, 0, len(pathCases)), make([]string, 0, len(eventCases))
 	for _, c := range pathCases {
-		t.Run(c.name, func(t *testing.T) { rows = append(rows, c.run(t)) })
+		t.Run(c.name, c.run)
 	}
 	for _, c := range eventCases {
-		t.Run(c.name, func(t *testing.T) { events = append(events, c.row(t)) })
-	}
-	page := tableHead + strings.Join(rows, "\n") + "\n" + eventsHead + strings.Join(events, "\n") + "\n" + othersTail
-	t.Logf("\n%s", page)
-	if *writeTable && !t.Failed() {
-		if err := os.WriteFile("../../docs/networks.md", []byte(page), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		t.Run(c.name, c.check)
 	}
 }
 
-const tableHead = `# Faults of the network
-
-What two nodes that know each other by gossip alone do when the network between them is broken from the start: one
-holds 3,000 revocations, the other is new. Made by ` +
-	"`go test ./cluster/faults -run TestPaths -faults.paths -write-networks`" + ` in network
-namespaces; a table that is not true fails there.
-
-| the fault | the newcomer converges | its staleness is truthful | what is said |
-|---|---|---|---|
-`
-
-func (c pathCase) run(t *testing.T) string {
+func (c pathCase) run(t *testing.T) {
 	n := newNetwork(t, 2)
 	for host := range 2 {
 		for _, f := range c.fault {
@@ -249,9 +227,7 @@ func (c pathCase) run(t *testing.T) string {
 	if c.told != "" && said == "" {
 		t.Errorf("nobody says %q; %+v, %+v", c.told, newcomer.state(), holder.state())
 	}
-	truthful := c.truthful(t, holder, newcomer)
-	return fmt.Sprintf("| %s | %s | %s | %s |",
-		c.name, yes(converged), truthful, strings.ReplaceAll(cmp.Or(said, "nothing"), "|", "/"))
+	c.truthful(t, holder, newcomer)
 }
 
 // gossipAt is where a node listens by default.
@@ -283,31 +259,18 @@ func (n *network) startSelf(host int, env string) (end func()) {
 	return end
 }
 
-func yes(b bool) string {
-	if b {
-		return "yes"
-	}
-	return "no: it stays at 503"
-}
-
 // truthful revokes and looks, for a while, whether the newcomer ever claims to be
 // less behind than it is.
-func (c pathCase) truthful(t *testing.T, holder, newcomer pathNode) string {
-	known := false
+func (c pathCase) truthful(t *testing.T, holder, newcomer pathNode) {
 	for i := range 5 {
 		id := fmt.Sprint("new-", i)
 		holder.get("/revoke?id=" + id)
 		revoked := time.Now()
 		within(5*time.Second, func() bool {
 			stated := newcomer.state().Known
-			known = known || stated
 			return newcomer.truthful(t, id, revoked) || !stated && !c.converges
 		})
 	}
-	if !known {
-		return "it states none"
-	}
-	return "yes"
 }
 
 func patient(t *testing.T, what string, ok func() bool) {
