@@ -96,7 +96,7 @@ var known = map[cluster.ReasonKind]advice{
 			"If all members were rebuilt empty, it holds the last copy of their revocations.",
 		do: "If cluster.follow leads to the wrong cluster, correct the address. If the members were rebuilt, " +
 			"run 'rescind backup' against this follower before it stops, and restore the file into a member. " +
-			"A restart moves the follower to the new cluster: see docs/howto/restore.md."},
+			"A restart moves the follower to the new cluster: see docs/backup.md."},
 	cluster.ReasonMixedParents: {severity: Warning,
 		meaning: "This follower stays with its cluster, but a follower that starts now may join the other one.",
 		do: "Make cluster.follow lead to one cluster only, and give each cluster its own cluster.name. " +
@@ -112,7 +112,7 @@ var known = map[cluster.ReasonKind]advice{
 			"If you must stop it first, run 'rescind backup' against it and restore the file at a member."},
 	cluster.ReasonStrangers: {severity: Warning, meaning: "They are skipped. They take room in the stream.",
 		do: "The log names the subjects. Give the right to publish there to the nodes alone; " +
-			"see docs/reference/nats-permissions.md."},
+			"see docs/nats.md."},
 }
 
 // reasons passes on what the node itself says and no other rule has said.
@@ -128,7 +128,7 @@ func reasons(v View) (found []Problem) {
 			found = append(found, Problem{string(r.Kind), a.severity, "This node says: " + r.Text + ".", a.meaning, a.do})
 		default:
 			found = append(found, Problem{"reason", Warning, "This node says: " + r.Text + ".", "It answers all the same.",
-				"See the log of this node, and docs/howto/troubleshoot.md."})
+				"See the log of this node, and docs/troubleshooting.md."})
 		}
 	}
 	return found
