@@ -37,7 +37,7 @@ func DigestOf(b []byte) Digest {
 	return Digest{Hi: binary.BigEndian.Uint64(b), Lo: binary.BigEndian.Uint64(b[8:])}
 }
 
-var errBadRecord = errors.New("record without a digest, of an unknown scope, or with a time before 1970")
+var errBadRecord = errors.New("the record has no digest, an unknown scope, or a time before 1970")
 
 // RecordOf reads a record from the first RecordSize bytes of b, which must be there. It refuses an empty digest, an
 // invalid scope and negative times.

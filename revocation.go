@@ -27,7 +27,7 @@ func (k Key) Validate() error {
 	}
 	if k.Scope == ScopeIss {
 		if k.ID != "" && k.ID != k.Issuer {
-			return &InvalidError{Field: "id", Problem: "must be left out or equal iss in scope iss"}
+			return &InvalidError{Field: "id", Problem: "must be omitted or equal to iss when the scope is iss"}
 		}
 		return nil
 	}
@@ -90,10 +90,11 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 		expiresAt = MillisOf(now.Add(maxLifetime))
 	case r.ExpiresAt.After(now.Add(maxLifetime + MaxLeeway)):
 		return 0, 0, &InvalidError{
-			Field: "expires_at", Problem: fmt.Sprintf("lies more than the maximum token lifetime of %v ahead", maxLifetime),
+			Field: "expires_at", Problem: fmt.Sprintf(
+				"is more than the maximum token lifetime of %v in the future", maxLifetime),
 		}
 	case !r.ExpiresAt.Add(MaxLeeway).After(now):
-		return 0, 0, &InvalidError{Field: "expires_at", Problem: "lies in the past; an expired token needs no revocation"}
+		return 0, 0, &InvalidError{Field: "expires_at", Problem: "is in the past; an expired token needs no revocation"}
 	default:
 		expiresAt = MillisOf(r.ExpiresAt.Add(time.Millisecond - 1)) // up: never shorter than asked
 	}
@@ -104,10 +105,10 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 		issuedBefore = MillisOf(now)
 	case r.IssuedBefore.After(now.Add(MaxClockSkew)):
 		return 0, 0, &InvalidError{
-			Field: "issued_before", Problem: "lies in the future; a later login could then never succeed",
+			Field: "issued_before", Problem: "is in the future, which would also revoke the tokens of later logins",
 		}
 	case r.IssuedBefore.Unix() <= 0:
-		return 0, 0, &InvalidError{Field: "issued_before", Problem: "lies before 1970"}
+		return 0, 0, &InvalidError{Field: "issued_before", Problem: "is before 1970"}
 	default:
 		issuedBefore = MillisOf(r.IssuedBefore.Add(time.Millisecond - 1))
 	}
@@ -119,11 +120,11 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 func (r Revocation) withdrawal(now time.Time, maxLifetime time.Duration) (issuedBefore, expiresAt Millis, err error) {
 	switch {
 	case r.Scope != ScopeIss:
-		return 0, 0, &InvalidError{Field: "withdraw", Problem: "is for scope iss"}
+		return 0, 0, &InvalidError{Field: "withdraw", Problem: "requires scope iss"}
 	case !r.IssuedBefore.IsZero() || !r.ExpiresAt.IsZero():
 		return 0, 0, &InvalidError{
-			Field: "withdraw", Problem: "can't stand beside issued_before or expires_at: it covers all tokens, " +
-				"for the maximum token lifetime",
+			Field: "withdraw", Problem: "cannot be combined with issued_before or expires_at: a withdrawal covers " +
+				"all tokens for the maximum token lifetime",
 		}
 	}
 	return Ever, MillisOf(now.Add(maxLifetime + MaxLeeway + time.Millisecond)), nil

@@ -17,7 +17,7 @@ func TestAdminIsClosedWithoutAToken(t *testing.T) {
 		for _, bearer := range []string{"", testAdmin, "AAAAAAAAAAAAAAAAAAAAAA"} {
 			rec := r.do(e[0], e[1], bearer, "application/json", `{"scope":"jti","id":"x"}`)
 			wantStatus(t, rec, http.StatusForbidden)
-			if !strings.Contains(rec.Body.String(), "without an admin token") {
+			if !strings.Contains(rec.Body.String(), "has no admin") {
 				t.Error(rec.Body)
 			}
 		}

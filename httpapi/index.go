@@ -17,7 +17,7 @@ func (f *router) index(w http.ResponseWriter) {
 	for _, rt := range f.listed {
 		fmt.Fprintf(&page, "%-7s %-24s %-15s %s%s\n", rt.method, rt.path, rt.who, rt.what, f.offNote(rt))
 	}
-	page.WriteString("\nbearer: an access token; admin: the admin token; both as Authorization: Bearer\n")
+	page.WriteString("\nbearer: an access token; admin: the admin token; send either as Authorization: Bearer\n")
 	w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 	w.Write([]byte(page.String()))
 }
@@ -40,11 +40,11 @@ func (f *router) offNote(rt route) string {
 	case rt.who == "admin" && !f.access.Open():
 		return " (off: no admin token)"
 	case (rt.who == "receiver" || rt.path == ssf.ConfigurationPath) && f.api.cfg.Transmitter == nil:
-		return " (off: there are no receivers)"
+		return " (off: no receivers)"
 	case rt.path == jwksPath && f.settings.jwks == nil:
-		return " (off: no keys to show)"
+		return " (off: no public keys)"
 	case rt.path == statuslist.Path && f.settings.lists.Empty():
-		return " (off: none is published)"
+		return " (off: not published)"
 	}
 	return ""
 }

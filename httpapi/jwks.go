@@ -14,7 +14,7 @@ const jwksPath = "/.well-known/jwks.json"
 // would refuse tokens for that long after a key has been rotated.
 func (f *router) getJWKS(w http.ResponseWriter, _ *http.Request) error {
 	if f.settings.jwks == nil {
-		return &problem.Error{Kind: problem.NotFound, Detail: "this node publishes no keys"}
+		return &problem.Error{Kind: problem.NotFound, Detail: "this node does not publish keys"}
 	}
 	set, err := f.settings.jwks()
 	if err != nil {

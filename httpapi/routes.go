@@ -41,85 +41,88 @@ func (f *router) table() []route {
 	a := f.api
 	return []route{
 		{anyMethod, checkPath, "bearer",
-			"is this token acceptable right now? (forward-auth; the path may go on)", a.check},
+			"check whether a token is valid and not revoked (forward auth; any subpath works)", a.check},
 		{http.MethodDelete, "/v1/session", "bearer", "log out this device", f.limited(f.sessions.EndSession)},
 		{http.MethodDelete, "/v1/sessions", "bearer", "log out everywhere", f.limited(f.sessions.EndSessions)},
 		{http.MethodPost, "/v1/sessions", "client or admin",
-			"the first tokens of a user's session", f.issuing(f.sessions.PostSession)},
+			"start a session for a user", f.issuing(f.sessions.PostSession)},
 		{http.MethodDelete, sessions.SessionPath, "client or admin",
-			"log out the device with that session_id", f.issuing(f.sessions.EndNamedSession)},
+			"log out one session by its ID", f.issuing(f.sessions.EndNamedSession)},
 		{http.MethodPost, "/v1/session/end-others", "client or token",
-			"log out all other devices, by a refresh token", f.oauthLimited(f.sessions.EndOtherSessions)},
+			"log out all other devices, given a refresh token", f.oauthLimited(f.sessions.EndOtherSessions)},
 		{http.MethodPost, sessions.PasswordPath, "client or admin",
-			"end the sessions that began with the old password", f.issuing(f.sessions.PostPasswordChanged)},
+			"end the sessions that started before a password change", f.issuing(f.sessions.PostPasswordChanged)},
 		{http.MethodPost, "/v1/one-time-tokens", "client or admin",
-			"a token that works once, for a link in a mail", f.issuing(f.sessions.PostOneTimeToken)},
+			"issue a one-time token, such as for an email link", f.issuing(f.sessions.PostOneTimeToken)},
 		{http.MethodGet, "/v1/session/events", "bearer",
-			"tell me when this token is revoked or expires (server-sent events)", a.answered(f.sessions.GetSessionEvents)},
+			"get notified when this token is revoked or expires (server-sent events)",
+			a.answered(f.sessions.GetSessionEvents)},
 		{http.MethodPost, "/v1/backchannel-logout", "token",
 			"OpenID Connect Back-Channel Logout 1.0", f.oauthLimited(f.providers.PostLogout)},
 		{http.MethodPost, "/v1/security-events", "token",
-			"security events, pushed: RFC 8935, Shared Signals, CAEP, RISC", f.limited(f.providers.PostEvent)},
+			"push a security event (RFC 8935, Shared Signals, CAEP, RISC)", f.limited(f.providers.PostEvent)},
 		{http.MethodPost, ssf.PollPath, "receiver",
-			"security events of what is revoked here, polled: RFC 8936", f.receiverOnly(a.receivers.PostPoll)},
+			"poll for security events about revocations (RFC 8936)", f.receiverOnly(a.receivers.PostPoll)},
 		{http.MethodPost, ssf.VerifyPath, "receiver",
-			"send me a verification event (Shared Signals)", f.receiverOnly(a.receivers.PostVerify)},
+			"request a verification event (Shared Signals)", f.receiverOnly(a.receivers.PostVerify)},
 		{http.MethodGet, ssf.StreamPath, "receiver",
-			"read my stream of security events", f.receiverOnly(a.receivers.GetStream)},
+			"read the receiver's security event stream", f.receiverOnly(a.receivers.GetStream)},
 		{http.MethodPost, ssf.StreamPath, "receiver",
-			"create it", f.receiverOnly(a.receivers.SetStream)},
+			"create the stream", f.receiverOnly(a.receivers.SetStream)},
 		{http.MethodPatch, ssf.StreamPath, "receiver",
-			"update it", f.receiverOnly(a.receivers.SetStream)},
+			"update the stream", f.receiverOnly(a.receivers.SetStream)},
 		{http.MethodPut, ssf.StreamPath, "receiver",
-			"replace it", f.receiverOnly(a.receivers.SetStream)},
+			"replace the stream", f.receiverOnly(a.receivers.SetStream)},
 		{http.MethodDelete, ssf.StreamPath, "receiver",
-			"delete it", f.receiverOnly(a.receivers.DeleteStream)},
+			"delete the stream", f.receiverOnly(a.receivers.DeleteStream)},
 		{http.MethodGet, ssf.StatusPath, "receiver",
-			"read its status", f.receiverOnly(a.receivers.GetStatus)},
+			"read the stream's status", f.receiverOnly(a.receivers.GetStatus)},
 		{http.MethodPost, ssf.StatusPath, "receiver",
-			"enable, pause or disable it", f.receiverOnly(a.receivers.PostStatus)},
+			"enable, pause or disable the stream", f.receiverOnly(a.receivers.PostStatus)},
 		{http.MethodPost, "/v1/revocations", "admin",
 			"revoke by scope and id, or by token", f.adminOnly(f.admin.PostRevocation)},
 		{http.MethodPost, "/v1/revocations/bulk", "admin",
-			"one revocation a line, one answer a line (NDJSON)", f.adminOnly(f.admin.PostBulk)},
-		{http.MethodGet, admin.BackupPath, "admin", "all revocations as an encrypted file", f.adminOnly(f.admin.GetBackup)},
+			"revoke in bulk, one revocation per line (NDJSON)", f.adminOnly(f.admin.PostBulk)},
+		{http.MethodGet, admin.BackupPath, "admin",
+			"download an encrypted backup of all revocations", f.adminOnly(f.admin.GetBackup)},
 		{http.MethodPost, "/v1/restore", "admin",
-			"merge the revocations of such a file", f.adminOnly(f.admin.PostBackup)},
-		{http.MethodGet, feed.Path, "follower", "all revocations, then what is new, for any language", a.getFeed},
+			"restore a backup", f.adminOnly(f.admin.PostBackup)},
+		{http.MethodGet, feed.Path, "follower", "read all revocations, then poll for changes", a.getFeed},
 		{http.MethodPost, "/v1/tokens/consume", "bearer or admin",
-			"use up a one-time token: 200 the first time, 409 ever after", f.limited(f.sessions.PostConsume)},
+			"consume a one-time token: 200 the first time, then 409", f.limited(f.sessions.PostConsume)},
 		{http.MethodPost, "/v1/explain", "admin",
-			"why is this token refused? step by step and scope by scope", f.adminOnly(f.admin.PostExplain)},
+			"explain why a token is accepted or rejected", f.adminOnly(f.admin.PostExplain)},
 		{http.MethodGet, "/v1/cluster", "admin", "members, staleness, counters", f.adminOnly(f.admin.GetCluster)},
 		{http.MethodPost, "/v1/members/accept-loss", "admin",
-			"give up what only lost folders of named members held", f.adminOnly(f.admin.PostAcceptLoss)},
+			"recover quorum after losing most data directories", f.adminOnly(f.admin.PostAcceptLoss)},
 		{http.MethodPost, admin.ForgetPath, "admin",
-			"stop waiting for a member that is gone for good", f.adminOnly(f.admin.PostForget)},
+			"remove a permanently lost member", f.adminOnly(f.admin.PostForget)},
 		{http.MethodGet, "/v1/events", "admin",
-			"revocations and members as they change (server-sent events)", f.adminOnly(f.admin.GetEvents)},
-		{http.MethodPost, "/oauth2/revoke", "token", "RFC 7009", f.oauthLimited(f.oauth.PostRevoke)},
+			"stream revocations and membership changes (server-sent events)", f.adminOnly(f.admin.GetEvents)},
+		{http.MethodPost, "/oauth2/revoke", "token", "revoke a token (RFC 7009)", f.oauthLimited(f.oauth.PostRevoke)},
 		{http.MethodPost, oauth.GlobalRevocationPath, "provider, client or admin",
 			"log a user out everywhere (Okta Universal Logout)", f.oauthLimited(f.providers.PostGlobalRevocation)},
 		{http.MethodPost, "/oauth2/token", "client or token",
-			"RFC 6749, grant_type=refresh_token", f.oauthLimited(f.sessions.PostToken)},
-		{http.MethodPost, "/oauth2/introspect", "client or admin", "RFC 7662", f.oauth.Answered(f.oauth.PostIntrospect)},
+			"exchange a refresh token (RFC 6749)", f.oauthLimited(f.sessions.PostToken)},
+		{http.MethodPost, "/oauth2/introspect", "client or admin",
+			"introspect a token (RFC 7662)", f.oauth.Answered(f.oauth.PostIntrospect)},
 		{http.MethodGet, jwksPath, "", "verification keys", a.answered(f.getJWKS)},
 		{http.MethodGet, oauth.MetadataPath, "",
-			"where to refresh and where the keys are (RFC 8414)", f.oauth.GetMetadata},
+			"authorization server metadata (RFC 8414)", f.oauth.GetMetadata},
 		{http.MethodGet, oauth.ResourcePath, "",
-			"whose tokens the API behind this node accepts (RFC 9728)", f.oauth.GetResource},
+			"protected resource metadata (RFC 9728)", f.oauth.GetResource},
 		{http.MethodGet, statuslist.Path, "",
-			"which tokens are revoked, by their status reference (Token Status List)", a.answered(f.settings.lists.Get)},
+			"a Token Status List", a.answered(f.settings.lists.Get)},
 		{http.MethodGet, ssf.ConfigurationPath, "",
-			"what this transmits of security events (Shared Signals)", a.answered(a.receivers.GetConfiguration)},
+			"transmitter metadata (Shared Signals)", a.answered(a.receivers.GetConfiguration)},
 		{http.MethodGet, "/healthz", "", "liveness", a.healthz},
 		{http.MethodGet, "/readyz", "", "readiness, with reasons", a.readyz},
 		{http.MethodGet, "/readyz/fresh", "", "readiness that also fails while the node is stale", a.readyzFresh},
 		{http.MethodGet, metricsPath, "", "Prometheus", func(w http.ResponseWriter, r *http.Request) {
 			a.metrics.ServeHTTP(w, r)
 		}},
-		{http.MethodGet, "/openapi.json", "", "what programs read of this (OpenAPI 3.1)", a.openapi},
-		{anyMethod, dashboardPath, "admin", "the dashboard's pages; it begins at / in a browser", a.dashboard.ServeHTTP},
+		{http.MethodGet, "/openapi.json", "", "this API's description (OpenAPI 3.1)", a.openapi},
+		{anyMethod, dashboardPath, "admin", "dashboard pages; open / in a browser", a.dashboard.ServeHTTP},
 		{http.MethodGet, "/", "", "this page", f.front},
 	}
 }
@@ -166,7 +169,7 @@ func (f *router) oauthLimited(next handler) http.HandlerFunc {
 func (a *API) getFeed(w http.ResponseWriter, r *http.Request) {
 	n, ok := a.cfg.Node.(feed.Node)
 	if !ok {
-		problem.NotHere.Write(w, "this node can't be followed")
+		problem.NotHere.Write(w, "this node does not serve a feed")
 		return
 	}
 	feed.Serve(w, r, n, a.drained)
@@ -270,10 +273,10 @@ func (f *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case len(here) == 0:
-		problem.NotFound.Write(w, "there is nothing at this path; GET / lists what there is")
+		problem.NotFound.Write(w, "there is no endpoint at this path; GET / lists the endpoints")
 	case at < 0:
 		header.Set("Allow", allowed(here))
-		problem.Method.Write(w, "this path takes "+allowed(here))
+		problem.Method.Write(w, "this path supports "+allowed(here))
 	default:
 		rt := here[at]
 		r.Pattern = rt.path
@@ -331,5 +334,5 @@ func (a *API) recovered(w http.ResponseWriter, r *http.Request) {
 		panic(value)
 	}
 	problem.LogPanic(a.log, r, value)
-	problem.Unexpected.Write(w, "the node's log says why")
+	problem.Unexpected.Write(w, "the request failed unexpectedly; see the node's log")
 }

@@ -105,7 +105,7 @@ func TestIndexTellsWhatIsOff(t *testing.T) {
 	rec := r.do("GET", "/", "", "", "")
 	body := rec.Body.String()
 	for _, want := range []string{
-		"v0.0.0-test", "not ready: <b>loading</b>", "/v1/check", "off: no admin token", "off: no keys to show",
+		"v0.0.0-test", "not ready: <b>loading</b>", "/v1/check", "off: no admin token", "off: no public keys",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the index lacks %q:\n%s", want, body)

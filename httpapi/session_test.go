@@ -155,7 +155,7 @@ func TestLogoutThatIsNotConfirmedInTimeIs202(t *testing.T) {
 	rec := r.do("DELETE", "/v1/session?ack=all&timeout=10ms", accessToken(t), "", "")
 	wantStatus(t, rec, http.StatusAccepted)
 	got := decode[revoke.Receipt](t, rec.Body)
-	if got.Confirmed || len(got.Missing) != 1 || !strings.Contains(got.Note, "goes on spreading") {
+	if got.Confirmed || len(got.Missing) != 1 || !strings.Contains(got.Note, "is propagating") {
 		t.Errorf("receipt %+v", got)
 	}
 }

@@ -41,7 +41,8 @@ type settings struct {
 // use of a limit, and the secrets that were right.
 func (a *API) newSettings(cfg Config, old *settings) (*settings, error) {
 	if cfg.Signer != nil && cfg.Name == "" {
-		return nil, errors.New("httpapi: Config.Signer is set, but not Config.Name: whose statements would they be?")
+		return nil, errors.New(
+			"httpapi: Config.Signer requires Config.Name, which is the issuer of the signed responses")
 	}
 	lists, err := statuslist.New(statuslist.Config{
 		Node: cfg.Node, Signer: cfg.Signer, Name: cfg.Name, Lists: cfg.StatusLists, TTL: cfg.StatusTTL,

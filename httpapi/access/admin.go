@@ -87,8 +87,8 @@ func checkAdminToken(secret []byte) error {
 		return fmt.Errorf("httpapi: Config.AdminToken has %d bytes; use at least %d random ones", len(secret), minAdminToken)
 	}
 	if !isToken68(string(secret)) {
-		return errors.New("httpapi: Config.AdminToken can't be sent as a bearer token; use letters, " +
-			"digits and -._~+/ without blanks or a line end")
+		return errors.New("httpapi: Config.AdminToken is not a valid bearer token; use letters, digits and -._~+/ " +
+			"without spaces or line breaks")
 	}
 	return nil
 }
@@ -100,11 +100,11 @@ func knownAdmins(list []Admin) ([]knownAdmin, error) {
 		digest, err := hex.DecodeString(admin.SHA256)
 		switch {
 		case admin.Name == "" || seen[admin.Name]:
-			return nil, fmt.Errorf("httpapi: admin %d is called %.80q; give each a name of its own, and none %q",
+			return nil, fmt.Errorf("httpapi: admin %d is named %.80q; give each admin a unique name other than %q",
 				i+1, admin.Name, operator)
 		case err != nil || len(digest) != sha256.Size:
-			return nil, fmt.Errorf("httpapi: admin %.80q has no SHA-256 digest of 64 hexadecimal digits; "+
-				"make one with 'rescind keys hash'", admin.Name)
+			return nil, fmt.Errorf("httpapi: admin %.80q needs a SHA-256 digest of 64 hexadecimal digits; create one "+
+				"with 'rescind keys hash --for admin'", admin.Name)
 		}
 		seen[admin.Name] = true
 		known[i] = knownAdmin{admin.Name, [sha256.Size]byte(digest)}
@@ -151,11 +151,13 @@ func isToken68(s string) bool {
 func (ru *Rules) AdminOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !ru.Administrators {
-			problem.AdminOff.Write(w, "administrators may ask at the listener of the admin endpoints only")
+			problem.AdminOff.Write(w,
+				"admin endpoints are not served on this listener; use the admin listener (admin.addr)")
 			return
 		}
 		if !ru.admins.on {
-			problem.AdminOff.Write(w, "this node was started without an admin token, so that nobody may use this endpoint")
+			problem.AdminOff.Write(w,
+				"this endpoint is disabled because the node has no administrator; set admin.token-file")
 			return
 		}
 		name, challenge, ok := ru.Admin(r)
@@ -170,7 +172,7 @@ func (ru *Rules) AdminOnly(next http.HandlerFunc) http.HandlerFunc {
 		if !ok {
 			ru.RefusedAdmin(r)
 			w.Header().Set("WWW-Authenticate", challenge)
-			problem.Admin.Write(w, "the admin token is needed, once, as Authorization: Bearer")
+			problem.Admin.Write(w, "send the admin token in a single Authorization: Bearer header")
 			return
 		}
 		if !ru.MayGoOn(name) {

@@ -71,7 +71,7 @@ func (ru *Rules) asserted(r *http.Request, form url.Values) (*Client, error) {
 	case claims.Subject != claims.Issuer || cmp.Or(form.Get("client_id"), claims.Issuer) != claims.Issuer:
 		return nil, badAssertion("must name the client as both iss and sub")
 	case base == "" || len(claims.Audience) == 0 || slices.ContainsFunc(claims.Audience, foreign):
-		return nil, badAssertion("must have no other aud than the issuer or an endpoint in this node's metadata")
+		return nil, badAssertion("must have as its only aud the issuer or an endpoint in this node's metadata")
 	case timely.Validate(claims) != nil || time.Until(claims.ExpiresAt.Time) > maxAssertionLifetime:
 		if node, ok := ru.once.(token.ClockChecker); ok && !node.KnowsTime() {
 			return nil, rescind.ErrNotReady
@@ -108,7 +108,7 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 	}
 	expires := claims.ExpiresAt.Time
 	if node, ok := ru.once.(token.LifetimeChecker); ok && time.Until(expires) > node.MaxLifetime()+rescind.MaxClockSkew {
-		return badAssertion("must not live longer than tokens may, which is " + node.MaxLifetime().String())
+		return badAssertion("must not live longer than the maximum token lifetime of " + node.MaxLifetime().String())
 	}
 	err := ru.once.Consume(ctx, rescind.Token{
 		Issuer:    assertionIssuer,
@@ -116,7 +116,7 @@ func (ru *Rules) consume(ctx context.Context, claims *jwt.RegisteredClaims) erro
 		ExpiresAt: rescind.MillisOf(expires),
 	}, rescind.Available)
 	if errors.Is(err, rescind.ErrConsumed) {
-		return badAssertion("has been used before")
+		return badAssertion("has already been used")
 	}
 	return err
 }

@@ -45,29 +45,29 @@ func newCertificates(c *Certificates) (*certificates, error) {
 		pool: x509.NewCertPool(), roots: c.Roots, names: c.Names, revoked: map[string][]*x509.RevocationList{},
 	}
 	if len(c.Roots) == 0 || len(c.Names) == 0 {
-		return nil, errors.New("httpapi: Config.AdminCertificates needs Roots, and Names of those whom they may certify")
+		return nil, errors.New("httpapi: Config.AdminCertificates needs Roots, and the Names of the administrators")
 	}
 	for _, name := range c.Names {
 		if kind, rest, _ := strings.Cut(name, ":"); rest == "" || kind != "uri" && kind != "dns" && kind != "cn" {
-			return nil, fmt.Errorf("httpapi: %.80q names nobody by certificate; use uri:, dns: or cn: and a name", name)
+			return nil, fmt.Errorf(
+				"httpapi: %.80q is not a certificate name; use uri:, dns: or cn: followed by a name", name)
 		}
 	}
 	for _, root := range c.Roots {
 		if !root.IsCA || !root.BasicConstraintsValid || root.KeyUsage != 0 && root.KeyUsage&x509.KeyUsageCertSign == 0 {
-			return nil, fmt.Errorf("httpapi: the certificate of %.80q is of no authority", root.Subject)
+			return nil, fmt.Errorf("httpapi: the certificate of %.80q is not a CA certificate", root.Subject)
 		}
 		ad.pool.AddCert(root)
 	}
 	for _, list := range c.Revoked {
 		if !slices.ContainsFunc(c.Roots, func(root *x509.Certificate) bool { return list.CheckSignatureFrom(root) == nil }) {
-			return nil, fmt.Errorf("httpapi: the list of revoked certificates of %.80q is signed by none of the "+
-				"authorities", list.Issuer)
+			return nil, fmt.Errorf("httpapi: the CRL of %.80q is not signed by any of the CAs", list.Issuer)
 		}
 		ad.revoked[string(list.RawIssuer)] = append(ad.revoked[string(list.RawIssuer)], list)
 	}
 	for _, root := range c.Roots {
 		if len(c.Revoked) > 0 && ad.revoked[string(root.RawSubject)] == nil {
-			return nil, fmt.Errorf("httpapi: there is no list of revoked certificates of %.80q", root.Subject)
+			return nil, fmt.Errorf("httpapi: there is no CRL for %.80q", root.Subject)
 		}
 	}
 	return ad, nil
@@ -75,7 +75,7 @@ func newCertificates(c *Certificates) (*certificates, error) {
 
 var (
 	errNoCertificate    = errors.New("httpapi: there is no client certificate")
-	errOtherCertificate = errors.New("httpapi: the client certificate is of nobody who is named")
+	errOtherCertificate = errors.New("httpapi: the client certificate matches none of the administrators' names")
 )
 
 // who returns the operator that chain, as the client sent it, certifies at now. All
@@ -128,11 +128,11 @@ func (ad *certificates) unrevoked(chain []*x509.Certificate, now time.Time) erro
 	for _, c := range chain[:len(chain)-1] {
 		lists := ad.revoked[string(c.RawIssuer)]
 		if len(lists) == 0 {
-			return errors.New("httpapi: there is no list of what the issuer of the client certificate has revoked")
+			return errors.New("httpapi: there is no CRL for the issuer of the client certificate")
 		}
 		for _, list := range lists {
 			if !list.NextUpdate.IsZero() && now.After(list.NextUpdate) {
-				return errors.New("httpapi: the list of revoked client certificates is out of date")
+				return errors.New("httpapi: the CRL for client certificates is out of date")
 			}
 			for _, entry := range list.RevokedCertificateEntries {
 				if entry.SerialNumber.Cmp(c.SerialNumber) == 0 {

@@ -115,22 +115,23 @@ func newClients(list []Client, old *clients, stats *Stats) (*clients, error) {
 	for i, client := range list {
 		switch {
 		case client.ID == "" || len(client.ID) > rescind.MaxIDLen:
-			return nil, fmt.Errorf("httpapi: client %d has no ID, or one of more than %d bytes", i+1, rescind.MaxIDLen)
+			return nil, fmt.Errorf("httpapi: client %d has no ID, or an ID longer than %d bytes", i+1, rescind.MaxIDLen)
 		case c.byID[client.ID] != nil:
-			return nil, fmt.Errorf("httpapi: client %.80q is there twice", client.ID)
+			return nil, fmt.Errorf("httpapi: client %.80q is listed twice", client.ID)
 		case client.Public() && client.Introspect:
-			return nil, fmt.Errorf("httpapi: client %.80q may introspect but has no secret; anybody could then", client.ID)
+			return nil, fmt.Errorf("httpapi: client %.80q may introspect but has no secret, so anybody could "+
+				"introspect in its name", client.ID)
 		case client.SecretHash == "" && client.Issue:
 			return nil, fmt.Errorf(
-				"httpapi: client %.80q may issue but has no secret, by which alone it authenticates for that",
+				"httpapi: client %.80q may issue tokens but has no secret; issuing requires one",
 				client.ID,
 			)
 		}
 		if client.SecretHash != "" {
 			n, err := bcrypt.Cost([]byte(client.SecretHash))
 			if err != nil {
-				return nil, fmt.Errorf("httpapi: the secret of client %.80q is not a bcrypt hash: "+
-					"make one with 'rescind keys hash'", client.ID)
+				return nil, fmt.Errorf("httpapi: the secret of client %.80q is not a bcrypt hash; create one with "+
+					"'rescind keys hash --for client'", client.ID)
 			}
 			c.cost = max(c.cost, n)
 		}
@@ -162,7 +163,8 @@ type credentials struct {
 	plainID, plainSecret string
 }
 
-var errTwoWays = &problem.Error{Kind: problem.Malformed, Detail: "the client authenticates in two ways; use one"}
+var errTwoWays = &problem.Error{Kind: problem.Malformed, Detail: "the request uses two client authentication " +
+	"methods; use one"}
 
 // credentialsOf reads the client's credentials (RFC 6749 section 2.3.1): Basic,
 // or client_id and client_secret in the form, and not both.

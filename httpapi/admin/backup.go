@@ -46,7 +46,7 @@ const (
 func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	archive, ok := e.Node.(backupSource)
 	if !ok {
-		problem.NotHere.Write(w, "this node can't be backed up")
+		problem.NotHere.Write(w, "this node does not support backups")
 		return nil
 	}
 	// A follower that is not ready may still hold the last copy of the list, so its Backup decides.
@@ -63,7 +63,7 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	if err != nil {
-		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "a backup breaks off",
+		e.Log.LogAttrs(r.Context(), slog.LevelWarn, "backup aborted",
 			slog.String("endpoint", BackupPath), slog.Any("error", err))
 		panic(http.ErrAbortHandler)
 	}
@@ -122,7 +122,7 @@ func refusedBackup(err error) error {
 		if errors.Is(err, wrong) {
 			return &problem.Error{
 				Kind: problem.Malformed, Detail: wrong.Error() +
-					"; what came before that is authentic and has been merged, which is harmless",
+					"; the records before the error were authentic and have been merged, which is harmless",
 			}
 		}
 	}

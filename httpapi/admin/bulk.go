@@ -125,7 +125,7 @@ func (b *bulk) read(ctx context.Context) {
 }
 
 // errPanic stands for what the log says.
-var errPanic = &problem.Error{Kind: problem.Unexpected, Detail: "the node's log says why"}
+var errPanic = &problem.Error{Kind: problem.Unexpected, Detail: "the request failed unexpectedly; see the node's log"}
 
 // one is revoke, of which a panic concerns that line alone.
 func (b *bulk) one(n int, line []byte) (result bulkLine) {
@@ -143,6 +143,7 @@ func (b *bulk) revoke(n int, line []byte) bulkLine {
 	if err == nil {
 		req.Ack, req.Timeout = b.ack, b.timeout
 		done, err = b.api.Logout.Revoke(b.r.Context(), b.api.Asked(b.r, req))
+		err = describeWithdrawal(req, err)
 	}
 	if err != nil {
 		problem.Log(b.api.Log, b.r, err)
@@ -172,8 +173,8 @@ func (b *bulk) answer(w io.Writer) {
 	}
 	if b.failure != nil { // the body broke off, or a line was too long
 		p := problem.BodyOf(&problem.Error{
-			Kind: problem.Malformed, Detail: "the body could not be read to its end, or a line has more than 64 KiB; " +
-				"what was answered stands",
+			Kind: problem.Malformed, Detail: "the body is truncated, or a line exceeds 64 KiB; the results already " +
+				"returned remain valid",
 		})
 		b.write(out, BulkResult{Line: sum.Lines + 1, Status: http.StatusBadRequest, Problem: &p})
 	}

@@ -80,7 +80,7 @@ func newExplanation(e token.Explanation) Explanation {
 		Result: token.ResultValid.String(),
 		Status: http.StatusOK,
 		Scopes: []findingJSON{},
-		Reason: "the token may be used right now",
+		Reason: "the token is valid",
 	}
 	if e.Err != nil {
 		out.Result, out.Status, out.Reason = token.ResultOf(e.Err).String(), token.Status(e.Err), token.Reason(e.Err)

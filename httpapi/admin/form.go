@@ -35,7 +35,7 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 // RevokePlan carries out what PlanForm has returned.
 func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Plan) (dashboard.Revoked, error) {
 	if !e.Access.MayGoOn(operator) {
-		return dashboard.Revoked{}, errors.New("that was too often; wait a second")
+		return dashboard.Revoked{}, errors.New("too many requests; wait a second and try again")
 	}
 	issuer, _ := e.Verifier.Issuer(p.Revocation.Issuer)
 	if p.Revocation.Scope == rescind.ScopeSub && p.Revocation.IssuedBefore.Before(time.Now().Add(issuer.Ahead)) {

@@ -43,7 +43,7 @@ type lossAcceptor interface {
 func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error {
 	node, ok := e.Node.(lossAcceptor)
 	if !ok {
-		problem.NotHere.Write(w, "this node has no named members")
+		problem.NotHere.Write(w, "this node has no configured member list (cluster.members)")
 		return nil
 	}
 	err := node.AcceptLoss(r.Context())
@@ -66,7 +66,7 @@ type forgetter interface {
 func (e *Endpoints) PostForget(w http.ResponseWriter, r *http.Request) error {
 	node, ok := e.Node.(forgetter)
 	if !ok {
-		problem.NotHere.Write(w, "this node is a follower; ask each of the members")
+		problem.NotHere.Write(w, "this node is a follower; send the request to each member instead")
 		return nil
 	}
 	name := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, MemberPrefix), ForgetSuffix)

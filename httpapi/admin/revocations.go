@@ -43,7 +43,16 @@ func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error
 		return err
 	}
 	req.Ack, req.Timeout = ack, timeout
-	return e.Serve(w, r, req)
+	return describeWithdrawal(req, e.Serve(w, r, req))
+}
+
+// describeWithdrawal returns err, the result of req, with the node's own words if a withdrawal has hit a limit.
+// The number of withdrawn issuers has a fixed limit, so the usual advice to raise revocations.max would be wrong.
+func describeWithdrawal(req logout.Request, err error) error {
+	if req.Withdraw && problem.Of(err) == problem.Full {
+		return &problem.Error{Kind: problem.Full, Detail: err.Error()}
+	}
+	return err
 }
 
 // parseRevocation reads and checks the whole request, so that a mistake is
@@ -81,8 +90,8 @@ func (e *Endpoints) maxLifetime() time.Duration {
 func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, before []rescind.Revocation, err error) {
 	if req.Scope.Set || req.Iss.Set || req.ID.Set || req.IssuedBefore.Set || req.ExpiresAt.Set || req.Withdraw {
 		return rev, nil, &rescind.InvalidError{
-			Field: "token", Problem: "can't stand beside scope, iss, id, issued_before, expires_at or withdraw; " +
-				"it says all of them",
+			Field: "token", Problem: "cannot be combined with scope, iss, id, issued_before, expires_at or withdraw; " +
+				"the token determines them",
 		}
 	}
 	verified, err := e.verifyNamed(req.Token.Value)
@@ -107,7 +116,7 @@ func (e *Endpoints) verifyNamed(raw string) (*token.Verified, error) {
 	}
 	return nil, &rescind.InvalidError{
 		Field:   "token",
-		Problem: "was refused: " + token.Reason(err) + "; to revoke it all the same, name its scope, iss and id",
+		Problem: "was rejected: " + token.Reason(err) + "; to revoke it anyway, give its scope, iss and id",
 	}
 }
 
@@ -132,7 +141,7 @@ func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
 func byName(only string, req *revocationRequest) (rescind.Revocation, error) {
 	if !req.Scope.Set {
 		return rescind.Revocation{}, &rescind.InvalidError{
-			Field: "scope", Problem: "is missing; name a scope and an id, or send a token",
+			Field: "scope", Problem: "is missing; give a scope and an id, or a token",
 		}
 	}
 	scope, err := rescind.ParseScope(req.Scope.Value)
@@ -152,7 +161,7 @@ func byName(only string, req *revocationRequest) (rescind.Revocation, error) {
 		Withdraw:     req.Withdraw,
 	}
 	if rev.Withdraw && !req.Iss.Set && !req.ID.Set {
-		return rev, &rescind.InvalidError{Field: "iss", Problem: "must be named where it is withdrawn"}
+		return rev, &rescind.InvalidError{Field: "iss", Problem: "is required with withdraw"}
 	}
 	if req.ID.Set && req.ID.Value == "" {
 		return rev, &rescind.InvalidError{Field: "id", Problem: "must not be empty"}

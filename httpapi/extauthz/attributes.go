@@ -141,7 +141,8 @@ func (r *reader) entry(wire []byte) (key, value string, raw []byte) {
 	return key, value, raw
 }
 
-var errText = errors.New("a string of the request is not UTF-8; with encode_raw_headers, Envoy sends headers as bytes")
+var errText = errors.New(
+	"the request contains a string that is not UTF-8; set encode_raw_headers so that Envoy sends headers as bytes")
 
 func (r *reader) text(content []byte) string {
 	if !utf8.Valid(content) {

@@ -73,7 +73,7 @@ func trim(info *tap.Info) error {
 	longest := max(len(info.FullMethodName), lengthOf(info.Header["grpc-accept-encoding"]),
 		lengthOf(info.Header["content-type"]))
 	if fields > maxHeaderFields || longest > maxHeaderText {
-		return status.Error(codes.ResourceExhausted, "the call has more headers, or longer ones, than this node takes")
+		return status.Error(codes.ResourceExhausted, "the call's headers exceed this node's limit in number or size")
 	}
 	if size <= fewHeaders {
 		return nil
@@ -105,7 +105,7 @@ func (c calls) receive(ctx context.Context, read func(any) error, message any) e
 		from = admission.AddrOf(p.Addr)
 	}
 	if !c.room.Take(from, 1) {
-		return status.Error(codes.Unavailable, "too many calls have begun and not sent their message")
+		return status.Error(codes.Unavailable, "too many open calls have not sent their request message yet")
 	}
 	defer c.room.Give(from, 1)
 	if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok { // grpc.Server.ServeHTTP calls no tap
@@ -166,8 +166,8 @@ func recovered(ctx context.Context, err *error) {
 	if v == nil {
 		return
 	}
-	*err = status.Error(codes.Internal, "the node failed to judge this request")
-	words := "withheld, it may quote the request"
+	*err = status.Error(codes.Internal, "the node failed to check this request")
+	words := "withheld because it may contain request data"
 	if bug, ok := v.(runtime.Error); ok {
 		words = bug.Error()
 	}

@@ -22,8 +22,9 @@ const (
 )
 
 var (
-	errElements = fmt.Errorf("the request has more than %d headers and elements of metadata; send fewer", maxElements)
-	errDepth    = fmt.Errorf("the request nests deeper than %d messages, or has groups of proto2; flatten it", maxDepth)
+	errElements = fmt.Errorf("the request has more than %d headers and metadata entries; send fewer", maxElements)
+	errDepth    = fmt.Errorf(
+		"the request is nested more than %d messages deep, or uses proto2 groups; flatten it", maxDepth)
 )
 
 // encoded carries a message that stays encoded. It knows no field, so a codec for protobuf keeps them all as they are.

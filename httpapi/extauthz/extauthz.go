@@ -50,7 +50,7 @@ func (s *Server) Check(ctx context.Context, req *auth.CheckRequest) (*auth.Check
 	}
 	answer := new(auth.CheckResponse)
 	if err := proto.Unmarshal(wire, answer); err != nil { // only Go code can name a header with invalid UTF-8
-		return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the answer for Envoy: %w", err)), nil
+		return denied(ctx, s.source.ForwardAuth(), fmt.Errorf("decode the response for Envoy: %w", err)), nil
 	}
 	return answer, nil
 }

@@ -111,7 +111,7 @@ func (h *health) serving() bool {
 
 func (h *health) now(name string) (*grpc_health_v1.HealthCheckResponse, error) {
 	if name != "" && name != service.ServiceName {
-		return nil, status.Error(codes.NotFound, "there is no such service")
+		return nil, status.Error(codes.NotFound, "unknown service")
 	}
 	answer := &grpc_health_v1.HealthCheckResponse{Status: grpc_health_v1.HealthCheckResponse_NOT_SERVING}
 	if h.serving() {
@@ -134,7 +134,7 @@ const maxServiceName = 1 << 10
 func (h *health) Watch(r *grpc_health_v1.HealthCheckRequest, s grpc_health_v1.Health_WatchServer) error {
 	name := r.GetService() // all that the stream keeps of its request
 	if len(name) > maxServiceName {
-		return status.Error(codes.InvalidArgument, "no service has so long a name")
+		return status.Error(codes.InvalidArgument, "the service name is too long")
 	}
 	poll := time.NewTicker(healthEvery)
 	defer poll.Stop()

@@ -77,7 +77,7 @@ type Node interface {
 func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Context) {
 	feed, secrets := n.Feed()
 	if feed == nil {
-		problem.NotHere.Write(w, "nobody may follow this node; set follow.listen")
+		problem.NotHere.Write(w, "the feed is disabled on this node; set follow.listen to enable it")
 		return
 	}
 	if !slices.ContainsFunc(secrets, func(secret string) bool { return allowed(r, secret) }) {
@@ -100,11 +100,11 @@ func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Conte
 	reading, err := read(ctx, after)
 	switch {
 	case errors.Is(err, follow.ErrCursor):
-		problem.InvalidField.Write(w, "after must be the "+After+" of an earlier answer, or be left out")
+		problem.InvalidField.Write(w, "after must be the "+After+" header of an earlier response, or be omitted")
 		return
 	case errors.Is(err, follow.ErrOtherCluster): // not 400, after which readers start over
 		problem.NotReady.Write(w, "the cursor in after comes from "+err.Error()+
-			"; ask a node of that cluster, or leave after out to move to this one")
+			"; use a node of that cluster, or omit after to switch to this cluster")
 		return
 	case err != nil:
 		problem.NotReady.Write(w, err.Error())
@@ -128,7 +128,7 @@ func parse(query string) (after string, wait time.Duration, err error) {
 	for name, v := range values {
 		switch {
 		case len(v) > 1 || name != "after" && name != "wait":
-			return "", 0, errors.New("there are the parameters after and wait, each once")
+			return "", 0, errors.New("the only parameters are after and wait, and each may be given once")
 		case name == "after":
 			after = v[0]
 		default:

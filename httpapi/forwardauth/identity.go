@@ -59,7 +59,7 @@ func newForwarded(claims map[string]map[string]string) (all []forwarded, err err
 		for path, name := range headers {
 			if !ValidHeader(name) {
 				return nil, fmt.Errorf(
-					"a claim can't be passed on as %.80q: use a name such as X-Auth-Roles that no other claim has",
+					"cannot forward a claim in header %.80q; use a name such as X-Auth-Roles that no other claim uses",
 					name,
 				)
 			}
@@ -69,7 +69,8 @@ func newForwarded(claims map[string]map[string]string) (all []forwarded, err err
 				at, all = len(all), append(all, forwarded{name, map[string]string{}})
 			}
 			if all[at].path[issuer] != "" {
-				return nil, fmt.Errorf("two claims of %.80q would be passed on as %s; use a header for each", issuer, name)
+				return nil, fmt.Errorf(
+					"two claims of %.80q would be forwarded as %s; give each claim its own header", issuer, name)
 			}
 			all[at].path[issuer] = path
 		}

@@ -29,7 +29,7 @@ const (
 	requireClaim    = "require_claim" // path:value
 	optional        = "optional"
 
-	known = "there are require_iss, require_aud, require_scope, require_claim and optional"
+	known = "the supported ones are require_iss, require_aud, require_scope, require_claim and optional"
 )
 
 // originalURI ends what the proxy says: what follows is the client's, as an
@@ -57,7 +57,7 @@ func TermsOf(r *http.Request) (Terms, error) {
 	if exact {
 		for name := range query {
 			if !slices.Contains([]string{requireIssuer, requireAudience, requireScope, requireClaim, optional}, name) {
-				return Terms{}, invalid(plainName(name), "is not a parameter of this request; "+known)
+				return Terms{}, invalid(plainName(name), "is not a known parameter; "+known)
 			}
 		}
 	}
@@ -79,7 +79,7 @@ func TermsIn(extensions map[string]string) (Terms, error) {
 			query[name] = []string{value}
 		default:
 			if strings.HasPrefix(name, "require") {
-				return Terms{}, invalid("context_extensions", "has a requirement that is not known; "+known)
+				return Terms{}, invalid("context_extensions", "has an unknown requirement; "+known)
 			}
 		}
 	}
@@ -90,13 +90,15 @@ func newTerms(query url.Values) (t Terms, err error) {
 	blank := func(s string) bool { return strings.TrimSpace(s) == "" }
 	for _, name := range []string{requireIssuer, requireAudience, requireScope} {
 		if slices.ContainsFunc(query[name], blank) {
-			return t, invalid("query", "requires an empty issuer, audience or scope; leave the parameter out to require none")
+			return t, invalid("query",
+				"has an empty require_iss, require_aud or require_scope; omit the parameter to require nothing")
 		}
 	}
 	for _, s := range query[requireClaim] {
 		at := strings.LastIndexByte(s, ':') // a path may be a URL
 		if at <= 0 {
-			return t, invalid(requireClaim, "must be the path of a claim, a colon and the value that it must have or hold")
+			return t, invalid(requireClaim,
+				"must have the form path:value, with the claim's path and the value that it must equal or contain")
 		}
 		t.Claim = append(t.Claim, token.ClaimValue{Path: s[:at], Value: s[at+1:]})
 	}

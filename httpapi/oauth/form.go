@@ -39,13 +39,13 @@ func Form(w http.ResponseWriter, r *http.Request, required string) (url.Values, 
 	}
 	form, err := url.ParseQuery(string(body))
 	if err != nil {
-		return nil, &problem.Error{Kind: problem.Malformed, Detail: "the body is not a form"}
+		return nil, &problem.Error{Kind: problem.Malformed, Detail: "the body is not form-encoded"}
 	}
 	for name, values := range form {
 		// Which of two tokens is meant? RFC 6749, section 3.2, refuses both. RFC 8707 has a
 		// resource for each audience.
 		if len(values) > 1 && name != Resource {
-			return nil, &problem.Error{Kind: problem.Malformed, Detail: "a parameter is there twice"}
+			return nil, &problem.Error{Kind: problem.Malformed, Detail: "a parameter is repeated"}
 		}
 	}
 	token := form.Get(required)

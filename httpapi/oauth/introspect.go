@@ -52,13 +52,13 @@ func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error
 	if !ru.Clients() && !ru.Administrators {
 		problem.WriteOAuthError(w, http.StatusForbidden,
 			"access_denied",
-			"introspection is off here: this node has no clients, "+
-				"and operators may ask at the listener of the admin endpoints only")
+			"introspection is disabled on this listener: no OAuth clients are configured, and administrators must "+
+				"use admin.addr")
 		return nil
 	}
 	if !ru.Clients() && !ru.Open() {
 		problem.WriteOAuthError(w, http.StatusForbidden,
-			"access_denied", "introspection is off: this node was started without an admin token and without clients")
+			"access_denied", "introspection is disabled: this node has no admin token and no OAuth clients")
 		return nil
 	}
 	form, caller, err := e.introspector(w, r)
@@ -115,9 +115,9 @@ func (e *Endpoints) introspector(w http.ResponseWriter, r *http.Request) (
 		if !ok {
 			ru.RefusedAdmin(r)
 			w.Header().Set("WWW-Authenticate", challenge)
-			needed := "the admin token is needed, once, as Authorization: Bearer"
+			needed := "send the admin token in a single Authorization: Bearer header"
 			if !ru.Administrators {
-				needed = "the client must authenticate, by HTTP Basic or in the form"
+				needed = "the client must authenticate, with HTTP Basic or with form parameters"
 			}
 			problem.WriteOAuthError(w, http.StatusUnauthorized, "invalid_client", needed)
 			return nil, caller, nil

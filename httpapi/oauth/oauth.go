@@ -39,5 +39,5 @@ type Endpoints struct {
 // ErrIssuesNone answers who wants tokens of a node that issues none.
 var ErrIssuesNone = &problem.Error{
 	Kind:   problem.NotFound,
-	Detail: "this node issues no tokens: issuer.url is not set",
+	Detail: "this node does not issue tokens: issuer.url is not set",
 }

@@ -95,13 +95,13 @@ func unverified(w http.ResponseWriter, err error) error {
 
 var errNotValidYet = &problem.Error{
 	Kind:   problem.CannotKnow,
-	Detail: "the token was not revoked: its nbf or iat lies in the future; send the request again once it is valid",
+	Detail: "the token was not revoked: its nbf or iat is in the future; retry once the token is valid",
 }
 
 var errOutlivesRevocation = &problem.Error{
 	Kind: problem.Malformed,
-	Detail: "the token was not revoked: its exp lies further ahead than tokens.max-lifetime, so it would outlive " +
-		"its revocation; raise that setting or issue shorter tokens",
+	Detail: "the token was not revoked: its exp is further ahead than tokens.max-lifetime, so it would outlive its " +
+		"revocation; raise that setting or issue shorter-lived tokens",
 }
 
 // tooEarly reports whether a token is genuine and will be acceptable later.

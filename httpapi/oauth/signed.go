@@ -25,7 +25,7 @@ type signedAnswer struct {
 // answerFunc answers caller with an introspection.
 type answerFunc func(w http.ResponseWriter, caller string, answer any) error
 
-var errNotSigned = errors.New("this node does not sign its answers; accept application/json")
+var errNotSigned = errors.New("this node does not sign its responses; accept application/json instead")
 
 // answerFormat returns how the answer to r is to be written: signed if Accept
 // names that, else as JSON.

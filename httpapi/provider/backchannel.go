@@ -19,7 +19,7 @@ func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if !e.Messages.TakesLogouts() {
 		problem.WriteOAuthError(w, http.StatusForbidden,
-			"access_denied", "this node is configured with no audience of logout tokens")
+			"access_denied", "back-channel logout is disabled: no issuer has a logout-audience")
 		return nil
 	}
 	form, err := oauth.Form(w, r, "logout_token")
@@ -32,7 +32,7 @@ func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 		err = e.actOnLogout(w, r, asked)
 	}
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
-		err = &problem.Error{Kind: problem.Malformed, Detail: "the logout token can not be acted upon: " + invalid.Error()}
+		err = &problem.Error{Kind: problem.Malformed, Detail: "the logout token cannot be applied: " + invalid.Error()}
 	}
 	e.Ledger.Note(e.Log, e.Messages.Outcome(LogoutToken, raw, asked.Message, err))
 	return err // 400 as section 2.8 says, but 503 for what is not the token's fault: providers try that again

@@ -69,7 +69,7 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 	for _, name := range slices.Sorted(maps.Keys(c.Events)) {
 		kind, known := eventTypes[name]
 		if !known {
-			m.Ignored = append(m.Ignored, IgnoredEvent{"another type", "it is not known here"})
+			m.Ignored = append(m.Ignored, IgnoredEvent{"another type", "the event type is unknown"})
 			continue // whatever its form
 		}
 		if kind.ends == endsNothing || kind.ends == endsRenamed && !r.emailIsSubject {
@@ -78,7 +78,7 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 		}
 		var event securityEvent
 		if json.Unmarshal(c.Events[name], &event) != nil {
-			err = refusal("invalid_request", "an event has another form than is known")
+			err = refusal("invalid_request", "an event is malformed")
 			continue
 		}
 		if event.Subject == nil {
@@ -101,7 +101,7 @@ func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c
 		if m.Signed = signed(err); cannotKnow(err) {
 			return nil, c, err
 		}
-		return nil, c, refusal(eventCode(err), "the event token was refused: "+reasonOf(err))
+		return nil, c, refusal(eventCode(err), "the event token was rejected: "+reasonOf(err))
 	}
 	m.Signed, m.Origin = true, logout.Origin{Issuer: verified.Token.Issuer, Txn: verified.Token.ID}
 	switch {
@@ -110,13 +110,13 @@ func (r *Reader) openEvents(m *Events, e ssf.Event) (verified *token.Verified, c
 	case !overlap(verified.Audience, r.settings[verified.Token.Issuer].EventAudience):
 		return nil, c, refusal("invalid_audience", "the event token is meant for another receiver")
 	case e.Issuer != "" && e.Issuer != verified.Token.Issuer:
-		return nil, c, refusal("invalid_issuer", "the event is of another issuer than its stream")
+		return nil, c, refusal("invalid_issuer", "the event's issuer is not the stream's issuer")
 	case verified.Decode(&c) != nil:
-		return nil, c, refusal("invalid_request", "sub_id or events of the event token has another form than is known")
+		return nil, c, refusal("invalid_request", "the event token's sub_id or events claim is malformed")
 	case c.Iat == nil || c.Jti == nil || len(c.Events) == 0 || c.Exp != nil:
-		return nil, c, refusal("invalid_request", "an event token has iat, jti and events, and no exp")
+		return nil, c, refusal("invalid_request", "an event token must have iat, jti and events, and must not have exp")
 	case e.ID != "" && e.ID != verified.Token.ID:
-		return nil, c, refusal("invalid_request", "the event has another jti than it is called by")
+		return nil, c, refusal("invalid_request", "the event's jti differs from its key in the poll response")
 	}
 	return verified, c, nil
 }

@@ -27,35 +27,43 @@ const (
 // eventTypes are all that CAEP 1.0, RISC 1.0 and SSF 1.0 define, and those of Google. Each has
 // a row in docs/reference/security-events.md.
 var eventTypes = map[string]eventType{
-	caep + "session-revoked":          {ends: endsSession},
-	caep + "credential-change":        {ends: endsSubject},
-	caep + "token-claims-change":      {why: "the token stays its holder's; the next one has the new claims"},
-	caep + "assurance-level-change":   {why: "a route that needs a level requires acr of the token"},
-	caep + "device-compliance-change": {why: "no token names the device"},
-	caep + "session-established":      {why: "it tells of a beginning"},
-	caep + "session-presented":        {why: "it tells of a use"},
-	caep + "risk-level-change":        {why: "the provider ends sessions that it no longer trusts by session-revoked"},
+	caep + "session-revoked":   {ends: endsSession},
+	caep + "credential-change": {ends: endsSubject},
+	caep + "token-claims-change": {why: "the token still belongs to its holder, and the next token has " +
+		"the new claims"},
+	caep + "assurance-level-change":   {why: "routes that need an assurance level can require the acr claim"},
+	caep + "device-compliance-change": {why: "tokens do not identify the device"},
+	caep + "session-established":      {why: "the event reports the start of a session"},
+	caep + "session-presented":        {why: "the event reports the use of a session"},
+	caep + "risk-level-change":        {why: "the provider sends session-revoked for sessions that it stops trusting"},
 
 	risc + "account-disabled":                   {ends: endsSubject},
 	risc + "account-purged":                     {ends: endsSubject},
 	risc + "account-credential-change-required": {ends: endsSubject},
 	risc + "credential-compromise":              {ends: endsSubject},
 	risc + "sessions-revoked":                   {ends: endsSubject},
-	risc + "account-enabled":                    {why: "logging in again brings tokens that are not revoked"},
-	risc + "identifier-changed":                 {ends: endsRenamed, why: "tokens name the account by sub, which stays"},
-	risc + "identifier-recycled":                {ends: endsRenamed, why: "tokens name the account by sub, which stays"},
-	risc + "opt-in":                             {why: "it tells whether events about the account will follow"},
-	risc + "opt-out-initiated":                  {why: "it tells whether events about the account will follow"},
-	risc + "opt-out-cancelled":                  {why: "it tells whether events about the account will follow"},
-	risc + "opt-out-effective":                  {why: "it tells whether events about the account will follow"},
-	risc + "recovery-activated":                 {why: "the account is still its owner's"},
-	risc + "recovery-information-changed":       {why: "the account is still its owner's"},
+	risc + "account-enabled":                    {why: "a new login yields tokens that are not revoked"},
+	risc + "identifier-changed": {ends: endsRenamed, why: "tokens identify the account by sub, which " +
+		"does not change"},
+	risc + "identifier-recycled": {ends: endsRenamed, why: "tokens identify the account by sub, which " +
+		"does not change"},
+	risc + "opt-in": {why: "the event only reports whether more events about the " +
+		"account will follow"},
+	risc + "opt-out-initiated": {why: "the event only reports whether more events about the " +
+		"account will follow"},
+	risc + "opt-out-cancelled": {why: "the event only reports whether more events about the " +
+		"account will follow"},
+	risc + "opt-out-effective": {why: "the event only reports whether more events about the " +
+		"account will follow"},
+	risc + "recovery-activated":           {why: "the account still belongs to its owner"},
+	risc + "recovery-information-changed": {why: "the account still belongs to its owner"},
 
-	stream + "verification":   {why: "it tests the stream"},
+	stream + "verification":   {why: "the event only tests the stream"},
 	stream + "stream-updated": {ends: endsStream},
 
 	oauthEvents + "tokens-revoked": {ends: endsSubject},
-	oauthEvents + "token-revoked":  {why: "it names a refresh token by a digest that access tokens don't have"},
+	oauthEvents + "token-revoked": {why: "the event identifies a refresh token by a digest that access tokens " +
+		"do not carry"},
 }
 
 // EventTypes returns the types of events that are known, and whether each may end something.

@@ -53,7 +53,7 @@ func (e *Endpoints) PostGlobalRevocation(w http.ResponseWriter, r *http.Request)
 		}
 		if client == nil || !client.Issue {
 			return &denied{http.StatusForbidden, "access_denied",
-				"this client may not log users out; in oauth.clients-file that is issue: true"}
+				"this client may not log users out; set issue: true in oauth.clients-file to allow it"}
 		}
 		return e.revokeSubject(w, access.WithCaller(r, client.ID), requester{})
 	}
@@ -72,7 +72,7 @@ func (e *Endpoints) revokeForProvider(w http.ResponseWriter, r *http.Request) er
 	raw, err := token.Bearer(r)
 	if err != nil {
 		return &denied{http.StatusUnauthorized, "invalid_client",
-			"the request needs a token of type " + token.TypeGlobalRevocation + ", a client or an administrator"}
+			"the request needs a token of type " + token.TypeGlobalRevocation + ", or client or admin credentials"}
 	}
 	verified, err := e.Messages.globalRevocation(raw, e.URLs)
 	m := Message{Signed: err == nil}
@@ -99,7 +99,7 @@ func (e *Endpoints) revokeOnce(
 	return e.revokeSubject(w, r, requester{verified.Token.Issuer, verified.Token.IssuedAt, used})
 }
 
-var errUsedBefore = &denied{http.StatusUnauthorized, "invalid_client", "the token was used before"}
+var errUsedBefore = &denied{http.StatusUnauthorized, "invalid_client", "the token has already been used"}
 
 // asRefusal has the log say why a provider was denied something.
 func asRefusal(err error) error {
@@ -123,13 +123,13 @@ func (r *Reader) globalRevocation(raw string, urls []string) (*token.Verified, e
 	case err != nil && cannotKnow(err):
 		return nil, err
 	case err != nil:
-		return bad("the token was refused: " + reasonOf(err))
+		return bad("the token was rejected: " + reasonOf(err))
 	case verified.Type != token.TypeGlobalRevocation:
 		return bad("the token is not of type " + token.TypeGlobalRevocation)
 	case !slices.ContainsFunc(verified.Audience, func(aud string) bool { return isEndpoint(aud, urls) }):
-		return bad("aud of the token is not the URL of this endpoint")
+		return bad("the token's aud is not the URL of this endpoint")
 	case !slices.Contains(r.settings[verified.Token.Issuer].LogoutAudience, verified.Token.Subject):
-		return bad("sub of the token is not a client that logout-audience names")
+		return bad("the token's sub is not a client listed in logout-audience")
 	}
 	return verified, nil
 }
@@ -165,7 +165,7 @@ func (e *Endpoints) revokeSubject(w http.ResponseWriter, r *http.Request, by req
 		return err
 	}
 	if (asked.SubjectID == nil) == (asked.Subject == nil) {
-		return &denied{http.StatusBadRequest, "invalid_request", "the body must have sub_id, which names the user"}
+		return &denied{http.StatusBadRequest, "invalid_request", "the body must have sub_id, which identifies the user"}
 	}
 	if asked.SubjectID == nil {
 		asked.SubjectID = asked.Subject
@@ -189,7 +189,7 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 	case "email":
 		if !r.emailIsSubject {
 			return m, &denied{http.StatusUnprocessableEntity, "invalid_request",
-				"tokens here do not name users by email; use iss_sub, or set events.email to subject"}
+				"tokens do not identify users by email here; use iss_sub, or set events.email to subject"}
 		}
 	default:
 		return m, &denied{http.StatusBadRequest, "invalid_request",
@@ -201,16 +201,18 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 		}
 		if teller == "" {
 			return m, &denied{http.StatusBadRequest, "invalid_request",
-				"use iss_sub: tokens of several issuers are accepted here"}
+				"this node accepts tokens from several issuers; use the format iss_sub"}
 		}
 		if _, known := r.verifier.Issuer(teller); !known {
-			return m, &denied{http.StatusNotFound, "invalid_request", "no tokens of this issuer are accepted here"}
+			return m, &denied{http.StatusNotFound, "invalid_request",
+				"this node does not accept tokens from that issuer"}
 		}
 	}
 	if s.format() == "iss_sub" {
 		if _, err := r.owner(teller, s.Iss); err != nil {
 			return m, &denied{http.StatusForbidden, "access_denied",
-				"the provider may not speak for this issuer; events-subjects says for whom it may"}
+				"the provider may not log out users of that issuer; list the issuer in the provider's " +
+					"events-subjects to allow it"}
 		}
 	}
 	users, err := r.named(teller, s)

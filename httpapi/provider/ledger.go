@@ -98,14 +98,14 @@ func (l *Ledger) Note(log *slog.Logger, o Outcome) {
 	case Repeated:
 		return
 	case Ignored:
-		e.informed.Do(func() { log.Info("a message of an identity provider ends nothing", attrs...) })
+		e.informed.Do(func() { log.Info("a message from an identity provider required no revocation", attrs...) })
 		return
 	case Refused, Empty:
 		e.InVain++
 		e.Latest, e.LatestAt = o, time.Now()
 	}
 	e.warned.Do(func() {
-		log.Warn("a message of an identity provider came to nothing",
+		log.Warn("a message from an identity provider was rejected or matches no tokens",
 			append(attrs, "signed", o.Proven, "since-the-last-good-one", e.InVain)...)
 	})
 }
@@ -120,10 +120,10 @@ func (l *Ledger) NoteStream(log *slog.Logger, issuer, status string) {
 	}
 	e.Stream = status
 	if status == StreamEnabled {
-		log.Info("the identity provider sends security events again", "issuer", issuer)
+		log.Info("the identity provider has resumed sending security events", "issuer", issuer)
 		return
 	}
-	log.Warn("the identity provider sends no more security events", "issuer", issuer, "status", status)
+	log.Warn("the identity provider has stopped sending security events", "issuer", issuer, "status", status)
 }
 
 func (l *Ledger) entryLocked(issuer string, kind Kind) *entry {

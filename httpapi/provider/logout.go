@@ -56,7 +56,7 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 		if l.Signed = signed(err); cannotKnow(err) {
 			return l, err
 		}
-		return bad("the logout token was refused: " + reasonOf(err))
+		return bad("the logout token was rejected: " + reasonOf(err))
 	}
 	iss := verified.Token.Issuer
 	l.Signed, l.Origin = true, logout.Origin{Issuer: iss, Txn: verified.Token.ID}
@@ -68,14 +68,14 @@ func (r *Reader) Logout(raw string) (Logout, error) {
 	}
 	var c logoutClaims
 	if verified.Decode(&c) != nil {
-		return bad("events of the logout token is not a JSON object")
+		return bad("the logout token's events claim is not a JSON object")
 	}
 	event, ok := c.Events[LogoutEvent]
 	switch {
 	case c.Nonce != nil:
-		return bad("a logout token must have no nonce")
+		return bad("a logout token must not have a nonce")
 	case !ok || event.Kind() != jsontext.KindBeginObject:
-		return bad("events of the logout token lacks the back-channel logout event, whose value is an object")
+		return bad("the logout token's events claim lacks the back-channel logout event, whose value must be an object")
 	case c.Iat == nil || c.Jti == nil:
 		return bad("the logout token lacks iat or jti")
 	case verified.Token.Session == "" && verified.Token.Subject == "":

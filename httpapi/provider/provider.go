@@ -83,8 +83,8 @@ func NewReader(v *token.Verifier, settings map[string]Settings, emailIsSubject b
 	r := &Reader{verifier: v, settings: settings, emailIsSubject: emailIsSubject}
 	for issuer, s := range settings {
 		if !s.LogoutEnds.Valid() {
-			return nil, fmt.Errorf("provider: logouts of %.80q end %.20q; use session, subject or both, "+
-				"or leave it out", issuer, s.LogoutEnds)
+			return nil, fmt.Errorf("provider: issuer %.80q has logout-ends %.20q; use session, subject or "+
+				"both, or omit it", issuer, s.LogoutEnds)
 		}
 		r.logoutAudiences = append(r.logoutAudiences, s.LogoutAudience...)
 		r.eventAudiences = append(r.eventAudiences, s.EventAudience...)
@@ -118,8 +118,8 @@ type Message struct {
 
 var errTooEarly = &problem.Error{
 	Kind: problem.CannotKnow,
-	Detail: "iat lies more than 30 seconds ahead of this node's clock, so the latest tokens are not covered yet; " +
-		"send the message again, and correct the clock",
+	Detail: "iat is more than 30 seconds ahead of this node's clock, so the latest tokens are not covered yet; " +
+		"correct the clock and send the message again",
 }
 
 // request returns req with the revocations and the origin of m. m must have at least one revocation.
@@ -167,9 +167,9 @@ func (r *Reader) end(m *Message, e ending) {
 	switch {
 	case !seen.Seen:
 	case ends == EndsSession && !seen.WithSession:
-		m.Empty = "it names a session, which no access token of the issuer does"
+		m.Empty = "the message names a session, but the issuer's access tokens have no session claim"
 	case ends == EndsSubject && !seen.WithSubject:
-		m.Empty = "it names a subject, which no access token of the issuer does"
+		m.Empty = "the message names a subject, but the issuer's access tokens have no subject claim"
 	}
 }
 
@@ -231,7 +231,7 @@ func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 }
 
 // ErrRepeated says that a logout token was used before.
-var ErrRepeated = &problem.Error{Kind: problem.Malformed, Detail: "the logout token was used before"}
+var ErrRepeated = &problem.Error{Kind: problem.Malformed, Detail: "the logout token has already been used"}
 
 // cannotKnow reports whether err says nothing about the message, only about this node: the
 // provider should send it again.

@@ -22,7 +22,8 @@ import (
 func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	if !p.Messages.TakesEvents() {
 		wire.Write(w, http.StatusForbidden, ssf.Refusal{
-			Code: "access_denied", Description: "this node is configured with no audience of security events",
+			Code: "access_denied", Description: "receiving security events is disabled: no issuer has an " +
+				"events-audience",
 		})
 		return nil
 	}
@@ -82,7 +83,8 @@ func (p *Endpoints) noteEvents(e ssf.Event, asked Events, err error) {
 func eventFault(err error) error {
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok {
 		return &ssf.Refusal{
-			Code: "invalid_request", Description: "the event can not be acted upon: " + invalid.Field + " " + invalid.Problem,
+			Code: "invalid_request", Description: "the event cannot " +
+				"be applied: " + invalid.Field + " " + invalid.Problem,
 		}
 	}
 	return err

@@ -60,7 +60,7 @@ func (r *Reader) named(teller string, s *subject) ([]names, error) {
 	case s.format() == "email" && r.emailIsSubject:
 		id = s.Email
 	case s.format() == "email":
-		return nil, refusal("invalid_request", "subjects are not named by email here")
+		return nil, refusal("invalid_request", "this node does not identify subjects by email (events.email)")
 	default:
 		return nil, refusal("invalid_request",
 			"the subject must be iss_sub, opaque, email, jwt_id, aliases, or complex with one of these")
@@ -81,7 +81,7 @@ func (r *Reader) aliases(teller string, s *subject) (all []names, err error) {
 	err = refusal("invalid_request", "aliases has no identifiers")
 	for _, alias := range s.Identifiers[:min(len(s.Identifiers), maxAliases)] {
 		if alias == nil || alias.format() == "aliases" { // RFC 9493, section 3.2.8
-			return nil, refusal("invalid_request", "aliases holds aliases, or null")
+			return nil, refusal("invalid_request", "aliases contains nested aliases or null")
 		}
 		n, failure := r.named(teller, alias)
 		if all = append(all, n...); failure != nil {
@@ -106,7 +106,7 @@ func (r *Reader) session(teller string, s *subject) ([]names, error) {
 		owner = s.Tenant.URI
 	}
 	if s.Session.format() != "opaque" || s.Session.ID == "" {
-		return nil, refusal("invalid_request", "the session is not named as opaque")
+		return nil, refusal("invalid_request", "the session's format must be opaque")
 	}
 	owner, err := r.owner(teller, owner)
 	n := names{session: rescind.Key{Scope: rescind.ScopeSID, Issuer: owner, ID: s.Session.ID}}
@@ -160,5 +160,5 @@ func (r *Reader) owner(teller, name string) (string, error) {
 	if name == teller {
 		return name, nil
 	}
-	return "", refusal("invalid_request", "the subject is of another issuer than the event")
+	return "", refusal("invalid_request", "the subject's issuer is not the event's issuer")
 }

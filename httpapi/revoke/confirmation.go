@@ -27,11 +27,12 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	for name, values := range query {
 		if name != "ack" && name != "timeout" {
 			return ack, 0, &rescind.InvalidError{
-				Field: wire.PlainName(name), Problem: "is not a parameter of this request; there are ack and timeout",
+				Field: wire.PlainName(name), Problem: "is not a known parameter; the supported ones are " +
+					"ack and timeout",
 			}
 		}
 		if len(values) > 1 {
-			return ack, 0, &rescind.InvalidError{Field: name, Problem: "is there twice"}
+			return ack, 0, &rescind.InvalidError{Field: name, Problem: "is given twice"}
 		}
 	}
 	ack, err = rescind.ParseAck(query.Get("ack"))

@@ -34,8 +34,8 @@ type Acknowledgement struct {
 	MS   float64 `json:"ms"`
 }
 
-const unconfirmedNote = "the revocation is durable on the member that accepted it and goes on spreading, " +
-	"but fewer nodes than asked for acknowledged it in time; nothing is rolled back"
+const unconfirmedNote = "the revocation is durable on the member that accepted it and is propagating, but fewer " +
+	"nodes than requested acknowledged it in time; nothing is rolled back"
 
 // NewReceipt shows a receipt; confirmed is false where fewer nodes than asked for have
 // acknowledged.

@@ -30,7 +30,7 @@ func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
 const proxiedWait = time.Second
 
 var errNoSubject = &rescind.InvalidError{
-	Field: "sub", Problem: "is missing in this token, which names no account to log out; use DELETE /v1/session",
+	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session",
 }
 
 // endBy verifies the caller's own token, and makes the revocation that pick returns for it.

@@ -79,7 +79,7 @@ func (e *Endpoints) pollTime(r *http.Request) (time.Duration, error) {
 		if name != "timeout" {
 			return 0, &rescind.InvalidError{
 				Field:   wire.PlainName(name),
-				Problem: "is not a parameter of this request; there is timeout",
+				Problem: "is not a known parameter; the only one is timeout",
 			}
 		}
 		return revoke.ParseWait(values[0])

@@ -58,7 +58,8 @@ func (i idempotent) Consume(ctx context.Context, t rescind.Token, mode rescind.M
 	}
 	_, err = i.node.Revoke(ctx, rescind.Revocation{Key: won, ExpiresAt: t.ExpiresAt.Time()}, rescind.AckLocal)
 	if err != nil {
-		i.log.Warn("a token is consumed, but a repetition of the request will be refused", "error", err)
+		i.log.Warn("token consumed, but its idempotency key was not stored; a retry of the request will be rejected",
+			"error", err)
 	}
 	return nil
 }

@@ -38,7 +38,7 @@ func (e *Endpoints) Issuing(next handler) handler {
 		if err == nil && !client.Issue {
 			err = &problem.Error{
 				Kind:   problem.MayNot,
-				Detail: "this client may not have tokens issued; in oauth.clients-file that is issue: true",
+				Detail: "this client may not issue tokens; set issue: true in oauth.clients-file to allow it",
 			}
 		}
 		if err != nil {
@@ -80,7 +80,8 @@ func (e *Endpoints) claimsOfSession(q *sessionRequest) (map[string]any, error) {
 			continue
 		}
 		if _, twice := all[c.name]; twice {
-			return nil, &rescind.InvalidError{Field: c.name, Problem: "is there twice, beside claims and in it"}
+			return nil, &rescind.InvalidError{Field: c.name, Problem: "is given twice: as a top-level field and " +
+				"inside claims"}
 		}
 		all[c.name] = c.value
 	}
@@ -96,7 +97,7 @@ func (e *Endpoints) claimsOf(raw jsontext.Value) (map[string]any, error) {
 	if len(raw) > e.MaxClaims {
 		return nil, &rescind.InvalidError{
 			Field:   "claims",
-			Problem: "take more than " + strconv.Itoa(e.MaxClaims) + " bytes",
+			Problem: "must not exceed " + strconv.Itoa(e.MaxClaims) + " bytes",
 		}
 	}
 	values := map[string]jsontext.Value{}

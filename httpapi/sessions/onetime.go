@@ -105,7 +105,7 @@ func (e *Endpoints) meantFor(raw, purpose string) error {
 		return &problem.Error{
 			Kind:   problem.OtherClaim,
 			Field:  "purpose",
-			Detail: "the token is for another purpose, and has not been used",
+			Detail: "the token has a different purpose; it was not consumed",
 		}
 	}
 	return nil

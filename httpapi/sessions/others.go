@@ -88,15 +88,17 @@ func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) 
 	case err != nil:
 	case byToken && req.At.Set:
 		err = &rescind.InvalidError{
-			Field: "at", Problem: "can't stand beside a refresh token in except: the other sessions end now",
+			Field: "at", Problem: "cannot be combined with a refresh token in except, which ends the other " +
+				"sessions as of now",
 		}
 	case byToken:
 		err = e.keepOne(w, r, subject, req.Except.Value,
 			issuer.RefreshOptions{DangerouslyWithoutProof: true}, logout.Request{Reason: req.Reason.Value, Origin: newPassword})
 		if problem.Of(err).Status == http.StatusUnauthorized { // which would be about the caller
 			err = &rescind.InvalidError{
-				Field:   "except",
-				Problem: "is not a refresh token of a live session; no session was ended: leave it out to end them all",
+				Field: "except",
+				Problem: "is not the refresh token of an active session, so no session was ended; omit it to end " +
+					"all sessions",
 			}
 		}
 	default:
@@ -140,7 +142,8 @@ func (e *Endpoints) keepOne(
 	case err != nil:
 		return err
 	case verified.Type != token.TypeRefresh || verified.Token.Subject != subject:
-		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of a session of that subject"}
+		return &rescind.InvalidError{Field: "except", Problem: "must be a refresh token of one of that " +
+			"subject's sessions"}
 	}
 	req.Key = rescind.Key{Scope: rescind.ScopeSub, Issuer: e.Issuer.Name(), ID: subject}
 	req.Protocol, req.Ack, req.Timeout = logout.Session, ack, timeout

@@ -57,7 +57,8 @@ func (e *Endpoints) newClaims(o *issuer.RefreshOptions, client *access.Client, f
 		return nil
 	}
 	if client == nil || !client.Issue {
-		return &problem.Error{Kind: problem.MayNot, Detail: "this client may not say what tokens claim"}
+		return &problem.Error{Kind: problem.MayNot, Detail: "this client may not set claims; set issue: true in " +
+			"oauth.clients-file to allow it"}
 	}
 	claims, err := e.claimsOf([]byte(form.Get("claims")))
 	o.Claims = func(context.Context, *token.Verified) (map[string]any, error) { return claims, nil }

@@ -16,7 +16,7 @@ type DiskLog struct{ store *store.Store }
 func OpenLog(dir string, logger *slog.Logger) (*DiskLog, error) {
 	s, err := store.Open(dir, store.Options{Logger: logger, MemTable: 1 << 20})
 	if err != nil {
-		return nil, fmt.Errorf("ssf: open the log of events that wait: %w", err)
+		return nil, fmt.Errorf("ssf: open the log of queued events: %w", err)
 	}
 	return &DiskLog{s}, nil
 }

@@ -39,7 +39,7 @@ type Endpoints struct {
 // handler is a handler that leaves the answer to an error to its caller.
 type handler = func(http.ResponseWriter, *http.Request) error
 
-var errNobodyTold = &problem.Error{Kind: problem.NotFound, Detail: "this node tells nobody of revocations"}
+var errNobodyTold = &problem.Error{Kind: problem.NotFound, Detail: "this node does not transmit security events"}
 
 // ReceiverOnly admits the receivers of a transmitter alone.
 func (e *Endpoints) ReceiverOnly(next handler) handler {
@@ -64,7 +64,7 @@ func (e *Endpoints) ReceiverOnly(next handler) handler {
 				challenge += `, error="invalid_token"`
 			}
 			w.Header().Set("WWW-Authenticate", challenge)
-			problem.Receiver.Write(w, "the token of a receiver is needed, once, as Authorization: Bearer")
+			problem.Receiver.Write(w, "send the receiver's token in a single Authorization: Bearer header")
 			return nil
 		}
 		return next(w, access.WithCaller(r, name))
@@ -119,13 +119,13 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 	case problem.OfNode(err):
 		return err
 	case errors.Is(err, ErrPollForm):
-		problem.Malformed.Write(w, "the body is not a poll request of RFC 8936")
+		problem.Malformed.Write(w, "the body is not a valid poll request (RFC 8936)")
 	case errors.Is(err, ErrTooMany):
-		problem.TooMany.Write(w, "this receiver keeps too many polls open")
+		problem.TooMany.Write(w, "this receiver has too many open polls")
 	case errors.Is(err, ErrNoOutlet):
-		problem.NotFound.Write(w, "this receiver has no stream that is polled")
+		problem.NotFound.Write(w, "this receiver has no stream with poll delivery")
 	default: // which the transmitter has logged
-		problem.Unexpected.Write(w, "what waits for this receiver can't be read; the node's log says why")
+		problem.Unexpected.Write(w, "this receiver's queue cannot be read; see the node's log")
 	}
 	return nil
 }

@@ -23,8 +23,9 @@ const (
 
 var (
 	errNoStream  = &problem.Error{Kind: problem.NotFound, Detail: "this receiver has no such stream"}
-	errHasStream = &problem.Error{Kind: problem.StreamExists, Detail: "this receiver has a stream; change or delete it"}
-	errFixed     = &problem.Error{Kind: problem.MayNot, Detail: "the streams of this transmitter can't be changed"}
+	errHasStream = &problem.Error{Kind: problem.StreamExists, Detail: "this receiver already has a stream; update " +
+		"or delete it"}
+	errFixed = &problem.Error{Kind: problem.MayNot, Detail: "this transmitter does not allow changes to streams"}
 )
 
 type delivery struct {
@@ -88,7 +89,7 @@ func (o *outlet) allows(d *delivery) error {
 	case d.Method != byPush:
 		return bad("must have the method " + byPush + " or " + byPoll)
 	case o.Push == "" || d.URL != o.Push:
-		return bad("must have the endpoint_url that an administrator has registered for this receiver as push")
+		return bad("must have the endpoint_url that an administrator has registered as this receiver's push URL")
 	case d.Authorization == "":
 		return nil
 	}
@@ -97,7 +98,7 @@ func (o *outlet) allows(d *delivery) error {
 		return err
 	}
 	if subtle.ConstantTimeCompare([]byte(d.Authorization), []byte(pushed.Header.Get("Authorization"))) != 1 {
-		return bad("may only have the authorization_header that an administrator has registered by token-file")
+		return bad("may have only the authorization_header that an administrator has registered in token-file")
 	}
 	return nil
 }

@@ -21,10 +21,10 @@ const (
 
 // Errors of Poll.
 var (
-	ErrPollForm  = errors.New("ssf: the poll is not a JSON object as RFC 8936 has it")
-	ErrTooMany   = errors.New("ssf: the receiver keeps too many polls open")
-	ErrNoOutlet  = errors.New("ssf: there is no such receiver that polls")
-	ErrNotServed = errors.New("ssf: what waits for the receiver can't be read")
+	ErrPollForm  = errors.New("ssf: the poll is not a valid JSON poll request (RFC 8936)")
+	ErrTooMany   = errors.New("ssf: the receiver has too many open polls")
+	ErrNoOutlet  = errors.New("ssf: no such polling receiver")
+	ErrNotServed = errors.New("ssf: the receiver's queue cannot be read")
 )
 
 // Poll answers a poll (RFC 8936) of the receiver called name, whose body is
@@ -68,7 +68,7 @@ func (t *Transmitter) Poll(ctx context.Context, name string, request []byte) (an
 }
 
 func (t *Transmitter) notServed(o *outlet, err error) error {
-	t.log.Error("revocations can't be kept for a receiver that polls", "receiver", o.Name, "error", err)
+	t.log.Error("cannot access the event queue of a polling receiver", "receiver", o.Name, "error", err)
 	return ErrNotServed
 }
 

@@ -24,7 +24,7 @@ const (
 func checkURL(rawURL string) error {
 	u, err := url.Parse(rawURL)
 	if err != nil || u.Host == "" || u.User != nil {
-		return errors.New("not an absolute URL without user and password")
+		return errors.New("must be an absolute URL without user and password")
 	}
 	if u.Scheme == "https" || u.Scheme == "http" && loopback.Is(u.Host) {
 		return nil
@@ -62,17 +62,17 @@ func statusOf(resp *http.Response) *statusError {
 	return e
 }
 
-var errTooLarge = errors.New("the answer is larger than is read here")
+var errTooLarge = errors.New("the response exceeds the size limit")
 
 // readAnswer reads at most limit bytes of JSON.
 func readAnswer(resp *http.Response, limit int) ([]byte, error) {
 	if media, _, err := mime.ParseMediaType(resp.Header.Get("Content-Type")); err != nil || media != "application/json" {
-		return nil, errors.New("the answer is not application/json")
+		return nil, errors.New("the response is not application/json")
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, int64(limit)+1))
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("read the answer: %w", withoutURL(err))
+		return nil, fmt.Errorf("read the response: %w", withoutURL(err))
 	case len(body) > limit:
 		return nil, errTooLarge
 	}

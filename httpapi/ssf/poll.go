@@ -25,7 +25,7 @@ const (
 )
 
 // errSlow: the transmitter has not answered for as long as a poll may take.
-var errSlow = errors.New("no answer to the poll in time")
+var errSlow = errors.New("the poll timed out")
 
 // poll asks once, acknowledging what the poll before has brought, and takes what
 // comes. It reports whether that was anything new. The error is one of the
@@ -92,17 +92,17 @@ func (p *Poller) takeAll(ctx context.Context, ids []string, answer *pollResponse
 		}
 	}
 	if refused != nil {
-		p.log.Warn("security events were refused, and the refusal is reported to the transmitter",
+		p.log.Warn("rejected security events; the errors are reported to the transmitter",
 			"events", len(p.errs), "one-of-them", refused)
 	}
 	if kept != nil {
-		return fresh, fmt.Errorf("take a security event: %w", kept)
+		return fresh, fmt.Errorf("process a security event: %w", kept)
 	}
 	return fresh, nil
 }
 
 // errPanic stands for what the log says.
-var errPanic = errors.New("taking a security event met a bug of this node; its log says where")
+var errPanic = errors.New("an internal error occurred while processing a security event; see the node's log")
 
 // take takes one event. The answer's map is only read. A panic is this node's fault,
 // not the event's: the event is left with the transmitter. It would end the process,
@@ -110,7 +110,7 @@ var errPanic = errors.New("taking a security event met a bug of this node; its l
 func (p *Poller) take(ctx context.Context, id string, answer *pollResponse) (err error) {
 	defer func() {
 		if recover() != nil { // its value may quote the event
-			p.log.Error("panic while a security event was taken", "stack", string(debug.Stack()))
+			p.log.Error("panic while processing a security event", "stack", string(debug.Stack()))
 			err = errPanic
 		}
 	}()
@@ -136,7 +136,7 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	}
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, p.stream.URL, bytes.NewReader(body))
 	if err != nil {
-		return nil, errors.New("the URL can't be used")
+		return nil, errors.New("the URL is invalid")
 	}
 	r.Header.Set("Content-Type", "application/json")
 	r.Header.Set("Accept", "application/json")
@@ -163,7 +163,8 @@ func (p *Poller) exchange(ctx context.Context, request pollRequest) (*pollRespon
 	}
 	answer := new(pollResponse)
 	if err := json.Unmarshal(raw, answer); err != nil {
-		return nil, errors.New("the answer has another form than RFC 8936 says") // the decoder's words may quote it
+		return nil, errors.New(
+			"the response is not a valid poll response (RFC 8936)") // the decoder's words may quote it
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()

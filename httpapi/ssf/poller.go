@@ -173,7 +173,7 @@ func (p *Poller) run(ctx context.Context) {
 			retry.Pause(ctx, penalty(pauses.NextBackOff(), err))
 		default:
 			if failures > 0 {
-				p.log.Info("security events can be polled again", "failures", failures)
+				p.log.Info("polling for security events has recovered", "failures", failures)
 			}
 			failures = 0
 			pauses.Reset()
@@ -199,7 +199,7 @@ func (p *Poller) failed(err error, failures int) {
 	p.stats.Failed++
 	p.mu.Unlock()
 	if seldom.Log(failures) {
-		p.log.Warn("security events can't be polled or taken", "error", err, "failures", failures)
+		p.log.Warn("cannot poll or process security events", "error", err, "failures", failures)
 	}
 }
 
@@ -215,7 +215,8 @@ func (p *Poller) sayGoodbye() {
 	if _, err := p.exchange(ctx, pollRequest{
 		MaxEvents: &none, ReturnImmediately: true, Ack: p.acks, SetErrs: p.errs,
 	}); err != nil {
-		p.log.Warn("the last security events were taken but not acknowledged; they will come again, which is harmless",
+		p.log.Warn(
+			"the last security events were processed but not acknowledged; they will be redelivered, which is harmless",
 			"error", err)
 	}
 }

@@ -68,7 +68,7 @@ func (t *Transmitter) push(ctx context.Context, o *outlet) {
 			failures++
 			atOnce = 1
 			if seldom.Log(failures) {
-				t.log.Warn("revocations can't be delivered to a receiver; they wait",
+				t.log.Warn("cannot deliver security events to a receiver; they stay queued",
 					"receiver", o.Name, "error", err, "failures", failures)
 			}
 			retry.Pause(ctx, max(pauses.NextBackOff(), retryAfter(err)))
@@ -113,7 +113,7 @@ func (t *Transmitter) pushOne(ctx context.Context, o *outlet, e entry) error {
 	defer cancel()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, o.Push, strings.NewReader(raw))
 	if err != nil {
-		return errors.New("the URL can't be used")
+		return errors.New("the URL is invalid")
 	}
 	r.Header.Set("Content-Type", "application/"+typeEvent)
 	r.Header.Set("Accept", "application/json")
@@ -155,7 +155,7 @@ func (t *Transmitter) refused(o *outlet, code string) {
 		code = "other"
 	}
 	o.count(func(s *ReceiverStats) { s.Refused[code]++ })
-	t.log.Warn("a receiver refuses a revocation, which is not sent again", "receiver", o.Name, "code", code)
+	t.log.Warn("a receiver rejected a security event; it will not be sent again", "receiver", o.Name, "code", code)
 }
 
 // readNotice returns the event of an entry, unless it has expired or can't be read:
@@ -165,7 +165,7 @@ func (t *Transmitter) readNotice(o *outlet, e entry) (*notice, bool) {
 	switch {
 	case err != nil:
 		o.count(func(s *ReceiverStats) { s.Dropped++ })
-		t.log.Error("a revocation that waits for a receiver can't be read", "receiver", o.Name, "error", err)
+		t.log.Error("cannot read a queued security event", "receiver", o.Name, "error", err)
 		return nil, false
 	case n.expired(time.Now()):
 		o.count(func(s *ReceiverStats) { s.Expired++ })

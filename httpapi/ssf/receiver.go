@@ -64,23 +64,23 @@ func CheckReceivers(list []Receiver) error {
 		digest, err := hex.DecodeString(r.SHA256)
 		switch {
 		case !receiverNames.MatchString(r.Name) || seen[r.Name]:
-			return fmt.Errorf("ssf: receiver %d is called %.80q; give each a name of its own, of letters, "+
+			return fmt.Errorf("ssf: receiver %d is named %.80q; give each receiver a unique name of letters, "+
 				"digits, - and _", i+1, r.Name)
 		case r.Audience == "":
 			return fmt.Errorf("ssf: receiver %s has no audience", r.Name)
 		case (r.Push == "" || r.CreatesStream) && r.SHA256 == "" && r.Client == "":
-			return fmt.Errorf("ssf: receiver %s polls or creates its stream, and has neither sha256 nor client", r.Name)
+			return fmt.Errorf("ssf: receiver %s polls or creates its stream, so it needs sha256 or client", r.Name)
 		case (r.Client == "") != (r.ClientIssuer == ""):
-			return fmt.Errorf("ssf: client and client-issuer of receiver %s go together; set both or none", r.Name)
+			return fmt.Errorf("ssf: receiver %s must set both client and client-issuer, or neither", r.Name)
 		case r.Client != "" && slices.ContainsFunc(list[:i], r.sameClient):
-			return fmt.Errorf("ssf: receiver %s is the same client as another; a poll could be from either", r.Name)
+			return fmt.Errorf("ssf: receiver %s has the same client as another receiver; give each its own", r.Name)
 		case r.SHA256 != "" && (err != nil || len(digest) != sha256.Size):
-			return fmt.Errorf("ssf: the sha256 of receiver %s has not 64 hexadecimal digits; "+
-				"make one with 'rescind keys hash'", r.Name)
+			return fmt.Errorf("ssf: the sha256 of receiver %s must have 64 hexadecimal digits; create one with "+
+				"'rescind keys hash --for admin'", r.Name)
 		case r.SHA256 != "" && tokens[string(digest)]:
-			return fmt.Errorf("ssf: receiver %s has the same token as another; a poll could be from either", r.Name)
+			return fmt.Errorf("ssf: receiver %s has the same token as another receiver; give each its own", r.Name)
 		case r.Push == "" && r.TokenFile != "":
-			return fmt.Errorf("ssf: receiver %s polls, so that token-file has no use", r.Name)
+			return fmt.Errorf("ssf: receiver %s polls, so token-file does not apply; remove it", r.Name)
 		}
 		if r.Push != "" {
 			if err := checkURL(r.Push); err != nil {

@@ -181,7 +181,8 @@ func (t *Transmitter) follow() {
 			}
 			if err != nil && t.ctx.Err() == nil {
 				if failures++; seldom.Log(failures) {
-					t.log.Warn("a stream can't be kept up", "receiver", o.Name, "error", err, "failures", failures)
+					t.log.Warn(
+						"cannot maintain a receiver's stream", "receiver", o.Name, "error", err, "failures", failures)
 				}
 			}
 		}

@@ -262,7 +262,7 @@ func (t *Transmitter) intake() {
 		t.pending, t.held, t.lost = nil, 0, 0
 		t.mu.Unlock()
 		if lost > 0 {
-			t.log.Error("revocations come faster than they can be written for their receivers; some are not delivered",
+			t.log.Error("revocations arrive faster than they can be queued for receivers; some events are dropped",
 				"dropped", lost)
 			for _, o := range t.outlets {
 				o.count(func(s *ReceiverStats) { s.Dropped += lost })
@@ -270,7 +270,7 @@ func (t *Transmitter) intake() {
 		}
 		if err := t.store(all); err != nil {
 			if failures++; seldom.Log(failures) {
-				t.log.Error("revocations can't be written for their receivers, and are not delivered",
+				t.log.Error("cannot queue security events for receivers; the events are dropped",
 					"error", err, "failures", failures)
 			}
 		}
@@ -308,8 +308,8 @@ func (t *Transmitter) store(all []announcement) error {
 		}
 		if dropped > 0 {
 			o.count(func(s *ReceiverStats) { s.Dropped += uint64(dropped) })
-			t.log.Error("revocations are not delivered to a receiver: the oldest were dropped, "+
-				"because too much waits or the disk failed", "receiver", o.Name, "dropped", dropped)
+			t.log.Error("dropped a receiver's oldest security events because its queue is full or the disk failed",
+				"receiver", o.Name, "dropped", dropped)
 		}
 		failure = errors.Join(failure, err)
 	}

@@ -134,7 +134,7 @@ func New(c Config, old *Publisher) (*Publisher, error) {
 			return nil, err
 		}
 		if p.lists[l.Name] != nil {
-			return nil, fmt.Errorf("httpapi: two status lists called %s", l.Name)
+			return nil, fmt.Errorf("httpapi: two status lists are named %s", l.Name)
 		}
 		is := publication{URI(c.Name, l.Name), c.Name, l.Size, c.TTL}
 		if old != nil && old.lists[l.Name] != nil && old.lists[l.Name].publication == is {
@@ -149,15 +149,15 @@ func New(c Config, old *Publisher) (*Publisher, error) {
 func (c Config) check(l List) error {
 	switch {
 	case c.Signer == nil:
-		return errors.New("httpapi: there are Config.StatusLists, but no Config.Signer")
+		return errors.New("httpapi: Config.StatusLists requires Config.Signer")
 	case !validName.MatchString(l.Name):
-		return fmt.Errorf("httpapi: %.80q can't be the name of a status list", l.Name)
+		return fmt.Errorf("httpapi: %.80q is not a valid status list name", l.Name)
 	case l.Size <= 0 || l.Size%8 != 0 || l.Size > MaxSize:
-		return fmt.Errorf("httpapi: a status list of %d entries; use a multiple of 8 up to %d", l.Size, MaxSize)
+		return fmt.Errorf("httpapi: a status list has %d entries; use a multiple of 8 up to %d", l.Size, MaxSize)
 	case float64(l.Size) > entriesASecond*c.TTL.Seconds():
 		least := (l.Size + entriesASecond - 1) / entriesASecond
-		return fmt.Errorf("httpapi: a status list of %d entries that is made anew after %v; "+
-			"use a Config.StatusTTL of at least %ds for so many", l.Size, c.TTL, least)
+		return fmt.Errorf("httpapi: a status list of %d entries is too large to rebuild every %v; set "+
+			"Config.StatusTTL to at least %ds", l.Size, c.TTL, least)
 	}
 	return nil
 }
@@ -171,20 +171,20 @@ func (p *Publisher) Get(w http.ResponseWriter, r *http.Request) error {
 	list := p.lists[strings.TrimPrefix(r.URL.Path, Prefix)]
 	switch {
 	case list == nil:
-		return &problem.Error{Kind: problem.NotFound, Detail: "this node publishes no such status list"}
+		return &problem.Error{Kind: problem.NotFound, Detail: "this node does not publish that status list"}
 	case r.URL.Query().Has("time"):
 		return &problem.Error{
-			Kind: problem.NotHere, Detail: "the status at an earlier time is not known here; leave time out",
+			Kind: problem.NotHere, Detail: "historical status lists are not supported; omit the time parameter",
 		}
 	case !acceptable(r.Header.Values("Accept")):
-		return &problem.Error{Kind: problem.Accept, Detail: "status lists are written as " + mediaType + " only"}
+		return &problem.Error{Kind: problem.Accept, Detail: "status lists are available only as " + mediaType + " only"}
 	}
 	now := time.Now()
 	doc, err := list.current(p.node, p.signer, now)
 	if errors.Is(err, errListStale) {
 		return &problem.Error{
 			Kind:   problem.NotReady,
-			Detail: "this node may be too far behind to say what is revoked; ask another one, or later",
+			Detail: "this node may be missing recent revocations; retry, or use another node",
 		}
 	}
 	if err != nil {
@@ -221,7 +221,7 @@ func (d *document) serve(w http.ResponseWriter, r *http.Request, fresh time.Dura
 
 // errListStale: this node can't know what is revoked, or may have missed for
 // longer than the ttl what others know.
-var errListStale = errors.New("httpapi: too far behind to publish a status list")
+var errListStale = errors.New("httpapi: the node is too stale to publish a status list")
 
 // current returns the list as it was made at most a ttl before now.
 func (l *published) current(n Node, signer Signer, now time.Time) (*document, error) {

@@ -34,18 +34,20 @@ func Read(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, err
 	case errors.Is(err, os.ErrDeadlineExceeded):
 		return nil, &problem.Error{Kind: problem.SlowBody, Detail: "the body did not arrive in time"}
 	case err != nil:
-		return nil, &problem.Error{Kind: problem.Malformed, Detail: "the body could not be read to its end"}
+		return nil, &problem.Error{Kind: problem.Malformed, Detail: "the body could not be read completely"}
 	}
 	return body, nil
 }
 
 func errTooLarge() error {
-	return &problem.Error{Kind: problem.TooLarge, Detail: fmt.Sprintf("a body has at most %d bytes", MaxBody)}
+	return &problem.Error{Kind: problem.TooLarge, Detail: fmt.Sprintf(
+		"the body exceeds the limit of %d bytes", MaxBody)}
 }
 
 func CheckType(h http.Header, want string) error {
 	if len(h.Values("Content-Encoding")) > 0 {
-		return &problem.Error{Kind: problem.MediaType, Detail: "a body must not be compressed; leave Content-Encoding out"}
+		return &problem.Error{Kind: problem.MediaType, Detail: "compressed bodies are not supported; omit " +
+			"Content-Encoding"}
 	}
 	types := h.Values("Content-Type")
 	if len(types) == 1 {
@@ -54,7 +56,7 @@ func CheckType(h http.Header, want string) error {
 			return nil
 		}
 	}
-	return &problem.Error{Kind: problem.MediaType, Detail: "the body must be sent once as Content-Type: " + want}
+	return &problem.Error{Kind: problem.MediaType, Detail: "send the body with one header Content-Type: " + want}
 }
 
 // utf8Charset reports whether params leave the charset open or say UTF-8. A

@@ -35,20 +35,20 @@ func Decode(body []byte, dst any) error {
 	}
 	var syntax *jsontext.SyntacticError
 	if errors.As(err, &syntax) && errors.Is(err, jsontext.ErrDuplicateName) {
-		return &rescind.InvalidError{Field: memberName(syntax.JSONPointer), Problem: "is there twice"}
+		return &rescind.InvalidError{Field: memberName(syntax.JSONPointer), Problem: "is given twice"}
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) {
-		return &problem.Error{Kind: problem.Malformed, Detail: "the JSON breaks off before its end"}
+		return &problem.Error{Kind: problem.Malformed, Detail: "the JSON is truncated"}
 	}
 	// The decoder's own words may quote the body, where a token may be.
 	return &problem.Error{
 		Kind: problem.Malformed, Field: pointerField(err),
-		Detail: "the body is not valid JSON in UTF-8, or goes on after the object",
+		Detail: "the body is not valid UTF-8 JSON, or has data after the object",
 	}
 }
 
 func unknownMember(at jsontext.Pointer) error {
-	return &rescind.InvalidError{Field: memberName(at), Problem: "is not a member of this request"}
+	return &rescind.InvalidError{Field: memberName(at), Problem: "is not a known field of this request"}
 }
 
 // fieldOf names the member in which a value's own decoder failed: a value does

@@ -60,7 +60,7 @@ type Instant struct {
 }
 
 var errInstant = &rescind.InvalidError{
-	Problem: "must be a time in RFC 3339 or a plain number of seconds since 1970, before the year 10000",
+	Problem: "must be an RFC 3339 time or a plain number of Unix seconds, before the year 10000",
 }
 
 // UnmarshalJSONFrom reads a time. It lies after 1970 and before the year
@@ -99,7 +99,7 @@ func parseRFC3339(val jsontext.Value) (t time.Time, err error) {
 // write.
 const maxUnix = 253402300799
 
-var errUnix = errors.New("no plain number of seconds in range")
+var errUnix = errors.New("not a plain number of seconds, or out of range")
 
 // parseUnix reads decimal digits and at most nine more after a point. It does
 // not pass through a float, which would move the instant, and takes no

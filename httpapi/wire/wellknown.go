@@ -14,7 +14,7 @@ func WriteWellKnown(w http.ResponseWriter, r *http.Request, path, of string, doc
 	at, err := url.Parse(strings.TrimSuffix(of, "/"))
 	below := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, path), "/")
 	if of == "" || err != nil || below != "" && below != at.Path {
-		problem.NotFound.Write(w, "this node is not configured with such a URL")
+		problem.NotFound.Write(w, "this node is not configured with a URL that matches this path")
 		return
 	}
 	w.Header().Set("Cache-Control", "public, max-age=60")
