@@ -13,6 +13,8 @@
 // [Record.Join] takes the maximum of both times. Hence records may arrive in
 // any order, any number of times, from anyone, and every node ends with the
 // same set. There is no un-revoke: logging in again mints a newer token.
+//
+// A [Suspension] also refuses the tokens that a subject gets later, until it ends or a [Reinstatement] lifts it.
 package rescind
 
 import (

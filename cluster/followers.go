@@ -12,6 +12,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/decision"
 	"rescind/internal/legacy"
 )
 
@@ -183,11 +184,14 @@ func (f forFollowers) write(ctx context.Context, w *follow.Write) (rescind.Recei
 	if err := w.Ack.Validate(); err != nil {
 		return rescind.Receipt{}, err
 	}
-	if err := f.checkTimes(w.Record, f.n.cfg.Now()); err != nil {
-		return rescind.Receipt{}, err
-	}
 	if w.Administrator {
 		ctx = rescind.AsAdministrator(ctx)
+	}
+	if decision.Is(w.Record) && !legacy.Is(w.Record) && !legacy.Is(decision.Of(w.Record).Revocation()) {
+		return f.n.decide(ctx, fromFollowers, decision.Of(w.Record), w.Ack)
+	}
+	if err := f.checkTimes(w.Record, f.n.cfg.Now()); err != nil {
+		return rescind.Receipt{}, err
 	}
 	return f.n.keep(ctx, start, fromFollowers, w.Record, w.Ack)
 }
@@ -275,7 +279,7 @@ func (f forFollowers) usable(u *follow.Use) error {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
 			d = legacy.Convert(d)
 		}
-		held, found := f.n.set.Lookup(d)
+		held, found := f.n.set.InEffect(d)
 		if !found || !held.Covers(u.IssuedAt) {
 			continue
 		}

@@ -121,8 +121,9 @@ func (n *Node) newCore(
 		Origin: gossip.Origin(id.Origin), Key: id.Key, Epoch: id.Epoch, Name: n.cfg.Name,
 		Previous: gossip.Position(id.Previous), Watermarks: known, Notes: fates, Complete: id.Complete || n.shared != nil,
 		Founder: gossip.Origin(id.Founder), Former: gossip.Origin(id.Former),
-		HoldsLegacy: func() bool { return n.set.LegacyUntil() != 0 },
-		ForgetAfter: n.policy.Load().ForgetAfter, Members: members, MaxMembers: n.cfg.MaxMembers,
+		HoldsLegacy:   func() bool { return n.set.LegacyUntil() != 0 },
+		FeedsOutdated: n.feedsOutdated,
+		ForgetAfter:   n.policy.Load().ForgetAfter, Members: members, MaxMembers: n.cfg.MaxMembers,
 		Confirmed: clock.Confirmed, ClockTrials: trials,
 	}, steady(), rescind.MillisOf(n.cfg.Now()))
 }

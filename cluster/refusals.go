@@ -35,7 +35,7 @@ var reasonNames = [numReasons]string{
 func reasonOf(err error) reason {
 	_, invalid := errors.AsType[*rescind.InvalidError](err)
 	switch {
-	case invalid, errors.Is(err, rescind.ErrStrictOff):
+	case invalid, errors.Is(err, rescind.ErrStrictOff), errors.Is(err, rescind.ErrMemberTooOld):
 		return reasonInvalid
 	case errors.Is(err, rescind.ErrConsumed):
 		return reasonUsed

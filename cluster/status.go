@@ -61,6 +61,9 @@ type Status struct {
 	Followers *FollowStats // that follow this node; nil: none may
 	Follows   *Following   // set on a follower; nil on a member
 
+	// NotEnforcing is nil unless a subject is suspended and some node is too old to enforce that.
+	NotEnforcing *NotEnforcing
+
 	// Deprecated: Use Transports, which is the same slice.
 	Carriers []TransportStatus `json:"-"`
 }

@@ -310,6 +310,7 @@ func (n *Node) Status() Status {
 		s.Counters.Refused += st.Foreign
 	}
 	s.Carriers = s.Transports
+	s.NotEnforcing = n.unenforced()
 	v := n.view.Load()
 	if v == nil {
 		s.Reasons = n.loading()

@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/decision"
 	"rescind/internal/layout"
 	"rescind/internal/watch"
 )
@@ -20,6 +21,9 @@ const (
 	EventRevoked EventKind = "revoked" // a revocation came into force here, or now covers more
 	EventMember  EventKind = "member"  // another node is in another state
 	EventEnded   EventKind = "ended"   // the node was closed or has failed; the last event
+
+	// EventDecided means that a suspension or a reinstatement has arrived.
+	EventDecided EventKind = "decided"
 )
 
 // Event is something that happened, as this node saw it.
@@ -32,6 +36,9 @@ type Event struct {
 	// accepted by this node.
 	Record rescind.Record
 	Here   bool
+
+	// Decision is set for EventDecided. Record is then opaque.
+	Decision rescind.Decision
 
 	// Member and State are of EventMember. A member that is no longer listed is
 	// MemberRemoved.
@@ -75,6 +82,10 @@ func (h *hub) publish(e Event) {
 
 // recordChanged counts and publishes a record that has changed the set. It never blocks.
 func (h *hub) recordChanged(r rescind.Record, here bool) {
+	if decision.Is(r) {
+		h.publish(Event{Kind: EventDecided, Record: r, Here: here, Decision: decision.Of(r).Public()})
+		return
+	}
 	if scope := r.Digest.Scope(); scope.Valid() {
 		h.inForce[scope].Add(1)
 	}

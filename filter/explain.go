@@ -25,7 +25,7 @@ func (s *Set) Explain(t rescind.Token) []rescind.Finding {
 // record, the finding shows the one with the later cutoff, as the join of two records would.
 func (s *Set) find(k rescind.Key, issuedAt rescind.Millis) rescind.Finding {
 	f := rescind.Finding{Scope: k.Scope, Digest: s.Digest(k)}
-	f.Record, f.Held = s.Lookup(f.Digest)
+	f.Record, f.Held = s.InEffect(f.Digest)
 	if old, held := s.lookupLegacy(k); held && old.IssuedBefore >= f.Record.IssuedBefore {
 		f.Digest, f.Record, f.Held = old.Digest, old.Join(f.Record), true
 	}

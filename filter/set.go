@@ -44,7 +44,7 @@ type Set struct {
 type writer struct {
 	mu sync.Mutex // never held by Revoked
 	tally
-	_ [16]byte // one cache line each
+	_ [8]byte // one cache line each
 }
 
 // Options configures a Set.
@@ -154,11 +154,20 @@ func (s *Set) confirmAny(k *knownIssuer, t *rescind.Token, maybe uint64, hashes 
 // with the given hash that covers a token issued at issuedAt.
 func (s *Set) confirm(k *knownIssuer, scope rescind.Scope, hash uint128, issuedAt rescind.Millis) bool {
 	d := hash.digest(scope, k.self.issuer())
-	table, i, ok := s.views[d.Hi>>shardShift].Load().find(d)
+	v := s.views[d.Hi>>shardShift].Load()
+	table, i, ok := v.find(d)
+	if ok && table.covers(i, issuedAt) {
+		return true
+	}
+	if scope == rescind.ScopeSub { // the subject's decisions set the same bits of the Bloom filter
+		if decided := v.decision(d); decided.Kind != 0 {
+			return decided.Covers(issuedAt)
+		}
+	}
 	if !ok && s.filter.Load().limit > 0 { // a saturated one can't be wrong
 		s.falsePositives.Add(1)
 	}
-	return ok && table.covers(i, issuedAt)
+	return false
 }
 
 // Lookup returns the record of d, if the set holds one. It waits for a writer

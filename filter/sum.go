@@ -40,6 +40,8 @@ type tally struct {
 	sums    sums
 	total   ranges.Sum     // of sums
 	soonest rescind.Millis // no record expires earlier
+
+	suspensions suspensions
 }
 
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
@@ -47,6 +49,7 @@ func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
 func (t *tally) add(p *prf, r rescind.Record) {
 	t.addSum(bucketSum{ranges.BucketOf(r.ExpiresAt), p.sumOf(r)})
 	t.soonest = min(t.soonest, r.ExpiresAt)
+	t.suspensions.add(r)
 }
 
 // addAll is add for the chosen ones among many records. It hashes several at a time, which the
@@ -68,6 +71,7 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 			if !chosen[i] {
 				continue
 			}
+			t.suspensions.add(r)
 			b := ranges.BucketOf(r.ExpiresAt)
 			g := &gathered[uint8(b)]
 			if g.bucket != b {
@@ -97,6 +101,7 @@ func (t *tally) addSum(s bucketSum) {
 func (t *tally) remove(p *prf, r rescind.Record) {
 	b, sum := ranges.BucketOf(r.ExpiresAt), p.sumOf(r)
 	t.total = t.total.Minus(sum)
+	t.suspensions.remove(r)
 	if left := t.sums[b].Minus(sum); left.Count > 0 {
 		t.sums[b] = left
 	} else {

@@ -51,6 +51,10 @@ type ChildConfig struct {
 	// nil: none do.
 	Below func() (int, Oldest)
 
+	// FeedsOutdated reports whether a follower or feed reader below this node does not enforce suspensions. nil
+	// means never.
+	FeedsOutdated func() bool
+
 	compareEvery time.Duration // for tests
 }
 
@@ -250,6 +254,9 @@ func (c *Child) probe(now Now) {
 	c.probeAt = now.Steady + probeEvery
 	below, oldest := c.cfg.Below()
 	c.ready.Send = append(c.ready.Send, &Probe{N: c.probes, Followers: uint64(below)})
+	if c.version >= SuspensionVersion && c.cfg.FeedsOutdated != nil && c.cfg.FeedsOutdated() {
+		c.ready.Send = append(c.ready.Send, &Outdated{})
+	}
 	if c.version < 2 {
 		return
 	}

@@ -18,7 +18,7 @@ var codes = [...]error{
 	6: rescind.ErrUnconfirmed, 7: rescind.ErrConsumed, 8: rescind.ErrRevoked, 9: rescind.ErrStale,
 	10: rescind.ErrUndecided,
 	11: rescind.ErrStrictOff, 12: rescind.ErrBusy, 13: context.DeadlineExceeded, codeInvalid: nil,
-	codePending: rescind.ErrPending,
+	codePending: rescind.ErrPending, 16: rescind.ErrMemberTooOld,
 }
 
 const (
@@ -56,6 +56,10 @@ func ReceiptOf(r rescind.Receipt, err error) *Receipt {
 		return f
 	}
 	f.Version, f.Acknowledged, f.Missing, f.Reason = r.Version, r.Acknowledged, r.Missing, r.Reason
+	if err == nil {
+		warnings := strings.Join(r.Warnings, "\n")
+		f.Problem = strings.ToValidUTF8(warnings[:min(len(warnings), maxText)], "")
+	}
 	f.Record = rescind.Record{Digest: r.Digest, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(r.ExpiresAt)}
 	if !r.IssuedBefore.IsZero() {
 		f.Record.IssuedBefore = rescind.MillisOf(r.IssuedBefore)
@@ -68,9 +72,13 @@ func (r *Receipt) Results() (rescind.Receipt, error) {
 	if r.Record.ExpiresAt == 0 {
 		return rescind.Receipt{}, r.Err()
 	}
+	var warnings []string
+	if r.Code == 0 && r.Problem != "" {
+		warnings = strings.Split(r.Problem, "\n")
+	}
 	return rescind.Receipt{
 		Digest: r.Record.Digest, IssuedBefore: r.Record.IssuedBefore.Time(), ExpiresAt: r.Record.ExpiresAt.Time(),
-		Version: r.Version, Acknowledged: r.Acknowledged, Missing: r.Missing, Reason: r.Reason,
+		Version: r.Version, Acknowledged: r.Acknowledged, Missing: r.Missing, Reason: r.Reason, Warnings: warnings,
 	}, r.Err()
 }
 

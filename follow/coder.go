@@ -36,7 +36,7 @@ var kinds = [...]func() Frame{
 	13: func() Frame { return new(Compare) }, 14: func() Frame { return new(Sums) },
 	15: func() Frame { return new(Shard) }, 16: func() Frame { return new(Cluster) },
 	17: func() Frame { return new(Inquiry) }, 18: func() Frame { return new(Offer) },
-	19: func() Frame { return new(LegacyKey) },
+	19: func() Frame { return new(LegacyKey) }, 20: func() Frame { return new(Outdated) },
 }
 
 func (*Hello) kind() byte   { return 1 }

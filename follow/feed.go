@@ -63,6 +63,8 @@ type Feed struct {
 	described uint64  // counts the changes of cluster
 
 	resendAt time.Duration // see resendEvery
+
+	outdated outdated
 }
 
 // point is a place in the feed at which the node held what a vector says, and no

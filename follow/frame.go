@@ -11,8 +11,9 @@ import (
 // Version is what this package speaks, and OldestVersion the oldest that it still
 // understands: the pods of many teams are not upgraded in one night. Version 2 added Report,
 // Compare, Sums and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey.
+// Version 5 added Outdated.
 const (
-	Version       = 4
+	Version       = 5
 	OldestVersion = 1
 )
 
@@ -113,7 +114,7 @@ type Echo struct {
 }
 
 // Write asks for a revocation to be made durable by a member. The record travels, never
-// an identifier.
+// an identifier. The record of a suspension or reinstatement is a request, which the member stamps again.
 type Write struct {
 	ID            uint64 // of the answer
 	Record        rescind.Record
@@ -137,7 +138,7 @@ type Use struct {
 type Receipt struct {
 	ID      uint64
 	Code    Code
-	Problem string // what more is to be said of the code
+	Problem string // what more is to be said of the code; without a code, warnings, one on each line
 
 	Record rescind.Record // what is in force; without a digest: nothing
 

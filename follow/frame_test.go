@@ -52,6 +52,7 @@ var (
 		&Inquiry{Hello{Newest: 3, Oldest: 1, Instance: 1, Name: "pod", Vector: Vector{someHeld}}},
 		&Offer{Name: "a", Known: true, Bound: time.Second, Busy: true, Cluster: Cluster{ID: "c"}},
 		&LegacyKey{[32]byte{0: 1, 31: 2}},
+		&Outdated{},
 	}
 )
 

@@ -107,7 +107,7 @@ func (p *Parent) Step(f Frame) error {
 		}
 		p.compare = f
 		return nil
-	case *Report:
+	case *Report, *Outdated:
 		return nil // it is for the caller
 	}
 	return fmt.Errorf("%w: %T", ErrUnexpected, f)

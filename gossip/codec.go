@@ -129,7 +129,7 @@ func (m Message) appendSaid(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(m.From))
 	b = binary.AppendUvarint(b, m.Epoch)
 	b = binary.AppendUvarint(b, uint64(m.Clock))
-	m.Body = packLegacy(m.Body)
+	m.Body = packFeatures(m.Body)
 	return m.appendBody(b)
 }
 
@@ -156,7 +156,7 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 	m := Message{From: r.origin(), Epoch: r.uvarint(), Clock: rescind.Millis(r.uvarint()), Body: body}
 	m.Older = number < version
 	m.readBody(r)
-	unpackLegacy(body)
+	unpackFeatures(body)
 	if isSigned(body) && !r.failed {
 		m.Proof = r.proof(b, m.From, verify)
 	}

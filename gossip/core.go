@@ -62,6 +62,10 @@ type Config struct {
 	// HoldsLegacy reports whether the node holds records of the first release. nil means never.
 	HoldsLegacy func() bool
 
+	// FeedsOutdated reports whether a follower or feed reader of the node does not enforce suspensions. nil means
+	// never.
+	FeedsOutdated func() bool
+
 	// Watermarks are those of the last commit, by origins, and Notes what was kept
 	// of their members. One without a note was present. That of this origin is
 	// kept where members are named.

@@ -32,7 +32,9 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		Clock:    c.wallAt(now),
 		Newest:   version,
 
-		ReadsLegacy: true,
+		ReadsLegacy:         true,
+		EnforcesSuspensions: true,
+		FeedsOutdated:       c.cfg.FeedsOutdated != nil && c.cfg.FeedsOutdated(),
 	}
 	if c.named != nil {
 		b.Roll = c.roll()

@@ -36,39 +36,11 @@ func legacyFlag(b Body) byte {
 	return 0
 }
 
-// packLegacy returns b in its wire form, in which a heartbeat's ReadsLegacy is a bit of Newest.
-func packLegacy(b Body) Body {
-	beat, ok := b.(*Heartbeat)
-	if !ok || !beat.ReadsLegacy {
-		return b
-	}
-	packed := *beat
-	packed.Newest |= legacyBit
-	return &packed
-}
-
-// unpackLegacy undoes packLegacy in place.
-func unpackLegacy(b Body) {
-	if beat, ok := b.(*Heartbeat); ok {
-		beat.ReadsLegacy = beat.Newest&legacyBit != 0
-		beat.Newest &^= legacyBit
-	}
-}
-
-// readsLegacy reports whether p's latest heartbeat states that p reads legacy records.
-func (p *peer) readsLegacy() bool {
-	if p.said == nil {
-		return false
-	}
-	beat, ok := p.said.Body.(*Heartbeat)
-	return ok && beat.ReadsLegacy
-}
-
 // lacksLegacy reports whether this node holds legacy records that p cannot read. The node then does
 // not bootstrap a cluster of named members with p. The initial members are voters at once, so a majority
 // of members like p would become ready without those records.
 func (c *Core) lacksLegacy(p *peer) bool {
-	return c.cfg.HoldsLegacy != nil && !p.readsLegacy() && c.cfg.HoldsLegacy()
+	return c.cfg.HoldsLegacy != nil && !p.latestHeartbeat().ReadsLegacy && c.cfg.HoldsLegacy()
 }
 
 // The origins of the first release have no key, so a converted data directory gets a new origin.

@@ -18,8 +18,8 @@ type Member struct {
 	// Protocol is the version that this node speaks with it; 0 before its first heartbeat.
 	Protocol int
 
-	// ReadsLegacy is Heartbeat.ReadsLegacy of its latest heartbeat.
-	ReadsLegacy bool
+	// These are the fields of the same names in the member's latest Heartbeat.
+	ReadsLegacy, EnforcesSuspensions, FeedsOutdated bool
 
 	Alive  bool          // heard within a few heartbeats
 	Left   bool          // said that it goes
@@ -109,7 +109,8 @@ func (p *peer) shown() string {
 
 func (p *peer) member(now time.Duration) Member {
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(), ReadsLegacy: p.readsLegacy(),
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(), ReadsLegacy: p.latestHeartbeat().ReadsLegacy,
+		EnforcesSuspensions: p.latestHeartbeat().EnforcesSuspensions, FeedsOutdated: p.latestHeartbeat().FeedsOutdated,
 		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
 		Staleness: now - p.asOf, Known: p.proven,
 		Skew: p.skew.middle(), SkewError: p.skew.doubt(),

@@ -79,6 +79,9 @@ type Heartbeat struct {
 
 	ReadsLegacy bool // the sender looks tokens up under the digests of the first release, too
 
+	EnforcesSuspensions bool // the sender refuses the tokens of suspended subjects
+	FeedsOutdated       bool // a follower or feed reader of the sender does not
+
 	// Views are of the sender's own stream and of all streams it knows with
 	// origins after After and up to UpTo, going on from the largest to the
 	// smallest; of all if the two are equal.

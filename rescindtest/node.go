@@ -70,11 +70,17 @@ func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&
 
 // Revoke implements token.Revoker.
 func (n *Node) Revoke(_ context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	receipt := rescind.Receipt{Warnings: rev.Key.Warnings()}
+	var receipt rescind.Receipt
 	r, err := n.replica.Record(rev, ack, n.now())
-	if err = cmp.Or(n.refusal(), err); err != nil {
-		return receipt, err
+	if err = cmp.Or(n.refusal(), err); err == nil {
+		receipt, err = n.store(r, ack)
 	}
+	receipt.Warnings = rev.Key.Warnings()
+	return receipt, err
+}
+
+// store merges r into the set and returns its receipt.
+func (n *Node) store(r rescind.Record, ack rescind.Ack) (receipt rescind.Receipt, _ error) {
 	defer n.replica.Watches.Flush()
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -17,6 +17,7 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/internal/clock"
+	"rescind/internal/decision"
 	"rescind/internal/replica"
 	"rescind/internal/seldom"
 	"rescind/internal/watch"
@@ -108,6 +109,7 @@ func Start(cfg Config) (*Node, error) {
 	child := follow.ChildConfig{Name: cfg.Name, Instance: instance, Set: n.set}
 	if n.followers != nil {
 		child.Below = n.followers.Below
+		child.FeedsOutdated = func() bool { return len(n.outdated()) > 0 }
 	}
 	l := newLink(n, dialer, child)
 	n.running.Go(func() { l.run(n.alive) })
@@ -252,6 +254,9 @@ type Event struct {
 
 	Ended error // of the last event: the node was closed. Then there is no Record
 	Lost  int   // how many events before this one the reader was too slow for
+
+	// Decision is set if Record holds a suspension or a reinstatement. Record is then opaque.
+	Decision rescind.Decision
 }
 
 // Watch returns the events from the moment of the call, until ctx ends, which it must, or
@@ -267,7 +272,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 // publishEvent reports a record that has changed the set to the readers of Watch.
 func (n *Node) publishEvent(r rescind.Record, here bool) {
 	if n.events.Watched() {
-		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here})
+		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here, Decision: decision.Of(r).Public()})
 	}
 }
 

@@ -52,6 +52,10 @@ type Status struct {
 	Unsound uint64 // parts of the set in memory that were found corrupted
 
 	Followers *stream.Stats // of a relay, or nil
+
+	// NotEnforcing describes the followers and feed readers of a relay that are too old to enforce suspensions. It is
+	// empty while no subject is suspended.
+	NotEnforcing []string
 }
 
 // Status returns the state of this moment. It allocates: it is for people and metrics.
@@ -76,6 +80,9 @@ func (n *Node) Status() Status {
 	if n.followers != nil {
 		stats := n.followers.Stats()
 		status.Followers = &stats
+	}
+	if outdated := n.outdated(); len(outdated) > 0 && n.set.AnySuspended(rescind.MillisOf(n.wallClock())) {
+		status.NotEnforcing = outdated
 	}
 	return status
 }

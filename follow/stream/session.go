@@ -23,6 +23,9 @@ const (
 	// reportWithin is how soon one report follows another while all is well.
 	reportWithin = time.Second
 
+	// outdatedFor is how long after its last frame a follower is reported as too old to enforce suspensions.
+	outdatedFor = 10 * time.Second
+
 	// loadFor is how long it may take to read the whole set, at most.
 	loadFor = 15 * time.Minute
 
@@ -111,6 +114,8 @@ func (s *session) read() error {
 			s.serve(f.ID, f.Wait, func(ctx context.Context) *follow.Receipt { return s.server.cfg.Members.Use(ctx, f) })
 		case *follow.Report:
 			s.report.Store(&report{*f, s.server.cfg.Steady()})
+		case *follow.Outdated:
+			s.server.cfg.Feed.NoteOutdated("followers or feed readers of the relay "+s.name, time.Now().Add(outdatedFor))
 		default:
 			if err := s.step(f); err != nil {
 				return err
@@ -128,6 +133,9 @@ func (s *session) step(f follow.Frame) error {
 	defer s.mu.Unlock()
 	if err := s.parent.Step(f); err != nil {
 		return err
+	}
+	if hello, _ := s.parent.Child(); hello.Newest < follow.SuspensionVersion {
+		s.server.cfg.Feed.NoteOutdated("the follower "+s.name, time.Now().Add(outdatedFor))
 	}
 	select {
 	case s.stepped <- struct{}{}:

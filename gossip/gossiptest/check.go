@@ -28,7 +28,7 @@ func (s *Sim) check(n *node) error {
 		}
 	}
 	if s.now%(50*tick) == 0 {
-		if err := s.checkKept(n); err != nil {
+		if err := errors.Join(s.checkKept(n), s.checkRefused(n)); err != nil {
 			return err
 		}
 	}
@@ -224,6 +224,9 @@ func (s *Sim) converged() error {
 				return fmt.Errorf("n%d lacks %v, acknowledged by n%d at %v (in memory %v, on disk %v)",
 					n.index, a.record.Digest, a.node, a.at, refused, stored)
 			}
+		}
+		if err := s.checkLatestWins(n); err != nil {
+			return err
 		}
 	}
 	return s.equal()

@@ -23,6 +23,7 @@ func Day(seed uint64) Options {
 		Cut:       0.005,
 		Crash:     0.002,
 		Withdraw:  true,
+		Suspend:   true,
 	}
 	if seed%3 == 0 {
 		opt.Rollback = 0.3

@@ -13,6 +13,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
+	"rescind/internal/decision"
 	"rescind/internal/identity"
 	"rescind/internal/layout"
 	"rescind/internal/ranges"
@@ -46,6 +47,7 @@ type Options struct {
 	Skip     float64       // per applied record: it is not merged, and nobody notices
 	Slow     float64       // of nodes: their commits and what they are sent take ten times as long
 	Withdraw bool          // issuers are withdrawn now and then
+	Suspend  bool          // subjects are suspended and reinstated now and then
 	Named    bool          // the members are named
 	Rogue    float64       // per tick: somebody who has the cluster's key says what is not true, see lies
 	Wipe     float64       // per tick: the folder of a named member is replaced by an empty one
@@ -77,6 +79,7 @@ type Sim struct {
 	next     uint64                            // for fresh digests
 	written  map[rescind.Digest]rescind.Record // the join of all that was revoked, by whomever
 	acked    []acked
+	decided  []decision.Decision             // all suspensions and reinstatements
 	compared int                             // bytes sent to compare and to heal
 	relayed  int                             // messages that another than their author has sent
 	latency  time.Duration                   // of every message, beside Options.Delay
@@ -137,6 +140,8 @@ func (d disk) clone() disk {
 }
 
 type node struct {
+	refused refused
+
 	index      int
 	key        identity.Key
 	origin     gossip.Origin // of key
@@ -407,7 +412,12 @@ func (s *Sim) write(n *node) {
 			ExpiresAt:    s.expiry(),
 		}
 		if again := s.rng.IntN(len(s.acked) + 1); s.rng.IntN(8) == 0 && again < len(s.acked) { // revoked again, for longer
-			batch[i].Digest = s.acked[again].record.Digest
+			if earlier := s.acked[again].record; !decision.Is(earlier) {
+				batch[i].Digest = earlier.Digest
+			}
+		}
+		if s.opt.Suspend && s.next%decideEvery == 1 {
+			batch[i] = s.decide(n)
 		}
 		if s.opt.Withdraw && s.next%withdrawEvery == 0 {
 			batch[i] = s.withdrawal(uint32(s.next / withdrawEvery % issuers))

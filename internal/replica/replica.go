@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/decision"
 	"rescind/internal/watch"
 )
 
@@ -117,6 +118,9 @@ func (r *Replica) FreshWithin(most time.Duration) bool {
 func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
 	findings := r.set.Explain(t) // before the ledger, which knows every record that the set shows
 	for i, f := range findings {
+		if f.Scope == rescind.ScopeSub && r.set.Decision(f.Digest).Covers(t.IssuedAt) {
+			continue // the holder of a token never repeats a decision
+		}
 		doubted := r.Ledger.doubted.has(f.Record.Digest) && r.inOutage()
 		findings[i].Unconfirmed = f.Covers && (doubted || r.Ledger.unconfirmed(f.Record, t.IssuedAt))
 	}
@@ -143,7 +147,13 @@ func (r *Replica) Notify(record rescind.Record, here bool) {
 	if _, used := record.Use(); !here && !used && r.inOutage() {
 		r.Ledger.doubted.add(record.Digest)
 	}
-	r.Watches.Fire(record)
+	if decision.Is(record) {
+		if d := r.set.Decision(decision.Of(record).Subject); d.End != 0 {
+			r.Watches.Fire(d.Revocation())
+		}
+	} else {
+		r.Watches.Fire(record)
+	}
 	if r.changed != nil {
 		r.changed(record, here)
 	}

@@ -1,0 +1,123 @@
+package follower_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+	"rescind/cluster"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+)
+
+var (
+	suspendU   = rescind.Suspension{Issuer: "iss", Subject: "u"}
+	reinstateU = rescind.Reinstatement{Issuer: "iss", Subject: "u"}
+)
+
+// tokenAt returns a token of the subject u that was issued at issuedAt.
+func tokenAt(issuedAt time.Time) rescind.Token {
+	t := tokenOf("t")
+	t.IssuedAt = rescind.MillisOf(issuedAt)
+	return t
+}
+
+func TestSuspendThroughARelay(t *testing.T) {
+	t.Parallel()
+	nodes, parents := members(t, 2)
+	relay := open(t, func(c *follower.Config) {
+		c.Name, c.Listen, c.Key = "relay", "127.0.0.1:0", stream.DeriveKeys(secret, "rescind").RelayText()
+	}, parents[0])
+	pod := open(t, nil, relay.FollowAddr())
+	all, later := []checker{nodes[0], nodes[1], relay, pod}, tokenAt(time.Now().Add(time.Minute))
+	closed := make(chan struct{})
+	defer pod.WatchToken(later, func() { close(closed) })()
+
+	// A reader below a relay of one member is reported by the other member.
+	feed, _ := relay.Feed()
+	feed.NoteOutdated("a reader", time.Now().Add(time.Hour))
+	timed := suspendU
+	timed.Until = time.Now().Add(time.Hour).Truncate(time.Second)
+	receipt, err := pod.Suspend(t.Context(), timed, rescind.AckAll)
+	if err != nil || !receipt.IssuedBefore.Equal(timed.Until) || receipt.Digest != pod.Digest(timed.Key()) {
+		t.Fatalf("%+v, %v", receipt, err)
+	}
+	<-closed
+	for i, n := range all {
+		if v := n.Check(later); v != rescind.Revoked {
+			t.Errorf("node %d: a token that is issued during the suspension is %v", i, v)
+		}
+	}
+	if err := nodes[0].Consume(t.Context(), later, rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
+		t.Errorf("a one-time token of the suspended subject: %v", err)
+	}
+	await(t, "the other member reports the reader", func() bool { return nodes[1].Status().NotEnforcing != nil })
+	receipt, err = pod.Suspend(t.Context(), suspendU, rescind.AckAll)
+	if err != nil || !strings.Contains(strings.Join(receipt.Warnings, " "), "of the relay relay") {
+		t.Errorf("warnings %q, %v", receipt.Warnings, err)
+	}
+
+	receipt, err = pod.Reinstate(t.Context(), reinstateU, rescind.AckAll)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i, n := range all {
+		await(t, "the reinstatement has arrived", func() bool { return n.Check(later) == rescind.Valid })
+		if v := n.Check(tokenAt(receipt.IssuedBefore)); v != rescind.Revoked {
+			t.Errorf("node %d: the last token of the suspension is %v", i, v)
+		}
+	}
+	if found := nodes[1].Status().NotEnforcing; found != nil {
+		t.Errorf("nobody is suspended, and the member reports %+v", found)
+	}
+}
+
+func TestSuspendNeedsAMember(t *testing.T) {
+	t.Parallel()
+	nodes, parents := members(t, 1)
+	pod := open(t, nil, parents...)
+	nodes[0].Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	_, err := pod.Suspend(ctx, suspendU, rescind.AckLocal)
+	if !errors.Is(err, rescind.ErrUnavailable) || errors.Is(err, rescind.ErrPending) {
+		t.Errorf("got %v, want ErrUnavailable without a promise to retry", err)
+	}
+	if _, suspended := pod.SuspendedUntil("iss", "u"); suspended || pod.Status().Pending != 0 {
+		t.Error("the failed suspension has had an effect")
+	}
+}
+
+// Backups are merged in any order, and the data directory keeps the result.
+func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
+	t.Parallel()
+	member := func(dir string) *cluster.Node {
+		n := must(cluster.Open(t.Context(), cluster.Config{Name: "m", Key: secret, DataDir: dir, Logger: quiet}))
+		t.Cleanup(func() { n.Close() })
+		return n
+	}
+	var suspended, reinstated bytes.Buffer
+	source, dir, later := member(t.TempDir()), t.TempDir(), tokenAt(time.Now().Add(time.Minute))
+	must(source.Suspend(t.Context(), suspendU, rescind.AckLocal))
+	must(source.Backup(t.Context(), &suspended))
+	last := tokenAt(must(source.Reinstate(t.Context(), reinstateU, rescind.AckLocal)).IssuedBefore)
+	must(source.Backup(t.Context(), &reinstated))
+
+	for i, step := range []struct {
+		backup []byte
+		want   rescind.Verdict
+	}{{suspended.Bytes(), rescind.Revoked}, {reinstated.Bytes(), rescind.Valid}, {suspended.Bytes(), rescind.Valid}} {
+		n := member(dir)
+		must(n.Restore(t.Context(), bytes.NewReader(step.backup)))
+		n.Close()
+		n = member(dir)
+		if n.Check(later) != step.want || n.Check(last) != rescind.Revoked {
+			t.Errorf("after restore %d, a new token is %v and an old one %v", i+1, n.Check(later), n.Check(last))
+		}
+		n.Close()
+	}
+}

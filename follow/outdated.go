@@ -1,0 +1,61 @@
+package follow
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+)
+
+// SuspensionVersion is the first version whose followers enforce suspensions. It added the frame Outdated.
+const SuspensionVersion = 5
+
+// Outdated goes with each Probe of a relay while a follower or feed reader below that relay does not enforce
+// suspensions.
+type Outdated struct{}
+
+func (*Outdated) kind() byte { return 20 }
+
+func (*Outdated) code(*coder) {}
+
+// maxOutdated bounds how many descriptions a feed remembers, and maxOutdatedLen the length of each.
+const (
+	maxOutdated    = 16
+	maxOutdatedLen = 120
+)
+
+// outdated remembers the children and readers of a feed that do not enforce suspensions.
+type outdated struct {
+	mu    sync.Mutex
+	until map[string]time.Time // by description
+}
+
+// NoteOutdated records that a child or reader does not enforce suspensions. who describes it to an operator. The
+// feed forgets it at until, unless it is noted again.
+func (f *Feed) NoteOutdated(who string, until time.Time) {
+	o := &f.outdated
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.until == nil {
+		o.until = map[string]time.Time{}
+	}
+	who = strings.ToValidUTF8(who[:min(len(who), maxOutdatedLen)], "")
+	if _, known := o.until[who]; !known && len(o.until) == maxOutdated {
+		delete(o.until, slices.MinFunc(slices.Collect(maps.Keys(o.until)), func(a, b string) int {
+			return o.until[a].Compare(o.until[b])
+		}))
+	}
+	if until.After(o.until[who]) {
+		o.until[who] = until
+	}
+}
+
+// Outdated returns, sorted, the descriptions that were passed to NoteOutdated and are not forgotten at now.
+func (f *Feed) Outdated(now time.Time) []string {
+	o := &f.outdated
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	maps.DeleteFunc(o.until, func(_ string, until time.Time) bool { return !until.After(now) })
+	return slices.Sorted(maps.Keys(o.until))
+}

@@ -1,0 +1,61 @@
+package gossip
+
+// A heartbeat states its sender's features in the upper bits of its newest version. Earlier releases only ask
+// whether that number is less than their own, so they take the sender for a node of a later version.
+const (
+	readsLegacyBit         = legacyBit
+	enforcesSuspensionsBit = 0x40
+	feedsOutdatedBit       = 0x20
+)
+
+// feature ties a field of a Heartbeat to its bit.
+type feature struct {
+	bit   byte
+	field *bool
+}
+
+func (b *Heartbeat) features() [3]feature {
+	return [...]feature{
+		{readsLegacyBit, &b.ReadsLegacy},
+		{enforcesSuspensionsBit, &b.EnforcesSuspensions},
+		{feedsOutdatedBit, &b.FeedsOutdated},
+	}
+}
+
+// packFeatures returns b in its wire form, in which the features of a heartbeat are bits of Newest.
+func packFeatures(b Body) Body {
+	beat, ok := b.(*Heartbeat)
+	if !ok {
+		return b
+	}
+	packed := *beat
+	for _, f := range beat.features() {
+		if *f.field {
+			packed.Newest |= f.bit
+		}
+	}
+	return &packed
+}
+
+// unpackFeatures undoes packFeatures in place.
+func unpackFeatures(b Body) {
+	if beat, ok := b.(*Heartbeat); ok {
+		for _, f := range beat.features() {
+			*f.field = beat.Newest&f.bit != 0
+			beat.Newest &^= f.bit
+		}
+	}
+}
+
+// noHeartbeat stands for the heartbeat of a peer that has sent none. It is never changed.
+var noHeartbeat Heartbeat
+
+// latestHeartbeat returns p's latest heartbeat, or an empty one. The caller must not change it.
+func (p *peer) latestHeartbeat() *Heartbeat {
+	if p.said != nil {
+		if beat, ok := p.said.Body.(*Heartbeat); ok {
+			return beat
+		}
+	}
+	return &noHeartbeat
+}

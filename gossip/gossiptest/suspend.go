@@ -1,0 +1,97 @@
+package gossiptest
+
+import (
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/decision"
+)
+
+// With Options.Suspend, one of every decideEvery records suspends or reinstates one of a few subjects, so that
+// decisions about one subject often cross.
+const decideEvery = 16
+
+var subjects = [...]string{"alice", "bob", "carol"}
+
+func subjectKey(i int) rescind.Key {
+	return rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://issuer.example", ID: subjects[i]}
+}
+
+// refused is what one process of a node has promised about the subjects.
+type refused struct {
+	set  *filter.Set                   // the process's; a restart may lose decisions that were never acknowledged
+	upTo [len(subjects)]rescind.Millis // tokens issued up to then have been refused, and must stay so
+}
+
+// decide returns the record of a random decision at n. A node whose clock has jumped refuses to decide, so the
+// decision is stamped by the clock that n had before.
+func (s *Sim) decide(n *node) rescind.Record {
+	skew := n.skew
+	if n.rightAt != 0 {
+		skew = n.right
+	}
+	now := s.trueTime().Add(skew)
+	subject := n.set.Digest(subjectKey(s.rng.IntN(len(subjects))))
+	request := decision.Decision{Subject: subject, Kind: decision.Suspend, Stamp: now}
+	switch s.rng.IntN(4) {
+	case 0:
+		request.End = now + decision.MaxSpan
+	case 1:
+		request.End = now.Add(s.upTo(3 * time.Second))
+	default:
+		request.Kind, request.End = decision.Lift, now
+	}
+	d := n.set.Decision(subject).Next(request, now)
+	s.decided = append(s.decided, d)
+	return d.Record()
+}
+
+// checkRefused checks that no refused token comes back. The exception is a token that was issued after a decision
+// which had not reached n when n refused the token.
+func (s *Sim) checkRefused(n *node) error {
+	if n.refused.set != n.set {
+		n.refused = refused{set: n.set}
+	}
+	for i := range subjects {
+		key := subjectKey(i)
+		upTo := &n.refused.upTo[i]
+		if *upTo != 0 && !n.set.Revoked(&rescind.Token{Issuer: key.Issuer, Subject: key.ID, IssuedAt: *upTo}) {
+			return fmt.Errorf("at %v: n%d accepts a token of %s, issued at %d, that it has refused",
+				s.now, n.index, key.ID, *upTo)
+		}
+		subject := n.set.Digest(key)
+		sure := min(n.set.Decision(subject).End, s.trueTime().Add(-s.opt.Skew))
+		for _, d := range s.decided {
+			if d.Subject == subject && d.Stamp < sure && !n.refuses(d.Record()) {
+				sure = d.Stamp
+			}
+		}
+		*upTo = max(*upTo, sure)
+	}
+	return nil
+}
+
+// checkLatestWins checks, in a cluster that has converged, that n follows the latest decision that has survived.
+func (s *Sim) checkLatestWins(n *node) error {
+	for i := range subjects {
+		key := subjectKey(i)
+		subject := n.set.Digest(key)
+		var latest decision.Decision
+		for _, d := range s.decided {
+			later := d.Record().IssuedBefore > latest.Record().IssuedBefore
+			if d.Subject == subject && later && s.nodes[0].refuses(d.Record()) {
+				latest = d
+			}
+		}
+		next := rescind.Token{Issuer: key.Issuer, Subject: key.ID, IssuedAt: latest.End + 1}
+		if n.set.Revoked(&next) {
+			return fmt.Errorf("n%d refuses %s beyond the end of the latest decision, %+v", n.index, key.ID, latest)
+		}
+		if next.IssuedAt--; latest.Kind == decision.Suspend && !n.set.Revoked(&next) {
+			return fmt.Errorf("n%d does not enforce the latest decision about %s, %+v", n.index, key.ID, latest)
+		}
+	}
+	return nil
+}

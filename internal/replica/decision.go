@@ -1,0 +1,97 @@
+package replica
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/internal/decision"
+	"rescind/internal/layout"
+)
+
+// Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.
+// Errors are of type *rescind.InvalidError.
+func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Time) (decision.Decision, error) {
+	request, err := r.request(s.Key(), decision.Suspend, ack, now)
+	switch {
+	case err != nil:
+	case s.Until.IsZero():
+		request.End = request.Stamp + decision.MaxSpan
+	case !s.Until.After(now):
+		err = &rescind.InvalidError{Field: "until", Problem: "lies in the past; to lift a suspension, reinstate the subject"}
+	case s.Until.After(now.Add(rescind.MaxSuspension)):
+		err = &rescind.InvalidError{Field: "until", Problem: fmt.Sprintf(
+			"lies more than %d days ahead; leave it out to suspend for that long", rescind.MaxSuspension/(24*time.Hour))}
+	default:
+		request.End = rescind.MillisOf(s.Until.Add(time.Millisecond - 1))
+	}
+	return request, err
+}
+
+// Reinstatement is Suspension for the arguments of a Reinstate.
+func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now time.Time) (decision.Decision, error) {
+	request, err := r.request(s.Key(), decision.Lift, ack, now)
+	switch {
+	case err != nil:
+	case s.IssuedBefore.After(now.Add(rescind.MaxClockSkew)):
+		err = &rescind.InvalidError{
+			Field: "issued_before", Problem: "lies in the future; a later login could then never succeed",
+		}
+	case s.IssuedBefore.After(now):
+		request.End = rescind.MillisOf(s.IssuedBefore)
+	}
+	return request, err
+}
+
+func (r *Replica) request(
+	key rescind.Key, kind decision.Kind, ack rescind.Ack, now time.Time,
+) (decision.Decision, error) {
+	if err := key.Validate(); err != nil {
+		return decision.Decision{}, err
+	}
+	at := rescind.MillisOf(now)
+	return decision.Decision{Subject: r.Digest(key), Kind: kind, Stamp: at, End: at}, ack.Validate()
+}
+
+// Decide stamps a request and passes its records to store, which applies a record and makes it as durable as the
+// given ack requires. The receipt is that of the decision, with the subject's digest and the decision's end.
+//
+// A suspension and its lifting each begin with an ordinary "log out everywhere". Followers and feed readers that
+// know nothing of decisions then refuse at least the tokens that have been issued so far. That record needs no
+// acknowledgement of its own, because a node that acknowledges the decision holds all earlier records of its origin.
+func (r *Replica) Decide(
+	request decision.Decision, ack rescind.Ack, now time.Time,
+	store func(rescind.Record, rescind.Ack) (rescind.Receipt, error),
+) (rescind.Receipt, error) {
+	next := r.set.Decision(request.Subject).Next(request, rescind.MillisOf(now))
+	if next.Kind != decision.LiftUnknown {
+		logout := rescind.Record{Digest: next.Subject, IssuedBefore: next.End}
+		if next.Kind == decision.Suspend {
+			logout.IssuedBefore = rescind.MillisOf(now)
+		}
+		logout.ExpiresAt = layout.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
+		if _, err := store(logout, rescind.AckLocal); err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+			return rescind.Receipt{}, err
+		}
+	}
+	receipt, err := store(next.Record(), ack)
+	if receipt.ExpiresAt.IsZero() {
+		return receipt, err
+	}
+	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
+	if next.Kind == decision.LiftUnknown {
+		receipt.Warnings = append(receipt.Warnings, "The subject was not suspended, as far as this node knows.")
+	}
+	return receipt, err
+}
+
+// SuspendedUntil returns when the suspension of a subject ends. ok is false if the subject is not suspended at now.
+// It takes no lock and does not allocate.
+func (r *Replica) SuspendedUntil(issuer, subject string, now time.Time) (until time.Time, ok bool) {
+	d := r.set.Decision(r.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: issuer, ID: subject}))
+	if !d.SuspendsAt(rescind.MillisOf(now)) {
+		return time.Time{}, false
+	}
+	return d.End.Time(), true
+}
