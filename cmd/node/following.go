@@ -122,6 +122,9 @@ func (f *following) Watch(ctx context.Context) iter.Seq[cluster.Event] {
 	return func(yield func(cluster.Event) bool) {
 		for e := range events {
 			told := cluster.Event{Kind: cluster.EventRevoked, At: e.At, Record: e.Record, Here: e.Here, Lost: e.Lost}
+			if e.Decision != (rescind.Decision{}) {
+				told.Kind, told.Decision = cluster.EventDecided, e.Decision
+			}
 			if e.Ended != nil {
 				told.Kind, told.Cause = cluster.EventEnded, e.Ended
 			}
@@ -144,6 +147,9 @@ func (f *following) Status() cluster.Status {
 		Counters: cluster.Counters{Healed: s.Healed, Unsound: s.Unsound},
 	}
 	status.Follows.Pending = s.Pending
+	if len(s.NotEnforcing) > 0 {
+		status.NotEnforcing = &cluster.NotEnforcing{Followers: s.NotEnforcing}
+	}
 	for _, n := range s.Revocations {
 		status.Total += n
 	}

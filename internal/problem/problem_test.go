@@ -34,6 +34,8 @@ var sentinels = map[string]error{
 	"rescind.ErrStrictOff": rescind.ErrStrictOff,
 	"rescind.ErrBusy":      rescind.ErrBusy,
 
+	"rescind.ErrSuspended": rescind.ErrSuspended, "rescind.ErrMemberTooOld": rescind.ErrMemberTooOld,
+
 	"context.DeadlineExceeded": context.DeadlineExceeded, "context.Canceled": context.Canceled,
 
 	"problem.ErrNoToken": ErrNoToken, "problem.ErrRequest": ErrRequest, "problem.ErrMalformed": ErrMalformed,
