@@ -264,13 +264,13 @@ func (c Config) withDefaults() (Config, error) {
 		return c, err
 	}
 	if c.DataDir == "" && c.needsDataDir() {
-		return c, errors.New("cluster: Config.DataDir is empty; name a folder for the node's revocations")
+		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations")
 	}
 	if _, encoded := keys.Decode(string(c.Key)); encoded {
 		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
 	}
 	if len(c.ring().Secrets[0]) != 32 {
-		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random ones, or LoadKey", len(c.Key))
+		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random bytes, or LoadKey", len(c.Key))
 	}
 	if len(c.TransportKeys) > 0 && len(c.Key) == 0 {
 		return c, errors.New("cluster: Config.TransportKeys is set without Config.Key; the digests need a key, too")
@@ -359,7 +359,7 @@ func (c Config) checkNumbers() error {
 	}
 	for _, b := range bounds {
 		if b.value < 0 || b.value > b.most {
-			return fmt.Errorf("cluster: Config.%s is %v, and nothing negative", b.field, b.shown)
+			return fmt.Errorf("cluster: Config.%s is %v, and not a negative value", b.field, b.shown)
 		}
 	}
 	return nil

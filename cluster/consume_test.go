@@ -321,7 +321,7 @@ func TestTwoServersThatAreNoCluster(t *testing.T) {
 			case err == nil:
 				won++
 			case errors.Is(err, rescind.ErrUndecided):
-				told = told || strings.Contains(err.Error(), "another store")
+				told = told || strings.Contains(err.Error(), "a different JetStream store")
 			case !errors.Is(err, rescind.ErrConsumed):
 				t.Error(err)
 			}

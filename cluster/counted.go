@@ -39,10 +39,10 @@ func (n *Node) uncounted(ack rescind.Ack) string {
 	case n.cfg.alone() || n.shared != nil || v == nil:
 		return ""
 	case !v.counted:
-		return "no other member has echoed this node since it was started, or those that had have left, " +
-			"so what it acknowledges counts nowhere yet"
+		return "no current member has answered this node since it started, so the cluster does not count its " +
+			"acknowledgements yet"
 	case (ack == rescind.AckAll || ack == rescind.AckMajority) && !v.met && !n.cfg.first() && !n.cfg.Bootstrap:
-		return "no other member has been met, and nobody is not all"
+		return "this node has not met another member yet, so it cannot confirm ack all or majority"
 	default:
 		return ""
 	}

@@ -60,7 +60,7 @@ func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Durati
 			return nil
 		}
 		if err := n.store.Drop(ctx, v.lapsing); err != nil && ctx.Err() == nil {
-			n.log.Warn("could not drop lapsed revocations; they stay for another minute", "error", err)
+			n.log.Warn("could not delete expired revocations; retrying in a minute", "error", err)
 		}
 		return nil
 	}
@@ -69,13 +69,13 @@ func (n *Node) dropLapsed(ctx context.Context, c *diskClock, elapsed time.Durati
 		drop = c.turn(v.lapsing, elapsed)
 	}
 	if err := n.store.KeepClock(c.Clock); err != nil {
-		return fmt.Errorf("store the clock by which revocations lapse: %w", err)
+		return fmt.Errorf("store the expiry clock: %w", err)
 	}
 	if drop == 0 {
 		return nil
 	}
 	if err := n.store.Drop(ctx, drop); err != nil && ctx.Err() == nil {
-		return fmt.Errorf("drop lapsed revocations from disk: %w", err)
+		return fmt.Errorf("delete expired revocations from disk: %w", err)
 	}
 	return nil
 }

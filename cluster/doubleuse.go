@@ -133,7 +133,7 @@ func (n *Node) meetLocked(r rescind.Record, other rescind.Use) {
 	}
 	if len(n.uses.doubles) == maxDoubles {
 		o.met = o.met[:len(o.met)-1] // it is found again when it arrives again
-		n.log.Warn("a one-time token was used twice; too many such reports at once, this one without names")
+		n.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
 		return
 	}
 	n.uses.doubles = append(n.uses.doubles, double{r.Digest, o.use, other, o.session})
@@ -183,7 +183,7 @@ func (n *Node) report(ctx context.Context, d double) (ended bool) {
 	ended = true
 	if d.session.Digest != (rescind.Digest{}) {
 		if err := n.endSession(ctx, d.session); err != nil {
-			n.log.Error("could not revoke the session of a one-time token that was used twice; this is tried again",
+			n.log.Error("could not revoke the session of a one-time token that was used twice; retrying",
 				"error", err)
 			ended = false
 		} else {

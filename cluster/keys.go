@@ -48,7 +48,7 @@ func (c Config) keyStatus() KeyStatus {
 // logKey says which step of a change of the key this node has taken.
 func (n *Node) logKey() {
 	if r := n.cfg.ring(); len(r.Accepted()) > 1 {
-		n.log.Warn("a change of the cluster key is under way, and two keys are accepted", "next_step", r.Due())
+		n.log.Warn("a cluster key rotation is in progress; two keys are accepted", "next_step", r.Due())
 	} else if r.Retired > 0 {
 		n.log.Info("the cluster key has been changed", "retired_keys", r.Retired)
 	}
@@ -61,7 +61,7 @@ func (n *Node) logKey() {
 // than before, and refuses none that it accepted.
 func (n *Node) SetTransportKeys(keys [][]byte) error {
 	if len(n.cfg.Key) == 0 {
-		return errors.New("cluster: the node has no key, and so nothing to rotate")
+		return errors.New("cluster: the node has no cluster key, so it has no transport keys to rotate")
 	}
 	if len(keys) == 0 {
 		keys = n.cfg.ring().Accepted()
@@ -93,7 +93,7 @@ func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
 	seen := map[string]bool{}
 	for _, k := range keys {
 		if len(k) != 32 {
-			return fmt.Errorf("cluster: a transport key has %d bytes; use 32 random ones", len(k))
+			return fmt.Errorf("cluster: a transport key has %d bytes; use 32 random bytes", len(k))
 		}
 		if seen[string(k)] {
 			return errors.New("cluster: a transport key is listed twice")

@@ -57,14 +57,14 @@ func (l *loop) stuck() []Reason {
 	if name == "" {
 		name = t.Donor.String()
 	}
-	text := fmt.Sprintf("the transfer of the revocations gets no answer: "+
-		"%s has been asked %d times for a part and now for %d records (%d bytes); "+
-		"small messages get through and larger ones do not, as on a path whose MTU is smaller than its ends believe, "+
-		"or where a firewall passes UDP and not TCP",
+	text := fmt.Sprintf("the transfer of revocations is stalled: %s did not answer %d requests, the latest for %d "+
+		"records (%d bytes); small messages arrive but large ones do not, so check for an MTU mismatch or a firewall "+
+		"that allows UDP but blocks TCP",
 		name, t.Unanswered, t.Portion, t.Portion*layout.RecordSize)
 	for _, c := range l.node.transports {
 		if s := c.Status(); s.Largest > 0 && s.Largest < transport.MaxMessage {
-			text += fmt.Sprintf("; %s takes messages of at most %d bytes (max_payload of the NATS server)", s.Name, s.Largest)
+			text += fmt.Sprintf("; %s accepts messages of at most %d bytes (max_payload of the NATS "+
+				"server)", s.Name, s.Largest)
 		}
 	}
 	return []Reason{{ReasonNarrow, text}}

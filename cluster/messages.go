@@ -80,24 +80,25 @@ func (n *Node) receive(via string, sealed []byte) {
 	switch {
 	case errors.Is(err, gossip.ErrNextVersion):
 		if c := n.counters.nextVersion.Add(1); seldom.Log(c) {
-			n.log.Info("ignored a message of an upgraded node, which speaks this node's version once it hears it",
+			n.log.Info("ignored a message from an upgraded node; that node will switch to this node's protocol version "+
+				"once it hears from this node",
 				"so_far", c)
 		}
 		return
 	case errors.Is(err, gossip.ErrVersion):
 		n.counters.OtherVersion.Add(1)
 		n.noteOtherVersion(path, sealed, plain)
-		n.refuse("a node of another version; upgrade the older ones", err)
+		n.refuse("a node with another protocol version; upgrade the older nodes", err)
 		return
 	case errors.Is(err, gossip.ErrUnsigned):
 		if c := n.counters.Unsigned.Add(1); seldom.Log(c) {
-			n.log.Warn("ignored a message that says it is from a member that has not signed it: "+
-				"a node that has the cluster key speaks in another's name", "so_far", c)
+			n.log.Warn("ignored a message that its claimed sender did not sign: a holder of the cluster key is "+
+				"impersonating a member", "so_far", c)
 		}
 		return
 	case err != nil:
 		n.counters.Malformed.Add(1)
-		n.log.Debug("ignored a message that could not be understood", "error", err)
+		n.log.Debug("ignored a malformed message", "error", err)
 		return
 	}
 	apart := time.Duration(rescind.MillisOf(n.cfg.Now())-m.Clock) * time.Millisecond
@@ -141,7 +142,7 @@ func (n *Node) again(err error) {
 		return
 	}
 	if c := n.counters.Replayed.Add(1); seldom.Log(c) {
-		n.log.Warn("ignored a message that has come before: somebody replays it, or the network doubles it", "so_far", c)
+		n.log.Warn("ignored a duplicate message: it was replayed, or the network duplicated it", "so_far", c)
 	}
 }
 

@@ -24,7 +24,8 @@ func (c Config) checkMembers() error {
 	if len(c.Members) == 0 {
 		if c.Bootstrap && c.SharedLog != nil {
 			return errors.New(
-				"cluster: Config.Bootstrap does not go with SharedLog, which says itself whether anything is there: leave it out",
+				"cluster: Config.Bootstrap cannot be combined with SharedLog, where the stream shows whether the cluster is " +
+					"new; remove Bootstrap",
 			)
 		}
 		return nil
@@ -34,13 +35,14 @@ func (c Config) checkMembers() error {
 	}
 	switch {
 	case !slices.Contains(c.Members, c.Name):
-		return fmt.Errorf("cluster: Config.Members does not name %s, this node: name it, or set cluster.follow: "+
-			"a node that keeps no revocations follows the members", c.Name)
+		return fmt.Errorf("cluster: Config.Members does not name %s, this node: add it, or set cluster.follow to run a "+
+			"follower", c.Name)
 	case c.SharedLog != nil:
-		return errors.New("cluster: Config.Members does not go with SharedLog: there JetStream has the majority; " +
-			"leave one of them out")
+		return errors.New("cluster: Config.Members cannot be combined with SharedLog, where JetStream provides the " +
+			"quorum; remove one of them")
 	case c.RefuseIsolated:
-		return errors.New("cluster: Config.RefuseIsolated does not go with Members, whose bound is absolute: leave it out")
+		return errors.New("cluster: Config.RefuseIsolated cannot be combined with Members, which never forgets an " +
+			"unreachable member; remove RefuseIsolated")
 	case len(c.Members) > 1 && c.alone():
 		return fmt.Errorf("cluster: Config.Members names %d nodes and there is neither Gossip nor NATS to reach them",
 			len(c.Members))
@@ -124,7 +126,7 @@ func (l *loop) namedReady(v *view) (reasons []Reason, ready bool) {
 		reasons = append(reasons, Reason{ReasonSynchronising, "synchronising with a majority of the members"})
 	} else if q := v.quorum; q.Reached < q.Need {
 		reasons = append(reasons,
-			because(ReasonNoMajority, "of %d members %d are reached and %d are a majority; missing are %s",
+			because(ReasonNoMajority, "no majority: of %d members, %d are reachable and %d are needed; missing: %s",
 				q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", ")))
 	}
 	return reasons, v.synced
@@ -199,7 +201,7 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	case refused != nil:
 		return &rescind.InvalidError{Field: "accept-loss", Problem: refused.Error()}
 	}
-	n.log.Warn("an administrator accepts the loss of what only lost folders held")
+	n.log.Warn("an administrator accepted the loss of the revocations that only the lost data directories held")
 	return nil
 }
 

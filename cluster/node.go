@@ -251,7 +251,7 @@ func (n *Node) Err() error {
 
 func (n *Node) fail(err error) {
 	n.failOnce.Do(func() {
-		n.log.Error("the node has failed and takes no more revocations", "error", err)
+		n.log.Error("the node has failed and accepts no more revocations", "error", err)
 		n.failure = err
 		close(n.failed)
 		n.terminate(err)
@@ -308,8 +308,8 @@ func (n *Node) awaitHandOver(ctx context.Context) {
 		case <-n.failed:
 			return
 		case <-ctx.Done():
-			n.log.Warn("leaving before every peer has acknowledged this node's revocations; " +
-				"they are on disk and spread when it is back")
+			n.log.Warn("leaving before every peer has acknowledged this node's revocations; they are on disk and will " +
+				"replicate when the node returns")
 			return
 		}
 	}

@@ -73,7 +73,8 @@ func (n *Node) oneStore(ctx context.Context) error {
 		return err
 	}
 	if err := n.await(ctx, w); err != nil {
-		return fmt.Errorf("%w: not enough nodes have confirmed which store decides: %w", rescind.ErrUndecided, err)
+		return fmt.Errorf("%w: too few nodes have confirmed which JetStream store decides on one-time tokens: "+
+			"%w", rescind.ErrUndecided, err)
 	}
 	n.storeTold.Store(int64(now))
 	return n.sameStore(id)
@@ -85,7 +86,7 @@ func (n *Node) sameStore(id rescind.Millis) error {
 	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(n.cfg.Now()) {
 		return nil
 	}
-	return fmt.Errorf("%w: another node asks another store (%x, and this one %x): nats.url must name one server, "+
-		"or servers that are one cluster, on all nodes; if the buckets were made anew, wait for %v",
+	return fmt.Errorf("%w: another node uses a different JetStream store (%x; this node uses %x): nats.url must name "+
+		"the same server or NATS cluster on all nodes; if the buckets were recreated, wait for %v",
 		rescind.ErrUndecided, held.IssuedBefore, id, storeLives)
 }

@@ -52,7 +52,8 @@ func (l *loop) decideByPeers(v *view) (reasons []Reason, ready bool) {
 		case !v.synced && !l.node.shared.Whole():
 			return []Reason{
 				{ReasonStoreLost,
-					"the stream of revocations lacks what nodes that run have written; one of them is writing it back"},
+					"the stream of revocations has lost records that running nodes wrote; one of those nodes is writing them " +
+						"back"},
 			}, false
 		}
 	}
@@ -60,7 +61,7 @@ func (l *loop) decideByPeers(v *view) (reasons []Reason, ready bool) {
 	if state == gossip.StateFirst && !l.node.ready.Load() {
 		l.core.Found()
 		v.synced = true
-		l.node.log.Info("nobody else is there: this is the first node of its cluster", "bootstrap", l.node.cfg.Bootstrap)
+		l.node.log.Info("no other node was found: this is the first node of its cluster", "bootstrap", l.node.cfg.Bootstrap)
 	}
 	if state == gossip.StateOwnDisk && !l.warned {
 		l.warned = true
@@ -82,27 +83,27 @@ func (l *loop) reasonFor(s gossip.State) Reason {
 		if l.node.ready.Load() {
 			return because(ReasonSynchronising, "synchronising with a peer that was met after this node became ready")
 		}
-		return because(ReasonSynchronising, "synchronising with a peer; no time-out ends this, since a peer has been met")
+		return because(ReasonSynchronising, "synchronising with a peer; the node stays unready until this completes")
 	case gossip.StateFull:
-		return because(ReasonNoRoom, "the cluster has as many members as cluster.max-members allows, so this node "+
-			"is not heard there: let it follow them with cluster.follow, or start fewer members")
+		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this node: run it as a "+
+			"follower with cluster.follow, or start fewer members")
 	case gossip.StateForeign:
 		return because(ReasonForeignKey,
-			"somebody is there whose key does not fit: compare cluster.key-file, "+
-				"cluster.transport-keys-file and cluster.name on all nodes")
+			"a peer uses a different key: compare cluster.key-file, cluster.transport-keys-file and cluster.name on all "+
+				"nodes")
 	case gossip.StateLooking:
 		return because(ReasonLooking, "looking for a peer")
 	case gossip.StateEmpty:
 		return because(ReasonEmpty,
-			"no peer reached, and this node's folder is empty or was never complete; "+
-				"a seed that does not answer may have what is missing here. "+
-				"If this is the first node of a new cluster, say so with cluster.bootstrap: true")
+			"no peer reached, and this node's data directory is empty or incomplete; an unreachable seed may hold "+
+				"revocations that are missing here. If this is the first node of a new cluster, set cluster.bootstrap: true")
 	case gossip.StateOwnDiskOnly:
-		return because(ReasonNoPeer, "no peer reached; this node knows only its own disk, and checks.on-stale is reject")
+		return because(ReasonNoPeer, "no peer reached; this node has only the revocations on its own disk, and "+
+			"checks.on-stale is reject")
 	default:
 		return because(ReasonNoPeer,
-			"no peer reached; this node knows only its own disk, its staleness is unknown, "+
-				"and it removes nothing until a peer confirms its clock")
+			"no peer reached; this node has only the revocations on its own disk, its staleness is unknown, and it "+
+				"deletes no expired revocation until a peer confirms its clock")
 	}
 }
 

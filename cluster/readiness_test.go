@@ -46,22 +46,22 @@ func TestNobodyReached(t *testing.T) {
 		reason string // how the first one begins
 	}{
 		"empty, a seed refuses": {seeds("127.0.0.1:1"), false, false, false,
-			"no peer reached, and this node's folder is empty"},
+			"no peer reached, and this node's data directory is empty"},
 		"empty, a seed does not answer": {seeds(silent), false, false, false,
-			"no peer reached, and this node's folder is empty"},
+			"no peer reached, and this node's data directory is empty"},
 		"empty, reject": {both(seeds("127.0.0.1:1"), reject), false, false, false,
-			"no peer reached, and this node's folder is empty"},
+			"no peer reached, and this node's data directory is empty"},
 		"empty, no seeds":         {seeds(), false, true, true, ""},
 		"empty, no seeds, reject": {both(seeds(), reject), false, true, true, ""},
 		"empty, by the operator's word": {both(seeds("127.0.0.1:1"), bootstrap), false, true, true,
 			"no transport is connected"},
 		"used, a seed refuses": {seeds("127.0.0.1:1"), true, true, false,
-			"no peer reached; this node knows only its own disk, its"},
+			"no peer reached; this node has only the revocations on its own disk, its"},
 		"used, a seed refuses, reject": {both(seeds("127.0.0.1:1"), reject), true, false, false,
-			"no peer reached; this node knows only its own disk, and"},
+			"no peer reached; this node has only the revocations on its own disk, and"},
 		"used, alone before, no seeds": {both(seeds(), reject), true, true, true, ""},
 		"empty, NATS that can't be reached": {func(c *Config) { c.NATS = &NATS{URL: "nats://127.0.0.1:1"} }, false,
-			false, false, "no peer reached, and this node's folder is empty"},
+			false, false, "no peer reached, and this node's data directory is empty"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -175,7 +175,7 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { n.Close() })
-		const want = "somebody is there whose key does not fit"
+		const want = "a peer uses a different key"
 		await(t, want, func() bool {
 			s := n.Status()
 			return len(s.Reasons) > 0 && strings.HasPrefix(s.Reasons[0].Text, want)

@@ -43,8 +43,8 @@ func (c Config) checkLoopback() error {
 	}
 	for _, a := range addresses {
 		if a != "" && !loopback.Is(strings.TrimPrefix(a, "dns+")) {
-			return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; "+
-				"make a key with 'rescind keys generate'", a)
+			return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; create "+
+				"a key with 'rescind keys generate'", a)
 		}
 	}
 	return nil

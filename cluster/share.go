@@ -88,7 +88,7 @@ func (n *Node) acceptFrom(issuer string, r rescind.Record, administrator bool) (
 		counted = !known
 	}
 	if counted && !n.shares.room(issuer, rescind.MillisOf(n.cfg.Now()), limit) {
-		return r, false, fmt.Errorf("%w for this issuer, which may take %d %% of it", rescind.ErrFull, p.IssuerShare)
+		return r, false, fmt.Errorf("%w for this issuer, which may use %d%% of it", rescind.ErrFull, p.IssuerShare)
 	}
 	if administrator {
 		joined, changed, err = n.set.AddByAdministrator(r)

@@ -39,8 +39,8 @@ func (c Config) checkSharedLog() error {
 	case c.NATS == nil:
 		return errors.New("cluster: Config.SharedLog needs Config.NATS: the stream is on NATS servers that all nodes share")
 	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.SharedLog set Config.NATS.URL to the servers that all nodes share, " +
-			"also on the node that embeds one")
+		return errors.New("cluster: with Config.SharedLog, set Config.NATS.URL to the servers that all nodes share, " +
+			"even on a node that embeds one")
 	}
 	return nil
 }

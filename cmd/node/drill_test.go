@@ -200,7 +200,7 @@ func TestDrillChangeKey(t *testing.T) {
 			d.startAll(program)
 			d.refuses(logouts)
 
-			foreign := regexp.MustCompile("not encrypted with this cluster's key|no key of this cluster")
+			foreign := regexp.MustCompile("not encrypted with this cluster's key|does not have this cluster's key")
 			for i, file := range map[int]string{2: "cluster.key", 4: "follower.key"} {
 				d.processes[i].kill()
 				d.settings[i][1] = "leaked/" + file

@@ -114,8 +114,8 @@ func (c Config) withDefaults() (Config, stream.Keys, error) {
 			if address != "" && !loopback.Is(strings.TrimPrefix(address, "dns+")) {
 				return fail(
 					fmt.Errorf(
-						"without Config.Key only loopback addresses are allowed, and %s is not one; "+
-							"'rescind keys follower' makes one from the cluster's key",
+						"without Config.Key only loopback addresses are allowed, and %s is not one; 'rescind keys follower' "+
+							"derives a key from the cluster key",
 						address,
 					),
 				)

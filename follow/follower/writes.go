@@ -68,7 +68,7 @@ func newWrites(r *replica.Replica, log *slog.Logger) *writes {
 	}
 }
 
-var errQueueFull = fmt.Errorf("%w: %d revocations wait for a member already; this request has had no effect",
+var errQueueFull = fmt.Errorf("%w: %d revocations are already waiting for a member; this request had no effect",
 	rescind.ErrUnavailable, maxKept)
 
 // add queues a caller's request. For a revocation made at this node, apply puts the record into

@@ -33,7 +33,7 @@ const dnsPrefix = "dns+"
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(strings.TrimPrefix(address, dnsPrefix))
 	if err != nil || host == "" || port == "" || port == "0" {
-		return fmt.Errorf("%q names no parent; use host:port or dns+name:port", address)
+		return fmt.Errorf("%q is not a parent's address; use host:port or dns+name:port", address)
 	}
 	return nil
 }
@@ -55,7 +55,7 @@ func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 		}
 	}
 	if len(addresses) == 0 {
-		return nil, errors.New("no parent is named; use host:port or dns+name:port")
+		return nil, errors.New("no parent is configured; use host:port or dns+name:port")
 	}
 	settings, err := k.asChild()
 	return &Dialer{addresses: addresses, settings: settings}, err
@@ -128,12 +128,12 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 	tcp, err := (&net.Dialer{Control: segments.Narrow}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("reach a parent: %w", err)
+		return nil, fmt.Errorf("connect to a parent: %w", err)
 	}
 	conn := tls.Client(tcp, d.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
 		tcp.Close()
-		return nil, fmt.Errorf("greet the parent at %s: %w", address, foreign(err))
+		return nil, fmt.Errorf("handshake with the parent at %s: %w", address, foreign(err))
 	}
 	c := newConn(conn, follow.MaxFrame)
 	c.address = address
@@ -153,7 +153,7 @@ func (d *Dialer) resolve(ctx context.Context) ([]string, error) {
 		host, port, _ := net.SplitHostPort(name) // see CheckAddress
 		found, err := net.DefaultResolver.LookupHost(ctx, host)
 		if err != nil {
-			failed = errors.Join(failed, fmt.Errorf("look the parents up: %w", err))
+			failed = errors.Join(failed, fmt.Errorf("resolve the parents' addresses: %w", err))
 		}
 		for _, ip := range found {
 			all = append(all, net.JoinHostPort(ip, port))

@@ -99,12 +99,12 @@ func parseKey(text string) (Keys, error) {
 	if !relay {
 		var follower bool
 		if encoded, follower = strings.CutPrefix(text, followerPrefix); !follower {
-			return Keys{}, errors.New("this is not a follower's key; 'rescind keys follower' makes one from the cluster's key")
+			return Keys{}, errors.New("this is not a follower key; 'rescind keys follower' derives one from the cluster key")
 		}
 	}
 	b, err := base64.StdEncoding.Strict().DecodeString(encoded)
 	if err != nil || len(b) != 96 {
-		return Keys{}, errors.New("this follower's key is damaged; 'rescind keys follower' makes it again")
+		return Keys{}, errors.New("this follower's key is damaged; 'rescind keys follower' prints it again")
 	}
 	k := Keys{Digests: [32]byte(b), child: [32]byte(b[32:]), parent: b[64:]}
 	if relay {
@@ -121,7 +121,7 @@ func (k Keys) CanListen() bool { return k.own != nil }
 const protocol = "rescind-feed"
 
 // ErrForeign: the other side does not have the key of this cluster.
-var ErrForeign = errors.New("the other side has no key of this cluster: compare the keys and cluster.name")
+var ErrForeign = errors.New("the other side does not have this cluster's key: compare the keys and cluster.name")
 
 // settings returns those of one side, which has seed and talks to whoever has peer.
 func settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
@@ -165,8 +165,8 @@ func (k Keys) asChild() (*tls.Config, error) {
 
 func (k Keys) asParent() (*tls.Config, error) {
 	if k.own == nil {
-		return nil, errors.New("with a follower's key nobody can follow this node; " +
-			"'rescind keys follower --relay' makes one for relays")
+		return nil, errors.New("a follower key does not allow this node to accept followers; 'rescind keys follower " +
+			"--relay' prints a relay key")
 	}
 	own, err := settings(k.own, ed25519.NewKeyFromSeed(k.child[:]).Public().(ed25519.PublicKey))
 	if err != nil {

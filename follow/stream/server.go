@@ -53,7 +53,7 @@ type Limits struct {
 // Resolved returns l with its defaults, or what is wrong with it.
 func (l Limits) Resolved() (Limits, error) {
 	if l.Max < 0 || l.Snapshots < 0 || l.MaxAge < 0 || l.WritesPerSecond < 0 {
-		return l, errors.New("no limit of followers may be negative; 0 means the default")
+		return l, errors.New("follower limits must not be negative; 0 means the default")
 	}
 	l.Max = cmp.Or(l.Max, 1000)
 	l.Snapshots = cmp.Or(l.Snapshots, runtime.GOMAXPROCS(0))
@@ -144,7 +144,7 @@ func (s *Server) accept() {
 		case errors.Is(err, net.ErrClosed):
 			return
 		case err != nil: // too many open files, say
-			s.say("the feed takes no connection", err)
+			s.say("could not accept a connection from a follower", err)
 			select {
 			case <-time.After(100 * time.Millisecond):
 			case <-s.ctx.Done():
@@ -184,7 +184,7 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	if err := conn.HandshakeContext(ctx); err != nil {
 		if err = foreign(err); errors.Is(err, ErrForeign) {
 			s.foreign.Add(1)
-			s.say("somebody with another key wants to follow this node", err)
+			s.say("refused a follower that has a different key", err)
 		}
 		return nil, nil
 	}
@@ -199,14 +199,15 @@ func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	}
 	hello, ok := first.(*follow.Hello)
 	if err != nil || !ok || !end() {
-		s.say("a follower did not say hello", errors.Join(err, ctx.Err()))
+		s.say("a follower did not complete the handshake", errors.Join(err, ctx.Err()))
 		return nil, nil
 	}
 	child := newSession(s, c, hello)
 	if !s.enter(child) {
 		s.turnedAway.Add(1)
 		_ = c.Send(&follow.Busy{
-			After: 5 * time.Second, Reason: fmt.Sprintf("the parent has %d followers, as many as it may", s.cfg.Max),
+			After: 5 * time.Second, Reason: fmt.Sprintf("the parent has reached its limit of %d followers "+
+				"(follow.max)", s.cfg.Max),
 		})
 		return nil, nil
 	}

@@ -119,7 +119,7 @@ func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise strin
 			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: %w", advertise, err)
 		}
 		if addrs[0].Addr().IsUnspecified() {
-			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: nobody can reach this address", advertise)
+			return netip.AddrPort{}, fmt.Errorf("gossip.advertise %q: other nodes cannot reach this address", advertise)
 		}
 		return netip.AddrPortFrom(addrs[0].Addr(), cmp.Or(addrs[0].Port(), bound.Port())), nil
 	}

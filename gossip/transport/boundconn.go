@@ -29,7 +29,7 @@ func (c *boundConn) Close() error {
 }
 
 // errCrowded ends a connection that brings more than there is room for.
-var errCrowded = errors.New("the connection brings more than there is room for")
+var errCrowded = errors.New("the connection exceeds the memory limit for gossip connections")
 
 // countedConn is a connection with somebody who has not shown the key yet. What it
 // brings is counted until it is closed.

@@ -22,7 +22,7 @@ const (
 	emptyEncrypted  = 1 + 12 + 16 // the length of a stream without content, at which memberlist panics as well
 )
 
-var errEnvelope = errors.New("a message for memberlist was altered on its way, or is empty or not encrypted")
+var errEnvelope = errors.New("a memberlist message is empty, not encrypted, or was altered in transit")
 
 // envelopes looks at what comes for memberlist. The zero value, of a member without a key, admits everything.
 type envelopes struct {

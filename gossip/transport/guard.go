@@ -21,11 +21,11 @@ const (
 // Why a message is not let in.
 var (
 	// ErrDuplicate: another transport has brought it. That is how it should be.
-	ErrDuplicate = errors.New("another transport has brought this message")
+	ErrDuplicate = errors.New("this message already arrived over another transport")
 
 	// ErrReplayed: it came by this transport before, or is older than what is remembered of
 	// its process.
-	ErrReplayed = errors.New("this message came before, or is too old to tell")
+	ErrReplayed = errors.New("this message is a duplicate, or too old to check")
 )
 
 // Guard lets each sealed message in once. It remembers, for each sealing process, which of the

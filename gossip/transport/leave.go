@@ -43,7 +43,7 @@ func (m *Memberlist) leave(ctx context.Context) error {
 	}
 	if err := self.list.Leave(max(min(time.Until(deadline), leaveWithin), time.Millisecond)); err != nil {
 		// Usual where all members leave together. They have had the goodbye.
-		m.log.Debug("memberlist could not spread the news of leaving", "error", err)
+		m.log.Debug("memberlist could not announce that this node is leaving", "error", err)
 	}
 	m.goodbye() // again, since datagrams get lost
 	return nil

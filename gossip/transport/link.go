@@ -223,7 +223,7 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	err = n.explain(err)
 	n.counters.fail(err)
 	n.says.Say(time.Now(), kindOf(err), func(muted int) {
-		n.log.Warn("nats: trouble", "error", natslogin.Redact(err.Error()), "muted", muted)
+		n.log.Warn("nats: connection error", "error", natslogin.Redact(err.Error()), "muted", muted)
 	})
 }
 
@@ -254,7 +254,7 @@ func (n *NATS) explain(err error) error {
 
 // renewed makes the connection anew with what the files of the login hold now.
 func (n *NATS) renewed() {
-	n.log.Info("nats: the files of the login have changed; connecting anew")
+	n.log.Info("nats: the credential or TLS files changed; reconnecting")
 	if err := n.conn.ForceReconnect(); err != nil && !n.closing.Load() {
 		n.counters.fail(err)
 	}
@@ -263,7 +263,7 @@ func (n *NATS) renewed() {
 // unusable tells that the files of the login have changed to what can't be used.
 func (n *NATS) unusable(err error) {
 	n.counters.fail(err)
-	n.log.Error("nats: the files of the login have changed and can't be used; the connection stays as it is",
+	n.log.Error("nats: the credential or TLS files changed but are invalid; keeping the current connection",
 		"error", natslogin.Redact(err.Error()))
 }
 

@@ -99,7 +99,7 @@ func (n *NATS) judge(err error) {
 	if err == nil {
 		n.loops.broken.Store(nil)
 		if before != nil {
-			n.log.Info("nats: messages to oneself arrive on every subject again")
+			n.log.Info("nats: the self-test succeeds on every subject again")
 			n.changed()
 		}
 		return
@@ -108,7 +108,7 @@ func (n *NATS) judge(err error) {
 	n.loops.broken.Store(&text)
 	n.counters.fail(err)
 	if before == nil {
-		n.log.Warn("nats: connected, but it does not carry messages", "error", text)
+		n.log.Warn("nats: connected, but messages are not delivered", "error", text)
 		n.changed()
 	}
 }
@@ -130,7 +130,7 @@ func (n *NATS) prove(ctx context.Context) error {
 	options, _ = n.identified(options)
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
-		return fmt.Errorf("connect to NATS once more to prove the subjects: %w", n.cfg.Login.Explain(err))
+		return fmt.Errorf("open a second NATS connection to test the subjects: %w", n.cfg.Login.Explain(err))
 	}
 	defer conn.Close()
 	number := n.loops.last.Add(1)
@@ -143,7 +143,7 @@ func (n *NATS) prove(ctx context.Context) error {
 		}
 	}
 	if err := conn.FlushTimeout(loopWithin); err != nil {
-		return fmt.Errorf("publish to oneself: %w", err)
+		return fmt.Errorf("publish a test message: %w", err)
 	}
 	return n.awaitLoops(ctx, number, subjects)
 }

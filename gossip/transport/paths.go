@@ -233,7 +233,7 @@ func (m *Memberlist) dialBack(ctx context.Context, asker pathMessage) error {
 	answer, err := m.paths.read(conn)
 	switch {
 	case err != nil:
-		return fmt.Errorf("whoever answers at %s is not a member of this cluster: %w", asker.Address, err)
+		return fmt.Errorf("the process at %s is not a member of this cluster: %w", asker.Address, err)
 	case answer.Kind != pathHere || answer.Nonce != asker.Nonce || answer.Node != asker.Node:
 		return fmt.Errorf("another member answers at %s", asker.Address)
 	}
@@ -372,7 +372,7 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 		return pathMessage{}, fmt.Errorf("read the report of a path check: %v", err) //nolint:errorlint // likewise
 	}
 	if report.Kind != pathReport || report.Nonce != ask.Nonce {
-		return pathMessage{}, fmt.Errorf("what %s has sent is not the report of this path check", addr)
+		return pathMessage{}, fmt.Errorf("the response from %s is not the report of this path check", addr)
 	}
 	return report, nil
 }
@@ -453,7 +453,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	case !slices.Contains(m.roster.reachable(), to):
 		self := to.peer.Node == m.cfg.Node // as it was at an address before
 		if there && !self && m.roster.back(to, time.Now()) {
-			m.log.Warn("gossip: a member that others have for gone is there",
+			m.log.Warn("gossip: a member that others consider dead is reachable",
 				"member", to.peer.Name, "address", path.Address)
 			m.changedSoon()
 		}
@@ -471,9 +471,9 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
 	switch {
 	case path.Whole() && before != nil && !before.Whole():
-		m.log.Info("gossip: everything gets through again", "member", path.Name, "address", path.Address)
+		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
 	case !path.Whole() && (before == nil || before.Whole()):
-		m.log.Warn("gossip: something does not get through",
+		m.log.Warn("gossip: a path to or from the member is blocked",
 			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natslogin.Redact(path.Why))
 	}
 	if path.TCPIn || path.UDPIn {
@@ -517,7 +517,7 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 		return ctx.Err() // memberlist would not stop for it
 	case err != nil: // it has another key, or speaks another version: memberlist says so
 	case !path.TCPOut && path.UDPOut:
-		text := fmt.Sprintf("TCP to %s does not get through, and UDP does; joining needs TCP of that port: %s",
+		text := fmt.Sprintf("TCP to %s is blocked, although UDP works; joining needs TCP on that port: %s",
 			addr, path.Why)
 		m.unreached.Store(&text)
 		return errors.New(text)
@@ -536,8 +536,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	}
 	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
 		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") { // memberlist's error wraps none
-			return fmt.Errorf("%s closed the connection: its cluster.name may be another one, "+
-				"or it has too many connections: %w", addr, err)
+			return fmt.Errorf("%s closed the connection: it may have a different cluster.name, or too many connections: "+
+				"%w", addr, err)
 		}
 		return err
 	}

@@ -89,7 +89,7 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		failures++
 		m.counters.fail(err)
 		if seldom.Log(failures) {
-			m.log.Warn("gossip: could not take part at a new address; trying again",
+			m.log.Warn("gossip: could not rejoin at the new address; trying again",
 				"address", to, "error", err, "attempts", failures)
 		}
 	}
@@ -122,7 +122,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
 	m.log.Warn("gossip: the address of this node has changed", "before", was.advertise, "now", to)
 	if err := was.giveUp(); err != nil { // usual: answers go to the old address, so all seem to be dead
-		m.log.Debug("gossip: could not tell everybody that the old address is given up", "error", err)
+		m.log.Debug("gossip: could not notify all members that the old address is no longer used", "error", err)
 	}
 	known = m.roster.leave()
 	for _, member := range known {
@@ -163,8 +163,8 @@ func otherFamily(address string, err error, found []candidate) error {
 	if is4 {
 		has, is = is, has
 	}
-	return &familyError{fmt.Sprintf("%s is an address of %s, and this host has only %s: "+
-		"members need one family that all of them have", address, is, has), err}
+	return &familyError{fmt.Sprintf("%s is an address of %s, and this host has only %s: all members need a common IP "+
+		"family", address, is, has), err}
 }
 
 // familyError says that two members have no family of addresses in common.

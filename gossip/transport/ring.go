@@ -43,7 +43,7 @@ func (r *Ring) Set(keys [][32]byte) error {
 	next := make([]*Sealer, 0, len(keys))
 	for _, key := range keys {
 		if find(next, key) != nil {
-			return errors.New("a key is twice in the ring")
+			return errors.New("a key is listed twice")
 		}
 		s := find(*r.sealers.Load(), key) // it knows the salts of the others
 		if s == nil {

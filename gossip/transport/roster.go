@@ -21,8 +21,9 @@ const rememberGone = 10 * time.Minute
 const maxMembers = 1100
 
 var (
-	errMoved = errors.New("it is said to have moved, or to be another node, which no process becomes")
-	errRoom  = errors.New("there are too many members")
+	errMoved = errors.New("a known member is reported with another address or identity, which cannot happen within " +
+		"one process run")
+	errRoom = errors.New("there are too many members")
 )
 
 // admits returns why what somebody says of a process is not taken. Any member can say it of any other.

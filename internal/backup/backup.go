@@ -48,11 +48,11 @@ var (
 
 	// ErrOtherCluster: made under another cluster name or key, whose digests mean
 	// nothing here.
-	ErrOtherCluster = errors.New("the backup is of another cluster name or cluster key")
+	ErrOtherCluster = errors.New("the backup belongs to another cluster name or cluster key")
 
 	// ErrRetired is for a Sealer to return: the file opens with a key that others may have.
-	ErrRetired = errors.New("the backup was made with a retired cluster key; " +
-		"if you know where it comes from, restore it with --allow-retired-key")
+	ErrRetired = errors.New("the backup was made with a retired cluster key; if you trust its source, restore it with " +
+		"--allow-retired-key")
 
 	// ErrTruncated: the file ends before its end.
 	ErrTruncated = errors.New("the backup is cut off")

@@ -15,7 +15,7 @@ func (k Key) Shared(public [PublicSize]byte) ([]byte, error) {
 	h := sha512.Sum512(seed[:])
 	private, err := ecdh.X25519().NewPrivateKey(h[:32])
 	if err != nil {
-		return nil, fmt.Errorf("read the folder's key: %w", err)
+		return nil, fmt.Errorf("read the data directory's key: %w", err)
 	}
 	peer, err := ecdh.X25519().NewPublicKey(montgomery(public))
 	if err != nil {

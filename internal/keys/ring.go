@@ -41,8 +41,8 @@ func FromFile(content []byte) ([]byte, error) {
 		return secret, nil
 	}
 	if _, err := ParseRing(content); err != nil {
-		return nil, fmt.Errorf("it must be 32 bytes in base64, as `rescind keys generate` makes them, "+
-			"or what `rescind keys cluster` makes of that (%w)", err)
+		return nil, fmt.Errorf("it must be 32 bytes in base64, as created by `rescind keys generate`, or a key file "+
+			"written by `rescind keys cluster` (%w)", err)
 	}
 	return content, nil
 }
@@ -131,7 +131,8 @@ func (r Ring) Step() (Ring, error) {
 	case due == "retire":
 		r.Retired++
 	case len(r.Secrets) == maxSecrets:
-		return r, fmt.Errorf("a cluster can have %d keys in its life; rotate transport keys instead", maxSecrets)
+		return r, fmt.Errorf("a cluster can have at most %d keys over its lifetime; rotate transport keys "+
+			"instead", maxSecrets)
 	default:
 		secret := make([]byte, 32)
 		rand.Read(secret) // never fails

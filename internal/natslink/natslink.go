@@ -120,7 +120,7 @@ func (l *Link) renewed() {
 }
 
 func (l *Link) unusable(err error) {
-	l.cfg.Logger.Error("the files of the login at NATS have changed and can't be used; the connection stays as it is",
+	l.cfg.Logger.Error("the NATS credential or TLS files changed but are invalid; keeping the current connection",
 		"for", l.cfg.Name, "error", err)
 }
 

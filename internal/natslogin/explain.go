@@ -29,17 +29,17 @@ func (l Login) Explain(err error) error {
 	}
 	switch {
 	case errors.Is(err, nats.ErrMaxConnectionsExceeded), errors.Is(err, nats.ErrMaxAccountConnectionsExceeded):
-		return fmt.Errorf("the NATS server takes no more connections; "+
-			"raise max_connections of the server or the account: %w", err)
+		return fmt.Errorf("the NATS server accepts no more connections; raise max_connections of the server or the "+
+			"account: %w", err)
 	case l.CAFile != "" && l.CertFile == "" &&
 		(errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.EOF)):
 		// A server that misses a client certificate says so and closes; its words may be lost.
-		return fmt.Errorf("the NATS server ends the connection before it has answered, as it does when it asks for a client "+
-			"certificate (set nats.tls-cert-file and nats.tls-key-file), "+
-			"or when max_connections of the server or the account is reached: %w", err)
+		return fmt.Errorf("the NATS server closed the connection before answering; either it requires a client "+
+			"certificate (set nats.tls-cert-file and nats.tls-key-file), or max_connections of the server or the account "+
+			"is reached: %w", err)
 	case errors.Is(err, syscall.EPIPE), errors.Is(err, syscall.ECONNRESET), errors.Is(err, io.EOF):
-		return fmt.Errorf("the NATS server ends the connection before it has answered, as it does when "+
-			"max_connections of the server or the account is reached, or what listens there is not NATS: %w", err)
+		return fmt.Errorf("the NATS server closed the connection before answering; either max_connections of the server "+
+			"or the account is reached, or the server is not NATS: %w", err)
 	}
 	return err
 }
@@ -48,20 +48,20 @@ func (l Login) refusal(err error) string {
 	switch {
 	case errors.Is(err, nats.ErrAuthExpired):
 		return "the NATS server says that the credentials in " + l.name() +
-			" have expired; renew them, the file is read again within seconds"
+			" have expired; renew them (the node reloads the file within seconds)"
 	case errors.Is(err, nats.ErrAccountAuthExpired):
 		return "the NATS server says that the account of this node's user has expired; renew the account's JWT there"
 	case errors.Is(err, nats.ErrAuthRevoked):
 		return "the NATS server says that the credentials in " + l.name() +
-			" have been revoked; put new ones there, the file is read again within seconds"
+			" have been revoked; replace them (the node reloads the file within seconds)"
 	case errors.Is(err, nats.ErrAuthorization) && l.name() == "":
-		return "the NATS server asks who this node is, and nothing is configured; set nats.creds-file, " +
+		return "the NATS server requires authentication, but no credentials are configured; set nats.creds-file, " +
 			"nats.nkey-file, nats.token-file, nats.user and nats.password-file, or nats.tls-cert-file"
 	case errors.Is(err, nats.ErrAuthorization):
 		return "the NATS server refuses the credentials in " + l.name() +
-			": they are wrong there, expired or revoked; a changed file is read again within seconds"
+			": they are wrong, expired or revoked; replace them (the node reloads the file within seconds)"
 	case errors.Is(err, nats.ErrSecureConnWanted):
-		return "nats.tls-ca-file, nats.tls-cert-file or nats.url asks for TLS, and the NATS server has none; " +
+		return "nats.tls-ca-file, nats.tls-cert-file or nats.url requires TLS, but the NATS server does not offer it; " +
 			"nothing is sent to it"
 	}
 	return l.tlsRefusal(err)
@@ -73,8 +73,8 @@ func (l Login) tlsRefusal(err error) string {
 	var invalid x509.CertificateInvalidError
 	switch {
 	case errors.As(err, &authority):
-		return "the NATS server's certificate is of an authority that this node does not trust; " +
-			"set nats.tls-ca-file to the certificate of that authority"
+		return "the NATS server's certificate is signed by a CA that this node does not trust; set nats.tls-ca-file to " +
+			"that CA's certificate"
 	case errors.As(err, &host):
 		return fmt.Sprintf("the NATS server's certificate is not for the name in nats.url (%v)", host)
 	case errors.As(err, &invalid):

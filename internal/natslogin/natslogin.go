@@ -53,13 +53,13 @@ func (l Login) Check(urls string) error {
 	case l.TLS != nil && l.CAFile+l.CertFile != "":
 		return errors.New("with TLS, leave out CAFile and CertFile")
 	case len(ways) > 1:
-		return fmt.Errorf("%s are both set; a node logs in at NATS in one way", strings.Join(ways, " and "))
+		return fmt.Errorf("%s are both set; use only one NATS authentication method", strings.Join(ways, " and "))
 	case len(ways) == 1 && strings.Contains(urls, "@"):
-		return fmt.Errorf("%s is set and nats.url holds a user; a node logs in at NATS in one way", ways[0])
+		return fmt.Errorf("%s is set and nats.url holds a user; use only one NATS authentication method", ways[0])
 	case (l.User == "") != (l.PasswordFile == ""):
-		return errors.New("nats.user and nats.password-file go together")
+		return errors.New("set both nats.user and nats.password-file, or neither")
 	case (l.CertFile == "") != (l.KeyFile == ""):
-		return errors.New("nats.tls-cert-file and nats.tls-key-file go together")
+		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither")
 	}
 	return l.read()
 }

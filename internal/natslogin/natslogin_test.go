@@ -37,9 +37,9 @@ func TestCheck(t *testing.T) {
 			"", "nats.token-file and nats.user are both set"},
 		"a user in the URL": {Login{TokenFile: good},
 			"nats://u:hunter2@h", "nats.token-file is set and nats.url holds a user"},
-		"no password":  {Login{User: "u"}, "", "nats.user and nats.password-file go together"},
-		"no user":      {Login{PasswordFile: good}, "", "nats.user and nats.password-file go together"},
-		"no key":       {Login{CertFile: good}, "", "nats.tls-cert-file and nats.tls-key-file go together"},
+		"no password":  {Login{User: "u"}, "", "set both nats.user and nats.password-file"},
+		"no user":      {Login{PasswordFile: good}, "", "set both nats.user and nats.password-file"},
+		"no key":       {Login{CertFile: good}, "", "set both nats.tls-cert-file and nats.tls-key-file"},
 		"no such file": {Login{TokenFile: "/does/not/exist"}, "", "nats.token-file: open /does/not/exist"},
 		"two lines": {Login{TokenFile: file(t, secret+"\n"+secret)},
 			"", "nats.token-file: the file must hold one line"},
@@ -77,7 +77,7 @@ func TestExplain(t *testing.T) {
 		refused bool
 	}{
 		"wrong":          {nats.ErrAuthorization, login, "nats.user and nats.password-file", true},
-		"nothing":        {nats.ErrAuthorization, Login{}, "nothing is configured", true},
+		"nothing":        {nats.ErrAuthorization, Login{}, "no credentials are configured", true},
 		"expired":        {nats.ErrAuthExpired, Login{CredsFile: "c"}, "nats.creds-file have expired", true},
 		"revoked":        {nats.ErrAuthRevoked, Login{CredsFile: "c"}, "revoked", true},
 		"the account":    {nats.ErrAccountAuthExpired, Login{CredsFile: "c"}, "account", true},

@@ -59,7 +59,7 @@ func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 }
 
 // ErrWrongBucket: a bucket is not what this node is configured for.
-var ErrWrongBucket = errors.New("it does not fit the settings")
+var ErrWrongBucket = errors.New("the bucket does not match the settings")
 
 // check refuses a bucket that can't keep the promise. Replicas may differ: an
 // operator may have added some.
@@ -74,8 +74,8 @@ func (s *Store) check(ctx context.Context, kv jetstream.KeyValue) error {
 		return fmt.Errorf("%w: it is one of %q, and one-time.buckets is %d here; use the same number on every node",
 			ErrWrongBucket, config.Metadata[spreadOver], s.cfg.Buckets)
 	case config.Storage != jetstream.FileStorage || config.TTL != 0 || config.LimitMarkerTTL == 0:
-		return fmt.Errorf("%w: it must be kept in files, without an expiry of its own, with limit markers; "+
-			"delete it and let a node make it", ErrWrongBucket)
+		return fmt.Errorf("%w: it must use file storage and limit markers, and have no TTL of its own; delete it and "+
+			"let a node create it", ErrWrongBucket)
 	}
 	return nil
 }

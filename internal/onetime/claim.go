@@ -60,10 +60,11 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 		switch {
 		case err == nil && bytes.Equal(held, mine):
 			if s.lapsed(expires) {
-				return Outcome{}, fmt.Errorf("%w: the token expired meanwhile", rescind.ErrUndecided)
+				return Outcome{}, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
 			}
 			if after, err := s.Identity(ctx); err != nil || after != before {
-				return Outcome{}, fmt.Errorf("%w: meanwhile another server answered, which has other buckets", rescind.ErrUndecided)
+				return Outcome{}, fmt.Errorf("%w: the connection moved to a server with different buckets during the "+
+					"request", rescind.ErrUndecided)
 			}
 			return Outcome{Won: true, Use: use}, nil
 		case err == nil:
@@ -122,7 +123,7 @@ func (s *Store) attempt(
 		return nil, err // a replica that is behind may not have it yet
 	}
 	if len(entry.Value()) != claimSize {
-		return nil, errors.New("the claim found in the bucket has another form")
+		return nil, errors.New("the claim in the bucket has an unknown format")
 	}
 	return entry.Value(), nil
 }

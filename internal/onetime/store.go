@@ -103,7 +103,7 @@ func (c *Config) validate() error {
 	}
 	switch {
 	case !clusterNames.MatchString(c.Cluster):
-		return fmt.Errorf("the cluster's name %.80q can't be part of a bucket's; use letters, digits, - and _", c.Cluster)
+		return fmt.Errorf("the cluster name %.80q is not valid in a bucket name; use letters, digits, - and _", c.Cluster)
 	case c.URL == "":
 		return errors.New("no URL; strict one-time tokens need a NATS server that all nodes share")
 	case c.Buckets < 1 || c.Buckets > MaxBuckets:
@@ -116,9 +116,9 @@ func (c *Config) validate() error {
 
 // ErrMayNotSync: the server is not known to sync what it acknowledges, see
 // Config.DangerouslyAssumeSync.
-var ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), " +
-	"and without that a power failure can give a one-time token a second use; " +
-	"configure it so and say so with one-time.dangerously-assume-sync, or use the embedded server of a node")
+var ErrMayNotSync = errors.New("Rescind cannot check that the NATS servers sync each write, and without that a " +
+	"power failure can let a one-time token be used twice; set sync_interval: always on every server and then set " +
+	"one-time.dangerously-assume-sync, or use a node's embedded server")
 
 // Store is a client of the shared store. Its methods are safe for concurrent
 // use.

@@ -45,7 +45,7 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 			continue // a stranger's stays until the stream is full of them
 		}
 		if err := s.Purge(ctx, jetstream.WithPurgeSubject(subject)); err != nil {
-			return fmt.Errorf("drop lapsed revocations from the stream %s: %w", l.cfg.Stream, err)
+			return fmt.Errorf("delete expired revocations from the stream %s: %w", l.cfg.Stream, err)
 		}
 		l.reader.dropped(bucket)
 	}

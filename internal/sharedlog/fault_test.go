@@ -265,7 +265,7 @@ func TestWrongStreams(t *testing.T) {
 		t.Errorf("another key: %v", err)
 	}
 	lazy := config(p.url())
-	lazy.SyncingServer = "somebody else"
+	lazy.SyncingServer = "another client"
 	if err := load(lazy); !errors.Is(err, ErrMayNotSync) {
 		t.Errorf("a server that may not sync: %v", err)
 	}

@@ -10,11 +10,11 @@ import (
 // Errors that say that the stream lacks what it had acknowledged.
 var (
 	// ErrLost: messages are gone that nobody of the cluster has dropped.
-	ErrLost = errors.New("the stream of revocations lacks messages that it had acknowledged: " +
-		"its server came back with an older copy, or somebody purged it")
+	ErrLost = errors.New("the stream of revocations has lost messages that it had acknowledged: its server restarted " +
+		"from an older copy, or the stream was purged")
 
 	// errSuperseded: a message was sent before it was noticed that some are gone.
-	errSuperseded = errors.New("the stream was found to be older meanwhile")
+	errSuperseded = errors.New("the stream was rolled back during the write")
 )
 
 // history is what is known of the order of the stream: numbers that it has given
@@ -131,6 +131,6 @@ func (l *Log) lose(age uint64, err error) {
 	}
 	l.counters.losses.Add(1)
 	l.trouble.set(&l.trouble.lost, err)
-	l.log.Error("the stream of revocations has lost something; nothing is acknowledged until it is written back",
+	l.log.Error("the stream of revocations has lost messages; no revocation is acknowledged until they are written back",
 		"stream", l.cfg.Stream, "error", err)
 }

@@ -128,12 +128,13 @@ func (l *Log) forbidRollup(ctx context.Context, s *stream) {
 		return true
 	})
 	if err != nil {
-		l.log.Warn("the stream of revocations allows roll-up headers: whoever may publish there can wipe it. It could "+
-			"not be forbidden (nats stream edit --no-allow-rollup)", "stream", l.cfg.Stream, "error", err)
+		l.log.Warn("the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it; the "+
+			"node could not turn them off (run nats stream edit --no-allow-rollup)",
+			"stream", l.cfg.Stream, "error", err)
 		return
 	}
 	s.rollup.Store(false)
-	l.log.Info("the stream of revocations allows no roll-up headers any more", "stream", l.cfg.Stream)
+	l.log.Info("turned off roll-up headers on the stream of revocations", "stream", l.cfg.Stream)
 }
 
 // withEarlier reports whether a node of an earlier version runs.
@@ -248,7 +249,7 @@ func (l *Log) mended(age uint64) {
 		return
 	}
 	l.trouble.set(&l.trouble.lost, nil)
-	l.log.Warn("the stream of revocations has again what this node holds", "stream", l.cfg.Stream)
+	l.log.Warn("finished writing this node's revocations back to the stream", "stream", l.cfg.Stream)
 }
 
 // judge returns what was read of this node, and has its marks compared with what

@@ -15,8 +15,7 @@ import (
 
 // errDuplicate: the stream says that it has a message already, and what it has is
 // another one under the same ID.
-var errDuplicate = errors.New("somebody else has written into the stream of revocations under the ID of a " +
-	"message of this node")
+var errDuplicate = errors.New("another client wrote to the stream of revocations with one of this node's message IDs")
 
 // newID returns an ID that nobody can guess. Whoever reads the subjects sees it
 // with the message, and may use it for junk from then on: see send.

@@ -260,7 +260,7 @@ func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.R
 		return nil, fmt.Errorf("read the stream %s: %w", l.cfg.Stream, err)
 	}
 	if err := l.giveNotice(ctx, l.stream.Load()); err != nil {
-		l.log.Warn("could not write the notice of retired keys; it is tried again with each mark", "error", err)
+		l.log.Warn("could not write the notice of retired keys; the node will retry", "error", err)
 	}
 	l.trouble.set(&l.trouble.rest, nil)
 	return nil, nil
@@ -341,7 +341,7 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 	others.Go(func() { l.compareCounts(ctx) })
 	for ctx.Err() == nil {
 		err := l.followOn(ctx, merge, holding, held)
-		l.log.Debug("following the stream of revocations begins again", "error", err)
+		l.log.Debug("restarting the reader of the stream of revocations", "error", err)
 		retry.Pause(ctx, retryPause)
 	}
 }
@@ -433,7 +433,7 @@ func (l *Log) take(
 }
 
 // errMoved: the message is ours and stands where none of us has put it.
-var errMoved = errors.New("a message of this cluster that somebody has copied to another subject")
+var errMoved = errors.New("a message of this cluster that was copied to another subject")
 
 // takeRecords takes a message of records in the subject of a bucket.
 func (l *Log) takeRecords(m jetstream.Msg, text string, seq uint64, handle func(uint64, entry) bool) (more bool) {
@@ -522,8 +522,9 @@ func (l *Log) skip(m jetstream.Msg, err error) {
 		return
 	}
 	if n := l.counters.skipped.Add(1); seldom.Log(n) {
-		l.log.Error("a message in the stream of revocations can't be read and is skipped: "+
-			"nobody of this cluster wrote it there, or it is damaged", "subject", m.Subject(), "error", err, "so_far", n)
+		l.log.Error("skipped an unreadable message in the stream of revocations: it is damaged, or this cluster did not "+
+			"write it",
+			"subject", m.Subject(), "error", err, "so_far", n)
 	}
 }
 

@@ -92,8 +92,8 @@ func (l *Log) takeNotice(s *stream, m jetstream.Msg, seq uint64) {
 		return
 	}
 	if key > l.sealingKey() {
-		l.log.Error("another node has retired the cluster key that this one uses; it writes to the stream of " +
-			"revocations with the new key from now on. Restart it with the latest cluster.key")
+		l.log.Error("another node has retired the cluster key that this node uses; this node now writes to the stream " +
+			"of revocations with the new key. Restart it with the latest cluster.key")
 	}
 	r := &l.reader.retired
 	for len(r.since) < key {
@@ -148,8 +148,8 @@ func (l *Log) keepNotice(ctx context.Context, s *stream) error {
 	if err := l.holds(ctx, s, last.seq, s.prefix+noticeSubject, last.sealed); !errors.Is(err, errDuplicate) {
 		return err
 	}
-	l.log.Error("the notice of retired keys has left the stream of revocations and is written again; "+
-		"nodes that start will accept what those keys have written until now", "stream", l.cfg.Stream)
+	l.log.Error("the notice of retired keys is missing from the stream of revocations and is being rewritten; nodes "+
+		"that start will accept messages written with those keys until now", "stream", l.cfg.Stream)
 	return l.writeNotice(ctx, s, last.key)
 }
 

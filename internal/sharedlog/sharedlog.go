@@ -24,19 +24,19 @@ import (
 var (
 	// ErrFull: the stream has reached its limit and refuses what is new.
 	ErrFull = errors.New("the stream of revocations is full; raise its limit (nats stream edit) and store.max-bytes, " +
-		"or wait until some have lapsed")
+		"or wait for revocations to expire")
 
 	// ErrMayNotSync: the servers are not known to sync what they acknowledge.
-	ErrMayNotSync = errors.New("the NATS server does not tell whether it syncs each write (sync_interval: always), " +
-		"and without that a power failure can take acknowledged revocations; " +
-		"configure it so and say so with store.dangerously-assume-sync")
+	ErrMayNotSync = errors.New("Rescind cannot check that the NATS servers sync each write, and without that a power " +
+		"failure can lose acknowledged revocations; set sync_interval: always on every server, then set " +
+		"store.dangerously-assume-sync")
 
 	// ErrWrongStream: the stream could not keep the promise.
-	ErrWrongStream = errors.New("the stream does not fit")
+	ErrWrongStream = errors.New("the stream's configuration is unsuitable")
 
 	// ErrReplaced: the stream that this node has read is gone.
-	ErrReplaced = errors.New("the stream of revocations was deleted or made anew: " +
-		"what it held is in the nodes' memory only; take a backup of one, restart them and restore it")
+	ErrReplaced = errors.New("the stream of revocations was deleted or recreated, so its revocations exist only in " +
+		"the nodes' memory; back up one node, restart all nodes, and restore the backup")
 )
 
 // Sealer encrypts and authenticates what is stored. It must open what it sealed

@@ -67,7 +67,7 @@ func (l *Log) room(ctx context.Context, s *stream, bytes int) error {
 		}
 	}
 	used, limit := l.size.get()
-	return fmt.Errorf("%w (it takes %d of %d bytes; a sixteenth is kept for the nodes' marks)", ErrFull, used, limit)
+	return fmt.Errorf("%w (it uses %d of %d bytes; 1/16 is reserved for the nodes' progress marks)", ErrFull, used, limit)
 }
 
 // look asks for the stream's size and for its counts by bucket.

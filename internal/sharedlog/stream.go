@@ -138,7 +138,8 @@ func (l *Log) unmake(ctx context.Context) {
 	ctx, cancel := l.attempt(ctx, "STREAM.DELETE")
 	defer cancel()
 	if err := l.js.DeleteStream(ctx, l.cfg.Stream); err != nil {
-		l.log.Warn("the server made another stream than it was asked for, and it can't be deleted: do that by hand",
+		l.log.Warn("the server created the stream with a different configuration than requested, and the node cannot "+
+			"delete it; delete it by hand",
 			"stream", l.cfg.Stream, "error", l.cause(ctx, err))
 	}
 }
@@ -199,13 +200,14 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 		return nil, fmt.Errorf("%w: its subjects are %.200q", ErrWrongStream, c.Subjects)
 	}
 	for what, wrong := range map[string]bool{
-		"it must be kept in files":                   c.Storage != jetstream.FileStorage,
-		"it must refuse what is new when it is full": c.Discard != jetstream.DiscardNew,
-		"it must not drop by age or number of messages": c.MaxAge != 0 || c.MaxMsgs > 0 ||
+		"it must use file storage":           c.Storage != jetstream.FileStorage,
+		"it must use the discard policy new": c.Discard != jetstream.DiscardNew,
+		"it must use limits retention, with no limit on the age or number of messages": c.MaxAge != 0 || c.MaxMsgs > 0 ||
 			c.MaxMsgsPerSubject > 0 || c.Retention != jetstream.LimitsPolicy,
-		"it must take messages of any size": c.MaxMsgSize > 0,
-		"it must answer what it has taken":  c.NoAck,
-		"it must be nobody's mirror and take nothing from others": c.Mirror != nil || len(c.Sources) > 0 || c.Sealed ||
+		"it must have no maximum message size":              c.MaxMsgSize > 0,
+		"it must acknowledge messages (no_ack must be off)": c.NoAck,
+		"it must not be sealed, and must have no mirror, sources or subject " +
+			"transform": c.Mirror != nil || len(c.Sources) > 0 || c.Sealed ||
 			c.SubjectTransform != nil,
 	} {
 		if wrong {

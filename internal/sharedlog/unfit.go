@@ -103,9 +103,9 @@ func refusal(api *jetstream.APIError) error {
 	case codeAccountResources, codeStorage, codeBytesRequired, codeBytesLimit, codeResources:
 		return fmt.Errorf("%w: %s; raise it, or lower store.max-bytes", ErrQuota, api.Description)
 	case codeStreams:
-		return fmt.Errorf("%w: %s; it must allow one stream more", ErrQuota, api.Description)
+		return fmt.Errorf("%w: %s; it must allow one more stream", ErrQuota, api.Description)
 	case codeNoPeers, codeReplicas:
-		return fmt.Errorf("%w: %s; store.replicas needs as many servers with JetStream and room for store.max-bytes",
+		return fmt.Errorf("%w: %s; JetStream needs store.replicas servers that each have store.max-bytes of free storage",
 			ErrQuota, api.Description)
 	}
 	return api
@@ -152,11 +152,11 @@ func (l *Log) checkAccount(ctx context.Context) error {
 	}
 	most, used := account.Limits.MaxStore, account.ReservedStore
 	if need := uint64(l.cfg.MaxBytes); most >= 0 && used+need > uint64(most) {
-		return fmt.Errorf("%w: it may hold %d bytes, of which %d are taken, and store.max-bytes is %d; "+
-			"raise the one or lower the other", ErrQuota, most, used, need)
+		return fmt.Errorf("%w: it allows %d bytes, %d are in use, and store.max-bytes is %d; raise the quota or lower "+
+			"store.max-bytes", ErrQuota, most, used, need)
 	}
 	if n := account.Limits.MaxStreams; n >= 0 && account.Streams >= n {
-		return fmt.Errorf("%w: it may hold %d streams and does", ErrQuota, n)
+		return fmt.Errorf("%w: it has reached its limit of %d streams", ErrQuota, n)
 	}
 	return nil
 }

@@ -57,7 +57,7 @@ func (s *Store) Clock() (c Clock, err error) {
 			return nil
 		}
 		if err != nil {
-			return fmt.Errorf("read the clock of the folder: %w", corrupt(err))
+			return fmt.Errorf("read the stored clock: %w", corrupt(err))
 		}
 		if c, err = clockOf(b); err != nil {
 			return err

@@ -158,7 +158,7 @@ func (s *Store) Drop(now rescind.Millis) error {
 		if err != nil || !some { // a range deletion a minute of nothing would add up
 			return err
 		}
-		return s.write("drop lapsed revocations", func(b *pebble.Batch) error {
+		return s.write("delete expired revocations", func(b *pebble.Batch) error {
 			return errors.Join(
 				b.DeleteRange(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end), nil),
 				b.DeleteRange(bucketKey(prefixWithdrawal, 0), bucketKey(prefixWithdrawal, end), nil),
@@ -171,11 +171,11 @@ func (s *Store) Drop(now rescind.Millis) error {
 func (s *Store) any(start, end []byte) (bool, error) {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
-		return false, fmt.Errorf("look for lapsed revocations: %w", corrupt(err))
+		return false, fmt.Errorf("look for expired revocations: %w", corrupt(err))
 	}
 	some := iter.First()
 	if err := iter.Close(); err != nil {
-		return false, fmt.Errorf("look for lapsed revocations: %w", corrupt(err))
+		return false, fmt.Errorf("look for expired revocations: %w", corrupt(err))
 	}
 	return some, nil
 }

@@ -42,7 +42,7 @@ func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
 		strings.Contains(err.Error(), "lock held by current process"):
 		return nil, fmt.Errorf("%w: %w", ErrLocked, err)
 	default:
-		return nil, fmt.Errorf("lock the folder: %w", err)
+		return nil, fmt.Errorf("lock the data directory: %w", err)
 	}
 }
 
@@ -58,11 +58,11 @@ func makeFolder(fs vfs.FS, dir string) error {
 		parents = append(parents, fs.PathDir(p))
 	}
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return fmt.Errorf("make the folder: %w", err)
+		return fmt.Errorf("create the data directory: %w", err)
 	}
 	for _, p := range parents {
 		if err := syncFolder(fs, p); err != nil {
-			return fmt.Errorf("sync the folder's parent: %w", err)
+			return fmt.Errorf("sync the parent of the data directory: %w", err)
 		}
 	}
 	return nil

@@ -142,7 +142,8 @@ func (s *Store) begin(opt Options) error {
 	}
 	if m.epoch > 0 && m.origin != s.identity.Origin {
 		s.identity.Former = m.origin
-		s.log.Info("the data folder has got a key, and with it a new identity", "before", fmt.Sprintf("%016x", m.origin))
+		s.log.Info("the data directory was given a key, and with it a new identity",
+			"before", fmt.Sprintf("%016x", m.origin))
 	}
 	reached, err := s.readReached()
 	if err != nil {
@@ -202,13 +203,13 @@ func (s *Store) readKey(origin uint64) error {
 	case errors.Is(err, pebble.ErrNotFound):
 		s.identity.Key = identity.New()
 	case err != nil:
-		return fmt.Errorf("read the folder's key: %w", corrupt(err))
+		return fmt.Errorf("read the data directory's key: %w", corrupt(err))
 	case len(stored) != identity.SeedSize:
 		return damaged("a key of %d bytes", len(stored))
 	default:
 		s.identity.Key = identity.Of([identity.SeedSize]byte(stored))
 		if s.identity.Key.Origin() != origin {
-			return damaged("a key of %016x in the folder of %016x", s.identity.Key.Origin(), origin)
+			return damaged("a key of %016x in the data directory of %016x", s.identity.Key.Origin(), origin)
 		}
 	}
 	s.identity.Origin = s.identity.Key.Origin()
@@ -243,9 +244,9 @@ func (s *Store) readComplete() (byte, error) {
 	case errors.Is(err, pebble.ErrNotFound):
 		return 1, nil
 	case err != nil:
-		return 0, fmt.Errorf("read whether the folder is complete: %w", corrupt(err))
+		return 0, fmt.Errorf("read whether the data directory is complete: %w", corrupt(err))
 	case len(value) != 1 || value[0] > 1:
-		return 0, damaged("%x for whether the folder is complete", value)
+		return 0, damaged("%x for whether the data directory is complete", value)
 	}
 	return value[0], nil
 }

@@ -18,7 +18,7 @@ import (
 func inspect(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
-		return fmt.Errorf("list the folder: %w", err)
+		return fmt.Errorf("list the data directory: %w", err)
 	}
 	found, err := pebble.Peek(dir, fs)
 	if err != nil {
@@ -47,7 +47,7 @@ func inspect(fs vfs.FS, dir string) error {
 func mustBeFresh(names []string) error {
 	for _, name := range names {
 		if isTable(name) || isLog(name) {
-			return damaged("%s, but nothing that says what belongs together", name)
+			return damaged("%s, but no manifest", name)
 		}
 	}
 	return nil

@@ -18,7 +18,7 @@ import (
 // Errors that callers can tell apart with errors.Is.
 var (
 	// ErrLocked: another process, or another Store of this one, uses the folder.
-	ErrLocked = errors.New("the folder is in use by another process")
+	ErrLocked = errors.New("the data directory is in use by another process")
 
 	// ErrOtherCluster: the folder was written under another cluster name or key,
 	// whose digests mean nothing here.
@@ -30,7 +30,7 @@ var (
 
 	// ErrCorrupt: what is on disk is not what was written. An empty folder is
 	// the way on: the node gets a new identity and its peers' revocations.
-	ErrCorrupt = errors.New("the folder is damaged")
+	ErrCorrupt = errors.New("the data directory is damaged")
 
 	// ErrFailed: a write failed; nothing more is accepted until a restart.
 	ErrFailed = errors.New("the store has failed")
@@ -117,7 +117,7 @@ func Open(dir string, opt Options) (_ *Store, err error) {
 	opt = opt.withDefaults()
 	defer func() {
 		if err != nil {
-			err = fmt.Errorf("open the data folder %s: %w", dir, err)
+			err = fmt.Errorf("open the data directory %s: %w", dir, err)
 		}
 	}()
 	s := &Store{log: opt.Logger, unwell: make(chan struct{}), crowds: admission.Seldom{Period: time.Second}}
@@ -157,7 +157,7 @@ func (s *Store) open(fs vfs.FS, opt Options) (err error) {
 		}
 	}
 	if err := s.fence.usage.begin(fs, s.dir); err != nil {
-		return fmt.Errorf("list the folder: %w", err)
+		return fmt.Errorf("list the data directory: %w", err)
 	}
 	if s.db, err = s.openPebble(opt.MemTable); err != nil {
 		return err
