@@ -1,73 +1,109 @@
 package interop_test
 
 import (
+	"bytes"
 	"encoding/json"
+	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
 	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"rescind"
+	"rescind/cluster"
+	"rescind/gossip/transport/embedded"
 	"rescind/token/issuer"
 )
 
-// TestBackendPages runs the programs that docs/howto shows, each made of the blocks of its
-// page, behind what a proxy adds to a request.
-func TestBackendPages(t *testing.T) {
-	for page, c := range map[string]struct {
-		language, file string
-		command        []string
-	}{
-		"php":    {"php", "backend.php", []string{"php", "-S"}},
-		"node":   {"js", "backend.js", []string{"node"}},
-		"python": {"python", "backend.py", []string{"python3"}},
-		"java":   {"java", "Backend.java", []string{"java"}},
+// TestBackends runs the programs of examples/backend, with the headers that a proxy adds to a request.
+func TestBackends(t *testing.T) {
+	for language, file := range map[string]string{
+		"php": "backend.php", "node": "backend.js", "python3": "backend.py", "java": "Backend.java",
 	} {
-		t.Run(page, func(t *testing.T) {
-			if _, err := exec.LookPath(c.command[0]); err != nil {
+		t.Run(language, func(t *testing.T) {
+			if _, err := exec.LookPath(language); err != nil {
 				t.Skip(err)
 			}
-			s, dir, addr := newSite(t), t.TempDir(), unused(t)
-			write(t, filepath.Join(dir, "admin.token"), adminToken+"\n")
-			write(t, filepath.Join(dir, c.file), blocks(t, page, c.language))
-			args := append(slices.Clone(c.command[1:]), c.file)
-			if page == "php" {
-				args = []string{"-S", addr, c.file}
-			}
-			_, port, _ := net.SplitHostPort(addr)
-			backend := exec.Command(c.command[0], args...)
-			backend.Dir, backend.Stderr = dir, t.Output()
-			backend.Env = append(os.Environ(), "PORT="+port, "ADMIN_TOKEN_FILE=admin.token", "NODES=http://"+unused(t)+","+s.url)
-			if err := backend.Start(); err != nil {
-				t.Fatal(err)
-			}
-			defer backend.Wait()
-			defer backend.Process.Kill()
-			listens(t, addr)
-			usesRescind(t, s, "http://"+addr)
+			s := newSiteWith(t, cluster.Config{
+				NATS: &cluster.NATS{Embed: embedded.At("127.0.0.1:0")}, OneTime: &cluster.OneTime{Buckets: 1},
+			})
+			relay := newRelay(t, s)
+			backend := startBackend(t, language, file, relay.url)
+			readsIdentity(t, s, backend)
+			logsIn(t, backend)
+			logsOut(t, s, backend)
+			resetsPassword(t, s, relay, backend)
 		})
 	}
 }
 
-// blocks returns the program of a page.
-func blocks(t *testing.T, page, language string) string {
+// startBackend runs a program and returns its URL. The first of the program's two nodes is down.
+func startBackend(t *testing.T, language, file, node string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/howto/" + page + ".md")
+	addr, tokenFile := unused(t), filepath.Join(t.TempDir(), "admin.token")
+	write(t, tokenFile, adminToken+"\n")
+	args := []string{file}
+	if language == "php" {
+		args = []string{"-S", addr, file}
+	}
+	_, port, _ := net.SplitHostPort(addr)
+	backend := exec.Command(language, args...)
+	backend.Dir, backend.Stderr = "../backend", t.Output()
+	backend.Env = append(os.Environ(), "PORT="+port, "ADMIN_TOKEN_FILE="+tokenFile, "NODES=http://"+unused(t)+","+node)
+	if err := backend.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		backend.Process.Kill()
+		backend.Wait()
+	})
+	listens(t, addr)
+	return "http://" + addr
+}
+
+// overtaken is the user whose password changes while a login is on its way to the node.
+const overtaken = "grace"
+
+// relay passes a backend's requests on to a real node. It changes the password of the user overtaken before it
+// passes on that user's login, and it counts the links that are consumed in a mode other than strict.
+type relay struct {
+	url       string
+	notStrict atomic.Int32
+}
+
+func newRelay(t *testing.T, s *site) *relay {
+	t.Helper()
+	target, err := url.Parse(s.url)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var program strings.Builder
-	for _, block := range regexp.MustCompile("(?s)\n```"+language+"\n(.*?\n)```\n").FindAllSubmatch(text, -1) {
-		program.Write(block[1])
-		program.WriteString("\n")
-	}
-	return program.String()
+	relay, node := new(relay), httputil.NewSingleHostReverseProxy(target)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		var fields struct{ Sub, Mode string }
+		json.Unmarshal(body, &fields) // a logout has no body
+		switch {
+		case r.URL.Path == "/v1/tokens/consume" && fields.Mode != "strict":
+			relay.notStrict.Add(1)
+		case r.URL.Path == "/v1/sessions" && fields.Sub == overtaken:
+			if _, err := s.issuer.PasswordChanged(r.Context(), overtaken, time.Time{}, rescind.AckLocal); err != nil {
+				t.Error(err)
+			}
+		}
+		node.ServeHTTP(w, r)
+	}))
+	t.Cleanup(server.Close)
+	relay.url = server.URL
+	return relay
 }
 
 func write(t *testing.T, path, content string) {
@@ -93,8 +129,7 @@ func listens(t *testing.T, addr string) {
 	}
 }
 
-// usesRescind asks a backend for all that its page promises.
-func usesRescind(t *testing.T, s *site, backend string) {
+func readsIdentity(t *testing.T, s *site, backend string) {
 	var me struct {
 		Issuer, Subject string
 		Scopes          []string
@@ -104,25 +139,48 @@ func usesRescind(t *testing.T, s *site, backend string) {
 	if me.Issuer != s.url || me.Subject != "Zoë+1%" || !slices.Equal(me.Scopes, []string{"read", "a,b"}) {
 		t.Errorf("the identity is read as %+v", me)
 	}
+}
+
+func logsIn(t *testing.T, backend string) {
+	var session struct {
+		AccessToken string `json:"access_token"`
+	}
+	request(t, 200, "POST", backend+"/login?user=alan", &session)
+	request(t, 200, "POST", backend+"/logout", nil, "Authorization", "Bearer "+session.AccessToken)
+	// Without auth_time, the node would start a session for the old password.
+	request(t, 409, "POST", backend+"/login?user="+overtaken, nil)
+}
+
+func logsOut(t *testing.T, s *site, backend string) {
 	leaves, stays := s.login(t).AccessToken, s.login(t).AccessToken
 	request(t, 200, "POST", backend+"/logout", nil, "Authorization", "Bearer "+leaves)
 	if s.check(t, leaves) != http.StatusUnauthorized || s.check(t, stays) != http.StatusOK {
 		t.Error("the logout ends another session, or none")
 	}
 	request(t, 401, "POST", backend+"/logout", nil, "Authorization", "Bearer "+leaves+"A")
-	link, err := s.issuer.OneTime(t.Context(), "ada", issuer.OneTimeOptions{Purpose: "password-reset"})
+	request(t, 201, "POST", backend+"/logout-user?user=ada", nil)
+	if s.check(t, stays) != http.StatusUnauthorized {
+		t.Error("a session survives the logout of its user")
+	}
+}
+
+func resetsPassword(t *testing.T, s *site, relay *relay, backend string) {
+	const user = "Zoë +1/2" // must be escaped in the path of password-changed
+	session, err := s.issuer.Login(t.Context(), user, issuer.LoginOptions{Claims: map[string]any{"scope": "read"}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	var used struct{ Sub string }
-	request(t, 200, "POST", backend+"/reset-password?token="+url.QueryEscape(link), &used)
-	if used.Sub != "ada" {
-		t.Errorf("the link is consumed for %q", used.Sub)
+	link, err := s.issuer.OneTime(t.Context(), user, issuer.OneTimeOptions{Purpose: "password-reset"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	request(t, 200, "POST", backend+"/reset-password?token="+url.QueryEscape(link), nil)
+	if s.check(t, session.AccessToken) != http.StatusUnauthorized {
+		t.Error("a session survives the reset of its password")
 	}
 	request(t, 409, "POST", backend+"/reset-password?token="+url.QueryEscape(link), nil)
-	request(t, 201, "POST", backend+"/suspend?user=ada", nil)
-	if s.check(t, stays) != http.StatusUnauthorized {
-		t.Error("the sessions of a suspended user go on")
+	if relay.notStrict.Load() != 0 {
+		t.Error("the link is not consumed in mode strict, so two nodes could both accept it")
 	}
 }
 

@@ -34,7 +34,14 @@ type site struct {
 
 func newSite(t *testing.T) *site {
 	t.Helper()
-	node, err := cluster.Open(t.Context(), cluster.Config{DataDir: t.TempDir()})
+	return newSiteWith(t, cluster.Config{})
+}
+
+// newSiteWith starts a site whose node has the given settings and a new data directory.
+func newSiteWith(t *testing.T, config cluster.Config) *site {
+	t.Helper()
+	config.DataDir = t.TempDir()
+	node, err := cluster.Open(t.Context(), config)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,0 +1,80 @@
+// A backend behind a proxy that checks tokens with Rescind. See docs/backends.md.
+//
+//   NODES=http://127.0.0.1:8080,http://127.0.0.1:8081 ADMIN_TOKEN_FILE=admin.token PORT=9000 node backend.js
+//
+// It needs Node.js 18 and no package.
+const { readFileSync } = require("node:fs");
+const { createServer } = require("node:http");
+
+// Reads the proxy's headers. Lists are split before they are decoded.
+function identity(headers) {
+  return {
+    issuer: decodeURIComponent(headers["x-auth-issuer"] ?? ""),
+    subject: decodeURIComponent(headers["x-auth-subject"] ?? ""),
+    scopes: (headers["x-auth-scope"] ?? "").split(" ").filter(Boolean).map(decodeURIComponent),
+  };
+}
+
+// Calls a node, and returns the status and the JSON of its answer. If the node fails or answers 503, it tries the next.
+async function ask(method, path, token, body) {
+  let status = 503;
+  let answer = null;
+  for (const node of process.env.NODES.split(",")) {
+    const headers = { Authorization: `Bearer ${token}` };
+    if (body) headers["Content-Type"] = "application/json";
+    try {
+      const response = await fetch(node + path, {
+        method, headers, body: body && JSON.stringify(body), signal: AbortSignal.timeout(2000),
+      });
+      [status, answer] = [response.status, await response.json()];
+    } catch {
+      continue;
+    }
+    if (status !== 503) break;
+  }
+  return [status, answer];
+}
+
+function adminToken() {
+  return readFileSync(process.env.ADMIN_TOKEN_FILE, "utf8").trim();
+}
+
+// Starts a session. With auth_time, the answer is 409 if the password changes while it is being checked.
+function login(user) {
+  const authTime = new Date().toISOString();
+  // Check the user's password here, after noting the time.
+  return ask("POST", "/v1/sessions", adminToken(), { sub: user, auth_time: authTime });
+}
+
+// Ends the caller's session, even if the token has expired.
+function logout(headers) {
+  return ask("DELETE", "/v1/session", (headers.authorization ?? "").replace(/^Bearer /i, ""));
+}
+
+// Ends all sessions of a user, who can log in again at once.
+function logoutUser(user) {
+  // Check here that the caller may do this.
+  return ask("POST", "/v1/revocations", adminToken(), { scope: "sub", id: user, reason: "logged out by staff" });
+}
+
+// Consumes a reset link, and ends the user's sessions. Only mode strict keeps a link from working twice.
+async function resetPassword(link) {
+  const [status, used] = await ask("POST", "/v1/tokens/consume", link, { mode: "strict", purpose: "password-reset" });
+  if (status !== 200) return [status, used];
+  // Store the new password of used.sub here.
+  return ask("POST", `/v1/subjects/${encodeURIComponent(used.sub)}/password-changed`, adminToken(), {});
+}
+
+createServer(async (request, response) => {
+  const url = new URL(request.url, "http://backend");
+  const query = (name) => url.searchParams.get(name) ?? "";
+  const routes = {
+    "GET /me": () => [200, identity(request.headers)],
+    "POST /login": () => login(query("user")),
+    "POST /logout": () => logout(request.headers),
+    "POST /logout-user": () => logoutUser(query("user")),
+    "POST /reset-password": () => resetPassword(query("token")),
+  };
+  const [status, answer] = await (routes[`${request.method} ${url.pathname}`] ?? (() => [404, null]))();
+  response.writeHead(status, { "Content-Type": "application/json" }).end(JSON.stringify(answer));
+}).listen(process.env.PORT, "127.0.0.1");
