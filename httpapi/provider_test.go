@@ -158,7 +158,7 @@ func (r *rig) findings() string {
 
 // TestEventTypesAreDocumented, and what each of them ends.
 func TestEventTypesAreDocumented(t *testing.T) {
-	doc, err := os.ReadFile("../docs/reference/security-events.md")
+	doc, err := os.ReadFile("../docs/security-events.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -16,9 +16,9 @@ import (
 	"rescind/internal/prooftest"
 )
 
-var updateMatrix = flag.Bool("update-matrix", false, "write docs/reference/proxies.md")
+var updateMatrix = flag.Bool("update-matrix", false, "write testdata/answers.txt")
 
-const matrixPage = "../../docs/reference/proxies.md"
+const matrixPage = "testdata/answers.txt"
 
 // cases are the rows of the page, as a client sees them.
 func cases(t *testing.T, s *site) []matrixCase {
@@ -145,14 +145,10 @@ func TestMatrix(t *testing.T) {
 		titles = append(titles, p.name)
 	}
 	comparePage(t, "# What each proxy answers\n\n"+
-		"By the recipes in [deploy/recipes](../../deploy/recipes), "+
-		"in front of a backend that answers 200 and beside two nodes. This page is written by\n"+
-		"`go test ./deploy/recipes -run TestMatrix -update-matrix`, which asks "+strings.Join(versions, ", ")+
-		". Nodes as processes that are killed under load, and\n"+
-		"logouts and revocations that arrive meanwhile, have tests of their own there. "+
-		"Some recipes [are not run](interoperability.md#proxies).\n\n"+
-		"Envoy itself can't be had where this is written: for it stands a program that asks as its two ext_authz "+
-		"filters do, without their health checks and timeouts.\n\n"+
+		"Each recipe runs with two nodes, in front of a backend that answers 200.\n"+
+		"The proxies are "+strings.Join(versions, ", ")+".\n"+
+		"The Envoy columns come from a test client that imitates Envoy's two ext_authz filters, without their health\n"+
+		"checks and timeouts. `go test ./deploy/recipes -run TestMatrix -update-matrix` writes this file.\n\n"+
 		"| request | "+strings.Join(titles, " | ")+" |\n"+strings.Repeat("|---", len(titles)+1)+"|\n"+
 		strings.Join(rows, "\n")+"\n")
 }
