@@ -1,88 +1,85 @@
-# Three settings have no default that would do: where the secrets are, whose
-# tokens are checked, and where NATS is, if there is one.
+# You must set secret.name, and either issuers or issuer.url. See docs/kubernetes.md.
 
 image:
   repository: rescind
-  tag: "" # that of the chart's appVersion
+  tag: "" # defaults to the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# disk: a StatefulSet, each pod with a volume of its own.
-# jetstream: a Deployment of pods without a disk; revocations are in one stream
-# on the servers in nats.url, which must have JetStream with sync_interval: always.
+# The kind "disk" creates a StatefulSet with one volume for each pod.
+# The kind "jetstream" creates a Deployment without volumes, and stores revocations in one stream on the servers in
+# nats.url. Those servers must run JetStream with sync_interval: always.
 store:
   kind: disk
-  size: 1Gi # of each volume: 10 million revocations take about 0.6 GiB
+  size: 1Gi # size of each volume; see docs/scale.md
   storageClass: ""
-  replicas: 3 # of the stream
-  assumeSync: false # true: every server has sync_interval: always
+  replicas: 3 # replicas of the JetStream stream
+  assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
+# The number of members. Read docs/kubernetes.md before you change it on a running cluster: the rollout can stall.
 replicas: 3
 
-# With 3 to 9 replicas and store.kind disk the pods are named members
-# (cluster.members): a majority of them acknowledges a revocation and bounds how far
-# behind a pod may be, whichever is gone. Change replicas by one at a time. A release
-# that was installed without the list gets it by restarting its pods together:
-# kubectl delete pod -l app.kubernetes.io/instance=RELEASE
+# Lists the pods in cluster.members, if store.kind is disk and there are 3 to 9 replicas. A majority of the pods then
+# acknowledges each revocation, and the cluster tolerates the loss of any minority. To turn this on for a running
+# release, upgrade it and then restart all its pods together:
+#
+#   kubectl delete pod -l app.kubernetes.io/instance=RELEASE
 members: true
 
-# A Secret with cluster.key (32 random bytes, base64) and admin.token, and what
-# else settings name, at /etc/rescind/secrets:
+# The Secret that holds cluster.key, admin.token and any other file that your settings name. The chart mounts it at
+# /etc/rescind/secrets. To create it:
 #
 #   rescind keys generate --dir keys
 #   kubectl create secret generic rescind-keys --from-file=cluster.key=keys/cluster.key --from-file=admin.token=keys/admin.token
 secret:
   name: ""
 
-# Issuers, as in the file that tokens.issuers names.
+# The issuers whose tokens are accepted, in the format of tokens.issuers.
 issuers: []
 #  - issuer: https://login.example.com
 #    algorithms: [RS256]
 #    jwks-url: https://login.example.com/.well-known/jwks.json
 
-# With a url the nodes issue sessions themselves, for backends in any language
-# (issuer.url; docs/howto/issue-sessions.md). Clients must reach the nodes by it, and the Secret holds the
-# signing keys as well: --from-file=issuer.jwks=keys/issuer.jwks. To rotate them, run
-# "rescind keys rotate" on the file and replace the Secret: nodes publish a new key for
-# 15 minutes before it signs, longer than Kubernetes takes to bring it to all pods.
-# Followers accept the tokens, too, and fetch the keys by the url.
-issuer: {} # any setting of the section, such as {url: https://auth.example.com, single-session: subject}
+# Set issuer.url to have the nodes issue sessions themselves (docs/sessions.md). Clients must reach the nodes at that
+# URL, and followers fetch the public keys from it. Add the signing keys to the Secret with
+# --from-file=issuer.jwks=keys/issuer.jwks. To rotate them, run "rescind keys rotate" and update the Secret. The new key
+# starts signing after 15 minutes, which gives Kubernetes time to deliver it to every pod.
+issuer: {} # takes any issuer.* setting, such as {url: https://auth.example.com, single-session: subject}
 
 nats:
-  url: "" # nats://nats.nats.svc:4222
-  credsFile: "" # in the Secret: /etc/rescind/secrets/nats.creds
-  # Other ways to log in, and TLS: settings.nats, such as {nkey-file: /etc/rescind/secrets/nats.nk}
+  url: "" # such as nats://nats.nats.svc:4222
+  credsFile: "" # a file in the Secret, such as /etc/rescind/secrets/nats.creds
+  # For TLS or another login method, use settings.nats, such as {nkey-file: /etc/rescind/secrets/nats.nk}
 
 gossip:
-  enabled: true # at least one of gossip and nats.url
+  enabled: true # required unless nats.url is set
   port: 7946
 
-# Any other setting, as in node.yaml: "rescind config print" shows them all. With
-# http.tls-cert-file and http.tls-key-file probes speak TLS, too.
+# Any other node setting, in the format of node.yaml (docs/reference/configuration.md). If you set http.tls-cert-file
+# and http.tls-key-file, the probes use HTTPS.
 settings: {}
 #  checks: {on-stale: reject, max-staleness: 5s}
-# With reject and without members, a pod that is gone without a goodbye, as with its
-# machine, makes the others answer 503 until cluster.forget-after (1h) has passed.
+# With on-stale: reject and no member list, a pod that dies without shutting down makes the others answer 503 until
+# cluster.forget-after has passed (1h with disks, 2m with jetstream).
 
-# true: the readiness probe asks /readyz/fresh, so a member that is more than
-# checks.max-staleness behind leaves the Services. Use it with checks.on-stale: reject.
-# While all members are stale, as without a majority, the Services have no endpoints.
+# Makes the readiness probe use /readyz/fresh, so that a member leaves the Services while it is more than
+# checks.max-staleness behind. Use it with checks.on-stale: reject. If all members are stale, for example because the
+# majority is lost, the Services have no endpoints.
 readyOnlyIfFresh: false
 
-# Pods that only check follow the members, as many as it takes: no volume, and not the
-# cluster's key. Point proxies at the Service RELEASE-rescind-follower then. Their Secret:
+# Followers add capacity for checks. They need neither a volume nor the cluster key. If you enable them, point your
+# proxies at the Service RELEASE-rescind-follower. To create their Secret, use the same keys as for the members:
 #
-#   rescind keys generate --dir keys
 #   kubectl create secret generic rescind-follower --from-file=follower.key=keys/follower.key --from-file=admin.token=keys/admin.token
 followers:
   enabled: false
   secret: ""
-  replicas: 2 # the fewest, with autoscaling
-  port: 7947 # of the members' feed
+  replicas: 2 # the minimum, if autoscaling is enabled
+  port: 7947 # the port on which members serve followers
   autoscaling: {enabled: false, maxReplicas: 50, cpuPercent: 70}
-  clients: [] # other peers that follow the members, such as pods that embed follow/follower
-  settings: {} # as above, of followers
-  readyOnlyIfFresh: false # likewise
+  clients: [] # NetworkPolicy peers that may also follow the members, such as pods that embed follow/follower
+  settings: {} # node settings for followers, which do not inherit the members' settings
+  readyOnlyIfFresh: false # the same as the top-level value, for followers
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 1Gi}
@@ -91,20 +88,20 @@ service:
   type: ClusterIP
   port: 8080
 
-# Envoy's ext_authz by gRPC, at the same Services.
+# Serves Envoy's gRPC ext_authz API on the same Services.
 grpc: {enabled: false, port: 9001}
 
-# A listener of their own for the admin endpoints, the dashboard and /metrics, at the Service
+# Moves the admin endpoints, the dashboard and /metrics to a separate listener, behind the Service
 # RELEASE-rescind-admin.
 admin:
   enabled: false
   port: 8081
-  clients: [] # peers that may reach it, Prometheus among them; empty: the pods of this namespace
+  clients: [] # NetworkPolicy peers that may reach it, including Prometheus; if empty, the pods of this namespace
 
-# Who may reach the nodes. Gossip is for the pods of this release only.
+# Restricts who can reach the nodes. Only the pods of this release can reach the gossip port.
 networkPolicy:
   enabled: true
-  # Peers that may ask for checks; empty: all.
+  # The peers that may send checks and logouts. If the list is empty, anyone may.
   clients: []
   #  - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: api}}
 
@@ -112,21 +109,21 @@ podDisruptionBudget:
   enabled: true
   maxUnavailable: 1
 
-# About 28 bytes for each live revocation, and room for the garbage collector.
+# Memory grows with the number of live revocations; see docs/scale.md.
 resources:
   requests: {cpu: 100m, memory: 256Mi}
   limits: {memory: 1Gi}
 
-# GOMEMLIMIT, as a share of the memory limit.
+# Sets GOMEMLIMIT to this percentage of the memory limit.
 goMemLimitPercent: 80
 
 serviceAccount:
   create: true
   name: ""
 
-openshift: false # true leaves the user and the groups to the platform
+openshift: false # if true, the platform assigns the user and group IDs
 
-# For members and followers alike, such as a certificate that settings name.
+# These apply to both members and followers. Use them, for example, to mount a TLS certificate.
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
@@ -136,17 +133,17 @@ podLabels: {}
 nodeSelector: {}
 tolerations: []
 affinity: {}
-topologySpread: true # over nodes and zones, as far as possible
+topologySpread: true # spreads the pods over nodes and zones where possible
 priorityClassName: ""
 
 serviceMonitor:
   enabled: false # needs the Prometheus operator
   interval: 15s
-  labels: {} # by which your Prometheus selects it
+  labels: {} # the labels that your Prometheus uses to select the ServiceMonitor
   tlsConfig: {}
 
-# The alerts of rules.yml. They cover every cluster that a Prometheus scrapes, so one release is enough.
+# Installs the alerts in rules.yml. They cover every cluster that a Prometheus scrapes, so enable them in one release.
 prometheusRule:
   enabled: false
   labels: {}
-  runbookBase: "" # where your copy of the repository is shown, with a slash at the end
+  runbookBase: "" # the URL of your copy of the repository, with a trailing slash; links add docs/runbooks.md

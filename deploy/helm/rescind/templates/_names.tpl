@@ -18,28 +18,28 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- if .Values.serviceAccount.create }}{{ .Values.serviceAccount.name | default (include "rescind.name" .) }}{{ else }}{{ .Values.serviceAccount.name | default "default" }}{{ end }}
 {{- end }}
 
-{{/* What is wrong with the values, before Kubernetes gets to see anything. */}}
+{{/* Rejects invalid values before anything reaches Kubernetes. */}}
 {{- define "rescind.check" -}}
-{{- if not .Values.secret.name }}{{ fail "secret.name is empty: name a Secret with cluster.key and admin.token; values.yaml says how to make one" }}{{ end }}
-{{- if not (or .Values.issuers .Values.issuer.url) }}{{ fail "issuers and issuer.url are empty: say whose tokens are checked" }}{{ end }}
-{{- if not (or .Values.gossip.enabled .Values.nats.url) }}{{ fail "neither gossip.enabled nor nats.url is set: nodes could not reach each other" }}{{ end }}
+{{- if not .Values.secret.name }}{{ fail "secret.name is empty: set it to a Secret that holds cluster.key and admin.token; values.yaml shows how to create one" }}{{ end }}
+{{- if not (or .Values.issuers .Values.issuer.url) }}{{ fail "issuers and issuer.url are empty: list the issuers whose tokens you accept, or set issuer.url to issue your own" }}{{ end }}
+{{- if not (or .Values.gossip.enabled .Values.nats.url) }}{{ fail "neither gossip.enabled nor nats.url is set: set at least one, so that the nodes can reach each other" }}{{ end }}
 {{- range $path := list "http.addr" "grpc.addr" "admin.addr" "node.name" "gossip.bind" "gossip.advertise" "data.dir" }}
 {{- $keys := splitList "." $path }}
 {{- range $where, $settings := dict "settings" $.Values.settings "followers.settings" $.Values.followers.settings }}
-{{- if hasKey (get $settings (first $keys) | default dict) (last $keys) }}{{ fail (printf "%s.%s is the chart's to set, see values.yaml: the ports, probes and names of its pods follow it" $where $path) }}{{ end }}
+{{- if hasKey (get $settings (first $keys) | default dict) (last $keys) }}{{ fail (printf "%s.%s is managed by the chart: remove it, and see values.yaml for the ports that you can change" $where $path) }}{{ end }}
 {{- end }}
 {{- end }}
 {{- $ports := concat (include "rescind.listeners" . | fromYaml | values) (list .Values.gossip.port .Values.followers.port) | toStrings }}
-{{- if ne (len $ports) (len (uniq $ports)) }}{{ fail "two of 8080, grpc.port, admin.port, gossip.port and followers.port are the same" }}{{ end }}
-{{- if and (eq .Values.store.kind "jetstream") (not .Values.nats.url) }}{{ fail "store.kind is jetstream and nats.url is empty" }}{{ end }}
+{{- if ne (len $ports) (len (uniq $ports)) }}{{ fail "two of 8080, grpc.port, admin.port, gossip.port and followers.port are the same: give each listener its own port" }}{{ end }}
+{{- if and (eq .Values.store.kind "jetstream") (not .Values.nats.url) }}{{ fail "store.kind is jetstream but nats.url is empty: set it to your JetStream servers" }}{{ end }}
 {{- end }}
 
-{{/* How the HTTP interface of a node with these settings is spoken to. */}}
+{{/* The URL scheme of a node with these settings. */}}
 {{- define "rescind.scheme" -}}
 {{- if dig "http" "tls-cert-file" "" . }}HTTPS{{ else }}HTTP{{ end }}
 {{- end }}
 
-{{/* node.yaml: what the chart knows, and over it what settings says. */}}
+{{/* node.yaml: the chart's own settings, overridden by .Values.settings. */}}
 {{- define "rescind.config" -}}
 {{- $c := dict
   "cluster" (dict "key-file" "/etc/rescind/secrets/cluster.key")

@@ -5,7 +5,7 @@ metadata:
     {{- include "rescind.labels" . | nindent 4 }}
     {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
-    # Running nodes read a change of the issuers; others take a restart.
+    # Nodes reload changed issuers. Any other change restarts the pods.
     checksum/config: {{ omit (include "rescind.config" . | fromYaml) "tokens" | toYaml | sha256sum }}
     {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
@@ -17,7 +17,7 @@ spec:
   {{- with .Values.priorityClassName }}
   priorityClassName: {{ . }}
   {{- end }}
-  # shutdown.delay is 5 s, and handing over takes a little.
+  # shutdown.delay is 5 s, and handing revocations to peers takes up to 2 s more.
   terminationGracePeriodSeconds: 30
   securityContext: {{- include "rescind.podSecurity" . | nindent 4 }}
   containers:
@@ -32,7 +32,7 @@ spec:
         - name: POD_IP
           valueFrom: {fieldRef: {fieldPath: status.podIP}}
         - name: RESCIND_GOSSIP_ADVERTISE
-          value: "$(POD_IP)" # at the port of gossip.bind; an address of IPv6 has no brackets here
+          value: "$(POD_IP)" # uses the port of gossip.bind; an IPv6 address needs no brackets here
         {{- end }}
         {{- with .Values.resources.limits }}
         {{- with .memory }}
@@ -50,7 +50,7 @@ spec:
         {{- if .Values.followers.enabled }}
         - {name: feed, containerPort: {{ .Values.followers.port }}}
         {{- end }}
-      # Loading ten million revocations takes some ten seconds.
+      # A large revocation list takes a while to load.
       startupProbe:
         httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 2
@@ -59,7 +59,7 @@ spec:
         httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 10
         timeoutSeconds: 5
-      # Ready says: it has loaded and synchronised, so that it knows what is revoked.
+      # A node is ready once it has loaded its revocations and caught up with its peers.
       readinessProbe:
         httpGet: {path: /readyz{{ if .Values.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 2

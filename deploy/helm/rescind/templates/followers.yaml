@@ -1,8 +1,8 @@
 {{- if .Values.followers.enabled }}
 {{- $name := printf "%s-follower" (include "rescind.name" .) }}
 {{- $labels := dict "app.kubernetes.io/name" (printf "%s-follower" .Chart.Name) "app.kubernetes.io/instance" .Release.Name }}
-{{- if not .Values.followers.secret }}{{ fail "followers.secret is empty: name a Secret with follower.key and admin.token, and without cluster.key; values.yaml says how to make one" }}{{ end }}
-# The members that are ready, for those who follow.
+{{- if not .Values.followers.secret }}{{ fail "followers.secret is empty: set it to a Secret that holds follower.key and admin.token but not cluster.key; values.yaml shows how to create one" }}{{ end }}
+# Followers find the ready members through this Service.
 apiVersion: v1
 kind: Service
 metadata:
@@ -82,7 +82,7 @@ spec:
             httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
             periodSeconds: 10
             timeoutSeconds: 5
-          # Ready says: it holds what its parent holds, and knows how far it is behind.
+          # A follower is ready once it has its parent's revocations and knows its staleness.
           readinessProbe:
             httpGet: {path: /readyz{{ if .Values.followers.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.followers.settings }}}
             periodSeconds: 2

@@ -5,7 +5,7 @@
 {{- $labels := dict "app.kubernetes.io/name" (print $.Chart.Name $suffix) "app.kubernetes.io/instance" $.Release.Name }}
 {{- if $.Values.admin.enabled }}
 ---
-# A Service of its own, so that service.type never shows it outside.
+# The admin listener has its own Service, so that service.type never exposes it.
 apiVersion: v1
 kind: Service
 metadata:
@@ -31,7 +31,7 @@ spec:
       path: /metrics
       scheme: {{ include "rescind.scheme" $settings | lower }}
       interval: {{ $.Values.serviceMonitor.interval }}
-      relabelings: # the alerts take one job for one cluster
+      relabelings: # the alerts expect one job for each cluster
         - {action: replace, targetLabel: job, replacement: {{ $.Release.Namespace }}/{{ $name }}}
       {{- with $.Values.serviceMonitor.tlsConfig }}
       tlsConfig: {{- toYaml . | nindent 8 }}

@@ -10,7 +10,7 @@ spec:
     matchLabels: {{- include "rescind.selector" . | nindent 6 }}
   {{- if $stateful }}
   serviceName: {{ include "rescind.name" . }}-gossip
-  # A cold start needs them all: each waits for one that has loaded.
+  # The pods must start together, because each waits for its peers before it becomes ready.
   podManagementPolicy: Parallel
   updateStrategy: {type: RollingUpdate}
   {{- else }}

@@ -8,8 +8,8 @@ spec:
   selector: {{- include "rescind.selector" . | nindent 4 }}
   ports: {{- include "rescind.servicePorts" . | nindent 4 }}
 ---
-# The names of all pods, for gossip. Those that are not ready are among them: a
-# cluster that starts cold becomes ready by its members' talking.
+# Gossip finds the pods through this Service. It includes unready pods, because members must reach each other before
+# they can become ready.
 apiVersion: v1
 kind: Service
 metadata:
