@@ -3,6 +3,9 @@
 //
 // It guarantees that a node which may be further behind than readers keep a list publishes
 // none, and that making lists takes at most a tenth of one processor.
+//
+// An entry is a jti revocation with the list's URI as issuer and the index as ID. Deriving indices from the sid could
+// show ended sessions but never ended subjects, and a list that seems complete would mislead its readers.
 package statuslist
 
 import (
