@@ -13,7 +13,7 @@ var (
 	ofTokens = []string{
 		"rescind", "rescind/internal/problem", "rescind/token", "rescind/token/internal/fetch",
 		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwe", "rescind/token/jwks",
-		"rescind/token/statuslist",
+		"rescind/token/statuslist", "rescind/token/internal/claimvalue", "rescind/token/internal/hmacsecret",
 		// The deprecated token.Issuer needs these.
 		"rescind/token/internal/issuing", "rescind/token/signing",
 	}
@@ -76,14 +76,18 @@ var mayImport = map[string][]string{
 	"rescind/token":             ofTokens,
 	"rescind/token/internal/issuing": {"rescind", "rescind/internal/problem",
 		"rescind/token/internal/fetch", "rescind/token/internal/names", "rescind/token/internal/strict",
-		"rescind/token/jwks", "rescind/token/signing"},
+		"rescind/token/jwks", "rescind/token/signing", "rescind/token/internal/hmacsecret"},
 	"rescind/token/internal/fetch":  {},
 	"rescind/token/internal/strict": {"rescind"},
+
+	"rescind/token/internal/claimvalue": {"rescind", "rescind/token/internal/strict"},
+	"rescind/token/internal/hmacsecret": {},
 	"rescind/token/jwks": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
-		"rescind/token/internal/strict"},
+		"rescind/token/internal/strict", "rescind/token/internal/hmacsecret"},
 	"rescind/token/statuslist": {},
 	"rescind/token/jwe": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
-		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
+		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks",
+		"rescind/token/internal/hmacsecret"},
 	"rescind/token/tokengrpc": ofTokens,
 	"rescind/cluster": {
 		"rescind", "rescind/filter", "rescind/follow", "rescind/follow/stream", "rescind/gossip",
@@ -158,9 +162,11 @@ var mayImport = map[string][]string{
 
 	"rescind/token/internal/names": {"rescind"},
 	"rescind/token/internal/tokentest": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
-		"rescind/token/internal/strict", "rescind/token/jwks"},
+		"rescind/token/internal/strict", "rescind/token/jwks",
+		"rescind/token/internal/hmacsecret"},
 	"rescind/token/signing": {"rescind", "rescind/internal/problem", "rescind/token/internal/fetch",
-		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks"},
+		"rescind/token/internal/names", "rescind/token/internal/strict", "rescind/token/jwks",
+		"rescind/token/internal/hmacsecret"},
 	"rescind/token/issuer": ofIssuers,
 	"rescind/httpapi/sessions": slices.Concat(ofIssuers, ofRevoking,
 		[]string{"rescind/httpapi/forwardauth", "rescind/httpapi/oauth", "rescind/httpapi/sse"}),

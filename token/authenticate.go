@@ -45,15 +45,16 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 		return nil, err
 	}
 	if jwks.Algorithms[h.alg] == nil {
-		return nil, refuse(ErrAlgorithm, "header", "the algorithm is not supported")
+		return nil, refuseClaim(ErrAlgorithm, "header", "alg", "the algorithm is not supported", wantAlgorithm)
 	}
 	cl, err := parseClaims(c.payload, v.config.MaxDepth)
 	if err != nil {
 		return nil, err
 	}
-	t := v.trust.Load().issuers[cl.iss]
-	if t == nil {
-		return nil, refuse(ErrUnknownIssuer, "issuer", "the issuer is not trusted here")
+	cl.nonStandard = cmp.Or(h.nonStandard, cl.nonStandard)
+	t, err := v.trust.Load().issuerOf(&cl)
+	if err != nil {
+		return nil, err
 	}
 	alg := t.allowed[h.alg]
 	if alg == nil {
@@ -63,19 +64,40 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 	if err != nil {
 		return nil, err
 	}
-	displaced, err := t.rename(&cl, c.payload)
-	if err != nil {
+	if err := t.canonicalize(&cl, h.typ, c.payload); err != nil {
 		return nil, err
+	}
+	if isMessage(cl.typ) && v.trust.Load().names.exact[cl.iss] == nil {
+		return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
+			"in a logout token or security event it must equal the issuer or one of its issuer-aliases")
 	}
 	a := &authentic{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
 	a.verifier, a.issuer = v, t
 	a.Token.ExpiresAt = v.expiry(a, rules{})
-	if displaced != nil {
-		displaced.IssuedAt, displaced.ExpiresAt = a.Token.IssuedAt, a.Token.ExpiresAt
-		a.displaced = displaced
-	}
+	a.former = formerNames(&cl, a.Token)
 	t.seen.note(a)
 	return a, nil
+}
+
+// issuerOf returns the trusted issuer that c names, if it allows the forms in which c is written.
+func (t *trust) issuerOf(c *claims) (*trusted, error) {
+	issuer := t.names.find(c.iss)
+	switch err := issuer.admitForms(c); {
+	case err != nil:
+		return nil, err
+	case issuer != nil:
+		return issuer, nil
+	case c.iss == "":
+		return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the token has no iss, so its issuer is not known",
+			"set allow-no-iss for the issuer of such tokens")
+	}
+	return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
+		"it must equal a trusted issuer byte for byte, or match one of its issuer-aliases")
+}
+
+// isMessage reports whether tokens of this type are an issuer's instructions to end sessions.
+func isMessage(typ string) bool {
+	return typ == TypeLogout || typ == TypeEvent || typ == TypeGlobalRevocation
 }
 
 // describe fills in what callers see. KeyID is the kid of the key that was
@@ -83,16 +105,16 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verified {
 	v := Verified{
 		Token: rescind.Token{
-			Issuer:    t.Issuer, // not cl.iss, which is equal: see trusted
+			Issuer:    t.Issuer, // not cl.iss, which may be an alias or absent
 			ID:        cl.jti,
 			Session:   cl.sid,
 			Subject:   cl.sub,
 			ClientID:  cl.clientID,
 			KeyID:     cmp.Or(key.KeyID, h.kid),
-			IssuedAt:  cl.iat,
+			IssuedAt:  cl.issued,
 			ExpiresAt: cl.exp,
 		},
-		Type:      effectiveType(h.typ, cl.hint),
+		Type:      cl.typ,
 		Algorithm: h.alg,
 		Audience:  cl.aud,
 		scopes:    cl.scope,
@@ -108,11 +130,8 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 	if v.Token.ID == "" {
 		v.Token.ID = c.derivedID()
 	}
-	if v.Token.ClientID == "" {
-		v.Token.ClientID = cl.azp
-	}
 	if begun := max(cl.authTime, cl.sessionIssued); t.AuthTime && cl.authTime != 0 {
-		v.Token.IssuedAt = min(cl.iat, begun)
+		v.Token.IssuedAt = min(cl.issued, begun)
 	}
 	v.Token.IssuedAt = t.latest(v.Token.IssuedAt)
 	if cl.clientSession {
@@ -131,15 +150,6 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 	return v
 }
 
-// effectiveType is typ, or where typ says nothing definite what the claims
-// betray.
-func effectiveType(typ, hint string) string {
-	if hint != "" && (typ == "" || typ == TypeJWT) {
-		return hint
-	}
-	return typ
-}
-
 // newKeyWithin is how long after a key was replaced a node may still sign with it that has not
 // read the file with the next one yet.
 const newKeyWithin = 10 * time.Minute
@@ -150,11 +160,8 @@ var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token ha
 // judge decides what depends on the moment, on the issuer's rules and on the
 // caller's exceptions, but not on revocations.
 func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
-	if a.issuer.EventsOnly && a.Type != TypeEvent {
-		return refuse(ErrType, "type", "the issuer is trusted for security events only")
-	}
-	if !slices.Contains(a.issuer.types, a.Type) && !slices.Contains(r.types, a.Type) {
-		return refuse(ErrType, "type", "the token is of another type than is accepted here")
+	if err := a.checkType(r); err != nil {
+		return err
 	}
 	if !r.anyAudience && !a.forAudience(r.audience) {
 		return refuse(ErrAudience, "audience", "the token is meant for another audience")
@@ -171,12 +178,40 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 	case v.expiry(a, r).Add(leeway) <= now && !r.allowExpired:
 		return errExpired
 	case a.claims.nbf > now.Add(leeway+r.early) && a.claims.nbf > a.claims.iat:
-		return refuse(ErrNotYetValid, "time", "the token is not valid yet")
-	case max(a.claims.iat, a.claims.nbf) > now.Add(max(leeway, rescind.MaxClockSkew)+r.early):
+		return refuseClaim(ErrNotYetValid, "time", "nbf", "the token is not valid yet", "")
+	case max(a.claims.iat, a.claims.nbf) > v.latestIssue(now, r):
 		// the issuer's clock is ahead
-		return refuse(ErrIssuedInFuture, "time", "the token was issued in the future")
+		return refuseClaim(ErrIssuedInFuture, "time", cmp.Or(a.claims.iatClaim, "iat"),
+			"the token was issued in the future", "")
 	}
 	return a.judgeHolder(r)
+}
+
+// checkType refuses a token of a type that the caller does not accept.
+func (a *authentic) checkType(r rules) error {
+	const otherType = "the token is of another type than is accepted here"
+	claim := cmp.Or(a.claims.typeClaim, headerType)
+	switch {
+	case a.issuer.EventsOnly && a.Type != TypeEvent:
+		return refuseClaim(ErrType, "type", claim, "the issuer is trusted for security events only",
+			"remove events-only to accept the issuer's access tokens")
+	case r.refresh && (a.Type == TypeRefresh || a.refreshWindow() > 0):
+		return nil
+	case r.refresh:
+		return refuseClaim(ErrType, "type", claim, "the token is not a refresh token",
+			"a claim such as token_type must say refresh; set refresh-window if the application refreshes access tokens")
+	case a.isAccessToken(), slices.Contains(r.types, a.Type), r.foreignRefresh && a.claims.foreignRefresh:
+		return nil
+	case a.Type == TypeRefresh:
+		return refuseClaim(ErrType, "type", claim, "the token is a refresh token, not an access token",
+			"send the access token; a refresh route asks with require_type=refresh, or in Go with ForRefresh")
+	case a.Type == typeIncomplete:
+		return refuseClaim(ErrType, "type", claim, "the token lacks a claim that access tokens of its issuer have",
+			"require-claims asks for it")
+	case a.claims.typeClaim != "":
+		return refuseClaim(ErrType, "type", claim, otherType, "it marks an ID token or a logout token; send an access token")
+	}
+	return refuseClaim(ErrType, "type", claim, otherType, "")
 }
 
 // forAudience reports whether one of the audiences is expected: of those given,

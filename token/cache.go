@@ -163,5 +163,7 @@ func (s *shard) dropLocked(raw string) {
 }
 
 // size is about what an entry occupies: two texts, the identifiers, which are
-// copied from the second, and some 600 bytes of structure.
-func size(raw string, a *authentic) int { return len(raw) + 2*len(a.Verified.claims) + 600 }
+// copied from the second, and some 700 bytes of structure, plus those of its former names.
+func size(raw string, a *authentic) int {
+	return len(raw) + 2*len(a.Verified.claims) + 700 + 160*len(a.former)
+}

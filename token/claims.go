@@ -1,11 +1,13 @@
 package token
 
 import (
+	"errors"
 	"strings"
 
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/token/internal/claimvalue"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -32,22 +34,41 @@ type claims struct {
 
 	scope, scp []string // what each of these claims grants
 
-	// hint is the type that a claim betrays where typ is silent: an ID token,
-	// a logout token, a refresh token.
-	hint string
+	// hint is the type that the claim hintClaim indicates: an ID token, a logout token or a refresh token.
+	hint, hintClaim string
 
 	nonce  bool // it answers a nonce, as ID tokens do
 	access bool // a claim calls it an access token
+
+	// nonStandard is the refusal for the first claim in a form that only LenientClaims accepts. compositeSub is the
+	// refusal for a sub that is an object or array, which only SubjectClaim accepts. Which of them apply is known
+	// only after iss has been read.
+	nonStandard, compositeSub error
+
+	// The remaining fields are set by trusted.canonicalize.
+
+	typ            string // the token's type
+	typeClaim      string // the claim that decided typ; "" if the header did
+	foreignRefresh bool   // it is a refresh token, and not one of package issuer
+
+	iatClaim string         // the claim that iat came from; "" for iat itself
+	issued   rescind.Millis // iat as the issuer's settings correct or infer it; 0 if unknown
+
+	former []formerName
 }
 
-// parseClaims reads a claims set (RFC 7519 section 4).
+// parseClaims reads a claims set (RFC 7519 section 4). See trusted.admitForms for what it leaves undecided.
 func parseClaims(raw []byte, maxDepth int) (claims, error) {
 	var c claims
 	if err := strict.ReadObject(raw, maxDepth, names.Claims, c.read); err != nil {
-		return claims{}, refuse(ErrClaims, "claims", "the claims are not acceptable JSON or one has a wrong type or range")
+		if _, named := errors.AsType[*Error](err); !named {
+			err = refuse(ErrClaims, "claims", "the claims are not a valid JSON object, or have an ambiguous name")
+		}
+		return claims{}, err
 	}
-	if c.hint == "" && c.nonce && !c.access { // Keycloak's access tokens have a nonce, too
-		c.hint = typeID
+	// Every ID token has iss. Keycloak's access tokens have a nonce too, and say that they are access tokens.
+	if c.hint == "" && c.nonce && !c.access && c.iss != "" {
+		c.hint, c.hintClaim = typeID, "nonce"
 	}
 	return c, nil
 }
@@ -55,39 +76,46 @@ func parseClaims(raw []byte, maxDepth int) (claims, error) {
 func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 	switch name {
 	case "iss":
-		c.iss, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.iss, err = c.readIdentifier(name, dec)
 	case "sub":
-		c.sub, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.sub, err = c.readSubject(dec)
 	case "jti":
-		c.jti, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.jti, err = c.readIdentifier(name, dec)
 	case "sid":
-		c.sid, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.sid, err = c.readIdentifier(name, dec)
 	case "client_id":
-		c.clientID, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.clientID, err = c.readIdentifier(name, dec)
 	case "azp":
-		c.azp, err = strict.ReadString(dec, rescind.MaxIDLen)
+		c.azp, err = c.readIdentifier(name, dec)
 	case "aud":
-		c.aud, err = readAudience(dec)
+		c.aud, err = c.readAudience(name, dec)
 	case "exp":
-		c.exp, err = readExpiry(dec)
+		c.exp, err = c.readExpiry(dec)
 	case "auth_time":
-		c.authTime, err = strict.ReadNumericDate(dec)
+		c.authTime, err = c.readTime(name, dec)
 	case "iat":
-		c.iat, err = strict.ReadNumericDate(dec)
+		c.iat, err = c.readTime(name, dec)
 	case "nbf":
-		c.nbf, err = strict.ReadNumericDate(dec)
+		c.nbf, err = c.readTime(name, dec)
 	case "scope":
-		c.scope, err = readScopes(dec)
+		// Some tutorials mark a refresh token by this scope alone.
+		if c.scope, err = readScopes(dec); len(c.scope) == 1 && claimvalue.IsRefresh(c.scope[0]) {
+			c.noteHint(TypeRefresh, name)
+		}
 	case "scp":
 		c.scp, err = readScopes(dec)
 	case "status":
 		err = c.status.readStatus(dec)
 	case "cnf":
-		c.confirmation, err = readConfirmation(dec)
+		if c.confirmation, err = readConfirmation(dec); err != nil {
+			err = refuseValue(name, "the claim cnf", &claimvalue.Flaw{
+				Problem: "is malformed", Want: "an object that names a key, such as by jkt or x5t#S256",
+			})
+		}
 	case names.SessionIssued:
-		c.sessionIssued, err = strict.ReadNumericDate(dec)
+		c.sessionIssued, err = c.readTime(name, dec)
 	case names.SessionAudience:
-		c.sessionAud, err = readAudience(dec)
+		c.sessionAud, err = c.readAudience(name, dec)
 	case names.ClientSession:
 		c.clientSession, err = strict.ReadBool(dec)
 	default:
@@ -96,65 +124,113 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 	return err
 }
 
-// readHint notes what an unregistered claim says about the token's purpose.
-// OpenID Connect marks ID tokens with at_hash, c_hash and nonce and logout tokens with
-// events; Keycloak and Cognito name the purpose in typ and token_use.
-func (c *claims) readHint(name string, dec *jsontext.Decoder) error {
-	switch name {
-	case "events":
-		c.hint = TypeLogout
-	case "at_hash", "c_hash":
-		c.hint = typeID
-	case "nonce":
-		c.nonce = true
-	case "typ", "token_use":
-		s, err := strict.ReadHint(dec)
-		if t, ok := purposes[s]; ok {
-			c.hint = t
-		}
-		c.access = c.access || s == "Bearer" || s == "DPoP" || s == "access"
-		return err
+// tolerate returns the refusal for a flaw in the claim name, or notes it if LenientClaims would accept the claim.
+func (c *claims) tolerate(name string, flaw *claimvalue.Flaw) error {
+	switch {
+	case flaw != nil && !flaw.Tolerable:
+		return refuseValue(name, "the claim "+name, flaw)
+	case flaw != nil && c.nonStandard == nil:
+		c.nonStandard = refuseValue(name, "the claim "+name, flaw)
 	}
-	return strict.Skip(dec)
+	return nil
 }
 
-var purposes = map[string]string{
-	"ID": typeID, "id": typeID,
-	"Refresh": TypeRefresh, "Offline": TypeRefresh,
-	"Logout": TypeLogout,
+func (c *claims) readIdentifier(name string, dec *jsontext.Decoder) (string, error) {
+	value, err := dec.ReadValue()
+	if err != nil {
+		return "", strict.ErrJSON
+	}
+	id, flaw := claimvalue.Identifier(value)
+	return id, c.tolerate(name, flaw)
 }
 
-// readExpiry reads a NumericDate that can't be 0, which would look like none.
-func readExpiry(dec *jsontext.Decoder) (rescind.Millis, error) {
-	m, err := strict.ReadNumericDate(dec)
-	if err == nil && m == 0 {
-		err = strict.ErrJSON
+func (c *claims) readSubject(dec *jsontext.Decoder) (string, error) {
+	if kind := dec.PeekKind(); kind != jsontext.KindBeginObject && kind != jsontext.KindBeginArray {
+		return c.readIdentifier("sub", dec)
+	}
+	c.compositeSub = refuseClaim(ErrClaims, "claims", "sub", "the claim sub is an object or an array",
+		"it must be a string, unless subject-claim names the claim that identifies the user, such as sub.id")
+	return "", strict.Skip(dec)
+}
+
+func (c *claims) readTime(name string, dec *jsontext.Decoder) (rescind.Millis, error) {
+	value, err := dec.ReadValue()
+	if err != nil {
+		return 0, strict.ErrJSON
+	}
+	at, flaw := claimvalue.Time(value)
+	return at, c.tolerate(name, flaw)
+}
+
+// readExpiry reads exp. It refuses 0, which would look like no expiry.
+func (c *claims) readExpiry(dec *jsontext.Decoder) (rescind.Millis, error) {
+	isNull := dec.PeekKind() == jsontext.KindNull
+	m, err := c.readTime("exp", dec)
+	if err == nil && m == 0 && !isNull {
+		err = c.tolerate("exp", &claimvalue.Flaw{Problem: "is 0", Want: "a number of seconds since 1970, in the future"})
 	}
 	return m, err
 }
 
-// readAudience reads a string or an array of strings.
-func readAudience(dec *jsontext.Decoder) ([]string, error) {
+// readAudience reads an identifier or an array of identifiers.
+func (c *claims) readAudience(name string, dec *jsontext.Decoder) (aud []string, err error) {
+	readOne := func() error {
+		s, err := c.readIdentifier(name, dec)
+		if s != "" {
+			aud = append(aud, s)
+		}
+		return err
+	}
 	if dec.PeekKind() != '[' {
-		s, err := strict.ReadString(dec, rescind.MaxIDLen)
-		return []string{s}, err
+		err := readOne()
+		return aud, err
 	}
 	if _, err := dec.ReadToken(); err != nil {
 		return nil, strict.ErrJSON
 	}
-	var aud []string
 	for dec.PeekKind() != ']' {
-		s, err := strict.ReadString(dec, rescind.MaxIDLen)
-		if err != nil {
+		if err := readOne(); err != nil {
 			return nil, err
 		}
-		aud = append(aud, s)
 	}
 	if _, err := dec.ReadToken(); err != nil {
 		return nil, strict.ErrJSON
 	}
 	return aud, nil
 }
+
+// readHint notes what an unregistered claim says about the token's purpose.
+// OpenID Connect marks ID tokens with at_hash, c_hash and nonce and logout tokens with
+// events; Keycloak and Cognito name the purpose in typ and token_use.
+func (c *claims) readHint(name string, dec *jsontext.Decoder) error {
+	value, err := dec.ReadValue()
+	if err != nil {
+		return strict.ErrJSON
+	}
+	switch name {
+	case "events":
+		c.noteHint(TypeLogout, name)
+	case "at_hash", "c_hash":
+		c.noteHint(typeID, name)
+	case "nonce":
+		c.nonce = true
+	case "typ", "token_use":
+		c.noteHint(purposes[claimvalue.Text(value)], name)
+	}
+	if claimvalue.SaysRefresh(name, value) {
+		c.noteHint(TypeRefresh, name)
+	}
+	c.access = c.access || claimvalue.SaysAccess(name, value)
+	return nil
+}
+
+func (c *claims) noteHint(typ, claim string) {
+	if typ != "" {
+		c.hint, c.hintClaim = typ, claim
+	}
+}
+
+var purposes = map[string]string{"ID": typeID, "id": typeID, "Offline": TypeRefresh, "Logout": TypeLogout}
 
 // readScopes reads words parted by blanks (RFC 9068 section 2.2.3) or a list of
 // strings, as some issuers write it. Anything else grants nothing.

@@ -1,6 +1,7 @@
 package token
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/base64"
 	"strings"
@@ -61,6 +62,6 @@ func Readable(raw string) error {
 	if err != nil {
 		return err
 	}
-	_, err = parseClaims(c.payload, DefaultMaxDepth)
-	return err
+	cl, err := parseClaims(c.payload, DefaultMaxDepth)
+	return cmp.Or(err, cl.nonStandard, cl.compositeSub)
 }

@@ -11,12 +11,13 @@ import (
 // A revocation of a subject or an issuer that has no IssuedBefore gets one that covers every
 // token accepted here so far, also if the issuer's clock is ahead. If the issuer has AuthTime, as those of package
 // issuer do, the revocation of a subject also ends its sessions by their login time, since their tokens may be
-// dated later than their login. Any other r is returned as it is.
+// dated later than their login. Any other r is returned as it is, except that an alias is replaced by
+// the name of its issuer.
 //
 // Revoke each entry of before with rescind.AckLocal. Then revoke whole, even if an entry has failed. The
 // logout has succeeded only if all of these calls have.
 func (v *Verifier) Complete(r rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation) {
-	t := v.trust.Load().issuers[r.Issuer]
+	r, t := v.resolveAlias(r)
 	if t == nil || r.Withdraw || r.Scope != rescind.ScopeSub && r.Scope != rescind.ScopeIss {
 		return r, nil
 	}

@@ -26,7 +26,7 @@ const (
 const (
 	TypeJWT     = names.JWT
 	TypeAccess  = names.Access  // RFC 9068
-	TypeRefresh = names.Refresh // refresh tokens of package issuer
+	TypeRefresh = names.Refresh // refresh tokens, however their issuer marks them
 	TypeOneTime = names.OneTime // one-time tokens of package issuer, for Consume only
 	TypeLogout  = names.Logout  // OpenID Connect Back-Channel Logout 1.0
 	TypeEvent   = names.Event   // security events, RFC 8417
@@ -37,6 +37,9 @@ const (
 	// typeID is what an ID token that has typ JWT, or none, is taken for. No
 	// Types can name it, so it is never an access token.
 	typeID = "id token"
+
+	// typeIncomplete is the type of a token that would be an access token if it had its issuer's RequireClaims.
+	typeIncomplete = "token without a required claim"
 )
 
 // TrustedIssuer says whose tokens are trusted, for what and by which keys.
@@ -47,6 +50,16 @@ type TrustedIssuer struct {
 	// Issuer is compared with iss byte for byte. Required, and different from
 	// that of every other issuer.
 	Issuer string `json:"issuer" yaml:"issuer"`
+
+	// AllowNoIss also accepts tokens that have no iss, as most frameworks mint them. Revocations of such tokens are
+	// filed under Issuer, which can then be any name. At most one issuer has AllowNoIss.
+	AllowNoIss bool `json:"allow-no-iss" yaml:"allow-no-iss"`
+
+	// IssuerAliases are further values of iss that count as Issuer. An alias that ends in /* covers every URL below
+	// it, for libraries that put the URL of the request into iss. That form is refused with a remote key set, which a
+	// provider's tenants may share. No alias may overlap with another issuer. Logout tokens and security events need
+	// an iss that is Issuer or equals an alias. See also Verifier.Resolve.
+	IssuerAliases []string `json:"issuer-aliases" yaml:"issuer-aliases"`
 
 	// Audience: aud must contain one of these. Empty accepts any aud or none.
 	Audience []string `json:"audience" yaml:"audience"`
@@ -96,6 +109,14 @@ type TrustedIssuer struct {
 	HS256MoreSecrets     [][]byte `json:"-" yaml:"-"`
 	HS256MoreSecretFiles []string `json:"hs256-more-secret-files" yaml:"hs256-more-secret-files"`
 
+	// HS256SecretEncoding says how all of these secrets are written: "raw", "base64" or "hex". Set it if the
+	// application's library decodes the secret before it signs. Empty means "raw".
+	HS256SecretEncoding string `json:"hs256-secret-encoding" yaml:"hs256-secret-encoding"`
+
+	// AllowShortSecret accepts secrets of 16 bytes or more, and logs a warning. Anyone who has a token can try to
+	// guess the secret offline, so published and trivial secrets stay refused.
+	AllowShortSecret bool `json:"allow-short-secret" yaml:"allow-short-secret"`
+
 	// SessionClaim, SubjectClaim and ClientClaim name the claims that hold what others
 	// call sid, sub and client_id: session_id at Supabase, for example. Dots lead into
 	// nested objects. A token without such a claim has what the standard's says, and one
@@ -103,6 +124,39 @@ type TrustedIssuer struct {
 	SessionClaim string `json:"session-claim" yaml:"session-claim"`
 	SubjectClaim string `json:"subject-claim" yaml:"subject-claim"`
 	ClientClaim  string `json:"client-claim" yaml:"client-claim"`
+
+	// SubjectPrefixClaim names a claim that is part of the user's identity, such as a tenant or a user model. The
+	// subject of a token that has this claim is PrefixedSubject(claim, sub). A revocation of the bare sub ends
+	// the tokens of that sub under every prefix.
+	SubjectPrefixClaim string `json:"subject-prefix-claim" yaml:"subject-prefix-claim"`
+
+	// LenientClaims reads standard claims in forms that RFC 7519 does not allow: whole numbers as identifiers (7 is
+	// "7"), null and an empty identifier as absent, and times in quotes or with an exponent. It also reads
+	// ASP.NET Core's XML names for HS256, HS384 and HS512.
+	LenientClaims bool `json:"lenient-claims" yaml:"lenient-claims"`
+
+	// RequireClaims lists what every access token must have, each as a path or as path:value; see ClaimValue. Other
+	// tokens are refused with ErrType. Use it if the same key also signs other tokens, such as password resets.
+	RequireClaims []string `json:"require-claims" yaml:"require-claims"`
+
+	// IssuedAtClaim names the claim with the time of issue, such as orig_iat. If a token has iat too, the earlier
+	// time counts.
+	IssuedAtClaim string `json:"issued-at-claim" yaml:"issued-at-claim"`
+
+	// IssuedAtOffset is how far the issuer backdates iat: five minutes at Microsoft Entra ID. Without it, a login
+	// within that time after "log out everywhere" is refused. The issuer must backdate every token by at least this
+	// much, or a logout misses its latest tokens. It may be at most one hour.
+	IssuedAtOffset time.Duration `json:"issued-at-offset" yaml:"issued-at-offset"`
+
+	// AccessLifetime dates access tokens that have no time of issue: they count as issued this long before their exp.
+	// Without it, "log out everywhere" also refuses all later tokens, until the revocation expires. It must be the
+	// issuer's longest lifetime. A token whose exp lies further ahead is refused, and would look new near its end.
+	AccessLifetime time.Duration `json:"access-lifetime" yaml:"access-lifetime"`
+
+	// RefreshWindow is how long after exp the application still refreshes a token. Revocations of the token last that
+	// much longer, and a RefreshVerifier accepts it until then. A token's lifetime plus RefreshWindow must fit within
+	// the maximum lifetime.
+	RefreshWindow time.Duration `json:"refresh-window" yaml:"refresh-window"`
 
 	// IssuedAtPrecision is the unit in which the issuer writes iat, if that is coarser than
 	// the moments that a revocation tells apart. 0 refuses every token that may be older
@@ -119,7 +173,8 @@ type TrustedIssuer struct {
 
 	// Types are the typ values of the access tokens, in any case and with or
 	// without "application/"; "" stands for no typ. Empty means "", JWT and
-	// at+jwt. Refresh, logout and ID tokens are never access tokens.
+	// at+jwt. Refresh, logout and ID tokens are never access tokens, also where
+	// only a claim marks them, as "token_type": "refresh" does.
 	Types []string `json:"types" yaml:"types"`
 
 	// EventsOnly accepts nothing of this issuer but security events: for a

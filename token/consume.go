@@ -28,8 +28,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		if _, ended := verified.endedAsOther(v.config.Checker); ended {
 			return nil, errRevoked
 		}
-		names, n := verified.aliases() // which only we know
-		for _, name := range names[:n] {
+		for name := range verified.aliases { // which only we know
 			if v.config.Checker.Check(name) == rescind.Revoked {
 				return nil, verdictError(rescind.Revoked, false)
 			}

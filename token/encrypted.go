@@ -1,6 +1,7 @@
 package token
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -37,6 +38,9 @@ func (v *Verifier) authenticateEncrypted(raw string) (*authentic, error) {
 // repeats. Errors are of type *jwe.Error.
 func (v *Verifier) open(raw string) (inner, issuer string, replicated claims, err error) {
 	header, err := jwe.Parse(raw, v.config.MaxDepth, replicated.read)
+	if err == nil && cmp.Or(replicated.nonStandard, replicated.compositeSub) != nil {
+		err = &jwe.Error{Err: ErrMalformed, Reason: "a claim in the encryption header has a wrong type"}
+	}
 	if err != nil {
 		return "", "", replicated, err
 	}

@@ -5,6 +5,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/token/internal/claimvalue"
 )
 
 // Why a token was refused, for errors.Is. [Status] maps them to HTTP. They are
@@ -35,6 +36,11 @@ var (
 	ErrRequiredClaim  = problem.ErrRequiredClaim // good, and without a claim that the route requires
 
 	ErrRevoked = rescind.ErrRevoked
+
+	// ErrSignedInElsewhere means that a later login has ended the token's session, because the issuer allows only
+	// one. It matches ErrRevoked too.
+	ErrSignedInElsewhere = problem.ErrSignedInElsewhere
+
 	// ErrSuspended and ErrStatus are what a status list of the issuer says, or
 	// that it says nothing about the token.
 	ErrSuspended = problem.ErrSuspended
@@ -83,9 +89,19 @@ type Error struct {
 	Reason string // printable ASCII without quotes, as RFC 6750 section 3 wants it
 	Err    error  // one of the sentinels above
 	Scope  string // with ErrScope: the scopes that are required, parted by blanks
+
+	// Claim names the claim or header parameter at fault, unless Check implies it. Advice says what would be right,
+	// or which setting accepts such tokens. Both may be empty. They are for logs; clients get only Reason.
+	Claim, Advice string
 }
 
-func (e *Error) Error() string { return "token refused: " + e.Check + ": " + e.Reason }
+func (e *Error) Error() string {
+	text := "token refused: " + e.Check + ": " + e.Reason
+	if e.Advice != "" {
+		text += " (" + e.Claim + ": " + e.Advice + ")"
+	}
+	return text
+}
 
 // ProblemDetail returns the words for the token's holder: Reason and Scope.
 func (e *Error) ProblemDetail() (reason, scope string) { return e.Reason, e.Scope }
@@ -95,4 +111,17 @@ func (e *Error) Unwrap() error { return e.Err }
 
 func refuse(err error, check, reason string) error {
 	return &Error{Check: check, Reason: reason, Err: err}
+}
+
+func refuseClaim(err error, check, claim, reason, advice string) error {
+	return &Error{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}
+}
+
+// refuseValue refuses the value of a claim. called is what clients are told of the claim.
+func refuseValue(claim, called string, flaw *claimvalue.Flaw) error {
+	advice := "it must be " + flaw.Want
+	if flaw.Tolerable {
+		advice += "; set lenient-claims to accept it as it is"
+	}
+	return refuseClaim(ErrClaims, "claims", claim, called+" "+flaw.Problem, advice)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"rescind"
 )
@@ -19,6 +20,9 @@ type Explainer interface {
 type Explanation struct {
 	Err   error  // what Verify returns; nil: the token may be used right now
 	Steps []Step // in the order in which Verify takes them
+
+	// Diagnosis is the zero value unless Err is set.
+	Diagnosis Diagnosis
 
 	// Verified is nil unless the signature is good: what an unsigned token says
 	// proves nothing about anybody.
@@ -42,6 +46,9 @@ type Finding struct {
 	SameSecond bool
 
 	key rescind.Key // what was looked up
+
+	undated   bool // the token has no time of issue
+	backdated bool // the token would be newer than the revocation if its issuer had backdated it
 }
 
 // What a look-up of one claim gives.
@@ -84,6 +91,12 @@ func (f Finding) Why() string {
 		return "it is a one-time token that has been used"
 	case f.Record.IssuedBefore.Time().IsZero():
 		return "it is revoked, whenever the token was issued"
+	case f.undated:
+		return "tokens that were issued up to then are revoked, and this one has no iat, so it counts as older: " +
+			"have the issuer add iat, or set issued-at-claim or access-lifetime"
+	case f.backdated:
+		return "tokens that were issued up to then are revoked, and the iat of this one is earlier; if it is from a " +
+			"later login, its issuer backdates iat, as Entra does by five minutes: set issued-at-offset"
 	case f.SameSecond:
 		return "tokens that were issued up to then are revoked, and this one tells only that it was issued in the " +
 			"same second: have the issuer write iat with milliseconds, or set issued-at-precision"
@@ -146,9 +159,7 @@ func (v *Verifier) Explain(raw string) Explanation {
 	var e Explanation
 	_, e.Err = v.verify(raw, rules{held: true})
 	verified, err := v.verify(raw, Inspection{
-		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: []string{
-			TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID,
-		}, AnyAudience: true,
+		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true,
 	}.rules())
 	if err == nil {
 		e.Verified, e.Findings = verified, v.findings(verified)
@@ -157,17 +168,29 @@ func (v *Verifier) Explain(raw string) Explanation {
 		_, e.Err = v.verify(raw, rules{held: true}) // it was revoked in between
 	}
 	e.Steps = v.stepsOf(raw, e.Err)
+	if refusal, ok := errors.AsType[*Error](e.Err); ok {
+		e.Diagnosis = v.diagnose(raw, refusal, e.Findings)
+	}
 	return e
 }
 
 func (v *Verifier) findings(t *Verified) []Finding {
 	found := v.lookUps(t)
+	// The token may be backdated only if it already looks as old as a backdated token does when it is new.
+	ifBackdated := t.Token.IssuedAt.Add(usualBackdating)
+	mayBeBackdated := t.issuer.IssuedAtOffset == 0 && t.issuer.Keys == nil &&
+		ifBackdated <= v.latestIssue(rescind.MillisOf(t.at), rules{})
 	for i := range found {
 		f := &found[i]
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
+		f.undated = f.Covers && t.Token.IssuedAt == 0
+		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
 	}
 	return found
 }
+
+// usualBackdating is how far Microsoft Entra ID dates its tokens back.
+const usualBackdating = 5 * time.Minute
 
 // lookUps asks the Checker about every name under which t can be revoked.
 func (v *Verifier) lookUps(t *Verified) []Finding {
@@ -183,21 +206,14 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 		}
 		findings = append(findings, Finding{Finding: f, Name: f.Scope.String(), Value: value, key: keyOf(t.Token, f)})
 	}
-	names, n := t.aliases()
-	aliases := names[:n]
+	aliases := slices.Collect(t.aliases)
 	half, ended := t.endedAsOther(v.config.Checker)
 	if ended {
 		aliases = append(aliases, half)
 	}
 	for _, alias := range aliases {
-		if t.displaced != nil && alias == *t.displaced {
-			for _, f := range explainer.Explain(alias) {
-				if value := alias.Value(f.Scope); value != "" && f.Scope != rescind.ScopeIss {
-					findings = append(findings, Finding{
-						Finding: f, Name: standardName[f.Scope], Value: value, key: keyOf(alias, f),
-					})
-				}
-			}
+		if i := slices.IndexFunc(t.former, func(n formerName) bool { return n.Token == alias }); i >= 0 {
+			findings = append(findings, t.formerLookUps(explainer, t.former[i])...)
 			continue
 		}
 		name := ClientSession
@@ -212,6 +228,24 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 				findings = append(findings, Finding{Finding: f, Name: name, key: keyOf(alias, f)})
 			}
 		}
+	}
+	return findings
+}
+
+// formerLookUps asks about the claims that a former name has.
+func (v *Verified) formerLookUps(explainer Explainer, name formerName) (findings []Finding) {
+	for _, f := range explainer.Explain(name.Token) {
+		value := name.Value(f.Scope)
+		// Of the names under one issuer, only the one with an ID stands for the issuer itself.
+		if value == "" || f.Scope == rescind.ScopeIss && name.ID == "" {
+			continue
+		}
+		if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
+			value = ""
+		}
+		findings = append(findings, Finding{
+			Finding: f, Name: f.Scope.String() + " (" + name.label + ")", Value: value, key: keyOf(name.Token, f),
+		})
 	}
 	return findings
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	jsonv1 "github.com/go-json-experiment/json/v1"
 	"github.com/golang-jwt/jwt/v5"
 )
 
@@ -14,8 +15,9 @@ import (
 // github.com/golang-jwt/jwt/v5: it takes the place of jwt.ParseWithClaims, fills
 // claims, which must be a pointer or a jwt.MapClaims, and calls its Validate if it
 // has one (jwt.ClaimsValidator). Everything that Verify refuses is refused; the
-// error matches the sentinel of this package and the nearest one of that. Names
-// of claims are compared with their case. Safe for concurrent use.
+// error matches the sentinel of this package and the nearest one of that. Claims
+// are decoded as encoding/json does, except that their names are case-sensitive unless the issuer
+// has LenientClaims. Safe for concurrent use.
 func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, error) {
 	verified, err := v.Verify(raw)
 	if err != nil {
@@ -30,7 +32,9 @@ func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, e
 	} else if reflect.ValueOf(claims).Kind() != reflect.Pointer {
 		return nil, fmt.Errorf("token: ParseWithClaims into %T; pass a pointer", claims)
 	}
-	if err := verified.Decode(dst); err != nil {
+	options := json.JoinOptions(jsonv1.DefaultOptionsV1(), jsonv1.ReportErrorsWithLegacySemantics(false),
+		json.MatchCaseInsensitiveNames(verified.issuer.LenientClaims))
+	if err := verified.decode(dst, options); err != nil {
 		return nil, withJWTError(err)
 	}
 	if c, ok := claims.(jwt.ClaimsValidator); ok {

@@ -15,24 +15,42 @@ type header struct {
 	alg string
 	kid string // "" where the token names none
 	typ string // lower case, without "application/"; "" where the token has none
+
+	// nonStandard is the refusal for a header that only LenientClaims accepts, or nil.
+	nonStandard error
 }
 
 var headerNames = []string{"alg", "kid", "typ", "crit", "b64"}
 
-var errCritical = errors.New("an extension that must be understood")
+// headerType is how a refusal names the header's typ, since some issuers also have a claim typ.
+const headerType = "header typ"
+
+const wantAlgorithm = "it must be RS, PS, ES or HS with 256, 384 or 512, or EdDSA"
+
+// xmlAlgorithms are the names of XML Signature, which ASP.NET Core writes into alg if an application picks
+// SecurityAlgorithms.HmacSha256Signature or the like.
+var xmlAlgorithms = map[string]string{
+	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha256": "HS256",
+	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha384": "HS384",
+	"http://www.w3.org/2001/04/xmldsig-more#hmac-sha512": "HS512",
+}
+
+var errXMLAlgorithm = refuseClaim(ErrAlgorithm, "header", "alg", "the algorithm has its XML Signature name",
+	"it must be HS256, HS384 or HS512; set lenient-claims to accept it as it is")
 
 // parseHeader reads a JOSE header. Unencoded payloads (RFC 7797) and every
 // critical extension are refused: none is understood here.
 func parseHeader(raw []byte, maxDepth int) (header, error) {
 	var h header
 	err := strict.ReadObject(raw, maxDepth, headerNames, h.read)
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return header{}, refusal
+	}
 	switch {
-	case err == errCritical:
-		return header{}, refuse(ErrMalformed, "header", "crit and b64 are not accepted")
 	case err != nil:
 		return header{}, refuse(ErrMalformed, "header", "the header is not acceptable JSON")
 	case h.alg == "":
-		return header{}, refuse(ErrAlgorithm, "header", "the header names no algorithm")
+		return header{}, refuseClaim(ErrAlgorithm, "header", "alg", "the header names no algorithm", wantAlgorithm)
 	}
 	return h, nil
 }
@@ -40,16 +58,23 @@ func parseHeader(raw []byte, maxDepth int) (header, error) {
 func (h *header) read(name string, dec *jsontext.Decoder) (err error) {
 	switch name {
 	case "alg":
-		h.alg, err = strict.ReadString(dec, 16)
+		h.alg, err = strict.ReadString(dec, 64)
+		if standard, ok := xmlAlgorithms[h.alg]; ok {
+			h.alg, h.nonStandard = standard, errXMLAlgorithm
+		}
 	case "kid":
 		h.kid, err = strict.ReadString(dec, strict.MaxKeyIDLen)
 	case "typ":
 		h.typ, err = strict.ReadString(dec, 64)
 		h.typ = names.NormalType(h.typ)
 	case "crit", "b64":
-		err = errCritical
+		return refuseClaim(ErrMalformed, "header", name, "crit and b64 are not accepted", "have the issuer leave it out")
 	default:
-		err = strict.Skip(dec)
+		return strict.Skip(dec)
 	}
-	return err
+	if err != nil {
+		return refuseClaim(ErrMalformed, "header", name, "the header parameter "+name+" is not acceptable",
+			"it must be a short string that is not empty")
+	}
+	return nil
 }

@@ -115,7 +115,12 @@ func (v *Verified) BoundKey() string {
 // other's use. The error is ErrHolder where bindings aren't checked, and ErrProof where the
 // holder has not proven to be who the token was issued to.
 func (v *Verifier) VerifyHeld(ctx context.Context, raw string, f Freshness, h Holder) (*Verified, error) {
-	verified, err := v.verifyFresh(ctx, raw, f, rules{held: true, anyHolder: h.Elsewhere})
+	return v.verifyHeld(ctx, raw, f, h, rules{})
+}
+
+func (v *Verifier) verifyHeld(ctx context.Context, raw string, f Freshness, h Holder, r rules) (*Verified, error) {
+	r.held, r.anyHolder = true, h.Elsewhere
+	verified, err := v.verifyFresh(ctx, raw, f, r)
 	if err != nil || h.Elsewhere {
 		return verified, err
 	}

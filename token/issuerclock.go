@@ -23,8 +23,11 @@ type IssuerClock struct {
 	offset, measuredAt atomic.Int64
 }
 
-// observe notes an access or refresh token whose iat is later than now.
+// observe notes a token whose time of issue is later than now, if it is an access or refresh token.
 func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
+	if a.Type != TypeRefresh && !a.isAccessToken() {
+		return
+	}
 	issued := a.Token.IssuedAt
 	if a.login != "" { // a logout also covers this session by the time of its login
 		issued = a.loginAt
@@ -34,7 +37,7 @@ func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
 	}
 	// Package issuer, which needs AuthTime, dates tokens ahead on purpose after a logout. Treating such a date as a
 	// clock offset would push each logout further ahead than the one before.
-	if offset := a.claims.iat - now; !a.issuer.AuthTime && offset > c.recentOffset(now).Add(-time.Second) {
+	if offset := a.claims.issued - now; !a.issuer.AuthTime && offset > c.recentOffset(now).Add(-time.Second) {
 		c.offset.Store(int64(offset))
 		c.measuredAt.Store(int64(now))
 	}

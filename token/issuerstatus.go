@@ -23,6 +23,14 @@ type IssuerStatus struct {
 	// WithSubject a subject. A logout of what no token names ends nothing.
 	Seen, WithSession, WithSubject bool
 
+	// Undated reports that the issuer's tokens have no time of issue, so that "log out everywhere" also refuses
+	// later ones. That holds if no access token seen here had one, or if a refresh token had none.
+	Undated bool
+
+	// Misdated names the setting, "access-lifetime" or "issued-at-offset", by which a token seen here would have been
+	// issued in the future. A logout may miss such tokens. It is "" if there was none.
+	Misdated string
+
 	// EventsOnly: no access tokens are accepted of it.
 	EventsOnly bool
 
@@ -47,9 +55,9 @@ func (v *Verifier) Issuers() []IssuerStatus {
 	return all
 }
 
-// Issuer describes one of them, or returns false.
+// Issuer describes one of them, or returns false. name may also equal one of its aliases.
 func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
-	t := v.trust.Load().issuers[name]
+	t := v.trust.Load().names.exact[name]
 	if t == nil {
 		return IssuerStatus{}, false
 	}
@@ -57,7 +65,7 @@ func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
 }
 
 func (v *Verifier) statusOf(t *trusted) IssuerStatus {
-	return IssuerStatus{
+	status := IssuerStatus{
 		Issuer: t.Issuer, AnyAudience: len(t.Audience) == 0 && !t.EventsOnly,
 		Seen: t.seen.shown(rescind.ScopeIss), WithSession: t.seen.shown(rescind.ScopeSID),
 		WithSubject: t.seen.shown(rescind.ScopeSub),
@@ -65,6 +73,14 @@ func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 		IssuedAtPrecision: t.IssuedAtPrecision,
 		Keys:              v.keySource(t),
 	}
+	status.Undated = status.Seen && !t.seen.issuedAt.Load() || t.seen.undatedRefresh.Load()
+	switch {
+	case t.seen.tooLong.Load():
+		status.Misdated = "access-lifetime"
+	case t.seen.notBackdated.Load():
+		status.Misdated = "issued-at-offset"
+	}
+	return status
 }
 
 // ClaimedIssuer returns which of the trusted issuers raw says that it is of, or "". Nothing
@@ -75,7 +91,7 @@ func (v *Verifier) ClaimedIssuer(raw string) string {
 		return ""
 	}
 	cl, err := parseClaims(c.payload, v.config.MaxDepth)
-	if t := v.trust.Load().issuers[cl.iss]; err == nil && t != nil {
+	if t := v.trust.Load().names.exact[cl.iss]; err == nil && t != nil {
 		return t.Issuer
 	}
 	return ""
@@ -87,6 +103,20 @@ type seen struct {
 	// issuedAt is set once one has had iat. Neither is ever cleared.
 	scopes   atomic.Uint32
 	issuedAt atomic.Bool
+
+	// undatedRefresh is set once a refresh token had no time of issue. tooLong and notBackdated are set once a token
+	// was refused by errLongerThanAccessLifetime and errNotBackdated.
+	undatedRefresh, tooLong, notBackdated atomic.Bool
+}
+
+// noteRefusal remembers a refusal that indicates a wrong setting.
+func (s *seen) noteRefusal(err error) {
+	switch err {
+	case errLongerThanAccessLifetime:
+		s.tooLong.Store(true)
+	case errNotBackdated:
+		s.notBackdated.Store(true)
+	}
 }
 
 func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
@@ -94,6 +124,9 @@ func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scop
 // note remembers which claims a has, if it is an access token. It writes only what is new,
 // because a write slows down every processor that reads.
 func (s *seen) note(a *authentic) {
+	if a.Type == TypeRefresh && a.claims.issued == 0 && !s.undatedRefresh.Load() {
+		s.undatedRefresh.Store(true)
+	}
 	if !a.isAccessToken() {
 		return
 	}
@@ -103,7 +136,7 @@ func (s *seen) note(a *authentic) {
 			scopes |= 1 << scope
 		}
 	}
-	if a.claims.iat != 0 && !s.issuedAt.Load() {
+	if a.claims.issued != 0 && !s.issuedAt.Load() {
 		s.issuedAt.Store(true)
 	}
 	if s.scopes.Load()&scopes != scopes {

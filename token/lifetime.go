@@ -36,9 +36,11 @@ func (v *Verifier) clusterLifetime() time.Duration {
 	return v.config.MaxLifetime
 }
 
-// expiry returns when a expires. A token without exp expires as the settings or the caller say.
+// expiry returns when a expires under r. A token without exp expires as the settings or the caller say.
 func (v *Verifier) expiry(a *authentic, r rules) rescind.Millis {
 	switch {
+	case a.claims.exp != 0 && r.inWindow:
+		return a.claims.exp.Add(a.refreshWindow())
 	case a.claims.exp != 0:
 		return a.claims.exp
 	case r.withoutExp > 0:
@@ -52,13 +54,34 @@ func (v *Verifier) checkLifetime(a *authentic, r rules, now rescind.Millis) erro
 	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.withoutExp > 0
 	switch {
 	case c.exp == 0 && !allowNoExp:
-		return refuse(ErrClaims, "time", "the token has no expiry")
+		return refuseClaim(ErrClaims, "time", "exp", "the token has no expiry",
+			"have the issuer add exp, or set allow-no-exp if its tokens have a time of issue")
 	case c.exp == 0 && c.iat == 0:
-		return refuse(ErrClaims, "time", "the token has neither an expiry nor an issue time")
-	case c.exp > v.horizon(c.iat, now, r):
-		return refuse(ErrLifetime, "time", "the token lives longer than allowed")
+		return refuseClaim(ErrClaims, "time", "exp", "the token has neither an expiry nor an issue time",
+			"such a token would outlive every revocation; have the issuer add exp or iat, or set issued-at-claim")
+	case c.issued > v.latestIssue(now, r) && c.iat == 0 && !r.toRevoke:
+		return errLongerThanAccessLifetime
+	case c.issued > v.latestIssue(now, r) && c.iat != c.issued && !r.toRevoke:
+		return errNotBackdated
+	case c.exp.Add(a.refreshWindow()) > v.horizon(c.iat, now, r):
+		return refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
+			"the time from issue to exp, plus any refresh-window, must fit within tokens.max-lifetime")
 	}
 	return nil
+}
+
+// These two refusals mean that the issuer's settings date a token too late. The token is accepted once that date has
+// come, and a logout before then misses it.
+var (
+	errLongerThanAccessLifetime = refuseClaim(ErrLifetime, "time", "exp", "the token lives longer than allowed",
+		"set access-lifetime to the longest lifetime that the issuer gives an access token")
+	errNotBackdated = refuseClaim(ErrIssuedInFuture, "time", "iat", "the token was issued in the future",
+		"iat plus issued-at-offset lies in the future; lower that setting to what the issuer subtracts")
+)
+
+// latestIssue returns the latest time of issue that a token may have at now.
+func (v *Verifier) latestIssue(now rescind.Millis, r rules) rescind.Millis {
+	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.early)
 }
 
 // horizon returns the latest exp that a token issued at iat may have. A token without iat

@@ -1,9 +1,30 @@
 package token
 
 import (
+	"cmp"
+
 	"rescind"
 	"rescind/token/internal/names"
 )
+
+var errSignedInElsewhere = refuse(ErrSignedInElsewhere, "revocation", "a later login has ended the token's session")
+
+// displacedByLogin reports whether a revoked token has ended only because a later login allowed a single session.
+func (v *Verified) displacedByLogin(c Checker) bool {
+	t := v.Token
+	if !v.issuer.AuthTime || t.Subject == "" {
+		return false
+	}
+	revoked := func(id string, at rescind.Millis) bool {
+		return id != "" && c.Check(rescind.Token{Issuer: t.Issuer, ID: id, IssuedAt: at}) == rescind.Revoked
+	}
+	displaced := revoked(v.clientSession, t.IssuedAt) || revoked(names.DisplacedID(t.Subject), t.IssuedAt)
+	if !displaced || revoked(names.LoginsID(t.Subject), cmp.Or(v.loginAt, t.IssuedAt)) {
+		return false
+	}
+	t.Subject = ""
+	return c.Check(t) != rescind.Revoked // by its own ID, session, client, key or issuer
+}
 
 // surviveLogins dates a one-time token after the logins that have ended its subject's sessions,
 // so that a link in a mail still works after a login. Such a login revokes the subject and states its cutoff under

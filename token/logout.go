@@ -15,6 +15,7 @@ import (
 //
 //   - An expired token, since its session can still be refreshed. It may have expired up to the
 //     maximum token lifetime ago.
+//   - The refresh token of a library, which many clients send to log out. Those of package issuer are refused.
 //   - A token that only its own unconfirmed logout refuses, so that a failed logout can be
 //     repeated. If another unconfirmed revocation refuses it, the error is an *UnconfirmedError.
 //   - Any token while this node is stale or lacks the issuer's status list, and a bound token
@@ -30,8 +31,9 @@ func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
 }
 
 // VerifyToEndSubject is VerifyToEndSession for "log out everywhere". Revoke [Verified.Subject]
-// afterwards, as Complete returns it. VerifyToEndSubject refuses expired tokens. Where the logout is repeated,
-// Subject keeps the first attempt's IssuedBefore, so that later logins are not affected.
+// afterwards, as Complete returns it. VerifyToEndSubject refuses expired tokens, except within the issuer's
+// RefreshWindow. Where the logout is repeated, Subject keeps the first attempt's IssuedBefore, so that later logins
+// are not affected.
 func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
 	switch {
@@ -41,7 +43,9 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 		verified.firstCutoff = repeated.Record.IssuedBefore
 		return verified, nil
 	}
-	return v.verify(raw, Inspection{}.rules())
+	r := Inspection{}.rules()
+	r.foreignRefresh, r.inWindow = true, true
+	return v.verify(raw, r)
 }
 
 // verifyToLogOut verifies the token of a logout. logout returns the revocation that the token's holder asks for. If
@@ -50,7 +54,7 @@ func (v *Verifier) verifyToLogOut(
 	raw string, logout func(*Verified) rescind.Revocation,
 ) (verified *Verified, repeated *Finding, err error) {
 	r := Inspection{AllowExpired: true}.rules()
-	r.toRevoke, r.checkStatus = true, true
+	r.toRevoke, r.checkStatus, r.foreignRefresh = true, true, true
 	if verified, err = v.verify(raw, r); errors.Is(err, errStatusPending) {
 		r.checkStatus = false
 		verified, err = v.verify(raw, r)
@@ -109,7 +113,8 @@ func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }
 // For other tokens it is This. ok is false if the token has expired and leaves nothing to end.
 func (v *Verified) Revocation() (r rescind.Revocation, ok bool) {
 	r = v.This()
-	if v.Type == TypeRefresh || v.Type != TypeOneTime && !r.ExpiresAt.After(v.at) {
+	expired := !r.ExpiresAt.Add(-v.refreshableFor).After(v.at)
+	if v.Type == TypeRefresh || v.Type != TypeOneTime && expired {
 		r = v.Session()
 	}
 	return r, v.canEnd(r)
@@ -126,10 +131,10 @@ func (v *Verified) canEnd(r rescind.Revocation) bool {
 	return v.lastExpiry().Add(afterExpiry).After(v.at)
 }
 
-// lastExpiry returns when the token expires at the node that accepts it longest.
+// lastExpiry returns until when any node may accept the token, or the application may refresh it.
 func (v *Verified) lastExpiry() time.Time {
 	if v.lifetimeFrom == 0 {
-		return v.Token.ExpiresAt.Time()
+		return v.Token.ExpiresAt.Add(v.refreshableFor).Time()
 	}
 	return v.lifetimeFrom.Add(v.verifier.clusterLifetime()).Time()
 }

@@ -102,6 +102,7 @@ type middleware struct {
 	extract  Extractor
 	fresh    Freshness
 	require  Requirement
+	rules    rules
 	optional bool
 	open     []func(*http.Request) bool
 	watcher  Watcher // nil: a request outlives its token
@@ -161,7 +162,7 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 		return nil, err
 	}
 	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
-	verified, err := m.verifier.VerifyHeld(r.Context(), raw, fresh, HolderOf(r))
+	verified, err := m.verifier.verifyHeld(r.Context(), raw, fresh, HolderOf(r), m.rules)
 	if err != nil {
 		return nil, err
 	}

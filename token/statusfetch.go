@@ -240,12 +240,12 @@ func (c *listClaims) read(name string, dec *jsontext.Decoder) (err error) {
 	case "iat":
 		c.iat, err = strict.ReadNumericDate(dec)
 	case "exp":
-		c.exp, err = readExpiry(dec)
+		c.exp, err = readPositiveDate(dec)
 	case "nbf":
 		c.nbf, err = strict.ReadNumericDate(dec)
 	case "ttl":
 		var m rescind.Millis
-		m, err = readExpiry(dec) // a number of seconds above 0, too
+		m, err = readPositiveDate(dec) // a number of seconds above 0, too
 		c.ttl = time.Duration(min(m, rescind.Millis(statusTTLMax/time.Millisecond))) * time.Millisecond
 	case "status_list":
 		var raw jsontext.Value
@@ -285,4 +285,37 @@ func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *goodLi
 	}
 	h.due = max(h.due, statusTTLMin)
 	return h
+}
+
+// openStatement returns the claims of a statement of type typ that t has signed,
+// by the rules for the form and the keys of a token.
+func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
+	c, err := splitCompact(raw, maxBytes)
+	if err != nil {
+		return nil, err
+	}
+	h, err := parseHeader(c.header, DefaultMaxDepth)
+	if err != nil {
+		return nil, err
+	}
+	if h.typ != typ {
+		return nil, refuse(ErrType, "type", "the statement is of another type than is expected")
+	}
+	alg := t.allowed[h.alg]
+	if alg == nil {
+		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
+	}
+	if _, _, err := t.verify(c, h, alg, 0); err != nil {
+		return nil, err
+	}
+	return c.payload, nil
+}
+
+// readPositiveDate reads a NumericDate other than 0, which would look like none.
+func readPositiveDate(dec *jsontext.Decoder) (rescind.Millis, error) {
+	m, err := strict.ReadNumericDate(dec)
+	if err == nil && m == 0 {
+		err = strict.ErrJSON
+	}
+	return m, err
 }

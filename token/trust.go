@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"unique"
 
 	"rescind"
 	"rescind/token/internal/fetch"
+	"rescind/token/internal/hmacsecret"
 	"rescind/token/jwks"
 )
 
@@ -39,7 +41,7 @@ type trusted struct {
 // newTrusted resolves c. old is what was trusted under the same name so far, or
 // nil.
 func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, error) {
-	if err := c.validate(); err != nil {
+	if err := cmp.Or(c.validate(), c.validateClaims(v.MaxLifetime)); err != nil {
 		return nil, err
 	}
 	if _, once := v.Checker.(Consumer); c.SenderConstrained == BoundCheck && !once {
@@ -55,7 +57,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	}
 	t := &trusted{TrustedIssuer: c, name: unique.Make(c.Issuer), allowed: allowed, types: c.accessTypes()}
 	t.Issuer = t.name.Value()
-	if t.seen = new(seen); old != nil && old.SessionClaim == c.SessionClaim && old.SubjectClaim == c.SubjectClaim {
+	if t.seen = new(seen); old != nil && old.readsClaimsLike(c) {
 		t.seen = old.seen
 	}
 	if old != nil {
@@ -83,13 +85,21 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	return t, err
 }
 
+// readsClaimsLike reports whether c takes the session, subject and time of issue from the same claims as t.
+func (t *trusted) readsClaimsLike(c TrustedIssuer) bool {
+	sameNames := t.SessionClaim == c.SessionClaim && t.SubjectClaim == c.SubjectClaim
+	sameDates := t.IssuedAtClaim == c.IssuedAtClaim && t.IssuedAtOffset == c.IssuedAtOffset &&
+		t.AccessLifetime == c.AccessLifetime
+	return sameNames && sameDates
+}
+
 // findKeys sets keys, and remote where they are fetched.
 func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) error {
 	if c.Keys != nil {
 		t.keys = c.Keys.Public
 		return nil
 	}
-	set, err := c.loadKeys(t.allowed)
+	set, err := c.loadKeys(t.allowed, v.Logger)
 	switch {
 	case err != nil:
 		return err
@@ -131,7 +141,7 @@ type loop interface {
 }
 
 // loadKeys reads keys that are at hand when the verifier starts; nil: they are fetched.
-func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm) (*jwks.Set, error) {
+func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	switch {
 	case c.JWKSFile != "":
 		raw, err := fetch.File(c.JWKSFile, jwks.MaxBytes)
@@ -164,7 +174,15 @@ func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm) (*jwks.Set, 
 		if err != nil {
 			return nil, err
 		}
-		return jwks.Secrets(secrets, allowed)
+		set, err := jwks.Secrets(secrets, allowed)
+		if err == nil || !c.AllowShortSecret {
+			return set, err
+		}
+		if set, err = jwks.ShortSecrets(secrets); err == nil {
+			log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; replace it with the "+
+				"help of hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
+		}
+		return set, err
 	}
 	return nil, nil
 }
@@ -188,7 +206,15 @@ func (c TrustedIssuer) secrets() (secrets [][]byte, err error) {
 	}
 	for _, secret := range append([][]byte{c.HS256Secret}, c.HS256MoreSecrets...) {
 		if secret != nil {
-			secrets = append(secrets, bytes.Clone(secret))
+			secrets = append(secrets, secret)
+		}
+	}
+	for i, stored := range secrets {
+		if hmacsecret.IsPublished(stored) { // once it is decoded, it cannot be recognised
+			return nil, hmacsecret.ErrPublished
+		}
+		if secrets[i], err = hmacsecret.Decode(stored, c.HS256SecretEncoding); err != nil {
+			return nil, fmt.Errorf("hs256-secret-encoding: %w", err)
 		}
 	}
 	return secrets, nil
@@ -222,7 +248,7 @@ func (t *trusted) verify(c compact, h header, a *jwks.Algorithm, issued rescind.
 	case err != nil:
 		return nil, nil, refuse(err, "key", "no key of the issuer has the kid of the token, or fits if it has none")
 	}
-	return nil, nil, refuse(ErrSignature, "signature", "the signature does not match")
+	return nil, nil, refuseClaim(ErrSignature, "signature", "alg", "the signature does not match", "")
 }
 
 // fileOutdated reports whether Keys come from a file that may have changed by issued. Another

@@ -74,6 +74,9 @@ func (c TrustedIssuer) owned() TrustedIssuer {
 	c.SessionClaim = strings.Clone(c.SessionClaim)
 	c.SubjectClaim = strings.Clone(c.SubjectClaim)
 	c.ClientClaim = strings.Clone(c.ClientClaim)
+	c.SubjectPrefixClaim = strings.Clone(c.SubjectPrefixClaim)
+	c.IssuedAtClaim = strings.Clone(c.IssuedAtClaim)
+	c.IssuerAliases, c.RequireClaims = owned(c.IssuerAliases), owned(c.RequireClaims)
 	return c
 }
 
@@ -84,7 +87,7 @@ func (c TrustedIssuer) validate() error {
 	}
 	for _, t := range c.Types {
 		t = names.NormalType(t)
-		if slices.Contains([]string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID}, t) {
+		if slices.Contains(otherTypes, t) {
 			return fmt.Errorf("types: %s is not an access token", t)
 		}
 	}
@@ -95,6 +98,36 @@ func (c TrustedIssuer) validate() error {
 		return fmt.Errorf("sender-constrained: %.20q; use refuse, check or ignore", c.SenderConstrained)
 	}
 	return c.validateSource()
+}
+
+// otherTypes are the known types of tokens that are not access tokens.
+var otherTypes = []string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeGlobalRevocation, typeID, typeIncomplete}
+
+// maxIssuedAtOffset bounds IssuedAtOffset. Issuers backdate iat to allow for slow clocks, which takes minutes.
+const maxIssuedAtOffset = time.Hour
+
+// validateClaims reports what is wrong with the settings that describe the issuer's claims.
+func (c TrustedIssuer) validateClaims(maxLifetime time.Duration) error {
+	lacksPath := func(required string) bool { return strings.TrimSpace(required) == "" || required[0] == ':' }
+	switch {
+	case c.AccessLifetime < 0 || c.RefreshWindow < 0:
+		return errors.New("access-lifetime and refresh-window must not be negative")
+	case c.RefreshWindow >= maxLifetime:
+		return fmt.Errorf("refresh-window: %v leaves a token no time within the maximum lifetime of %v; "+
+			"raise tokens.max-lifetime on every node", c.RefreshWindow, maxLifetime)
+	case c.AccessLifetime > maxLifetime-c.RefreshWindow:
+		return fmt.Errorf("access-lifetime: %v plus refresh-window exceeds the maximum lifetime of %v; "+
+			"raise tokens.max-lifetime on every node", c.AccessLifetime, maxLifetime)
+	case c.IssuedAtOffset < 0 || c.IssuedAtOffset > maxIssuedAtOffset:
+		return fmt.Errorf("issued-at-offset: %v; use a duration from 0 to 1h, such as 5m", c.IssuedAtOffset)
+	case slices.ContainsFunc(c.RequireClaims, lacksPath):
+		return errors.New("require-claims: an entry names no claim; write each as path or path:value")
+	}
+	return nil
+}
+
+func (c TrustedIssuer) usesSecret() bool {
+	return slices.ContainsFunc(c.Algorithms, func(a string) bool { return strings.HasPrefix(a, "HS") })
 }
 
 func (c TrustedIssuer) validateSource() error {
@@ -117,6 +150,11 @@ func (c TrustedIssuer) validateSource() error {
 		return errors.New("more secrets go with hs256-secret-file or, in code, HS256Secret")
 	case sources == 0 && fetch.CheckURL(c.Issuer) != nil:
 		return errors.New("its name is not an https URL where its keys could be found; name a source of keys: " + keySources)
+	}
+	for _, alias := range c.IssuerAliases {
+		if err := validateAlias(alias, sources == 0 || c.JWKSURL != ""); err != nil {
+			return fmt.Errorf("issuer-aliases: %.80q: %w", alias, err)
+		}
 	}
 	for _, a := range c.Algorithms {
 		if strings.HasPrefix(a, "HS") != secret {

@@ -9,6 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/token/internal/claimvalue"
 )
 
 // Verified is what a verified token says.
@@ -54,9 +55,11 @@ type Verified struct {
 	// except is "", or the names.ExceptID of its subject, which is compared with loginAt, too.
 	except string
 
-	// displaced is nil, or what the standard's claims say where the issuer's settings name
-	// others: providers end sessions and subjects by those.
-	displaced *rescind.Token
+	// former lists the names that the token would have without its issuer's settings. It is usually nil.
+	former []formerName
+
+	// refreshableFor is how long after Token.ExpiresAt the application still refreshes the token.
+	refreshableFor time.Duration
 
 	confirmation  *confirmation // nil: it is not bound to a key of its holder
 	holderIgnored bool          // nobody looks at confirmation
@@ -78,27 +81,28 @@ func (v *Verified) Published(r rescind.Revocation) (rescind.Revocation, bool) {
 	return rescind.Revocation{Key: v.published, ExpiresAt: r.ExpiresAt}, v.published.ID != ""
 }
 
-// aliases returns the further names under which the token can be revoked: n of
-// them.
-func (v *Verified) aliases() (names [4]rescind.Token, n int) {
-	if v.clientSession != "" {
-		names[n] = rescind.Token{Issuer: v.Token.Issuer, ID: v.clientSession, IssuedAt: v.Token.IssuedAt}
-		n++
+// aliases yields the further names under which the token can be revoked.
+func (v *Verified) aliases(yield func(rescind.Token) bool) {
+	t := &v.Token
+	for _, name := range [...]rescind.Token{
+		{Issuer: t.Issuer, ID: v.clientSession, IssuedAt: t.IssuedAt},
+		{Issuer: t.Issuer, ID: v.login, IssuedAt: v.loginAt},
+		{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: t.IssuedAt},
+	} {
+		if name.ID != "" && !yield(name) {
+			return
+		}
 	}
-	if v.login != "" {
-		names[n] = rescind.Token{Issuer: v.Token.Issuer, ID: v.login, IssuedAt: v.loginAt}
-		n++
+	for _, name := range v.former {
+		if !yield(name.Token) {
+			return
+		}
 	}
-	if v.published.ID != "" {
-		names[n] = rescind.Token{Issuer: v.published.Issuer, ID: v.published.ID, IssuedAt: v.Token.IssuedAt}
-		n++
-	}
-	if v.displaced != nil {
-		names[n] = *v.displaced
-		n++
-	}
-	return names, n
 }
+
+// Claim returns the claim of that name as JSON, or nil. Where there is none, dots in path lead
+// into nested objects: realm_access.roles. It must not be changed.
+func (v *Verified) Claim(path string) []byte { return claimvalue.Find(v.claims, path) }
 
 // Claims returns the claims as JSON, which must not be changed.
 func (v *Verified) Claims() []byte { return v.claims }
@@ -106,8 +110,10 @@ func (v *Verified) Claims() []byte { return v.claims }
 // Decode stores the claims in the value that dst points to, by the rules of
 // encoding/json/v2: names are case-sensitive. The error matches ErrClaims and
 // names the claim, but not its value.
-func (v *Verified) Decode(dst any) error {
-	err := json.Unmarshal(v.claims, dst)
+func (v *Verified) Decode(dst any) error { return v.decode(dst) }
+
+func (v *Verified) decode(dst any, options ...json.Options) error {
+	err := json.Unmarshal(v.claims, dst, options...)
 	if err == nil {
 		return nil
 	}
@@ -119,8 +125,8 @@ func (v *Verified) Decode(dst any) error {
 	return fmt.Errorf("token: decoding claims into %T: %w", dst, err)
 }
 
-// This returns the revocation of this one token. It ends with the token; Revoke
-// refuses it as invalid once the token has been expired for rescind.MaxLeeway.
+// This returns the revocation of this one token. It lasts until the token expires, plus the issuer's RefreshWindow.
+// Revoke refuses it as invalid once that time is more than rescind.MaxLeeway ago.
 func (v *Verified) This() rescind.Revocation {
 	return rescind.Revocation{
 		Key:       rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: v.Token.ID},

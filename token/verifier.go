@@ -32,7 +32,8 @@ type Verifier struct {
 // trust is whom a Verifier trusts; it is replaced as a whole.
 type trust struct {
 	issuers    map[string]*trusted
-	decryption jwe.Keys // of all issuers; usually none
+	names      issuerNames // of the same issuers, with their aliases
+	decryption jwe.Keys    // of all issuers; usually none
 }
 
 // NewVerifier returns a Verifier, or says what is wrong with c: every key that
@@ -96,7 +97,7 @@ func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err e
 }
 
 func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, error) {
-	next := &trust{issuers: make(map[string]*trusted)}
+	next := &trust{issuers: make(map[string]*trusted), names: issuerNames{exact: make(map[string]*trusted)}}
 	for _, ic := range issuers {
 		if err := next.decryption.Add(ic.Issuer, ic.DecryptionKeys); err != nil {
 			return nil, fmt.Errorf("token: %w", err)
@@ -110,11 +111,14 @@ func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, e
 		if next.issuers[ic.Issuer] != nil {
 			return nil, fmt.Errorf("token: issuer %d (%.80q) is configured twice", i+1, ic.Issuer)
 		}
+		if err := next.names.add(t); err != nil {
+			return nil, fmt.Errorf("token: issuer %d (%.80q): %w", i+1, ic.Issuer, err)
+		}
 		next.issuers[t.Issuer] = t
 	}
 	for _, t := range next.issuers {
 		for _, uri := range t.PublishedLists {
-			if next.issuers[uri] != nil {
+			if next.names.exact[uri] != nil {
 				return nil, fmt.Errorf("token: %.80q is an issuer and the status list of another", uri)
 			}
 		}
@@ -272,6 +276,9 @@ type rules struct {
 	acceptStale      bool
 	maxStaleness     time.Duration // 0: none besides the node's policy
 	types            []string      // accepted besides the issuer's
+	refresh          bool          // only tokens that the application may refresh are accepted
+	foreignRefresh   bool          // the refresh tokens of other libraries are accepted too
+	inWindow         bool          // a token expires at the end of its issuer's RefreshWindow
 	audience         []string      // expected instead of the issuer's
 	anyAudience      bool
 	held             bool // checkHolder comes next
@@ -300,16 +307,20 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		if errors.Is(err, ErrExpired) {
 			v.cache.drop(raw)
 		}
+		a.issuer.seen.noteRefusal(err)
 		return nil, err
 	}
 	if err := v.checkStanding(a, r, rescind.MillisOf(now)); err != nil {
 		return nil, err
 	}
-	if a.claims.iat > rescind.MillisOf(now) && (a.Type == TypeRefresh || a.isAccessToken()) {
-		a.issuer.Clock.observe(a, rescind.MillisOf(now))
+	if at := rescind.MillisOf(now); a.claims.issued > at && a.claims.issued <= v.latestIssue(at, r) {
+		a.issuer.Clock.observe(a, at)
 	}
 	*verified = a.Verified
 	verified.Token.ExpiresAt = v.expiry(a, r)
+	if !r.inWindow {
+		verified.refreshableFor = a.refreshWindow()
+	}
 	verified.at, verified.leeway = now, v.config.Leeway
 	if a.claims.exp == 0 && r.withoutExp == 0 {
 		verified.lifetimeFrom = a.claims.iat
@@ -350,6 +361,9 @@ func (v *Verifier) checkRevocation(t *Verified, r rules) error {
 	if err == nil && !fresh {
 		return errStale
 	}
+	if err == errRevoked && t.displacedByLogin(v.config.Checker) {
+		return errSignedInElsewhere
+	}
 	return err
 }
 
@@ -361,11 +375,10 @@ func check(c Checker, v *Verified) rescind.Verdict {
 	if _, ended := v.endedAsOther(c); ended {
 		return rescind.Revoked
 	}
-	if v.clientSession == "" && v.login == "" && v.published.ID == "" && v.displaced == nil {
+	if v.clientSession == "" && v.login == "" && v.published.ID == "" && v.former == nil {
 		return verdict
 	}
-	names, n := v.aliases()
-	for _, name := range names[:n] {
+	for name := range v.aliases {
 		again := c.Check(name)
 		if again == rescind.Revoked || verdict == rescind.Valid {
 			verdict = again

@@ -16,7 +16,7 @@ import (
 // identifier. Safe for concurrent use.
 func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	trust := v.trust.Load()
-	t := trust.issuers[issuer]
+	t := trust.names.find(issuer)
 	switch {
 	case len(trust.issuers) == 0 || trust.publishes(issuer):
 		return nil
@@ -37,7 +37,11 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 		return nil
 	case !t.seen.issuedAt.Load():
 		return []string{fmt.Sprintf("No access token of %q that this node has seen has iat, so new logins are "+
-			"refused too until the revocation expires. Have the issuer add iat.", issuer)}
+			"refused too until the revocation expires. Have the issuer add iat, or set issued-at-claim or "+
+			"access-lifetime.", issuer)}
+	case t.seen.undatedRefresh.Load():
+		return []string{fmt.Sprintf("Refresh tokens of %q have no iat, so new ones are refused too until the "+
+			"revocation expires. Have the issuer add iat, or set issued-at-claim.", issuer)}
 	case t.Clock.Ahead(v.config.Now()) > rescind.MaxClockSkew:
 		return []string{fmt.Sprintf("The clock of %q is more than %v ahead, so its latest tokens may stay valid. "+
 			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}

@@ -56,8 +56,7 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 		over = context.AfterFunc(a.Alive(), func() { cancel(errOver) })
 	}
 	stops := []func(){w.WatchToken(v.Token, end)}
-	names, n := v.aliases()
-	for _, name := range names[:n] {
+	for name := range v.aliases {
 		stops = append(stops, w.WatchToken(name, end))
 	}
 	if v.except != "" {
@@ -85,7 +84,7 @@ func expiredBy(w Watcher) error {
 var (
 	errRevoked = refuse(ErrRevoked, "revocation", "the token has been revoked")
 	errOver    = refuse(ErrNotReady, "revocation", "this node no longer learns which tokens are revoked")
-	errExpired = refuse(ErrExpired, "time", "the token has expired")
+	errExpired = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
 
 // serveUntilRevoked serves r until its token is.

@@ -11,10 +11,11 @@ import (
 
 // explanation is what the tables show of POST /v1/explain.
 type explanation struct {
-	Result, Reason string
-	Status         int
-	Steps          []struct{ Check, Asks, Outcome string }
-	Scopes         []struct {
+	Result, Reason       string
+	Claim, Found, Advice string
+	Status               int
+	Steps                []struct{ Check, Asks, Outcome string }
+	Scopes               []struct {
 		Scope, Value, Outcome, Why string
 		IssuedBefore               *time.Time `json:"issued_before"`
 		ExpiresAt                  *time.Time `json:"expires_at"`
@@ -54,7 +55,13 @@ func (c *client) explain(ctx context.Context, e env, raw string) error {
 
 func (v explanation) print(e env) error {
 	w := tabwriter.NewWriter(e.stdout, 0, 8, 2, ' ', 0)
-	fmt.Fprintf(w, "%s: %s\n\nSTEP\tOUTCOME\tASKS\n", v.Result, v.Reason)
+	fmt.Fprintf(w, "%s: %s\n", v.Result, v.Reason)
+	for _, line := range [][2]string{{"claim", v.Claim}, {"found", v.Found}, {"advice", v.Advice}} {
+		if line[1] != "" {
+			fmt.Fprintf(w, "  %s:\t%s\n", line[0], line[1])
+		}
+	}
+	fmt.Fprint(w, "\nSTEP\tOUTCOME\tASKS\n")
 	for _, s := range v.Steps {
 		fmt.Fprintf(w, "%s\t%s\t%s\n", s.Check, s.Outcome, s.Asks)
 	}

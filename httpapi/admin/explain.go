@@ -21,6 +21,9 @@ type Explanation struct {
 	Status int            `json:"status"` // what /v1/check answers
 	Check  string         `json:"check"`  // which step refused the token; "" if none
 	Reason string         `json:"reason"`
+	Claim  string         `json:"claim,omitempty"` // these three are the token.Diagnosis
+	Found  string         `json:"found,omitempty"`
+	Advice string         `json:"advice,omitempty"`
 	Steps  []stepJSON     `json:"steps"`
 	Token  *explainedJSON `json:"token"` // null unless its signature is good
 	Scopes []findingJSON  `json:"scopes"`
@@ -84,6 +87,7 @@ func newExplanation(e token.Explanation) Explanation {
 	}
 	if e.Err != nil {
 		out.Result, out.Status, out.Reason = token.ResultOf(e.Err).String(), token.Status(e.Err), token.Reason(e.Err)
+		out.Claim, out.Found, out.Advice = e.Diagnosis.Claim, e.Diagnosis.Found, e.Diagnosis.Advice
 	}
 	for _, s := range e.Steps {
 		out.Steps = append(out.Steps, stepJSON{s.Check, s.Asks, string(s.Outcome)})

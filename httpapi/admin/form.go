@@ -62,7 +62,7 @@ func (e *Endpoints) namedBy(only string, f dashboard.Form) (
 	if f.Token == "" {
 		set := func(s string) wire.Text { return wire.Text{Value: s, Set: s != ""} }
 		rev, err = byName(only, &revocationRequest{Scope: set(f.Scope.String()), Iss: set(f.Issuer), ID: set(f.ID)})
-		return rev, nil, err
+		return e.Verifier.Resolve(rev), nil, err
 	}
 	verified, err := e.verifyNamed(f.Token)
 	if err != nil {

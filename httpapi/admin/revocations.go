@@ -71,6 +71,7 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 		want.Revocation, want.Before, err = e.byToken(&req)
 	} else {
 		want.Revocation, err = byName(only, &req)
+		want.Revocation = e.Verifier.Resolve(want.Revocation)
 	}
 	if err == nil {
 		_, _, err = want.Times(time.Now(), e.maxLifetime())
@@ -127,7 +128,7 @@ func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
 	switch {
 	case ok && v.Type == token.TypeRefresh:
 		return rev, nil
-	case !revoke.Expired(&v.Token, time.Now()) || ok && rev.Scope == rescind.ScopeJTI:
+	case v.This().ExpiresAt.Add(rescind.MaxLeeway).After(time.Now()):
 		return v.This(), nil
 	case ok:
 		return rev, &rescind.InvalidError{

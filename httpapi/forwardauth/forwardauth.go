@@ -16,6 +16,7 @@ package forwardauth
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -87,7 +88,7 @@ type Request struct {
 	Certificate string
 
 	// Terms returns what the route asks for, or why that can't be read. It is asked only
-	// about a token that is good otherwise, or that is missing.
+	// about a token that is good otherwise, that a refresh route might accept, or that is missing.
 	Terms func() (Terms, error)
 }
 
@@ -121,17 +122,18 @@ func (a *Authorizer) authorize(
 	if err != nil {
 		return nil, err
 	}
-	verified, err := a.Verifier.VerifyHeld(
-		ctx,
-		raw,
-		token.Freshness{}.Tighten(h[token.VersionHeader], h[token.MaxStalenessHeader]),
-		holderOf(h, certificate),
-	)
-	if err != nil {
+	fresh := token.Freshness{}.Tighten(h[token.VersionHeader], h[token.MaxStalenessHeader])
+	holder := holderOf(h, certificate)
+	verified, err := a.Verifier.VerifyHeld(ctx, raw, fresh, holder)
+	if err != nil && !errors.Is(err, token.ErrType) && !errors.Is(err, token.ErrExpired) {
 		return nil, err
 	}
-	terms, err := termsOf()
-	if err != nil {
+	terms, unreadable := termsOf()
+	if unreadable == nil && terms.Refresh {
+		holder.Elsewhere = err == nil // then the first check has consumed the proof
+		verified, err = a.Verifier.ForRefresh().VerifyHeld(ctx, raw, fresh, holder)
+	}
+	if err := cmp.Or(err, unreadable); err != nil {
 		return nil, err
 	}
 	if err := terms.Check(verified); err != nil {
@@ -170,8 +172,7 @@ func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error)
 		a.Logger.LogAttrs(ctx, slog.LevelError, "request failed", slog.String("endpoint", Path), slog.Any("error", err))
 	}
 	w.Header().Set("Cache-Control", "no-store")
-	field, detail := problem.Describe(err)
-	kind.WriteField(w, field, detail)
+	kind.WriteError(w, err)
 }
 
 // Denial is the answer to a request that may not pass.

@@ -17,6 +17,9 @@ type Terms struct {
 	// Optional lets requests without a token pass, without an identity. One that has a
 	// token must have a good one.
 	Optional bool
+
+	// Refresh means that the route is the application's refresh route. It accepts what token.RefreshVerifier accepts.
+	Refresh bool
 }
 
 // The names by which a route says so: parameters of /v1/check, and context extensions
@@ -27,10 +30,15 @@ const (
 	requireAudience = "require_aud"
 	requireScope    = "require_scope" // may hold several, parted by blanks
 	requireClaim    = "require_claim" // path:value
-	optional        = "optional"
 
-	known = "the supported ones are require_iss, require_aud, require_scope, require_claim and optional"
+	// These two can admit a request that would fail without them, so they count only if the proxy has set them.
+	requireType = "require_type"
+	optional    = "optional"
+
+	known = "the supported ones are require_iss, require_aud, require_scope, require_claim, require_type and optional"
 )
+
+var termNames = []string{requireIssuer, requireAudience, requireScope, requireClaim, requireType, optional}
 
 // originalURI ends what the proxy says: what follows is the client's, as an
 // Envoy appends it to its path prefix.
@@ -56,10 +64,15 @@ func TermsOf(r *http.Request) (Terms, error) {
 	}
 	if exact {
 		for name := range query {
-			if !slices.Contains([]string{requireIssuer, requireAudience, requireScope, requireClaim, optional}, name) {
+			if !slices.Contains(termNames, name) {
 				return Terms{}, invalid(plainName(name), "is not a known parameter; "+known)
 			}
 		}
+	}
+	if !exact {
+		delete(query, requireType)
+	} else if !proxys && query.Has(requireType) {
+		return Terms{}, invalid(requireType, "must come from the proxy's configuration, not from the original request")
 	}
 	terms, err := newTerms(query)
 	terms.Optional = terms.Optional && proxys
@@ -75,7 +88,7 @@ func TermsIn(extensions map[string]string) (Terms, error) {
 		switch name {
 		case requireIssuer, requireAudience, requireScope, requireClaim:
 			query[name] = strings.Fields(value)
-		case optional:
+		case requireType, optional:
 			query[name] = []string{value}
 		default:
 			if strings.HasPrefix(name, "require") {
@@ -105,6 +118,11 @@ func newTerms(query url.Values) (t Terms, err error) {
 	for _, s := range query[optional] {
 		if s != "true" && s != "false" {
 			return t, invalid(optional, "must be true or false")
+		}
+	}
+	if types := query[requireType]; len(types) > 0 {
+		if t.Refresh = types[0] == "refresh"; len(types) > 1 || !t.Refresh && types[0] != "access" {
+			return t, invalid(requireType, "must be given once, as refresh or access")
 		}
 	}
 	t.Issuer, t.Audience = query[requireIssuer], query[requireAudience]

@@ -149,7 +149,11 @@ func (r *Reader) owners(teller string) []string {
 // name with a slash in events, and without one in tokens.
 func (r *Reader) owner(teller, name string) (string, error) {
 	others := r.settings[teller].EventSubjects
-	if status, _ := r.verifier.Issuer(name); (name == teller || slices.Contains(others, name)) && !status.EventsOnly {
+	status, known := r.verifier.Issuer(name)
+	if known {
+		name = status.Issuer // name may be an alias
+	}
+	if (name == teller || slices.Contains(others, name)) && !status.EventsOnly {
 		return name, nil
 	}
 	for _, other := range others {

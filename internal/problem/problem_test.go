@@ -53,6 +53,8 @@ var sentinels = map[string]error{
 	"problem.ErrReused": ErrReused, "problem.ErrNotReady": ErrNotReady, "problem.ErrTooSoon": ErrTooSoon,
 	"problem.ErrSuperseded":    ErrSuperseded,
 	"problem.ErrInvalidClient": ErrInvalidClient, "problem.ErrTooManyTries": ErrTooManyTries,
+	"problem.ErrSignedInElsewhere": ErrSignedInElsewhere,
+
 	"problem.ErrOtherClient": ErrOtherClient, "problem.ErrMayNot": ErrMayNot,
 }
 

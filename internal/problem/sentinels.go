@@ -43,6 +43,9 @@ var (
 	ErrTooSoon    = errors.New("tokens of this subject are revoked up to a later time")
 )
 
+// ErrSignedInElsewhere is rescind.ErrRevoked for a session that a later login has ended.
+var ErrSignedInElsewhere = fmt.Errorf("%w by a later login", rescind.ErrRevoked)
+
 // The errors of the OAuth endpoints alone.
 var (
 	ErrInvalidClient = errors.New("the client did not authenticate")

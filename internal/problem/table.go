@@ -60,6 +60,7 @@ var table = []row{
 	{ErrNoToken, NoToken},
 	{ErrType, OtherType},
 	{rescind.ErrSuspended, Token},
+	{ErrSignedInElsewhere, Token},
 	{rescind.ErrRevoked, Token},
 	{ErrMalformed, Token},
 	{ErrTooLarge, Token},

@@ -9,6 +9,8 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind"
 )
 
 // typePrefix begins the type URI of each problem.
@@ -22,12 +24,42 @@ type Body struct {
 	Status int    `json:"status"`
 	Detail string `json:"detail,omitempty"`
 	Field  string `json:"field,omitempty"`
+	Reason string `json:"reason,omitempty"` // see ReasonOf
 }
 
 // BodyOf returns the body that tells of err.
 func BodyOf(err error) Body {
-	field, detail := Describe(err)
-	return Of(err).body(field, detail)
+	return Of(err).bodyOf(err)
+}
+
+func (k Kind) bodyOf(err error) Body {
+	body := k.body(Describe(err))
+	if k.Name == Token.Name {
+		body.Reason = ReasonOf(err)
+	}
+	return body
+}
+
+// ReasonOf returns the problem member "reason" for a refused token, or "" if the token is simply invalid. Clients act
+// on it: they refresh an expired token, but send the user to the login page or show a message for the others.
+func ReasonOf(err error) string {
+	switch {
+	case errors.Is(err, rescind.ErrSuspended), errors.Is(err, ErrSuspended):
+		return "suspended"
+	case errors.Is(err, ErrSignedInElsewhere):
+		return "signed_in_elsewhere"
+	case errors.Is(err, rescind.ErrRevoked):
+		return "revoked"
+	case errors.Is(err, ErrExpired):
+		return "expired"
+	}
+	return ""
+}
+
+// WriteError answers with a problem of kind k that describes err.
+func (k Kind) WriteError(w http.ResponseWriter, err error) {
+	k.SetRetry(w.Header())
+	writeBody(w, k.Status, "application/problem+json", k.bodyOf(err))
 }
 
 func (k Kind) body(field, detail string) Body {
@@ -60,8 +92,7 @@ func Write(w http.ResponseWriter, err error, realm string) {
 	h := w.Header()
 	SetChallenge(h, err, realm, "")
 	h.Set("Cache-Control", "no-store")
-	field, detail := Describe(err)
-	Of(err).WriteField(w, field, detail)
+	Of(err).WriteError(w, err)
 }
 
 // SetChallenge sets the headers that tell a client how to authenticate, if err calls for any.

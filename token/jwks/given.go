@@ -18,9 +18,16 @@ const maxNameless = 16
 // is added before the issuer signs with it, and the old one removed when its last tokens
 // have expired, so that nobody is logged out.
 func Secrets(secrets [][]byte, allowed map[string]*Algorithm) (*Set, error) {
+	return secretSet(secrets, func(secret []byte) error { return CheckSecret(secret, allowed) })
+}
+
+// ShortSecrets is Secrets for secrets of 16 bytes or more, whatever the algorithm needs.
+func ShortSecrets(secrets [][]byte) (*Set, error) { return secretSet(secrets, checkShortSecret) }
+
+func secretSet(secrets [][]byte, check func([]byte) error) (*Set, error) {
 	keys := make([]*Key, len(secrets))
 	for i, secret := range secrets {
-		if err := CheckSecret(secret, allowed); err != nil {
+		if err := check(secret); err != nil {
 			return nil, err
 		}
 		keys[i] = &Key{Type: TypeSymmetric, Public: secret}

@@ -6,10 +6,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"slices"
 	"unicode"
 
 	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind/token/internal/hmacsecret"
 )
 
 // minDistinctBytes tells "aaaa..." and "secretsecret..." from randomness: 32
@@ -17,17 +18,8 @@ import (
 // with a probability below one in a million.
 const minDistinctBytes = 8
 
-// knownSecrets are secrets of documentation and tutorials that are long enough
-// to pass for good ones.
-var knownSecrets = []string{
-	"a-string-secret-at-least-256-bits-long",
-	"a-valid-string-secret-that-is-at-least-384-bits-long",
-	"a-valid-string-secret-that-is-at-least-512-bits-long-which-is-very-long",
-	"my-32-character-ultra-secure-and-ultra-long-secret",
-	"AyM1SysPpbyDfgZld3umj1qzKObwVMkoqQ-EstJQLr_T-1qS0gZH75aKtMN3Yj0iPS4hcgUuTwjAzZr1Z9CAow",
-	"9a4f2c8d3b7a1e6f45c8a0b3f267d8b1d4e6f3c8a9d2b5f8e3a9c8b5f6v8a3d9",
-	"404E635266556A586E3272357538782F413F4428472B4B6250645367566B5970",
-}
+// minShortSecret is the least length of a secret in bytes, also where the operator allows short ones.
+const minShortSecret = 16
 
 // CheckSecret refuses HMAC secrets shorter than the strongest allowed algorithm
 // needs, guessable ones, and public keys taken for secrets: with those anybody
@@ -38,17 +30,59 @@ func CheckSecret(secret []byte, allowed map[string]*Algorithm) error {
 		need = max(need, a.secret)
 	}
 	switch {
+	case hmacsecret.IsPublished(secret):
+		return hmacsecret.ErrPublished
 	case len(secret) < need:
-		return fmt.Errorf("the HMAC secret has %d bytes; the allowed algorithms need at least %d random ones",
-			len(secret), need)
+		return fmt.Errorf("the HMAC secret has %d bytes; the allowed algorithms need at least %d random ones, "+
+			"or %d with allow-short-secret", len(secret), need, minShortSecret)
 	case looksPublic(secret):
-		return errors.New("the HMAC secret is a key or certificate; anybody who knows the public key could sign tokens")
-	case slices.Contains(knownSecrets, string(secret)):
-		return errors.New("the HMAC secret is a well-known example")
+		return errPublicKey
 	case !LooksRandom(secret):
 		return errors.New("the HMAC secret repeats a few characters; use random bytes")
 	}
 	return nil
+}
+
+var errPublicKey = errors.New(
+	"the HMAC secret is a key or certificate; anybody who knows the public key could sign tokens")
+
+// checkShortSecret is CheckSecret for a secret that may be shorter than its algorithm needs. A short secret must not
+// look as if a person had typed it.
+func checkShortSecret(secret []byte) error {
+	if len(secret) >= Algorithms["HS256"].secret {
+		return CheckSecret(secret, nil)
+	}
+	switch {
+	case hmacsecret.IsPublished(secret):
+		return hmacsecret.ErrPublished
+	case len(secret) < minShortSecret:
+		return fmt.Errorf("the HMAC secret has %d bytes; even allow-short-secret needs at least %d random ones",
+			len(secret), minShortSecret)
+	case looksPublic(secret):
+		return errPublicKey
+	case looksTyped(secret):
+		return errors.New("the HMAC secret is short and easy to guess; use random bytes")
+	}
+	return nil
+}
+
+// looksTyped reports whether a short secret contains a common word, or is mostly repetitions and runs such as 1234.
+func looksTyped(secret []byte) bool {
+	lower := bytes.ToLower(secret)
+	for _, word := range []string{"secret", "password", "passphrase", "changeme", "change-me", "change_me", "qwerty"} {
+		if bytes.Contains(lower, []byte(word)) {
+			return true
+		}
+	}
+	predictable := 0
+	for i := 1; i < len(secret); i++ {
+		step := int(secret[i]) - int(secret[i-1])
+		if step >= -1 && step <= 1 || bytes.Contains(secret[:i], secret[i-1:i+1]) {
+			predictable++
+		}
+	}
+	repeats := bytes.Contains(secret[1:], secret[:len(secret)/2])
+	return repeats || predictable >= len(secret)*3/4
 }
 
 // looksPublic reports whether secret is a PEM block, a JWK or JWK Set, an SSH

@@ -118,3 +118,9 @@ func bearerOf(ctx context.Context) (string, error) {
 func ErrorHandler(h func(ctx context.Context, err error) error) Option {
 	return func(g *guard) { g.onError = h }
 }
+
+// RequireRefreshToken makes the interceptor guard a refresh method. It then accepts what [token.RefreshVerifier]
+// accepts, and refuses access tokens.
+func RequireRefreshToken() Option {
+	return func(g *guard) { g.verify = g.verifier.ForRefresh().VerifyFresh }
+}

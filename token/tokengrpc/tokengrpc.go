@@ -93,6 +93,7 @@ func StreamServerInterceptor(v *token.Verifier, opts ...Option) grpc.StreamServe
 // guard is what the interceptors share.
 type guard struct {
 	verifier *token.Verifier
+	verify   func(context.Context, string, token.Freshness) (*token.Verified, error)
 	fresh    token.Freshness
 	require  token.Requirement
 	watcher  token.Watcher // nil: an idle stream outlives its token
@@ -106,7 +107,7 @@ func newGuard(v *token.Verifier, opts []Option) *guard {
 	if v == nil {
 		panic("tokengrpc: an interceptor needs a Verifier, and got nil")
 	}
-	g := &guard{verifier: v, extract: bearerOf}
+	g := &guard{verifier: v, verify: v.VerifyFresh, extract: bearerOf}
 	for _, o := range opts {
 		o(g)
 	}
@@ -137,7 +138,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 		}
 		b.fresh = g.fresh.Tighten(
 			metadata.ValueFromIncomingContext(ctx, versionKey), metadata.ValueFromIncomingContext(ctx, stalenessKey))
-		if verified, err = g.verifier.VerifyFresh(ctx, b.raw, b.fresh); err != nil {
+		if verified, err = g.verify(ctx, b.raw, b.fresh); err != nil {
 			return nil, err
 		}
 		return verified, g.require.Check(verified)
@@ -211,7 +212,7 @@ func (s *stream) SendMsg(m any) error {
 }
 
 func (s *stream) judge() error {
-	_, err := s.guard.verifier.VerifyFresh(s.ctx, s.bearer.raw, s.bearer.fresh)
+	_, err := s.guard.verify(s.ctx, s.bearer.raw, s.bearer.fresh)
 	return statusError(err)
 }
 

@@ -40,7 +40,12 @@ type Issuer struct {
 // is kept in token.TrustedIssuer.
 var issuerFields = []field[Issuer]{
 	in("issuer", func(i *Issuer) any { return &i.Issuer },
-		"the iss claim of the issuer's tokens; required"),
+		"the iss claim of the issuer's tokens, or any name if they have none; required"),
+	in("allow-no-iss", func(i *Issuer) any { return &i.AllowNoIss },
+		"set to true to accept tokens without iss under this entry; at most one entry may set it"),
+	in("issuer-aliases", func(i *Issuer) any { return &i.IssuerAliases },
+		"other values of iss that count as this issuer; one that ends in /* covers every URL below it, and needs "+
+			"jwks-file or hs256-secret-file"),
 	in("audience", func(i *Issuer) any { return &i.Audience },
 		"accepted audiences: a token's aud claim must contain one of them; if unset, any audience is accepted"),
 	in("logout-audience", func(i *Issuer) any { return &i.LogoutAudience },
@@ -71,12 +76,27 @@ var issuerFields = []field[Issuer]{
 		"file with the shared secret for HS256, HS384 and HS512"),
 	in("hs256-more-secret-files", func(i *Issuer) any { return &i.HS256MoreSecretFiles },
 		"files with additional secrets to accept while the issuer rotates its secret"),
+	in("hs256-secret-encoding", func(i *Issuer) any { return &i.HS256SecretEncoding },
+		"how the secret files are encoded: raw (the default), or base64 or hex if the issuer decodes the secret before "+
+			"it signs",
+		"raw", "base64", "hex"),
+	in("allow-short-secret", func(i *Issuer) any { return &i.AllowShortSecret },
+		"set to true to accept a secret of 16 bytes or more, with a warning; published and trivial secrets are still "+
+			"rejected"),
 	in("session-claim", func(i *Issuer) any { return &i.SessionClaim },
 		"claim that holds the session ID, such as session_id for Supabase; use dots for nested claims; the default is sid"),
 	in("subject-claim", func(i *Issuer) any { return &i.SubjectClaim },
 		"claim that holds the subject; the default is sub"),
+	in("subject-prefix-claim", func(i *Issuer) any { return &i.SubjectPrefixClaim },
+		"claim that is part of the user's identity, such as a tenant; the subject is then prefix:sub, with % and : in "+
+			"the prefix written as %25 and %3A"),
 	in("client-claim", func(i *Issuer) any { return &i.ClientClaim },
 		"claim that holds the client ID; the default is client_id, or azp if a token has no client_id"),
+	in("lenient-claims", func(i *Issuer) any { return &i.LenientClaims },
+		"set to true to read whole numbers as identifiers, null and empty identifiers as absent, times in quotes or "+
+			"with an exponent, and ASP.NET Core's XML names for HMAC algorithms"),
+	in("require-claims", func(i *Issuer) any { return &i.RequireClaims },
+		"claims that every access token must have, each as path or path:value"),
 	in("forward-claims", func(i *Issuer) any { return &i.ForwardClaims },
 		"additional claims that /v1/check returns as headers, such as {realm_access.roles: X-Auth-Roles}; also list "+
 			"these headers in your proxy's configuration"),
@@ -104,6 +124,17 @@ var issuerFields = []field[Issuer]{
 		"set to true to require a nonce from this cluster in DPoP proofs, so that proofs cannot be signed far in advance"),
 	in("allow-no-exp", func(i *Issuer) any { return &i.AllowNoExp },
 		"set to true to accept tokens without exp; they expire tokens.max-lifetime after their iat"),
+	in("refresh-window", func(i *Issuer) any { return &i.RefreshWindow },
+		"how long after exp the application still refreshes a token; revocations last that much longer, and a token's "+
+			"lifetime plus this must fit within tokens.max-lifetime"),
+	in("issued-at-claim", func(i *Issuer) any { return &i.IssuedAtClaim },
+		"claim that holds the time of issue, such as orig_iat; if a token also has iat, the earlier time counts"),
+	in("access-lifetime", func(i *Issuer) any { return &i.AccessLifetime },
+		"the issuer's longest lifetime of an access token; a token without a time of issue counts as issued this long "+
+			"before its exp, and is rejected if that lies in the future"),
+	in("issued-at-offset", func(i *Issuer) any { return &i.IssuedAtOffset },
+		"how far the issuer backdates iat, such as 5m for Microsoft Entra ID; without it, logins shortly after \"log "+
+			"out everywhere\" are rejected"),
 	in("issued-at-precision", func(i *Issuer) any { return &i.IssuedAtPrecision },
 		"set to 1s if the issuer writes iat in whole seconds and users log in again within a second of \"log out "+
 			"everywhere\"; all tokens issued in the second of the logout are then accepted, even those issued before it; "+

@@ -25,7 +25,12 @@ func ReadNumericDate(dec *jsontext.Decoder) (rescind.Millis, error) {
 	if err != nil {
 		return 0, ErrJSON
 	}
-	whole, fraction, _ := strings.Cut(string(v), ".")
+	return ParseNumericDate(string(v))
+}
+
+// ParseNumericDate is ReadNumericDate for the text of the number.
+func ParseNumericDate(text string) (rescind.Millis, error) {
+	whole, fraction, _ := strings.Cut(text, ".")
 	seconds, err := strconv.ParseUint(whole, 10, 63) // refuses '-' and 'e'
 	if err != nil || seconds > MaxNumericDate {
 		return 0, ErrJSON

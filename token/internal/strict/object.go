@@ -110,10 +110,18 @@ func ReadString(dec *jsontext.Decoder, limit int) (string, error) {
 		return "", ErrJSON
 	}
 	s := t.String()
-	if s == "" || len(s) > limit || strings.IndexByte(s, 0) >= 0 {
+	if !ValidString(s, limit) {
 		return "", ErrJSON
 	}
 	return s, nil
+}
+
+// ValidString reports whether s has 1 to limit bytes and no NUL.
+func ValidString(s string, limit int) bool {
+	if s == "" || len(s) > limit || strings.IndexByte(s, 0) >= 0 {
+		return false
+	}
+	return true
 }
 
 // ReadHint reads a value that means something only if it is a string; any other

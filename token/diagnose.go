@@ -1,0 +1,163 @@
+package token
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind"
+	"rescind/token/internal/claimvalue"
+	"rescind/token/internal/names"
+	"rescind/token/internal/strict"
+)
+
+// Diagnosis says which part of a token caused its refusal. It is for operators: unlike an Error, it quotes the token's
+// claims and the verifier's settings.
+type Diagnosis struct {
+	Claim  string // the claim or header parameter; "" if the token's form or the node is at fault
+	Found  string // its value in JSON, shortened, or "missing"; nothing proves it unless the signature is good
+	Advice string // what would be right, and the setting that accepts such tokens if there is one
+}
+
+// refusedToken is as much of a refused token as can be read.
+type refusedToken struct {
+	header, payload jsontext.Value // nil if the token cannot be taken apart
+	claims          claims
+	issuer          *trusted // nil if none matches
+}
+
+// claimOfCheck is the claim at fault in the checks that look at only one.
+var claimOfCheck = map[string]string{
+	"issuer": "iss", "algorithm": "alg", "key": "kid", "audience": "aud", "holder": "cnf", "status": "status",
+}
+
+// diagnose describes why raw was refused. findings are its look-ups in the revocation list.
+func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diagnosis {
+	t := v.readRefused(raw)
+	d := Diagnosis{Claim: cmp.Or(refusal.Claim, claimOfCheck[refusal.Check]), Advice: refusal.Advice}
+	switch {
+	case refusal.Check == "size":
+		d.Found, d.Advice = fmt.Sprint(len(raw), " bytes"), fmt.Sprint("at most ", v.config.MaxTokenBytes, " bytes")
+	case refusal.Check == "form":
+		d.Found = fmt.Sprintf("%d bytes with %d dots", len(raw), strings.Count(raw, "."))
+		d.Advice = "a token is three parts in unpadded base64url, joined by dots, without quotes or white space; " +
+			"an encrypted token has five parts and needs decryption-keys-file"
+	case refusal.Check == "header" && d.Claim == "":
+		d.Claim, d.Found = strict.Diagnose(t.header, v.config.MaxDepth, headerNames)
+		d.Advice = wantObject
+	case refusal.Check == "claims" && d.Claim == "":
+		d.Claim, d.Found = strict.Diagnose(t.payload, v.config.MaxDepth, names.Claims)
+		d.Advice = wantObject
+	case refusal.Check == "revocation":
+		if i := slices.IndexFunc(findings, func(f Finding) bool { return f.Covers }); i >= 0 {
+			d = Diagnosis{findings[i].Name, findings[i].Value, findings[i].Why()}
+		}
+	default:
+		d.Found = t.quote(d.Claim, refusal)
+		d.Advice = strings.Trim(v.expected(t, refusal)+"; "+d.Advice, "; ")
+	}
+	return d
+}
+
+const wantObject = "it must be one JSON object in UTF-8 that has each name once, and the standard names in lower case"
+
+func (v *Verifier) readRefused(raw string) (t refusedToken) {
+	if v.looksEncrypted(raw) {
+		raw, _, _, _ = v.open(raw)
+	}
+	if c, err := splitCompact(raw, v.config.MaxTokenBytes); err == nil {
+		t.header, t.payload = c.header, c.payload
+		t.claims, _ = parseClaims(c.payload, v.config.MaxDepth)
+		t.issuer = v.trust.Load().names.find(t.claims.iss)
+	}
+	return t
+}
+
+// quote returns the value of a claim or header parameter for people to read.
+func (t refusedToken) quote(claim string, refusal *Error) string {
+	if claim == "" {
+		return ""
+	}
+	value := claimvalue.Find(t.payload, claim)
+	inHeader := slices.Contains([]string{"header", "algorithm", "key", "signature"}, refusal.Check)
+	if inHeader || claim == headerType {
+		value = claimvalue.Find(t.header, strings.TrimPrefix(claim, "header "))
+	}
+	for i := len(claim) - 1; value == nil && refusal.Check == "type" && i > 0; i-- {
+		if claim[i] == ':' { // an entry of RequireClaims that names a value
+			value = claimvalue.Find(t.payload, claim[:i])
+		}
+	}
+	if value == nil {
+		return "missing"
+	}
+	if at, flaw := claimvalue.Time(value); refusal.Check == "time" && (flaw == nil || flaw.Tolerable) {
+		return fmt.Sprintf("%s (%s)", value, formatTime(at))
+	}
+	return fmt.Sprintf("%.200s", value)
+}
+
+// expected returns what the verifier's settings ask for in the check that refused the token, or "".
+func (v *Verifier) expected(t refusedToken, refusal *Error) string {
+	switch check := refusal.Check; {
+	case check == "time":
+		return v.expectedTime(t, refusal)
+	case check == "issuer":
+		return "the trusted issuers are " + quoteAll(slices.Sorted(maps.Keys(v.trust.Load().issuers)))
+	case t.issuer == nil:
+		return ""
+	case check == "algorithm":
+		return "algorithms allows " + quoteAll(t.issuer.Algorithms) + "; add the token's if its issuer uses it"
+	case check == "audience":
+		return "aud must contain one of " + quoteAll(t.issuer.Audience) + ", as audience says"
+	case check == "type" && refusal.Claim == headerType && refusal.Advice == "":
+		return "types allows " + quoteAll(t.issuer.types) + "; add the token's if it is an access token"
+	case check == "key":
+		return "kid and alg must fit a current key in the issuer's jwks-url or jwks-file"
+	case check == "signature" && t.issuer.usesSecret():
+		return "the secret must be the one that the application signs with; if its library decodes the secret " +
+			"first, set hs256-secret-encoding to base64 or hex"
+	case check == "signature":
+		return "one of the keys in the issuer's jwks-url or jwks-file must have signed exactly these bytes"
+	case check == "holder":
+		return "set sender-constrained to check, and send the proof or certificate with each request"
+	case check == "status":
+		return "it must refer to a valid entry of a list that status-lists covers"
+	}
+	return ""
+}
+
+func (v *Verifier) expectedTime(t refusedToken, refusal *Error) string {
+	expected := "this node's clock says " + formatTime(rescind.MillisOf(v.config.Now()))
+	switch {
+	case refusal == errLongerThanAccessLifetime && t.issuer != nil:
+		return fmt.Sprintf("%s, and access-lifetime is %v", expected, t.issuer.AccessLifetime)
+	case errors.Is(refusal, ErrLifetime):
+		return fmt.Sprintf("%s, and the maximum lifetime is %v", expected, v.maxLifetime())
+	case errors.Is(refusal, ErrExpired):
+		return expected + ", and exp must be later; if the application refreshes expired tokens, set refresh-window " +
+			"and ask with require_type=refresh"
+	case errors.Is(refusal, ErrNotYetValid), errors.Is(refusal, ErrIssuedInFuture):
+		return expected + ", and the claim must not be later; compare the clocks and time zones of node and issuer"
+	}
+	return ""
+}
+
+func formatTime(at rescind.Millis) string {
+	return time.UnixMilli(int64(at)).UTC().Format(time.RFC3339)
+}
+
+// quoteAll lists the first few values.
+func quoteAll(values []string) string {
+	const most = 8
+	if len(values) > most {
+		return fmt.Sprintf("%q and %d more", values[:most], len(values)-most)
+	}
+	return fmt.Sprintf("%q", values)
+}

@@ -1,0 +1,32 @@
+package strict
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/go-json-experiment/json"
+	"github.com/go-json-experiment/json/jsontext"
+)
+
+// Diagnose says why ReadObject refuses raw, and names the member at fault if there is one. The name comes from raw,
+// so it is for operators and not for the sender.
+func Diagnose(raw []byte, maxDepth int, known []string) (member, problem string) {
+	if tooDeep(raw, maxDepth) {
+		return "", fmt.Sprintf("JSON that is nested more than %d levels deep", maxDepth)
+	}
+	var members map[string]jsontext.Value
+	err := json.Unmarshal(raw, &members)
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		member = fmt.Sprintf("%.80s", syntax.JSONPointer.LastToken())
+		if errors.Is(err, jsontext.ErrDuplicateName) {
+			return member, "the name occurs twice"
+		}
+		return member, fmt.Sprintf("invalid JSON or UTF-8 at byte %d", syntax.ByteOffset)
+	}
+	for name := range members {
+		if CaseVariant(name, known) {
+			return name, "a standard name in another letter case"
+		}
+	}
+	return "", "JSON that is not an object"
+}

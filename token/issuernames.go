@@ -1,0 +1,140 @@
+package token
+
+import (
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"strings"
+
+	"rescind"
+)
+
+// issuerNames finds the trusted issuer for a value of iss. Each value belongs to at most one issuer.
+type issuerNames struct {
+	exact    map[string]*trusted // by Issuer, and by each alias that is not a prefix
+	prefixes []issuerPrefix
+	unnamed  *trusted // the issuer with AllowNoIss, or nil
+}
+
+// issuerPrefix is an alias that ends in /*, without the asterisk.
+type issuerPrefix struct {
+	prefix string
+	issuer *trusted
+}
+
+// find returns the issuer of a token with this iss, or nil. iss is "" if the token has none.
+func (n *issuerNames) find(iss string) *trusted {
+	if iss == "" {
+		return n.unnamed
+	}
+	if t := n.exact[iss]; t != nil {
+		return t
+	}
+	for _, p := range n.prefixes {
+		if strings.HasPrefix(iss, p.prefix) {
+			return p.issuer
+		}
+	}
+	return nil
+}
+
+// add adds the names of t, or reports the one that another issuer has.
+func (n *issuerNames) add(t *trusted) error {
+	if t.AllowNoIss {
+		if n.unnamed != nil {
+			return fmt.Errorf("allow-no-iss: %.80q has it too; at most one issuer can take tokens without iss",
+				n.unnamed.Issuer)
+		}
+		n.unnamed = t
+	}
+	for i, name := range slices.Concat([]string{t.Issuer}, t.IssuerAliases) {
+		prefix, isPrefix := strings.CutSuffix(name, "*")
+		if isPrefix = isPrefix && i > 0; !isPrefix {
+			prefix = name
+		}
+		if other := n.overlapping(t, prefix, isPrefix); other != nil {
+			return fmt.Errorf("issuer-aliases: %.80q overlaps with the issuer %.80q or its aliases; "+
+				"each value of iss must belong to one issuer", name, other.Issuer)
+		}
+		if isPrefix {
+			n.prefixes = append(n.prefixes, issuerPrefix{prefix, t})
+		} else {
+			n.exact[name] = t
+		}
+	}
+	return nil
+}
+
+// overlapping returns an issuer other than t that has name, or a name below it if isPrefix is set.
+func (n *issuerNames) overlapping(t *trusted, name string, isPrefix bool) *trusted {
+	for _, p := range n.prefixes {
+		if p.issuer != t && (strings.HasPrefix(name, p.prefix) || isPrefix && strings.HasPrefix(p.prefix, name)) {
+			return p.issuer
+		}
+	}
+	if other := n.exact[name]; other != nil && other != t {
+		return other
+	}
+	if !isPrefix {
+		return nil
+	}
+	for exact, other := range n.exact {
+		if other != t && strings.HasPrefix(exact, name) {
+			return other
+		}
+	}
+	return nil
+}
+
+// validateAlias reports what is wrong with an alias of an issuer. remoteKeys says whether its keys come from a URL.
+func validateAlias(alias string, remoteKeys bool) error {
+	if err := (rescind.Key{Scope: rescind.ScopeIss, Issuer: alias}).Validate(); err != nil {
+		return err
+	}
+	if !strings.Contains(alias, "*") {
+		return nil
+	}
+	base, isPrefix := strings.CutSuffix(alias, "/*")
+	u, err := url.Parse(base)
+	switch {
+	case !isPrefix || strings.Contains(base, "*"):
+		return errors.New("an asterisk may stand only at the end, after a slash, as in https://app.example/*")
+	case err != nil || u.Scheme == "" || u.Host == "":
+		return errors.New("the part before /* must be a URL with a host, as in https://app.example/*")
+	case remoteKeys:
+		return errors.New("an alias that ends in /* needs a secret or a key file, because the tenants of a provider " +
+			"may share a remote key set; list each value of iss")
+	}
+	return nil
+}
+
+// Resolve returns r, a revocation that a person or an import has named, as it must be stored. It replaces an alias by
+// the name of its issuer. It takes r.ExpiresAt for the exp of a token, and adds the issuer's RefreshWindow. The
+// revocations that a Verified returns are resolved already. Resolve is safe for concurrent use.
+func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
+	r, t := v.resolveAlias(r)
+	if t == nil || t.RefreshWindow == 0 || r.ExpiresAt.IsZero() {
+		return r
+	}
+	// No accepted token can be refreshed beyond the maximum lifetime, and no revocation can last longer.
+	if limit := v.config.Now().Add(v.clusterLifetime()); r.ExpiresAt.Before(limit) {
+		if r.ExpiresAt = r.ExpiresAt.Add(t.RefreshWindow); r.ExpiresAt.After(limit) {
+			r.ExpiresAt = limit
+		}
+	}
+	return r
+}
+
+// resolveAlias returns r under the name of its trusted issuer, and that issuer. If there is none, it returns r and nil.
+func (v *Verifier) resolveAlias(r rescind.Revocation) (rescind.Revocation, *trusted) {
+	t := v.trust.Load().names.find(r.Issuer)
+	if t == nil || r.Issuer == "" {
+		return r, nil
+	}
+	if r.Scope == rescind.ScopeIss && r.ID == r.Issuer {
+		r.ID = t.Issuer
+	}
+	r.Issuer = t.Issuer
+	return r, t
+}

@@ -1,0 +1,98 @@
+package token
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"testing"
+	"time"
+)
+
+func TestRefreshTokensAreNotAccessTokens(t *testing.T) {
+	a := newApp(t, nil)
+	const base = `"iss":"ISS","sub":"a","iat":T-1,"exp":T+60`
+	isRefresh := map[string]bool{
+		mintWith(`{"alg":"HS256","typ":"refresh"}`, base):                    true,
+		mintWith(`{"alg":"HS256","typ":"rt+jwt"}`, base):                     true,
+		mintWith(`{"alg":"HS256","typ":"at+jwt"}`, base+`,"type":"refresh"`): true,
+	}
+	for _, claim := range []string{
+		`"token_type":"refresh"`, `"type":"refresh"`, `"typ":"refresh"`, `"typ":"Offline"`, `"token_use":"refresh"`,
+		`"tokenType":"REFRESH_TOKEN"`, `"purpose":"refresh-token"`, `"refresh":true`, `"isRefreshToken":true`,
+		`"scope":"refresh_token"`, `"type":"refr\u0065sh"`, `"type":"refresh","token_type":"access"`,
+	} {
+		isRefresh[mint(base+","+claim)] = true
+	}
+	for _, claim := range []string{
+		`"token_type":"access"`, `"token_type":"sliding"`, `"refresh":false`, `"fresh":true`, `"name":"refresh"`,
+		`"grant_type":"refresh_token"`, `"scope":"api refresh_token"`, `"type":7`, `"user":{"type":"refresh"}`,
+	} {
+		isRefresh[mint(base+","+claim)] = false
+	}
+	route := Middleware(a.Verifier, RequireRefreshToken())(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	for raw, refresh := range isRefresh {
+		_, asAccess := a.Verify(raw)
+		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/refresh", nil)
+		r.Header.Set("Authorization", "Bearer "+raw)
+		route.ServeHTTP(w, r)
+		if (asAccess != nil) != refresh || (w.Code == http.StatusOK) != refresh {
+			t.Errorf("%s: as an access token %v; at the refresh route %d", a.Explain(raw).Verified.Claims(), asAccess, w.Code)
+		}
+	}
+}
+
+func TestRevokingARefreshTokenEndsItsSession(t *testing.T) {
+	const session = `"iss":"ISS","sub":"a","iat":T-1,"exp":T+60,"device":`
+	access, refresh := mint(session+`1,"token_type":"access"`), mint(session+`1,"token_type":"refresh"`)
+	for _, logOut := range []func(a *app){
+		func(a *app) {
+			r, _ := must(a.VerifyToRevoke(refresh, Inspection{Types: []string{TypeRefresh}})).Revocation()
+			a.revoke(t, r)
+		},
+		func(a *app) { a.revoke(t, must(a.VerifyToEndSession(refresh)).Session()) },
+		func(a *app) { a.revoke(t, must(a.VerifyToEndSession(access)).Session()) },
+	} {
+		a := newApp(t, func(i *TrustedIssuer) { i.SessionClaim = "device" })
+		logOut(a)
+		a.want(t, access, ErrRevoked)
+		a.want(t, mint(session+`2`), nil)
+		_, err := a.ForRefresh().Verify(refresh)
+		wantError(t, err, ErrRevoked)
+	}
+}
+
+func TestAccessLifetimeDatesNoRefreshToken(t *testing.T) {
+	a := newApp(t, everySetting)
+	verified := must(a.ForRefresh().Verify(mint(`"sub":"a","type":"refresh","exp":T+86400`)))
+	if status, _ := a.Issuer(testIssuer); verified.Token.IssuedAt != 0 || !status.Undated {
+		t.Errorf("issued at %v; %+v", verified.Token.IssuedAt, status)
+	}
+}
+
+func TestRefreshWindow(t *testing.T) {
+	const window = 14 * 24 * time.Hour
+	raw := mint(`"iss":"ISS","sub":"a","jti":"j","iat":T-60,"exp":T+60`)
+	end := epoch.Add(time.Minute + window)
+	for _, at := range []time.Time{epoch, epoch.Add(time.Hour), end.Add(-time.Second)} {
+		for _, everywhere := range []bool{false, true} {
+			a := newApp(t, func(i *TrustedIssuer) { i.RefreshWindow = window })
+			a.now = at
+			if _, err := a.Verify(raw); (err == nil) != at.Equal(epoch) {
+				t.Errorf("at %v as an access token: %v", at, err)
+			}
+			byRoute, byLogout := must(a.ForRefresh().Verify(raw)).This(), must(a.VerifyToEndSession(raw)).Session()
+			if !byRoute.ExpiresAt.Equal(end) || !byLogout.ExpiresAt.Equal(end) {
+				t.Errorf("at %v: revoked until %v and %v; want %v", at, byRoute.ExpiresAt, byLogout.ExpiresAt, end)
+			}
+			if everywhere {
+				byLogout = must(a.VerifyToEndSubject(raw)).Subject()
+			}
+			a.revoke(t, byLogout)
+			_, err := a.ForRefresh().Verify(raw)
+			wantError(t, err, ErrRevoked)
+
+			a.now = end.Add(time.Minute)
+			_, err = a.ForRefresh().Verify(raw)
+			wantError(t, err, ErrExpired)
+		}
+	}
+}
