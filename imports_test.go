@@ -194,7 +194,7 @@ var mayImport = map[string][]string{
 // leaves are small packages of the module that reach no other but the root, and that each may reach.
 var leaves = []string{
 	"rescind/internal/readable", "rescind/internal/ranges", "rescind/internal/layout", "rescind/internal/retry",
-	"rescind/internal/legacy", "rescind/internal/decision",
+	"rescind/internal/legacy", "rescind/internal/decision", "rescind/internal/userfile",
 	"rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin",
 	"rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback",
 	"rescind/internal/seldom", "rescind/internal/atomicfile", "rescind/internal/stages",

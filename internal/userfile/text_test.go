@@ -1,0 +1,89 @@
+package userfile_test
+
+import (
+	"encoding/binary"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"testing/iotest"
+	"unicode/utf16"
+
+	"rescind/internal/userfile"
+)
+
+func inUTF16(text string, order binary.AppendByteOrder) string {
+	var encoded []byte
+	for _, unit := range utf16.Encode([]rune(text)) {
+		encoded = order.AppendUint16(encoded, unit)
+	}
+	return string(encoded)
+}
+
+func TestEveryEncodingGivesTheSameText(t *testing.T) {
+	for _, text := range []string{"", "a", "jti\r\nZoë 😀 名\n", strings.Repeat("a😀bcd\n", 3000)} {
+		for name, saved := range map[string]string{
+			"UTF-8":            text,
+			"UTF-8 with BOM":   "\uFEFF" + text,
+			"UTF-16LE":         inUTF16(text, binary.LittleEndian),
+			"UTF-16BE":         inUTF16(text, binary.BigEndian),
+			"UTF-16LE and BOM": inUTF16("\uFEFF"+text, binary.LittleEndian),
+			"UTF-16BE and BOM": inUTF16("\uFEFF"+text, binary.BigEndian),
+		} {
+			if err := iotest.TestReader(userfile.NewReader(strings.NewReader(saved)), []byte(text)); err != nil {
+				t.Errorf("%s of %.20q: %.200v", name, text, err)
+			}
+			got, err := io.ReadAll(userfile.NewReader(iotest.OneByteReader(strings.NewReader(saved))))
+			if err != nil || string(got) != text {
+				t.Errorf("%s of %.20q, byte by byte: got %.20q, %v", name, text, got, err)
+			}
+		}
+	}
+}
+
+func TestOtherBytesPassUnchanged(t *testing.T) {
+	for _, text := range []string{"Zo\xeb", "one\x00two\x00", "\x00\x00\x00\x00", "a\uFEFF"} {
+		if got, err := io.ReadAll(userfile.NewReader(strings.NewReader(text))); err != nil || string(got) != text {
+			t.Errorf("%q: got %q, %v", text, got, err)
+		}
+	}
+}
+
+func TestErrorsFollowTheText(t *testing.T) {
+	failure := errors.New("disk failure")
+	for name, c := range map[string]struct {
+		in   io.Reader
+		want error
+	}{
+		"half a unit":          {strings.NewReader("\xff\xfea\x00b"), userfile.ErrBrokenUTF16},
+		"half a pair":          {strings.NewReader("\xff\xfea\x00\x3d\xd8b\x00"), userfile.ErrBrokenUTF16},
+		"half a pair, the end": {strings.NewReader("\xff\xfea\x00\x3d\xd8"), userfile.ErrBrokenUTF16},
+		"a failure in UTF-8":   {io.MultiReader(strings.NewReader("a"), iotest.ErrReader(failure)), failure},
+		"a failure in UTF-16":  {io.MultiReader(strings.NewReader("\xff\xfea\x00"), iotest.ErrReader(failure)), failure},
+	} {
+		if got, err := io.ReadAll(userfile.NewReader(c.in)); string(got) != "a" || !errors.Is(err, c.want) {
+			t.Errorf("%s: got %q, %v; want \"a\", %v", name, got, err, c.want)
+		}
+	}
+}
+
+func TestToken(t *testing.T) {
+	for pasted, want := range map[string]string{
+		"a.b.c":                             "a.b.c",
+		"\uFEFF a.b.c\r\n":                  "a.b.c",
+		`"a.b.c"`:                           "a.b.c",
+		"“a.b.c”\u00a0":                     "a.b.c",
+		"bearer\ta.b.c":                     "a.b.c",
+		`'Authorization: Bearer a.b.c'`:     "a.b.c",
+		`"authorization": "Bearer a.b.c"`:   "a.b.c",
+		"Authorization:Bearer\n a.\r\n b.c": "a.b.c",
+		"Bearers.b.c":                       "Bearers.b.c",
+		"Authorization.b.c":                 "Authorization.b.c",
+		"a.b c":                             "a.b c",
+		" \n":                               "",
+	} {
+		if got := userfile.Token(pasted); got != want {
+			t.Errorf("Token(%q) = %q, want %q", pasted, got, want)
+		}
+	}
+}
