@@ -15,6 +15,10 @@ var (
 	// ErrFull.
 	ErrStoreFull = errors.New("the store of revocations is full")
 
+	// ErrTooManyWithdrawals: the fixed number of issuers that can be withdrawn at a time is reached. It comes
+	// with an ErrFull. The issuer can still be revoked without Revocation.Withdraw.
+	ErrTooManyWithdrawals = errors.New("too many issuers are withdrawn")
+
 	// ErrNotReady: the node has not loaded and synchronised yet.
 	ErrNotReady = errors.New("node not ready")
 

@@ -48,7 +48,7 @@ func (n *Node) countUse(err error) error {
 		n.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
 		if c := n.counters.ConsumeUndecided.Add(1); seldom.Log(c) {
-			n.log.Warn("a strict one-time token could not be decided about", "error", err, "so_far", c)
+			n.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
 		}
 	}
 	return err
@@ -128,7 +128,8 @@ func (n *Node) claim(ctx context.Context, record rescind.Record, legacyDigest re
 		record.IssuedBefore = out.Use.IssuedBefore()
 		if _, changed := n.merge(record); changed {
 			if err := n.keepUse(ctx, time.Now(), record); err != nil {
-				n.log.Warn("could not keep that a one-time token was used elsewhere; the shared store still knows", "error", err)
+				n.log.Warn("could not store locally that a one-time token was used on another node; JetStream still has the "+
+					"record", "error", err)
 			}
 		}
 	}
@@ -182,8 +183,8 @@ func (c Config) checkOneTime() error {
 		return errors.New("cluster: Config.OneTime needs Config.NATS: " +
 			"strict one-time tokens are decided by a NATS server that all nodes share")
 	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.OneTime set Config.NATS.URL to the one server that all nodes share, " +
-			"also on the node that embeds it; nodes that each ask their own could accept one token twice")
+		return errors.New("cluster: with Config.OneTime, set Config.NATS.URL to the server that all nodes share, even " +
+			"on the node that embeds it; with separate servers, a token could be accepted twice")
 	}
 	return nil
 }

@@ -62,7 +62,7 @@ func (n *Node) listenToFollowers() error {
 		Limits: limits, Logger: n.log,
 	})
 	if err != nil {
-		return fmt.Errorf("take followers: %w", err)
+		return fmt.Errorf("accept followers: %w", err)
 	}
 	return nil
 }
@@ -72,7 +72,7 @@ func (n *Node) closeFollowers() error {
 		return nil
 	}
 	if err := n.followers.Close(); err != nil {
-		return fmt.Errorf("send followers elsewhere: %w", err)
+		return fmt.Errorf("redirect followers: %w", err)
 	}
 	return nil
 }

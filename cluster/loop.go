@@ -202,7 +202,7 @@ func (n *Node) sweep(ctx context.Context, clock diskClock) {
 			n.counters.Swept.Add(uint64(swept))
 			if corrupted > 0 {
 				n.counters.Unsound.Add(uint64(corrupted))
-				n.log.Error("a part of the set in memory is not what was put there; it is compared with the peers'")
+				n.log.Error("part of the revocation set in memory is corrupted; it will be repaired from the peers")
 			}
 		case <-disk.C:
 			now := steady()
@@ -308,8 +308,8 @@ func (l *loop) tick() error {
 			return l.superseded(copied)
 		}
 	case l.core.Replaced():
-		return fmt.Errorf("another folder has taken the name %s: a majority of the members counts that one; "+
-			"start this node with a new data directory, or give it another name", l.node.cfg.Name)
+		return fmt.Errorf("a node with another data directory has taken the name %s, and a majority of the members "+
+			"counts that node; start this node with a new data directory, or give it another name", l.node.cfg.Name)
 	}
 	l.work()
 	next := l.core.Next()
@@ -327,11 +327,11 @@ func (l *loop) tick() error {
 // begins above what the cluster knows when it is started again.
 func (l *loop) superseded(copied bool) error {
 	if copied {
-		return errors.Join(errors.New("the cluster knows a later epoch of this data folder: another process runs "+
+		return errors.Join(errors.New("the cluster knows a later epoch of this data directory: another process runs "+
 			"from a copy of it; give each node a data directory of its own"), l.node.store.Supersede())
 	}
-	return errors.Join(errors.New("the cluster knows a later epoch of this data folder: it was restored from an old "+
-		"copy while the clock was behind; start this node again, and it begins above that"),
+	return errors.Join(errors.New("the cluster knows a later epoch of this data directory: it was restored from an "+
+		"old copy while the clock was behind; restart this node, and it will continue with a higher epoch"),
 		l.node.store.BeginAbove(l.core.Reached()))
 }
 

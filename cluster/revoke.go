@@ -66,8 +66,9 @@ func (n *Node) keep(
 	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
 ) (rescind.Receipt, error) {
 	if n.withdrawsTooMany(record) {
-		return rescind.Receipt{}, fmt.Errorf("%w: %d issuers are withdrawn already; revoke this one without withdrawing it",
-			rescind.ErrFull, maxWithdrawn)
+		return rescind.Receipt{}, fmt.Errorf(
+			"%w: %w (the limit is %d); revoke this issuer without withdrawing it, or wait for a withdrawal to expire",
+			rescind.ErrFull, rescind.ErrTooManyWithdrawals, maxWithdrawn)
 	}
 	ack = n.replica.Ack(ack)
 	var joined rescind.Record
@@ -219,7 +220,8 @@ func (n *Node) accepting() error {
 	case v == nil:
 		return rescind.ErrNotReady
 	case v.clockOff: // "now" would be wrong
-		return fmt.Errorf("%w: its clock is more than %v off most of its peers'", rescind.ErrNotReady, rescind.MaxClockSkew)
+		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
+			rescind.ErrNotReady, rescind.MaxClockSkew)
 	case n.hasJumped(v): // the others have not been asked yet whether that is right
 		return fmt.Errorf("%w: its clock has just jumped", rescind.ErrNotReady)
 	case n.isolated(), n.policy.Load().RefuseIsolated && !v.counted && !n.cfg.alone() && n.shared == nil:

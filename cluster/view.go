@@ -100,12 +100,12 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 	behind, off := l.core.ClockOff(v.at)
 	if v.clockOff = off; off {
 		reasons = append(reasons, because(ReasonClockOff,
-			"this machine's clock is %v off most of its peers'; at most %v are allowed: set it right",
+			"this machine's clock is %v off from most of its peers' clocks, and the limit is %v; synchronise the clocks",
 			readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
 	}
 	if other := time.Duration(l.node.lastOther.Load()); other > 0 && v.at-other < time.Minute {
-		reasons = append(reasons, because(ReasonOtherVersion, "a node that speaks another version of the protocol "+
-			"is being heard, two or more apart; the two ignore each other until the older one is upgraded"))
+		reasons = append(reasons, because(ReasonOtherVersion, "another node's protocol is two or more versions apart "+
+			"from this node's; the two ignore each other until the older node is upgraded"))
 	}
 	reasons = append(reasons, l.ofTransports()...)
 	reasons = append(reasons, l.merged(v.at)...)
@@ -122,12 +122,12 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 		s := l.node.shared.Stats()
 		if n := s.Skipped + s.Duplicates; n > 0 {
 			reasons = append(reasons, because(ReasonStrangers,
-				"%d messages in the stream of revocations can't be read: nobody of this cluster wrote them there, "+
-					"or they are damaged", n))
+				"%d messages in the stream of revocations are unreadable: they are damaged, or this cluster did not write "+
+					"them", n))
 		}
 		if s.AllowsRollup {
 			reasons = append(reasons, because(ReasonStoreRollup,
-				"the stream of revocations allows roll-up headers: whoever may publish there can wipe it"))
+				"the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it"))
 		}
 	}
 	return reasons
@@ -160,8 +160,8 @@ func (l *loop) merged(now time.Duration) []Reason {
 	if !met || now-at > mergedFor {
 		return nil
 	}
-	r := because(ReasonMerged, "this cluster, founded by %v, and another one with the same cluster.name and key, "+
-		"founded by %v, have met and are one now; %s told of the other",
+	r := because(ReasonMerged, "this cluster (bootstrapped by %v) has merged with another that has the same "+
+		"cluster.name and key (bootstrapped by %v); %s reported the other cluster",
 		m.Ours, m.Theirs, m.Name)
 	if l.mergedAt != at {
 		l.mergedAt = at

@@ -3,10 +3,12 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"rescind"
+	"rescind/internal/problem"
 )
 
 // TestAWithdrawnIssuerMakesRoom: an issuer has filled the nodes and is withdrawn. All
@@ -94,8 +96,22 @@ func TestWithdrawIsForIssuers(t *testing.T) {
 	for i := range maxWithdrawn + 1 {
 		rev := revocationOf(rescind.ScopeIss, fmt.Sprint("https://rogue.example/", i), "")
 		rev.Withdraw = true
-		if _, err := n.Revoke(t.Context(), rev, rescind.AckLocal); (i == maxWithdrawn) != errors.Is(err, rescind.ErrFull) {
+		_, err := n.Revoke(t.Context(), rev, rescind.AckLocal)
+		if (i == maxWithdrawn) != errors.Is(err, rescind.ErrFull) {
 			t.Errorf("withdrawal %d: %v", i, err)
+		}
+		if i < maxWithdrawn {
+			continue
+		}
+		// The client learns the real limit, and the remedy that it is given works.
+		_, detail := problem.Describe(err)
+		if !strings.HasPrefix(detail, fmt.Sprint(maxWithdrawn, " issuers")) ||
+			!strings.Contains(detail, "without withdraw") || strings.Contains(detail, "revocations.max") {
+			t.Errorf("the client is told %q", detail)
+		}
+		rev.Withdraw = false
+		if _, err := n.Revoke(t.Context(), rev, rescind.AckLocal); err != nil {
+			t.Errorf("without withdrawing: %v", err)
 		}
 	}
 }

@@ -302,9 +302,9 @@ func (c *Child) step(now Now, f Frame) error {
 		return c.welcome(now, f)
 	case *Busy:
 		c.busy = min(f.After, mostPause)
-		return fmt.Errorf("turned away: %s", f.Reason)
+		return fmt.Errorf("refused by the parent: %s", f.Reason)
 	case *Bye:
-		return fmt.Errorf("the parent goes: %s", f.Reason)
+		return fmt.Errorf("the parent closed the connection: %s", f.Reason)
 	case *Records:
 		if c.state < Loading {
 			break
@@ -409,7 +409,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 		return fmt.Errorf("%w: an echo of what was not asked", ErrUnexpected)
 	}
 	if slices.Contains(e.Path, c.cfg.Instance) || len(e.Path) >= maxPath {
-		return fmt.Errorf("%s has come to follow this node", c.parent)
+		return fmt.Errorf("%s has started to follow this node", c.parent)
 	}
 	sent, kind := c.sent[e.N%maxProbes], c.told.Kind
 	if heard := c.until - c.patience(); now.Steady-min(heard, sent.Steady) >= silentFor {

@@ -107,3 +107,10 @@ type remoteError struct {
 func (e *remoteError) Error() string { return e.error.Error() + ": " + e.problem }
 
 func (e *remoteError) Unwrap() error { return e.error }
+
+// Is recognises the errors that say which limit an ErrFull refers to. They have no code of their own, so that
+// older followers still see ErrFull; their text is the start of the problem.
+func (e *remoteError) Is(target error) bool {
+	limit := target == rescind.ErrStoreFull || target == rescind.ErrTooManyWithdrawals
+	return limit && e.error == rescind.ErrFull && strings.HasPrefix(e.problem, target.Error())
+}

@@ -3,6 +3,7 @@ package follow
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -81,6 +82,20 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%x is read, and written as %x", b, again)
 		}
 	})
+}
+
+// TestTheLimitThatIsReachedTravels: a follower must give the same advice as a member, which depends on the limit.
+func TestTheLimitThatIsReachedTravels(t *testing.T) {
+	limits := []error{rescind.ErrStoreFull, rescind.ErrTooManyWithdrawals}
+	for _, sent := range append(limits, errors.New("another limit")) {
+		atRelay := Outcome(fmt.Errorf("%w: %w: details", rescind.ErrFull, sent)).Err()
+		got := Outcome(atRelay).Err()
+		for _, limit := range limits {
+			if !errors.Is(got, rescind.ErrFull) || errors.Is(got, limit) != (limit == sent) {
+				t.Errorf("%q arrives as %q; matches %q: %v", sent, got, limit, errors.Is(got, limit))
+			}
+		}
+	}
 }
 
 func TestErrorsTravel(t *testing.T) {

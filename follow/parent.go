@@ -17,7 +17,7 @@ var (
 
 	// ErrSlow: the child is further behind than the feed goes back. It goes on
 	// elsewhere, or comes again.
-	ErrSlow = errors.New("the child does not keep up")
+	ErrSlow = errors.New("the follower does not keep up")
 
 	// ErrUnexpected: a frame that is not for this moment.
 	ErrUnexpected = errors.New("unexpected frame")
@@ -123,7 +123,7 @@ func (p *Parent) greet() []Frame {
 	p.at, w.Resumed = f.placeLocked(h.Vector)
 	busy := f.refusalLocked(h, path)
 	if busy == nil && !w.Resumed && f.loading >= f.cfg.Snapshots {
-		busy = &Busy{time.Second, "others are sent the whole set"}
+		busy = &Busy{time.Second, "too many snapshots are in progress (follow.snapshots)"}
 	}
 	if busy != nil {
 		p.over = true
@@ -158,7 +158,7 @@ func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 	case slices.Contains(path, h.Instance):
 		return &Busy{time.Second, "the node follows its follower"}
 	case len(path) >= maxPath:
-		return &Busy{time.Minute, fmt.Sprintf("there are %d relays up to a member; use fewer", len(path))}
+		return &Busy{time.Minute, fmt.Sprintf("there are %d relays between this node and a member; use fewer", len(path))}
 	}
 	return nil
 }
@@ -219,7 +219,7 @@ func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	defer f.mu.Unlock()
 	switch {
 	case f.life != p.life:
-		return nil, 0, fmt.Errorf("%w: the node begins anew", ErrOver)
+		return nil, 0, fmt.Errorf("%w: the node is reloading its revocations", ErrOver)
 	case p.at < f.ring.start():
 		return nil, 0, ErrSlow
 	case p.described != f.described && p.describes():

@@ -81,7 +81,7 @@ func (c *Core) Members(now time.Duration) []Member {
 // What is held of their streams stays, and each is listed again by its own next heartbeat.
 func (c *Core) Remove(now time.Duration, name string) error {
 	if c.named != nil {
-		return errors.New("can't be removed this way, because the members are named; take it out of cluster.members")
+		return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")
 	}
 	err := fmt.Errorf("%.80q is not an unreachable member of this node; 'rescind members' lists them", name)
 	for _, p := range c.list {

@@ -216,7 +216,7 @@ func (n *named) admits(m Message) bool {
 	}
 	switch {
 	case !n.isMember(b.Name) && (b.Roll == nil || b.Roll.List <= n.want.List):
-		n.refuse(b.Name, "it is not one of cluster.members; set cluster.follow there")
+		n.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it")
 	case b.Roll != nil && n.foreign(b.Roll):
 		n.refuse(b.Name, "it belongs to another cluster with the same name and key")
 	default:
@@ -453,7 +453,8 @@ func (c *Core) compareStated(p *peer, b *Heartbeat) {
 	case back:
 		n.want.Known[p.name] = Incarnation{Number: known.Number + 1}
 		delete(n.want.Stated, p.name)
-		n.refuse(p.name, "its folder went back to an older copy; it counts again when a majority has told it what it lacks")
+		n.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has caught up "+
+			"with a majority")
 		n.decided()
 	case !same && p.named.roll.Whole:
 		n.want.Stated[p.name], n.stated = now, true

@@ -50,7 +50,8 @@ func (c *Core) incumbent(now time.Duration) *peer {
 
 // taken says that q stands in the way of another process with its name.
 func taken(q *peer) string {
-	return fmt.Sprintf("another process with this name and the folder %v is alive; stop one of them", q.origin)
+	return fmt.Sprintf("another process with this name is running, with the data directory %v; stop one of "+
+		"them", q.origin)
 }
 
 // successor returns the later folder that the member p knows under this node's name, or 0. With one, p and
@@ -84,10 +85,11 @@ func (c *Core) namesakeNote(now time.Duration, p *peer) string {
 	switch {
 	case !p.alive(now) || p.named.roll == nil:
 	case n.estranged(p) && n.is(p):
-		return fmt.Sprintf("%s does not count this node, since it has noted the later folder %v under its name; "+advice,
+		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under this "+
+			"name; "+advice,
 			p.name, n.successor(p), n.origin)
 	case n.estranged(p):
-		return fmt.Sprintf("%s is not counted, since the later folder %v has been noted under its name; "+advice,
+		return fmt.Sprintf("%s is not counted, because the later data directory %v is recorded under its name; "+advice,
 			p.name, n.want.Known[p.name].Origin, p.origin)
 	case n.whole() && !n.is(p):
 		if q := c.rival(now, p); q != nil {

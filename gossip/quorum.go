@@ -61,14 +61,15 @@ func (c *Core) changeNote(now time.Duration) string {
 			absent = append(absent, name)
 		}
 	}
-	note := fmt.Sprintf("the list of members is changing from %s to %s: a majority of each is needed until that is done, "+
-		"so keep those that are removed running", strings.Join(n.want.Before, ","), strings.Join(n.want.Names, ","))
+	note := fmt.Sprintf("the list of members is changing from %s to %s: a majority of each list is needed until the "+
+		"change completes, so keep the removed members running",
+		strings.Join(n.want.Before, ","), strings.Join(n.want.Names, ","))
 	if len(absent) == 0 {
 		return note
 	}
-	return fmt.Sprintf("%s; %s cannot be heard: start a removed one again with its old folder and its old setting, "+
-		"or, if so many "+
-		"folders are lost for good that no majority is left, run `rescind members accept-loss` on a member with a new folder",
+	return fmt.Sprintf("%s; %s cannot be reached: restart a removed member with its old data directory and its old "+
+		"setting, or, if so many data directories are permanently lost that no majority is left, run `rescind members "+
+		"accept-loss` on a member with a new data directory",
 		note, strings.Join(absent, ","))
 }
 
@@ -95,7 +96,8 @@ func (c *Core) blocked(now time.Duration) string {
 	names := strings.Join(n.want.Names, ",")
 	switch {
 	case n.replaced:
-		return fmt.Sprintf("another folder has taken the name %s: a majority of the members counts that one", n.self)
+		return fmt.Sprintf("a node with another data directory has taken the name %s, and a majority of the members "+
+			"counts that node", n.self)
 	case !n.isMember(n.self):
 		return fmt.Sprintf("%s is not one of the members %s any more; set cluster.follow", n.self, names)
 	case !n.want.Whole && c.incumbent(now) != nil:
@@ -103,11 +105,13 @@ func (c *Core) blocked(now time.Duration) string {
 	case n.unfounded():
 		return c.foundingReason(now)
 	case !n.want.Whole:
-		return fmt.Sprintf("this folder is new or went back to an older copy: it counts once %d other members that count "+
-			"have told it what they hold; of %s, %d have (if their folders are lost for good: rescind members accept-loss)",
+		return fmt.Sprintf("this data directory is new or was restored from an older copy: the node counts once it has "+
+			"caught up with %d other voting members; of %s, it has caught up with %d (if their data directories are "+
+			"permanently lost, run rescind members accept-loss)",
 			len(n.want.Names)/2+1, names, len(n.witnesses))
 	case !n.counts():
-		return fmt.Sprintf("this folder counts once %d others of %s have checked that it did not go back to an older copy",
+		return fmt.Sprintf("this node counts once %d other members of %s have confirmed that its data directory is not "+
+			"an older copy",
 			len(n.want.Names)/2, names)
 	case !n.bounded:
 		return fmt.Sprintf("waiting for a majority of %s: %s", names, c.waitingFor(now))
@@ -122,12 +126,13 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 		notes = append(notes, c.changeNote(now))
 	}
 	if !slices.Equal(n.want.Configured, n.want.Names) && !n.unfounded() {
-		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, and the list of the cluster %s (number %d)",
+		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
+			"(number %d)",
 			strings.Join(n.want.Configured, ","), strings.Join(n.want.Names, ","), n.want.List))
 	}
 	if n.bootstrap && n.want.Whole {
-		notes = append(notes, "cluster.bootstrap is ignored: the cluster has been founded; remove the setting, "+
-			"since with it a member whose folder is lost could found another")
+		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the setting, or "+
+			"a member that loses its data directory could bootstrap a second cluster")
 	}
 	for _, p := range c.list {
 		if note := c.namesakeNote(now, p); note != "" && len(notes) < 2*MaxMembers {

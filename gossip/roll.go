@@ -210,7 +210,7 @@ func CheckMembers(names []string) error {
 		case name == "" || len(name) > MaxMemberName:
 			return fmt.Errorf("the name %.80q has %d bytes; use 1 to %d", name, len(name), MaxMemberName)
 		case i > 0 && names[i-1] == name:
-			return fmt.Errorf("the name %q is there twice", name)
+			return fmt.Errorf("the name %q is listed twice", name)
 		case i > 0 && names[i-1] > name:
 			return errors.New("the names are not sorted")
 		}

@@ -253,9 +253,9 @@ func (c *Core) AcceptLoss() error {
 	n := c.named
 	switch {
 	case n == nil:
-		return fmt.Errorf("the members of this cluster are not named")
+		return fmt.Errorf("cluster.members is not set in this cluster")
 	case n.want.Whole:
-		return fmt.Errorf("this folder has lost nothing; run it on a member whose folder was lost")
+		return fmt.Errorf("this node has lost nothing; run the command on a member whose data directory was lost")
 	case c.incumbent(c.tickedAt) != nil:
 		return errors.New(taken(c.incumbent(c.tickedAt)))
 	}
@@ -269,18 +269,19 @@ func (c *Core) foundingReason(now time.Duration) string {
 	others, whole := c.unfoundedOthers(now)
 	for _, p := range whole {
 		if names, _ := p.named.roll.lists(); !slices.Equal(names, n.want.Names) {
-			return fmt.Sprintf("this folder is new, and its setting cluster.members is %s while %s says that the list is %s: "+
-				"give this node that list", strings.Join(n.want.Names, ","), p.name, strings.Join(names, ","))
+			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the list "+
+				"is %s: set that list on this node",
+				strings.Join(n.want.Names, ","), p.name, strings.Join(names, ","))
 		}
 	}
 	switch {
 	case len(whole) > 0:
-		return fmt.Sprintf("this folder is new: it counts once %d other members that count have told it what they "+
-			"hold; %d are heard (if their folders are lost for good: rescind members accept-loss)",
+		return fmt.Sprintf("this data directory is new: the node counts once it has caught up with %d other voting "+
+			"members; %d are reachable (if their data directories are permanently lost, run rescind members accept-loss)",
 			len(n.want.Names)/2+1, len(whole))
 	case n.want.Vote != 0 && n.want.Vote != n.origin:
-		return fmt.Sprintf("waiting for the member with the folder %v to found the cluster; if that folder is lost, "+
-			"empty this one, which holds nothing", n.want.Vote)
+		return fmt.Sprintf("waiting for the member with the data directory %v to bootstrap the cluster; if that "+
+			"directory is lost, empty this node's data directory, which holds no revocations", n.want.Vote)
 	}
 	for _, name := range n.want.Names {
 		if p := c.memberNamed(name); p != nil && p.alive(now) && c.lacksLegacy(p) {
@@ -291,8 +292,8 @@ func (c *Core) foundingReason(now time.Duration) string {
 	missing = slices.DeleteFunc(missing, func(name string) bool {
 		return name == n.self || slices.ContainsFunc(others, func(p *peer) bool { return p.name == name })
 	})
-	return fmt.Sprintf("all folders that are heard are new, "+
-		"and %s must be heard before the cluster is founded (cluster.bootstrap founds it with a majority)",
+	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before the cluster "+
+		"is bootstrapped (with cluster.bootstrap, a majority is enough)",
 		strings.Join(missing, ","))
 }
 
@@ -306,9 +307,9 @@ func (c *Core) waitingFor(now time.Duration) string {
 		p := c.memberNamed(name)
 		switch {
 		case p == nil || !p.alive(now):
-			words = append(words, name+" is not heard")
+			words = append(words, name+" is unreachable")
 		case !p.named.heard:
-			words = append(words, name+" does not hear this node")
+			words = append(words, name+" does not receive this node's messages")
 		case !p.named.roll.counts():
 			words = append(words, name+" does not count yet")
 		case c.named.estranged(p):
@@ -316,7 +317,7 @@ func (c *Core) waitingFor(now time.Duration) string {
 		case c.named.disagrees(p.named.roll):
 			words = append(words, name+" has another list of members with the same number: undo one of the two changes")
 		case p.named.proof == nil:
-			words = append(words, name+" holds what is not here yet")
+			words = append(words, name+" has revocations that have not arrived here yet")
 		}
 	}
 	return strings.Join(words, ", ")

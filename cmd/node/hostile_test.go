@@ -188,7 +188,7 @@ func TestAttackDescriptors(t *testing.T) {
 	if refused := n.metric(t, "http://", `rescind_admission_refused_total{of="connections to http.addr"}`); refused < 200 {
 		t.Errorf("%v connections were refused", refused)
 	}
-	if lines := strings.Count(n.out.String(), "there is no room"); lines == 0 || lines > 30 {
+	if lines := strings.Count(n.out.String(), "an admission limit is reached"); lines == 0 || lines > 30 {
 		t.Errorf("%d lines about it", lines)
 	}
 	f.close()

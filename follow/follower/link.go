@@ -150,7 +150,7 @@ func (l *link) failed(err error) {
 		level = slog.LevelWarn
 	}
 	if seldom.Log(l.troubles) {
-		l.cfg.Logger.Log(l.alive, level, "no parent is followed; trying again",
+		l.cfg.Logger.Log(l.alive, level, "not connected to any parent; trying again",
 			"node", l.cfg.Name, "error", err, "attempts", l.troubles)
 	}
 }
@@ -229,7 +229,7 @@ func (l *link) mended(r rescind.Record) {
 		l.feed.Append(r)
 	}
 	if n := l.healed.Add(1); seldom.Log(n) {
-		l.cfg.Logger.Warn("a comparison with the parent has brought a revocation that was missing here",
+		l.cfg.Logger.Warn("anti-entropy with the parent found a revocation that was missing here",
 			"node", l.cfg.Name, "so_far", n)
 	}
 }
@@ -256,7 +256,8 @@ func (l *link) publish() {
 		l.cfg.Logger.Info("following", "node", l.cfg.Name, "parent", s.parent, "revocations", l.set.Len())
 	}
 	if s.clockOff != 0 && before.clockOff == 0 {
-		l.cfg.Logger.Error("this machine's clock contradicts the parent's: no token is valid here until it is set right",
+		l.cfg.Logger.Error("this machine's clock differs too much from the parent's; no token is accepted here until "+
+			"the clocks are synchronised",
 			"node", l.cfg.Name, "parent", s.parent, "behind", s.clockOff)
 	}
 }

@@ -145,10 +145,11 @@ func (s *session) step(f follow.Frame) error {
 }
 
 var (
-	errReadOnly = fmt.Errorf("%w: this parent takes no revocations from followers; revoke at a member",
+	errReadOnly = fmt.Errorf("%w: this parent does not accept revocations from followers (follow.writes); revoke at a "+
+		"member",
 		rescind.ErrUnavailable)
-	errWrites = errors.New("followers of this node write more than follow.writes-per-second allows, " +
-		"or this one has too much under way")
+	errWrites = errors.New("the followers of this node exceed follow.writes-per-second, or this follower has too many " +
+		"writes in progress")
 )
 
 // refused says why nothing more is done for the follower now, or returns nil.
@@ -214,7 +215,7 @@ func (s *session) write(ctx context.Context) error {
 				old.Reset(10 * time.Millisecond)
 				break
 			}
-			return s.bye("followers change their parent now and then")
+			return s.bye("the connection reached follow.max-age")
 		case <-ctx.Done():
 			if s.server.ctx.Err() == nil {
 				return context.Cause(ctx)
@@ -224,7 +225,7 @@ func (s *session) write(ctx context.Context) error {
 					return err
 				}
 			}
-			return s.bye("it is being stopped")
+			return s.bye("the parent is shutting down")
 		}
 	}
 }

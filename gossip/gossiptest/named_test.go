@@ -114,7 +114,7 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 			s.run(3 * time.Second)
 			q, _ := s.nodes[0].core.Quorum(s.now)
 			if said := strings.Join(q.Notes, "\n"); len(s.acked) > before ||
-				!strings.Contains(said, "n3 cannot be heard: start") {
+				!strings.Contains(said, "n3 cannot be reached: restart") {
 				t.Errorf("%d revocations are acknowledged, want %d; %s says %q", len(s.acked), before, s.nodes[0].name, said)
 			}
 			mend(s)

@@ -102,7 +102,8 @@ func (r *Room) Give(from netip.Addr, n int64) {
 func (r *Room) refuse(from netip.Addr, share bool, used int64) {
 	r.refused.Add(1)
 	if muted, ok := r.said.Allow(time.Now()); ok {
-		r.log.Warn("refused, there is no room", "for", r.name, "address", from.String(), "share_used_up", share,
+		r.log.Warn("refused a client: an admission limit is reached",
+			"for", r.name, "address", from.String(), "share_used_up", share,
 			"used", used, "room", r.most, "muted", muted)
 	}
 }

@@ -248,6 +248,9 @@ var (
 		"the JetStream stream that stores the revocations is full; the revocation is in effect on the nodes that "+
 			"received it, but is not durable. Raise the stream's size limit or wait for revocations to "+
 			"expire, then retry")
+	FullWithdrawals = passing("full", "Revocation limit reached", time.Minute,
+		"8 issuers are already withdrawn, which is a fixed limit; revoke this issuer without withdraw, which rejects "+
+			"the tokens it has issued so far, and remove it from tokens.issuers, or wait for a withdrawal to expire")
 	NotReady = passing("not-ready", "Node not ready", time.Second,
 		"the node has not finished loading and synchronising revocations; retry shortly")
 	Closing = passing("closing", "Node is shutting down", time.Second,
@@ -304,7 +307,7 @@ func Kinds() []Kind {
 		Target, StreamExists, MemberTooOld,
 		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
-		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, NotReady, Closing, Isolated,
+		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, FullWithdrawals, NotReady, Closing, Isolated,
 		Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,
 	}
 }

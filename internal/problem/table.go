@@ -30,6 +30,7 @@ var table = []row{
 	{rescind.ErrBehind, Behind},
 	{rescind.ErrBusy, Busy},
 	{rescind.ErrStoreFull, FullStore},
+	{rescind.ErrTooManyWithdrawals, FullWithdrawals},
 	{rescind.ErrFull, Full},
 	{rescind.ErrClosed, Closing},
 	{rescind.ErrIsolated, Isolated},
