@@ -128,7 +128,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 	tcp, err := (&net.Dialer{Control: segments.Narrow}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, fmt.Errorf("connect to a parent: %w", err)
+		return nil, err // it names the operation and the address
 	}
 	conn := tls.Client(tcp, d.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
