@@ -24,7 +24,8 @@ import (
 // them; the test reads these for what is missing.
 var sentinels = map[string]error{
 	"rescind.ErrFull": rescind.ErrFull, "rescind.ErrStoreFull": rescind.ErrStoreFull,
-	"rescind.ErrNotReady": rescind.ErrNotReady, "rescind.ErrUnavailable": rescind.ErrUnavailable,
+	"rescind.ErrTooManyWithdrawals": rescind.ErrTooManyWithdrawals,
+	"rescind.ErrNotReady":           rescind.ErrNotReady, "rescind.ErrUnavailable": rescind.ErrUnavailable,
 	"rescind.ErrPending": rescind.ErrPending,
 	"rescind.ErrClosed":  rescind.ErrClosed, "rescind.ErrIsolated": rescind.ErrIsolated,
 	"rescind.ErrUnconfirmed": rescind.ErrUnconfirmed,
