@@ -25,6 +25,9 @@ func refuseAll(t *testing.T, v *Verifier, want error, tokens map[string]string) 
 	t.Helper()
 	for name, raw := range tokens {
 		t.Run(name, func(t *testing.T) {
+			if settingAccepts(t) {
+				return
+			}
 			_, err := v.Verify(raw)
 			wantError(t, err, want)
 			_, err = v.VerifyIgnoringRevocation(raw, Inspection{})

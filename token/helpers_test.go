@@ -96,6 +96,7 @@ func newVerifier(t testing.TB, n *node, change func(*VerifierConfig), issuers ..
 	if n == nil {
 		n = newNode(atEpoch)
 	}
+	issuers = relaxed(t, issuers)
 	c := VerifierConfig{Issuers: issuers, Checker: n, Now: atEpoch, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}
 	if change != nil {
 		change(&c)

@@ -185,6 +185,14 @@ func TestCalls(t *testing.T) {
 	}
 }
 
+func TestRequireRefreshToken(t *testing.T) {
+	r := newRig(t, RequireRefreshToken())
+	r.call(t, codes.OK, "Bearer "+r.tokens.RefreshToken)
+	r.call(t, codes.Unauthenticated, "Bearer "+r.tokens.AccessToken)
+	r.node.set(rescind.Revoked)
+	r.call(t, codes.Unauthenticated, "Bearer "+r.tokens.RefreshToken)
+}
+
 func TestAcceptStale(t *testing.T) {
 	r := newRig(t, AcceptStale())
 	good := "Bearer " + r.tokens.AccessToken
