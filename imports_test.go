@@ -128,6 +128,8 @@ var mayImport = map[string][]string{
 		[]string{"rescind/internal/store", "rescind/httpapi/access", "rescind/httpapi/wire"}),
 	"rescind/cmd/node/config":            {"*"},
 	"rescind/cmd/node/tracing":           {},
+	"rescind/cmd/node/suggest":           ofTokens,
+	"rescind/internal/preset/presettest": {},
 	"rescind/cmd/node":                   {"*"},
 	"rescind/bench":                      {"*"},
 	"rescind/bench/internal/sets":        slices.Concat(ofMeasuring, []string{"rescind", "rescind/filter"}),
@@ -198,7 +200,7 @@ var leaves = []string{
 	"rescind/internal/series", "rescind/internal/timing", "rescind/internal/admission", "rescind/internal/natslogin",
 	"rescind/internal/segments", "rescind/internal/identity", "rescind/internal/keys", "rescind/internal/loopback",
 	"rescind/internal/seldom", "rescind/internal/atomicfile", "rescind/internal/stages",
-	"rescind/internal/logout/records",
+	"rescind/internal/logout/records", "rescind/internal/preset",
 }
 
 // withoutGRPC are the packages that people embed who serve HTTP only.

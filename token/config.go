@@ -51,6 +51,11 @@ type TrustedIssuer struct {
 	// that of every other issuer.
 	Issuer string `json:"issuer" yaml:"issuer"`
 
+	// Preset names the library or provider that mints the tokens, such as "laravel" or "cognito". It fills in
+	// Algorithms and the fields that describe the library's claims, where they have their zero values; see WithPreset.
+	// docs/frameworks.md lists the presets.
+	Preset string `json:"preset" yaml:"preset"`
+
 	// AllowNoIss also accepts tokens that have no iss, as most frameworks mint them. Revocations of such tokens are
 	// filed under Issuer, which can then be any name. At most one issuer has AllowNoIss.
 	AllowNoIss bool `json:"allow-no-iss" yaml:"allow-no-iss"`

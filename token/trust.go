@@ -41,6 +41,10 @@ type trusted struct {
 // newTrusted resolves c. old is what was trusted under the same name so far, or
 // nil.
 func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, error) {
+	c, err := c.WithPreset()
+	if err != nil {
+		return nil, fmt.Errorf("preset: %w", err)
+	}
 	if err := cmp.Or(c.validate(), c.validateClaims(v.MaxLifetime)); err != nil {
 		return nil, err
 	}

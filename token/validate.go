@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/preset"
 	"rescind/token/internal/fetch"
 	"rescind/token/internal/names"
 )
@@ -46,6 +47,45 @@ func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 	case c.MaxTokenBytes < 0 || c.MaxDepth < 0:
 		return c, errors.New("negative MaxTokenBytes or MaxDepth; they must not be negative")
 	}
+	return c, nil
+}
+
+// WithPreset returns c with the fields that its Preset fills in, and without the Preset. A Verifier does this itself.
+// Call WithPreset to turn off what a preset turns on: change the result, and pass that to the Verifier.
+func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
+	if c.Preset == "" {
+		return c, nil
+	}
+	p, err := preset.Find(c.Preset)
+	if err != nil {
+		return c, err
+	}
+	c.Preset = ""
+	f, secret := p.Fields, len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
+	if len(c.Algorithms) == 0 {
+		c.Algorithms = f.Algorithms(secret)
+	}
+	if secret {
+		setDefault(&c.HS256SecretEncoding, f.HS256SecretEncoding)
+		setDefault(&c.AllowShortSecret, f.AllowShortSecret)
+	}
+	if c.IssuerAliases == nil {
+		c.IssuerAliases = f.Aliases(c.Issuer)
+	}
+	if c.RequireClaims == nil {
+		c.RequireClaims = f.RequireClaims
+	}
+	setDefault(&c.AllowNoIss, f.AllowNoIss)
+	setDefault(&c.SubjectClaim, f.SubjectClaim)
+	setDefault(&c.SubjectPrefixClaim, f.SubjectPrefixClaim)
+	setDefault(&c.SessionClaim, f.SessionClaim)
+	setDefault(&c.ClientClaim, f.ClientClaim)
+	setDefault(&c.LenientClaims, f.LenientClaims)
+	setDefault(&c.AllowNoExp, f.AllowNoExp)
+	setDefault(&c.IssuedAtClaim, f.IssuedAtClaim)
+	setDefault(&c.IssuedAtOffset, f.IssuedAtOffset)
+	setDefault(&c.AccessLifetime, f.AccessLifetime)
+	setDefault(&c.RefreshWindow, f.RefreshWindow)
 	return c, nil
 }
 
