@@ -1,0 +1,239 @@
+// Package suggest writes the entry of tokens.issuers that accepts a sample token.
+//
+// It infers the fields from the sample, and then lets a real verifier check the sample's claims under those fields,
+// so an entry is only printed if it works. The output has the names of claims, but no values except alg, typ, iss
+// and aud, and those only where they do not name the user.
+package suggest
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/golang-jwt/jwt/v5"
+
+	"rescind"
+	"rescind/internal/preset"
+	"rescind/token"
+	"rescind/token/jwks"
+)
+
+// The claims in which applications put the user, the session, the tenant and the time of issue, the likeliest first.
+var (
+	subjectClaims = []string{
+		"sub", "user_id", "userId", "userID", "uid", "id", "_id", "nameid",
+		"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/nameidentifier", "identity", "oid",
+		"sub.id", "sub.user_id", "identity.id", "user.id", "user._id", "data.user.id", "data.id", "user",
+		"username", "user_name", "unique_name", "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name", "email",
+	}
+	sessionClaims  = []string{"sid", "session_id", "sessionId", "session_state", "origin_jti"}
+	tenantClaims   = []string{"tenant", "tenant_id", "tenantId", "org_id"}
+	issuedAtClaims = []string{"iat", "orig_iat", "nbf"}
+)
+
+// loginRoute matches an iss that is the URL of the request that minted the token.
+var loginRoute = regexp.MustCompile(`^https?://[^/]+/(.*/)?(login|signin|register|refresh)$`)
+
+const day = 24 * time.Hour
+
+// commonLifetimes are the values that access-lifetime is rounded up to.
+var commonLifetimes = []time.Duration{
+	5 * time.Minute, 15 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour, 8 * time.Hour, 12 * time.Hour,
+	day, 3 * day, 7 * day, 14 * day, 30 * day,
+}
+
+// suggestion is an entry in the making.
+type suggestion struct {
+	sample  *sample
+	library preset.Preset // the zero Preset if no library was recognized
+	entry   token.TrustedIssuer
+
+	// validAt is a moment at which the sample was valid.
+	validAt time.Time
+	// maxLifetime is the tokens.max-lifetime that the sample needs, if the default is too short.
+	maxLifetime time.Duration
+}
+
+// Entry returns a YAML list with one commented entry that accepts the token raw, once the entry has the issuer's key.
+// The token may have expired.
+func Entry(ctx context.Context, raw string, now time.Time) (string, error) {
+	sample, err := decode(raw)
+	if err != nil {
+		return "", err
+	}
+	s := &suggestion{sample: sample, library: sample.library()}
+	if err := s.chooseHeaderFields(); err != nil {
+		return "", err
+	}
+	s.chooseIssuer()
+	s.chooseClaims()
+	if err := s.chooseTimes(now); err != nil {
+		return "", err
+	}
+	verified, err := s.try(ctx)
+	if err != nil && !s.entry.LenientClaims {
+		s.entry.LenientClaims = true
+		verified, err = s.try(ctx)
+	}
+	switch {
+	case errors.Is(err, token.ErrType):
+		return "", errors.New("the sample is a refresh token, an ID token or a logout token; give an access token")
+	case err != nil:
+		return "", fmt.Errorf("no entry accepts this token: %w", err)
+	}
+	return s.print(verified), nil
+}
+
+func (s *suggestion) hasSecret() bool { return strings.HasPrefix(s.entry.Algorithms[0], "HS") }
+
+func (s *suggestion) chooseHeaderFields() error {
+	alg, _ := s.sample.header["alg"].(string)
+	if bits, ok := strings.CutPrefix(alg, "http://www.w3.org/2001/04/xmldsig-more#hmac-sha"); ok {
+		alg, s.entry.LenientClaims = "HS"+bits, true // ASP.NET Core's name for the algorithm
+	}
+	if jwks.Algorithms[alg] == nil {
+		return fmt.Errorf("no entry accepts the token's alg; sign tokens with one of %s",
+			strings.Join(slices.Sorted(maps.Keys(jwks.Algorithms)), ", "))
+	}
+	s.entry.Algorithms = []string{alg}
+	s.entry.AllowShortSecret = s.hasSecret() && s.library.Fields.AllowShortSecret
+
+	typ, _ := s.sample.header["typ"].(string)
+	standard := []string{"", token.TypeJWT, token.TypeAccess, token.TypeRefresh, token.TypeLogout}
+	if !slices.Contains(standard, strings.TrimPrefix(strings.ToLower(typ), "application/")) {
+		s.entry.Types = []string{typ}
+	}
+	return nil
+}
+
+func (s *suggestion) chooseIssuer() {
+	s.entry.Issuer = s.sample.text("iss")
+	if s.entry.Issuer == "" {
+		s.entry.Issuer, s.entry.AllowNoIss = "app", true
+	}
+	known := s.library.Fields
+	known.IssIsRequestURL = known.IssIsRequestURL || loginRoute.MatchString(s.entry.Issuer)
+	if s.entry.IssuerAliases = known.Aliases(s.entry.Issuer); s.entry.IssuerAliases != nil {
+		s.entry.Issuer = strings.TrimSuffix(s.entry.IssuerAliases[0], "/*")
+	}
+	for _, aud := range s.sample.audiences() {
+		// Auth0 adds its own userinfo endpoint to the tokens for every API.
+		if !s.sample.identifiesUser(aud) && !strings.HasSuffix(aud, "/userinfo") {
+			s.entry.Audience = []string{aud}
+			break
+		}
+	}
+}
+
+// discoverable reports whether the issuer's name can lead to its keys.
+func (s *suggestion) discoverable() bool {
+	u, err := url.Parse(s.entry.Issuer)
+	return err == nil && u.Scheme == "https" && u.Host != "" && s.entry.IssuerAliases == nil
+}
+
+func (s *suggestion) chooseClaims() {
+	known, e := s.library.Fields, &s.entry
+	if path := cmp.Or(s.sample.first(known.SubjectClaim), s.sample.first(subjectClaims...)); path != "sub" {
+		e.SubjectClaim = path
+	}
+	if path := cmp.Or(s.sample.first(known.SessionClaim), s.sample.first(sessionClaims...)); path != "sid" {
+		e.SessionClaim = path
+	}
+	e.SubjectPrefixClaim = s.sample.first(known.SubjectPrefixClaim)
+	e.ClientClaim = s.sample.first(known.ClientClaim)
+	e.LenientClaims = e.LenientClaims || known.LenientClaims
+	if !slices.ContainsFunc(known.RequireClaims, func(claim string) bool { return !s.sample.has(claim) }) {
+		e.RequireClaims = known.RequireClaims
+	}
+	if s.sample.claims["cnf"] != nil {
+		e.SenderConstrained = token.BoundCheck
+	}
+}
+
+func (s *suggestion) chooseTimes(now time.Time) error {
+	e := &s.entry
+	e.IssuedAtOffset, e.RefreshWindow = s.library.Fields.IssuedAtOffset, s.library.Fields.RefreshWindow
+	var issued time.Time
+	if i := slices.IndexFunc(issuedAtClaims, func(name string) bool { return !s.sample.time(name).IsZero() }); i >= 0 {
+		issued = s.sample.time(issuedAtClaims[i])
+		if issuedAtClaims[i] != "iat" {
+			e.IssuedAtClaim = issuedAtClaims[i]
+		}
+	}
+	expires := s.sample.time("exp")
+	switch {
+	case issued.IsZero() && expires.IsZero():
+		return errors.New("the token has neither exp nor iat, so it would outlive every revocation; " +
+			"add iat to the tokens that your application mints")
+	case expires.IsZero():
+		e.AllowNoExp, expires = true, issued
+	case issued.IsZero():
+		e.AccessLifetime = guessLifetime(expires.Sub(now))
+		issued = expires.Add(-e.AccessLifetime)
+	}
+	s.validAt = issued.Add(e.IssuedAtOffset)
+	if nbf := s.sample.time("nbf"); nbf.After(s.validAt) {
+		s.validAt = nbf
+	}
+	lifetime := expires.Add(e.RefreshWindow).Sub(issued)
+	if lifetime > rescind.MaxLifetimeLimit {
+		return fmt.Errorf("the token lives longer than the limit of %d days; shorten its lifetime, and write exp "+
+			"in seconds", rescind.MaxLifetimeLimit/day)
+	}
+	if lifetime > token.DefaultMaxLifetime {
+		s.maxLifetime = roundUp(lifetime, day)
+	}
+	return nil
+}
+
+// guessLifetime returns the likeliest lifetime of a token that expires after the remaining time.
+func guessLifetime(remaining time.Duration) time.Duration {
+	if remaining <= 0 {
+		return time.Hour
+	}
+	if i, _ := slices.BinarySearch(commonLifetimes, remaining); i < len(commonLifetimes) {
+		return commonLifetimes[i]
+	}
+	return roundUp(min(remaining, rescind.MaxLifetimeLimit+day), day)
+}
+
+func roundUp(d, unit time.Duration) time.Duration { return (d + unit - 1).Truncate(unit) }
+
+// try verifies the sample under the entry. The issuer's key is unknown, so try signs the claims with a random secret.
+func (s *suggestion) try(ctx context.Context) (*token.Verified, error) {
+	entry := s.entry
+	entry.Algorithms, entry.HS256Secret = []string{"HS256"}, []byte(rand.Text()+rand.Text())
+	entry.SenderConstrained = token.BoundIgnore // there is no request with a proof
+	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		Issuers: []token.TrustedIssuer{entry}, DangerouslyIgnoreRevocations: true, MaxLifetime: s.maxLifetime,
+		Now: func() time.Time { return s.validAt }, Logger: slog.New(slog.DiscardHandler),
+	})
+	if err != nil {
+		return nil, err
+	}
+	defer verifier.Close()
+
+	header := maps.Clone(s.sample.header)
+	header["alg"] = "HS256"
+	text, err := json.Marshal(header)
+	if err != nil {
+		return nil, err
+	}
+	input := base64.RawURLEncoding.EncodeToString(text) + "." + s.sample.payload
+	signature, err := jwt.SigningMethodHS256.Sign(input, entry.HS256Secret)
+	if err != nil {
+		return nil, err
+	}
+	return verifier.Verify(input + "." + base64.RawURLEncoding.EncodeToString(signature))
+}
