@@ -13,7 +13,7 @@ var (
 
 	// ErrStoreFull: the store that the cluster shares has no room. It comes with an
 	// ErrFull.
-	ErrStoreFull = errors.New("the store of revocations is full")
+	ErrStoreFull = errors.New("revocation store is full")
 
 	// ErrTooManyWithdrawals: the fixed number of issuers that can be withdrawn at a time is reached. It comes
 	// with an ErrFull. The issuer can still be revoked without Revocation.Withdraw.
@@ -24,7 +24,7 @@ var (
 
 	// ErrUnavailable: the store of revocations does not answer, or has failed, so
 	// that nothing can be made durable. Trying again is harmless.
-	ErrUnavailable = errors.New("the store of revocations does not answer")
+	ErrUnavailable = errors.New("revocation store unavailable")
 
 	// ErrPending is the ErrUnavailable of a follower that reaches no member: the revocation
 	// is applied there, and is sent on later unless the process ends first.
@@ -39,11 +39,11 @@ var (
 
 	// ErrUnconfirmed: the revocation is durable on the accepting node and goes
 	// on spreading, but fewer nodes than asked for acknowledged it in time.
-	ErrUnconfirmed = errors.New("fewer nodes acknowledged in time than asked for")
+	ErrUnconfirmed = errors.New("fewer nodes than requested acknowledged in time")
 
 	// ErrBehind: the node did not come to hold a version in time. It says
 	// nothing about any token.
-	ErrBehind = errors.New("this node does not hold that version yet")
+	ErrBehind = errors.New("this node has not reached that version yet")
 
 	// ErrConsumed: the one-time token has been used before.
 	ErrConsumed = errors.New("token used before")
@@ -58,13 +58,13 @@ var (
 	// ErrUndecided: the store that decides about strict one-time tokens did not
 	// say in time whether this use is the first. The token may have been consumed,
 	// with no winner.
-	ErrUndecided = errors.New("whether the token has been used could not be decided in time")
+	ErrUndecided = errors.New("could not determine in time whether the token has been used")
 
 	// ErrStrictOff: the node is not configured for strict one-time tokens.
 	ErrStrictOff = errors.New("strict one-time tokens are not configured")
 
 	// ErrBusy: as many callers as are allowed wait for versions already.
-	ErrBusy = errors.New("too many callers wait for versions")
+	ErrBusy = errors.New("too many callers are waiting for versions")
 )
 
 // InvalidError says which field of a request is wrong and how. It never

@@ -218,7 +218,7 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	case r.Lapsed(rescind.MillisOf(now)):
 		return &rescind.InvalidError{
 			Field:   "expires_at",
-			Problem: "lies in the past; an expired token needs no revocation",
+			Problem: "is in the past; an expired token needs no revocation",
 		}
 	}
 	scope := r.Digest.Scope()
@@ -226,7 +226,7 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	if _, used := r.Use(); !used && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
-			Problem: "lies in the future; a later login could then never succeed",
+			Problem: "is in the future, which would also revoke the tokens of later logins",
 		}
 	}
 	return nil

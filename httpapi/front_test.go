@@ -251,11 +251,11 @@ func TestRevokeForm(t *testing.T) {
 		"key that has none": {url.Values{"scope": {"kid"}, "token": {raw}}, 422, rescind.Key{}, "has no kid"},
 		"nothing":           {url.Values{"scope": {"sid"}}, 422, rescind.Key{}, "give a token, or an identifier"},
 		"both":              {url.Values{"scope": {"sid"}, "token": {raw}, "id": {"x"}}, 422, rescind.Key{}, "not both"},
-		"no scope":          {url.Values{"token": {raw}}, 422, rescind.Key{}, "say what to revoke"},
+		"no scope":          {url.Values{"token": {raw}}, 422, rescind.Key{}, "choose what to revoke"},
 		"forged": {url.Values{"scope": {"sub"}, "token": {raw[:len(raw)-4] + "AAAA"}}, 422, rescind.Key{},
 			"signature does not match"},
 		"a huge form": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 100<<10)}}, 422, rescind.Key{},
-			"longer than 64 KiB"},
+			"larger than 64 KiB"},
 		"an identifier of 2K": {url.Values{"scope": {"sid"}, "id": {strings.Repeat("x", 2000)}}, 422, rescind.Key{}, "id"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -323,7 +323,7 @@ func TestADashboardOfAnEmptyNode(t *testing.T) {
 	r.node.status = cluster.Status{}
 	body := r.page("GET", "/", r.signIn(testAdmin), nil).Body.String()
 	for _, want := range []string{
-		"not ready", "no logout was accepted here", "Nothing has happened", "alone by configuration",
+		"not ready", "accepted no logouts", "No events yet", "configured to run alone",
 	} {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page lacks %q:\n%s", want, body)

@@ -45,7 +45,7 @@ func TestMetricsAreDocumented(t *testing.T) {
 			m[1], kindOfMetric(exported, m[1]), strings.ReplaceAll(m[3], ",", ", "), help))
 	}
 	slices.Sort(rows)
-	table := "| metric | kind | labels | says |\n|---|---|---|---|\n" + strings.Join(rows, "")
+	table := "| metric | kind | labels | description |\n|---|---|---|---|\n" + strings.Join(rows, "")
 	for name := range namesIn(exported) {
 		if strings.HasPrefix(name, "rescind_") && !strings.Contains(table, "| `"+name+"` |") {
 			t.Errorf("%s is exported and not described", name)

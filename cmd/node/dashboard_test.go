@@ -107,7 +107,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.submit("main button")
 	b.reads(".failure", "not an admin token")
 	b.signIn(s.admin)
-	b.reads("#live-problems", "Nothing is wrong right now")
+	b.reads("#live-problems", "No current problems")
 	for _, want := range []string{"node2", "node3"} {
 		b.reads("#live-members", want)
 	}
@@ -161,7 +161,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.open("/dashboard/check")
 	b.fill("#token", phone.AccessToken)
 	b.submit("main form button")
-	b.reads("[role=status] h2", "Refused: 401")
+	b.reads("[role=status] h2", "Rejected: 401")
 	b.reads("[role=status]", "it is revoked, whenever the token was issued")
 	b.picture("check")
 	page := ask(b, chromedp.OuterHTML(chromedp.CSS("html")))
@@ -172,8 +172,8 @@ func TestDashboardInABrowser(t *testing.T) {
 	// What goes wrong is said in words, and listed.
 	s.nats.Shutdown()
 	b.open("/")
-	b.reads("#live-problems", "NATS can't be reached")
-	b.reads("#live-problems", "The other transport goes on alone")
+	b.reads("#live-problems", "NATS is unreachable")
+	b.reads("#live-problems", "The other transport still works")
 	b.reads("#live-events", "nats is disconnected")
 	b.reads("#health", "degraded")
 	b.picture("overview-degraded")
@@ -205,7 +205,7 @@ func TestDashboardWithoutJavaScript(t *testing.T) {
 	call(b, emulation.SetScriptExecutionDisabled, emulation.SetScriptExecutionDisabledParams{Value: true})
 	b.signIn(s.admin)
 	b.reads("#live-members", "node3")
-	b.reads("#live-problems", "Nothing is wrong right now")
+	b.reads("#live-problems", "No current problems")
 	raw := s.login("ada", "phone").AccessToken
 	b.open("/dashboard/revoke")
 	b.fill("#token", raw)
@@ -231,7 +231,7 @@ func TestPlaygroundInABrowser(t *testing.T) {
 	b.reads("section[aria-label='Sessions in Browser B'] .answers", "node3 200")
 	b.picture("playground-before")
 	b.submit("section[aria-label='Sessions in Browser A'] button[value=logout]")
-	b.reads("section[aria-label='Sessions in Browser A'] .over", "Refused on every node after")
+	b.reads("section[aria-label='Sessions in Browser A'] .over", "Rejected on every node after")
 	for i := range s.services {
 		b.reads("section[aria-label='Sessions in Browser A'] .answers", fmt.Sprintf("node%d 401 after", i+1))
 		b.reads("section[aria-label='Sessions in Browser B'] .answers", fmt.Sprintf("node%d 200", i+1))
@@ -243,7 +243,7 @@ func TestPlaygroundInABrowser(t *testing.T) {
 	b.reads(".failure", "revoked")
 	b.open(dashboard.PlaygroundPath)
 	b.submit("form[action$=login]:has([name=browser][value='1']) button[name=only]")
-	b.reads("section[aria-label='Sessions in Browser B'] .over", "one session only")
+	b.reads("section[aria-label='Sessions in Browser B'] .over", "only one session")
 	b.submit("section[aria-label='Sessions in Browser B'] article:last-child button[value=steal]")
 	b.reads("section[aria-label='Sessions in Browser B'] article:last-child", "A thief")
 	b.picture("playground-theft")

@@ -141,7 +141,7 @@ func (r httpAnswer) ofPage() answer {
 	switch {
 	case result == "Revoked":
 		a.reply = replyDone
-	case strings.Contains(result, "not everybody has confirmed"):
+	case strings.Contains(result, "some nodes have not confirmed"):
 		a.reply = replyUnconfirmed
 	case strings.Contains(result, "is not confirmed"):
 		a.reply = replyUnavailable

@@ -22,27 +22,27 @@ type (
 )
 
 var ofFollower = []metric{
-	{"ready", "1 if the node answers checks.", "",
+	{"ready", "1 if the node is ready to answer checks.", "",
 		func(s status, put put) { put(s.Ready) }},
-	{"staleness_bound_seconds", "How far the node may be behind the members; +Inf if no bound can be stated.", "",
+	{"staleness_bound_seconds", "Upper bound on how far the node is behind the members; +Inf if unknown.", "",
 		func(s status, put put) { put(series.Age(s.Staleness, s.Known)) }},
-	{"revocations", "Live revocations.", "scope",
+	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
 				put(s.Revocations[scope], scope.String())
 			}
 		}},
-	{"revocations_bytes", "Memory of the live revocations: Bloom filter and exact tables.", "",
+	{"revocations_bytes", "Memory used by revocations: the Bloom filter and the exact tables.", "",
 		func(s status, put put) { put(s.Filter.Bytes) }},
-	{"filter_false_positives_total", "Identifiers of which the Bloom filter said maybe and the exact table no.", "",
+	{"filter_false_positives_total", "Lookups that matched the Bloom filter but not the exact table.", "",
 		func(s status, put put) { put(s.Filter.FalsePositives) }},
-	{"records_reconciled_total", "Records that were missing here and that only a comparison found.", "",
+	{"records_reconciled_total", "Missing records that only anti-entropy found.", "",
 		func(s status, put put) { put(s.Healed) }},
 	{"memory_corruptions_total", "Parts of the revocation list in memory that were found corrupted.", "",
 		func(s status, put put) { put(s.Unsound) }},
 	{"revocations_pending", "Revocations that are in effect only at this follower; absent on a member.", "",
 		func(s status, put put) { put(s.Pending) }},
-	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
+	{"followers", "Direct and indirect followers of this node; absent if the node accepts no followers.", "",
 		func(s status, put put) {
 			if f := s.Followers; f != nil {
 				put(len(f.Followers) + f.Below)

@@ -123,7 +123,7 @@ type Revoked struct {
 
 // Why Admit refuses.
 var (
-	ErrNoOperator = errors.New("dashboard: no operator has this token")
+	ErrNoOperator = errors.New("dashboard: no administrator has this token")
 	ErrTooMany    = errors.New("dashboard: too many attempts to sign in")
 )
 

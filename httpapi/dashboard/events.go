@@ -69,7 +69,8 @@ func (e *events) follow(ctx context.Context, n Node) {
 			}
 			if listed == burst {
 				e.add(event{
-					At: ev.At, Kind: "more", What: "more revocations came within a second than are listed; the charts count them all",
+					At: ev.At, Kind: "more", What: "some revocations in this second are not listed; the charts " +
+						"count all of them",
 				})
 				break
 			}
@@ -154,7 +155,7 @@ func (e *events) compare(now time.Time, st cluster.Status, problems []diagnosis.
 	}
 	for _, name := range slices.Sorted(maps.Keys(last.problems)) {
 		if _, there := next.problems[name]; !there {
-			tell("solved", "no longer: "+last.problems[name])
+			tell("solved", "resolved: "+last.problems[name])
 		}
 	}
 }

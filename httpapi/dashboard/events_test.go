@@ -84,9 +84,9 @@ func TestWhatDiffersIsListed(t *testing.T) {
 	}
 	want := []string{
 		"ready: this node is no longer ready", "member: b is silent", "member: c is alive", "transport: nats is disconnected",
-		"problem: a new problem", "solved: no longer: an old problem, older",
+		"problem: a new problem", "solved: resolved: an old problem, older",
 		"ready: this node is ready", "member: b has been removed", "member: c has been removed",
-		"solved: no longer: a new problem",
+		"solved: resolved: a new problem",
 	}
 	if strings.Join(got, "\n") != strings.Join(want, "\n") {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))

@@ -18,22 +18,23 @@ type revokeChoice struct {
 
 // effects say what a revocation does to people.
 var effects = map[rescind.Scope]string{
-	rescind.ScopeJTI:      "This one token will be refused.",
+	rescind.ScopeJTI:      "This one token will be rejected.",
 	rescind.ScopeSID:      "One session will end, with all its tokens.",
 	rescind.ScopeSub:      "This user will be logged out on every device, and can log in again.",
-	rescind.ScopeClientID: "All users of this application will be locked out: its new tokens will be refused, too.",
-	rescind.ScopeKID:      "All tokens that this key signs will be refused, new ones too. The issuer needs another key.",
-	rescind.ScopeIss:      "All users of this issuer will be logged out, and can log in again.",
+	rescind.ScopeClientID: "All users of this application will be locked out: its new tokens will be rejected too.",
+	rescind.ScopeKID: "All tokens signed with this key will be rejected, including new ones. The issuer will " +
+		"need another key.",
+	rescind.ScopeIss: "All users of this issuer will be logged out, and can log in again.",
 }
 
 func revokeChoices(chosen rescind.Scope) []revokeChoice {
 	out := []revokeChoice{
 		{Value: "jti", Name: "This token", Note: "jti"},
 		{Value: "sid", Name: "Its session: log out this device", Note: "sid"},
-		{Value: "sub", Name: "Its subject: log out everywhere; newer tokens go on", Note: "sub"},
+		{Value: "sub", Name: "Its subject: log out everywhere; later tokens stay valid", Note: "sub"},
 		{Value: "client_id", Name: "Its client: all users of one application", Note: "client_id or azp"},
-		{Value: "kid", Name: "Its key: everything that was signed with it", Note: "kid"},
-		{Value: "iss", Name: "Its issuer: everybody; newer tokens go on", Note: "iss"},
+		{Value: "kid", Name: "Its key: all tokens signed with that key", Note: "kid"},
+		{Value: "iss", Name: "Its issuer: log out all users; later tokens stay valid", Note: "iss"},
 	}
 	for i := range out {
 		out[i].Checked = out[i].Value == chosen.String()
@@ -89,7 +90,7 @@ func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 	}{d.head("Revoke", o.Name), p, effects[p.Revocation.Scope], d.sessions.propose(sessionOf(r), p, time.Now())})
 }
 
-var errNoPlan = errors.New("that summary was confirmed already, has expired, or was replaced by a later one")
+var errNoPlan = errors.New("that summary was already confirmed, has expired, or was replaced by a later one")
 
 // revoke does what a summary has shown, and shows the receipt above a new form.
 func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
@@ -121,16 +122,16 @@ func (d *Dashboard) refuse(w http.ResponseWriter, o Operator, f Form, err error)
 
 func formOf(r *http.Request) (Form, error) {
 	if err := r.ParseForm(); err != nil {
-		return Form{}, errors.New("the form can't be read, or is longer than 64 KiB")
+		return Form{}, errors.New("the form is malformed, or is larger than 64 KiB")
 	}
 	get := func(name string) string { return strings.TrimSpace(r.PostForm.Get(name)) }
 	f := Form{Token: bearer(get("token")), Issuer: get("iss"), ID: get("id"), Reason: get("reason")}
 	var err error
 	if f.Scope, err = rescind.ParseScope(get("scope")); err != nil {
-		return f, errors.New("say what to revoke")
+		return f, errors.New("choose what to revoke")
 	}
 	if f.Ack, err = rescind.ParseAck(get("ack")); err != nil {
-		return f, errors.New("say how many nodes must have it")
+		return f, errors.New("choose how many nodes must acknowledge the revocation")
 	}
 	switch {
 	case f.Token != "" && (f.ID != "" || f.Issuer != ""):
@@ -184,10 +185,11 @@ func verdictOf(err error) (verdict, class, reason string) {
 	switch token.Status(err) {
 	case http.StatusOK:
 		return "Accepted: 200",
-			"alive", "no revocation known here covers it, and form, signature, claims and times are in order"
+			"alive", "the token's format, signature, claims and times are valid, and this node has no revocation " +
+				"that covers it"
 	case http.StatusServiceUnavailable:
-		return "Not known right now: 503", "one-way", reason
+		return "Cannot be checked right now: 503", "one-way", reason
 	default:
-		return "Refused: 401", "silent", reason
+		return "Rejected: 401", "silent", reason
 	}
 }

@@ -24,7 +24,8 @@ func TestFailedRevocationMayBeInForce(t *testing.T) {
 		w := httptest.NewRecorder()
 		d.revoke(w, r, operator("o"))
 		page := w.Body.String()
-		if strings.Contains(page, "may enforce it") != reached || strings.Contains(page, "revoked nothing") == reached {
+		if strings.Contains(page, "already enforce") != reached ||
+			strings.Contains(page, "revoked nothing") == reached {
 			t.Errorf("the node was reached: %t, and the page says %s", reached, page)
 		}
 	}

@@ -57,7 +57,7 @@ func (d *Dashboard) live(w http.ResponseWriter, r *http.Request, _ Operator) {
 	defer d.streams.Add(-1)
 	if d.streams.Add(1) > maxStreams {
 		w.Header().Set("Retry-After", "10")
-		http.Error(w, "too many pages are open", http.StatusServiceUnavailable)
+		http.Error(w, "too many dashboard pages are open", http.StatusServiceUnavailable)
 		return
 	}
 	s := stream{w: w, every: liveEvery, names: fragments, drained: d.cfg.Drained}

@@ -67,7 +67,7 @@ func TestStreamSendsWhatHasChanged(t *testing.T) {
 		t.Fatalf("%d, %s", resp.StatusCode, got)
 	}
 	lines := bufio.NewScanner(resp.Body)
-	if first := readUntil(t, lines, "live-events", "Nothing has happened"); len(first) != len(fragments) {
+	if first := readUntil(t, lines, "live-events", "No events yet"); len(first) != len(fragments) {
 		t.Errorf("at first it sends %v; want all", first)
 	}
 	n.change(func(st *cluster.Status) {

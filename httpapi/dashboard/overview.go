@@ -160,12 +160,12 @@ func rowOf(m cluster.Member) memberRow {
 
 // tiles returns the four figures that matter, and the others.
 func tiles(st cluster.Status) (first, internals []tile) {
-	note := "it has synchronised with no peer"
+	note := "this node has not synchronised with any peer"
 	if len(st.Members) > 0 {
-		note = "not every member that counts has answered this node"
+		note = "some members have not answered this node yet"
 	}
 	if st.Staleness.Known {
-		note = "what others acknowledged before is known here"
+		note = "this node has every revocation acknowledged longer ago"
 	}
 	limit := "no limit"
 	if st.Max > 0 {
@@ -173,30 +173,30 @@ func tiles(st cluster.Status) (first, internals []tile) {
 	}
 	perRecord := ""
 	if st.Total > 0 {
-		perRecord = fmt.Sprintf("%.0f bytes a revocation", float64(st.Filter.Bytes)/float64(st.Total))
+		perRecord = fmt.Sprintf("%.0f bytes per revocation", float64(st.Filter.Bytes)/float64(st.Total))
 	}
 	batch := ""
 	if st.Counters.Commits > 0 {
-		batch = fmt.Sprintf("%.1f revocations in each, all synced",
+		batch = fmt.Sprintf("%.1f revocations per commit, all synced",
 			float64(st.Counters.Revoked+st.Counters.Applied)/float64(st.Counters.Commits))
 	}
 	first = []tile{
 		reachTile(st),
-		{"May be behind by", showStaleness(st.Staleness.Bound, st.Staleness.Known), note},
+		{"Staleness", showStaleness(st.Staleness.Bound, st.Staleness.Known), note},
 		{"Live revocations", showCount(st.Total), limit},
 		{"Accepted here", showCount(st.Counters.Revoked), showCount(st.Counters.Applied) + " came from other nodes"},
 	}
 	return first, []tile{
 		{"Filter fill", fmt.Sprintf("%.1f %%", 100*st.Filter.Fill),
-			showCount(st.Filter.FalsePositives) + " false positives, each put right by the exact table"},
-		{"Memory of the set", showBytes(st.Filter.Bytes), perRecord},
+			showCount(st.Filter.FalsePositives) + " false positives, all corrected by the exact table"},
+		{"Revocation memory", showBytes(st.Filter.Bytes), perRecord},
 		{"Commits to disk", showCount(st.Counters.Commits), batch},
 		{
 			"Repairs", showCount(st.Counters.Repairs),
-			fmt.Sprintf("gaps asked for; comparisons: %d equal, %d different, %d unanswered",
+			fmt.Sprintf("gaps requested; anti-entropy rounds: %d equal, %d different, %d unanswered",
 				st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered),
 		},
-		{"Up for", readable.Duration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
+		{"Uptime", readable.Duration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
 	}
 }
 
@@ -212,7 +212,8 @@ func reachTile(st cluster.Status) tile {
 			n[m.State]++
 		}
 		return tile{
-			"Others heard", showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
+			"Other members reached",
+			showCount(n[cluster.MemberAlive]), showCount(n[cluster.MemberUnreachable]) + " unreachable",
 		}
 	}
 	note := fmt.Sprintf("%d are needed", q.Need)
@@ -220,7 +221,7 @@ func reachTile(st cluster.Status) tile {
 		note += "; not reached: " + strings.Join(q.Missing, ", ")
 	}
 	if len(q.Before) > 0 {
-		note += "; the list is changing, and a majority of " + strings.Join(q.Before, ", ") + " is needed, too"
+		note += "; the member list is changing, and a majority of " + strings.Join(q.Before, ", ") + " is needed, too"
 	}
 	return tile{"Members reached", fmt.Sprintf("%d of %d", q.Reached, q.Size), note}
 }

@@ -44,7 +44,7 @@ func TestOverviewOfARelay(t *testing.T) {
 	})
 	page := strings.Join(newDashboard(t, n, t.Context()).render(time.Now()), "\n")
 	for text, want := range map[string]bool{
-		"member-b": true, "&lt;relay&gt;": true, "402 of at most 1000": true, "first 200": true, "node is alone": false,
+		"member-b": true, "&lt;relay&gt;": true, "402 of at most 1000": true, "first 200": true, "runs alone": false,
 		`Furthest behind: <b>pod</b> <span class="pill one-way">1 min 0 s`: true,
 		"<ul><li><b>slow-relay": true, "1 below it, furthest behind: <b>pod": true,
 	} {

@@ -157,7 +157,7 @@ func (p *Playground) login(w http.ResponseWriter, r *http.Request) {
 	b, err := p.browserOf(r)
 	user, device := strings.TrimSpace(r.PostFormValue("user")), strings.TrimSpace(r.PostFormValue("device"))
 	if err == nil && (user == "" || len(user) > 64 || len(device) > 64) {
-		err = errors.New("name a user, and a device if you like, in at most 64 bytes each")
+		err = errors.New("enter a user and, optionally, a device, of at most 64 bytes each")
 	}
 	if err != nil {
 		p.show(w, http.StatusUnprocessableEntity, err)
@@ -166,7 +166,7 @@ func (p *Playground) login(w http.ResponseWriter, r *http.Request) {
 	options := issuer.LoginOptions{ClientID: "playground", Claims: map[string]any{"device": device}}
 	if r.PostFormValue("only") != "" {
 		options.Only = issuer.OnePerSubject
-		p.asking("A later login of this user allows one session only.")
+		p.asking("A later login by this user allows only one session.")
 	}
 	pair, err := p.nodes[p.nodeOf(b)].Issuer.Login(r.Context(), user, options)
 	if err == nil {
@@ -203,7 +203,7 @@ func (p *Playground) act(w http.ResponseWriter, r *http.Request) {
 	i := slices.IndexFunc(b.visits, func(v *visit) bool { return v.id == id })
 	if i < 0 {
 		p.mu.Unlock()
-		p.show(w, http.StatusUnprocessableEntity, errors.New("that session is no longer here"))
+		p.show(w, http.StatusUnprocessableEntity, errors.New("that session no longer exists"))
 		return
 	}
 	v := b.visits[i]
@@ -270,7 +270,8 @@ func (p *Playground) steal(ctx context.Context, n PlaygroundNode, pair issuer.Pa
 			return err
 		}
 	}
-	p.asking("A thief used a copy of the refresh token. The user's next refresh gave that away, and ended it for both.")
+	p.asking("A thief used a copy of the refresh token. The user's next refresh revealed the reuse and ended the " +
+		"session for both.")
 	if _, err = n.Issuer.Refresh(ctx, pair.RefreshToken); errors.Is(err, token.ErrReused) {
 		return nil
 	}

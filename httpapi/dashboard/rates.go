@@ -55,11 +55,11 @@ func rateChart(now time.Time, bins []bin) chart {
 		}
 	}
 	if len(words) == 0 {
-		c.Empty = "no revocation came in the last 10 minutes"
+		c.Empty = "no revocations in the last 10 minutes"
 		c.Summary = c.Empty
 		return c
 	}
-	c.Summary = "In the last 10 minutes: " + strings.Join(words, ", ") + fmt.Sprintf("; at most %s a second.",
+	c.Summary = "In the last 10 minutes: " + strings.Join(words, ", ") + fmt.Sprintf("; at most %s per second.",
 		showNumber(peak))
 	return c
 }

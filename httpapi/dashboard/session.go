@@ -114,8 +114,8 @@ func (s *sessions) whyEnded(id string) string {
 	if found := s.byID[sha256.Sum256([]byte(id))]; found != nil {
 		return found.why
 	}
-	return "This node does not know your session: it has restarted, you signed in at another node, " +
-		"or too many others have signed in since."
+	return "This node does not know your session: the node has restarted, you signed in at another node, or too many " +
+		"others have signed in since."
 }
 
 // propose keeps p in place of the session's last plan, and returns the ticket that confirms it.
@@ -183,8 +183,8 @@ func exposed(r *http.Request) bool {
 func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 	if exposed(r) {
 		d.signInPage(w, http.StatusForbidden,
-			"This page came without TLS over a network, where others can read along. That token should be replaced. "+
-				"Use https, or reach this node by its loopback address, e.g. through ssh -L.")
+			"The token was sent over the network without TLS, so others could have read it. Replace that token. Use "+
+				"https, or reach this node on its loopback address, for example through ssh -L.")
 		return
 	}
 	operator, err := d.cfg.Admit(r, strings.TrimSpace(r.PostFormValue("token")))

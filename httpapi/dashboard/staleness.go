@@ -21,7 +21,7 @@ var peerClasses = []string{"c1", "c3", "c4", "c5", "c6"}
 // stalenessChart draws how far this node may have been behind: all in all, and
 // with respect to the members that hold it back most.
 func stalenessChart(now time.Time, bins []bin, st cluster.Status) chart {
-	c := chart{ID: "staleness", Title: "How far this node may be behind"}
+	c := chart{ID: "staleness", Title: "Staleness: how far this node may be behind"}
 	x, y := timeAxis(now), durations(floor, top)
 	c.belowTimes(x)
 	c.besideDurations(y)
@@ -47,9 +47,9 @@ func stalenessChart(now time.Time, bins []bin, st cluster.Status) chart {
 	}
 	c.Summary = "Right now: " + value
 	if len(words) > 0 {
-		c.Summary += "; in respect of members: " + strings.Join(words, ", ")
+		c.Summary += "; per member: " + strings.Join(words, ", ")
 	}
-	c.Summary += ". Where there is no line it was unknown."
+	c.Summary += ". Gaps in a line mean that the staleness was unknown."
 	return c
 }
 

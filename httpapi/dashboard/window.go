@@ -77,7 +77,7 @@ func windowChart(now time.Time, bounds []time.Duration, bins []bin) chart {
 	}
 	_, n := quantile(bounds, all, 0.5)
 	if n == 0 {
-		c.Empty = "no logout was accepted here in the last 10 minutes"
+		c.Empty = "this node accepted no logouts in the last 10 minutes"
 		c.Summary = c.Empty
 		return c
 	}

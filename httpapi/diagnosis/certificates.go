@@ -29,12 +29,12 @@ func (c Certificate) Soon(now time.Time) bool {
 // What the end of each file does, by its setting.
 var (
 	expiredMeans = map[string]string{
-		"http.tls-cert-file": "Clients that check certificates can't connect to this node: " +
-			"neither services that ask it, nor operators.",
-		"admin.client-ca-file":  "Operators whose certificate is of that authority are not let in.",
-		"admin.client-crl-file": "A list that is out of date lets nobody in: no operator gets in by certificate.",
+		"http.tls-cert-file": "Clients that verify certificates cannot connect to this node, including services " +
+			"and operators.",
+		"admin.client-ca-file":  "Administrators with a certificate from that CA are rejected.",
+		"admin.client-crl-file": "While the CRL is out of date, every administrator's client certificate is rejected.",
 	}
-	otherMeans = "What it is for is refused."
+	otherMeans = "Connections that depend on it are rejected."
 )
 
 // certificates is about what expires.
@@ -47,12 +47,13 @@ func certificates(v View) (found []Problem) {
 		if !ok {
 			means = otherMeans
 		}
-		p := Problem{"certificate-expires", Warning, fmt.Sprintf("What %s names is good for %s more, until %s.",
+		p := Problem{"certificate-expires", Warning, fmt.Sprintf("The certificate or CRL in %s expires in %s, at %s.",
 			c.Setting, readable.Duration(c.Expires.Sub(v.Now)), c.Expires.UTC().Format(time.RFC3339)),
-			"After that: " + means, "Renew the file. It is read again when it changes; this takes no restart."}
+			"After that: " + means, "Renew the file. The node reloads it without a restart."}
 		if c.Expired(v.Now) {
 			p.Name, p.Severity, p.Meaning = "certificate-expired", Critical, means
-			p.What = fmt.Sprintf("What %s names is out of date since %s.", c.Setting, c.Expires.UTC().Format(time.RFC3339))
+			p.What = fmt.Sprintf(
+				"The certificate or CRL in %s expired at %s.", c.Setting, c.Expires.UTC().Format(time.RFC3339))
 		}
 		found = append(found, p)
 	}

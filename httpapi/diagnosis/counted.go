@@ -10,57 +10,64 @@ func counted(v View) (found []Problem) {
 		Problem
 	}{
 		{now.Refused - before.Refused, Problem{"foreign-messages", Warning,
-			"Messages came that are not encrypted with this cluster's key, or are of another cluster",
-			"They were ignored. If they come from one of your nodes, that one takes no part.",
-			"Compare cluster.key and cluster.name on all nodes; while transport keys are being rotated, " +
-				"cluster.transport-keys-file. Otherwise somebody else sends to this port: close it to strangers."}},
+			"This node received messages that have the wrong key or come from another cluster",
+			"The messages were ignored. If one of your nodes sent them, that node is not part of the cluster.",
+			"Compare cluster.key-file, cluster.transport-keys-file and cluster.name on all nodes. If they match, " +
+				"another host is sending to this port: restrict it with a firewall."}},
 		{now.Unsound - before.Unsound, Problem{"unsound", Critical, "Parts of the revocation list in memory were corrupted",
-			"The next comparison with a peer repairs it. Until then a revoked token may have been accepted here.",
+			"The next anti-entropy round with a peer repairs the list. Until then, this node may accept a " +
+				"revoked token.",
 			"Take this machine out of service and test its memory."}},
 		{now.Healed - before.Healed,
-			Problem{"healed", Notice, "Records were missing here and were found only by a comparison with another node",
-				"They are here now. A few are usual after a crash, or after a start in a busy cluster.",
-				"If it goes on, look for a node with failing memory or a failing disk."}},
+			Problem{"healed", Notice, "Anti-entropy found records that this node was missing",
+				"The records are repaired. A few are normal after a crash, or after a start in a busy cluster.",
+				"If this continues, look for a node with failing memory or a failing disk."}},
 		{now.Malformed - before.Malformed, Problem{"malformed", Warning,
-			"Messages could not be understood although they were encrypted with the right key",
-			"They were ignored. What they carried is asked for again.",
-			"Look for a node with another build, or with failing memory."}},
+			"Messages were encrypted with the right key but could not be parsed",
+			"The messages were ignored. This node requests their contents again.",
+			"Look for a node that runs a different build or has failing memory."}},
 		{now.TooStale - before.TooStale,
-			Problem{"too-stale", Warning, "Checks asked for a staleness that this node could not meet",
-				"They got 503.",
-				"If this node is behind, see above. Otherwise the bound is too tight: " +
-					"the staleness is usually below half a second."}},
+			Problem{"too-stale", Warning, "Checks required a staleness limit that this node could not meet",
+				"Those checks got 503.",
+				"If this node is stale, fix that first. Otherwise relax the limit: staleness is normally below " +
+					"half a second."}},
 		{now.WaitTimeouts - before.WaitTimeouts,
-			Problem{"version-waits", Warning, "Checks waited in vain for the version of a logout",
-				"They got 503, and should have asked again.",
-				"If this node is behind, see above. Otherwise clients send versions that no node has given them."}},
+			Problem{"version-waits", Warning, "Checks timed out waiting for the revocation in Rescind-Version",
+				"Those checks got 503, and the clients should retry.",
+				"If this node is stale, fix that first. Otherwise clients are sending versions that no node issued."}},
 		{now.WaitsRefused - before.WaitsRefused, Problem{"version-waits-refused", Warning,
-			"Checks with a version were refused, because too many wait already",
-			"They got 503.",
-			"If this node is behind, see above. Otherwise somebody sends invented versions: find out who."}},
+			"Checks with Rescind-Version were rejected because too many were already waiting",
+			"Those checks got 503.",
+			"If this node is stale, fix that first. Otherwise find the client that is sending made-up versions."}},
 		{now.Dropped - before.Dropped,
-			Problem{"messages-dropped", Notice, "Messages came faster than this node could take them",
-				"Nothing is lost for good: gaps are found and asked for again.",
-				"Give the machine more processor, or revoke in smaller bursts."}},
+			Problem{"messages-dropped", Notice,
+				"Messages were dropped because they arrived faster than this node could process them",
+				"No revocation is lost: the node detects gaps and requests the missing records.",
+				"Give the node more CPU, or revoke in smaller bursts."}},
 		{now.Unsigned + now.ForgedAcks + now.Epochs + now.Numbers + now.Newcomers - before.Unsigned -
 			before.ForgedAcks - before.Epochs - before.Numbers - before.Newcomers, Problem{
-			"rogue-member", Critical, "Somebody who has the cluster key says what can't be true of other members",
-			"It is not believed: only a member itself says that it leaves, and in which epoch it is.",
-			"Find the node, by its address in the log of the network. Then rotate the transport keys away from it: " +
-				"rescind keys rotate."}},
+			"rogue-member", Critical, "A holder of the cluster key sent forged messages about other members",
+			"The forged messages were rejected, but the sender can still read this cluster's traffic and " +
+				"revoke tokens.",
+			"Look for an unknown node in 'rescind members', and stop it. Then change the cluster key, starting with " +
+				"'rescind keys cluster add'. If you use cluster.transport-keys-file, replace those keys first. See " +
+				"docs/keys.md."}},
 		{now.TurnedAway - before.TurnedAway,
-			Problem{"turned-away", Critical, "Nodes were turned away, because there is no room for more members here",
-				"They report it and do not become ready. Nothing that they accept counts here.",
-				"Stop members that are not needed. Members that left have freed their places."}},
+			Problem{"turned-away", Critical,
+				"Joining nodes were rejected because the cluster has reached its member limit",
+				"Those nodes do not become ready, and this node ignores their revocations.",
+				"Stop members that you do not need, run nodes that only check tokens as followers (cluster.follow), " +
+					"or raise cluster.max-members."}},
 		{now.Crowded - before.Crowded, Problem{"streams-crowded-out", Warning,
-			"There was no room to remember the streams of all members that there have been",
-			"What they revoked is kept. A node that was away for long may have to be sent the whole set again, " +
-				"and a new one may wait longer until it is ready.",
-			"Keep the data folders of nodes that are started again: each new folder is a new member."}},
+			"This node dropped the replication state of former members because there have been too many",
+			"Their revocations are kept. A node that was down for a long time may need a full transfer, and a new " +
+				"node may take longer to become ready.",
+			"Keep each node's data directory across restarts: every new directory counts as a new member."}},
 		{now.ReadsDropped - before.ReadsDropped,
-			Problem{"reads-dropped", Notice, "Requests of others to read this node's set found no room",
-				"They ask again, or ask another node.",
-				"Nothing, if nodes are just starting. Otherwise this machine is overloaded."}},
+			Problem{"reads-dropped", Notice,
+				"This node was too busy to serve other nodes' requests for its revocation list",
+				"Those nodes retry, or use another node.",
+				"This is normal while nodes are starting. Otherwise this machine is overloaded."}},
 	} {
 		found = append(found, c.seen(c.n)...)
 	}
@@ -70,13 +77,16 @@ func counted(v View) (found []Problem) {
 // uses is about one-time tokens.
 func uses(v View) (found []Problem) {
 	now, before := v.Counters, v.Before
-	double := Problem{"double-use", Critical, "One-time tokens were used here although another node had accepted them",
-		"Both uses went through. It was found when they met, and the session has been ended if so configured.",
-		"Use mode strict where that matters. If it is many, somebody tries it on purpose: the log names them by digest."}
-	undecided := Problem{"undecided", Critical, "Strict uses of one-time tokens could not be decided",
-		"They got 503, and such a token may have been consumed although no request was let through.",
-		"JetStream has no quorum, is away, or is not known to sync its files: the log says which. " +
-			"Check the servers in nats.url."}
+	double := Problem{"double-use", Critical,
+		"This node accepted one-time tokens that another node had already accepted",
+		"Both uses succeeded, and the nodes detected the conflict afterwards. The session was ended if " +
+			"one-time.on-double-use requires it.",
+		"Use mode strict where a second use matters. Many double uses suggest an attack; the log lists the " +
+			"tokens by digest."}
+	undecided := Problem{"undecided", Critical, "Uses of strict one-time tokens could not be decided",
+		"Those requests got 503. Their tokens may have been consumed although no request succeeded.",
+		"JetStream has no quorum, is unreachable, or is not known to sync its files; the log shows which. Check the " +
+			"servers in nats.url."}
 	return append(double.seen(now.DoubleUses-before.DoubleUses),
 		undecided.seen(now.ConsumeUndecided-before.ConsumeUndecided)...)
 }
@@ -86,6 +96,6 @@ func (p Problem) seen(n uint64) []Problem {
 	if n == 0 || n >= 1<<63 { // counted backwards: Before is of an earlier life
 		return nil
 	}
-	p.What += fmt.Sprintf(": %d in the last minutes.", n)
+	p.What += fmt.Sprintf(": %d in the last few minutes.", n)
 	return []Problem{p}
 }

@@ -39,45 +39,45 @@ func TestProblems(t *testing.T) {
 		says   string // in one of the texts
 	}{
 		"nothing":  {func(*View) {}, "", ""},
-		"draining": {func(v *View) { v.Draining = true }, "draining notice", "told to stop"},
+		"draining": {func(v *View) { v.Draining = true }, "draining notice", "shutting down"},
 		"not ready": {func(v *View) { v.Ready, v.Reasons = false, says(cluster.ReasonLooking, "looking for a peer") },
 			"not-ready critical", "not ready: looking for a peer."},
 		"no peer": {func(v *View) {
 			v.Members = nil
 			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
-		}, "staleness-unknown critical", "no peer"},
+		}, "staleness-unknown critical", "any peer"},
 		"a silent peer": {func(v *View) {
 			v.Staleness, v.Reasons = cluster.Staleness{}, says(cluster.ReasonNoPeer, "no peer reached; this and that")
-		}, "staleness-unknown critical", "not every member"},
+		}, "staleness-unknown critical", "some members have not answered"},
 		"stale": {func(v *View) { v.Staleness.Bound = 61 * time.Second }, "stale critical",
 			"1 min 1 s behind"},
 		"silent": {silent, "member-silent warning",
-			"c has been unreachable for 12.0 s. It lacks 4 revocations"},
+			"c has been unreachable for 12.0 s. It has not acknowledged 4 of this node's revocations"},
 		"silent and stale": {func(v *View) { silent(v); v.Staleness.Bound = time.Minute },
 			"stale critical, member-silent warning", ""},
 		"one way": {func(v *View) { v.Members[0].Staleness = 20 * time.Second },
-			"member-one-way warning", "b is heard, but has confirmed nothing of this node for 20.0 s"},
+			"member-one-way warning", "b arrive, but it has not acknowledged this node for 20.0 s"},
 		"one way from the start": {func(v *View) { v.Members[0].Known = false }, "member-one-way warning",
-			"b is heard, and has confirmed nothing yet"},
+			"b arrive, but it has not acknowledged this node yet"},
 		"just started": {func(v *View) { v.Members[0].Known, v.Uptime = false, time.Second }, "", ""},
 		"same name": {func(v *View) { v.Members[0].Name = "c" }, "members-same-name warning",
-			"Give each node a node.name and a data folder of its own; all keep one cluster.name"},
+			"Give each node its own node.name and data.dir, and keep the same cluster.name"},
 		"the same as this one": {func(v *View) { v.Members[0].Name = v.Name }, "members-same-name warning",
-			"2 members are called a."},
+			"2 members are named a."},
 		"clock of another": {func(v *View) { v.Members[1].ClockSkew = -4 * time.Second }, "clock-skew warning",
 			"c is 4.0 s behind this"},
 		"clock far off": {func(v *View) { v.Members[1].ClockSkew = time.Minute }, "clock-skew critical",
 			"c is 1 min 0 s ahead of this"},
 		"own clock off": {
 			func(v *View) { v.Reasons = says(cluster.ReasonClockOff, "this machine's watch is 40s off") },
-			"clock-off critical", "takes no revocations",
+			"clock-off critical", "accepts no revocations",
 		},
 		"another version": {
 			func(v *View) { v.Reasons = says(cluster.ReasonOtherVersion, "a node that speaks another tongue") },
 			"other-version critical", "Finish the upgrade",
 		},
 		"something else": {func(v *View) { v.Reasons = says("", "a new reason") }, "reason warning",
-			"says: a new reason."},
+			"reports: a new reason."},
 		"a full stream": {func(v *View) {
 			v.Reasons = says(cluster.ReasonStoreFull, "revocations are not acknowledged: the stream is full")
 		}, "store-full critical", "nats stream edit --max-bytes"},
@@ -85,30 +85,30 @@ func TestProblems(t *testing.T) {
 			"store-lost critical", "Do not stop the nodes"},
 		"a stream without an answer": {func(v *View) {
 			v.Ready, v.Reasons = false, says(cluster.ReasonStoreAway, "waiting for the stream of revocations")
-		}, "not-ready critical", "majority of the stream's replicas"},
+		}, "not-ready critical", "the stream has a leader"},
 		"near the limit": {func(v *View) { v.Total = 800 }, "near-limit warning", "and its limit is 1000: 80 %"},
-		"full":           {func(v *View) { v.Total = 1000 }, "full-limit critical", "refused here by 503"},
+		"full":           {func(v *View) { v.Total = 1000 }, "full-limit critical", "logouts with 503"},
 		"a stream near its limit": {func(v *View) { v.Store.SharedBytes, v.Store.SharedLimit = 85, 100 },
 			"near-store warning", "nats stream edit"},
 		"no limit": {func(v *View) { v.Max = 0 }, "", ""},
 		"near the limit of memory": {func(v *View) { v.Filter.Bytes, v.MaxBytes = 90, 100 }, "near-memory warning",
 			"memory.limit"},
 		"out of memory": {func(v *View) { v.Filter.Bytes, v.MaxBytes = 101, 100 }, "full-memory critical",
-			"in 101 bytes"},
+			"holds 101 bytes"},
 		"gossip misses some": {func(v *View) { v.Transports[0].Members = 1 }, "members-inconsistent notice",
-			"it reaches 1 of 2"},
+			"reaches only 1 of the 2"},
 		"gossip within a region": {func(v *View) { v.Transports[0].Members, v.Transports[0].Regional = 1, true }, "", ""},
 		"a folder in use twice": {func(v *View) { v.Members[0].Copied = true }, "identity-conflict critical",
-			"never copy folders"},
+			"Never copy data directories"},
 		"NATS refuses the login": {func(v *View) {
 			v.Transports[1].Connected = false
 			v.Transports[1].Refusal = "the NATS server refuses the credentials in nats.user and nats.password-file"
 		}, "nats-login warning", "nats.password-file"},
 		"NATS down": {func(v *View) { v.Transports[1].Connected, v.Transports[1].LastError = false, "no route" },
-			"transport-down warning", "NATS can't be reached (no route)"},
+			"transport-down warning", "NATS is unreachable (no route)"},
 		"a long error": {func(v *View) {
 			v.Transports[1].Connected, v.Transports[1].LastError = false, "one\n\t* two "+strings.Repeat("x", 300)
-		}, "transport-down warning", "NATS can't be reached (one * two " + strings.Repeat("x", 150) + "...)"},
+		}, "transport-down warning", "NATS is unreachable (one * two " + strings.Repeat("x", 150) + "...)"},
 		"gossip down": {func(v *View) { v.Transports[0].Connected = false }, "transport-down warning",
 			"gossip reaches no other member"},
 		"both down": {
@@ -122,10 +122,12 @@ func TestProblems(t *testing.T) {
 			v.Transports[0].Dropped, v.DroppedBefore = 7, map[string]uint64{"gossip": 7}
 		}, "", ""},
 		"wrong key": {func(v *View) { v.Counters.Refused++ }, "foreign-messages warning",
-			"not encrypted with this cluster's key, or are of another cluster: 1 in the last"},
+			"the wrong key or come from another cluster: 1 in the last"},
 		"memory": {func(v *View) { v.Counters.Unsound = 1 }, "unsound critical", "test its memory"},
 		"healed": {func(v *View) { v.Counters.Healed += 2 }, "healed notice",
-			"another node: 2 in the last minutes."},
+			"was missing: 2 in the last few minutes."},
+		"forged messages": {func(v *View) { v.Counters.Unsigned = 1 }, "rogue-member critical",
+			"change the cluster key, starting with 'rescind keys cluster add'"},
 		"malformed":             {func(v *View) { v.Counters.Malformed = 1 }, "malformed warning", ""},
 		"too stale for a route": {func(v *View) { v.Counters.TooStale = 1 }, "too-stale warning", ""},
 		"waits":                 {func(v *View) { v.Counters.WaitTimeouts = 1 }, "version-waits warning", ""},
@@ -133,13 +135,13 @@ func TestProblems(t *testing.T) {
 		"waits refused":         {func(v *View) { v.Counters.WaitsRefused = 1 }, "version-waits-refused warning", ""},
 		"overrun":               {func(v *View) { v.Counters.Dropped++ }, "messages-dropped notice", ""},
 		"reads":                 {func(v *View) { v.Counters.ReadsDropped = 1 }, "reads-dropped notice", ""},
-		"double use":            {func(v *View) { v.Counters.DoubleUses++ }, "double-use critical", "accepted them: 1 in"},
+		"double use":            {func(v *View) { v.Counters.DoubleUses++ }, "double-use critical", "accepted: 1 in"},
 		"undecided":             {func(v *View) { v.Counters.ConsumeUndecided = 3 }, "undecided critical", "decided: 3 in"},
 		"keys skipped": {func(v *View) {
 			v.Issuers = []Issuer{{Name: "idp", Fetched: true, Keys: 2, KeysSkipped: 1, SkippedReason: "it has 1024 bits"}}
-		}, "issuer-keys-skipped warning", "idp publishes keys that can't be used: 1; of the first, it has 1024 bits."},
+		}, "issuer-keys-skipped warning", "unusable keys: 1. The problem with the first: it has 1024 bits."},
 		"no keys": {func(v *View) { v.Issuers = []Issuer{{Name: "idp", Fetched: true}} },
-			"issuer-keys-missing critical", "refused by 503"},
+			"issuer-keys-missing critical", "tokens get 503"},
 		"keys on their way": {func(v *View) {
 			v.Uptime, v.Issuers = time.Second, []Issuer{{Name: "idp", Fetched: true}}
 		}, "", ""},
@@ -151,7 +153,7 @@ func TestProblems(t *testing.T) {
 			v.Issuers = []Issuer{{Fetched: true, Keys: 1, KeysAge: time.Minute}, {Keys: 1}}
 		}, "", ""},
 		"any audience": {func(v *View) { v.Issuers = []Issuer{{Name: "idp", AnyAudience: true}} },
-			"issuer-any-audience notice", "Set audience"},
+			"issuer-any-audience notice", "set audience"},
 		"counters of a last life": {func(v *View) { v.Counters = cluster.Counters{} }, "", ""},
 		"more members than are listed": {func(v *View) {
 			v.Members = nil

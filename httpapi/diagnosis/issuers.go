@@ -49,10 +49,11 @@ func issuers(v View) (found []Problem) {
 		found = append(found, i.messages("security events", i.Events)...)
 		if i.AnyAudience {
 			found = append(found, Problem{"issuer-any-audience", Notice,
-				fmt.Sprintf("Tokens of %s are accepted whoever they are meant for.", i.Name),
-				"A token that a user gave to another service opens this one, too, " +
-					"and so does an ID token that nothing marks as one.",
-				"Set audience in its entry of tokens.issuers to what aud holds in the tokens for your services."})
+				fmt.Sprintf("Tokens from %s are accepted for any audience.", i.Name),
+				"A token that was issued for another service also works here, and so does an ID token that is not " +
+					"marked as one.",
+				"In the issuer's entry in tokens.issuers, set audience to the aud value of the tokens for " +
+					"your services."})
 		}
 	}
 	if more := len(found) - maxOfIssuers; more > 0 {
@@ -68,47 +69,53 @@ func (i Issuer) messages(kind string, m Messages) (found []Problem) {
 	switch {
 	case m.InVain > 0 && m.Empty:
 		found = append(found, Problem{"issuer-messages-empty", Warning,
-			fmt.Sprintf("The %s of %s end nothing: %s.", kind, i.Name, m.Reason),
-			"Who logs out there stays logged in here.",
-			"Have the issuer put the claim into access tokens, " +
-				"or name it by session-claim or subject-claim in tokens.issuers; or set logout-ends to subject."})
+			fmt.Sprintf("The %s from %s match no tokens: %s.", kind, i.Name, m.Reason),
+			"Users who log out at the issuer stay logged in here.",
+			"Configure the issuer to put the claim in its access tokens, or set session-claim or subject-claim in " +
+				"tokens.issuers, or set logout-ends to subject."})
 	case m.InVain > 0 && m.Proven:
 		found = append(found, Problem{"issuer-messages-refused", Warning,
-			fmt.Sprintf("All %s of %s are refused since one was applied, or since the start: %d; the last because %s.",
+			fmt.Sprintf("Recent %s from %s were all rejected (%d in a row). The last reason: %s.",
 				kind, i.Name, m.InVain, m.Reason),
-			"Who logs out there stays logged in here.",
-			"Compare its entry in tokens.issuers with what it sends, above all the audience."})
+			"Users who log out at the issuer stay logged in here.",
+			"Compare the issuer's entry in tokens.issuers with what the issuer sends, especially logout-audience and " +
+				"events-audience."})
 	case m.InVain > 0:
 		found = append(found, Problem{"issuer-messages-unsigned", Notice,
-			fmt.Sprintf("All %s in the name of %s are refused since one was applied, or since the start: %d; "+
-				"the last because %s.", kind, i.Name, m.InVain, m.Reason),
-			"Somebody tries to log users out, or the issuer signs by a key or an algorithm that is not accepted here.",
-			"Compare algorithms and keys in its entry of tokens.issuers with how it signs these messages."})
+			fmt.Sprintf("Recent %s that claim to come from %s were all rejected (%d in a row). The last reason: %s.",
+				kind, i.Name, m.InVain, m.Reason),
+			"Either somebody is forging logouts, or the issuer signs them with a key or algorithm that this node " +
+				"does not accept.",
+			"Compare the algorithms and keys in the issuer's entry in tokens.issuers with how the issuer signs " +
+				"these messages."})
 	}
 	if m.Stopped != "" {
 		found = append(found, Problem{"issuer-events-stopped", Warning,
-			fmt.Sprintf("%s says that its stream of security events is %s.", i.Name, m.Stopped),
-			"What ends there goes on here until tokens expire.", "Enable the stream at the issuer."})
+			fmt.Sprintf("%s reports that its security event stream is %s.", i.Name, m.Stopped),
+			"Sessions ended at the issuer stay valid here until their tokens expire.",
+			"Enable the stream at the issuer."})
 	}
 	return found
 }
 
 func (i Issuer) keys(uptime time.Duration) (found []Problem) {
-	const look = "The log says what came. Check the URL from this node."
+	const look = "Check that this node can reach the issuer's JWKS URL. The log has the error."
 	switch {
 	case i.Fetched && i.Keys == 0 && uptime > settled:
-		found = append(found, Problem{"issuer-keys-missing", Critical, fmt.Sprintf("The keys of %s can't be had.", i.Name),
-			"All its tokens are refused by 503.", look})
+		found = append(found, Problem{"issuer-keys-missing", Critical, fmt.Sprintf(
+			"The keys of %s are unavailable.", i.Name),
+			"All of the issuer's tokens get 503.", look})
 	case i.Fetched && i.Keys > 0 && i.KeysAge > keysOld:
 		found = append(found, Problem{"issuer-keys-old", Warning,
 			fmt.Sprintf("The keys of %s could not be fetched for %s.", i.Name, readable.Duration(i.KeysAge)),
-			"The last ones are in use. Tokens by a newer key are refused by 503.", look})
+			"The node is using the last keys that it fetched. Tokens signed with a newer key get 503.", look})
 	}
 	if i.KeysSkipped > 0 {
 		found = append(found, Problem{"issuer-keys-skipped", Warning,
-			fmt.Sprintf("%s publishes keys that can't be used: %d; of the first, %s.", i.Name, i.KeysSkipped, i.SkippedReason),
-			"Tokens that they signed are refused. The other keys are in use.",
-			"Have the issuer withdraw them, or replace them by strong keys with a kid each."})
+			fmt.Sprintf("%s publishes unusable keys: %d. The problem with the first: %s.",
+				i.Name, i.KeysSkipped, i.SkippedReason),
+			"Tokens signed with those keys are rejected. The other keys work.",
+			"At the issuer, remove those keys or replace them with strong keys that each have a unique kid."})
 	}
 	return found
 }

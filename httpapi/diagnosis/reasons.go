@@ -11,107 +11,115 @@ type advice struct {
 }
 
 // notAcknowledged is what each trouble with the store means.
-const notAcknowledged = "New logouts get 503 and are in force only where they have arrived. Checks go on. "
+const notAcknowledged = "New logouts get 503 and take effect only on the nodes that they reach. Checks continue. "
 
 // known has a row for each kind of reason; a test compares it with cluster's list.
 var known = map[cluster.ReasonKind]advice{
-	cluster.ReasonFailed: {severity: Critical, meaning: "It takes no revocations.",
-		do: "The log says why. Mend that and start it again."},
+	cluster.ReasonFailed: {severity: Critical, meaning: "The node does not accept revocations.",
+		do: "Fix the cause shown in the log, then restart the node."},
 	cluster.ReasonClosed: {
-		severity: Notice, meaning: "It has been shut down and answers nothing.", do: "Start it again.",
+		severity: Notice, meaning: "The node has shut down and answers no requests.", do: "Start the node again.",
 	},
-	cluster.ReasonLoading: {severity: Notice, meaning: "It knows nothing yet.", do: "Wait."},
-	cluster.ReasonLooking: {severity: Warning, meaning: "It knows no more than its own disk yet.",
-		do: "Wait. If it stays so, check gossip.join, nats.url and the firewall."},
+	cluster.ReasonLoading: {severity: Notice, meaning: "The node has not loaded its revocations yet.", do: "Wait."},
+	cluster.ReasonLooking: {severity: Warning, meaning: "The node has only the revocations on its own disk so far.",
+		do: "Wait. If this persists, check gossip.join, nats.url and the firewall."},
 	cluster.ReasonSynchronising: {severity: Warning,
-		meaning: "It serves from its own disk and is being brought up to date.",
-		do:      "Wait. If it stays so, check TCP between nodes: large messages need it."},
+		meaning: "The node is serving from its own disk while it catches up.",
+		do:      "Wait. If this persists, check TCP between the nodes, which large messages need."},
 	cluster.ReasonNoPeer: {said: true},
 	cluster.ReasonEmpty: {severity: Critical,
-		meaning: "What it lacks may be on a node that does not answer, so it does not say that a token is valid.",
-		do: "Start one of the nodes that hold revocations, or let this one reach them: gossip.join, nats.url, " +
-			"the firewall. Only if this is the first node of a new cluster: cluster.bootstrap: true."},
+		meaning: "An unreachable node may hold revocations that this node lacks, so this node accepts no token.",
+		do: "Start a node that holds the revocations, or let this node reach one: check gossip.join, nats.url and " +
+			"the firewall. Set cluster.bootstrap to true only if this is the first node of a new cluster."},
 	cluster.ReasonNoRoom: {severity: Critical,
-		meaning: "Nobody there counts this node, and it does not learn what the others know.",
-		do:      "Stop members that are not needed. Members that left have freed their places."},
+		meaning: "The members ignore this node, so it does not receive their revocations.",
+		do: "Stop members that you do not need, run this node as a follower (cluster.follow), or raise " +
+			"cluster.max-members."},
 	cluster.ReasonForeignKey: {severity: Critical,
-		meaning: "A node with another cluster.key or cluster.name takes no part, and this may be that node.",
-		do: "Compare cluster.key-file, cluster.transport-keys-file and cluster.name on all nodes. " +
-			"If a stranger sends to these ports, close them to strangers."},
+		meaning: "A node with a different cluster key or cluster.name cannot join. This node may be the " +
+			"misconfigured one.",
+		do: "Compare cluster.key-file, cluster.transport-keys-file and cluster.name on all nodes. If they match, " +
+			"another host is sending to these ports: restrict them with a firewall."},
 	cluster.ReasonNoMajority: {severity: Critical,
-		meaning: "It can't know what a majority of the members has acknowledged since, " +
-			"and none of its own revocations is confirmed by one.",
-		do: "Start the members that are missing, or let this node reach them: gossip.join, nats.url, the firewall. " +
-			"rescind members names them. Only if a majority of the disks is lost for good: rescind members accept-loss."},
+		meaning: "This node may be missing revocations that a majority has acknowledged, and cannot get a majority " +
+			"to confirm its own.",
+		do: "Start the missing members ('rescind members' lists them), or let this node reach them: check " +
+			"gossip.join, nats.url and the firewall. Run 'rescind members accept-loss' only if a majority of the " +
+			"disks is permanently lost."},
 	cluster.ReasonMembers: {severity: Warning,
-		meaning: "What cluster.members says, or who takes part, is not what the cluster counts.",
-		do: "Set cluster.members and node.name alike on all members, change the list by one name at a time, " +
-			"and stop what is not one of them; a node that only checks follows (cluster.follow)."},
+		meaning: "The configured members, or the nodes that are running, differ from the cluster's active member list.",
+		do: "Set the same cluster.members on all members, with each node.name in the list, and change the list by " +
+			"one name at a time. Stop other nodes, or run them as followers (cluster.follow)."},
 	cluster.ReasonNotNamed: {severity: Critical,
-		meaning: "The members neither count this node nor send it what they know, so it can't say that a token is valid.",
-		do:      "Set cluster.follow on this node, or name it in cluster.members on all."},
+		meaning: "The members ignore this node and send it no revocations, so it accepts no token.",
+		do:      "Set cluster.follow on this node, or add it to cluster.members on all members."},
 	cluster.ReasonClockOff: {severity: Critical,
-		meaning: "It takes no revocations, since \"now\" would be wrong, and removes nothing.",
-		do:      "Set this machine's clock by NTP. The node goes on by itself."},
+		meaning: "The node accepts no revocations, because their timestamps would be wrong, and removes no " +
+			"expired ones.",
+		do: "Synchronise this machine's clock with NTP. The node then recovers by itself."},
 	cluster.ReasonOtherVersion: {severity: Critical,
-		meaning: "Nodes of the two versions ignore each other: a logout on one side is not known on the other.",
+		meaning: "Nodes of the two versions ignore each other, so logouts do not cross between them.",
 		do:      "Finish the upgrade."},
-	cluster.ReasonStoreAway: {severity: Critical, meaning: notAcknowledged + "They are kept once the stream answers.",
-		do: "Check the NATS servers in nats.url: are they up, " +
-			"and do a majority of the stream's replicas have a leader (nats stream report)?"},
-	cluster.ReasonStoreFull: {severity: Critical, meaning: notAcknowledged + "The stream drops nothing to make room.",
-		do: "Raise the stream's own limit (nats stream edit --max-bytes) and, for later, store.max-bytes. " +
-			"Room also comes with expiry. Find out who revokes so much, or who else writes into the stream."},
+	cluster.ReasonStoreAway: {severity: Critical, meaning: notAcknowledged +
+		"The logouts are stored once the stream is available again.",
+		do: "Check that the servers in nats.url are up and that the stream has a leader (nats stream report)."},
+	cluster.ReasonStoreFull: {severity: Critical, meaning: notAcknowledged +
+		"The stream does not evict old revocations.",
+		do: "Raise the stream's limit (nats stream edit --max-bytes), and also store.max-bytes, which applies only " +
+			"when a stream is created. Expiry frees space too. Find out who is revoking so much, or who else writes " +
+			"to the stream."},
 	cluster.ReasonStoreLost: {severity: Critical,
-		meaning: notAcknowledged + "Nodes that run still know what the stream has lost; one that is started now waits.",
-		do: "Do not stop the nodes: one of them writes back what is missing. If the stream was deleted or made anew: " +
-			"take a backup of one node, restart them and restore it. Find out who restored or purged it."},
+		meaning: notAcknowledged + "Running nodes still hold what the stream lost. A node that starts now waits.",
+		do: "Do not stop the nodes: one of them writes the missing records back. If the stream was deleted or " +
+			"recreated, run 'rescind backup' against one node, restart the nodes, and run 'rescind restore'. Find " +
+			"out who restored or purged the stream."},
 	cluster.ReasonStoreUnfit: {severity: Critical, meaning: notAcknowledged,
-		do: "The reason names the cause. Set that right at the NATS servers; the node tries again by itself, " +
-			"or must be started again where it has ended."},
+		do: "Fix the reported cause on the NATS servers. The node retries by itself; restart it if it has exited."},
 	cluster.ReasonNarrow: {severity: Warning,
-		meaning: "It is being brought up to date in ever smaller parts, which takes longer.",
-		do: "Open TCP and UDP of gossip.bind's port between the nodes, set the MTU of tunnels right or let ICMP " +
-			"\"fragmentation needed\" through, and raise max_payload of the NATS server to 1 MB."},
-	cluster.ReasonUnreachable: {severity: Critical, meaning: "Others can't send to this node, " +
-		"so that it takes no part by gossip. It acknowledges nothing that they would wait for.",
-		do: "Set gossip.advertise to the host:port at which the other nodes reach this one, or open that port, " +
-			"UDP and TCP, towards it."},
+		meaning: "The node is catching up in smaller and smaller chunks, which takes longer.",
+		do: "Open the gossip.bind port for TCP and UDP between the nodes, fix the MTU of tunnels or allow ICMP " +
+			`"fragmentation needed", and raise the NATS server's max_payload to 1MB.`},
+	cluster.ReasonUnreachable: {severity: Critical, meaning: "Other nodes cannot send to this node, so it cannot " +
+		"take part in gossip.",
+		do: "Set gossip.advertise to the host:port at which the other nodes can reach this node, or open that port " +
+			"for inbound UDP and TCP."},
 	cluster.ReasonStoreRollup: {severity: Warning,
-		meaning: "An earlier version made the stream so. Nodes take it back once the last of that version is gone.",
-		do:      "Finish the upgrade. If it stays so, the log says why: nats stream edit --no-allow-rollup does the same."},
-	cluster.ReasonMerged: {severity: Warning, meaning: "Each side refuses what either has revoked, " +
-		"and counts the members of the other: where those are stopped, this side becomes stale.",
-		do: "Nothing, if both belong together and a network had parted them when they were first started. " +
-			"Otherwise part them: give one side a cluster.transport-keys-file of its own. " +
-			"Clusters with cluster.members refuse strangers."},
+		meaning: "An earlier version created the stream with rollups allowed. The nodes turn them off once no node " +
+			"runs that version.",
+		do: "Finish the upgrade. If this persists, see the log, or run: nats stream edit --no-allow-rollup."},
+	cluster.ReasonMerged: {severity: Warning, meaning: "Each side enforces the other's revocations and counts the " +
+		"other's members. If those members stop, this side becomes stale.",
+		do: "No action is needed if both sides are one cluster that was partitioned at its first start. Otherwise " +
+			"separate them by giving one side its own cluster.transport-keys-file. Setting cluster.members keeps " +
+			"unlisted nodes out."},
 	cluster.ReasonNoTransport: {said: true},
 	cluster.ReasonNoParent: {severity: Critical,
-		meaning: "It goes on with what it knows and does not learn what is revoked elsewhere. " +
-			"What is revoked here goes to the members later.",
-		do: "Check cluster.follow, the members' follow.listen, the firewall between them, " +
-			"and that the key is that of the cluster."},
+		meaning: "This follower keeps serving the revocations that it has, but receives no new ones. It forwards its " +
+			"own revocations to the members later.",
+		do: "Check cluster.follow, the members' follow.listen and the firewall between them, and that the follower's " +
+			"key belongs to this cluster."},
 	cluster.ReasonOtherCluster: {severity: Critical,
 		meaning: "This follower receives no new revocations, and delivers none. " +
 			"If all members were rebuilt empty, it holds the last copy of their revocations.",
-		do: "If cluster.follow leads to the wrong cluster, correct the address. If the members were rebuilt, " +
+		do: "If cluster.follow points to the wrong cluster, correct the address. If the members were rebuilt, " +
 			"run 'rescind backup' against this follower before it stops, and restore the file into a member. " +
 			"A restart moves the follower to the new cluster: see docs/backup.md."},
 	cluster.ReasonMixedParents: {severity: Warning,
 		meaning: "This follower stays with its cluster, but a follower that starts now may join the other one.",
-		do: "Make cluster.follow lead to one cluster only, and give each cluster its own cluster.name. " +
-			"This finding ends 15 minutes after the last refusal."},
+		do: "Point cluster.follow at one cluster only, and give each cluster its own cluster.name. This finding " +
+			"clears 15 minutes after the last refusal."},
 	cluster.ReasonLifetime: {severity: Warning,
 		meaning: "A follower uses its parent's lifetime for revocations, and accepts no token that lives longer. " +
 			"If the members differ, a token that one accepts can outlive a revocation that another makes.",
-		do: "Set the same tokens.max-lifetime on all members, and leave it out on followers. " +
-			"After a deliberate change at the members, this finding ends within 15 minutes."},
+		do: "Set the same tokens.max-lifetime on all members, and leave it unset on followers. After a deliberate " +
+			"change on the members, this finding clears within 15 minutes."},
 	cluster.ReasonWritesPending: {severity: Critical,
 		meaning: "Other nodes still accept those tokens, and the revocations are lost if this process ends.",
 		do: "Let this follower reach a member, or fix the cause of the refusal. The follower retries by itself. " +
 			"If you must stop it first, run 'rescind backup' against it and restore the file at a member."},
-	cluster.ReasonStrangers: {severity: Warning, meaning: "They are skipped. They take room in the stream.",
-		do: "The log names the subjects. Give the right to publish there to the nodes alone; " +
+	cluster.ReasonStrangers: {severity: Warning, meaning: "The nodes skip those messages, but they take up space " +
+		"in the stream.",
+		do: "The log lists the subjects. Allow only Rescind nodes to publish to them; " +
 			"see docs/nats.md."},
 }
 
@@ -125,10 +133,12 @@ func reasons(v View) (found []Problem) {
 		switch {
 		case a.said:
 		case ok:
-			found = append(found, Problem{string(r.Kind), a.severity, "This node says: " + r.Text + ".", a.meaning, a.do})
+			found = append(found, Problem{string(r.Kind), a.severity,
+				"This node reports: " + r.Text + ".", a.meaning, a.do})
 		default:
-			found = append(found, Problem{"reason", Warning, "This node says: " + r.Text + ".", "It answers all the same.",
-				"See the log of this node, and docs/troubleshooting.md."})
+			found = append(found, Problem{"reason", Warning, "This node reports: " + r.Text + ".",
+				"The node is still serving.",
+				"See this node's log and docs/troubleshooting.md."})
 		}
 	}
 	return found
@@ -141,6 +151,6 @@ func firstAdvice(reasons []cluster.Reason) string {
 			return a.do
 		}
 	}
-	return "If it stays so: check gossip.join, nats.url and the firewall; large messages need TCP between nodes. " +
-		"The log says more."
+	return "If this persists, check gossip.join, nats.url and the firewall (large messages need TCP between nodes). " +
+		"The log has details."
 }

@@ -14,13 +14,14 @@ import (
 func readiness(v View) []Problem {
 	switch {
 	case v.Draining:
-		return []Problem{{"draining", Notice, "This node has been told to stop.",
-			"It still answers checks, and load balancers are told to ask another node.",
-			"Nothing, if you stopped it. Its peers take over what they have not acknowledged yet."}}
+		return []Problem{{"draining", Notice, "This node is shutting down.",
+			"It still answers checks, but reports not ready so that load balancers use other nodes.",
+			"No action is needed if you stopped it. It hands over the revocations that its peers have not " +
+				"acknowledged yet."}}
 	case !v.Ready:
 		return []Problem{{"not-ready", Critical,
-			"This node is not ready: " + words(cluster.Words(v.Reasons), "it does not say why") + ".",
-			"Tokens that are known to be revoked get 401. All others get 503, because it can't know yet.",
+			"This node is not ready: " + words(cluster.Words(v.Reasons), "no reason was given") + ".",
+			"Tokens that it knows to be revoked get 401. All other tokens get 503.",
 			firstAdvice(v.Reasons)}}
 	}
 	return nil
@@ -34,24 +35,23 @@ func reach(v View) []Problem {
 	case cluster.Has(v.Reasons, cluster.ReasonNoMajority):
 		return nil // said by that reason
 	case !v.Staleness.Known:
-		why := "it has synchronised with no peer."
+		why := "it has not synchronised with any peer."
 		if len(v.Members) > 0 {
-			why = "not every member that counts has answered it since it was started."
+			why = "some members have not answered it since it started."
 		}
-		return []Problem{{"staleness-unknown", Critical, "How far this node may be behind is unknown: " + why,
-			"A logout on another node may not be known here.",
-			"Start the others, or let this node reach them: check gossip.join, nats.url, " +
-				"the cluster key and the firewall. A single node is configured without gossip and NATS."}}
+		return []Problem{{"staleness-unknown", Critical, "This node's staleness is unknown: " + why,
+			"This node may be missing logouts that other nodes accepted.",
+			"Start the other nodes, or let this node reach them: check gossip.join, nats.url, the cluster key and " +
+				"the firewall. To run a single node, configure neither gossip nor NATS."}}
 	case v.Staleness.Bound > StaleAfter:
 		where := "The table below shows which members are unreachable."
 		if v.Follows != nil {
-			where = "Its parents are unreachable or behind themselves: run 'rescind status' there."
+			where = "Its parents are unreachable or stale themselves: run 'rescind status' against them."
 		}
 		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", readable.Duration(v.Staleness.Bound)),
-			"Logouts that others accepted within that time may not be known here. Under checks.on-stale: reject, " +
-				"checks get 503 beyond checks.max-staleness.",
-			where + " As soon as they are reachable again, " +
-				"this node catches up by itself."}}
+			"This node may be missing logouts that other nodes accepted in that time. With checks.on-stale set to " +
+				"reject, checks get 503 once the staleness exceeds checks.max-staleness.",
+			where + " This node catches up by itself once they are reachable again."}}
 	}
 	return nil
 }
@@ -67,11 +67,11 @@ func crowd(v View) []Problem {
 	if v.Room == 0 || there*2 <= v.Room {
 		return nil
 	}
-	return []Problem{{"members-many", Warning, fmt.Sprintf("There are %d other members, and room for %d.", there, v.Room),
-		"Each member costs every other one. " +
-			"A node that joins when there is no room left reports it and does not become ready.",
-		"Let nodes that only check follow the members, by cluster.follow; " +
-			"three to nine members suffice for thousands of them. Members that left have freed their places."}}
+	return []Problem{{"members-many", Warning, fmt.Sprintf(
+		"There are %d other members, and the limit is %d.", there, v.Room),
+		"Each member adds load to all the others. A node that joins beyond the limit does not become ready.",
+		"Run nodes that only check tokens as followers (cluster.follow); three to nine members can serve thousands " +
+			"of followers. The limit is set by cluster.max-members."}}
 }
 
 // members is about each of the others.
@@ -94,17 +94,20 @@ func members(v View) (found []Problem) {
 	}
 	if more > 0 {
 		found = append(found, Problem{
-			"members-more", Warning, fmt.Sprintf("So it is with %d more members.", more), "As above.",
-			"See the table of members.",
+			"members-more", Warning, fmt.Sprintf("%d more members have similar problems.", more),
+			"The effects are the same as above.",
+			"Run 'rescind members' to list them.",
 		})
 	}
 	for name, n := range names {
 		if n > 1 {
-			found = append(found, Problem{"members-same-name", Warning, fmt.Sprintf("%d members are called %s.", n, name),
-				"Either two nodes have one name, or one came back with an empty data folder and its old identity " +
-					"still counts. Until that is removed, ack=all waits for it, and staleness grows.",
-				"Give each node a node.name and a data folder of its own; all keep one cluster.name. " +
-					"An old identity is removed after cluster.forget-after."})
+			found = append(found, Problem{"members-same-name", Warning, fmt.Sprintf(
+				"%d members are named %s.", n, name),
+				"Either two nodes share a name, or a node restarted with an empty data directory and its old " +
+					"identity is still a member. Until that identity is removed, ack=all waits for it and " +
+					"staleness grows.",
+				"Give each node its own node.name and data.dir, and keep the same cluster.name on all. An old " +
+					"identity is removed after cluster.forget-after."})
 		}
 	}
 	return found
@@ -114,38 +117,40 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 	switch {
 	case m.Copied:
 		return Problem{"identity-conflict", Critical,
-			fmt.Sprintf("Two processes have run from copies of one data folder, that of %s.", m.Name),
-			"The older one has stopped, and its folder stays closed. What only that one had accepted may be missing elsewhere.",
-			"Give the node that stopped a new data directory of its own: never copy folders, " +
-				"use rescind backup and restore."}, true
+			fmt.Sprintf("Two processes have run from copies of the data directory of %s.", m.Name),
+			"The older process has stopped, and its directory cannot be opened again. Revocations that only that " +
+				"process accepted may be missing on other nodes.",
+			"Give the stopped node a new, empty data directory. Never copy data directories: use 'rescind backup' " +
+				"and 'rescind restore'."}, true
 	case m.State == cluster.MemberUnreachable:
 		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, readable.Duration(m.LastHeard))
 		if m.Unacked > 0 {
-			what += fmt.Sprintf(" It lacks %d revocations of this node, as far as known.", m.Unacked)
+			what += fmt.Sprintf(" It has not acknowledged %d of this node's revocations.", m.Unacked)
 		}
 		if v.Quorum != nil {
 			return Problem{"member-silent", Warning, what,
-				"The other members keep serving as long as they are a majority. " +
-					"It counts for them again as soon as it is reachable.",
-				"Is its process up? Can these two reach each other (gossip over TCP and UDP, NATS)? If its machine is " +
-					"gone for good, start another one under its name, with an empty folder."}, true
+				"The other members keep serving as long as they are a majority. The member rejoins as soon as it " +
+					"is reachable.",
+				"Check that its process is running and that the two nodes can reach each other (gossip over TCP and " +
+					"UDP, or NATS). If its machine is permanently lost, start a new node with the same name and an " +
+					"empty data directory."}, true
 		}
 		return Problem{"member-silent", Warning, what,
-			"If it runs behind a partition, logouts on either side are not known on the other. " +
-				"It counts in staleness, majority and all, until cluster.forget-after.",
-			"Is its process up? Can these two reach each other (gossip over TCP and UDP, NATS)? " +
-				"If it is gone for good, run rescind members forget against each node, or change cluster.members. " +
-				"When it is back, both sides catch up."}, true
+			"If it is still running behind a partition, logouts do not cross between the two sides. It counts toward " +
+				"staleness, ack=majority and ack=all until cluster.forget-after has passed.",
+			"Check that its process is running and that the two nodes can reach each other (gossip over TCP and UDP, " +
+				"or NATS). Both sides catch up when it returns. If it is permanently lost, run 'rescind members " +
+				"forget NAME' against each member."}, true
 	case m.State == cluster.MemberAlive && v.Ready && (!m.Known || m.Staleness > StaleAfter) && v.Uptime > StaleAfter:
-		bound := "and has confirmed nothing yet"
+		bound := "but it has not acknowledged this node yet"
 		if m.Known {
-			bound = "but has confirmed nothing of this node for " + readable.Duration(m.Staleness)
+			bound = "but it has not acknowledged this node for " + readable.Duration(m.Staleness)
 		}
-		return Problem{"member-one-way", Warning, fmt.Sprintf("%s is heard, %s.", m.Name, bound),
-			"Messages seem to get through in one direction only, or it is too busy to answer. " +
-				"Revocations of this node may not arrive there.",
-			"Look at this node from there (its own dashboard, or rescind status). " +
-				"Check the firewall in both directions, and its load."}, true
+		return Problem{"member-one-way", Warning, fmt.Sprintf("Messages from %s arrive, %s.", m.Name, bound),
+			"Either messages get through in only one direction, or that member is too busy to answer. It may be " +
+				"missing this node's revocations.",
+			"Run 'rescind status' against that member. Check the firewall in both directions, and the " +
+				"member's load."}, true
 	}
 	return Problem{}, false
 }
@@ -159,9 +164,10 @@ func clocks(v View) (found []Problem) {
 		}
 		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.",
 			m.Name, readable.Duration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
-			fmt.Sprintf("Up to %s are allowed for. Log out everywhere compares the times of tokens with the time of the logout.",
+			fmt.Sprintf("Rescind tolerates up to %s of skew. Logging out everywhere compares each token's issue time "+
+				"with the time of the logout.",
 				readable.Duration(rescind.MaxClockSkew)),
-			"Set the clocks by NTP. The one that differs from most others is wrong."}
+			"Synchronise the clocks with NTP. The clock that differs from most others is the wrong one."}
 		if off >= rescind.MaxClockSkew {
 			p.Severity = Critical
 		}
@@ -184,8 +190,8 @@ func limits(v View) (found []Problem) {
 		used, most          int
 	}{
 		{"limit", "%d revocations, and its limit is %d", "revocations.max", v.Total, v.Max},
-		{"memory", "revocations in %d bytes, and its limit is %d", "memory.limit", v.Filter.Bytes, v.MaxBytes},
-		{"store", "revocations in a stream of %d bytes, and the stream's limit is %d",
+		{"memory", "%d bytes of revocations, and its limit is %d", "memory.limit", v.Filter.Bytes, v.MaxBytes},
+		{"store", "a stream with %d bytes of revocations, and the stream's limit is %d",
 			"the stream's limit (nats stream edit --max-bytes) and store.max-bytes",
 			int(v.Store.SharedBytes), int(v.Store.SharedLimit)},
 	} {
@@ -194,15 +200,15 @@ func limits(v View) (found []Problem) {
 		case l.most <= 0:
 		case l.used >= l.most:
 			found = append(found, Problem{"full-" + l.name, Critical, "This node is full: it holds " + what + ".",
-				"New logouts are refused here by 503. Those in force stay; none is evicted.",
+				"This node rejects new logouts with 503. Existing revocations stay in effect; none is evicted.",
 				"Raise " + l.setting +
-					" if memory allows, on every node. Find out who revokes so much: " +
-					"the log names the endpoint of each. Room comes back with expiry."})
+					" on every node, if there is capacity. Find out who is revoking so much: the audit log shows " +
+					"each revocation's endpoint. Space is freed as revocations expire."})
 		case float64(l.used) >= nearLimit*float64(l.most):
 			found = append(found, Problem{"near-" + l.name, Warning,
 				fmt.Sprintf("This node holds %s: %.0f %%.", what, 100*float64(l.used)/float64(l.most)),
-				"At the limit it refuses new logouts.",
-				"Raise " + l.setting + " if memory allows, on every node, and find out who revokes so much."})
+				"At the limit, the node rejects new logouts.",
+				"Raise " + l.setting + " on every node, if there is capacity, and find out who is revoking so much."})
 		}
 	}
 	return found
@@ -225,9 +231,10 @@ func transports(v View) (found []Problem) {
 	for _, c := range v.Transports {
 		if c.Name == "gossip" && c.Connected && !c.Regional && c.Members < alive && v.Uptime > settled {
 			found = append(found, Problem{"members-inconsistent", Notice,
-				fmt.Sprintf("Members are heard that gossip does not reach: it reaches %d of %d.", c.Members, alive),
-				"NATS alone connects them with this node. If that goes too, logouts do not get through.",
-				"Check gossip.join, gossip.advertise and the firewall between those and this node: UDP and TCP."})
+				fmt.Sprintf("Gossip reaches only %d of the %d reachable members.", c.Members, alive),
+				"Only NATS connects the other members to this node. If NATS fails too, logouts do not get through.",
+				"Check gossip.join, gossip.advertise, and the firewall (UDP and TCP) between those members " +
+					"and this node."})
 		}
 	}
 	for _, c := range v.Transports {
@@ -236,32 +243,35 @@ func transports(v View) (found []Problem) {
 	for _, c := range v.Transports {
 		if c.Name == "nats" && c.TooLarge > 0 && c.Largest > 0 {
 			found = append(found, Problem{"nats-max-payload", Notice,
-				fmt.Sprintf("The NATS server takes messages of at most %d bytes (max_payload); "+
-					"%d larger ones were not sent by it.", c.Largest, c.TooLarge),
-				"Nothing is lost for good: they go by gossip, or in smaller parts. " +
-					"A newcomer takes longer to be brought up to date.",
-				"Set max_payload: 1MB in the configuration of the NATS server, which is its default."})
+				fmt.Sprintf("The NATS server accepts messages of at most %d bytes (max_payload), so %d larger "+
+					"messages were not sent over NATS.", c.Largest, c.TooLarge),
+				"No revocation is lost: the data goes over gossip or in smaller chunks. A joining node takes longer " +
+					"to catch up.",
+				"Set max_payload to its default of 1MB in the NATS server's configuration."})
 		}
 	}
 	for _, c := range v.Transports {
 		lost := c.Dropped + c.Overrun
 		switch {
 		case c.Refusal != "":
-			found = append(found, down("nats-login", up, "NATS and this node do not accept each other", lastError(c.Refusal),
-				"Set right what is named there. The files that nats.* name are read again within seconds; "+
-					"names of files take a restart."))
+			found = append(found, down("nats-login", up,
+				"Authentication between this node and NATS failed", lastError(c.Refusal),
+				"Fix the credentials or certificates that the error names. The node reloads the nats.* files within "+
+					"seconds; changing a file's path needs a restart."))
 		case !c.Connected && c.Name == "nats":
-			found = append(found, down("transport-down", up, "NATS can't be reached",
-				lastError(c.LastError), "Check nats.url, the server and the credentials. The client goes on trying."))
+			found = append(found, down("transport-down", up, "NATS is unreachable",
+				lastError(c.LastError), "Check nats.url, the server and the credentials. The node keeps retrying."))
 		case !c.Connected && len(v.Members) > 0:
 			found = append(found, down("transport-down", up, c.Name+" reaches no other member", lastError(c.LastError),
-				"Check gossip.join, gossip.bind, gossip.advertise and the firewall: UDP and TCP of that port, in both directions."))
+				"Check gossip.join, gossip.bind, gossip.advertise and the firewall: the gossip port needs UDP and "+
+					"TCP in both directions."))
 		case lost > v.DroppedBefore[c.Name]:
 			found = append(found, Problem{"transport-losses", Notice,
-				fmt.Sprintf("%s lost messages: %d in the last minutes.", c.Name, lost-v.DroppedBefore[c.Name]),
-				"Nothing is lost for good: gaps are found and asked for again. Until then revocations take longer to arrive.",
-				"If it goes on: this machine, or its network, is overloaded. " +
-					"Look at its processor and at the rate of revocations."})
+				fmt.Sprintf("%s lost messages: %d in the last few minutes.", c.Name, lost-v.DroppedBefore[c.Name]),
+				"No revocation is lost: nodes detect gaps and request the missing records. Revocations take longer " +
+					"to arrive meanwhile.",
+				"If this continues, this machine or its network is overloaded. Check its CPU and the rate of " +
+					"revocations."})
 		}
 	}
 	return found
@@ -278,20 +288,22 @@ func halfPaths(paths []transport.Path) (found []Problem) {
 			severity = Critical
 		}
 		found = append(found, Problem{"path-half", severity,
-			fmt.Sprintf("Between this node and %s at %s does not get through: %s%s.",
+			fmt.Sprintf("Some traffic between this node and %s at %s is blocked: %s%s.",
 				p.Name, p.Address, strings.Join(p.Missing(), ", "), lastError(p.Why)),
-			"Where one of UDP and TCP gets through in a direction, it carries what the other would: slower, " +
-				"and in smaller parts. Where neither does, logouts do not get through that way.",
-			"Open the port of gossip.bind for UDP and TCP, in both directions between these two, in security groups, " +
-				"network policies and host firewalls."})
+			"If only one of UDP and TCP works in a direction, it carries all traffic, more slowly and in smaller " +
+				"chunks. If neither works, gossip carries no logouts in that direction.",
+			"Open the gossip.bind port for UDP and TCP in both directions between these nodes: check security " +
+				"groups, network policies and host firewalls."})
 	}
 	return found
 }
 
 func down(name string, up int, what, why, do string) Problem {
-	p := Problem{name, Warning, what + why + ".", "The other transport goes on alone; logouts still reach everybody.", do}
+	p := Problem{name, Warning, what + why + ".",
+		"The other transport still works, so logouts still propagate, but without redundancy.", do}
 	if up == 0 {
-		p.Severity, p.Meaning = Critical, "No transport works: logouts on this node stay here, and others' do not arrive."
+		p.Severity, p.Meaning = Critical,
+			"No transport works: this node's logouts do not reach other nodes, and theirs do not reach this node."
 	}
 	return p
 }

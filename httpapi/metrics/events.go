@@ -11,7 +11,7 @@ import (
 var ofProviders = []metric[[]provider.Entry]{
 	{
 		"provider_messages_total",
-		"Logout tokens and security events of identity providers, by what became of them.",
+		"Logout tokens and security events received from identity providers, by result.",
 		"issuer kind result",
 		func(s []provider.Entry, put put) {
 			for _, e := range s {
@@ -25,7 +25,7 @@ var ofProviders = []metric[[]provider.Entry]{
 var ofWarnings = []metric[*uint64]{
 	{
 		"revocation_warnings_total",
-		"Warnings that a revocation may end nothing, or more than was meant. The audit log has their text.",
+		"Warnings that a revocation may match no tokens, or more than intended. The audit log has their text.",
 		"",
 		func(count *uint64, put put) {
 			if count != nil {
@@ -43,7 +43,7 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		}},
 	{
 		"event_poll_failures_total",
-		"Polls that were not answered, or whose events could not all be taken.",
+		"Polls that got no response, or whose events could not all be processed.",
 		"transmitter",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
@@ -52,7 +52,7 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		}},
 	{
 		"event_poll_age_seconds",
-		"Time since the transmitter last answered a poll; +Inf until it has.",
+		"Time since the transmitter last answered a poll; +Inf until its first answer.",
 		"transmitter",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
@@ -61,8 +61,8 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		}},
 	{
 		"events_polled_total",
-		"Security events fetched, by what became of them: taken, kept with the transmitter because this " +
-			"node could not take them, or refused with that code of RFC 8935.",
+		"Security events fetched by polling, by result: taken (processed), kept (left at the transmitter for a " +
+			"retry), or the RFC 8935 error code of the rejection.",
 		"transmitter result",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
@@ -78,8 +78,8 @@ var ofPolls = []metric[[]ssf.PollStats]{
 var ofReceivers = []metric[[]ssf.ReceiverStats]{
 	{
 		"event_deliveries_total",
-		"Security events for a receiver, by what became of them: delivered, dropped because too much " +
-			"waited or the disk failed, expired, or refused with that code of RFC 8935.",
+		"Security events for a receiver, by result: delivered, dropped (the queue was full or the disk failed), " +
+			"expired, or the RFC 8935 error code of the rejection.",
 		"receiver result",
 		func(s []ssf.ReceiverStats, put put) {
 			for _, r := range s {
@@ -92,19 +92,19 @@ var ofReceivers = []metric[[]ssf.ReceiverStats]{
 				}
 			}
 		}},
-	{"event_push_failures_total", "Attempts to push a security event that are repeated.", "receiver",
+	{"event_push_failures_total", "Failed attempts to push a security event; each is retried.", "receiver",
 		func(s []ssf.ReceiverStats, put put) {
 			for _, r := range s {
 				put(r.Failed, r.Name)
 			}
 		}},
-	{"events_waiting", "Security events that wait for a receiver.", "receiver",
+	{"events_waiting", "Security events queued for a receiver.", "receiver",
 		func(s []ssf.ReceiverStats, put put) {
 			for _, r := range s {
 				put(r.Queued, r.Name)
 			}
 		}},
-	{"events_waiting_bytes", "Bytes of the security events that wait for a receiver.", "receiver",
+	{"events_waiting_bytes", "Size of the security events queued for a receiver.", "receiver",
 		func(s []ssf.ReceiverStats, put put) {
 			for _, r := range s {
 				put(r.Bytes, r.Name)

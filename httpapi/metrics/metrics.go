@@ -128,7 +128,7 @@ func New(cfg Config) *Metrics {
 }
 
 var ofBuild = []metric[string]{
-	{"build_info", "Always 1; the labels say what runs here.", "version goversion",
+	{"build_info", "Always 1; the labels give the Rescind and Go versions.", "version goversion",
 		func(version string, put put) { put(1, series.Label(version), runtime.Version()) }},
 }
 

@@ -17,11 +17,11 @@ type status struct {
 }
 
 var ofNode = []metric[status]{
-	{"ready", "1 if the node answers checks and takes no part in a shutdown.", "",
+	{"ready", "1 if the node is ready to answer checks and is not shutting down.", "",
 		func(s status, put put) { put(s.Ready && !s.draining) }},
-	{"node_info", "Always 1; the labels say which node this is.", "cluster node",
+	{"node_info", "Always 1; the labels identify the cluster and the node.", "cluster node",
 		func(s status, put put) { put(1, series.Label(s.Cluster), series.Label(s.Name)) }},
-	{"members", "Other nodes of the cluster by what this one believes of them.", "state",
+	{"members", "Other members of the cluster, by their state as this node sees it.", "state",
 		func(s status, put put) {
 			for state, n := range s.states {
 				put(n, stateLabel(state))
@@ -29,108 +29,106 @@ var ofNode = []metric[status]{
 		}},
 	{
 		"staleness_bound_seconds",
-		"Every revocation that a majority of the named members acknowledged longer ago than this is known " +
-			"here, in a cluster without a list every one that a listed member did; +Inf if no bound can be " +
-			"stated.",
+		"Upper bound on this node's staleness; +Inf if unknown. The node has every revocation that a majority " +
+			"(without cluster.members: any known member) acknowledged longer ago than this.",
 		"",
 		func(s status, put put) { put(series.Age(s.Staleness.Bound, s.Staleness.Known)) }},
-	{"members_needed", "Named members that make a majority.", "",
+	{"members_needed", "Number of members that form a majority of cluster.members.", "",
 		func(s status, put put) {
 			if s.Quorum != nil {
 				put(s.Quorum.Need)
 			}
 		}},
-	{"members_reached", "Named members that count and have answered lately, this one included.", "",
+	{"members_reached", "Voting members that have answered recently, including this node.", "",
 		func(s status, put put) {
 			if s.Quorum != nil {
 				put(s.Quorum.Reached)
 			}
 		}},
-	{"revocations", "Live revocations.", "scope",
+	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
 				put(s.Revocations[scope], scope.String())
 			}
 		}},
-	{"revocations_limit", "The number of live revocations at which the node refuses new ones.", "",
+	{"revocations_limit", "Number of revocations at which the node rejects new ones.", "",
 		func(s status, put put) { put(s.Max) }},
 	{
 		"revocations_used_ratio",
-		"The share that the live revocations take of their limit, of number, of bytes or of the shared " +
-			"stream's, whichever is more; at 1 the node refuses new ones.",
+		"Highest utilisation of the limits on revocation count, memory and shared stream size; at 1 the node rejects " +
+			"new revocations.",
 		"",
 		func(s status, put put) { put(s.used()) }},
 	{
 		"revocations_bytes_limit",
-		"The memory of the live revocations at which the node refuses new ones; absent where there is no " +
-			"such limit.",
+		"Memory use of revocations at which the node rejects new ones; absent if there is no such limit.",
 		"",
 		func(s status, put put) {
 			if s.MaxBytes > 0 {
 				put(s.MaxBytes)
 			}
 		}},
-	{"revocations_bytes", "Memory of the live revocations: Bloom filter and exact tables.", "",
+	{"revocations_bytes", "Memory used by revocations: the Bloom filter and the exact tables.", "",
 		func(s status, put put) { put(s.Filter.Bytes) }},
-	{"filter_fill_ratio", "Share of the Bloom filter's bits that are set.", "",
+	{"filter_fill_ratio", "Fraction of the Bloom filter's bits that are set.", "",
 		func(s status, put put) { put(s.Filter.Fill) }},
 	{
 		"filter_false_positives_total",
-		"Identifiers of which the Bloom filter said maybe and the exact table no.",
+		"Lookups that matched the Bloom filter but not the exact table.",
 		"",
 		func(s status, put put) { put(s.Filter.FalsePositives) }},
 	{
 		"revocations_accepted_total",
-		"Revocations accepted by this node, uses of one-time tokens among them.",
+		"Revocations accepted by this node, including uses of one-time tokens.",
 		"scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {
 				put(s.Accepted[scope], scope.String())
 			}
 		}},
-	{"revocations_refused_total", "Revocations refused by this node.", "reason",
+	{"revocations_refused_total", "Revocations rejected by this node.", "reason",
 		func(s status, put put) { putAll(put, s.Refused.Revocations) }},
-	{"tokens_consume_refused_total", "Uses of one-time tokens refused here.", "reason",
+	{"tokens_consume_refused_total", "Uses of one-time tokens rejected by this node.", "reason",
 		func(s status, put put) { putAll(put, s.Refused.Uses) }},
-	{"tokens_consumed_total", "One-time tokens used here.", "",
+	{"tokens_consumed_total", "One-time tokens consumed on this node.", "",
 		func(s status, put put) { put(s.Counters.Consumed) }},
 	{
 		"tokens_double_uses_total",
-		"One-time tokens used here although another node had accepted them earlier.",
+		"One-time tokens that this node accepted although another node had accepted them earlier.",
 		"",
 		func(s status, put put) { put(s.Counters.DoubleUses) }},
-	{"version_waits_total", "Checks that had to wait for the version of a revocation.", "",
+	{"version_waits_total", "Checks that had to wait for the revocation in Rescind-Version.", "",
 		func(s status, put put) { put(s.Counters.Waits) }},
-	{"version_wait_timeouts_total", "Those of them that ended before the version was here.", "",
+	{"version_wait_timeouts_total", "Checks that timed out waiting for the revocation in Rescind-Version.", "",
 		func(s status, put put) { put(s.Counters.WaitTimeouts) }},
-	{"version_waits_refused_total", "Checks with a version that were refused because too many waited.", "",
+	{"version_waits_refused_total",
+		"Checks with Rescind-Version that were rejected because too many were already waiting.", "",
 		func(s status, put put) { put(s.Counters.WaitsRefused) }},
 	{
 		"staleness_bounds_missed_total",
-		"Checks with a staleness bound of the route or the request that this node could not meet.",
+		"Checks whose route or request set a staleness limit that this node could not meet.",
 		"",
 		func(s status, put put) { put(s.Counters.TooStale) }},
 	{
 		"propagation_seconds",
-		"Time from a revocation's acceptance here until another node's acknowledgement arrived, on this " +
-			"node's clock.",
+		"Time from accepting a revocation until another node's acknowledgement arrives, measured on this node's clock.",
 		"",
 		func(s status, put put) { put(s.Window) }},
-	{"staleness_bound_observed_seconds", "The staleness bound, looked at every 100 ms while it was known.", "",
+	{"staleness_bound_observed_seconds", "The staleness bound, sampled every 100 ms while it is known.", "",
 		func(s status, put put) { put(s.StalenessSeen) }},
-	{"queue_length", "What waits in a queue of the node.", "queue",
+	{"queue_length", "Items waiting in an internal queue.", "queue",
 		func(s status, put put) {
 			for _, q := range s.Queues {
 				put(q.Length, q.Name)
 			}
 		}},
-	{"queue_limit", "How much fits a queue of the node.", "queue",
+	{"queue_limit", "Capacity of an internal queue.", "queue",
 		func(s status, put put) {
 			for _, q := range s.Queues {
 				put(q.Limit, q.Name)
 			}
 		}},
-	{"inbox_bytes", "Bytes of the messages of other nodes that wait in the queue inbox.", "",
+	{"inbox_bytes", "Size of the messages from other nodes that are waiting in the inbox queue.", "",
 		func(s status, put put) { put(s.InboxBytes) }},
 	{"revocations_pending", "Revocations that are in effect only at this follower; absent on a member.", "",
 		func(s status, put put) {
@@ -138,19 +136,19 @@ var ofNode = []metric[status]{
 				put(s.Follows.Pending)
 			}
 		}},
-	{"followers", "Nodes that follow this one, at any depth; absent where none may.", "",
+	{"followers", "Direct and indirect followers of this node; absent if the node accepts no followers.", "",
 		func(s status, put put) {
 			if s.Followers != nil {
 				put(len(s.Followers.Followers) + s.Followers.Below)
 			}
 		}},
-	{"followers_staleness_seconds", "How far the follower says it is behind that is furthest behind, at any depth.", "",
+	{"followers_staleness_seconds", "Highest staleness reported by any direct or indirect follower.", "",
 		func(s status, put put) {
 			if f := s.Followers; f != nil && f.Oldest.Name != "" {
 				put(f.Oldest.Behind.Seconds())
 			}
 		}},
-	{"followers_refused_total", "Followers that were turned away or cut.", "reason",
+	{"followers_refused_total", "Followers that were rejected or disconnected.", "reason",
 		func(s status, put put) {
 			if f := s.Followers; f != nil {
 				putAll(put, map[string]uint64{
@@ -161,22 +159,21 @@ var ofNode = []metric[status]{
 }
 
 var ofReplication = []metric[status]{
-	{"records_applied_total", "Records from other nodes that changed the local set.", "",
+	{"records_applied_total", "Records from other nodes that changed this node's revocation list.", "",
 		func(s status, put put) { put(s.Counters.Applied) }},
-	{"repairs_total", "Ranges asked for because of a gap.", "",
+	{"repairs_total", "Ranges of records requested to fill a gap in replication.", "",
 		func(s status, put put) { put(s.Counters.Repairs) }},
-	{"state_requests_total", "Chunks of full state asked for.", "",
+	{"state_requests_total", "Chunks of a full state transfer requested from other nodes.", "",
 		func(s status, put put) { put(s.Counters.StateRequests) }},
-	{"records_expired_total", "Records removed after their expiry.", "",
+	{"records_expired_total", "Records removed after they expired.", "",
 		func(s status, put put) { put(s.Counters.Swept) }},
-	{"gap_seconds", "How long gaps in the streams of other nodes lasted.", "",
+	{"gap_seconds", "Time until a gap in the records from another node was filled.", "",
 		func(s status, put put) { put(s.Gaps) }},
 	{
 		"messages_refused_total",
-		"Messages refused: foreign, so not encrypted with this cluster's key, or of another cluster or " +
-			"version; unsigned, so not signed by whom they say they are from; acknowledgement, or an answer, " +
-			"in the name of a member that has not made it; number and epoch, not given by the member, beyond " +
-			"what it can have reached, or contradicted by it; newcomers, more members than one may tell of.",
+		"Messages rejected, by reason: foreign (wrong key, cluster or version); unsigned (not signed by the claimed " +
+			"sender); acknowledgement (a forged acknowledgement or answer); number and epoch (a sequence number or " +
+			"epoch that the member cannot have used); newcomers (one member announced too many new members).",
 		"reason",
 		func(s status, put put) {
 			n := s.Counters
@@ -185,82 +182,83 @@ var ofReplication = []metric[status]{
 				"epoch": n.Epochs, "number": n.Numbers, "newcomers": n.Newcomers,
 			})
 		}},
-	{"messages_malformed_total", "Messages that were encrypted with the right key and could not be understood.", "",
+	{"messages_malformed_total", "Messages that were encrypted with the right key but could not be parsed.", "",
 		func(s status, put put) { put(s.Counters.Malformed) }},
-	{"messages_dropped_total", "Messages that came faster than they could be taken.", "",
+	{"messages_dropped_total", "Messages dropped because they arrived faster than the node could process them.", "",
 		func(s status, put put) { put(s.Counters.Dropped) }},
-	{"messages_other_version_total", "Messages of nodes that speak another version of the protocol.", "",
+	{"messages_other_version_total", "Messages from nodes that use another protocol version.", "",
 		func(s status, put put) { put(s.Counters.OtherVersion) }},
 	{
 		"messages_duplicate_total",
-		"Messages that a second transport brought as well; that is how it should be.",
+		"Messages that also arrived over a second transport, which is normal.",
 		"",
 		func(s status, put put) { put(s.Counters.Duplicates) }},
 	{
 		"messages_replayed_total",
-		"Messages that came before by the same transport, or too late to tell: recorded and sent again, " +
-			"or doubled by the network.",
+		"Messages that repeat one from the same transport, or are too old to check: replays or network duplicates.",
 		"",
 		func(s status, put put) { put(s.Counters.Replayed) }},
 	{
 		"requests_unanswered_total",
-		"Requests of other nodes that were not answered: undated, because they may have been recorded, or " +
-			"deferred, because their sender had made this node send as much as it may.",
+		"Requests from other nodes that were not answered, by reason: undated (possibly a replay) or deferred (the " +
+			"sender reached its limit).",
 		"reason",
 		func(s status, put put) {
 			putAll(put, map[string]uint64{"undated": s.Counters.Undated, "deferred": s.Counters.Deferred})
 		}},
-	{"members_turned_away_total", "Messages of nodes for which there was no room among the members.", "",
+	{"members_turned_away_total", "Messages from nodes that could not join because the member limit is reached.", "",
 		func(s status, put put) { put(s.Counters.TurnedAway) }},
-	{"streams_crowded_out_total", "Streams of other members that there was no room to remember.", "",
+	{"streams_crowded_out_total",
+		"Replication streams of other members that were not tracked because there are too many.", "",
 		func(s status, put put) { put(s.Counters.Crowded) }},
 	{
 		"identity_conflicts_total",
-		"Times that another node said that a second process runs from a copy of its data folder.",
+		"Reports from another node that a second process runs from a copy of its data directory.",
 		"",
 		func(s status, put put) { put(s.Counters.Copies) }},
-	{"reads_dropped_total", "Requests of other nodes to read the set that found no room.", "",
+	{"reads_dropped_total",
+		"Requests from other nodes for the revocation list that were dropped because too many were waiting.", "",
 		func(s status, put put) { put(s.Counters.ReadsDropped) }},
-	{"records_reconciled_total", "Records that were missing here and that only a comparison with another node found.", "",
+	{"records_reconciled_total", "Missing records that only anti-entropy found.", "",
 		func(s status, put put) { put(s.Counters.Healed) }},
 	{"memory_corruptions_total", "Parts of the revocation list in memory that were found corrupted.", "",
 		func(s status, put put) { put(s.Counters.Unsound) }},
-	{"reconciliations_total", "Comparisons with another node that this one began, by how they ended.", "outcome",
+	{"reconciliations_total", "Anti-entropy rounds that this node started, by outcome.", "outcome",
 		func(s status, put put) {
 			c := s.Comparisons
 			putAll(put, map[string]uint64{"equal": c.Equal, "different": c.Different, "unanswered": c.Unanswered})
 		}},
-	{"reconciliation_bytes_total", "Bytes sent for comparisons, before encryption.", "",
+	{"reconciliation_bytes_total", "Bytes sent for anti-entropy, before encryption.", "",
 		func(s status, put put) { put(s.Counters.CompareBytes) }},
 }
 
 var ofStore = []metric[status]{
 	{"store_commits_total", "Synced writes to the store.", "",
 		func(s status, put put) { put(s.Counters.Commits) }},
-	{"store_sync_seconds", "Time of each sync of the store's log.", "",
+	{"store_sync_seconds", "Duration of each sync of the store's log.", "",
 		func(s status, put put) { put(s.Store.Syncs) }},
-	{"store_bytes", "Size of the data folder.", "",
+	{"store_bytes", "Size of the data directory.", "",
 		func(s status, put put) { put(s.Store.DiskBytes) }},
-	{"store_free_bytes", "Room left on the file system of the data folder; absent where that is not known.", "",
+	{"store_free_bytes", "Free space on the data directory's file system; absent if unknown.", "",
 		func(s status, put put) {
 			if s.Store.Capacity > 0 {
 				put(s.Store.FreeBytes)
 			}
 		}},
-	{"store_log_bytes", "Size of the part of the store's log that is not in tables yet.", "",
+	{"store_log_bytes", "Size of the part of the store's log that has not been flushed to tables yet.", "",
 		func(s status, put put) { put(s.Store.LogBytes) }},
-	{"store_slow_operations_total", "Operations on the disk that took longer than five seconds.", "",
+	{"store_slow_operations_total", "Disk operations that took longer than five seconds.", "",
 		func(s status, put put) { put(s.Store.SlowOperations) }},
 	{
 		"store_too_many_files_total",
-		"How often the store could not open a file because the process had too many open, and waited.",
+		"Times that the store had to wait because the process had too many open files.",
 		"",
 		func(s status, put put) { put(s.Store.Crowded) }},
-	{"store_background_errors_total", "Failures to write or merge the store's tables.", "",
+	{"store_background_errors_total", "Failures to flush or compact the store's tables.", "",
 		func(s status, put put) { put(s.Store.BackgroundErrors) }},
 	{
 		"store_stream_bytes",
-		"Size of the stream that the nodes share (store.kind: jetstream); absent without one.",
+		"Size of the shared JetStream stream; absent unless store.kind is jetstream.",
 		"",
 		func(s status, put put) {
 			if s.Store.SharedBytes > 0 {
@@ -269,38 +267,38 @@ var ofStore = []metric[status]{
 		}},
 	{
 		"store_stream_limit_bytes",
-		"Size at which that stream refuses what is new; absent where it has no limit.",
+		"Size at which the shared stream rejects writes; absent if it has no limit.",
 		"",
 		func(s status, put put) {
 			if s.Store.SharedLimit > 0 {
 				put(s.Store.SharedLimit)
 			}
 		}},
-	{"store_stream_losses_total", "Times that the stream was found to lack what it had acknowledged.", "",
+	{"store_stream_losses_total", "Times that the shared stream was found to have lost acknowledged records.", "",
 		func(s status, put put) { put(s.Store.Losses) }},
-	{"store_stream_rewritten_total", "Records that this node has written back into the stream.", "",
+	{"store_stream_rewritten_total", "Lost records that this node has written back to the shared stream.", "",
 		func(s status, put put) { put(s.Store.Rewritten) }},
 	{
 		"store_stream_foreign_messages_total",
-		"Messages in the stream that nobody of this cluster has written there, or that are damaged.",
+		"Messages in the shared stream that are corrupt or were not written by this cluster.",
 		"",
 		func(s status, put put) { put(s.Store.Strangers) }},
 }
 
 var ofTransports = []metric[status]{
-	{"transport_connected", "1 if the transport reaches another member, or a server.", "transport",
+	{"transport_connected", "1 if the transport is connected to another member or to a server.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.Connected, series.Label(t.Name))
 			}
 		}},
-	{"transport_sent_messages_total", "Messages handed to the network.", "transport",
+	{"transport_sent_messages_total", "Messages sent.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.Sent, series.Label(t.Name))
 			}
 		}},
-	{"transport_sent_bytes_total", "Bytes handed to the network.", "transport",
+	{"transport_sent_bytes_total", "Bytes sent.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.SentBytes, series.Label(t.Name))
@@ -320,7 +318,7 @@ var ofTransports = []metric[status]{
 		}},
 	{
 		"transport_dropped_messages_total",
-		"Messages not sent: the queue was full, they were too large, or nobody was connected.",
+		"Messages not sent because the queue was full, they were too large, or the transport was disconnected.",
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
@@ -329,7 +327,7 @@ var ofTransports = []metric[status]{
 		}},
 	{
 		"transport_overrun_messages_total",
-		"Messages that arrived faster than they were taken, and were lost.",
+		"Messages lost because they arrived faster than the transport could process them.",
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
@@ -338,20 +336,20 @@ var ofTransports = []metric[status]{
 		}},
 	{
 		"transport_refused_connections_total",
-		"Connections of others for which there was no room, in number or in bytes.",
+		"Inbound connections rejected because of the connection or memory limit.",
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.Refused, series.Label(t.Name))
 			}
 		}},
-	{"transport_first_total", "Revocations that this transport brought before another one did.", "transport",
+	{"transport_first_total", "Revocations that arrived over this transport first.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(s.Counters.FirstBy(t.Name), series.Label(t.Name))
 			}
 		}},
-	{"transport_reconnects_total", "Connections made anew.", "transport",
+	{"transport_reconnects_total", "Times that the transport reconnected.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.Reconnects, series.Label(t.Name))
@@ -359,15 +357,14 @@ var ofTransports = []metric[status]{
 		}},
 	{
 		"transport_logins_refused_total",
-		"Connections that ended because the NATS server and this node do not accept each other's " +
-			"credentials or certificates.",
+		"Connections to NATS that failed because either side rejected the other's credentials or certificate.",
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.LoginsRefused, series.Label(t.Name))
 			}
 		}},
-	{"transport_errors_total", "Failures of sending and connecting.", "transport",
+	{"transport_errors_total", "Send and connection errors.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
 				put(t.Errors, series.Label(t.Name))

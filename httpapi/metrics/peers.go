@@ -21,7 +21,7 @@ const otherPeers = "(other)"
 var ofPeers = []metric[status]{
 	{
 		"staleness_seconds",
-		"The staleness bound with respect to one peer; +Inf until it has been measured.",
+		"Upper bound on this node's staleness relative to one peer; +Inf until it is measured.",
 		"peer",
 		func(s status, put put) {
 			for name, p := range s.peers {
@@ -30,7 +30,7 @@ var ofPeers = []metric[status]{
 		}},
 	{
 		"clock_skew_seconds",
-		"By how much the wall clock of a peer is ahead of this node's; 0 until it has been measured.",
+		"How far a peer's wall clock is ahead of this node's; 0 until it is measured.",
 		"peer",
 		func(s status, put put) {
 			for name, p := range s.peers {
@@ -39,20 +39,20 @@ var ofPeers = []metric[status]{
 		}},
 	{
 		"peer_behind_records",
-		"Revocations of a peer that it has announced and that are not known here yet.",
+		"Revocations that a peer has announced and this node has not received yet.",
 		"peer",
 		func(s status, put put) {
 			for name, p := range s.peers {
 				put(p.behind, name)
 			}
 		}},
-	{"peer_unacknowledged_records", "Revocations of this node that a peer has not acknowledged yet.", "peer",
+	{"peer_unacknowledged_records", "Revocations from this node that a peer has not acknowledged yet.", "peer",
 		func(s status, put put) {
 			for name, p := range s.peers {
 				put(p.unacked, name)
 			}
 		}},
-	{"peer_propagation_seconds", "The part of rescind_propagation_seconds of one peer.", "peer",
+	{"peer_propagation_seconds", "The same as rescind_propagation_seconds, for one peer.", "peer",
 		func(s status, put put) {
 			for name, w := range s.windows {
 				put(w, name)

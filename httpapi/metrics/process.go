@@ -11,8 +11,7 @@ import (
 
 var ofCertificates = []metric[[]diagnosis.Certificate]{
 	{"certificate_expiry_timestamp_seconds",
-		"When the first certificate of the file that the setting names expires, or its list of revoked ones " +
-			"is out of date, since the epoch.", "file",
+		"Unix time at which the earliest certificate or CRL in the setting's file expires.", "file",
 		func(s []diagnosis.Certificate, put put) {
 			for _, c := range s {
 				put(c.Expires.Unix(), c.Setting)
@@ -23,35 +22,34 @@ var ofCertificates = []metric[[]diagnosis.Certificate]{
 // ofSettings is made of nil where the settings are fixed.
 var ofSettings = []metric[*diagnosis.Settings]{
 	{"config_hash",
-		"A digest of the settings that should be the same on all nodes; an inconsistent cluster has several.", "",
+		"Hash of the settings that should be the same on all nodes; differing values mean inconsistent settings.", "",
 		func(s *diagnosis.Settings, put put) {
 			if s != nil {
 				put(firstBits(s.Digest))
 			}
 		}},
 	{"config_last_reload_successful",
-		"1 unless the settings, or a file that they name, could not be read again; what was read before is " +
-			"then in force.", "",
+		"1 if the last reload of the settings and their files succeeded; at 0 the previous values stay in effect.", "",
 		func(s *diagnosis.Settings, put put) {
 			if s != nil {
 				put(len(s.Failing) == 0)
 			}
 		}},
 	{"config_last_reload_success_timestamp_seconds",
-		"When the settings were last read without fault, since the epoch.", "",
+		"Unix time of the last successful reload of the settings.", "",
 		func(s *diagnosis.Settings, put put) {
 			if s != nil {
 				put(float64(s.ReadAt.UnixMilli()) / 1000)
 			}
 		}},
-	{"config_reload_failures_total", "Changed settings or files that could not be used.", "",
+	{"config_reload_failures_total", "Reloads that failed because a changed setting or file was unusable.", "",
 		func(s *diagnosis.Settings, put put) {
 			if s != nil {
 				put(s.Failures)
 			}
 		}},
 	{"config_restart_required",
-		"Settings that differ from what runs, because it takes a restart to change them.", "",
+		"Changed settings that need a restart to take effect.", "",
 		func(s *diagnosis.Settings, put put) {
 			if s != nil {
 				put(len(s.NeedRestart))
@@ -65,16 +63,16 @@ func firstBits(d [sha256.Size]byte) float64 {
 }
 
 var ofCallers = []metric[*access.Stats]{
-	{"admin_refused_total", "Requests to admin endpoints without the admin token.", "",
+	{"admin_refused_total", "Requests to admin endpoints without valid admin credentials.", "",
 		func(s *access.Stats, put put) { put(s.RefusedAdmins.Load()) }},
-	{"rate_limited_total", "Requests that were refused because their caller made too many.", "limit",
+	{"rate_limited_total", "Requests rejected by a rate limit.", "limit",
 		func(s *access.Stats, put put) {
 			for name, l := range limitsOf(s) {
 				put(l.Refused.Load(), name)
 			}
 		}},
 	{"rate_near_limit_total",
-		"Requests of callers that made more than 80 % of what they may in ten seconds, and were not refused.", "limit",
+		"Requests served for callers that used more than 80% of their rate limit over ten seconds.", "limit",
 		func(s *access.Stats, put put) {
 			for name, l := range limitsOf(s) {
 				put(l.Near.Load(), name)
@@ -87,20 +85,21 @@ func limitsOf(s *access.Stats) map[string]*access.LimitStats {
 }
 
 var ofRooms = []metric[[]admission.Stats]{
-	{"admission_used", "How much of it clients have taken: connections, requests of HTTP/2, calls of gRPC.", "of",
+	{"admission_used", "Connections, HTTP/2 requests or gRPC calls that clients currently hold.", "of",
 		func(s []admission.Stats, put put) {
 			for _, room := range s {
 				put(room.Used, room.Name)
 			}
 		}},
-	{"admission_limit", "How much of it there is, after RLIMIT_NOFILE and memory.limit.", "of",
+	{"admission_limit",
+		"Limit on connections, HTTP/2 requests or gRPC calls, derived from RLIMIT_NOFILE and memory.limit.", "of",
 		func(s []admission.Stats, put put) {
 			for _, room := range s {
 				put(room.Most, room.Name)
 			}
 		}},
 	{"admission_refused_total",
-		"How often a client was refused because there was no room, or its address had its share.", "of",
+		"Clients rejected because the overall limit, or the limit for their address, was reached.", "of",
 		func(s []admission.Stats, put put) {
 			for _, room := range s {
 				put(room.Refused, room.Name)
@@ -110,6 +109,6 @@ var ofRooms = []metric[[]admission.Stats]{
 
 var ofServers = []metric[*Metrics]{
 	{"tls_handshake_errors_total",
-		"TLS handshakes with clients that failed; the log has a line a second of them at most.", "",
+		"Failed TLS handshakes with clients; at most one per second is logged.", "",
 		func(m *Metrics, put put) { put(m.Handshakes.Load()) }},
 }

@@ -32,21 +32,21 @@ type (
 )
 
 var ofVerifier = []metric[*token.Verifier]{
-	{"checks_total", "Answers of /v1/check, or of the middleware and interceptors, by result.", "result",
+	{"checks_total", "Token checks by /v1/check, the middleware and the interceptors, by result.", "result",
 		func(s *token.Verifier, put put) {
 			for result, n := range s.CheckStats().Results {
 				put(n, result.String())
 			}
 		}},
-	{"check_seconds", "Time to judge a token, of one check in 1,024.", "",
+	{"check_seconds", "Time to check a token, sampled for one check in 1,024.", "",
 		func(s *token.Verifier, put put) { put(s.CheckStats().Times) }},
-	{"jwks_age_seconds", "Age of the issuer's last good key set; +Inf until there is one.", "issuer",
+	{"jwks_age_seconds", "Age of the issuer's last successfully fetched key set; +Inf until there is one.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
 				put(series.Age(k.Age, k.Keys > 0), series.Label(k.Issuer))
 			}
 		}},
-	{"jwks_keys", "Keys of the issuer at hand.", "issuer",
+	{"jwks_keys", "Usable keys of the issuer.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
 				put(k.Keys, series.Label(k.Issuer))
@@ -54,20 +54,20 @@ var ofVerifier = []metric[*token.Verifier]{
 		}},
 	{
 		"jwks_keys_skipped",
-		"Keys that the issuer publishes and that can't be used; tokens that they signed are refused.",
+		"Unusable keys that the issuer publishes; tokens signed with them are rejected.",
 		"issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
 				put(k.Skipped, series.Label(k.Issuer))
 			}
 		}},
-	{"jwks_failures_total", "Fetches of the issuer's keys that brought no good set.", "issuer",
+	{"jwks_failures_total", "Failed fetches of the issuer's key set.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
 				put(k.Failures, series.Label(k.Issuer))
 			}
 		}},
-	{"status_list_age_seconds", "Age of the issuer's oldest status list at hand.", "issuer",
+	{"status_list_age_seconds", "Age of the issuer's oldest cached status list.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
 				put(l.Age, series.Label(l.Issuer))
@@ -79,31 +79,32 @@ var ofVerifier = []metric[*token.Verifier]{
 				put(l.Lists, series.Label(l.Issuer))
 			}
 		}},
-	{"status_lists_missing", "Those of them that are not at hand.", "issuer",
+	{"status_lists_missing",
+		"Status lists of the issuer that tokens refer to but that have not been fetched.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
 				put(l.Missing, series.Label(l.Issuer))
 			}
 		}},
-	{"status_list_failures_total", "Fetches of the issuer's status lists that brought no good list.", "issuer",
+	{"status_list_failures_total", "Failed fetches of the issuer's status lists.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
 				put(l.Failures, series.Label(l.Issuer))
 			}
 		}},
-	{"token_cache_hits_total", "Tokens whose signature had been verified before and was not again.", "",
+	{"token_cache_hits_total", "Tokens found in the cache of verified tokens, which skips the signature check.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Hits) }},
-	{"token_cache_misses_total", "Tokens that were not in the cache of verified ones, or that are malformed.", "",
+	{"token_cache_misses_total", "Tokens not found in the cache of verified tokens, including malformed ones.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Misses) }},
-	{"token_cache_tokens", "Tokens in the cache of verified ones.", "",
+	{"token_cache_tokens", "Entries in the cache of verified tokens.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Tokens) }},
-	{"token_cache_bytes", "Memory of the cache of verified tokens, about.", "",
+	{"token_cache_bytes", "Approximate memory used by the cache of verified tokens.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Bytes) }},
 }
 
 // ofIssuer is made of nil where there is no issuer.
 var ofIssuer = []metric[*issuer.Stats]{
-	{"refreshes_total", "Refresh tokens used here.", "",
+	{"refreshes_total", "Refresh tokens exchanged on this node.", "",
 		func(s *issuer.Stats, put put) {
 			if s != nil {
 				put(s.Refreshed)
@@ -111,14 +112,14 @@ var ofIssuer = []metric[*issuer.Stats]{
 		}},
 	{
 		"refresh_retries_total",
-		"Refresh tokens presented again while their successor was unused, which got that.",
+		"Retried refreshes: the token was presented again while its successor was unused, and got that successor.",
 		"",
 		func(s *issuer.Stats, put put) {
 			if s != nil {
 				put(s.Retried)
 			}
 		}},
-	{"refresh_reuses_total", "Refresh tokens used again, by a thief or after one; each ended its session.", "",
+	{"refresh_reuses_total", "Reused refresh tokens, which suggest theft; each ended its session.", "",
 		func(s *issuer.Stats, put put) {
 			if s != nil {
 				put(s.Reused)
