@@ -52,6 +52,10 @@ func (f *router) table() []route {
 			"log out all other devices, given a refresh token", f.oauthLimited(f.sessions.EndOtherSessions)},
 		{http.MethodPost, sessions.PasswordPath, "client or admin",
 			"end the sessions that started before a password change", f.issuing(f.sessions.PostPasswordChanged)},
+		{http.MethodPost, admin.SuspendPath, "client or admin",
+			"suspend a user: reject all tokens, including new ones", f.managingUsers(f.admin.PostSuspend)},
+		{http.MethodPost, admin.ReinstatePath, "client or admin",
+			"lift a user's suspension", f.managingUsers(f.admin.PostReinstate)},
 		{http.MethodPost, "/v1/one-time-tokens", "client or admin",
 			"issue a one-time token, such as for an email link", f.issuing(f.sessions.PostOneTimeToken)},
 		{http.MethodGet, "/v1/session/events", "bearer",
@@ -155,6 +159,11 @@ func (f *router) issuing(next handler) http.HandlerFunc {
 	return f.api.answered(f.sessions.Issuing(next))
 }
 
+// managingUsers admits administrators and the clients that may issue tokens, also on a node without an issuer.
+func (f *router) managingUsers(next handler) http.HandlerFunc {
+	return f.api.answered(f.sessions.ManagingUsers(next))
+}
+
 // limited bounds how often one address may use next.
 func (f *router) limited(next handler) http.HandlerFunc {
 	return f.access.Limited(f.api.answered(next))
@@ -241,6 +250,8 @@ func routePath(path string) string {
 		{statuslist.Prefix, "", statuslist.Path},
 		{sessions.SessionPrefix, "", sessions.SessionPath},
 		{sessions.SubjectPrefix, sessions.PasswordSuffix, sessions.PasswordPath},
+		{admin.SubjectPrefix, admin.SuspendSuffix, admin.SuspendPath},
+		{admin.SubjectPrefix, admin.ReinstateSuffix, admin.ReinstatePath},
 		{admin.MemberPrefix, admin.ForgetSuffix, admin.ForgetPath},
 	} {
 		below, ok := strings.CutPrefix(path, p.prefix)

@@ -17,8 +17,8 @@ import (
 func commands() *cobra.Command {
 	root := group("rescind", "Rescind logs JWTs out, on every node, in milliseconds")
 	addGroup(root, "Run nodes:", devCommand(), serveCommand(), healthcheckCommand())
-	addGroup(root, "Talk to a running node:", checkCommand(), revokeCommand(), statusCommand(), membersCommand(),
-		watchCommand(), backupCommand(), restoreCommand())
+	addGroup(root, "Talk to a running node:", checkCommand(), revokeCommand(), suspendCommand(), reinstateCommand(),
+		statusCommand(), membersCommand(), watchCommand(), backupCommand(), restoreCommand())
 	addGroup(root, "Manage keys and settings:", keysCommand(), configCommand())
 	root.AddCommand(versionCommand())
 	root.Version = buildVersion()

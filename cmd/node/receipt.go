@@ -16,6 +16,7 @@ type receiptView struct {
 	Scope, Digest, Version string
 	IssuedBefore           *time.Time `json:"issued_before"`
 	ExpiresAt              time.Time  `json:"expires_at"`
+	Until                  *time.Time // the end of a suspension
 	Confirmed              bool
 	Acknowledged           []struct {
 		Node string
@@ -26,7 +27,7 @@ type receiptView struct {
 	Warnings []string
 }
 
-func (r receiptView) print(to io.Writer) error {
+func (r receiptView) print(to io.Writer, done string) error {
 	before := "any time"
 	if r.IssuedBefore != nil {
 		before = r.IssuedBefore.Format(time.RFC3339)
@@ -36,8 +37,16 @@ func (r receiptView) print(to io.Writer) error {
 		nodes = append(nodes, fmt.Sprintf("%s (%.1f ms)", a.Node, a.MS))
 	}
 	w := tabwriter.NewWriter(to, 0, 8, 2, ' ', 0)
-	fmt.Fprintf(w, "revoked\t%s %s\nissued before\t%s\nuntil\t%s\nversion\t%s\n",
-		r.Scope, r.Digest, before, r.ExpiresAt.Format(time.RFC3339), r.Version)
+	fmt.Fprintf(w, "%s\t%s %s\n", done, r.Scope, r.Digest)
+	switch {
+	case r.Until != nil:
+		fmt.Fprintf(w, "until\t%s\n", r.Until.Format(time.RFC3339))
+	case done == "revoked":
+		fmt.Fprintf(w, "issued before\t%s\nuntil\t%s\n", before, r.ExpiresAt.Format(time.RFC3339))
+	case r.IssuedBefore != nil && r.IssuedBefore.Unix() > 0:
+		fmt.Fprintf(w, "still rejected\ttokens issued up to %s\n", before)
+	}
+	fmt.Fprintf(w, "version\t%s\n", r.Version)
 	fmt.Fprintf(w, "acknowledged by\t%s\n", cmp.Or(strings.Join(nodes, ", "), "the member that accepted it"))
 	if !r.Confirmed { // else nobody waited for the others
 		fmt.Fprintf(w, "missing\t%s\n", cmp.Or(strings.Join(r.Missing, ", "), "-"))

@@ -181,7 +181,12 @@ func (f revokeFlags) body(e env) (map[string]any, error) {
 
 // revoke revokes what body says, and prints the receipt.
 func (c *client) revoke(ctx context.Context, e env, body map[string]any, query url.Values) error {
-	status, answer, err := c.do(ctx, http.MethodPost, "/v1/revocations?"+query.Encode(), c.admin, body)
+	return c.postForReceipt(ctx, e, "/v1/revocations?"+query.Encode(), body, "revoked")
+}
+
+// postForReceipt sends body to path, and prints the receipt under the heading done.
+func (c *client) postForReceipt(ctx context.Context, e env, path string, body map[string]any, done string) error {
+	status, answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
 	if err != nil {
 		return err
 	}
@@ -199,7 +204,7 @@ func (c *client) revoke(ctx context.Context, e env, body map[string]any, query u
 	if c.json {
 		_, err = fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
 	} else {
-		err = receipt.print(e.stdout)
+		err = receipt.print(e.stdout, done)
 		if body["expires_at"] != nil {
 			receipt.noteEnforcement(e.stderr)
 		}

@@ -16,14 +16,15 @@ import (
 
 // watchedEvent is one event as the node sends it.
 type watchedEvent struct {
-	At     time.Time `json:"at"`
-	Scope  string    `json:"scope"`
-	Digest string    `json:"digest"`
-	Here   bool      `json:"here"`
-	Member string    `json:"member"`
-	State  string    `json:"state"`
-	Cause  string    `json:"cause"`
-	Lost   int       `json:"lost"`
+	At       time.Time `json:"at"`
+	Scope    string    `json:"scope"`
+	Digest   string    `json:"digest"`
+	Here     bool      `json:"here"`
+	Decision string    `json:"decision"`
+	Member   string    `json:"member"`
+	State    string    `json:"state"`
+	Cause    string    `json:"cause"`
+	Lost     int       `json:"lost"`
 }
 
 func watchCommand() *cobra.Command {
@@ -85,8 +86,8 @@ func (v watchedEvent) words() string {
 	case v.Member != "":
 		return fmt.Sprintf("member %s is %s", v.Member, v.State)
 	case v.Here:
-		return fmt.Sprintf("revoked %s %s, accepted here", v.Scope, v.Digest)
+		return fmt.Sprintf("%s %s %s, accepted here", cmp.Or(v.Decision, "revoked"), v.Scope, v.Digest)
 	default:
-		return fmt.Sprintf("revoked %s %s", v.Scope, v.Digest)
+		return fmt.Sprintf("%s %s %s", cmp.Or(v.Decision, "revoked"), v.Scope, v.Digest)
 	}
 }

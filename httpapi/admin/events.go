@@ -17,7 +17,8 @@ type eventJSON struct {
 	Digest       string     `json:"digest,omitempty"`
 	IssuedBefore *time.Time `json:"issued_before,omitempty"` // left out: whenever it was issued
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`
-	Here         bool       `json:"here,omitzero"` // accepted by this node
+	Here         bool       `json:"here,omitzero"`      // accepted by this node
+	Decision     string     `json:"decision,omitempty"` // suspended or reinstated
 	Member       string     `json:"member,omitempty"`
 	State        string     `json:"state,omitempty"`
 	Cause        string     `json:"cause,omitempty"` // of the last event: why there are no more
@@ -37,6 +38,13 @@ func newEvent(e cluster.Event) eventJSON {
 		out.Here = e.Here
 		if before := e.Record.IssuedBefore.Time(); !before.IsZero() {
 			out.IssuedBefore = &before
+		}
+	}
+	if e.Kind == cluster.EventDecided {
+		out.Scope, out.Digest, out.Here = e.Decision.Subject.Scope().String(), e.Decision.Subject.String(), e.Here
+		out.IssuedBefore, out.Decision = new(e.Decision.IssuedBefore.Time()), "reinstated"
+		if e.Decision.Suspended {
+			out.Decision = "suspended"
 		}
 	}
 	return out

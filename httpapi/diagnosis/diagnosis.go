@@ -98,7 +98,7 @@ func Problems(v View) []Problem {
 	var found []Problem
 	for _, rule := range []func(View) []Problem{
 		readiness, reach, crowd, members, clocks, limits, certificates, issuers, transports, counted, uses, reasons,
-		revocationWarnings,
+		revocationWarnings, suspensions,
 	} {
 		found = append(found, rule(v)...)
 	}

@@ -14,6 +14,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"net/url"
 	"slices"
@@ -55,6 +56,13 @@ const (
 // AcceptLegacy is the header by which a request states, with the value 1, that the reader uses LegacyKey.
 const AcceptLegacy = "Rescind-Accept-Legacy"
 
+// AcceptSuspensions is the header by which a request states, with the value 1, that the reader enforces suspensions.
+// A node reports other readers to its operator while a subject is suspended.
+const AcceptSuspensions = "Rescind-Accept-Suspensions"
+
+// outdatedFor is how long after its last request a reader without AcceptSuspensions is reported.
+const outdatedFor = 2 * MaxWait
+
 // MaxWait bounds ?wait=.
 const MaxWait = 30 * time.Second
 
@@ -89,6 +97,10 @@ func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Conte
 	if err != nil {
 		problem.InvalidField.Write(w, err.Error())
 		return
+	}
+	if r.Header.Get(AcceptSuspensions) != "1" && r.Method != http.MethodHead {
+		host, _, _ := net.SplitHostPort(r.RemoteAddr)
+		feed.NoteOutdated("the feed reader at "+host, time.Now().Add(outdatedFor))
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), wait)
 	defer cancel()

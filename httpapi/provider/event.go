@@ -72,7 +72,11 @@ func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 			m.Ignored = append(m.Ignored, IgnoredEvent{"another type", "the event type is unknown"})
 			continue // whatever its form
 		}
-		if kind.ends == endsNothing || kind.ends == endsRenamed && !r.emailIsSubject {
+		if !r.settings[verified.Token.Issuer].EventsSuspend {
+			kind.decides = logout.Revoke
+		}
+		endsNone := kind.ends == endsNothing || kind.ends == endsRenamed && !r.emailIsSubject
+		if endsNone && kind.decides == logout.Revoke {
 			m.Ignored = append(m.Ignored, IgnoredEvent{name, kind.why})
 			continue
 		}
@@ -157,6 +161,12 @@ func (r *Reader) act(m *Events, verified *token.Verified, kind eventType, event 
 	}
 	names, err := r.named(teller, event.Subject)
 	for _, n := range names {
+		if kind.decides != logout.Revoke && n.subject.ID != "" {
+			m.accounts = append(m.accounts, newAccountEvent(kind.decides, n.subject, at, verified))
+		}
+		if kind.ends == endsNothing {
+			continue
+		}
 		if n.token.ID != "" {
 			m.Revocations = append(m.Revocations, rescind.Revocation{Key: n.token})
 			continue

@@ -1,5 +1,7 @@
 package provider
 
+import "rescind/internal/logout"
+
 // what an event ends.
 type what uint8
 
@@ -15,6 +17,9 @@ const (
 type eventType struct {
 	ends what
 	why  string
+
+	// decides is what the event also does with Settings.EventsSuspend. logout.Revoke means nothing.
+	decides logout.Action
 }
 
 const (
@@ -37,12 +42,13 @@ var eventTypes = map[string]eventType{
 	caep + "session-presented":        {why: "the event reports the use of a session"},
 	caep + "risk-level-change":        {why: "the provider sends session-revoked for sessions that it stops trusting"},
 
-	risc + "account-disabled":                   {ends: endsSubject},
+	risc + "account-disabled":                   {ends: endsSubject, decides: logout.Suspend},
 	risc + "account-purged":                     {ends: endsSubject},
 	risc + "account-credential-change-required": {ends: endsSubject},
 	risc + "credential-compromise":              {ends: endsSubject},
 	risc + "sessions-revoked":                   {ends: endsSubject},
-	risc + "account-enabled":                    {why: "a new login yields tokens that are not revoked"},
+	risc + "account-enabled": {decides: logout.Reinstate, why: "the issuer does not have events-suspend, " +
+		"and a new login yields tokens that are not revoked"},
 	risc + "identifier-changed": {ends: endsRenamed, why: "tokens identify the account by sub, which " +
 		"does not change"},
 	risc + "identifier-recycled": {ends: endsRenamed, why: "tokens identify the account by sub, which " +

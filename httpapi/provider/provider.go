@@ -42,6 +42,10 @@ type Settings struct {
 	// EventSubjects are the other issuers about whose subjects and sessions its events may
 	// speak. Without it a provider speaks for its own alone, or it could log out anybody's.
 	EventSubjects []string
+
+	// EventsSuspend makes the RISC event account-disabled suspend its subject, and account-enabled reinstate it.
+	// Otherwise account-disabled only logs the subject out.
+	EventsSuspend bool
 }
 
 // Ends says what a logout ends that names a session and its subject. Where it names only
@@ -112,6 +116,8 @@ type Message struct {
 	// Empty says why the revocations may end nothing, for people; "" where nothing
 	// suggests that.
 	Empty string
+
+	accounts []accountEvent // the suspensions and reinstatements that it asks for
 
 	tooEarly bool // the message is dated further ahead than a revocation may reach
 }
@@ -219,7 +225,7 @@ func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 		o.Result = Failed
 	case err != nil:
 		o.Result = Refused
-	case len(m.Revocations) == 0:
+	case len(m.Revocations)+len(m.accounts) == 0:
 		o.Result = Ignored
 	case m.Empty != "":
 		o.Result = Empty

@@ -57,11 +57,16 @@ func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
 // again.
 func (p *Endpoints) actOnEvent(ctx context.Context, e ssf.Event, from logout.Request) (out logout.Outcome, err error) {
 	asked, err := p.Messages.Events(e)
+	from.Reason, from.Origin = "security event", asked.Origin
 	if len(asked.Revocations) > 0 {
-		from.Reason = "security event"
 		var failure error
 		out, failure = p.Logout.Revoke(ctx, asked.request(from))
 		err = cmp.Or(failure, err)
+	}
+	for _, account := range asked.accounts {
+		if failure := p.decide(ctx, account, from); failure != nil && !problem.OfNode(err) {
+			err = failure
+		}
 	}
 	p.noteEvents(e, asked, eventFault(err))
 	return out, err

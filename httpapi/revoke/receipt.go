@@ -16,6 +16,9 @@ type Receipt struct {
 	ExpiresAt    time.Time  `json:"expires_at"`
 	Version      string     `json:"version"`
 
+	// Until is when a suspension ends. Other receipts leave it out.
+	Until *time.Time `json:"until,omitempty"`
+
 	// Confirmed is false where fewer nodes than asked for acknowledged in
 	// time. The revocation stands all the same, and Note says so.
 	Confirmed    bool              `json:"confirmed"`

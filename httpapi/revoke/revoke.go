@@ -41,7 +41,11 @@ func (v *Revoker) Serve(w http.ResponseWriter, r *http.Request, req logout.Reque
 	case err != nil:
 		return err
 	case out.HasReceipt:
-		wire.Write(w, out.Status, NewReceipt(out.Receipt, out.Confirmed))
+		receipt := NewReceipt(out.Receipt, out.Confirmed)
+		if req.Action == logout.Suspend {
+			receipt.Until = receipt.IssuedBefore
+		}
+		wire.Write(w, out.Status, receipt)
 	default:
 		w.WriteHeader(out.Status)
 	}

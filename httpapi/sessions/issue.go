@@ -27,10 +27,15 @@ const (
 
 // Issuing lets operators and clients with the right pass: whoever logs users in.
 func (e *Endpoints) Issuing(next handler) handler {
+	if e.Issuer == nil {
+		return func(http.ResponseWriter, *http.Request) error { return oauth.ErrIssuesNone }
+	}
+	return e.ManagingUsers(next)
+}
+
+// ManagingUsers is Issuing for a handler that needs no issuer on this node.
+func (e *Endpoints) ManagingUsers(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if e.Issuer == nil {
-			return oauth.ErrIssuesNone
-		}
 		if _, _, basic := r.BasicAuth(); !basic || !e.Access.Clients() {
 			return e.asAdmin(w, r, next)
 		}

@@ -132,8 +132,10 @@ func (e *Endpoints) describe(o *outlet, s stream) streamConfiguration {
 	c := streamConfiguration{
 		ID: o.Name, Issuer: e.Transmitter.Issuer(), Audience: o.Audience,
 		Delivery:  delivery{Method: byPoll, URL: e.url(PollPath)},
-		Supported: supported, Requested: events, Delivered: events,
+		Supported: slices.Concat(supported, o.fixedEvents()),
 	}
+	c.Requested = append(events, o.fixedEvents()...)
+	c.Delivered = c.Requested
 	if s.push {
 		c.Delivery = delivery{Method: byPush, URL: o.Push}
 	}

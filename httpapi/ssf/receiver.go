@@ -43,6 +43,10 @@ type Receiver struct {
 	// one from the start.
 	CreatesStream bool `yaml:"creates-stream"`
 
+	// Suspensions adds the RISC events account-disabled, for a suspension without an end, and account-enabled, for a
+	// reinstatement. The receiver cannot opt out of them by changing its stream.
+	Suspensions bool `yaml:"suspensions"`
+
 	// Issuer is the iss of the events that it transmits itself. What it told is not
 	// told to it. Empty: it transmits none.
 	Issuer string `yaml:"issuer"`

@@ -20,6 +20,12 @@ const (
 	verification     = "https://schemas.openid.net/secevent/ssf/event-type/verification"
 )
 
+// The events of RISC 1.0, sections 2.3 and 2.4, which only receivers with Receiver.Suspensions get.
+const (
+	accountDisabled = "https://schemas.openid.net/secevent/risc/event-type/account-disabled"
+	accountEnabled  = "https://schemas.openid.net/secevent/risc/event-type/account-enabled"
+)
+
 // typeEvent is the typ of an event token (RFC 8417, section 2.3).
 const typeEvent = "secevent+jwt"
 

@@ -75,9 +75,19 @@ func eventBits(types ...string) (bits uint8) {
 	return bits
 }
 
-// takes reports whether an event of this type is kept for the stream.
-func (s stream) takes(event string) bool {
-	return (s.status == enabled || s.status == paused) && (event == verification || s.events&eventBits(event) != 0)
+// takes reports whether an event of this type is kept for the stream, whose receiver cannot opt out of the events
+// in fixed.
+func (s stream) takes(event string, fixed []string) bool {
+	wanted := event == verification || s.events&eventBits(event) != 0 || slices.Contains(fixed, event)
+	return wanted && (s.status == enabled || s.status == paused)
+}
+
+// fixedEvents returns the events that r gets by its settings, whatever it has chosen for its stream.
+func (r Receiver) fixedEvents() []string {
+	if !r.Suspensions {
+		return nil
+	}
+	return []string{accountDisabled, accountEnabled}
 }
 
 // key names the record of o's stream. It depends on what the administrator has said of the

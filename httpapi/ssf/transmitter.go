@@ -61,6 +61,9 @@ type Origin struct {
 	Txn    string // of that event, or what else names it
 
 	NewPassword bool // the subject has changed its password
+
+	// Suspended is set for a suspension without an end, and Reinstated for a reinstatement.
+	Suspended, Reinstated bool
 }
 
 // Transmitter tells receivers of revocations, by session-revoked events of CAEP.
@@ -190,7 +193,15 @@ func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from O
 			At: now.Unix(), Txn: txn, Subject: s, Event: event, Payload: payload, Until: rescind.MillisOf(r.ExpiresAt),
 		}})
 	}
+	if from.Reinstated {
+		at = now.Unix()
+		send(accountEnabled, "The subject was reinstated", map[string]any{})
+		return
+	}
 	send(sessionRevoked, "Tokens were revoked by "+rev.Scope.String(), map[string]any{})
+	if from.Suspended {
+		send(accountDisabled, "The subject was suspended", map[string]any{})
+	}
 	if from.NewPassword {
 		send(credentialChange, "The password was changed",
 			map[string]any{"credential_type": "password", "change_type": "update"})
@@ -285,7 +296,7 @@ func (t *Transmitter) store(all []announcement) error {
 		seq := o.queue.seq()
 		s, _ := t.stream(o)
 		for _, a := range all {
-			if !s.takes(a.Event) || !o.isTold(a) {
+			if !s.takes(a.Event, o.fixedEvents()) || !o.isTold(a) {
 				continue
 			}
 			e, err := a.entry(o.Name, seq)

@@ -38,9 +38,10 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 		slog.String("scope", req.Scope.String()),
 		slog.String("reason", req.Reason),
 	}
+	stored, refused := req.Action.auditMessages()
 	if !Stored(err) {
 		attrs = append(attrs, slog.String("problem", problem.Of(err).Name))
-		s.Log.LogAttrs(ctx, slog.LevelWarn, "revocation not accepted", attrs...)
+		s.Log.LogAttrs(ctx, slog.LevelWarn, refused, attrs...)
 		return
 	}
 	if d, ok := s.Node.(digester); ok && req.Key == req.Announced {
@@ -58,5 +59,5 @@ func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receip
 	if len(receipt.Warnings) > 0 {
 		attrs = append(attrs, slog.Any("warnings", receipt.Warnings))
 	}
-	s.Log.LogAttrs(ctx, slog.LevelInfo, "revoked", attrs...)
+	s.Log.LogAttrs(ctx, slog.LevelInfo, stored, append(attrs, req.Action.auditAttrs(receipt)...)...)
 }

@@ -60,6 +60,11 @@ type Service struct {
 type Request struct {
 	rescind.Revocation
 
+	// Action says whether the subject of Revocation is suspended or reinstated instead. Only its key counts then.
+	// Until is when a suspension ends; the zero value means that it lasts until it is lifted.
+	Action Action
+	Until  time.Time
+
 	// Before is revoked first; see Store.
 	Before []rescind.Revocation
 
@@ -107,6 +112,9 @@ type Origin struct {
 	Txn    string // names the transaction across all that tell of it
 
 	NewPassword bool // the subject has changed its password, which receivers are told as well
+
+	// Suspended is set for a suspension without an end, and Reinstated for a reinstatement.
+	Suspended, Reinstated bool
 }
 
 // Revoke carries out a logout. It continues after ctx ends: a browser that logs out and closes the page must be
@@ -141,6 +149,9 @@ func isInvalid(err error) bool {
 
 // revoke carries out req.Revocation with all the records that belong to it.
 func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
+	if req.Action != Revoke {
+		return s.decide(ctx, req)
+	}
 	if s.Complete != nil && !req.AsItIs {
 		whole, before := s.Complete(req.Revocation)
 		req.Revocation, req.Before = whole, append(slices.Clip(req.Before), before...)
@@ -164,7 +175,11 @@ func (s *Service) Run(
 	receipt, err := store(ctx)
 	req.Key = cmp.Or(req.Announced, req.Key)
 	if s.Warnings != nil && Stored(err) {
+		ofNode := receipt.Warnings
 		receipt.Warnings = s.Warnings.note(req.Key, req.Protocol.HasReceipt, time.Now())
+		if req.Action != Revoke {
+			receipt.Warnings = s.Warnings.add(receipt.Warnings, ofNode)
+		}
 	}
 	s.audit(ctx, req, receipt, err)
 	out, err := req.Protocol.answer(receipt, err)
@@ -179,7 +194,7 @@ func (s *Service) Run(
 func (s *Service) markUsed(ctx context.Context, req Request) {
 	ctx, cancel := s.detach(ctx, req)
 	defer cancel()
-	req.Revocation = req.Used
+	req.Revocation, req.Action = req.Used, Revoke
 	receipt, err := s.Node.Revoke(ctx, req.Used, req.Ack)
 	s.audit(ctx, req, receipt, err)
 }

@@ -65,7 +65,8 @@ type LoginOptions struct {
 // be more than 29 s ahead, because some node's clock is, the error is ErrTooSoon;
 // it is ErrRevoked if the client is revoked for good, ErrNotReady if the signing key is
 // and this node has no other yet, and an *rescind.InvalidError if subject or an option is not acceptable. ctx bounds
-// the revocation that Only asks for. Safe for concurrent use.
+// the revocation that Only asks for. While subject is suspended, the error matches rescind.ErrSuspended. Safe
+// for concurrent use.
 func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pair, error) {
 	pair, err := i.core.Login(ctx, subject, issuing.LoginOptions{
 		ClientID: o.ClientID, Audience: o.Audience, Claims: o.Claims, BoundKey: o.BoundKey,

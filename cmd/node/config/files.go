@@ -57,6 +57,9 @@ var receiverFields = []field[ssf.Receiver]{
 		"issuer of the receiver's access tokens, one of tokens.issuers; required with client"),
 	in("creates-stream", func(r *ssf.Receiver) any { return &r.CreatesStream },
 		"if true, the receiver gets no events until it creates its stream; if false, its stream exists from the start"),
+	in("suspensions", func(r *ssf.Receiver) any { return &r.Suspensions },
+		"if true, the receiver also gets the RISC events account-disabled, for a suspension without an end, and "+
+			"account-enabled, for a reinstatement"),
 	in("issuer", func(r *ssf.Receiver) any { return &r.Issuer },
 		"iss claim of the events that the receiver itself transmits; they are not sent back to it"),
 	in("issuers", func(r *ssf.Receiver) any { return &r.Issuers },

@@ -60,6 +60,9 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 			}
 		}
 	}
+	if err := i.checkSuspended(subject); err != nil {
+		return Pair{}, err
+	}
 	s, err := newSession(subject, o)
 	if err != nil {
 		return Pair{}, err
@@ -294,6 +297,9 @@ func (i *Issuer) check(all []rescind.Token) rescind.Verdict {
 // issueTime returns the earliest instant from now on at which t is not covered
 // by a revocation that the Checker knows.
 func (i *Issuer) issueTime(t []rescind.Token) (rescind.Millis, error) {
+	if err := i.checkSuspended(t[0].Subject); err != nil {
+		return 0, err
+	}
 	at, ok := i.firstUncovered(t)
 	switch {
 	case ok:
@@ -339,6 +345,9 @@ func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack)
 	// Up to the earliest date that a session could now get, so that one which was dated
 	// ahead is covered, and the next one will be dated later.
 	at, _ := i.firstUncovered([]rescind.Token{{Issuer: i.Config.Issuer, Subject: subject}, i.exception(subject)})
+	if i.checkSuspended(subject) != nil { // the search has found the end of the suspension, not the date of a session
+		at = i.now()
+	}
 	return i.endLogins(ctx, subject, latest(at.Time(), i.latest()), ack)
 }
 

@@ -174,7 +174,7 @@ func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used re
 			_, err = i.Logout(ctx, v, rescind.AckDefault)
 			return 0, i.reuseError(err)
 		}
-		return 0, err
+		return 0, cmp.Or(i.checkSuspended(s.subject), err)
 	}
 	if used = i.lastUse(v.Token.ID, s); i.isReused(v, s, used) {
 		return 0, i.endReused(ctx, v)

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rescind"
+)
+
+const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that fewer nodes than --ack
+requires confirmed the decision within --timeout; it is in effect and continues to replicate.`
+
+func suspendCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "suspend SUB",
+		Short: "Reject all tokens of a user, including new ones",
+		Long: `Suspends the subject SUB on every node. All its tokens are rejected, including those that it gets later, until
+the suspension ends or 'rescind reinstate' lifts it. Tokens that were issued up to then stay rejected, so the user
+logs in again. A later suspension replaces an earlier one, and can shorten it.
+
+The node refuses to suspend while a member runs a release that does not enforce suspensions.
+
+` + decisionExitCodes}
+	until := flagsOf(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
+		"such as 72h; the default and the maximum is 1,830 days")
+	return decisionCommand(cmd, "suspended", func(body map[string]any) error {
+		if !cmd.Flags().Changed("until") {
+			return nil
+		}
+		at, err := time.Parse(time.RFC3339, *until)
+		if d, notDuration := time.ParseDuration(*until); notDuration == nil && d > 0 {
+			at, err = time.Now().Add(d), nil
+		}
+		if err != nil {
+			return usage("suspend: --until is %q; use a time such as %s, or a duration such as 72h",
+				*until, time.Now().AddDate(0, 0, 3).UTC().Format(time.RFC3339))
+		}
+		body["until"] = at.UTC().Format(time.RFC3339Nano)
+		return nil
+	})
+}
+
+func reinstateCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "reinstate SUB",
+		Short: "Lift the suspension of a user",
+		Long: `Lifts the suspension of the subject SUB on every node. Tokens that were issued up to now stay rejected, so the
+user logs in again. If the subject is not suspended, its tokens stay valid and the command prints a warning.
+
+` + decisionExitCodes}
+	return decisionCommand(cmd, "reinstated", func(map[string]any) error { return nil })
+}
+
+// decisionCommand completes a command that posts to the subject's route of the same name. done heads the receipt, and
+// fill adds the command's own flags to the body.
+func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]any) error) *cobra.Command {
+	fs := flagsOf(cmd)
+	fs.String("iss", "", "issuer of the subject's tokens; optional if the node trusts only one issuer")
+	fs.String("reason", "", "reason to record in the audit log")
+	ack := fs.String("ack", "", "which nodes must confirm the decision: local, majority, all or a number of "+
+		"other nodes; the default is the node's revocations.ack")
+	timeout := fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m")
+	flags := addClientFlags(fs, adminAddr)
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = action(func(ctx context.Context, e env) error {
+		if len(e.args) != 1 || e.args[0] == "" {
+			return usage("%[1]s: name one subject, as in 'rescind %[1]s alice'", cmd.Name())
+		}
+		if _, err := rescind.ParseAck(*ack); err != nil {
+			return usage("%s: --%w", cmd.Name(), err)
+		}
+		if *timeout <= 0 || *timeout > time.Minute {
+			return usage("%s: --timeout is %v; use more than 0s and at most 1m", cmd.Name(), *timeout)
+		}
+		body := map[string]any{}
+		for _, name := range []string{"iss", "reason"} {
+			if fs.Changed(name) {
+				body[name] = fs.Lookup(name).Value.String()
+			}
+		}
+		if err := fill(body); err != nil {
+			return err
+		}
+		c, err := flags.client()
+		if err != nil {
+			return err
+		}
+		query := url.Values{"timeout": {timeout.String()}}
+		if *ack != "" {
+			query.Set("ack", *ack)
+		}
+		path := "/v1/subjects/" + url.PathEscape(e.args[0]) + "/" + cmd.Name() + "?" + query.Encode()
+		return c.postForReceipt(ctx, e, path, body, done)
+	})
+	return cmd
+}

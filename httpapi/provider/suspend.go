@@ -1,0 +1,72 @@
+package provider
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"time"
+
+	"rescind"
+	"rescind/internal/logout"
+	"rescind/internal/problem"
+	"rescind/token"
+)
+
+// accountEvent is an event that suspends or reinstates a subject.
+//
+// A revocation reaches up to the time of its event, so a late or repeated event does no harm. A decision takes
+// effect when it is made. Two ordinary records therefore keep an old event from undoing a newer one: used marks this
+// event as applied, and outdates covers the subject's events that happened earlier.
+type accountEvent struct {
+	action  logout.Action
+	subject rescind.Key
+	at      rescind.Millis
+	used    rescind.Revocation
+}
+
+// outdates returns the revocation that covers the account events of e's subject from before e.
+func (e accountEvent) outdates() rescind.Revocation {
+	sum := sha256.Sum256([]byte(e.subject.Issuer + "\x00" + e.subject.ID))
+	id := rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
+	return rescind.Revocation{
+		Key:          rescind.Key{Scope: rescind.ScopeJTI, Issuer: eventOrderIssuer, ID: id},
+		IssuedBefore: (e.at - 1).Time(),
+	}
+}
+
+// eventOrderIssuer is the issuer in the key of accountEvent.outdates. Under the subject's own issuer, a logout of all
+// its users would look like a newer event.
+const eventOrderIssuer = "urn:rescind:account-events"
+
+// newAccountEvent returns the event of the verified event token that happened at the given time.
+func newAccountEvent(action logout.Action, subject rescind.Key, at rescind.Millis, set *token.Verified) accountEvent {
+	at = min(at, rescind.MillisOf(time.Now()))
+	return accountEvent{
+		action: action, subject: subject, at: at - at%1000, // some events are dated in whole seconds
+		used: used(fmt.Sprintf("account event %d %q %q ", action, subject.Issuer, subject.ID), set),
+	}
+}
+
+// decide carries out e, unless e or a newer account event of its subject has been applied.
+func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Request) error {
+	release, err := p.reserve(ctx, e.used.Key)
+	if errors.Is(err, ErrRepeated) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer release()
+	order := e.outdates()
+	if p.Node.Check(rescind.Token{Issuer: order.Issuer, ID: order.ID, IssuedAt: e.at}) == rescind.Revoked {
+		return nil
+	}
+	from.Action, from.Key, from.Before, from.Used = e.action, e.subject, []rescind.Revocation{order}, e.used
+	_, err = p.Logout.Revoke(ctx, from)
+	if errors.Is(err, rescind.ErrMemberTooOld) { // a 503, so that the transmitter sends the event again
+		return &problem.Error{Kind: problem.NotReady, Detail: problem.MemberTooOld.Detail}
+	}
+	return err
+}

@@ -1,0 +1,109 @@
+package logout
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+
+	"rescind"
+	"rescind/internal/problem"
+)
+
+// Action says what a Request does with its key.
+type Action uint8
+
+const (
+	Revoke    Action = iota // the zero value
+	Suspend                 // suspend the subject, until Request.Until
+	Reinstate               // lift the subject's suspension
+)
+
+// Suspender is a Node that can suspend subjects. *cluster.Node and *follower.Node implement it.
+type Suspender interface {
+	Suspend(context.Context, rescind.Suspension, rescind.Ack) (rescind.Receipt, error)
+	Reinstate(context.Context, rescind.Reinstatement, rescind.Ack) (rescind.Receipt, error)
+}
+
+var errNoSuspender = &problem.Error{Kind: problem.NotHere, Detail: "this node does not support suspensions"}
+
+// decide carries out a suspension or a reinstatement of the subject that req.Key names.
+func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
+	node, ok := s.Node.(Suspender)
+	if !ok {
+		return Outcome{}, errNoSuspender
+	}
+	// The logout of the same subject has the issuer's proper name, and a cutoff that allows for the issuer's clock.
+	logout, before := rescind.Revocation{Key: req.Key}, []rescind.Revocation(nil)
+	if s.Complete != nil {
+		logout, before = s.Complete(logout)
+	}
+	req.Revocation = logout
+	req.Origin.Reinstated = req.Action == Reinstate
+	req.Origin.Suspended = req.Action == Suspend && req.Until.IsZero()
+	return s.Run(ctx, req, func(ctx context.Context) (rescind.Receipt, error) {
+		for _, rev := range req.Before {
+			if _, err := s.Node.Revoke(ctx, rev, rescind.AckLocal); !Stored(err) {
+				return rescind.Receipt{}, err
+			}
+		}
+		if req.Action == Reinstate {
+			lift := rescind.Reinstatement{Issuer: req.Issuer, Subject: req.ID, IssuedBefore: logout.IssuedBefore}
+			return node.Reinstate(ctx, lift, req.Ack)
+		}
+		return s.suspend(ctx, node, req, before)
+	})
+}
+
+// suspend stores the suspension. The node adds a plain logout of the subject. If the issuer's tokens may be dated
+// ahead, that is not enough after an early reinstatement, so suspend also stores the complete logout. The suspension
+// goes first, because a suspension that the node refuses must have no effect.
+func (s *Service) suspend(
+	ctx context.Context, node Suspender, req Request, before []rescind.Revocation,
+) (rescind.Receipt, error) {
+	suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
+	if req.IssuedBefore.IsZero() && len(before) == 0 {
+		return node.Suspend(ctx, suspension, req.Ack)
+	}
+	suspended, err := node.Suspend(ctx, suspension, rescind.AckLocal)
+	if !Stored(err) {
+		return suspended, err
+	}
+	receipt, err := Store(ctx, s.Node, req.Ack, req.Revocation, before...)
+	if errors.Is(err, rescind.ErrPending) { // a follower does not retry the whole suspension
+		err = rescind.ErrUnavailable
+	}
+	receipt.IssuedBefore, receipt.ExpiresAt = suspended.IssuedBefore, suspended.ExpiresAt
+	receipt.Warnings = suspended.Warnings
+	return receipt, err
+}
+
+// auditMessages returns the messages of the audit log for a request that was stored, and for one that was not.
+func (a Action) auditMessages() (stored, refused string) {
+	switch a {
+	case Suspend:
+		return "suspended", "suspension not accepted"
+	case Reinstate:
+		return "reinstated", "reinstatement not accepted"
+	}
+	return "revoked", "revocation not accepted"
+}
+
+// auditAttrs returns what the audit log shows of a stored request in addition to its receipt.
+func (a Action) auditAttrs(receipt rescind.Receipt) []slog.Attr {
+	if a != Suspend {
+		return nil
+	}
+	return []slog.Attr{slog.Time("until", receipt.IssuedBefore)}
+}
+
+// add returns noted and those of a node's warnings that noted lacks, and counts the latter.
+func (w *Warnings) add(noted, ofNode []string) []string {
+	for _, warning := range ofNode {
+		if !slices.Contains(noted, warning) {
+			noted = append(noted, warning)
+			w.count.Add(1)
+		}
+	}
+	return noted
+}
