@@ -1,12 +1,15 @@
 package rescindtest_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
 
 	"rescind"
 	"rescind/rescindtest"
+	"rescind/token"
+	"rescind/token/issuer"
 )
 
 func TestSuspension(t *testing.T) {
@@ -76,5 +79,55 @@ func TestSuspension(t *testing.T) {
 		if invalid, ok := errors.AsType[*rescind.InvalidError](suspend(until)); !ok || invalid.Field != "until" {
 			t.Errorf("until %v: %v", until, invalid)
 		}
+	}
+}
+
+func TestIssuerHonorsASuspension(t *testing.T) {
+	k, ctx := rescindtest.New(t), t.Context()
+	must := func(_ any, err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	errorOf := func(_ any, err error) error { return err }
+	session, err := k.Issuer.Login(ctx, "alice", issuer.LoginOptions{})
+	must(nil, err)
+	link, err := k.Issuer.OneTime(ctx, "alice", issuer.OneTimeOptions{})
+	must(nil, err)
+	verified, err := k.Verifier.Verify(session.AccessToken)
+	must(nil, err)
+	connection, stop := token.UntilRevoked(ctx, k.Node, verified)
+	defer stop()
+
+	// The suspension ends soon enough that the issuer could date a token after it.
+	soon := k.Clock.Now().Add(10 * time.Second)
+	must(k.Node.Suspend(ctx, rescind.Suspension{Issuer: k.Issuer.Name(), Subject: "alice", Until: soon}, 0))
+	for name, err := range map[string]error{
+		"check":      errorOf(k.Verifier.Verify(session.AccessToken)),
+		"connection": context.Cause(connection),
+		"login":      errorOf(k.Issuer.Login(ctx, "alice", issuer.LoginOptions{})),
+		"refresh":    errorOf(k.Issuer.Refresh(ctx, session.RefreshToken)),
+		"new link":   errorOf(k.Issuer.OneTime(ctx, "alice", issuer.OneTimeOptions{})),
+		"old link":   errorOf(k.Verifier.Consume(ctx, k.Node, link, rescind.Available)),
+	} {
+		if !errors.Is(err, rescind.ErrSuspended) || !errors.Is(err, token.ErrSuspended) || !errors.Is(err, token.ErrRevoked) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+
+	// A logout during the suspension must not reach beyond the reinstatement.
+	must(k.Issuer.LogoutAll(ctx, "alice", 0))
+	must(k.Node.Reinstate(ctx, rescind.Reinstatement{Issuer: k.Issuer.Name(), Subject: "alice"}, 0))
+	err = errorOf(k.Issuer.Refresh(ctx, session.RefreshToken))
+	if !errors.Is(err, token.ErrRevoked) || errors.Is(err, rescind.ErrSuspended) {
+		t.Errorf("refreshing the old session: %v", err)
+	}
+	session, err = k.Issuer.Login(ctx, "alice", issuer.LoginOptions{})
+	must(nil, err)
+	verified, err = k.Verifier.Verify(session.AccessToken)
+	must(nil, err)
+	if ahead := verified.Token.IssuedAt.Time().Sub(k.Clock.Now()); ahead > time.Second {
+		t.Errorf("the next login is dated %v ahead", ahead)
 	}
 }

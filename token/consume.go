@@ -25,6 +25,9 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		return nil, err
 	}
 	if v.config.Checker != nil {
+		if verified.suspended(v.config.Checker) {
+			return nil, errSuspended
+		}
 		if _, ended := verified.endedAsOther(v.config.Checker); ended {
 			return nil, errRevoked
 		}

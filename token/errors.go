@@ -41,8 +41,8 @@ var (
 	// one. It matches ErrRevoked too.
 	ErrSignedInElsewhere = problem.ErrSignedInElsewhere
 
-	// ErrSuspended and ErrStatus are what a status list of the issuer says, or
-	// that it says nothing about the token.
+	// ErrSuspended means that the token's subject is suspended, and the error then also matches ErrRevoked. It is
+	// also what a status list of the issuer may say. ErrStatus means that such a list says nothing about the token.
 	ErrSuspended = problem.ErrSuspended
 	ErrStatus    = problem.ErrStatus
 

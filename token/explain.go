@@ -45,6 +45,9 @@ type Finding struct {
 	// up to which tokens are revoked. It may be newer; see IssuerConfig.IssuedAtPrecision.
 	SameSecond bool
 
+	// SuspendedUntil is when the subject's suspension ends, if that suspension refuses the token. Otherwise it is zero.
+	SuspendedUntil time.Time
+
 	key rescind.Key // what was looked up
 
 	undated   bool // the token has no time of issue
@@ -87,6 +90,8 @@ func (f Finding) Why() string {
 		return "tokens that were issued earlier are revoked; this one was issued later"
 	}
 	switch _, used := f.Record.Use(); {
+	case !f.SuspendedUntil.IsZero():
+		return "the subject is suspended until " + f.SuspendedUntil.Format(time.RFC3339) + ", unless it is reinstated"
 	case used:
 		return "it is a one-time token that has been used"
 	case f.Record.IssuedBefore.Time().IsZero():
@@ -183,6 +188,7 @@ func (v *Verifier) findings(t *Verified) []Finding {
 	for i := range found {
 		f := &found[i]
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000
+		f.SuspendedUntil = f.suspendedUntil(v.config.Checker)
 		f.undated = f.Covers && t.Token.IssuedAt == 0
 		f.backdated = f.Covers && mayBeBackdated && f.Record.IssuedBefore <= ifBackdated.Add(time.Second)
 	}

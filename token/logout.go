@@ -87,7 +87,7 @@ func (v *Verifier) findRepeated(t *Verified, key rescind.Key) (*Finding, error) 
 	}
 	switch {
 	case len(covering) == 0 || slices.ContainsFunc(covering, durable):
-		return nil, errRevoked
+		return nil, t.revokedError(v.config.Checker)
 	case repeated != nil:
 		return repeated, nil
 	}

@@ -310,11 +310,15 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		a.issuer.seen.noteRefusal(err)
 		return nil, err
 	}
-	if err := v.checkStanding(a, r, rescind.MillisOf(now)); err != nil {
+	// A token that a suspension refuses is observed too, so that the cutoff of the reinstatement covers it.
+	if err = v.checkStanding(a, r, rescind.MillisOf(now)); err != nil && err != errSuspended {
 		return nil, err
 	}
 	if at := rescind.MillisOf(now); a.claims.issued > at && a.claims.issued <= v.latestIssue(at, r) {
 		a.issuer.Clock.observe(a, at)
+	}
+	if err != nil {
+		return nil, err
 	}
 	*verified = a.Verified
 	verified.Token.ExpiresAt = v.expiry(a, r)
@@ -360,6 +364,9 @@ func (v *Verifier) checkRevocation(t *Verified, r rules) error {
 	err := verdictError(check(v.config.Checker, t), r.acceptStale)
 	if err == nil && !fresh {
 		return errStale
+	}
+	if err == errRevoked && t.suspended(v.config.Checker) {
+		return errSuspended
 	}
 	if err == errRevoked && t.displacedByLogin(v.config.Checker) {
 		return errSignedInElsewhere

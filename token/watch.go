@@ -50,7 +50,7 @@ func EndWithToken(w Watcher) Option {
 // within a connection.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	end := func() { cancel(errRevoked) }
+	end := func() { cancel(v.revokedError(w)) }
 	over := func() bool { return true }
 	if a, ok := w.(AliveWatcher); ok {
 		over = context.AfterFunc(a.Alive(), func() { cancel(errOver) })

@@ -36,6 +36,10 @@ type entrance struct {
 	// prepare runs after the logins and before the fault. It may be nil.
 	prepare func(*trial) error
 
+	// suspends is set if the user must stay locked out until reinstated. reinstates is set if the user is suspended
+	// before the fault, and the entrance must lift that.
+	suspends, reinstates bool
+
 	// logOut makes one attempt.
 	logOut func(*trial) answer
 }
@@ -265,6 +269,35 @@ var entrances = []entrance{
 	{
 		via: "Node.RestoreRetired", ends: endsSession, receipt: true, membersOnly: true,
 		prepare: (*trial).makeBackup, logOut: restoreInGo((*cluster.Node).RestoreRetired),
+	},
+
+	// Suspensions.
+	{
+		via: "POST /v1/subjects/{sub}/suspend", with: "a client", ends: endsUser, receipt: true, suspends: true,
+		logOut: func(tr *trial) answer { return tr.decide("suspend", asBackend) },
+	},
+	{
+		via: "POST /v1/subjects/{sub}/suspend", with: "an administrator", ends: endsUser, receipt: true, suspends: true,
+		reserve: true,
+		logOut:  func(tr *trial) answer { return tr.decide("suspend", asAdmin) },
+	},
+	{
+		via: "POST /v1/subjects/{sub}/reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true,
+		logOut: func(tr *trial) answer { return tr.decide("reinstate", asAdmin) },
+	},
+	{
+		via: "rescind suspend", ends: endsUser, receipt: true, suspends: true, reserve: true,
+		logOut: func(tr *trial) answer { return tr.decideByCommand("suspend", "--until", "24h") },
+	},
+	{
+		via: "rescind reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true,
+		logOut: func(tr *trial) answer { return tr.decideByCommand("reinstate") },
+	},
+	{
+		via: "Node.Suspend", ends: endsUser, receipt: true, suspends: true, logOut: inGo(suspendInGo),
+	},
+	{
+		via: "Node.Reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true, logOut: inGo(reinstateInGo),
 	},
 
 	// A program that embeds an issuer.

@@ -132,6 +132,7 @@ func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
 		all = append(all, newTrial(c, e, fmt.Sprint("user", i)))
 	}
 	all.step("before the logout", (*trial).logIn)
+	all.step("the suspension", (*trial).suspendBeforehand)
 	repair := func() {}
 	if condition.fault != nil {
 		repair = condition.fault(c)
@@ -142,6 +143,7 @@ func runLogouts(t *testing.T, role logoutRole, condition logoutCondition) {
 	all.step("after the success", (*trial).checkAcceptingNode)
 	c.removeAcceptingNodes()
 	all.step("without the accepting node", (*trial).checkOtherNodes)
+	all.step("the reinstatement", (*trial).liftSuspension)
 	all.step("the next login", (*trial).logInAgain)
 
 	for _, s := range bystanders {

@@ -369,7 +369,7 @@ func providers(issuers []config.Issuer) map[string]provider.Settings {
 	for _, i := range issuers {
 		s := provider.Settings{
 			LogoutAudience: i.LogoutAudience, LogoutEnds: provider.Ends(i.LogoutEnds),
-			EventAudience: i.EventsAudience, EventSubjects: i.EventsSubjects,
+			EventAudience: i.EventsAudience, EventSubjects: i.EventsSubjects, EventsSuspend: i.EventsSuspend,
 		}
 		if len(s.LogoutAudience) == 0 {
 			s.LogoutAudience = i.Audience

@@ -104,6 +104,22 @@ public class Backend {
         return ask("POST", "/v1/revocations", adminToken(), revocation);
     }
 
+    /** Rejects all tokens of a user, including new ones, until reinstate lifts that. */
+    static Answer suspend(String user) throws IOException, InterruptedException {
+        // Check here that the caller may do this.
+        return ask("POST", pathOf(user) + "/suspend", adminToken(), "{\"reason\":\"suspended by staff\"}");
+    }
+
+    /** Lets a suspended user log in again. Earlier tokens stay rejected. */
+    static Answer reinstate(String user) throws IOException, InterruptedException {
+        // Check here that the caller may do this.
+        return ask("POST", pathOf(user) + "/reinstate", adminToken(), "{}");
+    }
+
+    static String pathOf(String user) {
+        return "/v1/subjects/" + URLEncoder.encode(user, UTF_8).replace("+", "%20");
+    }
+
     /** Consumes a reset link, and ends the user's sessions. Only mode strict keeps a link from working twice. */
     static Answer resetPassword(String link) throws IOException, InterruptedException {
         Answer used = ask("POST", "/v1/tokens/consume", link, "{\"mode\":\"strict\",\"purpose\":\"password-reset\"}");
@@ -112,8 +128,7 @@ public class Backend {
         }
         String user = subject(used.json());
         // Store the user's new password here.
-        String path = "/v1/subjects/" + URLEncoder.encode(user, UTF_8).replace("+", "%20") + "/password-changed";
-        return ask("POST", path, adminToken(), "{}");
+        return ask("POST", pathOf(user) + "/password-changed", adminToken(), "{}");
     }
 
     /** Writes a JSON string. Use your JSON library instead. */
@@ -142,6 +157,8 @@ public class Backend {
             case "POST /login" -> login(value);
             case "POST /logout" -> logout(request.getRequestHeaders());
             case "POST /logout-user" -> logoutUser(value);
+            case "POST /suspend" -> suspend(value);
+            case "POST /reinstate" -> reinstate(value);
             case "POST /reset-password" -> resetPassword(value);
             default -> new Answer(404, "null");
         };

@@ -57,6 +57,19 @@ function logoutUser(user) {
   return ask("POST", "/v1/revocations", adminToken(), { scope: "sub", id: user, reason: "logged out by staff" });
 }
 
+// Rejects all tokens of a user, including new ones, until reinstate lifts that.
+function suspend(user) {
+  // Check here that the caller may do this.
+  const path = `/v1/subjects/${encodeURIComponent(user)}/suspend`;
+  return ask("POST", path, adminToken(), { reason: "suspended by staff" });
+}
+
+// Lets a suspended user log in again. Earlier tokens stay rejected.
+function reinstate(user) {
+  // Check here that the caller may do this.
+  return ask("POST", `/v1/subjects/${encodeURIComponent(user)}/reinstate`, adminToken(), {});
+}
+
 // Consumes a reset link, and ends the user's sessions. Only mode strict keeps a link from working twice.
 async function resetPassword(link) {
   const [status, used] = await ask("POST", "/v1/tokens/consume", link, { mode: "strict", purpose: "password-reset" });
@@ -73,6 +86,8 @@ createServer(async (request, response) => {
     "POST /login": () => login(query("user")),
     "POST /logout": () => logout(request.headers),
     "POST /logout-user": () => logoutUser(query("user")),
+    "POST /suspend": () => suspend(query("user")),
+    "POST /reinstate": () => reinstate(query("user")),
     "POST /reset-password": () => resetPassword(query("token")),
   };
   const [status, answer] = await (routes[`${request.method} ${url.pathname}`] ?? (() => [404, null]))();

@@ -90,6 +90,29 @@ function logoutUser(string $user): array
 }
 
 /**
+ * Rejects all tokens of a user, including new ones, until reinstate lifts that.
+ *
+ * @return array{int, mixed}
+ */
+function suspend(string $user): array
+{
+    // Check here that the caller may do this.
+    $path = '/v1/subjects/' . rawurlencode($user) . '/suspend';
+    return ask('POST', $path, adminToken(), ['reason' => 'suspended by staff']);
+}
+
+/**
+ * Lets a suspended user log in again. Earlier tokens stay rejected.
+ *
+ * @return array{int, mixed}
+ */
+function reinstate(string $user): array
+{
+    // Check here that the caller may do this.
+    return ask('POST', '/v1/subjects/' . rawurlencode($user) . '/reinstate', adminToken(), []);
+}
+
+/**
  * Consumes a reset link, and ends the user's sessions. Only mode strict keeps a link from working twice.
  *
  * @return array{int, mixed}
@@ -109,6 +132,8 @@ function resetPassword(string $link): array
     'POST /login' => login($_GET['user'] ?? ''),
     'POST /logout' => logout(),
     'POST /logout-user' => logoutUser($_GET['user'] ?? ''),
+    'POST /suspend' => suspend($_GET['user'] ?? ''),
+    'POST /reinstate' => reinstate($_GET['user'] ?? ''),
     'POST /reset-password' => resetPassword($_GET['token'] ?? ''),
     default => [404, null],
 };

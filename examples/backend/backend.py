@@ -76,6 +76,18 @@ def logout_user(user: str) -> Answer:
     return ask("POST", "/v1/revocations", admin_token(), {"scope": "sub", "id": user, "reason": "logged out by staff"})
 
 
+def suspend(user: str) -> Answer:
+    """Rejects all tokens of a user, including new ones, until reinstate lifts that."""
+    # Check here that the caller may do this.
+    return ask("POST", f"/v1/subjects/{quote(user, safe='')}/suspend", admin_token(), {"reason": "suspended by staff"})
+
+
+def reinstate(user: str) -> Answer:
+    """Lets a suspended user log in again. Earlier tokens stay rejected."""
+    # Check here that the caller may do this.
+    return ask("POST", f"/v1/subjects/{quote(user, safe='')}/reinstate", admin_token(), {})
+
+
 def reset_password(link: str) -> Answer:
     """Consumes a reset link, and ends the user's sessions. Only mode strict keeps a link from working twice."""
     status, used = ask("POST", "/v1/tokens/consume", link, {"mode": "strict", "purpose": "password-reset"})
@@ -92,6 +104,8 @@ def application(environ: Environ, start_response: Callable[[str, list[tuple[str,
         "POST /login": lambda: login(query.get("user", "")),
         "POST /logout": lambda: logout(environ),
         "POST /logout-user": lambda: logout_user(query.get("user", "")),
+        "POST /suspend": lambda: suspend(query.get("user", "")),
+        "POST /reinstate": lambda: reinstate(query.get("user", "")),
         "POST /reset-password": lambda: reset_password(query.get("token", "")),
     }
     status, answer = routes.get(f"{environ['REQUEST_METHOD']} {environ['PATH_INFO']}", lambda: (404, None))()

@@ -38,6 +38,10 @@ SCOPES = {"jti": 1, "sid": 2, "sub": 3, "client_id": 4, "kid": 5, "iss": 6}
 RECORD = 32  # bytes
 LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of the first release
 
+DECISION = 1 << 60  # in scope sub, an issued_before from here on holds a suspension or a reinstatement
+DAY = 86_400_000  # milliseconds
+TIERS = ((1, 32_768), (1, 32_768), (1000, 1_209_602), (60_000, 527_042), (900_000, 175_682))  # unit, number of codes
+
 STALE = 2.0  # seconds: a node that may be further behind makes the reader look for a fresher one
 FRESHER_BY = 1.0  # seconds that a move must gain, because a move can cost a transfer of all records
 PROBE_EVERY = 1.0  # seconds between two searches for a fresher node
@@ -268,6 +272,16 @@ class Token:
         return [exception._replace(value=f"{exception.value}.{2 * i + (bits >> i & 1)}") for i in range(32)]
 
 
+def decision_end(value: int) -> int:
+    """Returns the time of issue up to which a suspension or a reinstatement refuses tokens."""
+    stamp, code = divmod(value, 1 << 21)
+    for unit, codes in TIERS:
+        if code < codes:
+            return (stamp // unit + code) * unit
+        code -= codes
+    return stamp + 1830 * DAY
+
+
 class NotReady(Exception):
     """It is not known yet what has been revoked."""
 
@@ -375,7 +389,19 @@ class Feed:
             record = self._records.get(digests.of(name.scope, name.issuer, name.value))
             if record is not None and name.at <= record[0]:
                 return True
-        return False
+        return name.scope == "sub" and self._covered_by_decision(name)
+
+    def _covered_by_decision(self, name: Name) -> bool:
+        """Reports whether the subject is suspended, or was when the token was issued."""
+        subject = int.from_bytes(self.digests.of(name.scope, name.issuer, name.value), "big")
+        main, lift = (self._records.get((subject ^ bit).to_bytes(16, "big"), (0, 0))[0] for bit in (8, 16))
+        if main < DECISION:
+            return False
+        end = decision_end(main)
+        suspension = main % (1 << 21) >= 65_536
+        if suspension and lift >> 21 > main >> 21:
+            end = min(end, decision_end(lift))
+        return name.at <= end
 
     def _run(self) -> None:
         pause = most = 0.0
@@ -410,7 +436,8 @@ class Feed:
         if connection.sock is not None:
             connection.sock.settimeout(timeout)
         query = urllib.parse.urlencode({"after": self._after, "wait": f"{wait}s"})
-        headers = {"Authorization": "Bearer " + self._token, "Rescind-Accept-Legacy": "1"}
+        headers = {"Authorization": "Bearer " + self._token, "Rescind-Accept-Legacy": "1",
+                   "Rescind-Accept-Suspensions": "1"}
         connection.request(method, "/v1/feed?" + query, headers=headers)
         return connection.getresponse()
 

@@ -10,7 +10,7 @@ func TestTokenVectorsInPython(t *testing.T) {
 	needPython(t)
 	out, err := exec.CommandContext(t.Context(), python, "-B", "-c", `
 import base64, json, sys, tempfile
-from rescind_feed import Feed, Issuer
+from rescind_feed import Feed, Issuer, decision_end
 published = json.load(open("../../docs/reference/tokens.json"))
 kid = published["jwks"]["keys"][0]["kid"]
 wrong = []
@@ -24,6 +24,9 @@ with tempfile.NamedTemporaryFile("w") as key:
         feed.ready.set()
         if feed.refuses_token(v["token"], kid) != (v["verdict"] != "valid"):
             wrong.append(f"{v['name']}: want {v['verdict']}")
+        if "decisions" in v and [decision_end(int(r[32:48], 16)) for r in v["records"]] != [
+                d["end"] for d in v["decisions"]]:
+            wrong.append(f"{v['name']}: wrong end")
         if v["name"] == "no jti":
             header, claims = (json.loads(base64.urlsafe_b64decode(p + "==")) for p in v["token"].split(".")[:2])
             try:

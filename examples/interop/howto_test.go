@@ -41,6 +41,7 @@ func TestBackends(t *testing.T) {
 			readsIdentity(t, s, backend)
 			logsIn(t, backend)
 			logsOut(t, s, backend)
+			suspends(t, backend)
 			resetsPassword(t, s, relay, backend)
 		})
 	}
@@ -163,6 +164,14 @@ func logsOut(t *testing.T, s *site, backend string) {
 	if s.check(t, stays) != http.StatusUnauthorized {
 		t.Error("a session survives the logout of its user")
 	}
+}
+
+func suspends(t *testing.T, backend string) {
+	user := "?user=" + url.QueryEscape("Noé +1/2") // must be escaped in the path of suspend
+	request(t, 201, "POST", backend+"/suspend"+user, nil)
+	request(t, 401, "POST", backend+"/login"+user, nil)
+	request(t, 201, "POST", backend+"/reinstate"+user, nil)
+	request(t, 200, "POST", backend+"/login"+user, nil)
 }
 
 func resetsPassword(t *testing.T, s *site, relay *relay, backend string) {

@@ -58,6 +58,8 @@ type findingJSON struct {
 	IssuedBefore *time.Time `json:"issued_before,omitempty"` // left out: whenever it was issued
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`    // of the revocation
 	Why          string     `json:"why"`
+
+	SuspendedUntil time.Time `json:"suspended_until,omitzero"`
 }
 
 // PostExplain says what this node makes of a token and why, scope by scope. Nothing
@@ -122,6 +124,7 @@ func newExplained(v *token.Verified) *explainedJSON {
 
 func newFinding(f token.Finding) findingJSON {
 	out := findingJSON{Scope: f.Name, Value: f.Value, Outcome: string(f.Outcome()), Why: f.Why()}
+	out.SuspendedUntil = f.SuspendedUntil
 	if f.Digest != (rescind.Digest{}) {
 		out.Digest = f.Digest.String()
 	}

@@ -54,6 +54,8 @@ var specification = []string{
 	"Each vector has the issuer's settings, the names that were revoked, their records as the feed sends them " +
 		"(in hexadecimal), a token and its verdict. The verdict is valid, revoked, or malformed for a token that " +
 		"is refused for the form of a claim.",
+	"A vector with decisions has the records of suspensions and reinstatements. Each decision lists the digest of " +
+		"its subject, its stamp and its end.",
 }
 
 // vectorFile is the form of docs/reference/tokens.json.
@@ -69,6 +71,7 @@ type vector struct {
 	Name        string        `json:"name"`
 	Issuer      settings      `json:"issuer"`
 	Revocations []revokedName `json:"revocations"`
+	Decisions   []decided     `json:"decisions,omitempty"`
 	Records     []string      `json:"records"`
 	Token       string        `json:"token"`
 	Verdict     string        `json:"verdict"`
@@ -111,6 +114,7 @@ func TestTokenVectors(t *testing.T) {
 		}
 		file.Vectors = append(file.Vectors, v)
 	}
+	file.Vectors = append(file.Vectors, suspensionVectors(t, file.JWKS)...)
 	want := file.marshal(t)
 	if *updateVectors {
 		if err := os.WriteFile(vectorsPath, want, 0o644); err != nil {

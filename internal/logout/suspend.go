@@ -62,19 +62,14 @@ func (s *Service) suspend(
 	ctx context.Context, node Suspender, req Request, before []rescind.Revocation,
 ) (rescind.Receipt, error) {
 	suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
-	if req.IssuedBefore.IsZero() && len(before) == 0 {
-		return node.Suspend(ctx, suspension, req.Ack)
+	receipt, err := node.Suspend(ctx, suspension, req.Ack)
+	if !Stored(err) || req.IssuedBefore.IsZero() && len(before) == 0 {
+		return receipt, err
 	}
-	suspended, err := node.Suspend(ctx, suspension, rescind.AckLocal)
-	if !Stored(err) {
-		return suspended, err
+	_, failure := Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
+	if !Stored(failure) && !errors.Is(failure, rescind.ErrPending) { // a follower delivers what is pending
+		return rescind.Receipt{}, failure
 	}
-	receipt, err := Store(ctx, s.Node, req.Ack, req.Revocation, before...)
-	if errors.Is(err, rescind.ErrPending) { // a follower does not retry the whole suspension
-		err = rescind.ErrUnavailable
-	}
-	receipt.IssuedBefore, receipt.ExpiresAt = suspended.IssuedBefore, suspended.ExpiresAt
-	receipt.Warnings = suspended.Warnings
 	return receipt, err
 }
 

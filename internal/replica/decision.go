@@ -1,13 +1,13 @@
 package replica
 
 import (
-	"errors"
 	"fmt"
 	"time"
 
 	"rescind"
 	"rescind/internal/decision"
 	"rescind/internal/layout"
+	"rescind/internal/logout/records"
 )
 
 // Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.
@@ -57,27 +57,31 @@ func (r *Replica) request(
 // Decide stamps a request and passes its records to store, which applies a record and makes it as durable as the
 // given ack requires. The receipt is that of the decision, with the subject's digest and the decision's end.
 //
-// A suspension and its lifting each begin with an ordinary "log out everywhere". Followers and feed readers that
-// know nothing of decisions then refuse at least the tokens that have been issued so far. That record needs no
-// acknowledgement of its own, because a node that acknowledges the decision holds all earlier records of its origin.
+// A suspension and its lifting each come with an ordinary "log out everywhere", so that followers and feed readers
+// that know nothing of decisions refuse at least the tokens that have been issued so far.
 func (r *Replica) Decide(
 	request decision.Decision, ack rescind.Ack, now time.Time,
 	store func(rescind.Record, rescind.Ack) (rescind.Receipt, error),
 ) (rescind.Receipt, error) {
 	next := r.set.Decision(request.Subject).Next(request, rescind.MillisOf(now))
-	if next.Kind != decision.LiftUnknown {
-		logout := rescind.Record{Digest: next.Subject, IssuedBefore: next.End}
-		if next.Kind == decision.Suspend {
-			logout.IssuedBefore = rescind.MillisOf(now)
-		}
-		logout.ExpiresAt = layout.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
-		if _, err := store(logout, rescind.AckLocal); err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+	logOut := func(cutoff rescind.Millis) error {
+		expiresAt := layout.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
+		_, err := store(rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}, rescind.AckLocal)
+		return err
+	}
+	if next.Kind == decision.Lift { // first, so that a failure leaves the subject suspended
+		if err := logOut(next.End); !records.Stored(err) {
 			return rescind.Receipt{}, err
 		}
 	}
 	receipt, err := store(next.Record(), ack)
-	if receipt.ExpiresAt.IsZero() {
-		return receipt, err
+	if !records.Stored(err) {
+		return rescind.Receipt{}, err
+	}
+	if next.Kind == decision.Suspend { // last, so that watchers find the subject suspended when they are called
+		if err := logOut(rescind.MillisOf(now)); !records.Stored(err) {
+			return rescind.Receipt{}, err
+		}
 	}
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
 	if next.Kind == decision.LiftUnknown {

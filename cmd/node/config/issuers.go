@@ -29,6 +29,7 @@ type Issuer struct {
 	LogoutEnds     string   // session, subject or both; empty: at least what is named
 	EventsAudience []string // of security events; empty: none are taken
 	EventsSubjects []string // other issuers whose subjects and sessions its events may name
+	EventsSuspend  bool     // account-disabled suspends, and account-enabled reinstates
 
 	// Where its security events are polled, and the file with the bearer token
 	// for that. Empty: they are not; no token.
@@ -62,6 +63,9 @@ var issuerFields = []field[Issuer]{
 		"file with the bearer token for events-poll-url"),
 	in("events-subjects", func(i *Issuer) any { return &i.EventsSubjects },
 		"other issuers whose subjects and sessions this issuer's events may revoke"),
+	in("events-suspend", func(i *Issuer) any { return &i.EventsSuspend },
+		"if true, the RISC event account-disabled suspends its subject and account-enabled reinstates it; if false, "+
+			"account-disabled only logs the subject out"),
 	in("events-only", func(i *Issuer) any { return &i.EventsOnly },
 		"set to true for an event transmitter that issues no access tokens; checks then reject its tokens"),
 	in("algorithms", func(i *Issuer) any { return &i.Algorithms },
@@ -246,6 +250,8 @@ func (r *issuerReader) events(key string, i *Issuer, n *yaml.Node) {
 	switch {
 	case len(i.EventsAudience) == 0 && len(i.EventsSubjects) > 0:
 		r.badField(key, "events-subjects", "", n, wantAudience)
+	case len(i.EventsAudience) == 0 && i.EventsSuspend:
+		r.badField(key, "events-suspend", "", n, wantAudience)
 	case slices.Contains(i.EventsSubjects, ""):
 		r.badField(key, "events-subjects", "", n, "use issuers that are not empty")
 	case i.EventsPollURL == "" && i.EventsPollTokenFile != "":

@@ -1,0 +1,49 @@
+package token
+
+import (
+	"time"
+
+	"rescind"
+	"rescind/internal/problem"
+	"rescind/token/internal/names"
+)
+
+// SuspensionChecker is a Checker that can distinguish a suspension from a revocation; *cluster.Node and
+// *follower.Node are. With such a Checker, the error for a token of a suspended subject matches ErrSuspended and
+// rescind.ErrSuspended as well as ErrRevoked.
+type SuspensionChecker interface {
+	// SuspendedUntil returns when the suspension of a subject ends. ok is false if the subject is not suspended.
+	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
+}
+
+var errSuspended = refuse(problem.SubjectSuspended, "revocation", "the token's subject is suspended")
+
+// suspended reports whether checker knows the token's subject to be suspended, under any of its names.
+func (v *Verified) suspended(checker any) bool {
+	if _, ok := names.SuspendedUntil(checker, v.Token.Issuer, v.Token.Subject); ok {
+		return true
+	}
+	for _, name := range v.former {
+		if _, ok := names.SuspendedUntil(checker, name.Token.Issuer, name.Token.Subject); ok {
+			return true
+		}
+	}
+	return false
+}
+
+// revokedError returns the error for the token, which checker has refused.
+func (v *Verified) revokedError(checker any) error {
+	if v.suspended(checker) {
+		return errSuspended
+	}
+	return errRevoked
+}
+
+// suspendedUntil returns the end of the suspension that f has found, or the zero time.
+func (f Finding) suspendedUntil(checker Checker) time.Time {
+	if !f.Covers || f.Scope != rescind.ScopeSub {
+		return time.Time{}
+	}
+	until, _ := names.SuspendedUntil(checker, f.key.Issuer, f.key.ID)
+	return until
+}
