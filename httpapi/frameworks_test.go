@@ -105,6 +105,18 @@ func TestEveryLogoutCoversTheRefreshWindow(t *testing.T) {
 	}
 }
 
+func TestTokensWithoutATimeOfIssueAreAFinding(t *testing.T) {
+	for finding, lifetime := range map[string]time.Duration{
+		"issuer-tokens-undated": 0, "issuer-tokens-misdated": time.Minute,
+	} {
+		r := frameworkRig(t, func(i *token.TrustedIssuer) { i.AccessLifetime = lifetime })
+		r.do("GET", "/v1/check", accessToken(t, "iat", nil), "", "")
+		if body := r.do("GET", "/v1/cluster", testAdmin, "", "").Body.String(); !strings.Contains(body, finding) {
+			t.Errorf("no finding %s in %s", finding, body)
+		}
+	}
+}
+
 func wantReason(t *testing.T, rec *httptest.ResponseRecorder, reason string) {
 	t.Helper()
 	if got := decode[problem.Body](t, rec.Body); got.Type != problem.Token.Type() || got.Reason != reason {

@@ -154,6 +154,10 @@ func TestProblems(t *testing.T) {
 		}, "", ""},
 		"any audience": {func(v *View) { v.Issuers = []Issuer{{Name: "idp", AnyAudience: true}} },
 			"issuer-any-audience notice", "set audience"},
+		"tokens without iat": {func(v *View) { v.Issuers = []Issuer{{Name: "app", Undated: true}} },
+			"issuer-tokens-undated notice", "issued-at-claim"},
+		"tokens that live too long": {func(v *View) { v.Issuers = []Issuer{{Name: "app", Misdated: "access-lifetime"}} },
+			"issuer-tokens-misdated warning", "access-lifetime"},
 		"counters of a last life": {func(v *View) { v.Counters = cluster.Counters{} }, "", ""},
 		"more members than are listed": {func(v *View) {
 			v.Members = nil

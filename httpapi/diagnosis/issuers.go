@@ -14,6 +14,9 @@ type Issuer struct {
 	Name        string
 	AnyAudience bool // tokens that it issued for other services are accepted here
 
+	Undated  bool   // as in token.IssuerStatus
+	Misdated string // likewise
+
 	Fetched       bool // its keys come from a URL
 	Keys          int  // at hand
 	KeysAge       time.Duration
@@ -45,6 +48,7 @@ const (
 func issuers(v View) (found []Problem) {
 	for _, i := range v.Issuers {
 		found = append(found, i.keys(v.Uptime)...)
+		found = append(found, i.dates()...)
 		found = append(found, i.messages("logouts", i.Logouts)...)
 		found = append(found, i.messages("security events", i.Events)...)
 		if i.AnyAudience {
@@ -60,6 +64,24 @@ func issuers(v View) (found []Problem) {
 		slices.SortStableFunc(found, func(a, b Problem) int { return cmp.Compare(b.Severity, a.Severity) })
 		found = found[:maxOfIssuers]
 		found[maxOfIssuers-1].What += fmt.Sprintf(" There are %d more findings about issuers.", more)
+	}
+	return found
+}
+
+// dates reports tokens whose time of issue is unknown or wrong, which "log out everywhere" depends on.
+func (i Issuer) dates() (found []Problem) {
+	if i.Undated {
+		found = append(found, Problem{"issuer-tokens-undated", Notice,
+			fmt.Sprintf("Tokens from %s have no iat.", i.Name),
+			"Logging a user out everywhere also rejects the user's later logins, until the revocation expires.",
+			"Have the issuer add iat, or set issued-at-claim in its entry in tokens.issuers. For access tokens, " +
+				"access-lifetime works too."})
+	}
+	if i.Misdated != "" {
+		found = append(found, Problem{"issuer-tokens-misdated", Warning,
+			fmt.Sprintf("By the setting %s, a token from %s was issued in the future.", i.Misdated, i.Name),
+			"Such a token is rejected at first. Later it looks new, so an earlier logout of its user misses it.",
+			"Run rescind check --explain on a new token, and correct " + i.Misdated + " in tokens.issuers."})
 	}
 	return found
 }
