@@ -19,7 +19,7 @@ func commands() *cobra.Command {
 	addGroup(root, "Run nodes:", devCommand(), serveCommand(), healthcheckCommand())
 	addGroup(root, "Talk to a running node:", checkCommand(), revokeCommand(), suspendCommand(), reinstateCommand(),
 		statusCommand(), membersCommand(), watchCommand(), backupCommand(), restoreCommand())
-	addGroup(root, "Manage keys and settings:", keysCommand(), configCommand())
+	addGroup(root, "Manage keys and settings:", keysCommand(), issuersCommand(), configCommand())
 	root.AddCommand(versionCommand())
 	root.Version = buildVersion()
 	root.SetVersionTemplate("{{.Version}}\n")

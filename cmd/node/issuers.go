@@ -1,13 +1,42 @@
 package main
 
 import (
+	"context"
 	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
 
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/suggest"
 	"rescind/httpapi/statuslist"
 	"rescind/token"
 	"rescind/token/jwe"
 )
+
+func issuersCommand() *cobra.Command {
+	return group("issuers", "Write entries of tokens.issuers", &cobra.Command{
+		Use:   "suggest [FILE]",
+		Short: "Print the entry that accepts a sample token",
+		Args:  cobra.MaximumNArgs(1),
+		Long: `Reads one access token from FILE or standard input, and prints the entry of tokens.issuers that accepts it.
+Comments say where the key goes, what a logout cannot do for such tokens, and which claim would fix that.
+
+The token may have expired. The command sends it nowhere, and prints neither the token nor who its user is.`,
+		RunE: action(func(ctx context.Context, e env) error {
+			raw, err := readToken(e, operand(e))
+			if err != nil {
+				return err
+			}
+			entry, err := suggest.Entry(ctx, raw, time.Now())
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprint(e.stdout, entry)
+			return err
+		}),
+	})
+}
 
 // issuerConfigs returns whom cfg trusts, with the keys that it names read.
 func issuerConfigs(cfg *config.Config) ([]token.TrustedIssuer, error) {

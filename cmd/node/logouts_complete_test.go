@@ -32,7 +32,7 @@ var notEntrances = map[string][]string{
 	},
 	"It talks to no node.": {
 		"rescind completion bash", "rescind completion fish", "rescind completion powershell", "rescind completion zsh",
-		"rescind config check", "rescind config print", "rescind help", "rescind version",
+		"rescind config check", "rescind config print", "rescind help", "rescind issuers suggest", "rescind version",
 		"rescind keys admin", "rescind keys cluster add", "rescind keys cluster retire", "rescind keys cluster use",
 		"rescind keys follower", "rescind keys generate", "rescind keys hash", "rescind keys list", "rescind keys rotate",
 		"rescind keys token",

@@ -47,6 +47,9 @@ var issuerFields = []field[Issuer]{
 	in("issuer-aliases", func(i *Issuer) any { return &i.IssuerAliases },
 		"other values of iss that count as this issuer; one that ends in /* covers every URL below it, and needs "+
 			"jwks-file or hs256-secret-file"),
+	in("preset", func(i *Issuer) any { return &i.Preset },
+		"library or provider that mints the tokens, such as laravel, simplejwt or cognito; it fills in the fields that "+
+			"you do not write out; docs/frameworks.md lists the presets"),
 	in("audience", func(i *Issuer) any { return &i.Audience },
 		"accepted audiences: a token's aud claim must contain one of them; if unset, any audience is accepted"),
 	in("logout-audience", func(i *Issuer) any { return &i.LogoutAudience },
@@ -194,6 +197,7 @@ type issuerReader struct {
 
 // check completes the algorithms of i and reports what does not fit together.
 func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
+	r.applyPreset(key, i, n)
 	if line, again := r.lines[i.Issuer]; again && i.Issuer != "" {
 		r.badField(key, "issuer", i.Issuer, n, fmt.Sprintf("use each issuer once; it is already on line %d", line))
 	}
@@ -241,6 +245,19 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 			wantURL+"; an attacker who can change the keys in transit can forge tokens")
 	}
 	r.algorithms(key+".algorithms", i, fieldOf(n, "algorithms"))
+}
+
+// applyPreset replaces the preset of i by the fields that it stands for.
+func (r *issuerReader) applyPreset(key string, i *Issuer, n *yaml.Node) {
+	filled, err := i.WithPreset()
+	if err != nil {
+		r.badField(key, "preset", i.Preset, n, err.Error())
+		return
+	}
+	// WithPreset cannot tell a written false from a missing field, so read the written fields once more.
+	i.TrustedIssuer = filled
+	readEntry(&r.entryReader, key, n, issuerFields, i)
+	i.Preset = ""
 }
 
 const wantAudience = "set events-audience too; without it, all events are rejected"

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind/internal/preset"
+	"rescind/internal/userfile"
 )
 
 // sample is a token that has been decoded, but not verified.
@@ -19,13 +20,13 @@ type sample struct {
 	payload        string // the claims as the token encodes them
 }
 
-// decode takes a token apart. People paste tokens with their scheme and in quotes, so decode removes both.
+// decode takes a token apart. The token may be pasted with its header and any scheme, such as JWT.
 func decode(raw string) (*sample, error) {
-	words := strings.Fields(raw)
-	if len(words) == 0 || len(words) > 3 {
+	words := strings.Fields(userfile.Token(raw))
+	if len(words) == 0 || len(words) > 2 {
 		return nil, errNoJWT
 	}
-	parts := strings.Split(strings.Trim(words[len(words)-1], `"'`+"\uFEFF"), ".")
+	parts := strings.Split(words[len(words)-1], ".")
 	if len(parts) == 5 {
 		return nil, errors.New("the token is encrypted, so its claims cannot be read; " +
 			"give the signed token inside it, and add decryption-keys-file to the entry")

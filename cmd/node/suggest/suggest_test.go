@@ -173,7 +173,9 @@ func TestPastedAndExpiredSamples(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, pasted := range []string{raw, "Bearer " + raw, "Authorization: JWT " + raw, `"` + raw + `"`, "\uFEFF" + raw} {
+	for _, pasted := range []string{
+		raw, "Bearer " + raw, "Authorization: JWT " + raw, `"` + raw + `"`, "\uFEFF" + raw, raw[:76] + "\r\n" + raw[76:],
+	} {
 		if got, err := suggest.Entry(t.Context(), pasted, now.AddDate(1, 0, 0)); got != want {
 			t.Errorf("%.20s: %v\n%s", pasted, err, got)
 		}

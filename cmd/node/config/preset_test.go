@@ -1,0 +1,55 @@
+package config
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+
+	"go.yaml.in/yaml/v3"
+
+	"rescind/token"
+)
+
+func TestPresetFillsInWhatIsNotWritten(t *testing.T) {
+	c := mustLoad(t, nil, nil, `
+tokens:
+  issuers:
+    - {issuer: a, preset: simplejwt, hs256-secret-file: s, subject-claim: ~}
+    - {issuer: b, allow-no-iss: false, preset: Django, jwks-file: f, algorithms: RS512, subject-claim: "",
+       require-claims: []}
+    - {issuer: "https://c.test", preset: tymon/jwt-auth, hs256-secret-file: s, refresh-window: 0s,
+       require-claims: [token_type:sliding]}
+`)
+	want := []token.TrustedIssuer{{
+		Issuer: "a", HS256SecretFile: "s", Algorithms: []string{"HS256"}, AllowNoIss: true, LenientClaims: true,
+		SubjectClaim: "user_id", RequireClaims: []string{"token_type:access"},
+	}, {
+		Issuer: "b", JWKSFile: "f", Algorithms: []string{"RS512"}, LenientClaims: true,
+	}, {
+		Issuer: "https://c.test", HS256SecretFile: "s", Algorithms: []string{"HS256"}, LenientClaims: true,
+		IssuerAliases: []string{"https://c.test/*"}, SubjectPrefixClaim: "prv",
+		RequireClaims: []string{"token_type:sliding"},
+	}}
+	for k, got := range c.Tokens.Issuers {
+		if len(got.RequireClaims) == 0 {
+			got.RequireClaims = nil
+		}
+		if !reflect.DeepEqual(got.TrustedIssuer, want[k]) {
+			t.Errorf("entry %d is\n%+v; want\n%+v", k, got.TrustedIssuer, want[k])
+		}
+		// "config print" leaves out false, so a printed preset would turn allow-no-iss on again.
+		if printed, _ := yaml.Marshal(shown(got, issuerFields)); strings.Contains(string(printed), "preset") {
+			t.Errorf("entry %d is printed with its preset:\n%s", k, printed)
+		}
+	}
+}
+
+func TestUnknownPreset(t *testing.T) {
+	path := write(t, "issuers.yaml", "- issuer: a\n  preset: larvel\n  hs256-secret-file: s\n")
+	_, err := Loader{Args: []string{"--tokens.issuers", path}}.Load()
+	for _, want := range []string{`tokens.issuers[0].preset is "larvel"`, "issuers.yaml:2", "laravel, lexik, simplejwt"} {
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q in the error: %v", want, err)
+		}
+	}
+}
