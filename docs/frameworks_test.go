@@ -44,6 +44,7 @@ second works. What else ends depends on the refresh token:
 
 - **JWT:** your refresh route must ask ~/v1/check?require_type=refresh~ before it refreshes.
 - **Private:** Rescind cannot check it. For "log out everywhere", end it at the issuer too, or it keeps getting tokens.
+- **None:** if you added refresh JWTs with the same key, give them ~"type": "refresh"~, or they pass as access tokens.
 
 With ~sid~, a random value that all tokens of one login share, "log out this device" ends the session. With ~jti~, you
 can revoke a token by its ID, and two logins within a second get different tokens.
