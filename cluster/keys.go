@@ -3,22 +3,22 @@ package cluster
 import (
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
 	"rescind/internal/sharedlog"
+	"rescind/internal/userfile"
 )
 
 // LoadKey reads Config.Key from a file such as the cluster.key that 'rescind keys generate'
 // writes. Its errors never repeat what the file holds.
 func LoadKey(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	text, err := userfile.ReadText(path, userfile.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: load the key: %w", err)
 	}
-	key, err := keys.FromFile(text)
+	key, err := keys.FromFile([]byte(userfile.Value(string(text))))
 	if err != nil {
 		return nil, fmt.Errorf("cluster: load the key: %s does not hold one; %w", path, err)
 	}

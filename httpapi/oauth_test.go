@@ -54,7 +54,7 @@ func TestOAuthRevokeIsSilentAboutTokensItCannotRevoke(t *testing.T) {
 	r := newRig(t)
 	for _, token := range []string{
 		"x", raw[:len(raw)-6] + "AAAAAA", accessToken(t, "sid", nil, "exp", time.Now().Add(-time.Hour).Unix()),
-		accessToken(t, "iss", "https://other.example"), strings.Repeat("a.", 9000), raw + "\n",
+		accessToken(t, "iss", "https://other.example"), strings.Repeat("a.", 9000),
 	} {
 		rec := r.form("/oauth2/revoke", "", url.Values{"token": {token}}.Encode())
 		wantStatus(t, rec, http.StatusOK)

@@ -6,11 +6,10 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 
 	"rescind/cmd/node/config"
 	"rescind/httpapi"
+	"rescind/internal/userfile"
 )
 
 // maxPEM bounds a file of certificates, or of revoked ones, in bytes.
@@ -48,17 +47,9 @@ func adminCertificates(c *config.Config) (*httpapi.AdminCertificates, error) {
 // eachPEM calls parse with each block of a file, which must have one and no other
 // kind. Its errors repeat nothing of the content: it may be a key.
 func eachPEM(key, path, kind string, parse func(der []byte) error) error {
-	f, err := os.Open(path)
+	rest, err := userfile.ReadPEM(path, maxPEM)
 	if err != nil {
 		return fmt.Errorf("%s: %w", key, err)
-	}
-	defer f.Close()
-	rest, err := io.ReadAll(io.LimitReader(f, maxPEM+1))
-	if err != nil {
-		return fmt.Errorf("%s: %w", key, err)
-	}
-	if len(rest) > maxPEM {
-		return fmt.Errorf("%s: %s has more than %d bytes", key, path, maxPEM)
 	}
 	for n := 1; ; n++ {
 		var block *pem.Block

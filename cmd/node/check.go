@@ -2,15 +2,18 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
-	"os"
+	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/cobra"
+
+	"rescind/internal/userfile"
 )
 
 // checkCommand asks a node about the token on standard input or in a file, never
@@ -58,10 +61,16 @@ func operand(e env) string {
 
 // check prints whether the node accepts a token. The exit code is that of the verdict.
 func (c *client) check(ctx context.Context, e env, raw string) error {
+	damage := userfile.Damage(raw)
+	if strings.ContainsFunc(raw, unicode.IsControl) { // No header can carry it.
+		return usage("the token was not checked: %v", cmp.Or(damage, errors.New("the input has control characters")))
+	}
 	status, header, answer, err := c.exchange(ctx, http.MethodGet, "/v1/check", raw, nil)
 	switch {
 	case err != nil:
 		return err
+	case status == http.StatusUnauthorized && damage != nil: // The whole token may well be valid.
+		return usage("the token was not checked: %v", damage)
 	case status == http.StatusOK && len(header["X-Auth-Subject"]) == 0:
 		return &exitError{
 			exitUnreachable, errors.New("the server is not a Rescind node: it answered 200 without an X-Auth-Subject " +
@@ -84,24 +93,44 @@ func (c *client) check(ctx context.Context, e env, raw string) error {
 	return &exitError{code, problemOf(status, answer)}
 }
 
+// maxInput bounds a token or a secret in a file or on standard input, in bytes.
+const maxInput = 64 << 10
+
+// readToken returns the token in file or on standard input, without what saving or pasting has added.
 func readToken(e env, file string) (string, error) {
-	in := e.stdin
-	if file != "" && file != "-" {
-		f, err := os.Open(file)
-		if err != nil {
-			return "", usage("read the token: %v", err)
-		}
-		defer f.Close()
-		in = f
-	}
-	b, err := io.ReadAll(io.LimitReader(in, 64<<10))
+	text, err := readInput(e, file)
 	if err != nil {
-		return "", fmt.Errorf("read the token: %w", err)
+		return "", err
 	}
-	if b = bytes.TrimSpace(b); len(b) == 0 {
-		return "", usage("there is no token in the input")
+	token := userfile.Token(text)
+	if token == "" {
+		return "", errNoInput
 	}
-	return string(b), nil
+	return token, nil
+}
+
+var errNoInput = usage("there is no token in the input")
+
+// readInput returns the text of file, or of standard input if file is empty or "-".
+func readInput(e env, file string) (string, error) {
+	var content []byte
+	var err error
+	if file == "" || file == "-" {
+		content, err = userfile.ReadAll(e.stdin, maxInput)
+	} else {
+		content, err = userfile.Read(file, maxInput)
+	}
+	if err != nil && strings.Contains(file, "eyJ") {
+		return "", usage("the argument looks like a token, not a file; put the token in a file or on standard " +
+			"input, where other users of this machine cannot see it")
+	}
+	if err == nil {
+		content, err = userfile.Text(content)
+	}
+	if err != nil {
+		return "", usage("read the token: %v", err)
+	}
+	return string(content), nil
 }
 
 func healthcheckCommand() *cobra.Command {

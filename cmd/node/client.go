@@ -15,10 +15,12 @@ import (
 	"os"
 	"strings"
 	"time"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 )
 
 // client talks to a running node.
@@ -41,16 +43,19 @@ type clientFlags struct {
 func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 	return clientFlags{
 		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
-		adminFile: fs.String("admin-token-file", os.Getenv("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
-		caFile: fs.String("ca-file", os.Getenv("RESCIND_HTTP_TLS_CERT_FILE"),
+		adminFile: fs.String("admin-token-file", fromEnvironment("RESCIND_ADMIN_TOKEN_FILE"), "file with the admin token"),
+		caFile: fs.String("ca-file", fromEnvironment("RESCIND_HTTP_TLS_CERT_FILE"),
 			"file with CA certificates to trust in addition to the system's, in PEM"),
-		certFile: fs.String("cert-file", os.Getenv("RESCIND_CLIENT_CERT_FILE"),
+		certFile: fs.String("cert-file", fromEnvironment("RESCIND_CLIENT_CERT_FILE"),
 			"file with an administrator's client certificate, in PEM"),
-		keyFile: fs.String("key-file", os.Getenv("RESCIND_CLIENT_KEY_FILE"), "file with the private key for "+
+		keyFile: fs.String("key-file", fromEnvironment("RESCIND_CLIENT_KEY_FILE"), "file with the private key for "+
 			"--cert-file, in PEM"),
 		json: fs.Bool("json", false, "print JSON"),
 	}
 }
+
+// fromEnvironment returns a variable without the carriage return or the quotes that an env file leaves in it.
+func fromEnvironment(name string) string { return userfile.Value(os.Getenv(name)) }
 
 // adminAddr is where the admin endpoints are if not at http.addr.
 const adminAddr = "RESCIND_ADMIN_ADDR"
@@ -59,7 +64,7 @@ const adminAddr = "RESCIND_ADMIN_ADDR"
 func localAddr(first ...string) string {
 	addr := "127.0.0.1:8080"
 	for _, name := range append(first, "RESCIND_HTTP_ADDR") {
-		if set := os.Getenv(name); set != "" {
+		if set := fromEnvironment(name); set != "" {
 			addr = set
 			break
 		}
@@ -71,14 +76,14 @@ func localAddr(first ...string) string {
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
 		host = "127.0.0.1"
 	}
-	if os.Getenv("RESCIND_HTTP_TLS_CERT_FILE") != "" {
+	if fromEnvironment("RESCIND_HTTP_TLS_CERT_FILE") != "" {
 		return "https://" + net.JoinHostPort(host, port)
 	}
 	return net.JoinHostPort(host, port)
 }
 
 func (f clientFlags) client() (*client, error) {
-	base := *f.addr
+	base := userfile.Value(*f.addr)
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
@@ -95,11 +100,14 @@ func (f clientFlags) client() (*client, error) {
 	}
 	c.http.Transport = &http.Transport{TLSClientConfig: settings, ForceAttemptHTTP2: true}
 	if *f.adminFile != "" {
-		b, err := os.ReadFile(*f.adminFile)
+		b, err := userfile.ReadText(*f.adminFile, maxInput)
 		if err != nil {
-			return nil, usage("--admin-token-file: %v", err)
+			return nil, usage("--admin-token-file: %v", userfile.Redact(err))
 		}
-		c.admin = strings.TrimSpace(string(b))
+		c.admin = userfile.Credential(string(b))
+		if strings.ContainsFunc(c.admin, unicode.IsControl) {
+			return nil, usage("--admin-token-file: the file must hold one token on one line")
+		}
 	}
 	return c, nil
 }
@@ -118,7 +126,7 @@ func (f clientFlags) tls() (*tls.Config, error) {
 		return nil, usage("set both --cert-file and --key-file, or neither")
 	}
 	if *f.certFile != "" {
-		pair, err := tls.LoadX509KeyPair(*f.certFile, *f.keyFile)
+		pair, err := userfile.KeyPair(*f.certFile, *f.keyFile)
 		if err != nil {
 			return nil, usage("--cert-file, --key-file: %v", err)
 		}
@@ -128,7 +136,7 @@ func (f clientFlags) tls() (*tls.Config, error) {
 }
 
 func trust(caFile string) (*x509.CertPool, error) {
-	pem, err := os.ReadFile(caFile)
+	pem, err := userfile.ReadPEM(caFile, maxPEM)
 	if err != nil {
 		return nil, err
 	}
@@ -223,6 +231,10 @@ func (c *client) send(
 	}
 	if err != nil {
 		return nil, &exitError{exitUnreachable, fmt.Errorf("reach the node: %w", err)}
+	}
+	if accident := userfile.Accident(bearer); accident != "" && resp.StatusCode == http.StatusUnauthorized {
+		resp.Body.Close()
+		return nil, fmt.Errorf("the node answers 401, and the token has %s; correct the token's file", accident)
 	}
 	return resp, nil
 }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -17,6 +16,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/internal/atomicfile"
 	"rescind/internal/keys"
+	"rescind/internal/userfile"
 )
 
 func keysClusterCommand() *cobra.Command {
@@ -80,7 +80,7 @@ func changeClusterKey(e env, dir, clusterName, step string) error {
 
 // renewFeedKey returns what replaces the key of a follower or a relay at path.
 func renewFeedKey(path string, renewed stream.Keys) (string, error) {
-	text, err := os.ReadFile(path)
+	text, err := userfile.ReadText(path, userfile.MaxBytes)
 	if err != nil {
 		return "", fmt.Errorf("read the follower key: %w", err)
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"iter"
 	"log/slog"
-	"os"
 	"strings"
 	"time"
 
@@ -18,6 +17,7 @@ import (
 	"rescind/httpapi/ssf"
 	"rescind/internal/keys"
 	"rescind/internal/readable"
+	"rescind/internal/userfile"
 )
 
 // revocations is what a process serves: those of a member, or of a follower.
@@ -82,9 +82,9 @@ func limitsOf(f config.Follow) stream.Limits {
 // followKey returns the key of follow.key-file, or one derived from the cluster's.
 func followKey(cfg *config.Config) (string, error) {
 	if cfg.Follow.KeyFile != "" {
-		b, err := os.ReadFile(cfg.Follow.KeyFile)
+		b, err := userfile.ReadText(cfg.Follow.KeyFile, userfile.MaxBytes)
 		if err != nil {
-			return "", fmt.Errorf("follow.key-file: %w", err)
+			return "", fmt.Errorf("follow.key-file: %w", userfile.Redact(err))
 		}
 		return string(b), nil
 	}

@@ -5,9 +5,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/crypto/bcrypt"
+
+	"rescind/internal/userfile"
 )
 
 func keysHashCommand() *cobra.Command {
@@ -20,9 +23,18 @@ admin.tokens-file. With --for client, it is the secret-hash field of oauth.clien
 }
 
 func printHash(e env, use string) error {
-	secret, err := readToken(e, "")
+	secret, err := readInput(e, "")
 	if err != nil {
 		return err
+	}
+	if secret = strings.TrimSpace(secret); use == "admin" {
+		secret = userfile.Credential(secret)
+	}
+	if secret == "" {
+		return errNoInput
+	}
+	if accident := userfile.Accident(secret); accident != "" {
+		fmt.Fprintf(e.stderr, "rescind: warning: the secret has %s, which the hash includes\n", accident)
 	}
 	switch use {
 	case "admin":

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"rescind/internal/keys"
+	"rescind/internal/userfile"
 )
 
 // How the text of a key begins, so that people and secret scanners know what it is.
@@ -83,6 +84,7 @@ func (k Keys) ReaderTokens() (tokens []string) {
 
 // ParseKeys reads FollowerText or RelayText. The error repeats nothing of it.
 func ParseKeys(text string) (Keys, error) {
+	text = userfile.Value(text)
 	first, second, two := strings.Cut(text, "\n"+relayPrefix)
 	if !two || strings.TrimSpace(first) == "" {
 		return parseKey(text)

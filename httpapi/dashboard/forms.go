@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/userfile"
 	"rescind/token"
 )
 
@@ -125,7 +126,7 @@ func formOf(r *http.Request) (Form, error) {
 		return Form{}, errors.New("the form is malformed, or is larger than 64 KiB")
 	}
 	get := func(name string) string { return strings.TrimSpace(r.PostForm.Get(name)) }
-	f := Form{Token: bearer(get("token")), Issuer: get("iss"), ID: get("id"), Reason: get("reason")}
+	f := Form{Token: userfile.Token(get("token")), Issuer: get("iss"), ID: get("id"), Reason: get("reason")}
 	var err error
 	if f.Scope, err = rescind.ParseScope(get("scope")); err != nil {
 		return f, errors.New("choose what to revoke")
@@ -140,12 +141,6 @@ func formOf(r *http.Request) (Form, error) {
 		return f, errors.New("give a token, or an identifier")
 	}
 	return f, nil
-}
-
-// bearer returns a token that may have been pasted with the header around it.
-func bearer(s string) string {
-	s = strings.TrimSpace(strings.TrimPrefix(s, "Authorization:"))
-	return strings.TrimSpace(strings.TrimPrefix(s, "Bearer "))
 }
 
 // checkView is the page of the form that explains a token.
@@ -164,7 +159,7 @@ func (d *Dashboard) checkPage(w http.ResponseWriter, _ *http.Request, o Operator
 
 func (d *Dashboard) check(w http.ResponseWriter, r *http.Request, o Operator) {
 	view := checkView{head: d.head("Check a token", o.Name)}
-	raw := bearer(r.PostFormValue("token"))
+	raw := userfile.Token(r.PostFormValue("token"))
 	if raw == "" {
 		view.Failure = "paste a token"
 		write(w, http.StatusUnprocessableEntity, "check.html", view)

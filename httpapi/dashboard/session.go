@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"rescind/internal/loopback"
+	"rescind/internal/userfile"
 )
 
 const (
@@ -187,7 +188,11 @@ func (d *Dashboard) signIn(w http.ResponseWriter, r *http.Request) {
 				"https, or reach this node on its loopback address, for example through ssh -L.")
 		return
 	}
-	operator, err := d.cfg.Admit(r, strings.TrimSpace(r.PostFormValue("token")))
+	pasted := r.PostFormValue("token")
+	operator, err := d.cfg.Admit(r, userfile.Credential(pasted))
+	if unquoted := userfile.Token(pasted); err != nil && err != ErrTooMany && unquoted != userfile.Credential(pasted) {
+		operator, err = d.cfg.Admit(r, unquoted)
+	}
 	switch err {
 	case nil:
 	case ErrTooMany:

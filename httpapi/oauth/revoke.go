@@ -10,6 +10,7 @@ import (
 	"rescind/httpapi/revoke"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 	"rescind/token"
 )
 
@@ -28,9 +29,10 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	}
 	// token_type_hint is ignored: the token says what it is, and a wrong hint
 	// must change nothing.
-	verified, err := e.Verify(form.Get("token"))
+	raw := userfile.Token(form.Get("token"))
+	verified, err := e.Verify(raw)
 	if err != nil {
-		return unverified(w, err)
+		return unverified(w, raw, err)
 	}
 	rev, ok := verified.Revocation()
 	if !ok {
@@ -78,7 +80,8 @@ var NoCache = []string{"no-cache"}
 // unverified answers a token that can't be revoked. A 200 promises that the token is never
 // accepted, so a genuine token that may pass later or at another node gets an error: 503 if
 // waiting helps, and else 400. A genuine token of another type gets 400 too (section 2.2.1).
-func unverified(w http.ResponseWriter, err error) error {
+// So does a JWT that was copied badly, because the intact token may still be accepted.
+func unverified(w http.ResponseWriter, raw string, err error) error {
 	switch {
 	case problem.OfNode(err):
 		return rescind.ErrNotReady
@@ -88,6 +91,9 @@ func unverified(w http.ResponseWriter, err error) error {
 		return errOutlivesRevocation
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
 		return err
+	}
+	if damage := userfile.Damage(raw); damage != nil && !errors.Is(err, token.ErrUnknownIssuer) {
+		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + damage.Error()}
 	}
 	w.WriteHeader(http.StatusOK)
 	return nil

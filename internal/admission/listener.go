@@ -91,6 +91,15 @@ type admittedConn struct {
 	once sync.Once
 }
 
+// CloseWrite ends the sending side of a TCP connection. net/http calls it after refusing a request that it has not
+// read to the end, as with 431. Without it, the client sees a reset instead of the end of that answer.
+func (c *admittedConn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
 // Close may be called again.
 func (c *admittedConn) Close() error {
 	err := c.Conn.Close() // before its place is given away, so that there are never more

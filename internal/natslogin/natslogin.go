@@ -12,11 +12,11 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/nats-io/nats.go"
+
+	"rescind/internal/userfile"
 )
 
 // Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is
@@ -102,7 +102,7 @@ func (l Login) read() error {
 		}
 	}
 	if l.NKeyFile != "" {
-		if _, err := nats.NkeyOptionFromSeed(l.NKeyFile); err != nil {
+		if _, err := userKey(l.NKeyFile); err != nil {
 			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), "+
 				"as `nk -gen user` writes it: %w", err)
 		}
@@ -111,7 +111,7 @@ func (l Login) read() error {
 		if f.value == "" {
 			continue
 		}
-		if _, err := secret(f.value); err != nil {
+		if _, err := Secret(f.value); err != nil {
 			return fmt.Errorf("%s: %w", f.setting, err)
 		}
 	}
@@ -131,7 +131,7 @@ func (l Login) read() error {
 // checkCreds signs something with what the file holds.
 func checkCreds(file string) error {
 	var o nats.Options
-	if err := nats.UserCredentials(file)(&o); err != nil {
+	if err := credsOption(file)(&o); err != nil {
 		return err
 	}
 	if _, err := o.UserJWT(); err != nil {
@@ -141,27 +141,19 @@ func checkCreds(file string) error {
 	return err
 }
 
-// maxFile bounds each file, in bytes.
-const maxFile = 1 << 20
+func readFile(path string) ([]byte, error) { return userfile.Read(path, userfile.MaxBytes) }
 
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, maxFile+1))
-	if err == nil && len(b) > maxFile {
-		err = errors.New("the file is larger than 1 MiB")
-	}
-	return b, err
-}
-
-// secret returns the one line that a file holds.
-func secret(path string) (string, error) {
+// Secret returns the one line that a file holds.
+func Secret(path string) (string, error) {
 	b, err := readFile(path)
 	if err != nil {
 		return "", err
+	}
+	// The server may have read the same file, so only UTF-16, which no server accepts, is converted.
+	if userfile.IsUTF16(b) {
+		if b, err = userfile.Text(b); err != nil {
+			return "", err
+		}
 	}
 	text := strings.TrimSpace(string(b))
 	if text == "" || strings.ContainsAny(text, "\r\n") {
@@ -171,7 +163,7 @@ func secret(path string) (string, error) {
 }
 
 func (l Login) authorities() (*x509.CertPool, error) {
-	b, err := readFile(l.CAFile)
+	b, err := userfile.ReadPEM(l.CAFile, userfile.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("nats.tls-ca-file: %w", err)
 	}
@@ -183,12 +175,7 @@ func (l Login) authorities() (*x509.CertPool, error) {
 }
 
 func (l Login) certificate() (tls.Certificate, error) {
-	cert, err1 := readFile(l.CertFile)
-	key, err2 := readFile(l.KeyFile)
-	if err := errors.Join(err1, err2); err != nil {
-		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file: %w", err)
-	}
-	pair, err := tls.X509KeyPair(cert, key)
+	pair, err := userfile.KeyPair(l.CertFile, l.KeyFile)
 	if err != nil {
 		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file and nats.tls-key-file: %w", err)
 	}

@@ -49,8 +49,8 @@ func TestCheck(t *testing.T) {
 		"no seed":        {Login{NKeyFile: good}, "", "nats.nkey-file: the file must hold the seed"},
 		"no authority":   {Login{CAFile: good}, "", "nats.tls-ca-file: the file holds no certificate"},
 		"no certificate": {Login{CertFile: good, KeyFile: good}, "", "nats.tls-cert-file and nats.tls-key-file: "},
-		"larger than 1 MiB": {Login{TokenFile: file(t, strings.Repeat("x", maxFile+1))},
-			"", "nats.token-file: the file is larger"},
+		"larger than 1 MiB": {Login{TokenFile: file(t, strings.Repeat("x", 1<<20+1))},
+			"", "the file is larger"},
 		"right": {Login{User: "u", PasswordFile: good}, "nats://h", ""},
 	} {
 		err := c.login.Check(c.url)

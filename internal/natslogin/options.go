@@ -27,7 +27,7 @@ func (i *Identity) Options(dialer *net.Dialer, inProcess bool) []nats.Option {
 	case l.Like != nil:
 		return append(options, like(&l.Like.Opts))
 	case l.CredsFile != "":
-		options = append(options, nats.UserCredentials(l.CredsFile))
+		options = append(options, credsOption(l.CredsFile))
 	case l.NKeyFile != "":
 		options = append(options, i.nkeyOption())
 	case l.TokenFile != "":
@@ -58,7 +58,7 @@ func like(c *nats.Options) nats.Option {
 
 // lastSecret returns "" where the file can't be read, which the server refuses.
 func lastSecret(path string) string {
-	text, _ := secret(path)
+	text, _ := Secret(path)
 	return text
 }
 
@@ -82,11 +82,11 @@ func (l Login) tlsOption(o *nats.Options) error {
 // nkeyOption is nats.NkeyOptionFromSeed for a file that may change.
 func (i *Identity) nkeyOption() nats.Option {
 	return func(o *nats.Options) error {
-		fromSeed, err := nats.NkeyOptionFromSeed(i.login.NKeyFile)
+		public, err := userKey(i.login.NKeyFile)
 		if err != nil {
 			return err
 		}
-		return fromSeed(o)
+		return nats.Nkey(public, signer(i.login.NKeyFile))(o)
 	}
 }
 

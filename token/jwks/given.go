@@ -8,6 +8,8 @@ import (
 	"fmt"
 
 	"github.com/go-json-experiment/json"
+
+	"rescind/internal/userfile"
 )
 
 // maxNameless bounds the keys without a name: a forged token costs a signature check with
@@ -57,6 +59,10 @@ func PublicKeys(public []crypto.PublicKey) (*Set, error) {
 // ParsePEM reads public keys and certificates (RFC 7468). Of a certificate only the key
 // counts, not who signed it or until when it is valid: the file says whom to trust.
 func ParsePEM(raw []byte) (*Set, error) {
+	raw, err := userfile.PEM(raw)
+	if err != nil {
+		return nil, err
+	}
 	var public []crypto.PublicKey
 	for block, rest := pem.Decode(raw); block != nil; block, rest = pem.Decode(rest) {
 		key, err := publicKeyOf(block)

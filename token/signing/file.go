@@ -5,13 +5,12 @@ import (
 	"crypto"
 	"errors"
 	"fmt"
-	"os"
 
 	"github.com/go-json-experiment/json"
 
 	"rescind"
 	"rescind/internal/atomicfile"
-	"rescind/token/internal/fetch"
+	"rescind/internal/userfile"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -39,14 +38,7 @@ func (s *KeySet) Reload(path string) error {
 }
 
 func readPrivateKeys(path string) ([]*Key, error) {
-	info, err := os.Stat(path)
-	if err != nil {
-		return nil, fmt.Errorf("signing: key file: %w", err)
-	}
-	if mode := info.Mode().Perm(); mode&0o027 != 0 {
-		return nil, fmt.Errorf("signing: key file %s has mode %04o; private keys need 0600", path, mode)
-	}
-	raw, err := fetch.File(path, jwks.MaxBytes)
+	raw, err := userfile.ReadPrivate(path, jwks.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("signing: key file: %w", err)
 	}

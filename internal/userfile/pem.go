@@ -1,0 +1,58 @@
+package userfile
+
+import (
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+var (
+	pemMarker       = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
+	escapedLineEnds = strings.NewReplacer(`\r`, "", `\n`, "\n")
+)
+
+// ReadPEM is ReadText followed by PEM.
+func ReadPEM(path string, limit int) ([]byte, error) {
+	text, err := ReadText(path, limit)
+	if err != nil {
+		return nil, err
+	}
+	if text, err = PEM(text); err != nil {
+		return nil, pathError(path, err)
+	}
+	return text, nil
+}
+
+// PEM returns text in a form of which pem.Decode finds every block. It repairs indentation, quotes, and line breaks
+// that are missing or written as \n. A block that stays damaged is an error, because pem.Decode would skip it
+// silently. A block whose markers are commented out stays out.
+func PEM(text []byte) ([]byte, error) {
+	var clean strings.Builder
+	inside := false
+	for line := range strings.Lines(string(text)) {
+		line = strings.TrimFunc(line, isWrapping)
+		if !inside && !strings.HasPrefix(line, "-----") {
+			clean.WriteString(line + "\n")
+			continue
+		}
+		line = pemMarker.ReplaceAllString(escapedLineEnds.Replace(line), "\n$0\n")
+		for part := range strings.Lines(line) {
+			if part = strings.TrimFunc(part, isWrapping); part != "" {
+				inside = strings.HasPrefix(part, "-----BEGIN ") || inside && !strings.HasPrefix(part, "-----END ")
+				clean.WriteString(part + "\n")
+			}
+		}
+	}
+	lines := "\n" + clean.String()
+	started := max(strings.Count(lines, "\n-----BEGIN "), strings.Count(lines, "\n-----END "))
+	intact := 0
+	for block, rest := pem.Decode([]byte(lines)); block != nil; block, rest = pem.Decode(rest) {
+		intact++
+	}
+	if intact < started {
+		return nil, fmt.Errorf("only %d of %d PEM blocks can be read; copy each block whole, from its BEGIN line to "+
+			"its END line", intact, started)
+	}
+	return []byte(clean.String()), nil
+}

@@ -1,0 +1,100 @@
+package userfile
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+)
+
+var errUTF32 = errors.New("the text is UTF-32; save it again as UTF-8")
+
+var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
+
+// Text returns content as UTF-8 whose lines end in \n. It also removes the byte-order marks that joining two files
+// leaves at the start of a line.
+func Text(content []byte) ([]byte, error) {
+	if bytes.HasPrefix(content, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(content, []byte("\x00\x00\xfe\xff")) {
+		return nil, errUTF32
+	}
+	decoded, err := io.ReadAll(NewReader(bytes.NewReader(content)))
+	if err != nil {
+		return nil, err
+	}
+	text := strings.TrimLeft(lineEnds.Replace(string(decoded)), byteOrderMark)
+	return []byte(strings.ReplaceAll(text, "\n"+byteOrderMark, "\n")), nil
+}
+
+// Value returns text without outer blanks, invisible characters and one pair of quotes.
+func Value(text string) string {
+	inner, _ := unquote(strings.TrimFunc(text, isBlank))
+	return strings.TrimFunc(inner, isBlank)
+}
+
+func isBlank(c rune) bool { return unicode.IsSpace(c) || c == '\uFEFF' || c == '\u200B' }
+
+func unquote(text string) (inner string, quoted bool) {
+	for _, pair := range [][2]string{{`"`, `"`}, {"'", "'"}, {"“", "”"}, {"‘", "’"}} {
+		if rest, ok := strings.CutPrefix(text, pair[0]); ok {
+			if inner, ok = strings.CutSuffix(rest, pair[1]); ok {
+				return inner, true
+			}
+		}
+	}
+	return text, false
+}
+
+// Credential returns the opaque bearer token in text. It is Token, except that it keeps ASCII quotes around an
+// otherwise clean token: they may be part of it.
+func Credential(text string) string {
+	text = strings.TrimFunc(text, isBlank)
+	if !strings.ContainsFunc(text, func(c rune) bool { return c <= ' ' || c > '~' }) || strings.Contains(text, "\n") {
+		return text // Several lines may be several tokens, so the caller has to refuse them.
+	}
+	return Token(text)
+}
+
+// Secret returns what a person probably meant by the content of a file with a secret: its text, without outer blanks
+// and quotes. Content that is not text is returned unchanged.
+//
+// Another program may use the same file byte for byte. So never use the result in place of a secret that works.
+func Secret(content []byte) []byte {
+	text, err := Text(content)
+	if err != nil || !utf8.Valid(text) {
+		return content
+	}
+	secret := Value(string(text))
+	if strings.ContainsFunc(secret, func(c rune) bool { return !unicode.IsGraphic(c) && c != '\n' }) {
+		return content
+	}
+	return []byte(secret)
+}
+
+// IsUTF16 reports whether content starts like UTF-16 text.
+func IsUTF16(content []byte) bool {
+	marked := bytes.HasPrefix(content, []byte{0xFF, 0xFE}) || bytes.HasPrefix(content, []byte{0xFE, 0xFF})
+	return marked || unmarkedOrder(content) != nil
+}
+
+// Accident names what an editor or a shell has probably added to a value, as the object of "has". It returns "" if
+// the value looks clean. The result repeats nothing of the value.
+func Accident(value string) string {
+	_, quoted := unquote(strings.TrimFunc(value, isBlank))
+	switch {
+	case IsUTF16([]byte(value)):
+		return "the encoding UTF-16"
+	case strings.Contains(value, byteOrderMark):
+		return "a byte-order mark"
+	case quoted:
+		return "quotes around it"
+	case strings.Contains(value, "\r"):
+		return "a carriage return"
+	case strings.Trim(value, "\n") != value:
+		return "an extra line break"
+	case strings.TrimFunc(value, isBlank) != value:
+		return "a blank at its start or end"
+	}
+	return ""
+}
