@@ -6,6 +6,7 @@ package token
 import (
 	"cmp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 	"unique"
@@ -119,7 +120,7 @@ func PrefixedSubject(prefix, subject string) string {
 var prefixEscaper = strings.NewReplacer("%", "%25", ":", "%3A")
 
 // identifierAt returns the identifier in the claim that a setting names, or "" if the setting is empty or the claim
-// is absent. Such a claim follows no standard, so it may be null or a whole number without LenientClaims.
+// is absent. Such a claim follows no standard, so it may be null or a 64-bit integer without LenientClaims.
 func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, error) {
 	if path == "" {
 		return "", nil
@@ -129,17 +130,23 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 		return "", nil
 	}
 	name, flaw := claimvalue.Identifier(value)
-	if flaw == nil || flaw.Tolerable && (t.LenientClaims || value.Kind() != jsontext.KindString) {
+	_, notInt64 := strconv.ParseInt(string(value), 10, 64)
+	if t.tolerates(flaw) || notInt64 == nil || value.Kind() == jsontext.KindNull {
 		return name, nil
 	}
 	return "", refuseValue(path, "a claim that names the session, subject or client", flaw)
+}
+
+// tolerates reports whether t accepts a value with this flaw, which may be nil.
+func (t *trusted) tolerates(flaw *claimvalue.Flaw) bool {
+	return flaw == nil || flaw.Tolerable && t.LenientClaims
 }
 
 // date sets c.issued, the time of issue that revocations compare with.
 func (t *trusted) date(c *claims, payload jsontext.Value) error {
 	if value := t.issuedAtValue(payload); value != nil {
 		at, flaw := claimvalue.Time(value)
-		if flaw != nil && !(flaw.Tolerable && t.LenientClaims) {
+		if !t.tolerates(flaw) {
 			return refuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
 		}
 		if at != 0 && (c.iat == 0 || at < c.iat) { // the earlier time, so that the setting revives no token
@@ -192,7 +199,7 @@ func formerNames(c *claims, current rescind.Token) []formerName {
 	}
 	alias := unique.Make(c.iss).Value()
 	for _, name := range slices.Concat([]formerName{{Token: current}}, c.former) {
-		name.Issuer, name.label = alias, "under the token's own iss"
+		name.Issuer, name.label = alias, "alias"
 		names = append(names, name)
 	}
 	return names

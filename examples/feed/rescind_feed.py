@@ -40,6 +40,7 @@ LEGACY_ISSUER = 0x6C656733  # the issuer bits of every record of the first relea
 
 DECISION = 1 << 60  # in scope sub, an issued_before from here on holds a suspension or a reinstatement
 DAY = 86_400_000  # milliseconds
+MAX_SKEW = 30_000  # milliseconds by which an issuer's clock may be ahead
 TIERS = ((1, 32_768), (1, 32_768), (1000, 1_209_602), (60_000, 527_042), (900_000, 175_682))  # unit, number of codes
 
 STALE = 2.0  # seconds: a node that may be further behind makes the reader look for a fresher one
@@ -134,6 +135,20 @@ class Issuer:
     auth_time: bool = False  # True also for the nodes' own issuer.url
     issued_at_precision: float = 0  # seconds
     published_lists: tuple[str, ...] = ()  # the URIs of the status lists that the cluster publishes
+    allow_no_iss: bool = False
+    issuer_aliases: tuple[str, ...] = ()
+    lenient_claims: bool = False
+    subject_prefix_claim: str = ""
+    issued_at_claim: str = ""
+    issued_at_offset: float = 0  # seconds
+    access_lifetime: float = 0  # seconds
+    refresh_window: float = 0  # seconds
+
+    def also_takes(self, iss: str) -> bool:
+        """Reports whether iss, which is "" for a token without one, counts as this issuer."""
+        if not iss:
+            return self.allow_no_iss
+        return any(iss.startswith(a[:-1]) if a.endswith("/*") else iss == a for a in self.issuer_aliases)
 
 
 class Name(NamedTuple):
@@ -166,17 +181,27 @@ def identifier(value: object) -> str:
     return value
 
 
-def text_claim(claims: Mapping[str, Any], name: str) -> str:
+def text_claim(claims: Mapping[str, Any], name: str, lenient: bool = False) -> str:
     """Returns a standard claim, or "" if the token lacks it."""
-    return identifier(claims[name]) if name in claims else ""
+    value = claims.get(name)
+    if name not in claims or lenient and value in (None, ""):
+        return ""
+    if lenient and isinstance(value, Number) and re.fullmatch(r"-?\d+", value):
+        value = str(value)
+    return identifier(value)
 
 
-def time_claim(claims: Mapping[str, Any], name: str) -> int:
+def time_claim(claims: Mapping[str, Any], path: str, lenient: bool = False) -> int:
     """Returns a time in milliseconds, rounded down, or 0 if the token lacks the claim."""
-    value = claims.get(name, Number("0"))
-    if not isinstance(value, Number) or not re.fullmatch(r"\d{1,12}(\.\d+)?", value):
+    found = find(claims, path) if path else []
+    if not found or lenient and found[0] is None:
+        return 0
+    value = found[0]
+    if lenient and isinstance(value, Number) and "e" in value.lower():
+        value = Number(float(value))
+    if not isinstance(value, str if lenient else Number) or not re.fullmatch(r"[0-9]{1,12}(\.[0-9]+)?", str(value)):
         raise Malformed
-    seconds, _, fraction = value.partition(".")
+    seconds, _, fraction = str(value).partition(".")
     return int(seconds + (fraction + "000")[:3])
 
 
@@ -192,7 +217,7 @@ def find(claims: object, path: str) -> list[object]:
     return []
 
 
-def configured_claim(claims: Mapping[str, Any], path: str) -> str:
+def configured_claim(claims: Mapping[str, Any], path: str, lenient: bool = False) -> str:
     """Returns the claim that a setting such as session-claim names, or "" if the token lacks it."""
     found = find(claims, path) if path else []
     if not found or found[0] is None:
@@ -200,7 +225,7 @@ def configured_claim(claims: Mapping[str, Any], path: str) -> str:
     value = found[0]
     if isinstance(value, Number) and re.fullmatch(r"-?\d{1,19}", value) and -1 << 63 <= int(value) < 1 << 63:
         return str(value)
-    return identifier(value)
+    return text_claim({path: value}, path, lenient)
 
 
 def derived(name: bytes) -> str:
@@ -216,20 +241,47 @@ class Token:
         self._issuer = issuer
         self._header = header
         self._claims = claims
+        lenient = issuer.lenient_claims
+        composite = issuer.subject_claim and isinstance(claims.get("sub"), (dict, list))
         self._standard = {
-            "jti": text_claim(claims, "jti") or derived_id,
-            "sid": text_claim(claims, "sid"),
-            "sub": text_claim(claims, "sub"),
-            "client_id": text_claim(claims, "client_id") or text_claim(claims, "azp"),
+            "jti": text_claim(claims, "jti", lenient) or derived_id,
+            "sid": text_claim(claims, "sid", lenient),
+            "sub": "" if composite else text_claim(claims, "sub", lenient),
+            "client_id": text_claim(claims, "client_id", lenient) or text_claim(claims, "azp", lenient),
             "kid": kid or text_claim(header, "kid"),
-            "iss": issuer.issuer,
         }
-        self._session = configured_claim(claims, issuer.session_claim) or self._standard["sid"]
-        self._subject = configured_claim(claims, issuer.subject_claim) or self._standard["sub"]
-        self._client = configured_claim(claims, issuer.client_claim) or self._standard["client_id"]
-        self._login = time_claim(claims, "auth_time")
-        self._session_issued = time_claim(claims, "urn:rescind:session_iat")
-        self._issued = self._time_of_issue(time_claim(claims, "iat"))
+        self._iss = text_claim(claims, "iss", lenient) or issuer.issuer
+        self._session = configured_claim(claims, issuer.session_claim, lenient) or self._standard["sid"]
+        self._client = configured_claim(claims, issuer.client_claim, lenient) or self._standard["client_id"]
+        self._subjects = [configured_claim(claims, issuer.subject_claim, lenient) or self._standard["sub"],
+                          self._standard["sub"]]
+        if prefix := configured_claim(claims, issuer.subject_prefix_claim, lenient):
+            prefix = prefix.replace("%", "%25").replace(":", "%3A")
+            self._subjects = [f"{prefix}:{subject}" for subject in self._subjects if subject] + self._subjects
+        self._subject = self._subjects[0]
+        self._login = time_claim(claims, "auth_time", lenient)
+        self._session_issued = time_claim(claims, "urn:rescind:session_iat", lenient)
+        self._exp = time_claim(claims, "exp", lenient)
+        stated = (time_claim(claims, "iat", lenient), time_claim(claims, issuer.issued_at_claim, lenient))
+        self._iat = min(filter(None, stated), default=0)
+        self._issued = self._time_of_issue(self._corrected_iat())
+
+    def _corrected_iat(self) -> int:
+        if self._iat:
+            return self._iat + round(self._issuer.issued_at_offset * 1000)
+        if self._exp and self._issuer.access_lifetime:
+            return max(self._exp - round(self._issuer.access_lifetime * 1000), 0)
+        return 0
+
+    def outlives_revocations(self, max_lifetime: int) -> bool:
+        """Reports whether the token may be used after a revocation has expired, or is dated too late to be covered.
+
+        A token without iat counts as issued now, and a token without exp as ending now.
+        """
+        wall = int(time.time() * 1000)
+        end = (self._exp or wall) + round(self._issuer.refresh_window * 1000)
+        corrected = self._corrected_iat()
+        return end > (self._iat or wall) + max_lifetime or corrected > max(self._iat, wall + MAX_SKEW)
 
     def _time_of_issue(self, issued: int) -> int:
         if self._issuer.auth_time and self._login:
@@ -243,10 +295,12 @@ class Token:
         """Returns the token's names. A record under any one of them can revoke the token."""
         issuer = self._issuer.issuer
         subject = self._subject.encode()
-        values = {*self._standard.items(), ("sid", self._session), ("sub", self._subject), ("client_id", self._client)}
+        values = {*self._standard.items(), ("sid", self._session), ("client_id", self._client)}
+        values.update(("sub", name) for name in self._subjects)
         if self._claims.get("urn:rescind:client_session") is True:
             values.add(("jti", derived(len(subject).to_bytes(8, "big") + subject + self._client.encode())))
-        names = [Name(scope, issuer, value, self._issued) for scope, value in values if value]
+        names = [Name(scope, iss, value, self._issued)
+                 for iss in {issuer, self._iss} for scope, value in (*values, ("iss", iss)) if value]
         if self._issuer.auth_time and self._session_issued:
             names.append(Name("jti", issuer, derived(b"logins\0" + subject), self._login))
         return names + self._status_entry()
@@ -363,9 +417,8 @@ class Feed:
     def _refuses(self, header: Mapping[str, Any], claims: Mapping[str, Any], derived_id: str, kid: str) -> bool:
         ready = self.ready.is_set()  # before the look-ups, which could otherwise miss the first records
         try:
-            iss = identifier(claims.get("iss"))
-            token = Token(self._issuers.get(iss) or Issuer(iss), header, claims, derived_id, kid)
-            if self._outlives_revocations(claims):
+            token = Token(self._issuer_of(claims), header, claims, derived_id, kid)
+            if self._lifetime is not None and token.outlives_revocations(self._lifetime):
                 return True
         except Malformed:
             return True
@@ -378,11 +431,14 @@ class Feed:
             raise NotReady(self.trouble or "the revocations are being read")
         return False
 
-    def _outlives_revocations(self, claims: Mapping[str, Any]) -> bool:
-        """A token without iat counts as issued now, and a token without exp as ending now."""
-        wall = int(time.time() * 1000)
-        issued, expires = time_claim(claims, "iat") or wall, time_claim(claims, "exp") or wall
-        return self._lifetime is not None and expires > issued + self._lifetime
+    def _issuer_of(self, claims: Mapping[str, Any]) -> Issuer:
+        iss = text_claim(claims, "iss", lenient=True)  # Token applies the issuer's own rule
+        if iss in self._issuers:
+            return self._issuers[iss]
+        for issuer in self._issuers.values():
+            if issuer.also_takes(iss):
+                return issuer
+        return Issuer(identifier(iss))
 
     def _covered(self, name: Name) -> bool:
         for digests in filter(None, (self.digests, self._legacy)):

@@ -18,7 +18,7 @@ with tempfile.NamedTemporaryFile("w") as key:
     key.write(published["follower_key"])
     key.flush()
     for v in published["vectors"]:
-        settings = v["issuer"] | {"published_lists": tuple(v["issuer"].get("published_lists", ()))}
+        settings = {name: tuple(value) if isinstance(value, list) else value for name, value in v["issuer"].items()}
         feed = Feed([], key.name, issuers=[Issuer(**settings)])
         feed._merge(bytes.fromhex("".join(v["records"])) + bytes(16) + len(v["records"]).to_bytes(8, "big") + bytes(8))
         feed.ready.set()

@@ -29,6 +29,9 @@ const (
 	// list stands for the URL of a status list of the case's issuer.
 	list = "(list)"
 
+	// alias stands for the iss of a case whose issuer has an alias. Such a case gives the alias as a path.
+	alias = "(alias)"
+
 	issued   rescind.Millis = 1_800_000_000_000
 	loggedIn rescind.Millis = 1_799_999_000_000
 	renewed  rescind.Millis = 1_799_999_500_000
@@ -41,6 +44,14 @@ func (c vectorCase) vector() vector {
 	listURL := issuer + "/status"
 	header := `{"alg":"EdDSA",` + cmp.Or(c.header, `"kid":"key-1","typ":"at+jwt"`) + `}`
 	claims := fmt.Sprintf(`{"iss":%q,"exp":%d,%s}`, issuer, vectorsExpire/1000, c.claims)
+	aliasURL := issuer + "/api/login"
+	switch {
+	case c.settings.AllowNoIss:
+		claims = strings.Replace(claims, fmt.Sprintf(`"iss":%q,`, issuer), "", 1)
+	case c.settings.IssuerAliases != nil:
+		claims = strings.Replace(claims, issuer, aliasURL, 1)
+		c.settings.IssuerAliases = []string{issuer + c.settings.IssuerAliases[0]}
+	}
 	claims = strings.ReplaceAll(claims, list, listURL)
 	signed := encode([]byte(header)) + "." + encode([]byte(claims))
 	v := vector{
@@ -52,8 +63,8 @@ func (c vectorCase) vector() vector {
 		v.Issuer.PublishedLists = []string{listURL}
 	}
 	for _, r := range c.revoked {
-		r.Issuer = strings.ReplaceAll(cmp.Or(r.Issuer, issuer), list, listURL)
-		r.ID = strings.ReplaceAll(cmp.Or(r.ID, issuer), thisToken, derived(signed))
+		r.Issuer = strings.NewReplacer(list, listURL, alias, aliasURL).Replace(cmp.Or(r.Issuer, issuer))
+		r.ID = strings.ReplaceAll(cmp.Or(r.ID, r.Issuer), thisToken, derived(signed))
 		v.Revocations = append(v.Revocations, r)
 	}
 	return v
@@ -83,7 +94,8 @@ func allBut(at rescind.Millis, subject, session string) []revokedName {
 }
 
 func vectorCases() []vectorCase {
-	return slices.Concat(standardCases(), timeCases(), claimSettingCases(), sessionCases(), statusCases())
+	return slices.Concat(standardCases(), timeCases(), claimSettingCases(), sessionCases(), statusCases(),
+		libraryCases())
 }
 
 const (
@@ -175,6 +187,42 @@ func claimSettingCases() []vectorCase {
 			iat + `"a":{"b":"s2"},"a.b":"s3"`, ever("sid", "s2")},
 		{"a later dot of the path", "revoked", settings{SessionClaim: "a.b.c"}, "",
 			iat + `"a":{"x":1},"a.b":{"c":"s2"}`, ever("sid", "s2")},
+	}
+}
+
+func libraryCases() []vectorCase {
+	noIss, lenient := settings{AllowNoIss: true}, settings{LenientClaims: true}
+	exact, below := settings{IssuerAliases: []string{"/api/login"}}, settings{IssuerAliases: []string{"/*"}}
+	prefix := settings{SubjectPrefixClaim: "prv", SubjectClaim: "uid"}
+	claim, offset := settings{IssuedAtClaim: "orig_iat"}, settings{IssuedAtOffset: 300}
+	lifetime := settings{AccessLifetime: 3600}
+	const tenant, ada = standard + `,"prv":"a:%","uid":"u2"`, `"sub":"ada"`
+	return []vectorCase{
+		{"no iss, nothing revoked", "valid", noIss, "", standard, nil},
+		{"no iss", "revoked", noIss, "", standard, ever("sid", "s1")},
+		{"an alias", "revoked", exact, "", standard, ever("jti", "t1")},
+		{"a URL below an alias, nothing revoked", "valid", below, "", standard, nil},
+		{"a URL below an alias", "revoked", below, "", standard, upTo(issued, "sub", "ada")},
+		{"a name under the alias", "revoked", below, "", standard, []revokedName{{Scope: "sid", Issuer: alias, ID: "s1"}}},
+		{"the alias itself", "revoked", exact, "", standard, []revokedName{{"iss", alias, "", issued}}},
+		{"lenient forms, nothing revoked", "valid", lenient, "", `"iat":null,"sub":7,"jti":null,"sid":""`, nil},
+		{"a lenient number", "revoked", lenient, "", iat + `"sub":18446744073709551615`,
+			upTo(issued, "sub", "18446744073709551615")},
+		{"a lenient fraction", "malformed", lenient, "", iat + `"sub":7.5`, nil},
+		{"a lenient time", "valid", lenient, "", ada + `,"iat":"1800000000"`, upTo(issued-1, "sub", "ada")},
+		{"a lenient exponent", "valid", lenient, "", ada + `,"iat":1.8E9`, upTo(issued-1, "sub", "ada")},
+		{"an object in sub", "valid", settings{SubjectClaim: "sub.id"}, "", iat + `"sub":{"id":7}`, nil},
+		{"subject-prefix-claim", "revoked", prefix, "", tenant, upTo(issued, "sub", "a%3A%25:u2")},
+		{"another prefix", "valid", prefix, "", tenant, upTo(issued, "sub", "b:u2")},
+		{"the subject without its prefix", "revoked", prefix, "", tenant, upTo(issued, "sub", "u2")},
+		{"sub with the prefix", "revoked", prefix, "", tenant, upTo(issued, "sub", "a%3A%25:ada")},
+		{"issued-at-claim", "valid", claim, "", ada + `,"orig_iat":1800000000`, upTo(issued-1, "sub", "ada")},
+		{"issued-at-claim before iat", "revoked", claim, "", standard + `,"orig_iat":1799999000`,
+			upTo(loggedIn, "sub", "ada")},
+		{"issued-at-offset", "revoked", offset, "", ada + `,"iat":1799999700`, upTo(issued, "sub", "ada")},
+		{"issued-at-offset, a later token", "valid", offset, "", ada + `,"iat":1799999700`, upTo(issued-1, "sub", "ada")},
+		{"access-lifetime", "revoked", lifetime, "", ada, upTo(issued, "sub", "ada")},
+		{"access-lifetime, a later token", "valid", lifetime, "", ada, upTo(issued-1, "sub", "ada")},
 	}
 }
 

@@ -49,6 +49,14 @@ var specification = []string{
 	"Identifiers are strings of 1 to 1,024 bytes without NUL, and are never normalized. Refuse a token with an " +
 		"identifier or a time of another form, such as a number in sub. Nodes refuse such a token, so its holder " +
 		"cannot log it out.",
+	"With lenient-claims, any whole number counts as its decimal text, null and an empty identifier count as " +
+		"absent, and a time may be in quotes or have an exponent. With subject-claim, a sub that is an object or " +
+		"an array counts as absent.",
+	"A token belongs to an issuer if its iss equals the issuer or one of its issuer-aliases, begins with an alias " +
+		"that ends in /* (without the asterisk), or is absent and the issuer has allow-no-iss.",
+	"With issued-at-claim, iat is the earlier of that claim and iat, of those that are present. Add " +
+		"issued-at-offset to it. With access-lifetime, an access token without iat has the iat exp minus " +
+		"access-lifetime. Refuse a token that these two settings date more than 30 seconds ahead.",
 	"follower_key is the output of rescind keys follower. jwks has the key that signed the tokens, and now is a " +
 		"time in milliseconds at which they have not expired.",
 	"Each vector has the issuer's settings, the names that were revoked, their records as the feed sends them " +
@@ -86,6 +94,14 @@ type settings struct {
 	AuthTime       bool     `json:"auth_time,omitempty"`
 	Precision      float64  `json:"issued_at_precision,omitempty"`
 	PublishedLists []string `json:"published_lists,omitempty"`
+
+	AllowNoIss         bool     `json:"allow_no_iss,omitempty"`
+	IssuerAliases      []string `json:"issuer_aliases,omitempty"`
+	LenientClaims      bool     `json:"lenient_claims,omitempty"`
+	SubjectPrefixClaim string   `json:"subject_prefix_claim,omitempty"`
+	IssuedAtClaim      string   `json:"issued_at_claim,omitempty"`
+	IssuedAtOffset     int      `json:"issued_at_offset,omitempty"`
+	AccessLifetime     int      `json:"access_lifetime,omitempty"`
 }
 
 type revokedName struct {
@@ -201,7 +217,10 @@ func verdictOf(t *testing.T, node *cluster.Node, jwks []byte, v vector) string {
 			Issuer: s.Issuer, Algorithms: []string{"EdDSA"}, JWKS: jwks,
 			SessionClaim: s.SessionClaim, SubjectClaim: s.SubjectClaim, ClientClaim: s.ClientClaim,
 			AuthTime: s.AuthTime, IssuedAtPrecision: time.Duration(s.Precision * float64(time.Second)),
-			PublishedLists: s.PublishedLists,
+			PublishedLists: s.PublishedLists, AllowNoIss: s.AllowNoIss, IssuerAliases: s.IssuerAliases,
+			LenientClaims: s.LenientClaims, SubjectPrefixClaim: s.SubjectPrefixClaim, IssuedAtClaim: s.IssuedAtClaim,
+			IssuedAtOffset: time.Duration(s.IssuedAtOffset) * time.Second,
+			AccessLifetime: time.Duration(s.AccessLifetime) * time.Second,
 		}},
 	})
 	if err != nil {
