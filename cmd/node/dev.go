@@ -1,6 +1,8 @@
 package main
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -10,9 +12,12 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -22,6 +27,7 @@ import (
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi"
 	"rescind/httpapi/dashboard"
+	"rescind/internal/atomicfile"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -33,8 +39,15 @@ const (
 	demoAudience = "demo"
 )
 
-// maxDevNodes keeps a laptop usable.
-const maxDevNodes = 50
+const (
+	// maxDevNodes keeps a laptop usable.
+	maxDevNodes = 50
+
+	devCluster = "dev"
+
+	// devFollow is where node1 listens for followers, unless the port is taken.
+	devFollow = "127.0.0.1:7947"
+)
 
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "dev", Short: "Run a whole cluster in this process, with a demo issuer", Args: cobra.NoArgs}
@@ -43,6 +56,9 @@ func devCommand() *cobra.Command {
 	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the other nodes use the following "+
 		"ports")
 	data := flags.String("data", "", "directory for the nodes' data; the default is a temporary directory")
+	follow := flags.String("follow", devFollow, "loopback address on which the first node listens for followers; if "+
+		"unset and that port is taken, a free port")
+	issuers := flags.String("tokens.issuers", "", "YAML or JSON file with issuers to trust besides the demo issuer")
 	level := flags.String("log", "warn", "log level: debug, info, warn or error")
 	cmd.RunE = action(func(ctx context.Context, e env) (err error) {
 		if *nodes < 1 || *nodes > maxDevNodes {
@@ -52,16 +68,34 @@ func devCommand() *cobra.Command {
 		if err := l.UnmarshalText([]byte(*level)); err != nil {
 			return usage("dev: --log is %q; use debug, info, warn or error", *level)
 		}
+		if !isLoopbackAddr(*follow) {
+			return usage("dev: --follow is %q; use a loopback address such as %s, because dev has no secret key",
+				*follow, devFollow)
+		}
+		log := slog.New(slog.NewTextHandler(e.stderr, &slog.HandlerOptions{Level: l}))
+		trust, err := loadDevTrust(*issuers, log)
+		if err != nil {
+			return &exitError{exitUsage, err}
+		}
 		if *data == "" {
 			if *data, err = os.MkdirTemp("", "rescind-dev-"); err != nil {
 				return fmt.Errorf("create a temporary data directory: %w", err)
 			}
 			defer func() { err = errors.Join(err, os.RemoveAll(*data)) }()
 		}
-		log := slog.New(slog.NewTextHandler(e.stderr, &slog.HandlerOptions{Level: l}))
-		return runDev(ctx, e.stdout, *addr, &dev{dir: *data, nodes: *nodes, admin: rand.Text(), log: log})
+		d := &dev{dir: *data, nodes: *nodes, admin: rand.Text(), trust: trust, log: log}
+		if flags.Changed("follow") {
+			d.follow = *follow
+		}
+		return runDev(ctx, e.stdout, *addr, d)
 	})
 	return cmd
+}
+
+// isLoopbackAddr reports whether addr is a host:port that only this machine can reach.
+func isLoopbackAddr(addr string) bool {
+	at, err := netip.ParseAddrPort(strings.Replace(addr, "localhost:", "127.0.0.1:", 1))
+	return err == nil && at.Addr().IsLoopback()
 }
 
 // runDev runs d until ctx ends, with the first node at addr.
@@ -82,6 +116,9 @@ func runDev(ctx context.Context, guide io.Writer, addr string, d *dev) error {
 			return d.close()
 		}
 	}
+	if err := d.forgetAbsent(ctx); err != nil {
+		return errors.Join(err, d.close())
+	}
 	d.printGuide(guide)
 	return d.run(ctx)
 }
@@ -91,10 +128,18 @@ type dev struct {
 	dir      string
 	nodes    int
 	admin    string
+	trust    devTrust
 	log      *slog.Logger
 	keys     *signing.KeySet
 	nats     *embedded.Server // nil with one node
 	services []*service
+	started  []*cluster.Node // the nodes of the services
+
+	members []string // nil in an open cluster
+	whyOpen string
+
+	// follow is where node1 listens for followers. Before the start, empty means devFollow or else a free port.
+	follow string
 
 	playground *dashboard.Playground // of all nodes
 	players    []dashboard.PlaygroundNode
@@ -131,6 +176,20 @@ func listenInRow(addr string, n int) ([]net.Listener, error) {
 
 func (d *dev) keyFile() string { return filepath.Join(d.dir, issuerFile) }
 
+func (d *dev) jwksFile() string { return filepath.Join(d.dir, "jwks.json") }
+
+// publishKeys writes the demo issuer's public keys for the example service.
+func (d *dev) publishKeys() error {
+	set, err := d.keys.JWKS()
+	if err != nil {
+		return err
+	}
+	if _, err := atomicfile.Write(d.jwksFile(), 0o644, bytes.NewReader(set)); err != nil {
+		return fmt.Errorf("store the demo issuer's public keys: %w", err)
+	}
+	return nil
+}
+
 // start starts a NATS server and a node for each listener. The first is the seed
 // of the others.
 func (d *dev) start(listeners []net.Listener) (err error) {
@@ -139,7 +198,16 @@ func (d *dev) start(listeners []net.Listener) (err error) {
 			l.Close()
 		}
 	}()
+	if d.dir, err = filepath.Abs(d.dir); err != nil { // the guide names a file in it
+		return fmt.Errorf("find the data directory: %w", err)
+	}
 	if d.keys, err = devKeys(d.keyFile()); err != nil {
+		return err
+	}
+	if err := d.publishKeys(); err != nil {
+		return err
+	}
+	if d.members, d.whyOpen, err = devMembers(d.dir, d.nodes); err != nil {
 		return err
 	}
 	defer func() { d.playground = dashboard.NewPlayground(d.players, d.log) }()
@@ -181,18 +249,19 @@ func keysFor(path, algorithm string) (*signing.KeySet, error) {
 }
 
 func (d *dev) startNode(i int, l net.Listener) (*service, error) {
-	name := fmt.Sprintf("node%d", i+1)
+	name := devNodeName(i)
 	cfg := cluster.Config{
-		Cluster: "dev", Name: name, DataDir: filepath.Join(d.dir, name), Logger: d.log,
+		Cluster: devCluster, Name: name, Members: d.members, DataDir: filepath.Join(d.dir, name), Logger: d.log,
 	}
 	if d.nats != nil { // else alone by configuration, not for lack of peers
 		cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0"}
 		cfg.NATS, cfg.OneTime = &cluster.NATS{URL: d.nats.ClientURL()}, &cluster.OneTime{}
 	}
+	start := d.startWithFeed
 	if i > 0 {
-		cfg.Gossip.Join = []string{d.services[0].node.GossipAddr()}
+		start, cfg.Gossip.Join = cluster.Start, []string{d.services[0].node.GossipAddr()}
 	}
-	n, err := cluster.Start(cfg)
+	n, err := start(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +269,26 @@ func (d *dev) startNode(i int, l net.Listener) (*service, error) {
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
+	d.started = append(d.started, n)
 	return f, nil
+}
+
+// startWithFeed starts the node that followers connect to, and notes its address in d.follow.
+func (d *dev) startWithFeed(cfg cluster.Config) (*cluster.Node, error) {
+	cfg.Followers = &cluster.Followers{Listen: cmp.Or(d.follow, devFollow)}
+	n, err := cluster.Start(cfg)
+	if failed, ok := errors.AsType[*net.OpError](err); ok && failed.Op == "listen" {
+		if d.follow != "" {
+			return nil, fmt.Errorf("%w; choose another address with --follow", err)
+		}
+		cfg.Followers = &cluster.Followers{Listen: "127.0.0.1:0"}
+		n, err = cluster.Start(cfg)
+	}
+	if err != nil {
+		return nil, err
+	}
+	d.follow = n.FollowAddr()
+	return n, nil
 }
 
 func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service, error) {
@@ -211,10 +299,9 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service
 	if err != nil {
 		return nil, fmt.Errorf("start the demo issuer: %w", err)
 	}
-	v, err := token.NewVerifier(
-		context.Background(),
-		token.VerifierConfig{Issuers: []token.TrustedIssuer{sessions.Trust()}, Checker: n, Logger: d.log},
-	)
+	v, err := token.NewVerifier(context.Background(), token.VerifierConfig{
+		Issuers: append(slices.Clone(d.trust.issuers), sessions.Trust()), Checker: n, Logger: d.log,
+	})
 	if err != nil {
 		return nil, fmt.Errorf("start the verifier: %w", err)
 	}
@@ -222,7 +309,8 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service
 	return newService(n, serviceConfig{
 		listener: l, verifier: v,
 		api: httpapi.Config{
-			Issuer: demoIssuer, AdminToken: []byte(d.admin), JWKS: d.keys.JWKS, Signer: d.keys, Name: demoIssuer,
+			Issuer: d.trust.defaultIssuer(), ForwardAuth: d.trust.forwardAuth, Providers: d.trust.providers,
+			AdminToken: []byte(d.admin), JWKS: d.keys.JWKS, Signer: d.keys, Name: demoIssuer,
 			Issued: sessions.Stats, Sessions: sessions,
 			Links: []dashboard.Link{{Path: dashboard.PlaygroundPath, Name: "Playground"}},
 		},
@@ -262,41 +350,4 @@ func (d *dev) close() error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
 	return d.run(ended)
-}
-
-// printGuide prints what to try.
-func (d *dev) printGuide(w io.Writer) {
-	fmt.Fprintf(w, "Rescind: %d nodes in one process, with gossip and NATS on loopback. Ctrl-C stops it.\n\n",
-		len(d.services))
-	ports := ""
-	for i, f := range d.services {
-		fmt.Fprintf(w, "  node%d  http://%s\n", i+1, f.addr)
-		ports += " " + f.addr.String()
-	}
-	first := d.services[0].addr.String()
-	fmt.Fprintf(w, `
-Playground, two browsers that log in and out, and what each node answers: http://%[1]s%[2]s
-Dashboard, the cluster as node1 sees it, live: http://%[1]s/ with the admin token %[3]s
-`, first, dashboard.PlaygroundPath, d.admin)
-	fmt.Fprintf(w, `
-Log in on two devices:
-  login() { curl -s http://%[1]s/v1/sessions -H "Authorization: Bearer %[3]s" -H 'Content-Type: application/json' -d '{"sub":"ada","device":"'$1'"}' | sed 's/.*"access_token":"\([^"]*\)".*/\1/'; }
-  PHONE=$(login phone)
-  LAPTOP=$(login laptop)
-
-Use both on every node:
-  hello() { for n in%[2]s; do curl -s -w '%%{http_code}\n' http://$n/demo/hello -H "Authorization: Bearer $1"; done; }
-  hello $PHONE; hello $LAPTOP
-
-Log out the phone on node1, see how long each node took, and try again: 401 everywhere, but the laptop still works:
-  curl -s -X DELETE "http://%[1]s/v1/session?ack=all" -H "Authorization: Bearer $PHONE"
-  hello $PHONE; hello $LAPTOP
-
-Log out everywhere:
-  curl -s -X DELETE "http://%[1]s/v1/sessions?ack=all" -H "Authorization: Bearer $LAPTOP"
-  hello $LAPTOP
-
-See the cluster as node1 sees it, with how long logouts took to propagate:
-  curl -s http://%[1]s/v1/cluster -H "Authorization: Bearer %[3]s"
-`, first, ports, d.admin)
 }

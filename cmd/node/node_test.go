@@ -342,7 +342,7 @@ func TestDev(t *testing.T) {
 	await(t, "the guide is printed", func() bool { return strings.Contains(p.out.String(), "/v1/cluster") })
 	var script strings.Builder
 	for line := range strings.Lines(p.out.String()) {
-		if strings.HasPrefix(line, "  ") && !regexp.MustCompile(`^  node\d`).MatchString(line) {
+		if strings.HasPrefix(line, "  ") && !regexp.MustCompile(`^  (node\d|export )`).MatchString(line) {
 			script.WriteString("echo; echo '#'; " + line)
 		}
 	}

@@ -1,0 +1,196 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"rescind"
+	"rescind/follow/follower"
+	"rescind/token/issuer"
+	"rescind/token/signing"
+)
+
+// devRun is a running 'rescind dev', as its guide describes it.
+type devRun struct {
+	guide, admin string
+	addrs        []string
+	stop         func()
+}
+
+func runDevWith(t *testing.T, args ...string) devRun {
+	t.Helper()
+	var out, log lockedBuffer
+	ctx, cancel := context.WithCancel(context.Background())
+	exit := make(chan int, 1)
+	go func() {
+		exit <- run(ctx, env{append([]string{"dev", "--http", "127.0.0.1:0"}, args...), nil, &out, &log})
+	}()
+	stop := sync.OnceFunc(func() {
+		cancel()
+		if code := <-exit; code != exitOK {
+			t.Errorf("dev exits with %d: %s", code, &log)
+		}
+	})
+	t.Cleanup(stop)
+	await(t, "the guide is printed", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
+	d := devRun{guide: out.String(), stop: stop}
+	d.admin = d.find(`with the admin token (\S+)`)
+	for _, m := range regexp.MustCompile(`node\d+  http://(\S+)`).FindAllStringSubmatch(d.guide, -1) {
+		d.addrs = append(d.addrs, m[1])
+	}
+	return d
+}
+
+func (d devRun) find(pattern string) string {
+	return regexp.MustCompile(pattern).FindStringSubmatch(d.guide)[1]
+}
+
+// follow connects a follower with the values that the guide prints.
+func (d devRun) follow(t *testing.T) *follower.Node {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), within)
+	defer cancel()
+	n, err := follower.Open(ctx, follower.Config{
+		Parents: []string{d.find(`PARENTS='(.*?)'`)}, Key: d.find(`FOLLOWER_KEY='(.*?)'`),
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { n.Close() })
+	return n
+}
+
+func (d devRun) expect(t *testing.T, want int, raw string) {
+	t.Helper()
+	for _, addr := range d.addrs {
+		if got, body := request(t, http.MethodGet, "http://"+addr+"/v1/check", raw); got != want {
+			t.Errorf("%s answers %d, want %d: %s", addr, got, want, body)
+		}
+	}
+}
+
+func (d devRun) logOut(t *testing.T, raw string) {
+	t.Helper()
+	_, body := request(t, http.MethodDelete, "http://"+d.addrs[len(d.addrs)-1]+"/v1/session?ack=all&timeout=9s", raw)
+	if !strings.Contains(body, `"confirmed":true`) {
+		t.Errorf("the logout is not confirmed: %s", body)
+	}
+}
+
+// The first run leaves what the released dev left: an open cluster, and no file of members.
+func TestDevKeepsLogoutsWhenTheNumberOfNodesChanges(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	var revoked []string
+	for _, step := range []struct {
+		nodes int
+		named bool
+	}{{2, false}, {3, true}, {3, true}, {1, false}, {3, false}} {
+		d := runDevWith(t, "--data", dir, "--nodes", strconv.Itoa(step.nodes))
+		_, view := request(t, http.MethodGet, "http://"+d.addrs[0]+"/v1/cluster", d.admin)
+		if named := strings.Contains(view, `"names":["node1","node2","node3"]`); named != step.named {
+			t.Errorf("%+v: the cluster is %s", step, view)
+		}
+		var ada tokens
+		if !login(t, d.addrs[0], d.admin, &ada) {
+			t.Fatalf("%+v: the login fails", step)
+		}
+		d.expect(t, http.StatusOK, ada.Access)
+		d.logOut(t, ada.Access)
+		revoked = append(revoked, ada.Access)
+		for _, raw := range revoked {
+			d.expect(t, http.StatusUnauthorized, raw)
+		}
+		d.stop()
+	}
+}
+
+func TestDevTakesFollowersAtAFreePort(t *testing.T) {
+	t.Parallel()
+	if l, err := net.Listen("tcp", devFollow); err == nil { // otherwise the port is taken already
+		defer l.Close()
+	}
+	d := runDevWith(t, "--nodes", "1")
+	ada := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: demoIssuer, ID: "ada"}}
+	if _, err := d.follow(t).Revoke(t.Context(), ada, rescind.AckMajority); err != nil {
+		t.Error(err)
+	}
+}
+
+func TestDevTrustsOtherIssuers(t *testing.T) {
+	t.Parallel()
+	keys, err := signing.Generate()
+	if err != nil {
+		t.Fatal(err)
+	}
+	set, err := keys.JWKS()
+	if err != nil {
+		t.Fatal(err)
+	}
+	own, err := issuer.New(issuer.Config{
+		Issuer: "https://login.example", Audience: []string{"api"}, Keys: keys, Checker: unconnected{},
+		Revoker: unconnected{},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	pair, err := own.Login(t.Context(), "ada", issuer.LoginOptions{ClientID: "web"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	list := "- {issuer: 'https://login.example', audience: [api], jwks-file: '" + savedFile(t, string(set)) + "'}"
+	d := runDevWith(t, "--nodes", "1", "--tokens.issuers", savedFile(t, list))
+	d.expect(t, http.StatusOK, pair.AccessToken)
+	d.logOut(t, pair.AccessToken)
+	d.expect(t, http.StatusUnauthorized, pair.AccessToken)
+
+	var demo tokens
+	if !login(t, d.addrs[0], d.admin, &demo) {
+		t.Fatal("the demo issuer does not log in")
+	}
+	d.expect(t, http.StatusOK, demo.Access)
+}
+
+func savedFile(t *testing.T, content string) string {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "file")
+	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+func TestDevRefusesBadFlags(t *testing.T) {
+	t.Parallel()
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer taken.Close()
+	demo := savedFile(t, "- {issuer: '"+demoIssuer+"'}")
+	for _, c := range []struct {
+		flag, value, says string
+		code              int
+	}{
+		{"--follow", "7947", "use a loopback address", exitUsage},
+		{"--follow", "0.0.0.0:7947", "use a loopback address", exitUsage},
+		{"--follow", taken.Addr().String(), "choose another address with --follow", exitRefused},
+		{"--tokens.issuers", filepath.Join(t.TempDir(), "missing.yaml"), "missing.yaml", exitUsage},
+		{"--tokens.issuers", demo, "which dev runs itself", exitUsage},
+	} {
+		var out bytes.Buffer
+		args := []string{"dev", "--nodes", "1", "--http", "127.0.0.1:0", c.flag, c.value}
+		if code := run(t.Context(), env{args, nil, &out, &out}); code != c.code || !strings.Contains(out.String(), c.says) {
+			t.Errorf("%s %s: exit code %d and %q; want %d and %q", c.flag, c.value, code, &out, c.code, c.says)
+		}
+	}
+}

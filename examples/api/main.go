@@ -1,0 +1,65 @@
+// Command api is an API that embeds a follower. Its argument is the address to listen on.
+package main
+
+import (
+	"context"
+	"fmt"
+	"log"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"rescind"
+	"rescind/follow/follower"
+	"rescind/token"
+)
+
+func main() {
+	if len(os.Args) != 2 {
+		log.Fatal("usage: api HOST:PORT")
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	node, err := follower.Open(ctx, follower.Config{
+		Parents: strings.Split(os.Getenv("PARENTS"), ","),
+		Key:     os.Getenv("FOLLOWER_KEY"),
+		Name:    os.Args[1],
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{
+		Checker: node,
+		Issuers: []token.TrustedIssuer{{
+			Issuer: "https://demo.rescind.invalid", Audience: []string{"demo"},
+			Algorithms: []string{"ES256"}, JWKSFile: os.Getenv("JWKS_FILE"),
+		}},
+	})
+	if err != nil {
+		log.Fatal(err)
+	}
+
+	hello := func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello") }
+	http.Handle("GET /hello", token.Middleware(verifier)(http.HandlerFunc(hello)))
+
+	// Logout stays outside the middleware, which refuses expired tokens and retries.
+	logout := func(r *http.Request) error {
+		raw, err := token.Bearer(r)
+		if err != nil {
+			return err
+		}
+		verified, err := verifier.VerifyToEndSession(raw)
+		if err != nil {
+			return err
+		}
+		_, err = node.Revoke(r.Context(), verified.Session(), rescind.AckMajority)
+		return err
+	}
+	http.HandleFunc("POST /logout", func(w http.ResponseWriter, r *http.Request) {
+		if err := logout(r); err != nil {
+			token.WriteError(w, err, "api")
+		}
+	})
+	log.Fatal(http.ListenAndServe(os.Args[1], nil))
+}
