@@ -64,7 +64,8 @@ func (a *API) Judge(ctx context.Context, q Question) (*token.Verified, error) {
 		},
 		Terms: func() (terms forwardauth.Terms, err error) {
 			// Authorize also calls Terms when the token is missing. Question.Require must not be called then.
-			if _, missing := token.BearerOf(q.Authorization); missing == nil && q.Require != nil {
+			_, missing := a.ForwardAuth().TokenSchemes.TokenOf(q.Authorization)
+			if missing == nil && q.Require != nil {
 				terms.Requirement, err = q.Require()
 			}
 			return terms, err

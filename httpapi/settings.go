@@ -64,7 +64,7 @@ func (a *API) newSettings(cfg Config, old *settings) (*settings, error) {
 	who, err := access.New(access.Config{
 		AdminToken: cfg.AdminToken, AdminScope: cfg.AdminScope, Admins: cfg.Admins, AdminCertificates: cfg.AdminCertificates,
 		Clients: cfg.Clients, AdminRate: cfg.AdminRate, ClientRate: cfg.ClientRate, AnonymousRate: cfg.AnonymousRate,
-		TrustedProxies: cfg.TrustedProxies, URLs: a.urls(cfg.Name),
+		TrustedProxies: cfg.TrustedProxies, URLs: a.urls(cfg.Name), TokenSchemes: cfg.ForwardAuth.TokenSchemes,
 		Verifier: cfg.Verifier, Once: cfg.Node, Logger: cfg.Logger,
 	}, old.access)
 	if err != nil {

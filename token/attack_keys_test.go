@@ -55,6 +55,7 @@ func TestAttackKeyForAnotherPurpose(t *testing.T) {
 	public := &testECKey().PublicKey
 	for name, change := range map[string]func(*jwks.JWK){
 		"use enc":               func(m *jwks.JWK) { m.Use = "enc" },
+		"use unknown":           func(m *jwks.JWK) { m.Use = "tls" },
 		"key_ops sign":          func(m *jwks.JWK) { m.Operations = []string{"sign"} },
 		"key_ops encrypt":       func(m *jwks.JWK) { m.Operations = []string{"encrypt", "wrapKey"} },
 		"alg of encryption":     func(m *jwks.JWK) { m.Algorithm = "ECDH-ES" },
@@ -64,10 +65,15 @@ func TestAttackKeyForAnotherPurpose(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := jwksOf(jwk(public, "other", change), jwk(public, "mine", nil))
-			if _, err := jwks.Parse(set); !errors.Is(err, jwks.ErrForeign) {
+			s, err := jwks.Parse(set)
+			if strings.Contains(name, " enc") { // a file may hold encryption keys
+				if err != nil || s.Len() != 1 || s.ByKID("mine") == nil {
+					t.Errorf("in a file: %v, error %v", s, err)
+				}
+			} else if !errors.Is(err, jwks.ErrForeign) {
 				t.Errorf("in a file: error is %v", err)
 			}
-			s, err := jwks.ParseFetched(set)
+			s, err = jwks.ParseFetched(set)
 			if err != nil || s.Len() != 1 || s.ByKID("mine") == nil {
 				t.Errorf("from a URL: %v, error %v", s, err)
 			}
@@ -118,7 +124,7 @@ func TestAttackWeakAndContradictoryKeys(t *testing.T) {
 		"point off the curve":  {as(func(m *jwks.JWK) { m.X, m.Y = m.Y, m.X }), "malformed"},
 		"members of two types": {as(func(m *jwks.JWK) { m.N = "AQAB" }), "another kty"},
 		"no kty":               {as(func(m *jwks.JWK) { m.Type = "" }), "no kty"},
-		"padding":              {as(func(m *jwks.JWK) { m.X += "=" }), "canonical"},
+		"line break":           {as(func(m *jwks.JWK) { m.X += "\n" }), "canonical"},
 		"kid too long":         {as(func(m *jwks.JWK) { m.KeyID = strings.Repeat("k", 129) }), "kid"},
 		"duplicate member":     {[]byte(`{"keys":[],"keys":[]}`), "not a JWK Set"},
 		"trailing data":        {append(as(nil), "{}"...), "not a JWK Set"},

@@ -41,7 +41,7 @@ func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 }
 
 // TokenFrom says where tokens may be, in the order in which they are looked for.
-// The default is [Bearer] alone.
+// The default is [Bearer] alone. For other schemes of the Authorization header, see [FromAuthorization].
 func TokenFrom(extractors ...Extractor) Option {
 	return func(m *middleware) { m.extract = firstOf(extractors) }
 }
@@ -180,23 +180,7 @@ func Bearer(r *http.Request) (string, error) {
 
 // BearerOf is Bearer for the values of an Authorization header that came by
 // another way, such as the metadata of gRPC.
-func BearerOf(values []string) (string, error) {
-	if len(values) > 1 {
-		return "", refuse(ErrRequest, "request", "there is more than one Authorization header")
-	}
-	if len(values) == 0 {
-		return "", refuse(ErrNoToken, "request", "a bearer token is required")
-	}
-	scheme, raw, _ := strings.Cut(values[0], " ")
-	if !strings.EqualFold(scheme, "Bearer") && !strings.EqualFold(scheme, "DPoP") {
-		return "", refuse(ErrNoToken, "request", "a bearer token is required")
-	}
-	raw = strings.Trim(raw, " ")
-	if raw == "" || strings.ContainsAny(raw, " ,\t") {
-		return "", refuse(ErrRequest, "request", "the Authorization header does not hold exactly one token")
-	}
-	return raw, nil
-}
+func BearerOf(values []string) (string, error) { return Schemes(nil).TokenOf(values) }
 
 type contextKey struct{}
 

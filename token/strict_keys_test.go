@@ -1,10 +1,12 @@
 package token
 
 import (
+	"bytes"
 	"crypto/ecdsa"
 	"crypto/ed25519"
 	"crypto/elliptic"
 	"crypto/rand"
+	"encoding/base64"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -47,13 +49,10 @@ func TestKeysOfEveryLegalShape(t *testing.T) {
 	}
 }
 
-// What an RFC forbids is refused in a file. In a set that is fetched it does not spoil the
+// A malformed key is refused in a file. In a set that is fetched it does not spoil the
 // other keys, unless it is a secret.
 func TestKeysOfEveryIllegalShape(t *testing.T) {
 	long, _ := strict.DecodeSegment(ecX)
-	zero := b64(append([]byte{0}, long...))
-	n := strings.TrimSuffix(strings.SplitAfter(rfcRSKey, `"n":"`)[1], `"}`)
-	modulus, _ := strict.DecodeSegment(n)
 	for name, key := range map[string]string{
 		"no kty":                  `"crv":"P-256","x":"` + ecX + `","y":"` + ecY + `"`,
 		"kty null":                strings.Replace(ecKey, `"EC"`, "null", 1),
@@ -80,10 +79,7 @@ func TestKeysOfEveryIllegalShape(t *testing.T) {
 		"secret of RSA":           strings.Trim(rfcRSKey, "{}") + `,"qi":"AQ"`,
 		"secret under use enc":    ecKey + `,"use":"enc","d":"AQ"`,
 		"symmetric":               `"kty":"oct","k":"` + rfcHSKey + `"`,
-		"x with a zero before":    strings.Replace(ecKey, ecX, zero, 1),
 		"x without its last byte": strings.Replace(ecKey, ecX, b64(long[:31]), 1),
-		"x padded":                strings.Replace(ecKey, ecX, ecX+"=", 1),
-		"x in base64":             strings.Replace(ecKey, ecY, strings.ReplaceAll(ecY, "_", "/"), 1),
 		"x with a line break":     strings.Replace(ecKey, ecX, ecX[:10]+`\n`+ecX[10:], 1),
 		"x with spare bits":       strings.Replace(ecKey, ecX, ecX[:42]+"V", 1),
 		"x a number":              strings.Replace(ecKey, `"`+ecX+`"`, "1", 1),
@@ -96,8 +92,6 @@ func TestKeysOfEveryIllegalShape(t *testing.T) {
 		"another curve's name": strings.Replace(ecKey, "P-256", "P-384", 1),
 		"members of two types": ecKey + `,"n":"AQAB"`,
 		"RSA with x":           strings.Trim(rfcRSKey, "{}") + `,"x":"AQ"`,
-		"n with a zero before": strings.Replace(strings.Trim(rfcRSKey, "{}"), n, b64(append([]byte{0}, modulus...)), 1),
-		"e with a zero before": strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AAEAAQ", 1),
 		"e of 1":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AQ", 1),
 		"e of 2":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "Ag", 1),
 		"e of 0":               strings.Replace(strings.Trim(rfcRSKey, "{}"), "AQAB", "AA", 1),
@@ -292,6 +286,37 @@ func TestKeysForTwoPurposesAreSkipped(t *testing.T) {
 		set := []byte(`{"keys":[{` + ecKey + `,` + more + `}]}`)
 		if _, err := jwks.Parse(set); !errors.Is(err, jwks.ErrForeign) {
 			t.Errorf("%s: error is %v", more, err)
+		}
+	}
+}
+
+// Providers write the numbers of a key in forms that RFC 7518 forbids. Each form is read as the same key.
+func TestKeysInLooseEncodings(t *testing.T) {
+	short := testECKey()
+	for must(short.PublicKey.Bytes())[1] != 0 { // until x begins with a zero byte
+		short = must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	}
+	for name, encode := range map[string]func([]byte) string{
+		"sign byte":         func(b []byte) string { return b64(append([]byte{0}, b...)) },
+		"many zero bytes":   func(b []byte) string { return b64(append(make([]byte, 5), b...)) },
+		"no zero bytes":     func(b []byte) string { return b64(bytes.TrimLeft(b, "\x00")) },
+		"padding":           base64.URLEncoding.EncodeToString,
+		"standard alphabet": base64.StdEncoding.EncodeToString,
+	} {
+		for _, public := range []any{&testRSAKey().PublicKey, &short.PublicKey} {
+			want := must(jwks.Parse(jwksOf(jwk(public, "k", nil))))
+			loose := jwksOf(jwk(public, "k", func(m *jwks.JWK) {
+				for _, member := range []*string{&m.N, &m.E, &m.X, &m.Y} {
+					if b, ok := strict.DecodeSegment(*member); ok {
+						*member = encode(b)
+					}
+				}
+			}))
+			for source, parse := range parsers {
+				if got, err := parse(loose); err != nil || !got.Equal(want) {
+					t.Errorf("%s, %T, %s: another key, or error %v", name, public, source, err)
+				}
+			}
 		}
 	}
 }

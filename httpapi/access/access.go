@@ -39,6 +39,9 @@ type Config struct {
 	// URLs are those under which clients know this node, the most public one first.
 	URLs []string
 
+	// TokenSchemes are accepted besides Bearer for access tokens that have AdminScope.
+	TokenSchemes token.Schemes
+
 	Verifier *token.Verifier
 	Once     token.Consumer // lets a client's assertion count once
 	Logger   *slog.Logger   // nil: that of the rules before, or the default one
@@ -60,6 +63,7 @@ type Rules struct {
 	urls     []string
 	once     token.Consumer
 	verifier *token.Verifier
+	schemes  token.Schemes // of access tokens that have the scope of administrators
 	log      *slog.Logger
 	stats    *Stats
 	signIns  *limit // by network
@@ -101,6 +105,7 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 		adminLimit:     old.adminLimit.changedTo(cfg.AdminRate, &old.stats.Admin),
 		clientLimit:    old.clientLimit.changedTo(cfg.ClientRate, &old.stats.Client),
 		anonymousLimit: old.anonymousLimit.changedTo(cfg.AnonymousRate, &old.stats.Client),
+		schemes:        append(token.Schemes{"Bearer"}, cfg.TokenSchemes...),
 		verifier:       cfg.Verifier, log: cmp.Or(cfg.Logger, old.log, slog.Default()), stats: old.stats,
 		signIns: old.signIns,
 	}, nil

@@ -217,7 +217,7 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 	if ru.admins.scope == "" {
 		return "", token.ErrScope
 	}
-	raw, err := token.Bearer(r)
+	raw, err := ru.schemes.TokenOf(r.Header["Authorization"])
 	if err != nil {
 		return "", err
 	}

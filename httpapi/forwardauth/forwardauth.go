@@ -48,6 +48,9 @@ type Config struct {
 // Settings are what operators choose. The zero value takes tokens from the
 // Authorization header alone and passes on the standard's claims.
 type Settings struct {
+	// TokenSchemes are the schemes of the Authorization header that carry a user's token. Empty means Bearer.
+	TokenSchemes token.Schemes
+
 	// TokenCookie names a cookie that may hold the token where there is no bearer
 	// token, and TokenQuery a parameter of the original request's URL, for the
 	// WebSocket and EventSource of browsers. A cookie counts for no request that another

@@ -26,7 +26,7 @@ const (
 // else that of the URL, as far as the settings let them count. The error is
 // token.ErrNoToken where there is none.
 func (a *Authorizer) tokenOf(h http.Header) (string, error) {
-	raw, err := token.BearerOf(h["Authorization"])
+	raw, err := a.TokenSchemes.TokenOf(h["Authorization"])
 	if a.TokenCookie != "" && errors.Is(err, token.ErrNoToken) && ownSite(h) {
 		raw, err = token.FromCookie(a.TokenCookie)(&http.Request{Header: h})
 	}

@@ -33,13 +33,9 @@ const Resource = "resource"
 // Parameters in the URL do not count:
 // URLs end up in logs. Errors are of type *problem.Error.
 func Form(w http.ResponseWriter, r *http.Request, required string) (url.Values, error) {
-	body, err := wire.Read(w, r, "application/x-www-form-urlencoded")
+	form, err := wire.ReadForm(w, r)
 	if err != nil {
 		return nil, err
-	}
-	form, err := url.ParseQuery(string(body))
-	if err != nil {
-		return nil, &problem.Error{Kind: problem.Malformed, Detail: "the body is not form-encoded"}
 	}
 	for name, values := range form {
 		// Which of two tokens is meant? RFC 6749, section 3.2, refuses both. RFC 8707 has a

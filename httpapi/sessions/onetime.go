@@ -61,7 +61,7 @@ func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	bearer, err := token.Bearer(r)
+	bearer, err := e.Checks.TokenSchemes.TokenOf(r.Header["Authorization"])
 	if err == nil && (!req.Token.Set || req.Token.Value == bearer) {
 		// An Idempotency-Key does not count here: the holder could use the token as often as he likes.
 		return e.consume(w, r, e.Node, bearer, req.Purpose.Value, mode)
@@ -78,7 +78,7 @@ func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 // mayConsume reports whether what the headers of r say may be enough; otherwise it has
 // answered, and the body is not read: nothing in it would change that.
 func (e *Endpoints) mayConsume(w http.ResponseWriter, r *http.Request) (may bool, err error) {
-	bearer, err := token.Bearer(r)
+	bearer, err := e.Checks.TokenSchemes.TokenOf(r.Header["Authorization"])
 	if e.Access.MayBeAdmin(r) {
 		return true, nil // asAdmin answers, with 503 where this node cannot know
 	}

@@ -15,13 +15,28 @@ import (
 // revocation a few of 1 KiB, so that nothing honest comes near.
 const MaxBody = 64 << 10
 
-// readBody returns the whole body, which must be of the given media type and
+// Read returns the whole body, which must be of the given media type and
 // not be compressed: a few bytes of gzip can stand for gigabytes. Errors are of
 // type *problem.Error.
 func Read(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, error) {
-	if err := CheckType(r.Header, mediaType); err != nil {
-		return nil, err
+	body, label, err := readLabelled(w, r, mediaType)
+	if err == nil && label != charsetUTF8 && !isASCII(string(body)) {
+		return nil, errNotASCII() // JSON is always UTF-8, so either the label or the body is wrong
 	}
+	return body, err
+}
+
+// readLabelled returns the body as it was sent, and the charset that Content-Type names.
+func readLabelled(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, charset, error) {
+	label, err := checkType(r.Header, mediaType)
+	if err != nil {
+		return nil, label, err
+	}
+	body, err := readBounded(w, r)
+	return body, label, err
+}
+
+func readBounded(w http.ResponseWriter, r *http.Request) ([]byte, error) {
 	if r.ContentLength > MaxBody {
 		w.Header().Set("Connection", "close") // the rest will not be read
 		return nil, errTooLarge()
@@ -44,27 +59,26 @@ func errTooLarge() error {
 		"the body exceeds the limit of %d bytes", MaxBody)}
 }
 
+// CheckType checks the headers of a body that the caller reads as a stream. Such a body must be in UTF-8.
 func CheckType(h http.Header, want string) error {
+	label, err := checkType(h, want)
+	if err == nil && label != charsetUTF8 {
+		return errCharset()
+	}
+	return err
+}
+
+func checkType(h http.Header, want string) (charset, error) {
 	if len(h.Values("Content-Encoding")) > 0 {
-		return &problem.Error{Kind: problem.MediaType, Detail: "compressed bodies are not supported; omit " +
+		return 0, &problem.Error{Kind: problem.MediaType, Detail: "compressed bodies are not supported; omit " +
 			"Content-Encoding"}
 	}
 	types := h.Values("Content-Type")
 	if len(types) == 1 {
 		got, params, err := mime.ParseMediaType(types[0])
-		if err == nil && got == want && utf8Charset(params) {
-			return nil
+		if err == nil && got == want {
+			return parseCharset(params["charset"])
 		}
 	}
-	return &problem.Error{Kind: problem.MediaType, Detail: "send the body with one header Content-Type: " + want}
-}
-
-// utf8Charset reports whether params leave the charset open or say UTF-8. A
-// body in UTF-16 would be refused anyway, but as malformed, which puzzles.
-func utf8Charset(params map[string]string) bool {
-	switch params["charset"] {
-	case "", "utf-8", "UTF-8", "utf8":
-		return true
-	}
-	return false
+	return 0, &problem.Error{Kind: problem.MediaType, Detail: "send the body with one header Content-Type: " + want}
 }

@@ -1,6 +1,8 @@
 package jwks
 
 import (
+	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -99,18 +101,33 @@ var coordinateBytes = map[string]int{
 	"P-256": 32, "P-384": 48, "P-521": 66, "Ed25519": 32,
 }
 
-// checkLengths refuses numbers that are not in their one form.
+// normalized returns m with its numbers in the form of RFC 7518. Some providers publish a key with base64 padding, in
+// the standard alphabet, or as Java's BigInteger writes it: with a sign byte in front, or shorter than the curve's
+// size. All of these denote the same key. What cannot be decoded stays as it is, and checkMembers refuses it.
+func (m JWK) normalized() JWK {
+	for _, member := range []*string{&m.N, &m.E, &m.X, &m.Y} {
+		b, ok := strict.DecodeSegment(toURLAlphabet.Replace(strings.TrimRight(*member, "=")))
+		if !ok {
+			continue
+		}
+		if m.Type != TypeOKP { // an Ed25519 key is a string of bytes, not a big-endian number
+			b = bytes.TrimLeft(b, "\x00")
+			b = append(make([]byte, max(max(coordinateBytes[m.Curve], 1)-len(b), 0)), b...)
+		}
+		*member = base64.RawURLEncoding.EncodeToString(b)
+	}
+	return m
+}
+
+var toURLAlphabet = strings.NewReplacer("+", "-", "/", "_")
+
+// checkLengths refuses coordinates of a wrong length.
 func checkLengths(m JWK) error {
 	if size, ok := coordinateBytes[m.Curve]; ok {
 		for _, s := range []string{m.X, m.Y} {
 			if b, _ := strict.DecodeSegment(s); s != "" && len(b) != size {
 				return fmt.Errorf("a coordinate has %d bytes; on this curve it must have %d", len(b), size)
 			}
-		}
-	}
-	for _, s := range []string{m.N, m.E} {
-		if b, _ := strict.DecodeSegment(s); len(b) > 0 && b[0] == 0 {
-			return errors.New("a number begins with a zero byte")
 		}
 	}
 	if m.Type == TypeOKP && m.Y != "" {

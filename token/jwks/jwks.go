@@ -25,8 +25,12 @@ var ErrForeign = errors.New("not a key for verifying supported signatures")
 // else its issuer publishes by the same hand can't be trusted either.
 var errLeaked = errors.New("consider it leaked")
 
+// errEncryptionKey is the ErrForeign of a key that says that it is for encryption.
+var errEncryptionKey = fmt.Errorf("%w: it is for encryption", ErrForeign)
+
 // Parse reads a JWK Set (RFC 7517 section 5) of public keys that an administrator wrote. It
-// refuses the whole set, with the reason, if any key is unfit or for something else, or
+// skips encryption keys, which providers publish beside their signing keys. It refuses the
+// whole set, with the reason, if any other key is unfit or for something else, or
 // if two share a kid. No text of the set is repeated in an error, since it may hold a
 // private key.
 func Parse(raw []byte) (*Set, error) {
@@ -34,14 +38,21 @@ func Parse(raw []byte) (*Set, error) {
 	if err != nil {
 		return nil, err
 	}
-	keys := make([]*Key, len(entries))
+	var keys []*Key
 	for i, entry := range entries {
-		if keys[i], err = parseJWK(entry); err != nil {
+		switch k, err := parseJWK(entry); {
+		case errors.Is(err, errEncryptionKey):
+		case err != nil:
 			return nil, fmt.Errorf("key %d: %w", i+1, err)
+		default:
+			keys = append(keys, k)
 		}
 	}
-	if len(keys) == 0 {
+	switch {
+	case len(entries) == 0:
 		return nil, errNoKey
+	case len(keys) == 0:
+		return nil, fmt.Errorf("%w; key 1: %w", errNoKey, errEncryptionKey)
 	}
 	return NewSet(keys)
 }
@@ -134,6 +145,7 @@ func parseJWK(raw jsontext.Value) (*Key, error) {
 	if err := checkPurpose(m); err != nil {
 		return nil, err
 	}
+	m = m.normalized()
 	if err := checkMembers(m); err != nil {
 		return nil, err
 	}
@@ -154,6 +166,8 @@ var errSymmetric = fmt.Errorf("a symmetric key has no place in a set of public k
 func checkPurpose(m JWK) error {
 	a, known := Algorithms[m.Algorithm]
 	switch {
+	case m.isForEncryption():
+		return errEncryptionKey
 	case m.Use != "" && m.Use != UseSignature:
 		return fmt.Errorf("%w: its use is not sig", ErrForeign)
 	case len(m.Operations) > 0 && !slices.Contains(m.Operations, "verify"):
@@ -172,6 +186,18 @@ func checkPurpose(m JWK) error {
 	return nil
 }
 
+// isForEncryption reports whether m is for encryption only, by the first of use, key_ops and alg that it has.
+func (m JWK) isForEncryption() bool {
+	switch {
+	case m.Use != "":
+		return m.Use == UseEncryption
+	case len(m.Operations) > 0:
+		return !slices.ContainsFunc(m.Operations, func(op string) bool { return !slices.Contains(otherOps, op) })
+	}
+	return m.Algorithm == "RSA1_5" || strings.HasPrefix(m.Algorithm, "RSA-OAEP") ||
+		strings.HasPrefix(m.Algorithm, "ECDH-ES")
+}
+
 // supportedShape reports whether any algorithm takes keys of this type and
 // curve.
 func supportedShape(kty, curve string) bool {
@@ -183,7 +209,7 @@ func supportedShape(kty, curve string) bool {
 	return false
 }
 
-// checkMembers refuses what decoders let pass: padding and line breaks in
+// checkMembers refuses what decoders let pass: line breaks in
 // base64url, an exponent that overflows, members of another key type.
 func checkMembers(m JWK) error {
 	if len(m.KeyID) > strict.MaxKeyIDLen || strings.IndexByte(m.KeyID, 0) >= 0 {

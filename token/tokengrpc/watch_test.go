@@ -106,6 +106,8 @@ func TestOptions(t *testing.T) {
 		"optional, a bad token": {Optional(), []string{"authorization", "Bearer x"}, codes.Unauthenticated},
 		"from other metadata": {TokenFrom(token.Bearer, token.FromHeader("X-Key")),
 			[]string{"x-key", r.tokens.AccessToken}, codes.OK},
+		"another scheme": {TokenFrom(token.FromAuthorization("JWT")),
+			[]string{"authorization", "JWT " + r.tokens.AccessToken}, codes.OK},
 		"from there alone":      {TokenFrom(token.FromHeader("X-Key")), good, codes.Unauthenticated},
 		"an error of one's own": {answer(status.Error(codes.NotFound, "")), nil, codes.NotFound},
 		"nil opens nothing":     {answer(nil), nil, codes.Unauthenticated},

@@ -93,6 +93,7 @@ var lists = map[string]string{
 	"http.cors-origins":    "origins",
 	"admin.client-names":   "names",
 	"issuer.audience":      "names",
+	"checks.token-schemes": "schemes",
 }
 
 // proxies is http.trusted-proxies.

@@ -105,8 +105,9 @@ type Config struct {
 		MaxStaleness time.Duration // positive
 		VersionWait  time.Duration // positive, at most 1m
 
-		TokenCookie, TokenQuery string // empty: no token is looked for there
-		CertificateHeader       string // empty: no certificate of a client is known
+		TokenSchemes            []string // of the Authorization header; not empty
+		TokenCookie, TokenQuery string   // empty: no token is looked for there
+		CertificateHeader       string   // empty: no certificate of a client is known
 	}
 	Issuer   Issuing
 	OneTime  OneTime

@@ -174,6 +174,10 @@ func table() []setting {
 		row("checks.version-wait", "1s",
 			duration(func(c *Config) *time.Duration { return &c.Checks.VersionWait }, time.Millisecond, time.Minute),
 			"how long a check that carries a revocation's version waits for that revocation to arrive").live(),
+		row("checks.token-schemes", "Bearer", tokenSchemes(),
+			"schemes of the Authorization header that carry a user's token, such as Bearer, JWT; list all that your "+
+				"application accepts, because a request with another scheme counts as anonymous; DPoP is always "+
+				"accepted").live(),
 		row("checks.token-cookie", "", text(func(c *Config) *string { return &c.Checks.TokenCookie }, optional(tokenName)),
 			"name of a cookie that may carry the token in forward-auth requests; if unset, cookies are ignored").live(),
 		row("checks.token-query", "", text(func(c *Config) *string { return &c.Checks.TokenQuery }, optional(tokenName)),

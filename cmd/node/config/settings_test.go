@@ -59,7 +59,7 @@ var good = map[string][3]string{
 	"revocations.issuer-share": {"1", "100", "3_0"}, "revocations.ack": {"majority", "all", "3"},
 	"revocations.isolated": {"refuse", "accept", "refuse"},
 	"checks.on-stale":      {"reject", "serve", "reject"}, "checks.max-staleness": {"1ns", "2s", "3s"},
-	"checks.version-wait": {"1ms", "2s", "1m"},
+	"checks.version-wait": {"1ms", "2s", "1m"}, "checks.token-schemes": {"JWT", "Bearer, JWT", "Token"},
 	"checks.token-cookie": {"a", "__Host-token", "b.c"}, "checks.token-query": {"access_token", "t", "x-y"},
 	"checks.certificate-header": {"Client-Cert", "X-Cert", "c"},
 	"one-time.strict":           {"true", "false", "true"}, "one-time.buckets": {"1", "16", "64"},
