@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/token/jwe"
 )
 
 // relaxations are the settings for libraries' tokens. TestAttacksWithEachSetting repeats the attacks under each.
@@ -22,6 +24,9 @@ var relaxations = map[string]struct {
 	"require-claims":       {func(i *TrustedIssuer) { i.RequireClaims = []string{"iss"} }, nil},
 	"subject-prefix-claim": {func(i *TrustedIssuer) { i.SubjectPrefixClaim = "tenant" }, nil},
 	"allow-short-secret":   {func(i *TrustedIssuer) { i.AllowShortSecret = true }, nil},
+	"allow-unsigned-jwe": {func(i *TrustedIssuer) {
+		i.AllowUnsignedJWE, i.DecryptionKeys = true, []jwe.Key{dirKey()}
+	}, nil},
 	"lenient-claims": {lenient, regexp.MustCompile(
 		`^(IdentifierTypes|Issuer|Expiry|Future|AudienceAndType)/.*(empty|null|null#01|numbers?|string|exponent)$`)},
 }
@@ -66,6 +71,9 @@ func TestAttacksWithEachSetting(t *testing.T) {
 	}
 	for setting := range relaxations {
 		for name, attack := range attacks {
+			if setting == "allow-unsigned-jwe" && name == "EncryptionIsOffByDefault" {
+				continue // the setting needs a decryption key
+			}
 			// Expiry also checks that a token of the maximum lifetime passes, and a refresh window refuses that.
 			if setting != "refresh-window" || name != "Expiry" {
 				t.Run(setting+"/"+name, attack)

@@ -64,6 +64,13 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 	if err != nil {
 		return nil, err
 	}
+	return v.newAuthentic(c, h, cl, t, key, set)
+}
+
+// newAuthentic makes the canonical token of claims that t has vouched for with key.
+func (v *Verifier) newAuthentic(
+	c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
+) (*authentic, error) {
 	if err := t.canonicalize(&cl, h.typ, c.payload); err != nil {
 		return nil, err
 	}

@@ -70,7 +70,7 @@ type TrustedIssuer struct {
 	Audience []string `json:"audience" yaml:"audience"`
 
 	// Algorithms that the issuer signs with: RS, PS, ES or HS with 256, 384 or
-	// 512, or EdDSA. Required. HS goes with a secret, and only with one.
+	// 512, or EdDSA. Required, but see AllowUnsignedJWE. HS goes with a secret, and only with one.
 	Algorithms []string `json:"algorithms" yaml:"algorithms"`
 
 	// JWKSURL is where the issuer publishes its keys: https, or http on
@@ -175,6 +175,11 @@ type TrustedIssuer struct {
 	// are only signed are accepted all the same: encryption hides claims, it
 	// proves nothing about who made them.
 	DecryptionKeys []jwe.Key `json:"-" yaml:"-"`
+
+	// AllowUnsignedJWE also accepts claims that are not signed, if they are encrypted with one of the DecryptionKeys
+	// for dir, as Auth.js does. Whoever holds that key can then mint tokens. Such a token needs no iss: it has this
+	// Issuer, and the KeyID of that key. An issuer that signs nothing leaves out Algorithms and the source of keys.
+	AllowUnsignedJWE bool `json:"allow-unsigned-jwe" yaml:"allow-unsigned-jwe"`
 
 	// Types are the typ values of the access tokens, in any case and with or
 	// without "application/"; "" stands for no typ. Empty means "", JWT and

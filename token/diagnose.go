@@ -15,6 +15,7 @@ import (
 	"rescind/token/internal/claimvalue"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
+	"rescind/token/jwe"
 )
 
 // Diagnosis says which part of a token caused its refusal. It is for operators: unlike an Error, it quotes the token's
@@ -28,6 +29,7 @@ type Diagnosis struct {
 // refusedToken is as much of a refused token as can be read.
 type refusedToken struct {
 	header, payload jsontext.Value // nil if the token cannot be taken apart
+	encryption      *jwe.Header    // nil unless the token is encrypted
 	claims          claims
 	issuer          *trusted // nil if none matches
 }
@@ -47,7 +49,12 @@ func (v *Verifier) diagnose(raw string, refusal *Error, findings []Finding) Diag
 	case refusal.Check == "form":
 		d.Found = fmt.Sprintf("%d bytes with %d dots", len(raw), strings.Count(raw, "."))
 		d.Advice = "a token is three parts in unpadded base64url, joined by dots, without quotes or white space; " +
-			"an encrypted token has five parts and needs decryption-keys-file"
+			"an encrypted token has five parts and needs decryption-keys-file, and allow-unsigned-jwe if it is not signed"
+	case refusal.Check == "encryption" && t.encryption != nil:
+		d.Found = t.encryption.String()
+		if errors.Is(refusal, ErrUnknownKey) || errors.Is(refusal, ErrDecryption) {
+			d.Advice = "decryption-keys-file must hold the key that the issuer encrypts with, with this alg and enc"
+		}
 	case refusal.Check == "header" && d.Claim == "":
 		d.Claim, d.Found = strict.Diagnose(t.header, v.config.MaxDepth, headerNames)
 		d.Advice = wantObject
@@ -69,7 +76,13 @@ const wantObject = "it must be one JSON object in UTF-8 that has each name once,
 
 func (v *Verifier) readRefused(raw string) (t refusedToken) {
 	if v.looksEncrypted(raw) {
-		raw, _, _, _ = v.open(raw)
+		d, _ := v.decrypt(raw)
+		raw, t.encryption = d.plaintext, d.header
+		if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
+			t.header, t.payload, t.issuer = c.header, c.payload, d.issuer
+			t.claims, _ = parseClaims(c.payload, v.config.MaxDepth)
+			return t
+		}
 	}
 	if c, err := splitCompact(raw, v.config.MaxTokenBytes); err == nil {
 		t.header, t.payload = c.header, c.payload

@@ -4,8 +4,13 @@ import (
 	"cmp"
 	"errors"
 	"slices"
+	"strings"
 
+	"github.com/go-json-experiment/json/jsontext"
+
+	"rescind/token/internal/strict"
 	"rescind/token/jwe"
+	"rescind/token/jwks"
 )
 
 // looksEncrypted reports whether raw has the five parts of a JWE. It reads no
@@ -18,39 +23,105 @@ func (v *Verifier) looksEncrypted(raw string) bool {
 // must be of the issuer that the decryption key belongs to. An encrypted token has the
 // identity of the one inside, so encrypting it anew does not escape a revocation.
 func (v *Verifier) authenticateEncrypted(raw string) (*authentic, error) {
-	inner, issuer, replicated, err := v.open(raw)
+	d, err := v.decrypt(raw)
 	if e, ok := errors.AsType[*jwe.Error](err); ok {
 		return nil, refuse(e.Err, "encryption", e.Reason)
 	}
-	a, err := v.authenticateSigned(inner)
-	switch {
+	var a *authentic
+	if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
+		a, err = v.authenticateUnsigned(&d, c)
+	} else {
+		a, err = v.authenticateSigned(d.plaintext)
+	}
+	switch issuer := d.key.Issuer; {
 	case err != nil:
 		return nil, err
 	case a.Token.Issuer != issuer:
-		return nil, refuse(ErrUnknownIssuer, "encryption", "the token is encrypted for another issuer's key")
-	case !replicated.agree(&a.claims):
+		return nil, errKeyOfAnotherIssuer
+	case !d.replicated.agree(&a.claims):
 		return nil, refuse(ErrClaims, "encryption", "a claim in the encryption header differs from the one inside")
 	}
 	return a, nil
 }
 
-// open decrypts raw. It returns also whose key that took, and the claims that the header
-// repeats. Errors are of type *jwe.Error.
-func (v *Verifier) open(raw string) (inner, issuer string, replicated claims, err error) {
-	header, err := jwe.Parse(raw, v.config.MaxDepth, replicated.read)
-	if err == nil && cmp.Or(replicated.nonStandard, replicated.compositeSub) != nil {
-		err = &jwe.Error{Err: ErrMalformed, Reason: "a claim in the encryption header has a wrong type"}
-	}
-	if err != nil {
-		return "", "", replicated, err
-	}
-	key, err := v.trust.Load().decryption.For(header)
-	if err != nil {
-		return "", "", replicated, err
-	}
-	inner, err = key.Open(raw)
-	return inner, key.Issuer, replicated, err
+var errKeyOfAnotherIssuer = refuse(ErrUnknownIssuer, "encryption", "the token is encrypted for another issuer's key")
+
+// decrypted is an encrypted token, taken apart.
+type decrypted struct {
+	header     *jwe.Header // nil if it cannot be read
+	replicated claims      // that the header repeats
+	plaintext  string
+	key        *jwe.IssuerKey
+	issuer     *trusted // of key
 }
+
+// decrypt returns as much of raw as it can read. Errors are of type *jwe.Error.
+func (v *Verifier) decrypt(raw string) (d decrypted, err error) {
+	if d.header, err = jwe.Parse(raw, v.config.MaxDepth, d.replicated.read); err != nil {
+		return d, err
+	}
+	if cmp.Or(d.replicated.nonStandard, d.replicated.compositeSub) != nil {
+		return d, &jwe.Error{Err: ErrMalformed, Reason: "a claim in the encryption header has a wrong type"}
+	}
+	trust := v.trust.Load()
+	if d.plaintext, d.key, err = trust.decryption.Decrypt(raw, d.header); err == nil {
+		d.issuer = trust.issuers[d.key.Issuer]
+	}
+	return d, err
+}
+
+// unsigned returns the plaintext as a token without a signature, if it is one. Most libraries encrypt the bare claims.
+// ASP.NET Core encrypts an unsecured JWT (RFC 7519 section 6), which then has a header of its own.
+func (d *decrypted) unsigned(maxDepth int) (c compact, ok bool) {
+	c.signingInput = d.plaintext // a missing jti is derived from it
+	if payload := jsontext.Value(d.plaintext); payload.Kind() == jsontext.KindBeginObject {
+		c.payload = payload
+		return c, true
+	}
+	parts := strings.Split(d.plaintext, ".")
+	if len(parts) != 3 || parts[2] != "" {
+		return c, false
+	}
+	c.header, _ = strict.DecodeSegment(parts[0])
+	c.payload, ok = strict.DecodeSegment(parts[1])
+	h, err := parseHeader(c.header, maxDepth)
+	return c, ok && err == nil && h.alg == "none"
+}
+
+// authenticateUnsigned accepts claims on the strength of the key that encrypted them.
+func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*authentic, error) {
+	const notSigned = "the token is encrypted but not signed"
+	t := d.issuer
+	switch {
+	case !d.key.IsDirect(): // anybody can encrypt for a public key
+		return nil, refuseClaim(ErrMalformed, "encryption", "", notSigned,
+			"have the issuer sign the claims before it encrypts them; allow-unsigned-jwe accepts only alg dir")
+	case !t.AllowUnsignedJWE:
+		return nil, refuseClaim(ErrMalformed, "encryption", "", notSigned,
+			"set allow-unsigned-jwe if only the issuer and its verifiers hold the key")
+	}
+	h := header{alg: d.key.Algorithm, kid: d.header.KeyID(), typ: d.header.Type()}
+	if inner, err := parseHeader(c.header, v.config.MaxDepth); err == nil {
+		h.typ = cmp.Or(inner.typ, h.typ)
+	}
+	cl, err := parseClaims(c.payload, v.config.MaxDepth)
+	if err = cmp.Or(err, t.admitForms(&cl)); err != nil {
+		return nil, err
+	}
+	if cl.iss != "" {
+		named, err := v.trust.Load().issuerOf(&cl)
+		if err != nil {
+			return nil, err
+		}
+		if named.Issuer != t.Issuer {
+			return nil, errKeyOfAnotherIssuer
+		}
+	}
+	return v.newAuthentic(c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
+}
+
+// signsNothing reports whether the issuer's only tokens are unsigned and encrypted, so that it has no signing keys.
+func (c TrustedIssuer) signsNothing() bool { return c.AllowUnsignedJWE && len(c.Algorithms) == 0 }
 
 // agree reports whether c repeats claims of o only.
 func (c *claims) agree(o *claims) bool {

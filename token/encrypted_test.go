@@ -141,7 +141,7 @@ func TestAttackEncryptedForms(t *testing.T) {
 		"crit":             header(`{"alg":"dir","enc":"A128GCM","cty":"JWT","crit":["exp"]}`),
 		"PBES2 of a billion rounds": header(`{"alg":"PBES2-HS256+A128KW","enc":"A128GCM","cty":"JWT","p2s":"AAAA",` +
 			`"p2c":1000000000}`),
-		"no cty":                   header(`{"alg":"dir","enc":"A128GCM"}`),
+		"lengths of GCM with CBC":  header(`{"alg":"dir","enc":"A128CBC-HS256","cty":"JWT"}`),
 		"cty of something else":    header(`{"alg":"dir","enc":"A128GCM","cty":"text/plain"}`),
 		"duplicate alg":            header(`{"alg":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
 		"ALG":                      header(`{"ALG":"dir","alg":"dir","enc":"A128GCM","cty":"JWT"}`),
@@ -176,7 +176,7 @@ func TestAttackEncryptedForms(t *testing.T) {
 		"unknown kid":   encryptDir(t, inner, map[string]any{"kid": "e"}),
 		"prefix of kid": encryptDir(t, inner, map[string]any{"kid": "dd"}),
 		"other enc":     header(`{"alg":"dir","enc":"A256GCM","cty":"JWT"}`),
-		"CBC":           header(`{"alg":"dir","enc":"A128CBC-HS256","cty":"JWT"}`),
+		"CBC":           encrypt(t, inner, "dir", "A128CBC-HS256", randomBytes(32), nil),
 		"RSA1_5":        header(`{"alg":"RSA1_5","enc":"A128GCM","cty":"JWT"}`),
 		"case of alg":   header(`{"alg":"DIR","enc":"A128GCM","cty":"JWT"}`),
 	})
@@ -256,7 +256,7 @@ func TestDecryptionKeysAreTheIssuersOwn(t *testing.T) {
 	_, err := v.Verify(encrypt(t, inner, "dir", "A128GCM", []byte("0123456789abcdef"), map[string]any{"kid": "o"}))
 	wantError(t, err, ErrUnknownIssuer)
 	_, err = v.Verify(encryptDir(t, inner, nil))
-	wantError(t, err, ErrUnknownKey) // both keys fit, and it names none
+	wantError(t, err, nil) // both keys fit, and it names none
 	for _, c := range []struct {
 		header map[string]any
 		want   error
@@ -281,7 +281,7 @@ func TestDecryptionKeyMistakes(t *testing.T) {
 	for name, keys := range map[string][]jwe.Key{
 		"PBES2":        {{Algorithm: "PBES2-HS256+A128KW", Encryption: "A128GCM", Key: testContentKey}},
 		"RSA1_5":       {{Algorithm: "RSA1_5", Encryption: "A128GCM", Key: testRSAKey()}},
-		"RSA-OAEP":     {{Algorithm: "RSA-OAEP", Encryption: "A128GCM", Key: testRSAKey()}},
+		"short wrap":   {{Algorithm: "A256KW", Encryption: "A128GCM", Key: testContentKey}},
 		"CBC":          {{Algorithm: "dir", Encryption: "A128CBC-HS256", Key: make([]byte, 32)}},
 		"no alg":       {{Encryption: "A128GCM", Key: testContentKey}},
 		"wrong length": {{Algorithm: "dir", Encryption: "A256GCM", Key: testContentKey}},
@@ -328,6 +328,6 @@ func TestRFC7520Encryption(t *testing.T) {
 		!strings.HasSuffix(got, "We are your friends, Frodo.") {
 		t.Errorf("got %q", got)
 	}
-	_, err = newVerifier(t, nil, nil, withKeys(d)).Verify(raw) // no cty: not a token
+	_, err = newVerifier(t, nil, nil, withKeys(d)).Verify(raw) // the plaintext is not a token
 	wantError(t, err, ErrMalformed)
 }

@@ -59,6 +59,9 @@ func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {
 		Raw: raw, Method: jwt.GetSigningMethod(v.Algorithm), Claims: claims, Valid: true,
 		Header: map[string]any{"alg": v.Algorithm},
 	}
+	if t.Method == nil { // see AllowUnsignedJWE
+		t.Method = jwt.SigningMethodNone
+	}
 	c, err := splitCompact(raw, len(raw))
 	if err != nil {
 		return t

@@ -156,10 +156,8 @@ func TestRFCExamplesOfKeys(t *testing.T) {
 	}
 }
 
-// Of the encryptions only dir, RSA-OAEP-256 and ECDH-ES with AES-GCM are taken,
-// so each example but section 5.6 is refused: RSA1_5 and RSA-OAEP with SHA-1, key
-// wrapping, passwords, CBC, compression, JSON. TestRFC7520Encryption decrypts 5.6,
-// which holds no token.
+// None of the examples of encryption is a token for these keys, and each is refused with an *Error.
+// TestRFC7520Encryption decrypts that of section 5.6.
 func TestRFCExamplesOfEncryption(t *testing.T) {
 	keys := []jwe.Key{
 		{Algorithm: "RSA-OAEP-256", Encryption: "A256GCM", Key: testRSAKey()},

@@ -56,7 +56,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	}
 	c = c.owned()
 	allowed, err := jwks.AllowList(c.Algorithms)
-	if err != nil {
+	if err != nil && !c.signsNothing() {
 		return nil, err
 	}
 	t := &trusted{TrustedIssuer: c, name: unique.Make(c.Issuer), allowed: allowed, types: c.accessTypes()}
@@ -107,7 +107,7 @@ func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) err
 	switch {
 	case err != nil:
 		return err
-	case set != nil:
+	case set != nil, c.signsNothing():
 		t.keys = func() *jwks.Set { return set }
 		return nil
 	case old != nil && old.remote != nil && old.JWKSURL == c.JWKSURL:

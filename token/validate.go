@@ -13,6 +13,7 @@ import (
 	"rescind/internal/preset"
 	"rescind/token/internal/fetch"
 	"rescind/token/internal/names"
+	"rescind/token/jwe"
 )
 
 // withDefaults returns c with its zero values resolved, or what is wrong.
@@ -188,11 +189,15 @@ func (c TrustedIssuer) validateSource() error {
 		return errors.New("at most one source of keys is used: " + keySources)
 	case !secret && len(c.HS256MoreSecrets)+len(c.HS256MoreSecretFiles) > 0:
 		return errors.New("more secrets go with hs256-secret-file or, in code, HS256Secret")
-	case sources == 0 && fetch.CheckURL(c.Issuer) != nil:
+	case c.AllowUnsignedJWE && !slices.ContainsFunc(c.DecryptionKeys, jwe.Key.IsDirect):
+		return errors.New("allow-unsigned-jwe needs a key with alg dir in decryption-keys-file or, in code, DecryptionKeys")
+	case c.signsNothing() && sources > 0:
+		return errors.New("algorithms: name those that the issuer signs with, or remove its source of keys")
+	case sources == 0 && !c.signsNothing() && fetch.CheckURL(c.Issuer) != nil:
 		return errors.New("its name is not an https URL where its keys could be found; name a source of keys: " + keySources)
 	}
 	for _, alias := range c.IssuerAliases {
-		if err := validateAlias(alias, sources == 0 || c.JWKSURL != ""); err != nil {
+		if err := validateAlias(alias, sources == 0 && !c.signsNothing() || c.JWKSURL != ""); err != nil {
 			return fmt.Errorf("issuer-aliases: %.80q: %w", alias, err)
 		}
 	}

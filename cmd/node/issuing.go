@@ -14,6 +14,7 @@ import (
 	"rescind/httpapi"
 	"rescind/token"
 	"rescind/token/issuer"
+	"rescind/token/jwe"
 	"rescind/token/signing"
 )
 
@@ -63,7 +64,10 @@ func newIssuing(cfg *config.Config, n revocations, log *slog.Logger) (*issuing, 
 // issuerConfig is what cfg and the file that it names say of it; of none it is zero.
 func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 	is := cfg.Issuer
+	encryption, err := encryptionKeys(cfg)
 	switch {
+	case err != nil:
+		return issuer.Config{}, err
 	case is.URL == "" && is.KeysFile == "":
 		return issuer.Config{}, nil
 	case is.URL == "" || is.KeysFile == "":
@@ -84,10 +88,53 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 	}
 	session := cmp.Or(is.SessionLifetime, cfg.OwnMaxLifetime())
 	return issuer.Config{
-		Issuer: is.URL, Audience: is.Audience, Keys: keys,
+		Issuer: is.URL, Audience: is.Audience, Keys: keys, EncryptionKeys: encryption,
 		AccessLifetime: is.AccessLifetime, RefreshLifetime: cmp.Or(is.IdleTimeout, session), SessionLifetime: session,
 		RetryGrace:       is.RefreshGrace,
 		RetryInGraceOnly: !is.RetryUntilUsed, DPoPNonce: is.DPoPNonce,
+	}, nil
+}
+
+// encryptionKeys reads and checks issuer.encryption-key-file, if it is set.
+func encryptionKeys(cfg *config.Config) ([]jwe.Key, error) {
+	switch {
+	case cfg.Issuer.EncryptionKeyFile == "":
+		return nil, nil
+	case cfg.Issuer.URL == "":
+		return nil, errors.New("issuer.encryption-key-file needs issuer.url; to accept another issuer's encrypted " +
+			"tokens, set decryption-keys-file in tokens.issuers")
+	}
+	keys, err := jwe.Load(cfg.Issuer.EncryptionKeyFile)
+	if err == nil {
+		_, err = jwe.NewEncrypter(keys)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("issuer.encryption-key-file: %w", err)
+	}
+	return keys, nil
+}
+
+// prepare reads the encryption keys again. The function that it returns makes v trust others and this issuer. Only
+// then does the issuer encrypt with the new keys, so that v can decrypt every token.
+func (i *issuing) prepare(cfg *config.Config, v *token.Verifier, others []token.TrustedIssuer) (func(), error) {
+	keys, err := encryptionKeys(cfg)
+	if err != nil {
+		return nil, err
+	}
+	if i == nil {
+		return v.PrepareIssuers(others)
+	}
+	own := i.sessions.Trust()
+	own.DecryptionKeys = keys
+	commit, err := v.PrepareIssuers(append(others, own))
+	if err != nil {
+		return nil, err
+	}
+	return func() {
+		commit()
+		if err := i.sessions.SetEncryptionKeys(keys); err != nil {
+			i.log.Error("cannot apply issuer.encryption-key-file; the old keys still encrypt", "error", err)
+		}
 	}, nil
 }
 

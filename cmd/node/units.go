@@ -43,7 +43,7 @@ func issuerFiles(c *config.Config) (files []string) {
 		files = append(files, i.JWKSFile, i.HS256SecretFile, i.DecryptionKeysFile)
 		files = append(files, i.HS256MoreSecretFiles...)
 	}
-	return files
+	return append(files, c.Issuer.EncryptionKeyFile)
 }
 
 func (f *service) prepareIssuers(c *config.Config) (func(), error) {
@@ -51,7 +51,7 @@ func (f *service) prepareIssuers(c *config.Config) (func(), error) {
 	if err != nil {
 		return nil, err
 	}
-	return f.verifier.PrepareIssuers(f.issues.trusted(issuers))
+	return f.issues.prepare(c, f.verifier, issuers)
 }
 
 func (f *service) prepareAPI(c *config.Config) (func(), error) {

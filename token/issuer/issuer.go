@@ -2,12 +2,16 @@ package issuer
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/token"
 	"rescind/token/internal/issuing"
+	"rescind/token/jwe"
 	"rescind/token/signing"
 )
 
@@ -30,6 +34,11 @@ type Config struct {
 
 	// Keys sign the tokens.
 	Keys *signing.KeySet
+
+	// EncryptionKeys hide the claims from clients. The first key that is not DecryptOnly encrypts every token after
+	// it is signed, and all of them decrypt; see jwe.Load and SetEncryptionKeys. Tokens that are only signed stay
+	// valid. Empty means that tokens are not encrypted.
+	EncryptionKeys []jwe.Key
 
 	// PublishedLists are as in TrustedIssuer. The entry of a session's tokens is
 	// what LoginOptions.Claims has as status: whoever logs in allots it, to one
@@ -116,6 +125,9 @@ type Issuer struct {
 
 	verifier *token.Verifier    // verifies this issuer's refresh tokens
 	clock    *token.IssuerClock // is shared with the verifiers that Trust configures
+
+	rekeying  sync.Mutex // keeps encrypter and the decryption keys of verifier in step
+	encrypter atomic.Pointer[jwe.Encrypter]
 }
 
 // Stats counts what an Issuer has seen since it was made, for metrics.
@@ -133,13 +145,17 @@ func (i *Issuer) Stats() Stats {
 // New returns an Issuer, or says what is wrong with c.
 func New(c Config) (*Issuer, error) {
 	i := &Issuer{clock: new(token.IssuerClock)}
-	var err error
+	encrypter, err := jwe.NewEncrypter(c.EncryptionKeys)
+	if err != nil {
+		return nil, fmt.Errorf("issuer: Config: %w", err)
+	}
+	i.encrypter.Store(encrypter)
 	i.core, err = issuing.New(issuing.Config{
 		Issuer: c.Issuer, Audience: c.Audience, Keys: c.Keys, PublishedLists: c.PublishedLists,
 		AccessLifetime: c.AccessLifetime, RefreshLifetime: c.RefreshLifetime, SessionLifetime: c.SessionLifetime,
 		Checker: c.Checker, Revoker: c.Revoker, StrictRefresh: c.StrictRefresh, StrictOnly: c.StrictOnly,
 		RetryGrace: c.RetryGrace, RetryInGraceOnly: c.RetryInGraceOnly, DPoPNonce: c.DPoPNonce, OnReuse: c.OnReuse,
-		Ack: c.Ack, Now: c.Now, Logger: c.Logger,
+		Ack: c.Ack, Now: c.Now, Logger: c.Logger, Encrypt: i.encrypt,
 	}, tokens{i})
 	if err != nil {
 		return nil, err
@@ -161,7 +177,7 @@ func New(c Config) (*Issuer, error) {
 func (i *Issuer) Name() string { return i.core.Config.Issuer }
 
 // Trust returns the configuration with which a Verifier in this process accepts
-// the access tokens of i. It follows key rotation.
+// the access tokens of i. It follows the rotation of signing keys, but not SetEncryptionKeys.
 func (i *Issuer) Trust() token.TrustedIssuer {
 	bound := token.BoundRefuse
 	if _, once := i.core.Config.Checker.(token.Consumer); once {
@@ -176,6 +192,7 @@ func (i *Issuer) Trust() token.TrustedIssuer {
 		Types:      []string{token.TypeAccess},
 		AuthTime:   true,
 
+		DecryptionKeys:    i.encrypter.Load().Keys(),
 		SenderConstrained: bound,
 		DPoPNonce:         i.core.Config.DPoPNonce,
 		PublishedLists:    i.core.Config.PublishedLists,

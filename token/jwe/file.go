@@ -1,23 +1,31 @@
 package jwe
 
 import (
+	"bytes"
+	"crypto/hkdf"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/token/internal/fetch"
+	"rescind/token/internal/hmacsecret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
 
-// Load reads a file with a JWK Set of private keys for
-// token.TrustedIssuer. Each has an alg, dir, RSA-OAEP-256 or ECDH-ES, and
-// beside the members of RFC 7517 an enc, A128GCM, A192GCM or A256GCM. The file
-// must be private like that of signing.Load. Errors repeat nothing of it.
+// Load reads a file of keys, for token.TrustedIssuer or issuer.Config. The file must be private like that of
+// signing.Load. Errors repeat nothing of it. It has one of two forms:
+//
+//   - A JWK Set of private keys. Each has an alg and, beside the members of RFC 7517, an enc; see [Key]. A key whose
+//     key_ops lack encrypt is DecryptOnly.
+//   - One key for dir and A256GCM on each line, as 32 bytes in base64 or hex. Its kid is derived from the key. The word
+//     decrypt-only may follow the key.
 func Load(path string) ([]Key, error) {
 	info, err := os.Stat(path)
 	if err != nil {
@@ -29,6 +37,14 @@ func Load(path string) ([]Key, error) {
 	raw, err := fetch.File(path, jwks.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("token: decryption keys: %w", err)
+	}
+	raw = bytes.TrimSpace(bytes.TrimPrefix(raw, []byte("\ufeff")))
+	if !bytes.HasPrefix(raw, []byte("{")) {
+		keys, err := parseLines(string(raw))
+		if err != nil {
+			return nil, fmt.Errorf("token: decryption keys: %s: %w", path, err)
+		}
+		return keys, nil
 	}
 	entries, err := jwks.Split(raw)
 	if err != nil || len(entries) == 0 || len(entries) > jwks.MaxKeys {
@@ -43,6 +59,44 @@ func Load(path string) ([]Key, error) {
 	return keys, nil
 }
 
+var errLine = errors.New("it is neither a JWK Set nor 32 bytes in base64 or hex; " +
+	"create a key with 'openssl rand -base64 32'")
+
+func parseLines(text string) (keys []Key, err error) {
+	for line := range strings.Lines(text) {
+		if line = strings.TrimSpace(line); line == "" {
+			continue
+		}
+		k, err := parseLine(line)
+		if err != nil {
+			return nil, fmt.Errorf("key %d: %w", len(keys)+1, err)
+		}
+		keys = append(keys, k)
+	}
+	if len(keys) == 0 || len(keys) > jwks.MaxKeys {
+		return nil, fmt.Errorf("it must hold 1 to %d keys", jwks.MaxKeys)
+	}
+	return keys, nil
+}
+
+func parseLine(line string) (Key, error) {
+	k := Key{Algorithm: algDir, Encryption: "A256GCM"}
+	line, k.DecryptOnly = strings.CutSuffix(line, "decrypt-only")
+	for _, encoding := range []string{"hex", "base64"} {
+		secret, err := hmacsecret.Decode([]byte(strings.TrimSpace(line)), encoding)
+		if err != nil || len(secret) != encryptions[k.Encryption].key {
+			continue
+		}
+		name, err := hkdf.Key(sha256.New, secret, nil, "rescind jwe kid", 6)
+		if err != nil {
+			return k, err
+		}
+		k.KeyID, k.Key = strict.Base64.EncodeToString(name), secret
+		return k, k.Validate()
+	}
+	return k, errLine
+}
+
 func parseKey(raw jsontext.Value) (Key, error) {
 	var m struct {
 		jwks.JWK
@@ -55,6 +109,7 @@ func parseKey(raw jsontext.Value) (Key, error) {
 		return Key{}, err
 	}
 	k := Key{KeyID: m.KeyID, Algorithm: m.Algorithm, Encryption: m.Encryption}
+	k.DecryptOnly = len(m.Operations) > 0 && !slices.Contains(m.Operations, "encrypt")
 	if m.Type == jwks.TypeSymmetric {
 		secret, ok := strict.DecodeSegment(m.K)
 		if !ok {

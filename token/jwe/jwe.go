@@ -1,5 +1,6 @@
 // Package jwe decrypts tokens that an issuer encrypts for this service: a JWS nested in a
-// JWE (RFC 7519 section 11.2) in Compact Serialization (RFC 7516 section 7.1).
+// JWE (RFC 7519 section 11.2) in Compact Serialization (RFC 7516 section 7.1), or bare claims in such a JWE. It
+// also encrypts the tokens of Rescind's own issuer.
 //
 // It accepts only the canonical form of the supported algorithms, and refuses anything
 // else before doing any cryptography. All decryption failures look alike.
@@ -8,6 +9,7 @@ package jwe
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/go-jose/go-jose/v4"
@@ -34,10 +36,19 @@ func refuse(err error, reason string) error { return &Error{reason, err} }
 
 // Header is what a JWE says before it is decrypted.
 type Header struct {
-	alg, enc, kid, cty string
+	alg, enc, kid, cty, typ string
 
 	hasKey bool // the second part, the encrypted key, is not empty
 }
+
+// KeyID returns kid, or "".
+func (h *Header) KeyID() string { return h.kid }
+
+// Type returns typ in lower case and without "application/", or "".
+func (h *Header) Type() string { return names.NormalType(h.typ) }
+
+// String lists the parameters that choose the key.
+func (h *Header) String() string { return fmt.Sprintf("alg %q, enc %q, kid %q", h.alg, h.enc, h.kid) }
 
 var headerNames = []string{
 	"alg", "enc", "kid", "cty", "typ", "zip", "crit", "epk", "apu", "apv", "iv", "tag", "p2s", "p2c", "iss", "sub", "aud",
@@ -48,13 +59,15 @@ var errCritical = errors.New("an extension that must be understood")
 func (h *Header) read(name string, dec *jsontext.Decoder) (err error) {
 	switch name {
 	case "alg":
-		h.alg, err = strict.ReadString(dec, 16)
+		h.alg, err = strict.ReadString(dec, 64)
 	case "enc":
-		h.enc, err = strict.ReadString(dec, 16)
+		h.enc, err = strict.ReadString(dec, 64)
 	case "kid":
 		h.kid, err = strict.ReadString(dec, strict.MaxKeyIDLen)
 	case "cty":
 		h.cty, err = strict.ReadString(dec, 64)
+	case "typ":
+		h.typ, err = strict.ReadString(dec, 64)
 	case "zip", "crit", "p2s", "p2c":
 		return errCritical
 	default:
@@ -88,24 +101,19 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 		}
 		return h.read(name, dec)
 	})
+	enc, supported := encryptions[h.enc] // if not, no key fits
 	switch {
 	case err == errCritical:
 		return nil, refuse(problem.ErrMalformed, "zip, crit and password-based encryption are not accepted")
 	case err != nil:
 		return nil, refuse(problem.ErrMalformed, "the header is not acceptable JSON")
-	case names.NormalType(h.cty) != names.JWT:
-		return nil, refuse(problem.ErrMalformed, "an encrypted token must hold a signed one, and say so by cty JWT")
-	case len(decoded[2]) != gcmNonce || len(decoded[4]) != gcmTag:
+	case !slices.Contains([]string{"", names.JWT, "json"}, names.NormalType(h.cty)):
+		return nil, refuse(problem.ErrMalformed, "cty says that the content is neither a JWT nor JSON")
+	case supported && (len(decoded[2]) != enc.iv || len(decoded[4]) != enc.tag):
 		return nil, refuse(problem.ErrMalformed, "the initialization vector or the authentication tag has a wrong length")
 	}
 	return h, nil
 }
-
-// Lengths in AES-GCM, in bytes: RFC 7518 section 5.3.
-const (
-	gcmNonce = 12
-	gcmTag   = 16
-)
 
 // Keys are the decryption keys of all issuers.
 type Keys []IssuerKey
@@ -127,36 +135,46 @@ func (all *Keys) Add(issuer string, keys []Key) error {
 				return fmt.Errorf("issuer %.80q: decryption key %d: its KeyID is used twice", issuer, n+1)
 			}
 		}
-		if secret, ok := k.Key.([]byte); ok {
-			k.Key = append([]byte(nil), secret...) // the caller may wipe it
-		}
-		*all = append(*all, IssuerKey{k, issuer})
+		*all = append(*all, IssuerKey{k.owned(), issuer})
 	}
 	return nil
 }
 
-// For finds the key for h: by kid, or if h has none the one that fits. Errors are of type
-// *Error.
-func (all Keys) For(h *Header) (*IssuerKey, error) {
-	var found *IssuerKey
-	for i := range all {
-		k := &all[i]
-		if h.kid != "" && k.KeyID != h.kid || k.Algorithm != h.alg || k.Encryption != h.enc {
-			continue
-		}
-		if found != nil {
-			return nil, refuse(problem.ErrUnknownKey, "several decryption keys fit; the token must name one by kid")
-		}
-		found = k
-	}
+// maxCandidates bounds the keys that one token is tried with, since a forged token costs an operation with each.
+const maxCandidates = 4
+
+// Decrypt returns what is inside raw, whose header is h, and the key that decrypted it. Errors are of type *Error.
+func (all Keys) Decrypt(raw string, h *Header) (plaintext string, key *IssuerKey, err error) {
+	candidates := all.candidates(h)
 	switch {
-	case found == nil:
-		return nil, refuse(problem.ErrUnknownKey, "no decryption key has the kid of the token and fits its alg and enc")
-	case h.hasKey != (h.alg == algRSAOAEP256): // RFC 7516 section 5.2, steps 9 and 10
-		return nil, refuse(problem.ErrMalformed,
+	case len(candidates) == 0:
+		return "", nil, refuse(problem.ErrUnknownKey, "no decryption key has the kid of the token and fits its alg and enc")
+	case len(candidates) > maxCandidates:
+		return "", nil, refuse(problem.ErrUnknownKey, "too many decryption keys fit; the token must name one by kid")
+	case h.hasKey != algorithms[h.alg].wraps: // RFC 7516 section 5.2, steps 9 and 10
+		return "", nil, refuse(problem.ErrMalformed,
 			"there is an encrypted key where there must be none, or none where there must be one")
 	}
-	return found, nil
+	for _, key := range candidates {
+		if plaintext, err = key.Open(raw); err == nil {
+			return plaintext, key, nil
+		}
+	}
+	return "", nil, err
+}
+
+// candidates returns the keys that may have encrypted a token; see Key.KeyID.
+func (all Keys) candidates(h *Header) (found []*IssuerKey) {
+	kid := h.kid
+	if !slices.ContainsFunc(all, func(k IssuerKey) bool { return k.KeyID == kid }) {
+		kid = ""
+	}
+	for i := range all {
+		if k := &all[i]; (h.kid == "" || k.KeyID == kid) && k.Algorithm == h.alg && k.Encryption == h.enc {
+			found = append(found, k)
+		}
+	}
+	return found
 }
 
 // Open returns what is inside raw. All failures look alike, so that nobody

@@ -1,38 +1,53 @@
 package jwe
 
 import (
+	"cmp"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rsa"
 	"errors"
 	"fmt"
+	"slices"
 
+	"rescind/token/internal/hmacsecret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
 
 // Key decrypts tokens that an issuer encrypts for this service (JWE,
-// RFC 7516). Every field but KeyID is required.
+// RFC 7516). Algorithm, Encryption and Key are required.
 type Key struct {
 	// KeyID is compared with the kid of the JWE header byte for byte. Two keys
-	// of a Verifier must not share one. Empty is allowed; a token that names a
-	// kid is then not decrypted with this key, and one that names none only if
-	// no other key fits it.
+	// of a Verifier must not share one. A key without KeyID is tried for tokens whose kid no key has.
+	// A token without kid is tried with each key that fits its alg and enc, if there are at most four.
 	KeyID string
 
-	// Algorithm is the one alg that Key is used with (RFC 7518 section 4): dir,
-	// RSA-OAEP-256 or ECDH-ES.
+	// Algorithm is the one alg that Key is used with (RFC 7518 section 4): dir, RSA-OAEP, RSA-OAEP-256, ECDH-ES, or
+	// a key wrap: A128KW, A128GCMKW or ECDH-ES+A128KW, each also with 192 or 256.
 	Algorithm string
 
-	// Encryption is the one enc that Key is used with (RFC 7518 section 5.3):
-	// A128GCM, A192GCM or A256GCM.
+	// Encryption is the one enc that Key is used with (RFC 7518 section 5):
+	// A128GCM, A192GCM, A256GCM, A128CBC-HS256, A192CBC-HS384 or A256CBC-HS512.
 	Encryption string
 
-	// Key is a []byte of exactly 16, 24 or 32 random bytes for dir, as Encryption
-	// needs, an *rsa.PrivateKey of at least 2048 bits for RSA-OAEP-256, or an
-	// *ecdsa.PrivateKey on P-256, P-384 or P-521 for ECDH-ES. A token costs one
-	// operation with it before anything is known of its sender.
+	// Key is an *rsa.PrivateKey of at least 2048 bits for RSA-OAEP, an *ecdsa.PrivateKey on P-256, P-384 or P-521
+	// for ECDH-ES, and otherwise a []byte of random bytes: as many as the key wrap needs, or for dir as many as
+	// Encryption needs. A token costs one operation with it before anything is known of its sender.
 	Key any
+
+	// DecryptOnly keeps an [Encrypter] from encrypting with this key, until every verifier has it.
+	DecryptOnly bool
+}
+
+// IsDirect reports whether the key is for dir. Only a holder of such a key can write a token that it decrypts.
+func (k Key) IsDirect() bool { return k.Algorithm == algDir }
+
+// owned returns k with a copy of its secret, which the caller may wipe.
+func (k Key) owned() Key {
+	if secret, ok := k.Key.([]byte); ok {
+		k.Key = slices.Clone(secret)
+	}
+	return k
 }
 
 // String hides the key from fmt.
@@ -41,41 +56,34 @@ func (k Key) String() string { return "jwe.Key(redacted)" }
 // GoString hides the key from fmt's %#v.
 func (k Key) GoString() string { return k.String() }
 
-const (
-	algDir        = "dir"
-	algRSAOAEP256 = "RSA-OAEP-256"
-	algECDHES     = "ECDH-ES"
-)
-
-// gcmKeyBytes are the supported values of enc and their key lengths.
-var gcmKeyBytes = map[string]int{"A128GCM": 16, "A192GCM": 24, "A256GCM": 32}
-
 // Validate reports what is wrong with k. It repeats nothing of the key.
 func (k Key) Validate() error {
 	if len(k.KeyID) > strict.MaxKeyIDLen {
 		return fmt.Errorf("its KeyID is longer than %d bytes", strict.MaxKeyIDLen)
 	}
-	bytes, ok := gcmKeyBytes[k.Encryption]
+	enc, ok := encryptions[k.Encryption]
 	if !ok {
-		return fmt.Errorf("enc %.20q is not supported; use A128GCM, A192GCM or A256GCM", k.Encryption)
+		return fmt.Errorf("enc %.20q is not supported; set it to the tokens' enc: %s", k.Encryption, namesOf(encryptions))
 	}
-	switch k.Algorithm {
-	case algDir:
-		return checkContentKey(k.Key, bytes)
-	case algRSAOAEP256:
+	switch alg, ok := algorithms[k.Algorithm]; {
+	case !ok:
+		return fmt.Errorf("alg %.20q is not supported; use %s", k.Algorithm, namesOf(algorithms))
+	case alg.kind == rsaKey:
 		return checkRSADecryption(k.Key)
-	case algECDHES:
+	case alg.kind == ecKey:
 		return checkECDH(k.Key)
 	default:
-		return fmt.Errorf("alg %.20q is not supported; use dir, RSA-OAEP-256 or ECDH-ES", k.Algorithm)
+		return k.checkShared(cmp.Or(alg.keyBytes, enc.key))
 	}
 }
 
-func checkContentKey(key any, bytes int) error {
-	secret, ok := key.([]byte)
+func (k Key) checkShared(bytes int) error {
+	secret, ok := k.Key.([]byte)
 	switch {
 	case !ok || len(secret) != bytes:
-		return fmt.Errorf("dir with this enc needs a []byte of %d bytes", bytes)
+		return fmt.Errorf("%s with %s needs a shared key of exactly %d bytes", k.Algorithm, k.Encryption, bytes)
+	case hmacsecret.IsPublished(secret):
+		return errors.New("the key is a published example; use random bytes")
 	case !jwks.LooksRandom(secret):
 		return errors.New("the key repeats a few bytes; use random ones")
 	}
@@ -85,7 +93,7 @@ func checkContentKey(key any, bytes int) error {
 func checkRSADecryption(key any) error {
 	private, ok := key.(*rsa.PrivateKey)
 	if !ok || private == nil {
-		return errors.New("RSA-OAEP-256 needs an *rsa.PrivateKey")
+		return errors.New("RSA-OAEP needs an *rsa.PrivateKey")
 	}
 	if err := private.Validate(); err != nil {
 		return errors.New("the RSA key is malformed")

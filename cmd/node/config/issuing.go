@@ -13,6 +13,8 @@ type Issuing struct {
 	Algorithm string   // by which KeysFile must sign; empty: by any
 	Audience  []string // aud of access tokens
 
+	EncryptionKeyFile string // empty: tokens are signed only
+
 	RotateEvery     time.Duration // 0: only commands rotate the keys
 	AccessLifetime  time.Duration // positive
 	IdleTimeout     time.Duration // of a session; 0: SessionLifetime
@@ -37,6 +39,10 @@ func issuingRows() []setting {
 		row("issuer.keys-file", "", text(func(c *Config) *string { return &c.Issuer.KeysFile }, anyText),
 			"file with the signing keys, created by 'rescind keys generate' and changed by 'rescind keys rotate'; must be "+
 				"the same on all nodes; reloaded when it changes").own(),
+		row("issuer.encryption-key-file", "", text(func(c *Config) *string { return &c.Issuer.EncryptionKeyFile }, anyText),
+			"file with mode 0600 whose first key encrypts the issued tokens (JWE) and whose other keys decrypt older "+
+				"ones; one key per line, from 'openssl rand -base64 32'; a key followed by the word decrypt-only never "+
+				"encrypts; must be the same on all nodes; if unset, tokens are signed only").own().live(),
 		row("issuer.rotate-every", "0s",
 			duration(func(c *Config) *time.Duration { return &c.Issuer.RotateEvery }, 0, 0),
 			"how often this node adds a new key to issuer.keys-file; set it on one node only, and copy the file to all "+

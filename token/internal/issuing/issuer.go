@@ -43,6 +43,9 @@ type Config struct {
 	Ack              rescind.Ack
 	Now              func() time.Time
 	Logger           *slog.Logger
+
+	// Encrypt returns the token that the client gets for a signed one. nil means the signed one itself.
+	Encrypt func(signed string) (string, error)
 }
 
 // Issuer issues, refreshes and revokes tokens. It is safe for concurrent use.

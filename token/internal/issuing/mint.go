@@ -169,6 +169,12 @@ func (i *Issuer) sign(
 		return "", &rescind.InvalidError{Field: "claims",
 			Problem: "make a token that would be refused: " + i.tokens.Reason(err)}
 	}
+	if i.Config.Encrypt == nil {
+		return raw, nil
+	}
+	if raw, err = i.Config.Encrypt(raw); err != nil {
+		return "", &rescind.InvalidError{Field: "claims", Problem: "make a token that would be refused: " + err.Error()}
+	}
 	return raw, nil
 }
 
