@@ -26,7 +26,7 @@ var relaxations = map[string]struct {
 	"allow-short-secret":   {func(i *TrustedIssuer) { i.AllowShortSecret = true }, nil},
 	"allow-unsigned-jwe": {func(i *TrustedIssuer) {
 		i.AllowUnsignedJWE, i.DecryptionKeys = true, []jwe.Key{dirKey()}
-	}, nil},
+	}, regexp.MustCompile(`^CritAndOtherForms/JWE$`)}, // then refused for its key, not its form
 	"lenient-claims": {lenient, regexp.MustCompile(
 		`^(IdentifierTypes|Issuer|Expiry|Future|AudienceAndType)/.*(empty|null|null#01|numbers?|string|exponent)$`)},
 }

@@ -246,8 +246,9 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 		NoDeprecatedMetrics: !cfg.Metrics.Deprecated,
 	}
 	c.ForwardAuth = forwardauth.Settings{
-		TokenCookie: cfg.Checks.TokenCookie,
-		TokenQuery:  cfg.Checks.TokenQuery,
+		TokenSchemes: cfg.Checks.TokenSchemes,
+		TokenCookie:  cfg.Checks.TokenCookie,
+		TokenQuery:   cfg.Checks.TokenQuery,
 
 		CertificateHeader: cfg.Checks.CertificateHeader,
 

@@ -1,0 +1,94 @@
+package main
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"rescind/token/jwe"
+)
+
+func newEncryptionKey() string {
+	key := make([]byte, 32)
+	rand.Read(key)
+	return base64.StdEncoding.EncodeToString(key)
+}
+
+// TestServeEncrypts turns issuer.encryption-key-file on and changes its key while a session goes on.
+func TestServeEncrypts(t *testing.T) {
+	keys := t.TempDir()
+	if run(t.Context(), env{[]string{"keys", "generate", "--dir", keys}, nil, io.Discard, io.Discard}) != 0 {
+		t.Fatal("keys generate failed")
+	}
+	settings := "admin: {token-file: DIR/admin}\nchecks: {token-schemes: [Bearer, JWT]}\n" +
+		"issuer:\n  url: https://auth.example\n  keys-file: " + filepath.Join(keys, "issuer.jwks") + "\n"
+	s := serveIn(t, settings)
+	refresh := func(raw string) (next tokens) {
+		t.Helper()
+		resp, err := http.PostForm("http://"+s.addr+"/oauth2/token",
+			url.Values{"grant_type": {"refresh_token"}, "refresh_token": {raw}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		if err := json.NewDecoder(resp.Body).Decode(&next); err != nil {
+			t.Fatal(err)
+		}
+		return next
+	}
+	var session tokens
+	await(t, "a login", func() bool { return login(t, s.addr, adminToken, &session) })
+
+	a, b := newEncryptionKey(), newEncryptionKey()
+	for _, file := range []string{a + " decrypt-only\n", a + "\n", b + "\r\n" + a + "\r\n", b} {
+		put(t, s.file("encryption"), file)
+		s.change(settings + "  encryption-key-file: DIR/encryption\n")
+		s.want(200, "a token from before the change", "GET", "/v1/check", session.Access, "")
+		next := refresh(session.Refresh)
+		if again := refresh(session.Refresh); again.Refresh != next.Refresh {
+			t.Error("a retry gets another refresh token")
+		}
+		session = next
+		want := !strings.Contains(file, "decrypt-only")
+		if jwe.LooksEncrypted(session.Access) != want || jwe.LooksEncrypted(session.Refresh) != want {
+			t.Fatalf("the tokens should be encrypted: %v", want)
+		}
+	}
+
+	var once struct{ Token string }
+	_, answer := s.ask("POST", "/v1/one-time-tokens", adminToken, `{"sub":"ada","purpose":"reset"}`)
+	if err := json.Unmarshal([]byte(answer), &once); err != nil || !jwe.LooksEncrypted(once.Token) {
+		t.Fatalf("no encrypted one-time token: %s", answer)
+	}
+	withScheme := func(method, path, raw, body string) int {
+		req, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.addr+path, strings.NewReader(body))
+		if err != nil {
+			t.Fatal(err)
+		}
+		req.Header = http.Header{"Authorization": {"JWT " + raw}, "Content-Type": {"application/json"}}
+		resp, err := http.DefaultClient.Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp.Body.Close()
+		return resp.StatusCode
+	}
+	for _, want := range []int{200, 409} {
+		if got := withScheme("POST", "/v1/tokens/consume", once.Token, `{"mode":"available","purpose":"reset"}`); got != want {
+			t.Errorf("the one-time token gets %d, want %d", got, want)
+		}
+	}
+	if got := withScheme("DELETE", "/v1/session", session.Access, ""); got != 200 {
+		t.Errorf("the logout gets %d", got)
+	}
+	s.want(401, "after the logout", "GET", "/v1/check", session.Access, "")
+	if refresh(session.Refresh).Access != "" {
+		t.Error("the session is refreshed after the logout")
+	}
+}
