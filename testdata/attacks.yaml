@@ -74,6 +74,12 @@ attacks:
   - attack: encrypted by anybody, signed by nobody (3.3)
     outcome: "refused: the nested signature is checked"
     tests: [TestAttackKeyConfusionInEncryption]
+  - attack: any part of an encrypted token is changed, with every alg and enc
+    outcome: refused
+    tests: [TestAttackEveryPartOfEveryEncryption]
+  - attack: with `allow-unsigned-jwe`, unsigned claims under a public key, a key wrap or another issuer's key
+    outcome: refused
+    tests: [TestAttackUnsignedJWE]
   - attack: r = s = 0, ASN.1, foreign salt length (3.3)
     outcome: refused
     tests: [TestAttackSignatures]

@@ -4,12 +4,14 @@ import (
 	"crypto/rand"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"rescind/token/jwe"
 )
@@ -91,4 +93,23 @@ func TestServeEncrypts(t *testing.T) {
 	if refresh(session.Refresh).Access != "" {
 		t.Error("the session is refreshed after the logout")
 	}
+}
+
+// TestServeUnsignedJWE: an entry for Auth.js has no signing key, and its tokens have no iss.
+func TestServeUnsignedJWE(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "keys")
+	put(t, file, newEncryptionKey())
+	keys, err := jwe.Load(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	encrypter, err := jwe.NewEncrypter(keys)
+	if err != nil {
+		t.Fatal(err)
+	}
+	raw := encrypter.Encrypt(fmt.Sprintf(`{"sub":"ada","exp":%d}`, time.Now().Add(time.Hour).Unix()))
+	s := serveIn(t, "tokens: {issuers: [{issuer: app, allow-unsigned-jwe: true, decryption-keys-file: "+file+"}]}\n")
+	s.want(200, "before the logout", "GET", "/v1/check", raw, "")
+	s.want(200, "the logout", "DELETE", "/v1/session", raw, "")
+	s.want(401, "after the logout", "GET", "/v1/check", raw, "")
 }

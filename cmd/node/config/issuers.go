@@ -109,6 +109,10 @@ var issuerFields = []field[Issuer]{
 			"these headers in your proxy's configuration"),
 	in("decryption-keys-file", func(i *Issuer) any { return &i.DecryptionKeysFile },
 		"file with the keys that decrypt encrypted tokens (JWE); if unset, encrypted tokens are rejected"),
+	in("allow-unsigned-jwe", func(i *Issuer) any { return &i.AllowUnsignedJWE },
+		"set to true to accept claims that are not signed if they are encrypted with a dir key of "+
+			"decryption-keys-file, as Auth.js does; whoever holds that key can mint tokens; the entry then needs no "+
+			"signing key"),
 	in("status-lists", func(i *Issuer) any { return &i.StatusLists },
 		"https URLs of the issuer's Token Status Lists; a URL that ends in / allows every URL below it; if unset, "+
 			"status lists are not fetched"),
@@ -231,6 +235,11 @@ func (r *issuerReader) check(key string, i *Issuer, n *yaml.Node) {
 	case sources > 1:
 		r.bad(key, i.Issuer, n, "use only one of jwks-url, jwks-file and hs256-secret-file")
 		return // which algorithms fit depends on it
+	case i.AllowUnsignedJWE && i.DecryptionKeysFile == "":
+		r.badField(key, "allow-unsigned-jwe", "true", n, "use it only with decryption-keys-file")
+		return
+	case i.AllowUnsignedJWE && sources == 0 && len(i.Algorithms) == 0:
+		return // the issuer signs nothing
 	case sources == 0 && i.Issuer != "" && !goodJWKSURL(i.Issuer):
 		r.bad(key, i.Issuer, n, "use one of jwks-url, jwks-file and hs256-secret-file; keys can be discovered only if "+
 			"the issuer is an https URL")
