@@ -24,11 +24,12 @@ var meanings = map[string]string{
 	"cannot-know":        "The node is not ready to check the token, or lacks the issuer's keys.",
 	"client-may-not": "The client lacks this permission in `oauth.clients-file`, or the receiver may not " +
 		"change its stream.",
-	"client-needed":         "The OAuth client did not authenticate.",
-	"closing":               "The node is shutting down. Use another node.",
-	"consumed":              "The one-time token has already been used.",
-	"feed-token-needed":     "The request lacks a valid token for the [feed](../feed.md).",
-	"full":                  "The revocation list, an issuer's share of it, or the JetStream stream is full.",
+	"client-needed":     "The OAuth client did not authenticate.",
+	"closing":           "The node is shutting down. Use another node.",
+	"consumed":          "The one-time token has already been used.",
+	"feed-token-needed": "The request lacks a valid token for the [feed](../feed.md).",
+	"full": "The revocation list, an issuer's share of it, or the JetStream stream is full, or 8 issuers are " +
+		"withdrawn.",
 	"insufficient-claims":   "The token is valid, but lacks a required claim.",
 	"insufficient-scope":    "The token is valid, but lacks a required scope.",
 	"internal":              "An unexpected error occurred. The node's log has the cause.",

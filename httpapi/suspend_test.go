@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"maps"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"testing"
@@ -108,12 +109,38 @@ func TestSuspensionRequestsAreChecked(t *testing.T) {
 	wantStatus(t, newRig(t).post(suspendAlice, `{}`), http.StatusNotImplemented) // a node of an embedder's own
 }
 
+func TestSuspendInTheDashboard(t *testing.T) {
+	t.Parallel()
+	r, node := suspensionRig(t)
+	cookie, end := r.signIn(testAdmin), time.Now().Add(time.Hour).Truncate(time.Minute).UTC()
+	until := end.Format("2006-01-02T15:04")
+	for _, step := range []struct {
+		choice, until, shows string
+		want                 time.Time
+	}{
+		{"sub", until, "only a suspension can have an end", time.Time{}},
+		{"suspend", "2001-01-01T00:00", "within the next five years", time.Time{}},
+		{"suspend", until, "<h2>Suspended</h2>", end},
+		{"reinstate", "", "<h2>Reinstated</h2>", time.Time{}},
+	} {
+		form := url.Values{"scope": {step.choice}, "token": {accessToken(t)}, "until": {step.until}, "ack": {"all"}}
+		if page := r.revokeByForm(cookie, form).Body.String(); !strings.Contains(page, step.shows) {
+			t.Errorf("%s: the page lacks %q: %s", step.choice, step.shows, page)
+		}
+		if got, _ := node.SuspendedUntil(testIssuer, "alice"); !got.Equal(step.want) {
+			t.Errorf("%s: suspended until %v, want %v", step.choice, got, step.want)
+		}
+	}
+}
+
 func TestAccountEventsSuspendBySetting(t *testing.T) {
 	t.Parallel()
 	now := time.Now().Unix()
 	for _, setting := range []bool{false, true} {
 		r, node := suspensionRig(t, func(c *Config) {
-			c.Providers = map[string]provider.Settings{testIssuer: {EventAudience: []string{receiver}, EventsSuspend: setting}}
+			c.Providers = map[string]provider.Settings{
+				testIssuer: {EventAudience: []string{receiver}, EventsSuspend: setting},
+			}
 		})
 		for _, step := range []struct {
 			what, kind, id string

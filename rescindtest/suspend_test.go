@@ -111,8 +111,10 @@ func TestIssuerHonorsASuspension(t *testing.T) {
 		"new link":   errorOf(k.Issuer.OneTime(ctx, "alice", issuer.OneTimeOptions{})),
 		"old link":   errorOf(k.Verifier.Consume(ctx, k.Node, link, rescind.Available)),
 	} {
-		if !errors.Is(err, rescind.ErrSuspended) || !errors.Is(err, token.ErrSuspended) || !errors.Is(err, token.ErrRevoked) {
-			t.Errorf("%s: %v", name, err)
+		for _, want := range []error{rescind.ErrSuspended, token.ErrSuspended, token.ErrRevoked} {
+			if !errors.Is(err, want) {
+				t.Errorf("%s: got %v, want %v", name, err, want)
+			}
 		}
 	}
 

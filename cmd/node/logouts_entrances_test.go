@@ -286,6 +286,10 @@ var entrances = []entrance{
 		logOut: func(tr *trial) answer { return tr.decide("reinstate", asAdmin) },
 	},
 	{
+		via: "POST /dashboard/revoke/confirm", with: "suspend", ends: endsUser, receipt: true, suspends: true,
+		reserve: true, logOut: func(tr *trial) answer { return tr.decideInDashboard("suspend") },
+	},
+	{
 		via: "rescind suspend", ends: endsUser, receipt: true, suspends: true, reserve: true,
 		logOut: func(tr *trial) answer { return tr.decideByCommand("suspend", "--until", "24h") },
 	},
@@ -297,7 +301,8 @@ var entrances = []entrance{
 		via: "Node.Suspend", ends: endsUser, receipt: true, suspends: true, logOut: inGo(suspendInGo),
 	},
 	{
-		via: "Node.Reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true, logOut: inGo(reinstateInGo),
+		via: "Node.Reinstate", ends: endsUser, receipt: true, reinstates: true, reserve: true,
+		logOut: inGo(reinstateInGo),
 	},
 
 	// A program that embeds an issuer.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/url"
 
 	"rescind"
 	"rescind/internal/logout"
@@ -21,6 +22,10 @@ func (tr *trial) decideAt(n *logoutNode, path string, as func(*http.Request)) ht
 func (tr *trial) decideByCommand(action string, flags ...string) answer {
 	args := []string{action, tr.user, "--iss", backendIssuer, "--timeout", tr.timeout.String()}
 	return tr.command("", append(args, flags...)...)
+}
+
+func (tr *trial) decideInDashboard(action string) answer {
+	return tr.entry.revokeInDashboard(url.Values{"scope": {action}, "iss": {backendIssuer}, "id": {tr.user}})
 }
 
 func suspendInGo(ctx context.Context, tr *trial) error {
@@ -54,7 +59,8 @@ func (tr *trial) liftSuspension() error {
 
 func (tr *trial) decideAtMember(action string) error {
 	return eventually(func() error {
-		if got := tr.decideAt(tr.members[1], "/v1/subjects/"+tr.user+"/"+action, asAdmin); got.status != http.StatusCreated {
+		got := tr.decideAt(tr.members[1], "/v1/subjects/"+tr.user+"/"+action, asAdmin)
+		if got.status != http.StatusCreated {
 			return fmt.Errorf("%s gets %v", action, got)
 		}
 		return nil

@@ -10,16 +10,17 @@ import (
 	"rescind"
 )
 
-const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that fewer nodes than --ack
-requires confirmed the decision within --timeout; it is in effect and continues to replicate.`
+const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable, 5 not confirmed. Code 5 means that
+fewer nodes than --ack requires confirmed the decision within --timeout; it is in effect and continues to
+replicate.`
 
 func suspendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "suspend SUB",
 		Short: "Reject all tokens of a user, including new ones",
-		Long: `Suspends the subject SUB on every node. All its tokens are rejected, including those that it gets later, until
-the suspension ends or 'rescind reinstate' lifts it. Tokens that were issued up to then stay rejected, so the user
-logs in again. A later suspension replaces an earlier one, and can shorten it.
+		Long: `Suspends the subject SUB on every node. All its tokens are rejected, including those that it gets
+later, until the suspension ends or 'rescind reinstate' lifts it. Tokens that were issued up to then stay rejected, so
+the user logs in again. A later suspension replaces an earlier one, and can shorten it.
 
 The node refuses to suspend while a member runs a release that does not enforce suspensions.
 
@@ -47,8 +48,9 @@ func reinstateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reinstate SUB",
 		Short: "Lift the suspension of a user",
-		Long: `Lifts the suspension of the subject SUB on every node. Tokens that were issued up to now stay rejected, so the
-user logs in again. If the subject is not suspended, its tokens stay valid and the command prints a warning.
+		Long: `Lifts the suspension of the subject SUB on every node. Tokens that were issued up to now stay
+rejected, so the user logs in again. If the subject is not suspended, its tokens stay valid and the command prints
+a warning.
 
 ` + decisionExitCodes}
 	return decisionCommand(cmd, "reinstated", func(map[string]any) error { return nil })

@@ -121,3 +121,26 @@ func TestDecisionsSurviveBackupsAndRestarts(t *testing.T) {
 		n.Close()
 	}
 }
+
+// A decision is kept in a shared log that an earlier release has created, beyond the restart of its only member.
+func TestSuspensionInASharedLog(t *testing.T) {
+	eachRelease(t, func(t *testing.T, r *recording) {
+		cfg := r.strict("shared-log")
+		cfg.SharedLog = &cluster.SharedLog{MaxBytes: 16 << 20, DangerouslyAssumeSync: true}
+		member, later := r.member(cfg), tokenAt(r.now().Add(time.Hour))
+		pod := r.withFollower(member)["follower"].(*follower.Node)
+		if receipt := must(pod.Suspend(t.Context(), suspendU, rescind.AckDefault)); len(receipt.Warnings) > 0 {
+			t.Errorf("warnings: %q", receipt.Warnings)
+		}
+		member.Close()
+		member = r.member(cfg)
+		if v := member.Check(later); v != rescind.Revoked {
+			t.Errorf("after a restart, a token of the suspended subject is %v", v)
+		}
+		must(member.Reinstate(t.Context(), reinstateU, rescind.AckDefault))
+		member.Close()
+		if v := r.member(cfg).Check(later); v != rescind.Valid {
+			t.Errorf("after a restart, a token of the reinstated subject is %v", v)
+		}
+	})
+}

@@ -25,6 +25,12 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	if err != nil {
 		return dashboard.Plan{}, err
 	}
+	if f.Action != "" {
+		return dashboard.Plan{
+			Action: f.Action, Revocation: rescind.Revocation{Key: rev.Key}, Until: f.Until, Ack: f.Ack, Reason: f.Reason,
+			Warnings: e.Logout.Warnings.Of(rev.Key),
+		}, rev.Validate()
+	}
 	_, until, err := rev.Times(time.Now(), e.maxLifetime())
 	return dashboard.Plan{
 		Revocation: rev, Before: before, Until: until.Time(), Ack: f.Ack, Reason: f.Reason,
@@ -44,6 +50,12 @@ func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Pla
 	r = access.AsAdmin(r, operator)
 	request := logout.Request{
 		Revocation: p.Revocation, Before: p.Before, Protocol: logout.Administrator, Ack: p.Ack, Reason: p.Reason,
+	}
+	switch p.Action {
+	case dashboard.Suspend:
+		request.Action, request.Until = logout.Suspend, p.Until
+	case dashboard.Reinstate:
+		request.Action = logout.Reinstate
 	}
 	out, err := e.Logout.Revoke(r.Context(), e.Asked(r, request))
 	if err != nil {

@@ -102,6 +102,9 @@ type Form struct {
 	ID     string
 	Ack    rescind.Ack
 	Reason string // for the audit log
+
+	Action Action    // needs the Scope sub
+	Until  time.Time // when a suspension ends; zero means when it is lifted
 }
 
 // Plan is what a Form would revoke. It holds no token, since it is kept until it is confirmed.
@@ -112,6 +115,9 @@ type Plan struct {
 	Ack        rescind.Ack
 	Reason     string
 	Warnings   []string // why it may end nothing
+
+	// Action is that of the Form. With an action, only the key of Revocation counts, and Until is that of the Form.
+	Action Action
 }
 
 // Revoked is a receipt. Confirmed is false where fewer nodes than asked for

@@ -23,9 +23,9 @@ const (
 // event is a line of the list of what happened.
 type event struct {
 	At     time.Time
-	Kind   string // revoked, member, transport, ready, problem, solved, more
+	Kind   string // revoked, suspended, reinstated, member, transport, ready, problem, solved, more
 	What   string
-	Digest string // of kind revoked
+	Digest string // of the first three kinds
 }
 
 // events are the latest. The zero value holds none.
@@ -61,7 +61,7 @@ func (e *events) follow(ctx context.Context, n Node) {
 	for {
 		listed, second := 0, time.Now().Truncate(time.Second)
 		for ev := range n.Watch(ctx) {
-			if ev.Kind != cluster.EventRevoked {
+			if ev.Kind != cluster.EventRevoked && ev.Kind != cluster.EventDecided {
 				continue // compare tells those, also after a burst
 			}
 			if s := ev.At.Truncate(time.Second); s != second {
@@ -91,8 +91,14 @@ func revoked(ev cluster.Event) event {
 	if ev.Here {
 		from = "accepted here"
 	}
-	digest := ev.Record.Digest
-	return event{At: ev.At, Kind: "revoked", What: digest.Scope().String() + ", " + from, Digest: digest.String()}
+	digest, kind := ev.Record.Digest, "revoked"
+	if ev.Kind == cluster.EventDecided {
+		digest, kind = ev.Decision.Subject, "reinstated"
+		if ev.Decision.Suspended {
+			kind = "suspended"
+		}
+	}
+	return event{At: ev.At, Kind: kind, What: digest.Scope().String() + ", " + from, Digest: digest.String()}
 }
 
 // seen is what is compared from sample to sample.

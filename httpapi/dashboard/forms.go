@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"strings"
@@ -49,6 +50,8 @@ type revokeView struct {
 	Choices         []revokeChoice
 	Issuer, ID, Ack string // as they were typed
 	Acks            []string
+	Action          Action
+	Until           time.Time
 	Reason, Failure string
 	Unconfirmed     string // why Config.Revoke has failed; a Failure comes before it is called
 	Receipt         *Revoked
@@ -63,8 +66,13 @@ func (d *Dashboard) revokeView(o Operator, f Form) revokeView {
 	if f.Ack == rescind.AckDefault {
 		ack = "all"
 	}
+	choices := revokeChoices(f.Scope)
+	if f.Action != "" {
+		choices = revokeChoices(0)
+	}
 	return revokeView{
-		head: d.head("Revoke", o.Name), Choices: revokeChoices(f.Scope),
+		head: d.head("Revoke", o.Name), Choices: append(choices, actionChoices(f.Action)...),
+		Action: f.Action, Until: f.Until,
 		Issuer: f.Issuer, ID: f.ID, Reason: f.Reason, Ack: ack, Acks: []string{"local", "majority", "all"},
 	}
 }
@@ -84,11 +92,12 @@ func (d *Dashboard) review(w http.ResponseWriter, r *http.Request, o Operator) {
 		d.refuse(w, o, f, err)
 		return
 	}
+	effect := cmp.Or(actionEffects[p.Action], effects[p.Revocation.Scope])
 	write(w, http.StatusOK, "confirm.html", struct {
 		head
 		Plan
 		Effect, Ticket string
-	}{d.head("Revoke", o.Name), p, effects[p.Revocation.Scope], d.sessions.propose(sessionOf(r), p, time.Now())})
+	}{d.head("Revoke", o.Name), p, effect, d.sessions.propose(sessionOf(r), p, time.Now())})
 }
 
 var errNoPlan = errors.New("that summary was already confirmed, has expired, or was replaced by a later one")
@@ -100,10 +109,13 @@ func (d *Dashboard) revoke(w http.ResponseWriter, r *http.Request, o Operator) {
 		d.refuse(w, o, Form{}, errNoPlan)
 		return
 	}
-	f := Form{Scope: p.Revocation.Scope, Ack: p.Ack}
+	f := Form{Scope: p.Revocation.Scope, Ack: p.Ack, Action: p.Action}
 	done, err := d.cfg.Revoke(r, o.Name, p)
 	if err != nil {
 		f.Issuer, f.ID, f.Reason = p.Revocation.Issuer, p.Revocation.ID, p.Reason
+		if p.Action == Suspend {
+			f.Until = p.Until
+		}
 		view := d.revokeView(o, f)
 		view.Unconfirmed = err.Error() // a node applies a revocation before it makes it durable
 		write(w, http.StatusUnprocessableEntity, "revoke.html", view)
@@ -127,9 +139,9 @@ func formOf(r *http.Request) (Form, error) {
 	}
 	get := func(name string) string { return strings.TrimSpace(r.PostForm.Get(name)) }
 	f := Form{Token: userfile.Token(get("token")), Issuer: get("iss"), ID: get("id"), Reason: get("reason")}
-	var err error
-	if f.Scope, err = rescind.ParseScope(get("scope")); err != nil {
-		return f, errors.New("choose what to revoke")
+	err := f.choose(get("scope"), get("until"))
+	if err != nil {
+		return f, err
 	}
 	if f.Ack, err = rescind.ParseAck(get("ack")); err != nil {
 		return f, errors.New("choose how many nodes must acknowledge the revocation")

@@ -57,7 +57,8 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 			[]step{suspend(suspender, 0), suspend(reinstater, 11*time.Second)}},
 		{"issued after a reinstatement", "valid", later, []step{suspend(suspender, 0), reinstate(suspender)}},
 		{"reinstated, never suspended", "valid", standard, []step{reinstate(reinstater)}},
-		{"reinstated elsewhere, issued before", "revoked", standard, []step{suspend(suspender, 0), reinstate(reinstater)}},
+		{"reinstated elsewhere, issued before", "revoked", standard,
+			[]step{suspend(suspender, 0), reinstate(reinstater)}},
 		{"reinstated elsewhere, issued after", "valid", later, []step{suspend(suspender, 0), reinstate(reinstater)}},
 		{"suspended after a reinstatement", "revoked", later, []step{reinstate(suspender), suspend(reinstater, 0)}},
 	} {

@@ -65,7 +65,7 @@ func (p *Endpoints) decide(ctx context.Context, e accountEvent, from logout.Requ
 	}
 	from.Action, from.Key, from.Before, from.Used = e.action, e.subject, []rescind.Revocation{order}, e.used
 	_, err = p.Logout.Revoke(ctx, from)
-	if errors.Is(err, rescind.ErrMemberTooOld) { // a 503, so that the transmitter sends the event again
+	if problem.Of(err) == problem.MemberTooOld { // a 503, so that the transmitter sends the event again
 		return &problem.Error{Kind: problem.NotReady, Detail: problem.MemberTooOld.Detail}
 	}
 	return err

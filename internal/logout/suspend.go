@@ -63,6 +63,10 @@ func (s *Service) suspend(
 ) (rescind.Receipt, error) {
 	suspension := rescind.Suspension{Issuer: req.Issuer, Subject: req.ID, Until: req.Until}
 	receipt, err := node.Suspend(ctx, suspension, req.Ack)
+	if errors.Is(err, rescind.ErrMemberTooOld) { // the node's error names the members
+		detail := "the subject was not suspended: " + err.Error()
+		return receipt, &problem.Error{Kind: problem.MemberTooOld, Detail: detail}
+	}
 	if !Stored(err) || req.IssuedBefore.IsZero() && len(before) == 0 {
 		return receipt, err
 	}

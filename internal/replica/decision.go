@@ -19,7 +19,9 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 	case s.Until.IsZero():
 		request.End = request.Stamp + decision.MaxSpan
 	case !s.Until.After(now):
-		err = &rescind.InvalidError{Field: "until", Problem: "lies in the past; to lift a suspension, reinstate the subject"}
+		err = &rescind.InvalidError{
+			Field: "until", Problem: "is in the past; to lift a suspension, reinstate the subject",
+		}
 	case s.Until.After(now.Add(rescind.MaxSuspension)):
 		err = &rescind.InvalidError{Field: "until", Problem: fmt.Sprintf(
 			"lies more than %d days ahead; leave it out to suspend for that long", rescind.MaxSuspension/(24*time.Hour))}
@@ -66,7 +68,8 @@ func (r *Replica) Decide(
 	next := r.set.Decision(request.Subject).Next(request, rescind.MillisOf(now))
 	logOut := func(cutoff rescind.Millis) error {
 		expiresAt := layout.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
-		_, err := store(rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}, rescind.AckLocal)
+		logout := rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
+		_, err := store(logout, rescind.AckLocal)
 		return err
 	}
 	if next.Kind == decision.Lift { // first, so that a failure leaves the subject suspended

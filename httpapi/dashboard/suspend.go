@@ -1,0 +1,51 @@
+package dashboard
+
+import (
+	"errors"
+	"time"
+
+	"rescind"
+)
+
+// Action is what a Form does with a subject instead of logging it out. The zero value revokes.
+type Action string
+
+// The actions. Their values are those of the form's choices.
+const (
+	Suspend   Action = "suspend"
+	Reinstate Action = "reinstate"
+)
+
+// actionEffects describes what each action does to the user.
+var actionEffects = map[Action]string{
+	Suspend:   "This user will be locked out: new tokens will be rejected too.",
+	Reinstate: "This user's suspension will be lifted. The user must log in again.",
+}
+
+// actionChoices returns the form's choices for the actions.
+func actionChoices(chosen Action) []revokeChoice {
+	return []revokeChoice{
+		{string(Suspend), "Suspend its subject: later tokens are rejected too", "sub", chosen == Suspend},
+		{string(Reinstate), "Reinstate its subject: lift a suspension", "sub", chosen == Reinstate},
+	}
+}
+
+// choose sets what f does from the form's choice and its field until, which a browser sends without a time zone.
+func (f *Form) choose(choice, until string) (err error) {
+	if action := Action(choice); actionEffects[action] != "" {
+		f.Scope, f.Action = rescind.ScopeSub, action
+	} else if f.Scope, err = rescind.ParseScope(choice); err != nil {
+		return errors.New("choose what to revoke")
+	}
+	if until == "" {
+		return nil
+	}
+	if f.Action != Suspend {
+		return errors.New("only a suspension can have an end; clear that field")
+	}
+	f.Until, err = time.Parse("2006-01-02T15:04", until)
+	if err != nil || !f.Until.After(time.Now()) || time.Until(f.Until) > rescind.MaxSuspension {
+		return errors.New("give the end of the suspension as a date and time in UTC, within the next five years")
+	}
+	return nil
+}
