@@ -4,10 +4,12 @@ import (
 	"bufio"
 	"fmt"
 	"io"
+	"log"
 	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/go-json-experiment/json"
 
@@ -50,9 +52,9 @@ func TestBulkReportsEachLine(t *testing.T) {
 not json
 {"scope":"jti","id":"a"}
 {"token":"x"}`)
-	want := []int{201, 400, 201, 400, 201, 400}
+	want, numbers := []int{201, 400, 201, 400, 201, 400}, []int{1, 2, 4, 5, 6, 7}
 	for i, one := range results {
-		if one.Line != i+1 || one.Status != want[i] || (one.Problem != nil) != (want[i] == 400) ||
+		if one.Line != numbers[i] || one.Status != want[i] || (one.Problem != nil) != (want[i] == 400) ||
 			(one.Digest == "") != (want[i] == 400) {
 			t.Errorf("line %d: %+v", i+1, one)
 		}
@@ -69,9 +71,6 @@ not json
 		t.Errorf("%+v %+v", results, sum)
 	}
 	r.node.err = nil
-	if results, sum := bulkLines(t, r, strings.Repeat("x", wire.MaxBody+1)); results[0].Status != 400 || sum.Done {
-		t.Errorf("a line without end: %+v %+v", results, sum)
-	}
 	if _, sum := bulkLines(t, r, ""); sum != (admin.BulkSummary{Done: true}) {
 		t.Errorf("nothing: %+v", sum)
 	}
@@ -152,5 +151,70 @@ func TestBulkSurvivesAPanic(t *testing.T) {
 	}
 	if log := r.log.String(); !strings.Contains(log, "panic") || strings.Contains(log, "a bug") {
 		t.Errorf("the log: %s", log)
+	}
+}
+
+func TestBulkReadsEveryLine(t *testing.T) {
+	const good = `{"scope":"jti","id":"a"}`
+	expired := fmt.Sprintf(`{"scope":"jti","id":"a","expires_at":%d}`, time.Now().Add(-time.Hour).Unix())
+	r := newRig(t)
+	for name, c := range map[string]struct{ body, want string }{
+		"byte-order mark":    {"\uFEFF" + good, "1:201 "},
+		"blank lines":        {"\r\n \t\n" + good + "\r\n\n{}\n\n", "3:201 5:400 "},
+		"a long line":        {good + "\n" + strings.Repeat("x", 3*wire.MaxBody) + "\n" + good, "1:201 2:400 3:201 "},
+		"a long last line":   {strings.Repeat("x", wire.MaxBody+2), "1:400 "},
+		"expired is flagged": {expired + "\n" + `{"scope":"jti","id":"a","expires_at":4e9}`, "1:400expired 2:400 "},
+	} {
+		results, sum := bulkLines(t, r, c.body)
+		got := ""
+		for _, one := range results {
+			if got += fmt.Sprintf("%d:%d", one.Line, one.Status); one.Problem != nil {
+				got += one.Problem.Reason
+			}
+			got += " "
+		}
+		if got != c.want || !sum.Done || sum.Lines != len(results) || sum.Failed != strings.Count(c.want, ":400") {
+			t.Errorf("%s: got %s%+v, want %s", name, got, sum, c.want)
+		}
+	}
+}
+
+// TestBulkLeavesABodyUnread: the server does not panic if the handler returns before the body's end.
+func TestBulkLeavesABodyUnread(t *testing.T) {
+	var serverLog strings.Builder
+	server := httptest.NewUnstartedServer(newRig(t).api.Handler())
+	server.Config.ErrorLog = log.New(&serverLog, "", 0)
+	server.Start()
+	brokenUTF16 := "\xff\xfe\x3d\xd8" + strings.Repeat("x\x00", 8000)
+	for range 20 {
+		req, _ := http.NewRequest("POST", server.URL+"/v1/revocations/bulk", strings.NewReader(brokenUTF16))
+		req.Header.Set("Authorization", "Bearer "+testAdmin)
+		req.Header.Set("Content-Type", "application/x-ndjson")
+		resp, err := server.Client().Do(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		answer, _ := io.ReadAll(resp.Body)
+		resp.Body.Close()
+		if !strings.Contains(string(answer), `"done":false`) {
+			t.Fatalf("the answer is %s", answer)
+		}
+	}
+	server.Close()
+	if serverLog.Len() > 0 {
+		t.Errorf("the server logs %.200s", &serverLog)
+	}
+}
+
+func TestBulkIsSummarizedInTheAuditLog(t *testing.T) {
+	r := newRig(t)
+	bulkLines(t, r, strings.Repeat(`{"scope":"jti","id":"a","reason":"moved"}`+"\n", 500)+"{}\n"+`{"scope":"kid","id":"k"}`)
+	audit := strings.NewReplacer(`"`, "", ":", "=").Replace(r.log.String())
+	for text, want := range map[string]int{
+		"scope=jti": 20, "scope=kid": 1, "bulk revocation": 1, "lines=502": 1, "accepted=501": 1, "reasons=[moved]": 1,
+	} {
+		if got := strings.Count(audit, text); got != want {
+			t.Errorf("the log has %q %d times, want %d", text, got, want)
+		}
 	}
 }

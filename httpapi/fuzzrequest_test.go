@@ -99,7 +99,7 @@ func FuzzBulk(f *testing.F) {
 		r := r.in(t)
 		rec := r.do(http.MethodPost, "/v1/revocations/bulk", testAdmin, "application/x-ndjson", body)
 		wantStatus(t, rec, http.StatusOK)
-		accepted, lines := 0, 0
+		accepted, lines, number := 0, 0, 0
 		var last admin.BulkSummary
 		for line := range strings.Lines(rec.Body.String()) {
 			if json.Unmarshal([]byte(line), &last) == nil && last.Done {
@@ -109,7 +109,8 @@ func FuzzBulk(f *testing.F) {
 			if err := json.Unmarshal([]byte(line), &got); err != nil || last.Done {
 				t.Fatalf("%q: answered %q: %v", body, line, err)
 			}
-			if got.Line == lines+1 {
+			if got.Line > number {
+				number = got.Line
 				lines++
 			}
 			if got.Status == http.StatusCreated || got.Status == http.StatusAccepted {

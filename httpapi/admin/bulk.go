@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"errors"
 	"io"
@@ -11,11 +12,11 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind"
 	"rescind/httpapi/revoke"
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 )
 
 const (
@@ -30,7 +31,7 @@ const (
 
 // BulkResult is the answer to one line.
 type BulkResult struct {
-	Line      int           `json:"line"` // from 1
+	Line      int           `json:"line"` // from 1; empty lines count
 	Status    int           `json:"status"`
 	Digest    string        `json:"digest,omitempty"`
 	Version   string        `json:"version,omitempty"`
@@ -68,22 +69,33 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	if err := control.EnableFullDuplex(); err != nil && !errors.Is(err, http.ErrNotSupported) {
 		return err
 	}
+	if r.ProtoMajor == 1 {
+		// If a full-duplex handler leaves a part of the body unread, net/http panics while it waits for the
+		// connection's next request (go.dev/issue/68560).
+		w.Header().Set("Connection", "close")
+	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.WriteHeader(http.StatusOK)
-	b := &bulk{api: e, r: r, ack: ack, timeout: timeout, control: control, pending: make(chan chan bulkLine, bulkAhead)}
+	b := &bulk{
+		api: e, r: r, control: control, batch: e.Logout.NewBatch(),
+		asked:   e.Asked(r, logout.Request{Ack: ack, Timeout: timeout}),
+		pending: make(chan *bulkJob, bulkAhead), idle: make(chan *bulkJob),
+	}
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()
-	read := make(chan struct{})
-	go func() {
-		defer close(read)
+	b.running.Go(func() {
+		defer close(b.idle)
 		defer close(b.pending)
 		defer problem.Survive(e.Log, r, func() { b.failure = errPanic })
-		b.read(ctx)
-	}()
-	b.answer(w)
+		b.failure = b.read(ctx)
+	})
+	sum, err := b.answer(w)
 	cancel() // who can't be answered need not be read
-	<-read
 	b.running.Wait()
+	b.batch.Summarize(r.Context(), b.asked, b.started)
+	if err == nil {
+		_ = b.write(w, sum) // A client that has gone needs no summary.
+	}
 	return nil
 }
 
@@ -92,35 +104,81 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 type bulk struct {
 	api     *Endpoints
 	r       *http.Request
-	ack     rescind.Ack
-	timeout time.Duration
+	asked   logout.Request // what all lines have in common
+	batch   *logout.Batch
 	control *http.ResponseController
-	pending chan chan bulkLine // in the order of the lines
-	failure error              // why reading ended early; set before pending is closed
-	running sync.WaitGroup     // revocations, whether awaited by answer or by nobody
+	pending chan *bulkJob  // in the order of the lines
+	idle    chan *bulkJob  // unbuffered; workers without a job receive from it
+	running sync.WaitGroup // the reader and the workers
+
+	// The reader sets these fields before it closes pending.
+	lastLine int   // the number of the last complete line
+	started  int   // lines that are not empty
+	failure  error // why reading ended early
 }
 
-// read starts a revocation for each line.
-func (b *bulk) read(ctx context.Context) {
-	lines := bufio.NewScanner(io.Reader(b.r.Body))
-	lines.Buffer(make([]byte, 4<<10), wire.MaxBody)
-	for n := 1; ; n++ {
-		b.control.SetReadDeadline(time.Now().Add(bulkIdle)) // not supported: then nothing is slow
-		if !lines.Scan() {
-			b.failure = lines.Err()
-			return
+// bulkJob is one line on its way from the reader to the writer.
+type bulkJob struct {
+	number int
+	line   []byte // nil if the line is too long
+	result bulkLine
+	done   chan struct{} // closed once result is set
+}
+
+// read starts a revocation for each line that is not empty.
+func (b *bulk) read(ctx context.Context) error {
+	lines := bufio.NewReaderSize(userfile.NewReader(idleLimited{b.r.Body, b.control}), wire.MaxBody+len("\r\n"))
+	for {
+		line, err := lines.ReadSlice('\n')
+		tooLong := errors.Is(err, bufio.ErrBufferFull)
+		for errors.Is(err, bufio.ErrBufferFull) {
+			_, err = lines.ReadSlice('\n')
 		}
-		if len(lines.Bytes()) == 0 {
-			n--
-			continue
+		if err != nil && err != io.EOF {
+			return err
 		}
-		line, result := append([]byte(nil), lines.Bytes()...), make(chan bulkLine, 1)
-		select {
-		case b.pending <- result: // waits while bulkAhead are under way
-		case <-ctx.Done():
-			return
+		b.lastLine++
+		if tooLong {
+			b.start(ctx, nil)
+		} else if line = bytes.TrimSpace(line); len(line) > 0 {
+			b.start(ctx, bytes.Clone(line))
 		}
-		b.running.Go(func() { result <- b.one(n, line) })
+		if err == io.EOF || ctx.Err() != nil {
+			return ctx.Err()
+		}
+	}
+}
+
+// idleLimited is a body that fails if the client sends nothing for bulkIdle.
+type idleLimited struct {
+	body    io.Reader
+	control *http.ResponseController
+}
+
+func (l idleLimited) Read(p []byte) (int, error) {
+	l.control.SetReadDeadline(time.Now().Add(bulkIdle)) // not supported: then nothing is slow
+	return l.body.Read(p)
+}
+
+// start hands the current line to a worker. It waits while bulkAhead lines are unanswered, which also bounds the
+// workers. They are reused because growing a new goroutine's stack costs more than a revocation.
+func (b *bulk) start(ctx context.Context, line []byte) {
+	job := &bulkJob{number: b.lastLine, line: line, done: make(chan struct{})}
+	select {
+	case b.pending <- job:
+	case <-ctx.Done():
+		return
+	}
+	b.started++
+	select {
+	case b.idle <- job:
+	default:
+		b.running.Go(func() {
+			for ; job != nil; job = <-b.idle {
+				job.result = b.one(job.number, job.line)
+				close(job.done)
+			}
+		})
 	}
 }
 
@@ -136,61 +194,73 @@ func (b *bulk) one(n int, line []byte) (result bulkLine) {
 	return b.revoke(n, line)
 }
 
+var errLongLine = &problem.Error{Kind: problem.Malformed, Detail: "the line exceeds 64 KiB; send one revocation per line"}
+
 // revoke handles one line.
 func (b *bulk) revoke(n int, line []byte) bulkLine {
-	req, err := b.api.parseRevocation(b.api.Issuer, line)
-	var done logout.Outcome
-	if err == nil {
-		req.Ack, req.Timeout = b.ack, b.timeout
-		done, err = b.api.Logout.Revoke(b.r.Context(), b.api.Asked(b.r, req))
-		err = describeWithdrawal(req, err)
+	if line == nil {
+		return b.refuse(n, errLongLine)
 	}
+	req, err := b.api.parseRevocation(b.api.Issuer, line)
 	if err != nil {
-		problem.Log(b.api.Log, b.r, err)
-		p := problem.BodyOf(err)
-		return bulkLine{BulkResult: BulkResult{Line: n, Status: p.Status, Problem: &p}}
+		return b.refuse(n, err)
+	}
+	req.Ack, req.Timeout = b.asked.Ack, b.asked.Timeout
+	req.Caller, req.Remote, req.Endpoint = b.asked.Caller, b.asked.Remote, b.asked.Endpoint
+	done, err := b.batch.Revoke(b.r.Context(), req)
+	if err != nil {
+		return b.refuse(n, describeWithdrawal(req, err))
 	}
 	return bulkLine{BulkResult{
 		Line: n, Status: done.Status, Digest: done.Digest.String(), Version: done.Version, Confirmed: done.Confirmed,
 	}, done.Warnings}
 }
 
-// answer writes the results in order, and flushes when none is waiting.
-func (b *bulk) answer(w io.Writer) {
-	var sum BulkSummary
+// refuse returns the answer to a line that failed with err.
+func (b *bulk) refuse(n int, err error) bulkLine {
+	problem.Log(b.api.Log, b.r, err)
+	p := problem.BodyOf(err)
+	if _, expired := errors.AsType[expiredError](err); expired {
+		p.Reason = problem.ReasonOf(problem.ErrExpired)
+	}
+	return bulkLine{BulkResult: BulkResult{Line: n, Status: p.Status, Problem: &p}}
+}
+
+// answer writes the results in order, and returns their summary. It flushes before it waits for the client.
+func (b *bulk) answer(w io.Writer) (sum BulkSummary, err error) {
 	out := bufio.NewWriterSize(w, 16<<10)
-	for result := range b.pending {
-		one := <-result
+	for job := range b.pending {
+		<-job.done
 		sum.Lines++
-		if one.Status < 300 {
+		if job.result.Status < 300 {
 			sum.Accepted++
 		} else {
 			sum.Failed++
 		}
-		if b.write(out, one) != nil || len(b.pending) == 0 && b.flush(out) != nil {
-			return
+		if err = b.write(out, &job.result); err == nil && len(b.pending) == 0 {
+			err = b.flush(out)
+		}
+		if err != nil {
+			return sum, err
 		}
 	}
-	if b.failure != nil { // the body broke off, or a line was too long
-		p := problem.BodyOf(&problem.Error{
-			Kind: problem.Malformed, Detail: "the body is truncated, or a line exceeds 64 KiB; the results already " +
-				"returned remain valid",
-		})
-		b.write(out, BulkResult{Line: sum.Lines + 1, Status: http.StatusBadRequest, Problem: &p})
+	if sum.Done = b.failure == nil; !sum.Done {
+		_ = b.write(out, b.refuse(b.lastLine+1, &problem.Error{ // Flush repeats the error.
+			Kind:   problem.Malformed,
+			Detail: "the body is truncated or stalled; the results already returned remain valid",
+		}))
 	}
-	sum.Done = b.failure == nil
-	b.write(out, sum)
-	b.flush(out)
+	return sum, out.Flush()
 }
 
-func (b *bulk) write(out *bufio.Writer, v any) error {
+func (b *bulk) write(w io.Writer, v any) error {
 	line, err := json.Marshal(v)
 	if err != nil {
 		return err
 	}
 	b.control.SetWriteDeadline(time.Now().Add(bulkIdle))
-	out.Write(line)
-	return out.WriteByte('\n') // tells also if what came before failed
+	_, err = w.Write(append(line, '\n'))
+	return err
 }
 
 func (b *bulk) flush(out *bufio.Writer) error {

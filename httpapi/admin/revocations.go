@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"errors"
 	"net/http"
 	"time"
 
@@ -74,9 +75,31 @@ func (e *Endpoints) parseRevocation(only string, body []byte) (logout.Request, e
 		want.Revocation = e.Verifier.Resolve(want.Revocation)
 	}
 	if err == nil {
-		_, _, err = want.Times(time.Now(), e.maxLifetime())
+		err = e.checkTimes(want.Revocation)
 	}
 	return want, err
+}
+
+// expiredError marks the refusal of a revocation whose tokens have expired and cannot be refreshed. An import
+// skips such a row.
+type expiredError struct{ error }
+
+func (e expiredError) Unwrap() error { return e.error }
+
+// checkTimes returns why the times of rev, which is resolved, are not acceptable.
+func (e *Endpoints) checkTimes(rev rescind.Revocation) error {
+	now := time.Now()
+	_, _, err := rev.Times(now, e.maxLifetime())
+	if err == nil || rev.Withdraw || rev.ExpiresAt.IsZero() || rev.ExpiresAt.After(now) {
+		return err
+	}
+	if invalid, ok := errors.AsType[*rescind.InvalidError](err); !ok || invalid.Field != "expires_at" {
+		return err
+	}
+	if checker, ok := e.Node.(token.Checker); ok && !token.KnowsTime(checker) {
+		return rescind.ErrNotReady // The tokens may only seem to have expired.
+	}
+	return expiredError{err}
 }
 
 // maxLifetime returns how long a revocation may last.
@@ -131,12 +154,12 @@ func revocationOfToken(v *token.Verified) (rescind.Revocation, error) {
 	case v.This().ExpiresAt.Add(rescind.MaxLeeway).After(time.Now()):
 		return v.This(), nil
 	case ok:
-		return rev, &rescind.InvalidError{
+		return rev, expiredError{&rescind.InvalidError{
 			Field:   "token",
 			Problem: "has expired, but its session may still be refreshed; revoke its sid to end the session",
-		}
+		}}
 	}
-	return rev, &rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}
+	return rev, expiredError{&rescind.InvalidError{Field: "token", Problem: "has expired; it needs no revocation"}}
 }
 
 func byName(only string, req *revocationRequest) (rescind.Revocation, error) {

@@ -1,0 +1,103 @@
+package logout
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"rescind"
+)
+
+const (
+	// auditedInFull is how many logouts of a batch get audit lines of their own.
+	auditedInFull = 20
+
+	// broadAuditedInFull is the same for logouts of a whole client, key or issuer. They are counted
+	// apart, so that one cannot hide behind a long list of tokens.
+	broadAuditedInFull = 1000
+
+	// maxBatchReasons bounds the distinct reasons that a summary lists.
+	maxBatchReasons = 8
+)
+
+// Batch carries out the logouts of one bulk request. Only the first ones get their own lines in the
+// audit log, and one summary covers them all. A Batch is safe for concurrent use.
+type Batch struct {
+	audited, silent *Service
+
+	mu            sync.Mutex // guards the fields below
+	narrow, broad int        // logouts that were started
+	stored        map[rescind.Scope]int
+	unconfirmed   int
+	warned        int
+	reasons       []string
+}
+
+// NewBatch returns an empty batch. Call [Batch.Summarize] after its last logout.
+func (s *Service) NewBatch() *Batch {
+	silent := *s
+	silent.Log = slog.New(slog.DiscardHandler)
+	return &Batch{audited: s, silent: &silent, stored: make(map[rescind.Scope]int)}
+}
+
+// Revoke is [Service.Revoke] for one logout of the batch.
+func (b *Batch) Revoke(ctx context.Context, req Request) (Outcome, error) {
+	out, err := b.serviceFor(req.Scope).Revoke(ctx, req)
+	if err == nil {
+		b.count(req, out)
+	}
+	return out, err
+}
+
+func (b *Batch) serviceFor(scope rescind.Scope) *Service {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	started, limit := &b.narrow, auditedInFull
+	if scope == rescind.ScopeClientID || scope == rescind.ScopeKID || scope == rescind.ScopeIss {
+		started, limit = &b.broad, broadAuditedInFull
+	}
+	if *started++; *started > limit {
+		return b.silent
+	}
+	return b.audited
+}
+
+func (b *Batch) count(req Request, out Outcome) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.stored[req.Scope]++
+	if !out.Confirmed {
+		b.unconfirmed++
+	}
+	if len(out.Warnings) > 0 {
+		b.warned++
+	}
+	if req.Reason != "" && len(b.reasons) < maxBatchReasons && !slices.Contains(b.reasons, req.Reason) {
+		b.reasons = append(b.reasons, req.Reason)
+	}
+}
+
+// Summarize writes the audit line of the whole batch. asked says who sent it, and lines how many
+// logouts it asked for, including those that were refused before they reached the batch.
+func (b *Batch) Summarize(ctx context.Context, asked Request, lines int) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	accepted := 0
+	scopes := make(map[string]int, len(b.stored))
+	for scope, n := range b.stored {
+		accepted += n
+		scopes[scope.String()] = n
+	}
+	b.audited.Log.LogAttrs(ctx, slog.LevelInfo, "bulk revocation",
+		slog.String("endpoint", asked.Endpoint),
+		slog.String("caller", asked.Caller),
+		slog.String("remote", asked.Remote),
+		slog.Int("lines", lines),
+		slog.Int("accepted", accepted),
+		slog.Int("unconfirmed", b.unconfirmed),
+		slog.Int("with_warnings", b.warned),
+		slog.Any("scopes", scopes),
+		slog.Any("reasons", b.reasons),
+	)
+}
