@@ -21,6 +21,7 @@ type bar struct {
 	mu    sync.Mutex // guards the fields below and writing to w
 	last  time.Time
 	sent  int64
+	drawn bool // the cursor is at the end of the bar
 	ended bool
 }
 
@@ -73,6 +74,7 @@ func (b *bar) add(n int64) {
 	}
 	if now := b.now(); now.Sub(b.last) >= barEvery || b.sent >= b.size {
 		b.last = now
+		b.drawn = true
 		fmt.Fprintf(b.w, "\r%s\x1b[K", b.line(now))
 	}
 }
@@ -99,4 +101,27 @@ func (b *bar) end() {
 		b.ended = true
 		fmt.Fprintln(b.w)
 	}
+}
+
+// around returns a writer of whole lines to w that first erases the bar, which its next move draws again.
+func (b *bar) around(w io.Writer) io.Writer {
+	if b == nil {
+		return w
+	}
+	return barWriter{b, w}
+}
+
+type barWriter struct {
+	bar *bar
+	w   io.Writer
+}
+
+func (w barWriter) Write(p []byte) (int, error) {
+	w.bar.mu.Lock()
+	defer w.bar.mu.Unlock()
+	if w.bar.drawn && !w.bar.ended {
+		w.bar.drawn = false
+		fmt.Fprint(w.bar.w, "\r\x1b[K")
+	}
+	return w.w.Write(p)
 }

@@ -11,118 +11,165 @@ import (
 	"net/url"
 	"os"
 
-	"rescind/internal/problem"
+	"github.com/spf13/pflag"
+
+	"rescind/internal/blacklist"
 )
 
-// progressEvery is after how many lines a person is told how far it has got.
-const progressEvery = 10_000
+// fileFlags are the flags of `revoke` that only --file takes.
+var fileFlags = []string{"id-column", "expires-column", "strip-prefix", "timezone", "dry-run"}
 
-// revokeFile sends the lines of a file, and prints the answers: as JSON all of
-// them, else those of lines that failed, and how many did not.
-func (c *client) revokeFile(ctx context.Context, e env, path string, query url.Values) error {
+func addFileFlags(fs *pflag.FlagSet) {
+	fs.String("id-column", "", "with --file: the column with the identifier or token, by name or by position from 1")
+	fs.String("expires-column", "", "with --file: the column with the token's expiry, by name or by position from 1")
+	fs.String("strip-prefix", "", "with --file: a key prefix to remove from each identifier, such as blacklist:")
+	fs.String("timezone", "", "with --file: the time zone of dates that have none, such as UTC or Europe/Berlin")
+	fs.Bool("dry-run", false, "with --file: print how the first rows are understood and check the others, without "+
+		"asking a node")
+}
+
+// fileOptions returns how to read --file.
+func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
+	value := func(name string) string { return f.Lookup(name).Value.String() }
+	opts = blacklist.Options{
+		Scope: value("scope"), Issuer: value("iss"), IDColumn: value("id-column"), ExpiresColumn: value("expires-column"),
+	}
+	if f.Changed("strip-prefix") {
+		opts.StripPrefix = new(value("strip-prefix"))
+	}
+	if f.Changed("timezone") {
+		if opts.Zone, err = blacklist.ParseZone(value("timezone")); err != nil {
+			return opts, usage("revoke: --timezone %w", err)
+		}
+	}
+	return opts, nil
+}
+
+// revokeFile sends the rows of --file, and prints the results: as JSON all of them, else the failures and the counts.
+func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query url.Values) error {
+	opts, err := flags.fileOptions()
+	if err != nil {
+		return err
+	}
+	dryRun, _ := flags.GetBool("dry-run")
 	in, bar := e.stdin, (*bar)(nil)
-	if path != "-" {
-		f, err := os.Open(path)
+	if *flags.file != "-" {
+		f, err := os.Open(*flags.file)
 		if err != nil {
 			return usage("--file: %v", err)
 		}
 		defer f.Close()
-		bar = newBar(e.stderr, f)
-		in = bar.reading(f)
+		if in = f; !dryRun {
+			bar = newBar(e.stderr, f)
+			in = bar.reading(f)
+		}
 	}
 	defer bar.end()
-	answers, err := c.stream(ctx, http.MethodPost, "/v1/revocations/bulk?"+query.Encode(), io.NopCloser(in),
-		"application/x-ndjson")
+	rows, err := blacklist.Open(in, opts)
 	if err != nil {
+		return fmt.Errorf("--file: %w", err)
+	}
+	log := bar.around(e.stderr)
+	for _, note := range rows.Notes {
+		fmt.Fprintf(log, "note: %s\n", note)
+	}
+	report := &blacklist.Report{
+		Out: bar.around(e.stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: bar == nil && !dryRun,
+	}
+	if dryRun {
+		return previewRows(ctx, rows, report)
+	}
+	upload := blacklist.NewUpload(rows, report.Unsent)
+	done, err := c.sendRows(ctx, query, upload, report)
+	readErr := upload.Finish()
+	bar.end()
+	if err != nil {
+		report.PrintHidden()
 		return err
 	}
+	report.Summarize(done && readErr == nil)
+	if readErr != nil {
+		return fmt.Errorf("--file: %w; the rest of the file was not sent", readErr)
+	}
+	return importError(report, done)
+}
+
+// sendRows posts upload and reports each answer. done is false if the node has stopped reading early.
+func (c *client) sendRows(
+	ctx context.Context, query url.Values, upload *blacklist.Upload, report *blacklist.Report,
+) (done bool, err error) {
+	answers, err := c.stream(ctx, http.MethodPost, "/v1/revocations/bulk?"+query.Encode(), upload, "application/x-ndjson")
+	if err != nil {
+		return false, err
+	}
 	defer answers.Close()
-	return c.printResults(e, answers, bar)
-}
-
-// maxRepeatedWarnings is how often the same warning is printed for one file. One mistake often
-// affects every line, and must not hide another.
-const maxRepeatedWarnings = 5
-
-// bulkWarnings prints the warnings of a file's lines.
-type bulkWarnings struct {
-	lines int            // that got a warning
-	times map[string]int // how often each warning was given
-}
-
-func (b *bulkWarnings) print(to io.Writer, line int, warnings []string) {
-	if len(warnings) == 0 {
-		return
-	}
-	if b.lines++; b.times == nil {
-		b.times = make(map[string]int)
-	}
-	for _, warning := range warnings {
-		switch b.times[warning]++; {
-		case b.times[warning] <= maxRepeatedWarnings:
-			fmt.Fprintf(to, "warning: line %d: %s\n", line, warning)
-		case b.times[warning] == maxRepeatedWarnings+1:
-			fmt.Fprintf(to, "warning: line %d and possibly later lines (--json prints all): %s\n", line, warning)
-		}
-	}
-}
-
-// printResults returns an error unless the answer is complete and no line failed.
-func (c *client) printResults(e env, answers io.Reader, bar *bar) error {
-	lines, unconfirmed, pending := bufio.NewScanner(answers), 0, 0
-	var warnings bulkWarnings
+	lines := bufio.NewScanner(answers)
 	for lines.Scan() {
-		var v struct {
-			Line, Status, Lines, Accepted, Failed int
-			Done                                  bool
-			Problem                               struct{ Type, Title, Detail string }
-			Warnings                              []string
+		answer := blacklist.Answer{Status: http.StatusCreated}
+		if !blacklist.PlainSuccess(lines.Bytes()) {
+			if answer.Status = 0; decodeAnswer(lines.Bytes(), &answer) != nil {
+				return false, errors.New("cannot parse the node's response")
+			}
+			if answer.Line == 0 {
+				return answer.Done, nil
+			}
 		}
-		if err := decodeAnswer(lines.Bytes(), &v); err != nil {
-			return errors.New("cannot parse the node's response")
-		}
+		var raw []byte
 		if c.json {
-			fmt.Fprintf(e.stdout, "%s\n", legibleJSON(lines.Bytes()))
+			raw = legibleJSON(lines.Bytes())
 		}
-		warnings.print(e.stderr, v.Line, v.Warnings)
-		if v.Status == http.StatusAccepted {
-			unconfirmed++
-		} else if v.Problem.Type == problem.Pending.Type() {
-			pending++
-		}
-		switch {
-		case v.Line == 0:
-			v.Failed -= pending
-			fmt.Fprintf(e.stderr, "%d lines, %d revoked, %d failed", v.Lines, v.Accepted, v.Failed)
-			if pending > 0 {
-				fmt.Fprintf(e.stderr, ", %d pending", pending)
-			}
-			if warnings.lines > 0 {
-				fmt.Fprintf(e.stderr, ", %d with warnings", warnings.lines)
-			}
-			fmt.Fprintln(e.stderr)
-			switch {
-			case !v.Done || v.Failed > 0:
-				return fmt.Errorf("%d lines failed", v.Failed)
-			case pending > 0:
-				return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of the revocations; they are lost "+
-					"if the follower stops before it reaches a member. Send the file again; that is safe", pending)}
-			case unconfirmed > 0:
-				return &exitError{
-					exitUnconfirmed,
-					fmt.Errorf("too few nodes confirmed %d of the revocations in time; they are in effect and continue to "+
-						"replicate", unconfirmed),
-				}
-			}
-			return nil
-		case v.Status >= 300 && !c.json:
-			fmt.Fprintf(e.stdout, "line %d: %s\n", v.Line, cmp.Or(v.Problem.Detail, v.Problem.Title))
-		case bar == nil && v.Line%progressEvery == 0:
-			fmt.Fprintf(e.stderr, "%d lines\n", v.Line)
-		}
+		upload.Answer(func(number int) { report.Answered(number, answer, raw) })
 	}
-	return &exitError{
+	return false, &exitError{
 		exitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to send the file again: %w",
 			cmp.Or(lines.Err(), io.ErrUnexpectedEOF)),
 	}
+}
+
+// importError returns nil if every row is confirmed or skipped.
+func importError(report *blacklist.Report, done bool) error {
+	switch {
+	case !done:
+		return errors.New("the node did not receive the whole file; it is safe to send the file again")
+	case report.Failed > 0:
+		return fmt.Errorf("%d %ss failed", report.Failed, report.Unit)
+	case report.Pending > 0:
+		return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of the revocations; they are lost "+
+			"if the follower stops before it reaches a member. Send the file again; that is safe", report.Pending)}
+	case report.Unconfirmed > 0:
+		return &exitError{exitUnconfirmed, fmt.Errorf("too few nodes confirmed %d of the revocations in time; they "+
+			"are in effect and continue to replicate", report.Unconfirmed)}
+	}
+	return nil
+}
+
+// previewedRows is how many rows --dry-run prints.
+const previewedRows = 10
+
+// previewRows prints the requests of the first rows, and the failures of all.
+func previewRows(ctx context.Context, rows *blacklist.Reader, report *blacklist.Report) error {
+	readable := 0
+	for ctx.Err() == nil {
+		row, err := rows.Next()
+		switch {
+		case err == io.EOF:
+			report.PrintHidden()
+			fmt.Fprintf(report.Log, "dry run: %d %ss, %d readable, %d failed, %d skipped. Nothing was sent; the node "+
+				"will verify tokens and skip what has expired\n",
+				readable+report.Rows, rows.Unit, readable, report.Failed, report.Skipped)
+			return importError(report, true)
+		case err != nil:
+			return fmt.Errorf("--file: %w", err)
+		case row.Err != nil:
+			report.Unsent(row)
+			continue
+		case readable >= previewedRows:
+		case report.JSON:
+			fmt.Fprintf(report.Out, `{"line":%d,"revocation":%s}`+"\n", row.Number, legibleJSON(row.Redacted()))
+		default:
+			fmt.Fprintf(report.Out, "%s %d: %s\n", rows.Unit, row.Number, legibleJSON(row.Redacted()))
+		}
+		readable++
+	}
+	return ctx.Err()
 }

@@ -20,7 +20,7 @@ import (
 
 // revocationFlags are the members of a revocation, named as in JSON but with dashes.
 var revocationFlags = [][2]string{
-	{"scope", "what --id identifies: jti, sid, sub, client_id, kid or iss"},
+	{"scope", "what --id or the rows of --file identify: jti, sid, sub, client_id, kid or iss"},
 	{"id", "the token ID, session ID, subject, client ID or key ID to revoke"},
 	{"iss", "issuer of the tokens; optional if the node trusts only one issuer"},
 	{"issued-before", "revoke only tokens issued before this time (RFC 3339); the default is now for sub and iss, and " +
@@ -47,6 +47,10 @@ func revokeCommand() *cobra.Command {
 		Long: `Sends a revocation to a running node, which replicates it to the cluster. Name what to revoke with
 --scope and --id, pass a token with --token, or pass many revocations with --file.
 
+--file takes NDJSON, a JSON array, a table with a header (CSV, TSV, or as psql and mysql print it), or one
+identifier or token on each line. --scope and --iss apply to rows that name none. Expired rows are skipped and
+counted. A row that fails stops no other, and it is safe to send a file again. Try a file with --dry-run first.
+
 A revocation does not end exactly at its expiry. To allow for clock skew, each node enforces it for at least
 90 seconds longer, until a background sweep removes it. So --expires-in 5s blocks tokens for 95 seconds or more.
 A member that started within the last hour may enforce it for much longer, until it trusts its clock.
@@ -71,11 +75,12 @@ prints a warning on standard error.`}
 				"tokens.max-lifetime, and drop its other revocations; at most 8 issuers can be withdrawn at a time"),
 		token: fs.String("token", "", "file with the token to revoke, or - for standard input"),
 		file: fs.String("file", "",
-			"file with one revocation per line, each a JSON body for POST /v1/revocations, or - for standard input"),
+			"file with a list to revoke, such as an exported blacklist, or - for standard input"),
 		ack: fs.String("ack", "", "which nodes must confirm the revocation: local, majority, all or a number of "+
 			"other nodes; the default is the node's revocations.ack"),
 		timeout: fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m"),
 	}
+	addFileFlags(fs)
 	flags := addClientFlags(fs, adminAddr)
 	cmd.RunE = action(func(ctx context.Context, e env) error {
 		if err := what.validate(); err != nil {
@@ -90,7 +95,7 @@ prints a warning on standard error.`}
 			query.Set("ack", *what.ack)
 		}
 		if *what.file != "" {
-			return c.revokeFile(ctx, e, *what.file, query)
+			return c.revokeFile(ctx, e, what, query)
 		}
 		body, err := what.body(e)
 		if err != nil {
@@ -105,7 +110,7 @@ prints a warning on standard error.`}
 func (f revokeFlags) validate() error {
 	var sources []string
 	for _, name := range []string{"scope", "token", "file"} {
-		if f.Lookup(name).Value.String() != "" {
+		if f.Lookup(name).Value.String() != "" && (name != "scope" || *f.file == "") {
 			sources = append(sources, name)
 		}
 	}
@@ -135,11 +140,18 @@ func (f revokeFlags) validate() error {
 
 // validateBeside finds what can't stand beside the flag that says what to revoke.
 func (f revokeFlags) validateBeside(source string) error {
-	if source == "scope" {
-		scope, err := rescind.ParseScope(f.Lookup("scope").Value.String())
-		switch {
-		case err != nil:
+	for _, name := range fileFlags {
+		if f.Changed(name) && source != "file" {
+			return usage("revoke: --%s needs --file", name)
+		}
+	}
+	if given := f.Lookup("scope").Value.String(); given != "" {
+		if _, err := rescind.ParseScope(given); err != nil {
 			return usage("revoke: --%w", err)
+		}
+	}
+	if source == "scope" {
+		switch scope, _ := rescind.ParseScope(f.Lookup("scope").Value.String()); {
 		case scope != rescind.ScopeIss && f.Lookup("id").Value.String() == "":
 			return usage("revoke: --scope %v needs --id", scope)
 		case scope != rescind.ScopeIss && *f.withdraw:
@@ -148,7 +160,8 @@ func (f revokeFlags) validateBeside(source string) error {
 		return nil
 	}
 	for _, name := range []string{"id", "iss", "issued-before", "expires-at", "expires-in", "withdraw", "reason"} {
-		if f.Changed(name) && (source == "file" || name != "reason") {
+		allowed := source == "file" && name == "iss" || source == "token" && name == "reason"
+		if f.Changed(name) && !allowed {
 			return usage("revoke: --%s cannot be combined with --%s", name, source)
 		}
 	}

@@ -29,6 +29,9 @@ func TestRevokeMistakes(t *testing.T) {
 		"--scope sub --id ada --expires-at 12": "use a time such as 2",
 		"--scope sub --id ada --expires-in 0s": "above 0",
 		"--token - --id ada":                   "--id cannot be combined with --token",
+		"--file - --scope user":                "--scope",
+		"--file - --timezone Mars":             "--timezone",
+		"--scope sub --id ada --dry-run":       "--dry-run needs --file",
 		"--file - --reason theft":              "--reason cannot be combined with --file",
 		"--scope sub --id a --expires-in 1h --expires-at 2030-01-01T00:00:00Z": "combined with --expires-at",
 	} {

@@ -31,6 +31,9 @@ func (a beforeAuditor) Revoke(ctx context.Context, rev rescind.Revocation, ack r
 
 // audit logs who asked for req.Revocation, and the result.
 func (s *Service) audit(ctx context.Context, req Request, receipt rescind.Receipt, err error) {
+	if !s.Log.Enabled(ctx, slog.LevelWarn) {
+		return // as for most logouts of a Batch
+	}
 	attrs := []slog.Attr{
 		slog.String("endpoint", req.Endpoint),
 		slog.String("caller", req.Caller),

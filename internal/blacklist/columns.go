@@ -1,0 +1,279 @@
+package blacklist
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// role is what a column holds. The roles of identifiers are spelled like their scopes.
+type role string
+
+const (
+	roleJTI      role = "jti"
+	roleSID      role = "sid"
+	roleSub      role = "sub"
+	roleClientID role = "client_id"
+	roleKID      role = "kid"
+	roleToken    role = "token"
+	roleTokenID  role = "token_id" // a jti, or the key of another table
+	roleID       role = "id"       // an identifier of any scope, or the table's primary key
+	roleHash     role = "hash"
+	roleScope    role = "scope"
+	roleIssuer   role = "iss"
+	roleExpires  role = "expires_at"
+	roleCutoff   role = "issued_before"
+	roleReason   role = "reason"
+	roleRevoked  role = "revoked"
+	roleOther    role = "other" // known, and of no use
+)
+
+// roles has the role of each known column name, as plainName spells it.
+var roles = func() map[string]role {
+	all := make(map[string]role)
+	for r, names := range map[role]string{
+		roleJTI:      "jti jtis jwtid tokenjti jwtjti accessjti refreshjti accesstokenjti refreshtokenjti",
+		roleSID:      "sid sessionid",
+		roleSub:      "sub subject userid",
+		roleClientID: "clientid",
+		roleKID:      "kid keyid",
+		roleToken:    "token tokens jwt jwttoken accesstoken refreshtoken tokenvalue blacklistedtoken revokedtoken",
+		roleTokenID:  "tokenid",
+		roleID:       "id ids identifier key",
+		roleHash:     "hash tokenhash jtihash hashedtoken digest tokendigest sha256",
+		roleScope:    "scope",
+		roleIssuer:   "iss issuer",
+		roleExpires: "exp expires expiresat expireat expiredat expireson expiry expiryat expirydate expirytime " +
+			"expiration expirationdate expirationtime expiretime expiredate expiresutc validuntil",
+		roleCutoff:  "issuedbefore",
+		roleReason:  "reason",
+		roleRevoked: "revoked isrevoked blacklisted isblacklisted",
+		roleOther:   "createdat updatedat revokedat blacklistedat ttl",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			all[name] = r
+		}
+	}
+	return all
+}()
+
+// plainName returns a column's name without its table, letter case and punctuation.
+func plainName(name string) string {
+	return strings.Map(func(c rune) rune {
+		if !unicode.IsLetter(c) && !unicode.IsDigit(c) {
+			return -1
+		}
+		return unicode.ToLower(c)
+	}, name[strings.LastIndexByte(strings.TrimRight(name, "."), '.')+1:])
+}
+
+// columnName matches a field that can be the name of a column, and is safe to print.
+var columnName = regexp.MustCompile(`^[#'"` + "`" + `\[ ]*[\pL_][\pL\d_. -]{0,40}[\]'"` + "`" + `]?$`)
+
+func roleOf(name string) role {
+	if !columnName.MatchString(name) {
+		return ""
+	}
+	return roles[plainName(name)]
+}
+
+// headerScore says how much fields look like a header. It is 0 if they name no known column.
+func headerScore(fields []string, opts *Options) (score int) {
+	for _, field := range fields {
+		if isNamed(field, opts.IDColumn) {
+			score += len(roles)
+		} else if r := roleOf(field); r != "" && r != roleRevoked { // "Revoked" is a likely title
+			score++
+		}
+	}
+	// Whoever chooses a column by position may have no header, but a row with a word such as "token".
+	isValue := func(field string) bool { return field != "" && !columnName.MatchString(field) }
+	if isDigits(opts.IDColumn) && slices.ContainsFunc(fields, isValue) {
+		return 0
+	}
+	return score
+}
+
+func isNamed(field, name string) bool {
+	return name != "" && !isDigits(name) && plainName(field) == plainName(name)
+}
+
+// columns are the positions of a row's fields, from 1. Zero means that the table has no such column.
+type columns struct {
+	id, scope, issuer, expires, cutoff, reason, revoked int
+
+	scopeName string // for rows without a scope of their own; "" if nobody has named one
+	tokens    bool   // the id column is expected to hold whole tokens
+	mayBeKey  bool   // a number in the id column is probably a key of the database
+}
+
+// positionalColumns returns the columns of a table without a header.
+func positionalColumns(width int, opts *Options) (c columns, err error) {
+	c = columns{id: 1, scopeName: opts.Scope}
+	unnamed := make([]string, width)
+	if opts.IDColumn != "" {
+		c.id, err = findColumn(unnamed, "--id-column", opts.IDColumn)
+	}
+	if opts.ExpiresColumn != "" && err == nil {
+		c.expires, err = findColumn(unnamed, "--expires-column", opts.ExpiresColumn)
+	}
+	return c, err
+}
+
+// findColumn returns the position of the column that the user has chosen with flag.
+func findColumn(header []string, flag, choice string) (int, error) {
+	if i := slices.IndexFunc(header, func(name string) bool { return isNamed(name, choice) }); i >= 0 {
+		return i + 1, nil
+	}
+	if position, err := strconv.Atoi(choice); err == nil && position >= 1 && position <= len(header) {
+		return position, nil
+	}
+	return 0, fmt.Errorf("%s %q is none of the columns, which are %s", flag, choice, listColumns(header))
+}
+
+func listColumns(header []string) string {
+	names := make([]string, min(len(header), 20))
+	for i := range names {
+		names[i] = nameOf(header, i+1)
+	}
+	return strings.Join(names, ", ")
+}
+
+// nameOf returns the name of a column for a message. The header may be a row, so other text is not shown.
+func nameOf(header []string, position int) string {
+	if position <= len(header) && columnName.MatchString(header[position-1]) {
+		return header[position-1]
+	}
+	return strconv.Itoa(position)
+}
+
+// positions lists the columns of each role.
+type positions map[role][]int
+
+func (p positions) first(r role) int {
+	if len(p[r]) == 0 {
+		return 0
+	}
+	return p[r][0]
+}
+
+// chooseColumns returns the columns of a table with a header.
+func chooseColumns(header []string, opts *Options) (c columns, err error) {
+	at := make(positions)
+	for i, name := range header {
+		at[roleOf(name)] = append(at[roleOf(name)], i+1)
+	}
+	c = columns{
+		issuer: at.first(roleIssuer), expires: at.first(roleExpires), cutoff: at.first(roleCutoff),
+		reason: at.first(roleReason), revoked: at.first(roleRevoked), scopeName: opts.Scope,
+	}
+	if opts.IDColumn != "" {
+		c.id, err = findColumn(header, "--id-column", opts.IDColumn)
+	} else {
+		c.id, err = guessIDColumn(header, at, role(opts.Scope))
+	}
+	if err != nil {
+		return c, err
+	}
+	c.takeScopeFrom(roleOf(header[c.id-1]), at, opts)
+	if opts.ExpiresColumn != "" {
+		c.expires, err = findColumn(header, "--expires-column", opts.ExpiresColumn)
+	} else if len(at[roleExpires]) > 1 {
+		err = fmt.Errorf("several of the columns %s may be the expiry; choose one with --expires-column",
+			listColumns(header))
+	}
+	return c, err
+}
+
+// takeScopeFrom decides where the scope of a row comes from, given the role of the id column.
+func (c *columns) takeScopeFrom(r role, at positions, opts *Options) {
+	guessed := opts.IDColumn == ""
+	switch r {
+	case roleJTI, roleSID, roleSub, roleClientID, roleKID:
+		// Beside such a column, one named scope holds OAuth scopes.
+		if guessed || c.scopeName == "" {
+			c.scopeName = string(r)
+		}
+	case roleToken:
+		c.tokens = guessed || c.scopeName == ""
+	case roleTokenID:
+		c.scopeName, c.mayBeKey = cmp.Or(c.scopeName, "jti"), guessed
+	default:
+		c.scope = at.first(roleScope)
+		c.mayBeKey = guessed && c.scope == 0 && (c.scopeName == "jti" || c.scopeName == "sid")
+	}
+}
+
+// guessIDColumn returns the column with the identifier. It prefers the narrowest scope, because a blacklist of tokens
+// often names their users too, and a logout cannot be undone.
+func guessIDColumn(header []string, at positions, scope role) (int, error) {
+	preferred := []role{roleJTI, roleToken, roleTokenID, roleSID}
+	i := slices.IndexFunc(preferred, func(r role) bool { return len(at[r]) > 0 })
+	unknownToken := len(at[roleHash]) > 0 || slices.ContainsFunc(header, isAboutTokens)
+	var found []int
+	switch {
+	case scope != "" && scope != roleJTI && len(at[scope]) > 0:
+		found = at[scope]
+		if i >= 0 && preferred[i] != scope {
+			found = slices.Concat(found, at[preferred[i]])
+		}
+	case i >= 0:
+		found = at[preferred[i]]
+	case len(at[roleHash]) > 0:
+		return 0, errors.New("the table has hashes, and a hash cannot be revoked; export the jti or the whole token, " +
+			"or choose another column with --id-column")
+	case unknownToken:
+	case len(at[roleID]) > 0:
+		found = at[roleID]
+	case len(at[""]) == 0 && scope == "":
+		found = slices.Concat(at[roleSub], at[roleClientID], at[roleKID])
+	}
+	if len(found) != 1 {
+		return 0, fmt.Errorf("it is not clear which of the columns %s has the identifier; choose one with --id-column",
+			listColumns(header))
+	}
+	return found[0], nil
+}
+
+// isAboutTokens reports whether an unknown column may hold the real identifier.
+func isAboutTokens(name string) bool {
+	plain := plainName(name)
+	return roleOf(name) == "" && (strings.HasSuffix(plain, "token") || strings.Contains(plain, "jti") ||
+		strings.HasSuffix(plain, "jwt") || strings.HasSuffix(plain, "hash"))
+}
+
+// outstandingTokens are the columns of simplejwt's table of all issued tokens, sorted.
+var outstandingTokens = []string{"created_at", "expires_at", "id", "jti", "token", "user_id"}
+
+// describe returns the notes that tell the user how the columns are read.
+func (c *columns) describe(header []string) []string {
+	note := "reading each line as "
+	if len(header) > 0 || c.id > 1 || c.expires > 0 {
+		note = "reading column " + nameOf(header, c.id) + " as "
+	}
+	switch {
+	case c.tokens:
+		return []string{note + "a whole token"}
+	case c.scope > 0:
+		note += "an identifier of the scope in column " + nameOf(header, c.scope)
+	case c.scopeName == "":
+		note += "a whole token or a jti (--scope chooses another scope)"
+	default:
+		note += "a " + c.scopeName
+	}
+	if c.expires > 0 {
+		note += ", and column " + nameOf(header, c.expires) + " as its expiry"
+	} else if len(header) > 1 {
+		note += "; no column is the expiry, so the revocations last for tokens.max-lifetime (see --expires-column)"
+	}
+	if slices.Equal(slices.Sorted(slices.Values(header)), outstandingTokens) {
+		return []string{note, "these are the columns of simplejwt's token_blacklist_outstandingtoken, which lists " +
+			"valid tokens too; export only the rows that token_blacklist_blacklistedtoken refers to"}
+	}
+	return []string{note}
+}

@@ -1,0 +1,134 @@
+package blacklist
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"rescind/internal/userfile"
+)
+
+var errEncoding = errors.New("the row is not UTF-8; save the file as UTF-8")
+
+// cleanIdentifier returns a field without quotes and the key prefix, and reports whether it is a whole token.
+func cleanIdentifier(field string, prefix *string) (id string, isToken bool, err error) {
+	id = unwrap(field)
+	if prefix != nil && *prefix != "" {
+		var had bool
+		if id, had = strings.CutPrefix(id, *prefix); !had && strings.Contains(id, ":") {
+			return "", false, errors.New("the key has another prefix than --strip-prefix names")
+		}
+	}
+	if !utf8.ValidString(id) {
+		return "", false, errEncoding
+	}
+	if token, ok := wholeToken(id); ok {
+		return token, true, nil
+	}
+	return id, false, nil
+}
+
+// unwrap removes what SQL and spreadsheets put around text.
+func unwrap(field string) string {
+	for _, quotes := range [][2]string{{`="`, `"`}, {`'`, `'`}, {"“", "”"}, {"‘", "’"}} {
+		if inner, ok := strings.CutPrefix(field, quotes[0]); ok && strings.HasSuffix(inner, quotes[1]) {
+			return strings.TrimSpace(strings.TrimSuffix(inner, quotes[1]))
+		}
+	}
+	return field
+}
+
+// wholeToken returns the token in text, if text is one. "eyJ" is how base64 starts a JSON object.
+func wholeToken(text string) (string, bool) {
+	if !strings.Contains(text, "eyJ") {
+		return "", false
+	}
+	token := userfile.Token(text)
+	return token, strings.HasPrefix(token, "eyJ") && strings.Count(token, ".") >= 2
+}
+
+var (
+	roundedNumber = regexp.MustCompile(`^(\d([.,]\d+[eE][+-]?|[eE][+-])\d{1,3}|\d{15}0{3,})$`)
+	// An address such as 10.100.200.250 has four groups, and is left alone.
+	formattedNumber = regexp.MustCompile(`^(\d+[.,]0+|\d{1,3}(,\d{3})+|\d{1,3}(\.\d{3}){1,2}|'\d+)$`)
+	cellError       = regexp.MustCompile(`^#(#+|[A-Z/0]+[!?]|N/A)$`)
+	escape          = regexp.MustCompile(`\\\\|\\[rnt]$|^\\x`)
+	partOfToken     = regexp.MustCompile(`(^|[^A-Za-z\d])eyJ[\w-]{12}`)
+)
+
+var errRounded = errors.New("the identifier is a number that a spreadsheet has rounded, like 1.23E+15; export the " +
+	"list again without opening it in a spreadsheet")
+
+// isRounded reports whether id is a number of which a spreadsheet has kept 15 digits or fewer.
+func isRounded(id string) bool { return startsNumber(id) && roundedNumber.MatchString(id) }
+
+// startsNumber is a quick test that spares most identifiers the regular expressions.
+func startsNumber(id string) bool { return strings.Trim(id, "0123456789.,eE+-'") == "" }
+
+// findDamage returns an error if id shows signs that it was changed on its way from the database.
+func findDamage(id string) error {
+	if i := strings.IndexFunc(id, isInvisible); i >= 0 {
+		c, _ := utf8.DecodeRuneInString(id[i:])
+		return fmt.Errorf("the identifier contains the invisible or unreadable character %U; remove it", c)
+	}
+	switch {
+	case isRounded(id):
+		return errRounded
+	case startsNumber(id) && formattedNumber.MatchString(id):
+		return errors.New("the identifier is a formatted number, like 7.0 or 1,234; export the column as text")
+	case strings.HasPrefix(id, "#") && cellError.MatchString(id):
+		return errors.New("the identifier is a spreadsheet's error, like #NAME?; export the list again")
+	case strings.HasSuffix(id, "...") || strings.HasSuffix(id, "…"):
+		return errors.New("the identifier was cut short for display; export the list as CSV")
+	case strings.Contains(id, `"`):
+		return errors.New("the identifier has a stray quote; correct the row, or write it as NDJSON")
+	case strings.Contains(id, `\`) && escape.MatchString(id):
+		return errors.New(`the identifier has a backslash escape, like \r; export the list as CSV or NDJSON`)
+	case strings.Contains(id, "eyJ") && partOfToken.MatchString(id):
+		return errors.New("the row has a part of a token, or a token after other text; put each token on one " +
+			"line, and remove a key prefix with --strip-prefix")
+	}
+	return nil
+}
+
+func isInvisible(c rune) bool {
+	return c < ' ' || c > '~' && (!unicode.IsPrint(c) || c == utf8.RuneError)
+}
+
+var (
+	// listPrefix matches a key prefix that names a blacklist.
+	listPrefix = regexp.MustCompile(`(?i)^([\w{}.:-]*((black|block|deny)_?list(ed)?(_tokens?|_jti)?[_/-]|` +
+		`((black|block|deny)_?list|revo[kc])[\w{}.:-]*:)|bl_|:(\d+:)?)`)
+
+	// tokenPrefix matches a key prefix of a token or a session. A colon alone is no evidence, since some issuers
+	// put one into the jti.
+	tokenPrefix = regexp.MustCompile(`(?i)^([\w{}.:-]*(jwt|jti|token|logout|sess|auth|invalid)[\w{}.:-]*|bl|sid):`)
+)
+
+// findKeyPrefix returns an error if id seems to be the key of a cache, which no token has as its claim.
+func findKeyPrefix(id, scope string, stripped *string) error {
+	if stripped != nil && *stripped == "" || !strings.ContainsAny(id, ":_/") && !hasListWord(id) {
+		return nil
+	}
+	prefix := listPrefix.FindString(id)
+	if scope != "sub" && scope != "client_id" && scope != "kid" {
+		if longer := tokenPrefix.FindString(id); len(longer) > len(prefix) {
+			prefix = longer
+		}
+	}
+	if prefix == "" {
+		return nil
+	}
+	if stripped != nil {
+		prefix = *stripped + prefix
+	}
+	return fmt.Errorf("the identifier seems to have a key prefix; pass --strip-prefix %.40q, or --strip-prefix \"\" "+
+		"if tokens have it too", prefix)
+}
+
+func hasListWord(id string) bool { return strings.Contains(id, "list") }
+
+func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") == "" }

@@ -1,0 +1,222 @@
+package blacklist
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// table reads rows of fields. A list is a table with one column and no header.
+type table struct {
+	lines     *lines
+	opts      *Options
+	separator string
+	header    []string // nil if there is none
+	width     int      // how many fields a row has
+	columns   columns
+	notes     []string
+}
+
+var (
+	separatorHint = regexp.MustCompile(`^"?(?i:sep)=(.)"?[,;\t]*$`)
+	verticalRow   = regexp.MustCompile(`^(-\[ RECORD \d+ \]|\*+ \d+\. row \*+)`)
+	scanCursor    = regexp.MustCompile(`^1\) "(\d+)"\s*$`)
+)
+
+// newTable finds the separator, the header and the columns, and leaves lines at the first row.
+func newTable(lines *lines, opts *Options) (*table, error) {
+	t := &table{lines: lines, opts: opts, width: 1}
+	candidates, err := t.readPreamble()
+	if err != nil {
+		return nil, err
+	}
+	if t.findHeader(candidates) {
+		t.columns, err = chooseColumns(t.header, opts)
+	} else if first, ok := t.firstRow(); ok {
+		t.columns, err = t.withoutHeader(first, candidates)
+	} else {
+		return t, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	t.notes = append(t.notes, t.columns.describe(t.header)...)
+	return t, nil
+}
+
+// readPreamble consumes what a tool writes before the table, and returns the separators that remain possible.
+func (t *table) readPreamble() ([]string, error) {
+	first, _ := t.firstRow()
+	second, _ := t.lines.peek(1)
+	if verticalRow.MatchString(first.text) {
+		return nil, errors.New("the file has one line for each field; export it again with one line for each row")
+	}
+	if hint := separatorHint.FindStringSubmatch(first.text); hint != nil {
+		t.lines.skip(1)
+		return hint[1:], nil
+	}
+	if cursor := scanCursor.FindStringSubmatch(first.text); cursor != nil && isScanPage(second.text) {
+		if cursor[1] != "0" {
+			return nil, errors.New("the file is only one page of a SCAN; export all keys with redis-cli --scan")
+		}
+		t.lines.skip(1)
+	}
+	return separators, nil
+}
+
+func isScanPage(text string) bool {
+	rest, ok := strings.CutPrefix(text, "2) ")
+	return ok && (itemNumber.MatchString(strings.TrimSpace(rest)) || isDecoration(rest))
+}
+
+// firstRow skips decoration and returns the line after it, without taking that line.
+func (t *table) firstRow() (line, bool) {
+	for {
+		first, ok := t.lines.peek(0)
+		if !ok || !isDecoration(first.text) {
+			return first, ok
+		}
+		t.lines.skip(1)
+	}
+}
+
+// findHeader takes the line with the most known column names for the header, and the lines above it for a title.
+func (t *table) findHeader(candidates []string) bool {
+	best, at := 0, 0
+	titlesOnly := true // An identifier above would mean that a lone "id" or "user" is an identifier too.
+	for i := range lookAhead {
+		candidate, ok := t.lines.peek(i)
+		if !ok {
+			break
+		}
+		for _, separator := range append(slices.Clip(candidates), oneColumn) {
+			fields, _ := split(candidate.text, separator)
+			lone := len(fields) == 1 && separator == oneColumn && titlesOnly && !itemNumber.MatchString(candidate.text)
+			if score := headerScore(fields, t.opts); score > best && (len(fields) > 1 || lone) {
+				best, at, t.separator, t.header = score, i, separator, fields
+			}
+		}
+		titlesOnly = titlesOnly && isTitle(candidate.text)
+	}
+	if best == 0 {
+		return false
+	}
+	if header, _ := t.lines.peek(at); at > 0 {
+		t.notes = append(t.notes, fmt.Sprintf("line %d is the header; the lines above it are ignored", header.number))
+	}
+	t.lines.skip(at + 1)
+	t.width = len(t.header)
+	return true
+}
+
+func isTitle(text string) bool {
+	return strings.Contains(unquoteItem(strings.TrimSpace(text)), " ") || strings.HasPrefix(text, "#") || isDecoration(text)
+}
+
+// withoutHeader returns the columns of a list, or of a table whose columns the options give by position.
+func (t *table) withoutHeader(first line, candidates []string) (columns, error) {
+	for _, separator := range candidates {
+		fields, _ := split(first.text, separator)
+		if len(fields) > 1 && (t.opts.IDColumn != "" || t.isRowOfTable(separator)) {
+			t.separator, t.width = separator, len(fields)
+			break
+		}
+	}
+	if t.width > 1 && t.opts.IDColumn == "" {
+		return columns{}, fmt.Errorf("line %d has %d columns, but no header names a column such as jti or token; "+
+			"choose the column by its name or position, such as --id-column 1", first.number, t.width)
+	}
+	return positionalColumns(t.width, t.opts)
+}
+
+// isRowOfTable reports whether separator divides the first two lines into fields. It does not if it is in a title
+// alone, or is the bar in a subject such as auth0|7.
+func (t *table) isRowOfTable(separator string) bool {
+	for i := range 2 {
+		next, ok := t.lines.peek(i)
+		if fields, _ := split(next.text, separator); ok && !isDecoration(next.text) {
+			if len(fields) == 1 || fields[1] == "" && len(fields) == 2 || separator == "|" && isSubject(next.text, t.opts) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// subjectWithBar matches the subjects of Auth0, which start with the name of a provider.
+var subjectWithBar = regexp.MustCompile(`^"?[a-z][a-z\d-]*(\|[\w.@+=-]+){1,2}"?$`)
+
+func isSubject(text string, opts *Options) bool {
+	return opts.Scope == "sub" && subjectWithBar.MatchString(strings.TrimSpace(text))
+}
+
+func (t *table) next() (Row, error) {
+	for {
+		next, err := t.lines.take()
+		switch {
+		case err != nil:
+			return Row{}, err
+		case next.tooLong:
+			return Row{Number: next.number, Err: errLongLine}, nil
+		case isDecoration(next.text):
+			continue
+		}
+		fields := t.fieldsOf(next.text)
+		if isEmpty(fields) || slices.Equal(fields, t.header) { // Joined exports repeat the header.
+			continue
+		}
+		row := Row{Number: next.number, Err: t.checkWidth(next.text, fields)}
+		if row.Err == nil {
+			row.Request, row.Err = t.columns.request(fields, t.opts)
+		}
+		return row, nil
+	}
+}
+
+// fieldsOf splits the row that starts with text. It takes further lines only if they complete a quoted field and
+// the row, so that a stray quote costs no other row.
+func (t *table) fieldsOf(text string) []string {
+	fields, open := split(text, t.separator)
+	for i := 0; open && i < lookAhead && len(text) < maxLine; i++ {
+		next, ok := t.lines.peek(i)
+		if !ok || next.tooLong {
+			break
+		}
+		text += "\n" + next.text
+		var joined []string
+		if joined, open = split(text, t.separator); !open && len(joined) == t.width && isQuotedOverLines(joined) {
+			t.lines.skip(i + 1)
+			return joined
+		}
+	}
+	return fields
+}
+
+// isQuotedOverLines reports whether no field with a line break has kept an opening quote that was never closed.
+func isQuotedOverLines(fields []string) bool {
+	return !slices.ContainsFunc(fields, func(f string) bool { return strings.HasPrefix(f, `"`) && strings.Contains(f, "\n") })
+}
+
+func isEmpty(fields []string) bool {
+	return !slices.ContainsFunc(fields, func(field string) bool { return field != "" })
+}
+
+// checkWidth returns an error if the fields of a row may have slipped into other columns. Spreadsheets leave out
+// empty fields at the end of a row, and add them.
+func (t *table) checkWidth(text string, fields []string) error {
+	switch {
+	case len(fields) > t.width && !isEmpty(fields[t.width:]), len(fields) < t.width && t.separator == aligned:
+		return fmt.Errorf("the row has %d fields, but the table has %d columns; export it as CSV with quotes",
+			len(fields), t.width)
+	case len(fields) > 1 || t.columns.scopeName == "sub" && strings.HasPrefix(text, `"`):
+		return nil
+	case strings.ContainsAny(fields[0], "\t,;") || strings.Contains(fields[0], "|") && !t.mayHaveBar():
+		return errors.New("the line has a separator that the first line lacks; put one entry on each line, or " +
+			"quote a subject that contains one")
+	}
+	return nil
+}
+
+func (t *table) mayHaveBar() bool { return t.columns.scopeName == "sub" }
