@@ -188,6 +188,7 @@ var mayImport = map[string][]string{
 	"rescind/internal/natstest":        {"rescind/internal/link"},
 	"rescind/internal/prooftest":       {},
 	"rescind/internal/problem":         {"rescind"},
+	"rescind/internal/blacklist":       {"rescind", "rescind/internal/problem"},
 	"rescind/internal/onetime":         {"rescind", "rescind/internal/natslink"},
 	"rescind/internal/sharedlog":       {"rescind", "rescind/internal/natslink", "rescind/internal/store"},
 	"rescind/internal/store/storetest": {"rescind", "rescind/internal/store"},

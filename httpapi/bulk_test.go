@@ -208,7 +208,8 @@ func TestBulkLeavesABodyUnread(t *testing.T) {
 
 func TestBulkIsSummarizedInTheAuditLog(t *testing.T) {
 	r := newRig(t)
-	bulkLines(t, r, strings.Repeat(`{"scope":"jti","id":"a","reason":"moved"}`+"\n", 500)+"{}\n"+`{"scope":"kid","id":"k"}`)
+	tokens := strings.Repeat(`{"scope":"jti","id":"a","reason":"moved"}`+"\n", 500)
+	bulkLines(t, r, tokens+"{}\n"+`{"scope":"kid","id":"k"}`)
 	audit := strings.NewReplacer(`"`, "", ":", "=").Replace(r.log.String())
 	for text, want := range map[string]int{
 		"scope=jti": 20, "scope=kid": 1, "bulk revocation": 1, "lines=502": 1, "accepted=501": 1, "reasons=[moved]": 1,

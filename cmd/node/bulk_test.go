@@ -28,7 +28,10 @@ func startImportSite(t *testing.T) importSite {
 		"- {issuer: app, issuer-aliases: [old], audience: api, hs256-secret-file: secret, refresh-window: 2h}\n")
 	start(t, s.dir, binary(t, "rescind"), "serve", "--http.addr", s.addr, "--data.dir", "data",
 		"--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml")
-	await(t, "it is ready", func() bool { code, _ := request(t, "GET", "http://"+s.addr+"/readyz", ""); return code == 200 })
+	await(t, "it is ready", func() bool {
+		code, _ := request(t, "GET", "http://"+s.addr+"/readyz", "")
+		return code == 200
+	})
 	return s
 }
 
@@ -57,7 +60,9 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 	s := startImportSite(t)
 	ago := func(d time.Duration) int64 { return time.Now().Add(-d).UnixMilli() }
 	live := map[string]string{"row": s.token("row", "a", 0), "whole": s.token("whole", "a", 0)}
-	refreshable := map[string]string{"row": s.token("old-row", "a", 2*time.Hour), "whole": s.token("old", "a", 2*time.Hour)}
+	refreshable := map[string]string{
+		"row": s.token("old-row", "a", 2*time.Hour), "whole": s.token("old", "a", 2*time.Hour),
+	}
 	s.expect(t, 200, "", live)
 	s.expect(t, 200, "?require_type=refresh", refreshable)
 	for _, c := range []struct {

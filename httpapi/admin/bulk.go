@@ -194,7 +194,9 @@ func (b *bulk) one(n int, line []byte) (result bulkLine) {
 	return b.revoke(n, line)
 }
 
-var errLongLine = &problem.Error{Kind: problem.Malformed, Detail: "the line exceeds 64 KiB; send one revocation per line"}
+var errLongLine = &problem.Error{
+	Kind: problem.Malformed, Detail: "the line exceeds 64 KiB; send one revocation per line",
+}
 
 // revoke handles one line.
 func (b *bulk) revoke(n int, line []byte) bulkLine {

@@ -87,7 +87,10 @@ func TestTables(t *testing.T) {
 		"blank":       {text: "\n \n"},
 		"header only": {text: "jti,exp\n"},
 		"psql csv":    {text: "id,jti,exp\n1,a," + end + "\n\n2,b,\n", want: "2 jti a END / 4 jti b"},
-		"psql text":   {text: "jti\texp\na\t" + end + "\nb\t\\N\n\\N\t\\N\n", want: "2 jti a END / 3 jti b / 4 !no identifier"},
+		"psql text": {
+			text: "jti\texp\na\t" + end + "\nb\t\\N\n\\N\t\\N\n",
+			want: "2 jti a END / 3 jti b / 4 !no identifier",
+		},
 		"psql aligned": {
 			text: " id | jti |   exp\n----+-----+------\n  1 | a   | " + end + "\n  2 | b   | \n(2 rows)\n\n",
 			want: "3 jti a END / 4 jti b",
@@ -96,15 +99,24 @@ func TestTables(t *testing.T) {
 		"psql aligned, Auth0":      {text: " sub | exp\n---+---\n auth0|7 | \n", want: "3 sub auth0|7"},
 		"psql unaligned":           {text: "jti|exp\na|" + end + "\n(1 row)\n", want: "2 jti a END"},
 		"psql expanded":            {text: "-[ RECORD 1 ]\njti | a\n", want: "0 !one line for each row"},
-		"mysql batch":              {text: "JTI\tExpiresAt\na\tNULL\nb\t2026-12-31 10:00:00\n", want: "2 jti a / 3 jti b END", opts: utc},
+		"mysql batch": {
+			text: "JTI\tExpiresAt\na\tNULL\nb\t2026-12-31 10:00:00\n",
+			want: "2 jti a / 3 jti b END", opts: utc,
+		},
 		"mysql table": {
 			text: "+----+-----+\n| id | jti |\n+----+-----+\n|  1 | a   |\n+----+-----+\n1 row in set (0.00 sec)\n",
 			want: "4 jti a",
 		},
-		"sqlite3 columns": {text: "id  jti  exp\n--  ---  ---\n1   a    " + end + "\n2        " + end, want: "3 jti a END / 4 !2 fields"},
-		"sqlite3 box":     {text: "┌────┬─────┐\n│ id │ jti │\n├────┼─────┤\n│ 1  │ a   │\n└────┴─────┘\n", want: "4 jti a"},
-		"sqlite3 quoted":  {text: "'jti','exp'\n'a',NULL\n", want: "2 jti a"},
-		"no header":       {text: "1|a|" + end + "\n2|b|\n", want: "0 !--id-column"},
+		"sqlite3 columns": {
+			text: "id  jti  exp\n--  ---  ---\n1   a    " + end + "\n2        " + end,
+			want: "3 jti a END / 4 !2 fields",
+		},
+		"sqlite3 box": {
+			text: "┌────┬─────┐\n│ id │ jti │\n├────┼─────┤\n│ 1  │ a   │\n└────┴─────┘\n",
+			want: "4 jti a",
+		},
+		"sqlite3 quoted": {text: "'jti','exp'\n'a',NULL\n", want: "2 jti a"},
+		"no header":      {text: "1|a|" + end + "\n2|b|\n", want: "0 !--id-column"},
 		"no header, by position": {
 			text: "1|a|" + end + "\n2|b|\n", want: "1 jti a END / 2 jti b", opts: Options{IDColumn: "2", ExpiresColumn: "3"},
 		},
@@ -116,12 +128,18 @@ func TestTables(t *testing.T) {
 		"title over one column": {text: "Our blacklist\n\njti\na\n", want: "4 jti a"},
 		"Mac line ends":         {text: "jti,exp\ra,\rb,\r", want: "2 jti a / 3 jti b"},
 		"joined exports":        {text: "jti,exp\na,\n\uFEFFjti,exp\nb,\n", want: "2 jti a / 4 jti b"},
-		"quotes":                {text: "reason,jti\n\"x, \"\"y\"\"\",a\n\"x,\",\"b\r\"\n", want: `2 jti a x, "y" / 3 jti b x,`},
-		"field over lines":      {text: "note,jti\n\"x\ny\",a\nz,b\n", want: "2 jti a / 4 jti b"},
-		"stray quote":           {text: "jti,note\na,\"x\nb,y\nc,\"z\"\n\"d,\n", want: "2 jti a / 3 jti b / 4 jti c / 5 !stray quote"},
-		"slipped fields":        {text: "note,jti\nx,y,a\n", want: "2 !3 fields"},
-		"long line":             {text: "jti\n" + strings.Repeat("x", 70_000) + "\na\n", want: "2 !64 KiB / 3 jti a"},
-		"workbook":              {text: "PK\x03\x04", want: "0 !as CSV"},
+		"quotes": {
+			text: "reason,jti\n\"x, \"\"y\"\"\",a\n\"x,\",\"b\r\"\n",
+			want: `2 jti a x, "y" / 3 jti b x,`,
+		},
+		"field over lines": {text: "note,jti\n\"x\ny\",a\nz,b\n", want: "2 jti a / 4 jti b"},
+		"stray quote": {
+			text: "jti,note\na,\"x\nb,y\nc,\"z\"\n\"d,\n",
+			want: "2 jti a / 3 jti b / 4 jti c / 5 !stray quote",
+		},
+		"slipped fields": {text: "note,jti\nx,y,a\n", want: "2 !3 fields"},
+		"long line":      {text: "jti\n" + strings.Repeat("x", 70_000) + "\na\n", want: "2 !64 KiB / 3 jti a"},
+		"workbook":       {text: "PK\x03\x04", want: "0 !as CSV"},
 	})
 }
 
@@ -135,16 +153,19 @@ func TestColumns(t *testing.T) {
 		},
 		"simplejwt, not joined": {text: "id,blacklisted_at,token_id\n1,,9\n", want: "2 !join", opts: jtis},
 		"a primary key":         {text: "id,created_at\n1,\n", want: "2 !key of the database", opts: jtis},
-		"a confirmed number":    {text: "id,created_at\n1,\n", want: "2 jti 1", opts: Options{Scope: "jti", IDColumn: "ID"}},
-		"tokens":                {text: "id,token,expires_at\n1,Bearer " + jwt + ",?\n2,0a1b,\n", want: "2 JWT / 3 !hash"},
-		"hashes":                {text: "id,token_hash,user_id\nu,0a1b,7\n", want: "0 !hash"},
-		"an unknown column":     {text: "signature,user_id\nx,7\n", want: "0 !signature, user_id"},
-		"an unknown token":      {text: "id,auth_token\nu,x\n", want: "0 !--id-column"},
-		"two tokens":            {text: "access_token,refresh_token\nx,y\n", want: "0 !--id-column"},
-		"two expiries":          {text: "jti,exp,expires_at\na,,\n", want: "0 !--expires-column"},
-		"tokens or users":       {text: "jti,user_id\na,7\n", want: "0 !--id-column", opts: subs},
-		"users":                 {text: "id,user_id,issued_before\n1,7,1798711200\n", want: "2 sub 7 END", opts: subs},
-		"OAuth scopes":          {text: "jti,scope\na,read\n", want: "2 jti a"},
+		"a confirmed number": {
+			text: "id,created_at\n1,\n",
+			want: "2 jti 1", opts: Options{Scope: "jti", IDColumn: "ID"},
+		},
+		"tokens":            {text: "id,token,expires_at\n1,Bearer " + jwt + ",?\n2,0a1b,\n", want: "2 JWT / 3 !hash"},
+		"hashes":            {text: "id,token_hash,user_id\nu,0a1b,7\n", want: "0 !hash"},
+		"an unknown column": {text: "signature,user_id\nx,7\n", want: "0 !signature, user_id"},
+		"an unknown token":  {text: "id,auth_token\nu,x\n", want: "0 !--id-column"},
+		"two tokens":        {text: "access_token,refresh_token\nx,y\n", want: "0 !--id-column"},
+		"two expiries":      {text: "jti,exp,expires_at\na,,\n", want: "0 !--expires-column"},
+		"tokens or users":   {text: "jti,user_id\na,7\n", want: "0 !--id-column", opts: subs},
+		"users":             {text: "id,user_id,issued_before\n1,7,1798711200\n", want: "2 sub 7 END", opts: subs},
+		"OAuth scopes":      {text: "jti,scope\na,read\n", want: "2 jti a"},
 		"scopes": {
 			text: "scope,id,iss\nSID,s,\n,7,x\nuser,7,\n", want: "2 sid s i / 3 sub 7 x / 4 !scope must be",
 			opts: Options{Scope: "sub", Issuer: "i"},
@@ -159,17 +180,26 @@ func TestColumns(t *testing.T) {
 
 func TestLists(t *testing.T) {
 	check(t, map[string]file{
-		"identifiers":        {text: "a\n\n b \nid\n", want: "1 jti a / 3 jti b / 4 jti id"},
-		"tokens":             {text: jwt + "\n\"Bearer " + jwt + "\"\n" + jwt[:30], want: "1 JWT / 2 JWT / 3 !part of a token"},
+		"identifiers": {text: "a\n\n b \nid\n", want: "1 jti a / 3 jti b / 4 jti id"},
+		"tokens": {
+			text: jwt + "\n\"Bearer " + jwt + "\"\n" + jwt[:30],
+			want: "1 JWT / 2 JWT / 3 !part of a token",
+		},
 		"tokens as subjects": {text: jwt, want: "1 !whole token", opts: subs},
 		"users or numbers":   {text: "7\nada@x.test\n", want: "1 !--scope / 2 !--scope"},
 		"subjects": {
 			text: "auth0|7\nauth0|8\n7\ntenant:7\nA B\n\"cn=a,o=b\"\n", opts: subs,
 			want: "1 sub auth0|7 / 2 sub auth0|8 / 3 sub 7 / 4 sub tenant:7 / 5 sub A B / 6 sub cn=a,o=b",
 		},
-		"a title":       {text: "Revoked, 2026\na\nb,c\n", want: "1 !separator / 2 jti a / 3 !separator"},
-		"redis --scan":  {text: "blacklist:a\nblacklist:" + jwt + "\ncache:x\n", want: "1 jti a / 2 JWT / 3 !another prefix", opts: redis},
-		"redis KEYS":    {text: "127.0.0.1:6379> KEYS *\n 9) \"blacklist:a\"\n10) \"blacklist:\\xc3\\xa9\"\n", want: "2 jti a / 3 jti é", opts: redis},
+		"a title": {text: "Revoked, 2026\na\nb,c\n", want: "1 !separator / 2 jti a / 3 !separator"},
+		"redis --scan": {
+			text: "blacklist:a\nblacklist:" + jwt + "\ncache:x\n",
+			want: "1 jti a / 2 JWT / 3 !another prefix", opts: redis,
+		},
+		"redis KEYS": {
+			text: "127.0.0.1:6379> KEYS *\n 9) \"blacklist:a\"\n10) \"blacklist:\\xc3\\xa9\"\n",
+			want: "2 jti a / 3 jti é", opts: redis,
+		},
 		"redis SCAN":    {text: "1) \"0\"\n2) 1) \"a\"\n   2) \"b\"\n", want: "2 jti a / 3 jti b"},
 		"a page":        {text: "1) \"17\"\n2) 1) \"a\"\n", want: "0 !--scan"},
 		"redis, no key": {text: "(empty array)\n"},
@@ -208,8 +238,14 @@ func TestJSON(t *testing.T) {
 				a + `,"expires_at":null}` + "\n" + a + `,"expires_at":3600}`,
 			want: "1 jti a END / 2 jti a END / 3 jti a / 4 !time to live",
 		},
-		"defaults": {text: `{"id":"b"}` + "\n" + a + `,"iss":"x"}`, want: "1 sub b i / 2 jti a x", opts: Options{Scope: "sub", Issuer: "i"}},
-		"array":    {text: "[" + a + "},\n\"b\", null, \"" + jwt + `"]`, want: "1 jti a / 2 jti b / 3 !not an object / 4 JWT"},
+		"defaults": {
+			text: `{"id":"b"}` + "\n" + a + `,"iss":"x"}`,
+			want: "1 sub b i / 2 jti a x", opts: Options{Scope: "sub", Issuer: "i"},
+		},
+		"array": {
+			text: "[" + a + "},\n\"b\", null, \"" + jwt + `"]`,
+			want: "1 jti a / 2 jti b / 3 !not an object / 4 JWT",
+		},
 		"no items": {text: "[]\n"},
 		"jq":       {text: "{\n \"jti\": \"a\"\n}\n{\n \"jti\": \"b\"\n}\n", want: "1 jti a / 2 jti b"},
 		"rows": {

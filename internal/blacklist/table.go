@@ -112,7 +112,8 @@ func (t *table) findHeader(candidates []string) bool {
 }
 
 func isTitle(text string) bool {
-	return strings.Contains(unquoteItem(strings.TrimSpace(text)), " ") || strings.HasPrefix(text, "#") || isDecoration(text)
+	hasWords := strings.Contains(unquoteItem(strings.TrimSpace(text)), " ")
+	return hasWords || strings.HasPrefix(text, "#") || isDecoration(text)
 }
 
 // withoutHeader returns the columns of a list, or of a table whose columns the options give by position.
@@ -196,7 +197,9 @@ func (t *table) fieldsOf(text string) []string {
 
 // isQuotedOverLines reports whether no field with a line break has kept an opening quote that was never closed.
 func isQuotedOverLines(fields []string) bool {
-	return !slices.ContainsFunc(fields, func(f string) bool { return strings.HasPrefix(f, `"`) && strings.Contains(f, "\n") })
+	return !slices.ContainsFunc(fields, func(f string) bool {
+		return strings.HasPrefix(f, `"`) && strings.Contains(f, "\n")
+	})
 }
 
 func isEmpty(fields []string) bool {

@@ -210,7 +210,8 @@ func zoneOf(text string, chosen *time.Location) (*time.Location, error) {
 // latestIn returns the last moment at which the clocks of zone show wall, which is given in UTC. They show one hour
 // twice when daylight saving time ends.
 func latestIn(zone *time.Location, wall time.Time) time.Time {
-	t := time.Date(wall.Year(), wall.Month(), wall.Day(), wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), zone)
+	year, month, day := wall.Date()
+	t := time.Date(year, month, day, wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), zone)
 	_, laterOffset := t.Add(3 * time.Hour).Zone()
 	again := wall.Add(-time.Duration(laterOffset) * time.Second).In(zone)
 	if _, offset := again.Zone(); offset == laterOffset && again.After(t) {
