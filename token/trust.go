@@ -5,15 +5,13 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"unique"
 
 	"rescind"
-	"rescind/token/internal/fetch"
-	"rescind/token/internal/hmacsecret"
+	"rescind/internal/userfile"
 	"rescind/token/jwks"
 )
 
@@ -148,7 +146,7 @@ type loop interface {
 func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	switch {
 	case c.JWKSFile != "":
-		raw, err := fetch.File(c.JWKSFile, jwks.MaxBytes)
+		raw, err := userfile.ReadText(c.JWKSFile, jwks.MaxBytes)
 		if err != nil {
 			return nil, fmt.Errorf("jwks-file: %w", err)
 		}
@@ -174,54 +172,9 @@ func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Lo
 		}
 		return set, nil
 	case c.HS256SecretFile != "" || len(c.HS256Secret) > 0:
-		secrets, err := c.secrets()
-		if err != nil {
-			return nil, err
-		}
-		set, err := jwks.Secrets(secrets, allowed)
-		if err == nil || !c.AllowShortSecret {
-			return set, err
-		}
-		if set, err = jwks.ShortSecrets(secrets); err == nil {
-			log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; replace it with the "+
-				"help of hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
-		}
-		return set, err
+		return c.loadSecrets(allowed, log)
 	}
 	return nil, nil
-}
-
-// secrets returns those of HMAC, in memory of their own.
-func (c TrustedIssuer) secrets() (secrets [][]byte, err error) {
-	files := c.HS256MoreSecretFiles
-	if c.HS256SecretFile != "" {
-		files = append([]string{c.HS256SecretFile}, files...)
-	}
-	for _, file := range files {
-		secret, err := fetch.File(file, jwks.MaxBytes)
-		var at *fs.PathError
-		if errors.As(err, &at) {
-			err = at.Err // without the path: somebody may have put the secret itself there
-		}
-		if err != nil {
-			return nil, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w", err)
-		}
-		secrets = append(secrets, jwks.TrimNewline(secret))
-	}
-	for _, secret := range append([][]byte{c.HS256Secret}, c.HS256MoreSecrets...) {
-		if secret != nil {
-			secrets = append(secrets, secret)
-		}
-	}
-	for i, stored := range secrets {
-		if hmacsecret.IsPublished(stored) { // once it is decoded, it cannot be recognised
-			return nil, hmacsecret.ErrPublished
-		}
-		if secrets[i], err = hmacsecret.Decode(stored, c.HS256SecretEncoding); err != nil {
-			return nil, fmt.Errorf("hs256-secret-encoding: %w", err)
-		}
-	}
-	return secrets, nil
 }
 
 // verify returns the key that signed a token. It never waits: a kid that is not in a set

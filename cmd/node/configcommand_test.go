@@ -59,6 +59,8 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 		"http.tls-key-file":  {"--http.tls-cert-file", "gone"},
 		"nats.tls-cert-file": {"--nats.tls-key-file", "gone"},
 		"nats.tls-key-file":  {"--nats.tls-cert-file", "gone"},
+
+		"issuer.encryption-key-file": {"--issuer.url", "https://idp.example", "--issuer.keys-file", "gone"},
 	}
 	for _, s := range config.Settings() {
 		if !strings.HasSuffix(s.Key, "-file") || strings.HasPrefix(s.Key, "admin.client-") { // which needs TLS first

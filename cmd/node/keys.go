@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/cmd/node/config"
 	"rescind/follow/stream"
+	"rescind/internal/userfile"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 
@@ -162,7 +163,7 @@ func keysAdminCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Print the admin token", Args: cobra.NoArgs}
 	dir := keysDir(cmd)
 	cmd.RunE = action(func(_ context.Context, e env) error {
-		admin, err := os.ReadFile(filepath.Join(*dir, "admin.token"))
+		admin, err := userfile.ReadText(filepath.Join(*dir, "admin.token"), maxInput)
 		if err != nil {
 			return fmt.Errorf("read the admin token: %w", err)
 		}

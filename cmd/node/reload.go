@@ -40,6 +40,7 @@ type reloader struct {
 	started  *config.Config // what the process runs where a change needs a restart
 	settings watched
 	named    []watched // of each unit
+	warned   []string  // the result of Config.Warnings that was logged last
 
 	mu       sync.Mutex // guards what follows
 	cfg      *config.Config
@@ -60,7 +61,7 @@ func newReloader(cfg *config.Config, load func() (*config.Config, error), log *s
 		load: load, units: units, log: log, started: cfg, named: make([]watched, len(units)),
 		cfg: cfg, loadedAt: time.Now(), readAt: time.Now(), failing: map[string]string{},
 	}
-	r.settings.read = stamps(cfg.Files())
+	r.settings.read, r.warned = stamps(cfg.Files()), cfg.Warnings()
 	for i, u := range units {
 		r.named[i].read = stamps(u.files(cfg))
 	}
@@ -112,6 +113,7 @@ func (r *reloader) all() bool {
 	}
 	r.settings = watched{read: stampsBefore(before, r.config().Files(), cfg.Files()), good: true}
 	r.tellRestart(cfg)
+	r.logAccidents(cfg)
 	for _, warning := range cfg.Inapplicable() {
 		if !slices.Contains(r.config().Inapplicable(), warning) {
 			r.log.Warn(warning)
@@ -157,12 +159,24 @@ func (r *reloader) each() {
 			continue
 		}
 		commit()
+		r.logAccidents(cfg)
 		if !slices.Equal(now, w.read) {
 			r.log.Info("reloaded", "what", u.name)
 		}
 		*w = watched{read: now, good: true}
 		r.mended(u.name)
 	}
+}
+
+// logAccidents logs the warnings about cfg and its files that are new.
+func (r *reloader) logAccidents(cfg *config.Config) {
+	warnings := cfg.Warnings()
+	for _, warning := range warnings {
+		if !slices.Contains(r.warned, warning) {
+			r.log.Warn(warning)
+		}
+	}
+	r.warned = warnings
 }
 
 // failed tells once for each change that what stays as it was, and lets it be

@@ -95,6 +95,7 @@ func runServe(ctx context.Context, e env) error {
 		return err
 	}
 	room.log(cfg, log)
+	logInputs(cfg, log)
 	rooms := newRooms(cfg, room, log)
 	listeners, err := listen(cfg, rooms)
 	if err != nil {

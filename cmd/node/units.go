@@ -8,6 +8,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/cmd/node/config"
+	"rescind/internal/userfile"
 )
 
 // units are the parts of a serving node that take over changed settings, in the
@@ -152,7 +153,7 @@ func readCertificate(certFile, keyFile string) (*tls.Certificate, error) {
 	if certFile == "" || keyFile == "" {
 		return nil, fmt.Errorf("set both http.tls-cert-file and http.tls-key-file, or neither")
 	}
-	pair, err := tls.LoadX509KeyPair(certFile, keyFile)
+	pair, err := userfile.KeyPair(certFile, keyFile)
 	if err != nil {
 		return nil, fmt.Errorf("http.tls-cert-file, http.tls-key-file: %w", err)
 	}

@@ -29,7 +29,7 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	}
 	// token_type_hint is ignored: the token says what it is, and a wrong hint
 	// must change nothing.
-	raw := userfile.Token(form.Get("token"))
+	raw := form.Get("token")
 	verified, err := e.Verify(raw)
 	if err != nil {
 		return unverified(w, raw, err)
@@ -92,7 +92,7 @@ func unverified(w http.ResponseWriter, raw string, err error) error {
 	case errors.Is(err, token.ErrType): // genuine, but an ID token, say
 		return err
 	}
-	if damage := userfile.Damage(raw); damage != nil && !errors.Is(err, token.ErrUnknownIssuer) {
+	if damage := userfile.Damage(userfile.Token(raw)); damage != nil && !errors.Is(err, token.ErrUnknownIssuer) {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the token was not revoked: " + damage.Error()}
 	}
 	w.WriteHeader(http.StatusOK)

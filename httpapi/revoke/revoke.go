@@ -13,6 +13,7 @@ import (
 	"rescind/httpapi/access"
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
+	"rescind/internal/userfile"
 	"rescind/token"
 )
 
@@ -63,7 +64,10 @@ func (v *Revoker) Asked(r *http.Request, req logout.Request) logout.Request {
 // issuer. One that has
 // expired here may still pass a verifier whose leeway is larger, and one that is
 // meant for another audience passes the verifiers of that.
+//
+// Verify removes what pasting adds to a token, so never use it to grant access.
 func (v *Revoker) Verify(raw string) (*token.Verified, error) {
+	raw = userfile.Token(raw)
 	return v.Verifier.VerifyToRevoke(raw, token.Inspection{
 		AllowExpired: true, Types: []string{token.TypeRefresh, token.TypeOneTime}, AnyAudience: true,
 	})

@@ -12,6 +12,7 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 	"rescind/token"
 	"rescind/token/issuer"
 )
@@ -137,6 +138,7 @@ func (e *Endpoints) keepOne(
 	if err != nil {
 		return err
 	}
+	refreshToken = userfile.Token(refreshToken)
 	verified, err := e.Verify(refreshToken)
 	switch {
 	case err != nil:

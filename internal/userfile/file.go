@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"syscall"
 )
 
@@ -35,7 +36,11 @@ func read(path string, limit int) ([]byte, error) {
 	case info.IsDir():
 		return nil, errDirectory
 	case info.Mode()&fs.ModeNamedPipe != 0:
-		return readPipe(path, limit, defaultPipeWaits)
+		waits := defaultPipeWaits
+		if strings.HasPrefix(path, "/dev/fd/") || path == "/dev/stdin" {
+			waits.writer = 0 // An inherited pipe gets no later writer.
+		}
+		return readPipe(path, limit, waits)
 	}
 	f, err := os.Open(path)
 	if err != nil {

@@ -49,7 +49,7 @@ func (p *pipe) Read(b []byte) (int, error) {
 		noWriter := err == io.EOF && !p.started
 		slowWriter := errors.Is(err, syscall.EAGAIN) && time.Now().Before(p.endBy)
 		switch {
-		case noWriter && time.Now().After(p.writerBy):
+		case noWriter && !time.Now().Before(p.writerBy):
 			return 0, errNoWriter
 		case !noWriter && !slowWriter:
 			return n, err

@@ -6,14 +6,13 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/token/internal/fetch"
+	"rescind/internal/userfile"
 	"rescind/token/internal/hmacsecret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -27,18 +26,11 @@ import (
 //   - One key for dir and A256GCM on each line, as 32 bytes in base64 or hex. Its kid is derived from the key. The word
 //     decrypt-only may follow the key.
 func Load(path string) ([]Key, error) {
-	info, err := os.Stat(path)
+	raw, err := userfile.ReadPrivate(path, jwks.MaxBytes)
 	if err != nil {
 		return nil, fmt.Errorf("token: decryption keys: %w", err)
 	}
-	if mode := info.Mode().Perm(); mode&0o027 != 0 {
-		return nil, fmt.Errorf("token: decryption keys: %s has mode %04o; private keys need 0600", path, mode)
-	}
-	raw, err := fetch.File(path, jwks.MaxBytes)
-	if err != nil {
-		return nil, fmt.Errorf("token: decryption keys: %w", err)
-	}
-	raw = bytes.TrimSpace(bytes.TrimPrefix(raw, []byte("\ufeff")))
+	raw = bytes.TrimSpace(raw)
 	if !bytes.HasPrefix(raw, []byte("{")) {
 		keys, err := parseLines(string(raw))
 		if err != nil {
@@ -64,7 +56,7 @@ var errLine = errors.New("it is neither a JWK Set nor 32 bytes in base64 or hex;
 
 func parseLines(text string) (keys []Key, err error) {
 	for line := range strings.Lines(text) {
-		if line = strings.TrimSpace(line); line == "" {
+		if line = userfile.Value(line); line == "" {
 			continue
 		}
 		k, err := parseLine(line)

@@ -21,10 +21,8 @@ type value struct {
 	source string
 	read   func(string) ([]byte, error)
 
-	// list is tokens.issuers where it stands in the settings file, and file is
-	// that file's path.
-	list *yaml.Node
-	file string
+	list *yaml.Node // tokens.issuers, where the list stands in the settings file
+	file string     // the path of the settings file, if the value comes from there
 }
 
 // codec stores a value in a Config and shows it again.

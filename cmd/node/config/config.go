@@ -16,8 +16,10 @@
 // same. To empty a setting, use an empty flag (--nats.url=) or "" in the file.
 // A key of the file without a value counts as not set, too.
 //
-// Values that name files are paths relative to the working directory, wherever
-// they were set. Secrets are read from files only, and no message repeats
+// A relative path starts at the working directory. If nothing is there, a path
+// that stands in a file starts at that file's directory.
+//
+// Secrets are read from files only, and no message repeats
 // the content of such a file, a password in a URL, or the value of a key that
 // is unknown.
 package config

@@ -6,21 +6,28 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/userfile"
 )
 
 // document reads the file at path and returns the root of its one YAML
 // document, or nil if it is empty. A problem carries the line where it can.
 func document(path, key string, read func(string) ([]byte, error)) (*yaml.Node, *Problem) {
 	b, err := read(path)
-	if err != nil {
-		return nil, &Problem{key, path, path, "use a file that can be read: " + cause(err).Error()}
-	}
-	if len(b) > maxFile {
+	if err == nil && len(b) > maxFile {
 		return nil, &Problem{key, path, path, "use a file of at most 1 MiB"}
+	}
+	if err == nil {
+		b, err = userfile.Text(b)
+	}
+	if err != nil {
+		return nil, &Problem{key, path, path, "use a file that can be read: " + cause(path, err)}
 	}
 	root, line, err := parse(b)
 	if err != nil {
@@ -33,11 +40,42 @@ func document(path, key string, read func(string) ([]byte, error)) (*yaml.Node, 
 	return root, nil
 }
 
+// cause returns why the file at path cannot be read, with the absolute path if path is relative.
+func cause(path string, err error) string {
+	failed, ok := errors.AsType[*fs.PathError](err)
+	switch {
+	case !ok:
+		return err.Error()
+	case failed.Path == path:
+		return failed.Err.Error()
+	}
+	return fmt.Sprintf("%v (tried %s)", failed.Err, failed.Path)
+}
+
+// maxItems bounds the lines and list items of a document. The parser needs several hundred bytes for each value,
+// which can be as short as two bytes.
+const maxItems = 150_000
+
+// items returns an estimate of the values in a document, without parsing it.
+func items(b []byte) (n int) {
+	for _, separator := range []string{"\n", ",", "[", "{", "- ", "? "} {
+		n += bytes.Count(b, []byte(separator))
+	}
+	return n
+}
+
 func parse(b []byte) (root *yaml.Node, line int, err error) {
-	if json.Valid(b) {
-		// Tabs may indent JSON but not YAML. None of them stands in a string,
-		// where JSON does not allow them.
-		b = bytes.ReplaceAll(b, []byte("\t"), []byte(" "))
+	switch {
+	case items(b) > maxItems:
+		return nil, 0, fmt.Errorf("a file with at most %d lines and list items", maxItems)
+	case !utf8.Valid(b):
+		valid := bytes.IndexRune(b, utf8.RuneError)
+		return nil, 1 + bytes.Count(b[:valid], []byte("\n")), errors.New("UTF-8; this line has another encoding")
+	case json.Valid(b):
+		if root, err = parseJSON(b); err != nil || isNull(root) {
+			return nil, 0, err
+		}
+		return root, 0, nil
 	}
 	dec := yaml.NewDecoder(bytes.NewReader(b))
 	var doc, more yaml.Node

@@ -59,6 +59,9 @@ type entryReader struct {
 }
 
 func (r *entryReader) bad(key, text string, n *yaml.Node, want string) {
+	if tooMany(r.problems) {
+		return
+	}
 	if r.secret {
 		text = ""
 	}
@@ -90,6 +93,9 @@ func readEntries[T any](r *entryReader, key string, root *yaml.Node, fields []fi
 	}
 	var all []T
 	for k, n := range root.Content {
+		if tooMany(r.problems) {
+			break
+		}
 		var entry T
 		key := fmt.Sprintf("%s[%d]", key, k)
 		if readEntry(r, key, n, fields, &entry) {
@@ -109,7 +115,7 @@ func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T
 	}
 	before := len(r.problems)
 	seen := map[string]bool{}
-	for k := 0; k+1 < len(n.Content); k += 2 {
+	for k := 0; k+1 < len(n.Content) && !tooMany(r.problems); k += 2 {
 		name, v := n.Content[k], n.Content[k+1]
 		row := slices.Index(known, name.Value)
 		switch {
@@ -124,6 +130,9 @@ func readEntry[T any](r *entryReader, key string, n *yaml.Node, fields []field[T
 			}
 			r.bad(where, "", name, want)
 		case !isNull(v):
+			if namesFile(name.Value) {
+				locateAll(v, r.file)
+			}
 			if want := fields[row].read(entry, v); want != "" {
 				r.bad(key+"."+name.Value, v.Value, v, want)
 			}

@@ -3,8 +3,11 @@ package config
 import (
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
+
+	"rescind/internal/userfile"
 )
 
 // injected matches what Kubernetes sets in every container for each Service of
@@ -31,6 +34,22 @@ func byKubernetes(name, text string) bool {
 	}
 }
 
+// ofOtherPrograms are the variables of the client commands and of programs that embed a follower. One shell or
+// container often has them beside the settings of a node.
+var ofOtherPrograms = []string{"RESCIND_CLIENT_CERT_FILE", "RESCIND_CLIENT_KEY_FILE", "RESCIND_FOLLOWER_KEY"}
+
+// IgnoredVariables returns a warning for each variable that would be a setting without the byte-order mark of the
+// env file that it came from. Applying it could move a working node to another data directory.
+func IgnoredVariables(environ []string) (warnings []string) {
+	for _, pair := range environ {
+		if name, _, _ := strings.Cut(pair, "="); strings.HasPrefix(name, "\uFEFF"+envPrefix) {
+			warnings = append(warnings, userfile.Value(name)+" is ignored, because its name starts with a "+
+				"byte-order mark; save the env file without one")
+		}
+	}
+	return warnings
+}
+
 // environ reads the variables that begin with RESCIND_. An empty one counts as
 // not set, but its name is checked.
 func (r *reading) environ(environ []string) map[string]value {
@@ -43,8 +62,9 @@ func (r *reading) environ(environ []string) map[string]value {
 		name, text, _ := strings.Cut(pair, "=")
 		rest, ours := strings.CutPrefix(name, envPrefix)
 		key, known := keys[name]
+		blank := text == "" || key != dataDirKey && userfile.Value(text) == ""
 		switch {
-		case !ours || known && text == "":
+		case !ours || known && blank || slices.Contains(ofOtherPrograms, name):
 		case known:
 			values[key] = value{text: text, source: name}
 		case !byKubernetes(name, text):

@@ -42,7 +42,7 @@ func (r *reading) mapping(path, prefix string, n *yaml.Node, each func(name, con
 		return
 	}
 	first := map[string]int{}
-	for i := 0; i+1 < len(n.Content); i += 2 {
+	for i := 0; i+1 < len(n.Content) && !tooMany(r.problems); i += 2 {
 		name, content := n.Content[i], n.Content[i+1]
 		if line, again := first[name.Value]; again {
 			r.bad(prefix+name.Value, value{source: at(path, name.Line)},
@@ -71,7 +71,7 @@ func (r *reading) setting(key, path string, n *yaml.Node) {
 	switch {
 	case n.Kind == yaml.ScalarNode:
 	case key == "tokens.issuers" && n.Kind == yaml.SequenceNode:
-		v.list, v.file = n, path
+		v.list = n
 	case lists[key] != "" && n.Kind == yaml.SequenceNode:
 		all, plain := strs(n)
 		if !plain {
@@ -83,6 +83,7 @@ func (r *reading) setting(key, path string, n *yaml.Node) {
 		r.bad(key, v, "use a single value, not a list or a mapping")
 		return
 	}
+	v.file = path
 	r.values[key] = v
 }
 

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"flag"
 	"unicode/utf8"
+
+	"rescind/internal/userfile"
 )
 
 // Loader says where settings come from.
@@ -32,6 +34,7 @@ func (l Loader) Load() (*Config, error) {
 		path = environ[configKey]
 	}
 	if path.text != "" {
+		path.text = userfile.Locate(path.text, "")
 		r.file(path)
 		r.used = append(r.used, path.text)
 	}
@@ -39,6 +42,7 @@ func (l Loader) Load() (*Config, error) {
 	r.merge(flags)
 	c := r.store()
 	r.derive(c)
+	r.checkDataDir(c)
 	r.deriveMemory(c, l)
 	if len(r.problems) > 0 {
 		return nil, &Error{r.problems}
@@ -88,12 +92,12 @@ var errNotUTF8 = errors.New("valid UTF-8")
 func (r *reading) store() *Config {
 	c := &Config{sources: map[string]string{}, read: r.read, files: r.used}
 	for _, s := range r.settings {
-		v := r.values[s.Key]
+		v := located(s.Key, r.values[s.Key])
 		v.read = r.read
 		c.sources[s.Key] = v.source
 		err := errNotUTF8
 		if utf8.ValidString(v.text) {
-			err = s.store(c, v)
+			err = storeTolerantly(c, s, v)
 		}
 		var several *Error
 		switch {

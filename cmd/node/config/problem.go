@@ -17,12 +17,19 @@ type Problem struct {
 // String returns the problem as one line.
 func (p Problem) String() string {
 	if p.Value == "" {
-		return fmt.Sprintf("%s (%s): %s", p.Key, p.Source, p.Want)
+		return fmt.Sprintf("%.200s (%s): %s", p.Key, p.Source, p.Want)
 	}
-	return fmt.Sprintf("%s is %.100q (%s): %s", p.Key, p.Value, p.Source, p.Want)
+	return fmt.Sprintf("%.200s is %.100q (%s): %s", p.Key, p.Value, p.Source, p.Want)
 }
 
-// Error lists everything that is wrong with the settings.
+// maxProblems is how many problems an Error prints. Reading a file stops soon after that many, so that the wrong
+// file costs little time and memory.
+const maxProblems = 100
+
+// tooMany reports whether further problems would not be printed.
+func tooMany(problems []Problem) bool { return len(problems) > maxProblems }
+
+// Error lists what is wrong with the settings.
 type Error struct{ Problems []Problem }
 
 // Error returns one line for each problem after a line that counts them.
@@ -31,7 +38,10 @@ func (e *Error) Error() string {
 	if len(e.Problems) == 1 {
 		lines[0] = "1 problem with the settings:"
 	}
-	for _, p := range e.Problems {
+	if tooMany(e.Problems) {
+		lines[0] = fmt.Sprintf("more than %d problems with the settings; these are the first:", maxProblems)
+	}
+	for _, p := range e.Problems[:min(len(e.Problems), maxProblems)] {
 		lines = append(lines, "  "+p.String())
 	}
 	return strings.Join(lines, "\n")

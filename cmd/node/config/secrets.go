@@ -4,27 +4,16 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
-	"os"
 	"strings"
 
 	"rescind/internal/keys"
+	"rescind/internal/userfile"
 )
 
 // maxFile bounds every file that is read here, in bytes.
-const maxFile = 1 << 20
+const maxFile = userfile.MaxBytes
 
-// readFile is os.ReadFile that stops after maxFile and one byte, so that
-// /dev/zero in place of a file costs an error and not the memory.
-func readFile(path string) ([]byte, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	return io.ReadAll(io.LimitReader(f, maxFile+1))
-}
+func readFile(path string) ([]byte, error) { return userfile.Read(path, maxFile) }
 
 // ClusterKey reads cluster.key-file. It returns nil if none is set, else what
 // cluster.Config.Key takes. Errors never repeat the content.
@@ -33,7 +22,7 @@ func (c *Config) ClusterKey() ([]byte, error) {
 	if b == nil || err != nil {
 		return nil, err
 	}
-	key, err := keys.FromFile(b)
+	key, err := keys.FromFile([]byte(userfile.Value(string(b))))
 	if err != nil {
 		return nil, fmt.Errorf("cluster.key-file: %s does not hold a key; %w", c.Cluster.KeyFile, err)
 	}
@@ -54,7 +43,10 @@ func (c *Config) TransportKeys() (all [][]byte, err error) {
 	line := 0
 	for text := range strings.Lines(string(b)) {
 		line++
-		key, ok := keys.Decode(strings.TrimSpace(text))
+		if text = userfile.Value(text); text == "" {
+			continue
+		}
+		key, ok := keys.Decode(text)
 		if !ok {
 			return nil, fmt.Errorf("cluster.transport-keys-file: line %d of %s is not a key; each line must be 32 bytes "+
 				"in base64, like the cluster.key that `rescind keys generate` creates",
@@ -79,6 +71,7 @@ func (c *Config) AdminToken() ([]byte, error) {
 	if b == nil || err != nil {
 		return nil, err
 	}
+	b = []byte(userfile.Credential(string(b)))
 	if len(b) < minAdminToken || bytes.ContainsFunc(b, unprintable) {
 		return nil, fmt.Errorf("admin.token-file: %s does not hold a token; it must be at least %d printable ASCII "+
 			"characters without spaces; `rescind keys generate` creates one",
@@ -106,6 +99,7 @@ func (c *Config) bearer(key, path string) (string, error) {
 	if b == nil || err != nil {
 		return "", err
 	}
+	b = []byte(userfile.Credential(string(b)))
 	if len(b) == 0 || bytes.ContainsFunc(b, unprintable) {
 		return "", fmt.Errorf("%s: the file must hold one token, of printable ASCII characters without spaces", key)
 	}
@@ -125,18 +119,11 @@ func (c *Config) secret(key, path string) ([]byte, error) {
 		read = readFile
 	}
 	b, err := read(path)
+	if err == nil {
+		b, err = userfile.Text(b)
+	}
 	if err != nil {
-		// The path is not repeated: somebody may have put the secret itself there.
-		return nil, fmt.Errorf("%s: use the path of a file that can be read: %w", key, cause(err))
+		return nil, fmt.Errorf("%s: use the path of a file that can be read: %w", key, userfile.Redact(err))
 	}
 	return append([]byte{}, bytes.TrimSpace(b)...), nil
-}
-
-// cause returns err without the path, which the caller names already.
-func cause(err error) error {
-	var p *fs.PathError
-	if errors.As(err, &p) {
-		return p.Err
-	}
-	return err
 }

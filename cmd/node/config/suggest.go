@@ -1,6 +1,8 @@
 package config
 
-import "strings"
+import (
+	"strings"
+)
 
 // unknown reports a name that is not a setting. key is the name as a key, and
 // spell writes a key as it should have been written at that place. The value
@@ -25,7 +27,11 @@ func Nearest(key string, candidates []string) string {
 	best, least := "", len(key)
 	for _, c := range candidates {
 		p := plain(c)
-		if d := distance(key, p); d < least && d <= max(1, len(p)/4) {
+		allowed := max(1, len(p)/4)
+		if len(key) > len(p)+allowed {
+			continue // The distance is at least the difference in length, and costly for a long key.
+		}
+		if d := distance(key, p); d < least && d <= allowed {
 			best, least = c, d
 		}
 	}

@@ -14,15 +14,15 @@ func TestTransportKeys(t *testing.T) {
 		c.Cluster.KeyFile, c.Cluster.TransportKeysFile = "key", "keys"
 		return c.TransportKeys()
 	}
-	keys, err := load(first + "\n" + second + "\r\n")
+	keys, err := load("\uFEFF" + first + "\n\n" + second + "\r\n")
 	if err != nil || len(keys) != 2 || !bytes.Equal(keys[0], one) || !bytes.Equal(keys[1], two) {
 		t.Errorf("%x, %v", keys, err)
 	}
 	for content, want := range map[string]string{
-		"":                     "holds no key",
-		first + "\nsecret\n":   "line 2 of keys is not a key",
-		first + "\n\n" + first: "line 2 of keys is not a key",
-		first[:20]:             "line 1 of keys is not a key",
+		"":                   "holds no key",
+		first + "\nsecret\n": "line 2 of keys is not a key",
+		first + "\n\nsecret": "line 3 of keys is not a key",
+		first[:20]:           "line 1 of keys is not a key",
 	} {
 		if keys, err := load(content); keys != nil || err == nil || !strings.Contains(err.Error(), want) ||
 			strings.Contains(err.Error(), "secret") {
