@@ -117,7 +117,7 @@ func TestUnsignedJWE(t *testing.T) {
 
 func TestUnsignedJWEIsMadeCanonical(t *testing.T) {
 	c := unsignedIssuer(dirKey())
-	c.SubjectClaim, c.RequireClaims = "id", []string{"id"}
+	c.Preset, c.RequireClaims = "strapi", []string{"id"} // the preset finds the subject in id
 	v := newVerifier(t, nil, nil, c)
 	raw := encryptClaims(payload(`"id":7`), nil)
 	got, err := v.Verify(raw)

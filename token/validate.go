@@ -63,7 +63,7 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	}
 	c.Preset = ""
 	f, secret := p.Fields, len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
-	if len(c.Algorithms) == 0 {
+	if len(c.Algorithms) == 0 && (!c.AllowUnsignedJWE || c.countSources() > 0) {
 		c.Algorithms = f.Algorithms(secret)
 	}
 	if secret {
@@ -171,9 +171,8 @@ func (c TrustedIssuer) usesSecret() bool {
 	return slices.ContainsFunc(c.Algorithms, func(a string) bool { return strings.HasPrefix(a, "HS") })
 }
 
-func (c TrustedIssuer) validateSource() error {
-	secret := len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
-	sources := 0
+// countSources returns how many sources of signing keys are set.
+func (c TrustedIssuer) countSources() (sources int) {
 	for _, set := range []bool{
 		c.JWKSURL != "", c.JWKSFile != "", len(c.JWKS) > 0, len(c.PublicKeys) > 0, c.Keys != nil,
 		len(c.HS256Secret) > 0, c.HS256SecretFile != "",
@@ -182,6 +181,12 @@ func (c TrustedIssuer) validateSource() error {
 			sources++
 		}
 	}
+	return sources
+}
+
+func (c TrustedIssuer) validateSource() error {
+	secret := len(c.HS256Secret) > 0 || c.HS256SecretFile != ""
+	sources := c.countSources()
 	switch {
 	case c.Keys != nil && c.Keys.Public() == nil:
 		return errors.New("no Keys; make them with package signing")

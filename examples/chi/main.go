@@ -1,55 +1,118 @@
-// Command chi protects a chi router.
+// Command chi is an application that has its own login with go-chi/jwtauth.
+// The lines that end in "// +" add logout:
+//
+//	POST /oauth2/revoke    revokes the token in the form field "token"
+//	DELETE /v1/session     logs out this device
+//	DELETE /v1/sessions    logs out everywhere
+//
+// The tokens are dated in whole seconds, so a login in the same second as "log out everywhere" is refused too.
 package main
 
 import (
 	"context"
+	"crypto/rand"
+	"crypto/subtle"
+	"encoding/json"
 	"fmt"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
+	"time"
 
 	"github.com/go-chi/chi/v5"
+	"github.com/go-chi/jwtauth/v5"
+	"github.com/lestrrat-go/jwx/v2/jwt"
 
-	"rescind/examples/service"
-	"rescind/httpapi"
-	"rescind/token"
-	"rescind/token/issuer"
+	"rescind/cluster" // +
+	"rescind/httpapi" // +
+	"rescind/token"   // +
 )
 
-func handler(s *service.Service) http.Handler {
+// newApp returns the application, and a function that stops it. dir is the data directory for revocations.
+func newApp(
+	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func()) {
+	node := must(cluster.Open(ctx, cluster.Config{DataDir: dir}))                                 // +
+	trust := []token.TrustedIssuer{{Issuer: "shop", Preset: "jwtauth", HS256Secret: secret}}      // +
+	verifier := must(token.NewVerifier(ctx, token.VerifierConfig{Checker: node, Issuers: trust})) // +
+	logout := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier})).PublicHandler()   // +
+
+	auth := jwtauth.New("HS256", secret, nil, jwt.WithClock(jwt.ClockFunc(now)))
+
+	// issue answers with an access token and a refresh token that have these claims.
+	issue := func(w http.ResponseWriter, claims map[string]any) {
+		tokens := map[string]string{}
+		for kind, lifetime := range map[string]time.Duration{"access": time.Hour, "refresh": 24 * time.Hour} {
+			claims["token_type"] = kind
+			jwtauth.SetIssuedAt(claims, now())
+			jwtauth.SetExpiry(claims, now().Add(lifetime))
+			var err error
+			if _, tokens[kind], err = auth.Encode(claims); err != nil {
+				http.Error(w, "cannot sign the token", http.StatusInternalServerError)
+				return
+			}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		json.NewEncoder(w).Encode(tokens)
+	}
+
 	router := chi.NewRouter()
-	router.Use(token.Middleware(s.Verifier)) // chi takes net/http middleware as it is
-	router.Get("/hello", hello)
-	router.With(token.Middleware(s.Verifier, token.RequireScope("admin"))).Get("/admin", hello)
-	return router
+	router.Post("/login", func(w http.ResponseWriter, r *http.Request) {
+		user, ok := authenticate(r, password)
+		if !ok {
+			http.Error(w, "wrong user or password", http.StatusUnauthorized)
+			return
+		}
+		issue(w, map[string]any{
+			"user_id": user,
+			"sid":     rand.Text(), // +
+		})
+	})
+	private := router.With(jwtauth.Verifier(auth), jwtauth.Authenticator(auth))
+	private.
+		With(token.Middleware(verifier, token.RequireRefreshToken())). // +
+		Post("/refresh", func(w http.ResponseWriter, r *http.Request) { issue(w, claimsOf(r)) })
+	private.
+		With(token.Middleware(verifier)). // +
+		Get("/hello", func(w http.ResponseWriter, r *http.Request) { fmt.Fprintln(w, "hello", claimsOf(r)["user_id"]) })
+	router.Delete("/v1/*", logout.ServeHTTP)                 // +
+	router.Post("/oauth2/revoke", logout.ServeHTTP)          // +
+	return router, func() { verifier.Close(); node.Close() } // +
 }
 
-func hello(w http.ResponseWriter, r *http.Request) {
-	claims, err := token.ClaimsFrom[service.Claims](r.Context())
-	if err != nil {
-		token.WriteError(w, err, "shop")
-		return
-	}
-	fmt.Fprintln(w, "hello", claims.Subject)
+func claimsOf(r *http.Request) map[string]any {
+	_, claims, _ := jwtauth.FromContext(r.Context())
+	return claims
 }
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	s, err := service.Open(ctx, "data")
-	if err != nil {
-		log.Fatal(err)
+	secret, password := os.Getenv("JWT_SECRET"), os.Getenv("PASSWORD")
+	if len(secret) < 32 || password == "" {
+		log.Fatal("set JWT_SECRET to 32 or more random characters, and PASSWORD to the users' password")
 	}
-	defer s.Close()
-	pair, err := s.Issuer.Login(ctx, "ada", issuer.LoginOptions{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	fmt.Printf("curl http://127.0.0.1:8000/hello -H 'Authorization: Bearer %s'\n", pair.AccessToken)
-	server := httpapi.NewServer("127.0.0.1:8000", handler(s), nil)
-	context.AfterFunc(ctx, func() { server.Shutdown(context.Background()) })
+	handler, closeApp := newApp(ctx, "data", []byte(secret), password, time.Now)
+	defer closeApp()
+	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
+	context.AfterFunc(ctx, func() { server.Close() })
+	log.Print("log in with: curl -X POST -u ada http://127.0.0.1:8000/login")
 	if err := server.ListenAndServe(); err != http.ErrServerClosed {
+		log.Print(err)
+	}
+}
+
+// authenticate stands in for the application's user database.
+func authenticate(r *http.Request, password string) (user string, ok bool) {
+	user, given, _ := r.BasicAuth()
+	return user, user != "" && subtle.ConstantTimeCompare([]byte(given), []byte(password)) == 1
+}
+
+// must ends the program if it cannot start.
+func must[T any](v T, err error) T {
+	if err != nil {
 		log.Fatal(err)
 	}
+	return v
 }

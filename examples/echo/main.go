@@ -1,54 +1,111 @@
-// Command echo protects an Echo router.
+// Command echo is an application that has its own login with labstack/echo-jwt.
+// The lines that end in "// +" add logout:
+//
+//	POST /oauth2/revoke    revokes the token in the form field "token"
+//	DELETE /v1/session     logs out this device
+//	DELETE /v1/sessions    logs out everywhere
+//
+// The tokens are dated in whole seconds, so a login in the same second as "log out everywhere" is refused too.
 package main
 
 import (
 	"context"
-	"fmt"
+	"crypto/rand"
+	"crypto/subtle"
 	"log"
 	"net/http"
 	"os"
 	"os/signal"
+	"time"
 
+	"github.com/golang-jwt/jwt/v5"
+	echojwt "github.com/labstack/echo-jwt/v4"
 	"github.com/labstack/echo/v4"
 
-	"rescind/examples/service"
-	"rescind/httpapi"
-	"rescind/token"
-	"rescind/token/issuer"
+	"rescind/cluster" // +
+	"rescind/httpapi" // +
+	"rescind/token"   // +
 )
 
-func handler(s *service.Service) http.Handler {
+// newApp returns the application, and a function that stops it. dir is the data directory for revocations.
+func newApp(
+	ctx context.Context, dir string, secret []byte, password string, now func() time.Time,
+) (handler http.Handler, closeApp func()) {
+	node := must(cluster.Open(ctx, cluster.Config{DataDir: dir}))                                 // +
+	trust := []token.TrustedIssuer{{Issuer: "shop", Preset: "echo-jwt", HS256Secret: secret}}     // +
+	verifier := must(token.NewVerifier(ctx, token.VerifierConfig{Checker: node, Issuers: trust})) // +
+	logout := must(httpapi.New(httpapi.Config{Node: node, Verifier: verifier})).PublicHandler()   // +
+
+	// issue answers with an access token and a refresh token that have these claims.
+	issue := func(c echo.Context, claims jwt.MapClaims) (err error) {
+		tokens := map[string]string{}
+		for kind, lifetime := range map[string]time.Duration{"access": time.Hour, "refresh": 24 * time.Hour} {
+			claims["token_type"], claims["iat"], claims["exp"] = kind, now().Unix(), now().Add(lifetime).Unix()
+			if tokens[kind], err = jwt.NewWithClaims(jwt.SigningMethodHS256, claims).SignedString(secret); err != nil {
+				return err
+			}
+		}
+		return c.JSON(http.StatusOK, tokens)
+	}
+
 	router := echo.New()
-	router.Use(echo.WrapMiddleware(token.Middleware(s.Verifier)))
-	router.GET("/hello", hello)
-	router.GET("/admin", hello, echo.WrapMiddleware(token.Middleware(s.Verifier, token.RequireScope("admin"))))
-	return router
+	router.POST("/login", func(c echo.Context) error {
+		user, ok := authenticate(c.Request(), password)
+		if !ok {
+			return echo.ErrUnauthorized
+		}
+		return issue(c, jwt.MapClaims{
+			"sub": user,
+			"sid": rand.Text(), // +
+		})
+	})
+	router.POST("/refresh", func(c echo.Context) error { return issue(c, claimsOf(c)) },
+		echo.WrapMiddleware(token.Middleware(verifier, token.RequireRefreshToken())), // +
+		echojwt.JWT(secret),
+	)
+	router.GET("/hello", hello,
+		echo.WrapMiddleware(token.Middleware(verifier)), // +
+		echojwt.JWT(secret),
+	)
+	router.DELETE("/v1/*", echo.WrapHandler(logout))         // +
+	router.POST("/oauth2/revoke", echo.WrapHandler(logout))  // +
+	return router, func() { verifier.Close(); node.Close() } // +
 }
 
+func claimsOf(c echo.Context) jwt.MapClaims { return c.Get("user").(*jwt.Token).Claims.(jwt.MapClaims) }
+
 func hello(c echo.Context) error {
-	claims, err := token.ClaimsFrom[service.Claims](c.Request().Context())
-	if err != nil {
-		return err
-	}
-	return c.String(http.StatusOK, "hello "+claims.Subject+"\n")
+	user, _ := claimsOf(c).GetSubject()
+	return c.String(http.StatusOK, "hello "+user+"\n")
 }
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	s, err := service.Open(ctx, "data")
-	if err != nil {
-		log.Fatal(err)
+	secret, password := os.Getenv("JWT_SECRET"), os.Getenv("PASSWORD")
+	if len(secret) < 32 || password == "" {
+		log.Fatal("set JWT_SECRET to 32 or more random characters, and PASSWORD to the users' password")
 	}
-	defer s.Close()
-	pair, err := s.Issuer.Login(ctx, "ada", issuer.LoginOptions{})
-	if err != nil {
-		log.Fatal(err)
-	}
-	fmt.Printf("curl http://127.0.0.1:8000/hello -H 'Authorization: Bearer %s'\n", pair.AccessToken)
-	server := httpapi.NewServer("127.0.0.1:8000", handler(s), nil)
-	context.AfterFunc(ctx, func() { server.Shutdown(context.Background()) })
+	handler, closeApp := newApp(ctx, "data", []byte(secret), password, time.Now)
+	defer closeApp()
+	server := &http.Server{Addr: "127.0.0.1:8000", Handler: handler, ReadHeaderTimeout: 5 * time.Second}
+	context.AfterFunc(ctx, func() { server.Close() })
+	log.Print("log in with: curl -X POST -u ada http://127.0.0.1:8000/login")
 	if err := server.ListenAndServe(); err != http.ErrServerClosed {
+		log.Print(err)
+	}
+}
+
+// authenticate stands in for the application's user database.
+func authenticate(r *http.Request, password string) (user string, ok bool) {
+	user, given, _ := r.BasicAuth()
+	return user, user != "" && subtle.ConstantTimeCompare([]byte(given), []byte(password)) == 1
+}
+
+// must ends the program if it cannot start.
+func must[T any](v T, err error) T {
+	if err != nil {
 		log.Fatal(err)
 	}
+	return v
 }

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"rescind/examples/service/servicetest"
+	"rescind/examples/internal/logouttest"
 )
 
-func TestHandler(t *testing.T) { servicetest.Try(t, handler) }
+func TestLogout(t *testing.T) { logouttest.Run(t, newApp) }
