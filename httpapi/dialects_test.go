@@ -32,7 +32,8 @@ func TestTokenSchemes(t *testing.T) {
 		wantStatus(t, send(r, "GET", "/v1/check", "Token "+raw), 200)
 		wantStatus(t, send(r, "GET", "/v1/check", "Bearer "+raw), 401)
 		wantStatus(t, send(r, "GET", "/v1/session/events?timeout=1ms", "JWT "+raw), 204)
-		for _, admin := range []string{"Bearer " + testAdmin, "JWT " + sign("scope", "ops"), "Bearer " + sign("scope", "ops")} {
+		scoped := sign("scope", "ops")
+		for _, admin := range []string{"Bearer " + testAdmin, "JWT " + scoped, "Bearer " + scoped} {
 			wantStatus(t, send(r, "GET", "/v1/cluster", admin), 200)
 		}
 

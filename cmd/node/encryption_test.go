@@ -82,7 +82,8 @@ func TestServeEncrypts(t *testing.T) {
 		return resp.StatusCode
 	}
 	for _, want := range []int{200, 409} {
-		if got := withScheme("POST", "/v1/tokens/consume", once.Token, `{"mode":"available","purpose":"reset"}`); got != want {
+		got := withScheme("POST", "/v1/tokens/consume", once.Token, `{"mode":"available","purpose":"reset"}`)
+		if got != want {
 			t.Errorf("the one-time token gets %d, want %d", got, want)
 		}
 	}

@@ -126,14 +126,14 @@ func All() []Preset {
 		NamesUser: true, Refresh: RefreshPrivate,
 		Add:      "`sid` in `PayloadFunc`",
 		Note:     "`subject-claim` must equal `IdentityKey`. With version 2, set `refresh-window` to `MaxRefresh`.",
-		Evidence: readSource,
+		Evidence: ranLibrary,
 	}, {
 		Name: "echo-jwt", Title: "Echo's JWT cookbook", OtherNames: []string{"echo", "labstack/echo-jwt"},
 		Fields: Fields{AllowNoIss: true, LenientClaims: true, AccessLifetime: 72 * time.Hour},
 		Issuer: "app", Key: "`SigningKey`",
 		Add:      "`sub`",
 		Note:     "Without `iat`, `access-lifetime` must equal the lifetime of your tokens.",
-		Evidence: readSource,
+		Evidence: ranLibrary,
 	}, {
 		Name: "jwtauth", Title: "chi's jwtauth", OtherNames: []string{"chi", "go-chi/jwtauth"},
 		Fields: Fields{AllowNoIss: true, LenientClaims: true, AllowNoExp: true, SubjectClaim: "user_id"},
@@ -141,7 +141,7 @@ func All() []Preset {
 		NamesUser: true,
 		Add:       "`jti`",
 		Note:      "Tokens need `SetIssuedNow`, or else `SetExpiryIn` and `access-lifetime`.",
-		Evidence:  readSource,
+		Evidence:  ranLibrary,
 	}, {
 		Name: "strapi", Title: "Strapi",
 		Fields: Fields{
