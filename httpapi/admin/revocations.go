@@ -10,6 +10,7 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/internal/logout"
 	"rescind/internal/problem"
+	"rescind/internal/userfile"
 	"rescind/token"
 )
 
@@ -131,7 +132,7 @@ func (e *Endpoints) byToken(req *revocationRequest) (rev rescind.Revocation, bef
 // verifyNamed verifies a token that an administrator names. Its signature is checked, because an
 // unchecked token could name any token of anybody.
 func (e *Endpoints) verifyNamed(raw string) (*token.Verified, error) {
-	verified, err := e.Verify(raw)
+	verified, err := e.Verify(userfile.Token(raw))
 	switch {
 	case err == nil:
 		return verified, nil

@@ -230,7 +230,7 @@ func guessIDColumn(header []string, at positions, scope role) (int, error) {
 	case unknownToken:
 	case len(at[roleID]) > 0:
 		found = at[roleID]
-	case len(at[""]) == 0 && scope == "":
+	case scope == "" && isListOfBroadScope(header, at):
 		found = slices.Concat(at[roleSub], at[roleClientID], at[roleKID])
 	}
 	if len(found) != 1 {
@@ -238,6 +238,13 @@ func guessIDColumn(header []string, at positions, scope role) (int, error) {
 			listColumns(header))
 	}
 	return found[0], nil
+}
+
+// isListOfBroadScope reports whether a column of users, clients or keys is what the table lists. It may instead
+// describe tokens that an unknown column identifies.
+func isListOfBroadScope(header []string, at positions) bool {
+	hasUnknown := slices.ContainsFunc(at[""], func(position int) bool { return header[position-1] != "" })
+	return !hasUnknown || len(at[roleCutoff]) > 0 || plainName(header[0]) == "sub"
 }
 
 // isAboutTokens reports whether an unknown column may hold the real identifier.
@@ -270,6 +277,9 @@ func (c *columns) describe(header []string) []string {
 		note += ", and column " + nameOf(header, c.expires) + " as its expiry"
 	} else if len(header) > 1 {
 		note += "; no column is the expiry, so the revocations last for tokens.max-lifetime (see --expires-column)"
+	}
+	if c.scopeName == "sub" && c.cutoff == 0 {
+		return []string{note, "no column is named issued_before, so each user is logged out everywhere as of now"}
 	}
 	if slices.Equal(slices.Sorted(slices.Values(header)), outstandingTokens) {
 		return []string{note, "these are the columns of simplejwt's token_blacklist_outstandingtoken, which lists " +

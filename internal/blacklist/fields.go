@@ -90,16 +90,16 @@ func unquoteItem(text string) string {
 
 // decoration matches the lines that psql, mysql, sqlite3 and redis-cli print around their rows.
 var decoration = regexp.MustCompile(`^\s*(` + strings.Join([]string{
-	`[-+|=: ]*(--|==)[-+|=: ]*`, `[─┌┬┐├┼┤└┴┘]+`,
+	`[-+|=: ]*(--|==)[-+|=: ]*`, `[─┌┬┐├┼┤└┴┘]+`, "```\\w*",
 	`\(\d+ \pL+( affected)?\)`, `\d+ rows? in set.*`, `Empty set.*`, `COPY \d+`, `\\\.`,
 	`(\d+\) )?\(empty (array|set|list or set)\)`, `\S+:\d+(\[\d+\])?> .*`,
 }, "|") + `)\s*$`)
 
-// isDecoration reports whether text is a rule, a count of rows or a prompt.
+// isDecoration reports whether text is a rule, a count of rows, a prompt or a Markdown fence.
 func isDecoration(text string) bool {
 	// The expression is slow, and nearly every row differs from all its forms in the first few bytes.
 	start := text[:min(len(text), 6)]
-	plain := !strings.ContainsAny(start, "-+=(\\─ ") && !strings.Contains(text, "> ") && !strings.HasSuffix(text, ")")
+	plain := !strings.ContainsAny(start, "-+=(\\─ `") && !strings.Contains(text, "> ") && !strings.HasSuffix(text, ")")
 	return !plain && decoration.MatchString(text)
 }
 

@@ -53,7 +53,7 @@ func wholeToken(text string) (string, bool) {
 var (
 	roundedNumber = regexp.MustCompile(`^(\d([.,]\d+[eE][+-]?|[eE][+-])\d{1,3}|\d{15}0{3,})$`)
 	// An address such as 10.100.200.250 has four groups, and is left alone.
-	formattedNumber = regexp.MustCompile(`^(\d+[.,]0+|\d{1,3}(,\d{3})+|\d{1,3}(\.\d{3}){1,2}|'\d+)$`)
+	formattedNumber = regexp.MustCompile(`^(\d+[.,]0+|\d{1,3}([, ]\d{3})+|\d{1,3}(\.\d{3}){1,2}|'\d+)$`)
 	cellError       = regexp.MustCompile(`^#(#+|[A-Z/0]+[!?]|N/A)$`)
 	escape          = regexp.MustCompile(`\\\\|\\[rnt]$|^\\x`)
 	partOfToken     = regexp.MustCompile(`(^|[^A-Za-z\d])eyJ[\w-]{12}`)
@@ -66,7 +66,7 @@ var errRounded = errors.New("the identifier is a number that a spreadsheet has r
 func isRounded(id string) bool { return startsNumber(id) && roundedNumber.MatchString(id) }
 
 // startsNumber is a quick test that spares most identifiers the regular expressions.
-func startsNumber(id string) bool { return strings.Trim(id, "0123456789.,eE+-'") == "" }
+func startsNumber(id string) bool { return strings.Trim(id, "0123456789.,eE+-' ") == "" }
 
 // findDamage returns an error if id shows signs that it was changed on its way from the database.
 func findDamage(id string) error {

@@ -165,6 +165,9 @@ func TestColumns(t *testing.T) {
 		"two expiries":      {text: "jti,exp,expires_at\na,,\n", want: "0 !--expires-column"},
 		"tokens or users":   {text: "jti,user_id\na,7\n", want: "0 !--id-column", opts: subs},
 		"users":             {text: "id,user_id,issued_before\n1,7,1798711200\n", want: "2 sub 7 END", opts: subs},
+		"users who stay":    {text: "Note,user_id,issued_before\nx,7,\n", want: "2 !issued_before is empty"},
+		"a last separator":  {text: "user_id;\n7;\n", want: "2 sub 7"},
+		"Markdown fence":    {text: "```csv\nsub,Note\n7,x\n```\n", want: "3 sub 7"},
 		"OAuth scopes":      {text: "jti,scope\na,read\n", want: "2 jti a"},
 		"scopes": {
 			text: "scope,id,iss\nSID,s,\n,7,x\nuser,7,\n", want: "2 sid s i / 3 sub 7 x / 4 !scope must be",
@@ -215,7 +218,8 @@ func TestLists(t *testing.T) {
 func TestDamagedIdentifiersFail(t *testing.T) {
 	for id, cause := range map[string]string{
 		"1.23E+15": "rounded", `"1,23E+15"`: "rounded", "1e+21": "rounded", "1234567890123450000": "rounded",
-		"7.0": "formatted", `"1,234"`: "formatted", "#NAME?": "spreadsheet", "####": "spreadsheet", "abc...": "cut short",
+		"7.0": "formatted", "1 234": "formatted",
+		`"1,234"`: "formatted", "#NAME?": "spreadsheet", "####": "spreadsheet", "abc...": "cut short",
 		`a\r`: "backslash", "a\u200bb": "U+200B", "a\x00": "U+0000", "Zo\xeb": "UTF-8", "a b": "blank",
 	} {
 		check(t, map[string]file{id: {text: "jti,exp\n" + id + ",\n12e34,\n", want: "2 !" + cause + " / 3 jti 12e34"}})

@@ -41,6 +41,9 @@ func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
 		return body.text("token", id).close()
 	case id == "" && scope != "iss":
 		return nil, errors.New("the row has no identifier")
+	case c.lacksCutoff(scope, field(c.cutoff)):
+		return nil, errors.New("issued_before is empty, which would log the user out as of now; export only users " +
+			"who have logged out")
 	}
 	if err := c.checkIdentifier(id, scope, opts); err != nil {
 		return nil, err
@@ -56,6 +59,11 @@ func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
 		return nil, err
 	}
 	return body.close()
+}
+
+// lacksCutoff reports whether a row of a table of users has no time of logout, although the table has such a column.
+func (c *columns) lacksCutoff(scope, value string) bool {
+	return scope == "sub" && c.scope == 0 && c.cutoff > 0 && value == ""
 }
 
 // checkIdentifier returns an error if id is not what the column is taken for.

@@ -37,6 +37,7 @@ func newTable(lines *lines, opts *Options) (*table, error) {
 	} else if first, ok := t.firstRow(); ok {
 		t.columns, err = t.withoutHeader(first, candidates)
 	} else {
+		t.notes = []string{"the file has no rows; check that the export has worked"}
 		return t, nil
 	}
 	if err != nil {
