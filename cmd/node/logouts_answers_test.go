@@ -139,11 +139,11 @@ func (r httpAnswer) ofPage() answer {
 	}
 	a := answer{seen: fmt.Sprint(r.status, " ", result)}
 	switch {
-	case result == "Revoked":
+	case result == "Revoked", result == "Suspended":
 		a.reply = replyDone
 	case strings.Contains(result, "some nodes have not confirmed"):
 		a.reply = replyUnconfirmed
-	case strings.Contains(result, "is not confirmed"):
+	case strings.Contains(result, "is not confirmed"), strings.Contains(result, "to suspend has failed"):
 		a.reply = replyUnavailable
 	}
 	return a

@@ -27,8 +27,8 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	}
 	if f.Action != "" {
 		return dashboard.Plan{
-			Action: f.Action, Revocation: rescind.Revocation{Key: rev.Key}, Until: f.Until, Ack: f.Ack, Reason: f.Reason,
-			Warnings: e.Logout.Warnings.Of(rev.Key),
+			Action: f.Action, Revocation: rescind.Revocation{Key: rev.Key}, Until: f.Until, Ack: f.Ack,
+			Reason: f.Reason, Warnings: e.Logout.Warnings.Of(rev.Key),
 		}, rev.Validate()
 	}
 	_, until, err := rev.Times(time.Now(), e.maxLifetime())

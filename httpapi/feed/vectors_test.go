@@ -64,6 +64,14 @@ var specification = []string{
 		"is refused for the form of a claim.",
 	"A vector with decisions has the records of suspensions and reinstatements. Each decision lists the digest of " +
 		"its subject, its stamp and its end.",
+	"For each name of scope sub, also look up two more digests: A, the name's digest with its last byte XOR 8, and " +
+		"B, with XOR 16. Their issued_before is stamp * 2^21 + code. Without a record of A, neither refuses a token.",
+	"To get the end, go through the tiers (unit in milliseconds, number of codes) (1, 32768), (1, 32768), " +
+		"(1000, 1209602), (60000, 527042) and (900000, 175682). While code is at least the tier's number, subtract " +
+		"that number and take the next tier. The end is (stamp div unit + code) * unit. After the last tier, it is " +
+		"stamp plus 1,830 days. The first two tiers are reinstatements, and all other codes are suspensions.",
+	"A refuses the tokens that were issued up to its end. If A is a suspension and B has a greater stamp, the " +
+		"earlier of the two ends counts.",
 }
 
 // vectorFile is the form of docs/reference/tokens.json.

@@ -71,7 +71,9 @@ func (s *Service) suspend(
 		return receipt, err
 	}
 	_, failure := Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
-	if !Stored(failure) && !errors.Is(failure, rescind.ErrPending) { // a follower delivers what is pending
+	// An unconfirmed suspension has taken all of the caller's time, and its error already asks for a retry. A follower
+	// delivers a pending logout by itself.
+	if err == nil && !Stored(failure) && !errors.Is(failure, rescind.ErrPending) {
 		return rescind.Receipt{}, failure
 	}
 	return receipt, err

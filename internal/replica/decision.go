@@ -82,8 +82,9 @@ func (r *Replica) Decide(
 		return rescind.Receipt{}, err
 	}
 	if next.Kind == decision.Suspend { // last, so that watchers find the subject suspended when they are called
-		if err := logOut(rescind.MillisOf(now)); !records.Stored(err) {
-			return rescind.Receipt{}, err
+		// An unconfirmed decision has taken all of the caller's time, and its error already asks for a retry.
+		if failure := logOut(rescind.MillisOf(now)); err == nil && !records.Stored(failure) {
+			return rescind.Receipt{}, failure
 		}
 	}
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
