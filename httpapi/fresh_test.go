@@ -88,7 +88,7 @@ func TestCheckWithAVersion(t *testing.T) {
 	r.node.verdict = rescind.Revoked
 	for _, value := range []string{"1-1", "behind", "busy", "x", ""} {
 		wantProblem(t, r.ask("/v1/check", raw, "Rescind-Version", value), problem.Token, "")
-		if rec := r.introspectWith(raw, "Rescind-Version", value); rec.Body.String() != `{"active":false}` {
+		if rec := r.introspectWith(raw, "Rescind-Version", value); rec.Body.String() != `{"active":false}`+"\n" {
 			t.Errorf("%q: %s", value, rec.Body)
 		}
 	}

@@ -78,7 +78,7 @@ func FuzzIntrospect(f *testing.F) {
 		switch rec.Code {
 		case http.StatusOK:
 			form, _ := url.ParseQuery(body)
-			if answer != `{"active":false}` && !genuine(form.Get("token")) {
+			if answer != `{"active":false}`+"\n" && !genuine(form.Get("token")) {
 				t.Fatalf("%q: %s", body, answer)
 			}
 		case http.StatusBadRequest, http.StatusRequestEntityTooLarge:

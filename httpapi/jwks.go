@@ -2,8 +2,8 @@ package httpapi
 
 import (
 	"net/http"
-	"strconv"
 
+	"rescind/httpapi/wire"
 	"rescind/internal/problem"
 )
 
@@ -20,10 +20,7 @@ func (f *router) getJWKS(w http.ResponseWriter, _ *http.Request) error {
 	if err != nil {
 		return err
 	}
-	h := w.Header()
-	h.Set("Cache-Control", "public, max-age=60")
-	h.Set("Content-Type", "application/jwk-set+json")
-	h.Set("Content-Length", strconv.Itoa(len(set)))
-	w.Write(set) // a client that has gone away needs no answer
+	w.Header().Set("Cache-Control", "public, max-age=60")
+	wire.WriteEncoded(w, http.StatusOK, "application/jwk-set+json", set)
 	return nil
 }

@@ -164,7 +164,7 @@ func TestIntrospectInactiveSaysNothingElse(t *testing.T) {
 	} {
 		rec := r.form("/oauth2/introspect", testAdmin, "token="+raw)
 		wantStatus(t, rec, http.StatusOK)
-		if got := rec.Body.String(); got != `{"active":false}` {
+		if got := rec.Body.String(); got != `{"active":false}`+"\n" {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

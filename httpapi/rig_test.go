@@ -133,6 +133,10 @@ func checkAnswer(t testing.TB, rec *httptest.ResponseRecorder) {
 	if got := rec.Header().Get("X-Content-Type-Options"); got != "nosniff" {
 		t.Errorf("X-Content-Type-Options is %q", got)
 	}
+	isJSON := strings.Contains(rec.Header().Get("Content-Type"), "json")
+	if body := rec.Body.String(); isJSON && body != "" && !strings.HasSuffix(body, "\n") {
+		t.Errorf("the JSON does not end with a newline: %.200s", body)
+	}
 	if rec.Header().Get("Cache-Control") == "" {
 		t.Error("no Cache-Control")
 	}

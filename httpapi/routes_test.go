@@ -53,7 +53,7 @@ func TestReadiness(t *testing.T) {
 	wantStatus(t, r.do("HEAD", "/readyz", "", "", ""), http.StatusOK)
 	rec := r.do("GET", "/readyz", "", "", "")
 	wantStatus(t, rec, http.StatusOK)
-	if got := rec.Body.String(); got != `{"ready":true,"reasons":[],"staleness_ms":0}` {
+	if got := rec.Body.String(); got != `{"ready":true,"reasons":[],"staleness_ms":0}`+"\n" {
 		t.Error(got)
 	}
 	r.node.status.Ready = false
@@ -61,7 +61,7 @@ func TestReadiness(t *testing.T) {
 	r.node.status.Staleness = cluster.Staleness{}
 	rec = r.do("GET", "/readyz", "", "", "")
 	wantStatus(t, rec, http.StatusServiceUnavailable)
-	if got := rec.Body.String(); got != `{"ready":false,"reasons":["loading"],"staleness_ms":null}` {
+	if got := rec.Body.String(); got != `{"ready":false,"reasons":["loading"],"staleness_ms":null}`+"\n" {
 		t.Error(got)
 	}
 	wantStatus(t, r.do("GET", "/healthz", "", "", ""), http.StatusOK)
@@ -126,7 +126,7 @@ func TestJWKS(t *testing.T) {
 	})
 	rec := r.do("GET", "/.well-known/jwks.json", "", "", "")
 	wantStatus(t, rec, http.StatusOK)
-	if rec.Body.String() != `{"keys":[]}` || rec.Header().Get("Cache-Control") != "public, max-age=60" ||
+	if rec.Body.String() != `{"keys":[]}`+"\n" || rec.Header().Get("Cache-Control") != "public, max-age=60" ||
 		rec.Header().Get("Content-Type") != "application/jwk-set+json" {
 		t.Errorf("%s %v", rec.Body, rec.Header())
 	}

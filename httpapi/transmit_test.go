@@ -211,7 +211,7 @@ func TestSSFConfiguration(t *testing.T) {
 		`"status_endpoint":"https://rescind.example/v1/security-events/status",` +
 		`"verification_endpoint":"https://rescind.example/v1/security-events/verify",` +
 		`"authorization_schemes":[{"spec_urn":"urn:ietf:rfc:6749"},{"spec_urn":"urn:ietf:rfc:6750"}],` +
-		`"default_subjects":"ALL"}`
+		`"default_subjects":"ALL"}` + "\n"
 	if got := rec.Body.String(); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}
@@ -262,7 +262,7 @@ func TestALongPollOutlastsTheServersDeadlines(t *testing.T) {
 	r.api.Drain()
 	select {
 	case got := <-polled:
-		if got != `{"sets":{}}` {
+		if got != `{"sets":{}}`+"\n" {
 			t.Error(got)
 		}
 	case <-time.After(10 * time.Second):

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"fmt"
@@ -37,7 +38,7 @@ func (c *client) explain(ctx context.Context, e env, raw string) error {
 		return fmt.Errorf("read the node's answer: %w", err)
 	}
 	if c.json {
-		if _, err := e.stdout.Write(legibleJSON(answer)); err != nil {
+		if _, err := fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer))); err != nil {
 			return err
 		}
 	} else if err := v.print(e); err != nil {

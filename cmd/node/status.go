@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -296,7 +297,7 @@ func showCluster(
 		return v, fmt.Errorf("read the node's answer: %w", err)
 	}
 	if c.json {
-		_, err := e.stdout.Write(legibleJSON(answer))
+		_, err := fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
 		return v, err
 	}
 	w := tabwriter.NewWriter(e.stdout, 0, 8, 2, ' ', 0)

@@ -132,8 +132,7 @@ func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 
 // writeRaw answers with JSON.
 func writeRaw(w http.ResponseWriter, body []byte) {
-	w.Header().Set("Content-Type", "application/json")
-	w.Write(body) // #nosec G705 -- JSON, and sent as such; a client that has gone needs no answer
+	wire.WriteEncoded(w, http.StatusOK, "application/json", body)
 }
 
 // verificationRequest is the body of a request for a verification event (Shared

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"bytes"
 	"mime"
 	"net/http"
 	"strconv"
@@ -11,27 +12,31 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// writeJSON answers with v as JSON.
-func Write(w http.ResponseWriter, status int, v any) {
-	writeBody(w, status, "application/json", v)
-}
-
-// writeBody answers with v in JSON of the given media type. The body is
-// complete before the first byte leaves, so that no answer breaks off in the
+// Write answers with v as JSON. The body is complete before the first byte leaves, so that no answer breaks off in the
 // middle with a status that promised success.
-func writeBody(w http.ResponseWriter, status int, mediaType string, v any) {
+func Write(w http.ResponseWriter, status int, v any) {
 	// Names come from other members, and an odd byte in one of them must not
 	// hide all the rest.
 	body, err := json.Marshal(v, jsontext.AllowInvalidUTF8(true))
 	if err != nil {
 		panic(err) // every type that is passed here can be written
 	}
+	WriteEncoded(w, status, "application/json", body)
+}
+
+// WriteEncoded answers with JSON that is already encoded. It ends the body with a newline, so that a shell's prompt
+// starts on a line of its own. It does not change body.
+func WriteEncoded(w http.ResponseWriter, status int, mediaType string, body []byte) {
+	body = bytes.TrimSuffix(body, newline)
 	h := w.Header()
 	h.Set("Content-Type", mediaType)
-	h.Set("Content-Length", strconv.Itoa(len(body)))
+	h.Set("Content-Length", strconv.Itoa(len(body)+len(newline)))
 	w.WriteHeader(status)
-	w.Write(body) // a client that has gone away needs no answer
+	w.Write(body) // #nosec G705 -- JSON, and sent as such; a client that has gone needs no answer
+	w.Write(newline)
 }
+
+var newline = []byte("\n")
 
 // millis shows a duration as a number of milliseconds with the precision of a
 // microsecond, the unit that every member called *_ms has.
