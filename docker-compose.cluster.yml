@@ -9,6 +9,13 @@
 #   docker compose -f docker-compose.cluster.yml exec node1 /rescind keys token --dir /keys --user ada --device phone
 #   docker compose -f docker-compose.cluster.yml exec node1 /rescind keys admin --dir /keys
 #
+# The profile "api" adds three replicas of examples/api, a Go service that embeds a follower,
+# on the ports 9001 to 9003. They accept the tokens of "keys token":
+#
+#   docker compose -f docker-compose.cluster.yml --profile api up --build
+#   curl -X POST 127.0.0.1:9001/logout --oauth2-bearer "$TOKEN"
+#   curl 127.0.0.1:9003/hello --oauth2-bearer "$TOKEN"
+#
 # How fast is this cluster, and does every logout hold? With the cluster up:
 #
 #   docker compose -f docker-compose.cluster.yml --profile bench run --rm window
@@ -18,7 +25,7 @@
 # mount a folder that user 65532 may write, as -v "$PWD/pages:/pages", and add
 # --out /pages/load.html.
 #
-# Set NODE1_PORT, NODE2_PORT or NODE3_PORT where a port is taken.
+# Set NODE1_PORT, API1_PORT and so on where a port is taken.
 
 x-node: &node
   image: ${NODE_IMAGE:-rescind:local}
@@ -91,13 +98,13 @@ x-follower: &follower
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   depends_on:
-    keys: {condition: service_completed_successfully}
+    copy-keys: {condition: service_completed_successfully}
   healthcheck:
     test: ["CMD", "/rescind", "healthcheck"]
     interval: 2s
     timeout: 4s
     retries: 15
-  volumes: ["keys:/keys:ro", "./deploy/follower-issuers.yaml:/etc/rescind/issuers.yaml:ro"]
+  volumes: ["follower-keys:/keys:ro", "./deploy/follower-issuers.yaml:/etc/rescind/issuers.yaml:ro"]
 
 x-follows: &follows
   RESCIND_CLUSTER_FOLLOW: dns+node1:7947,dns+node2:7947,dns+node3:7947
@@ -105,8 +112,18 @@ x-follows: &follows
   RESCIND_ADMIN_TOKEN_FILE: /keys/admin.token
   RESCIND_TOKENS_ISSUERS: /etc/rescind/issuers.yaml
 
+x-api: &api
+  image: ${API_IMAGE:-rescind-api:local}
+  profiles: [api]
+  restart: unless-stopped
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  environment: {PARENTS: "dns+node1:7947,dns+node2:7947,dns+node3:7947", KEYS: /keys}
+  volumes: ["api-keys:/keys:ro"]
+
 x-nats: &nats
-  image: nats:2.12-alpine
+  image: &nats-image nats:2.15.4-alpine
   restart: unless-stopped
   healthcheck:
     test: ["CMD", "wget", "-q", "-O", "/dev/null", "http://127.0.0.1:8222/healthz"]
@@ -128,6 +145,27 @@ services:
     security_opt: ["no-new-privileges:true"]
     healthcheck: {disable: true}
     volumes: ["keys:/keys"]
+
+  # Followers must not see the cluster key or the signing keys, so each kind gets a volume
+  # with only its own files. The NATS image is used for its shell; Rescind's image has none.
+  copy-keys:
+    image: *nats-image
+    profiles: [fleet, api]
+    entrypoint: ["/bin/sh", "-ec"]
+    command:
+      - |
+        cd /keys
+        cp -p jwks.json follower.key /api-keys
+        cp -p jwks.json follower.key admin.token /follower-keys
+        cp -p jwks.json relay.key admin.token /relay-keys
+    network_mode: none
+    read_only: true
+    cap_drop: [ALL]
+    cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+    security_opt: ["no-new-privileges:true"]
+    depends_on:
+      keys: {condition: service_completed_successfully}
+    volumes: ["keys:/keys:ro", "api-keys:/api-keys", "follower-keys:/follower-keys", "relay-keys:/relay-keys"]
 
   nats1:
     <<: *nats
@@ -174,11 +212,35 @@ services:
     <<: *follower
     environment:
       {<<: *follows, RESCIND_NODE_NAME: relay, RESCIND_FOLLOW_KEY_FILE: /keys/relay.key, RESCIND_FOLLOW_LISTEN: "0.0.0.0:7947"}
+    volumes: ["relay-keys:/keys:ro", "./deploy/follower-issuers.yaml:/etc/rescind/issuers.yaml:ro"]
 
   follower2:
     <<: *follower
     environment: {<<: *follows, RESCIND_NODE_NAME: follower2, RESCIND_CLUSTER_FOLLOW: "dns+relay:7947"}
     ports: ["127.0.0.1:${FOLLOWER2_PORT:-8092}:8080"]
+
+  # api1 builds the image of all three replicas.
+  api1:
+    <<: *api
+    build: {context: ., dockerfile: deploy/Dockerfile, target: api}
+    command: ["api1:9000"]
+    depends_on:
+      copy-keys: {condition: service_completed_successfully}
+    ports: ["127.0.0.1:${API1_PORT:-9001}:9000"]
+
+  api2:
+    <<: *api
+    pull_policy: never
+    command: ["api2:9000"]
+    depends_on: [api1]
+    ports: ["127.0.0.1:${API2_PORT:-9002}:9000"]
+
+  api3:
+    <<: *api
+    pull_policy: never
+    command: ["api3:9000"]
+    depends_on: [api1]
+    ports: ["127.0.0.1:${API3_PORT:-9003}:9000"]
 
   # The window: from a logout on one node to the refusal on each other.
   window:
@@ -217,6 +279,9 @@ services:
 
 volumes:
   keys:
+  api-keys:
+  follower-keys:
+  relay-keys:
   data1:
   data2:
   data3:

@@ -26,6 +26,15 @@ COPY --from=bench-build --chown=65532:65532 /out/data /tmp
 USER 65532:65532
 ENTRYPOINT ["/bench"]
 
+# The example service, for the profile "api": --target api.
+FROM build AS api-build
+RUN CGO_ENABLED=0 go build -trimpath -ldflags "-s -w" -o /out/api examples/api/main.go
+
+FROM scratch AS api
+COPY --from=api-build /out/api /api
+USER 65532:65532
+ENTRYPOINT ["/api"]
+
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY LICENSE NOTICE /

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
@@ -24,10 +23,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"rescind/cluster"
+	"rescind/follow/stream"
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi"
 	"rescind/httpapi/dashboard"
 	"rescind/internal/atomicfile"
+	"rescind/internal/keys"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -176,16 +177,23 @@ func listenInRow(addr string, n int) ([]net.Listener, error) {
 
 func (d *dev) keyFile() string { return filepath.Join(d.dir, issuerFile) }
 
-func (d *dev) jwksFile() string { return filepath.Join(d.dir, "jwks.json") }
+// followerKeysDir holds the two files that a follower needs, under the names that 'keys generate' gives them.
+func (d *dev) followerKeysDir() string { return filepath.Join(d.dir, "follower-keys") }
 
-// publishKeys writes the demo issuer's public keys for the example service.
-func (d *dev) publishKeys() error {
+func (d *dev) writeFollowerKeys() error {
 	set, err := d.keys.JWKS()
 	if err != nil {
 		return err
 	}
-	if _, err := atomicfile.Write(d.jwksFile(), 0o644, bytes.NewReader(set)); err != nil {
-		return fmt.Errorf("store the demo issuer's public keys: %w", err)
+	if err := os.MkdirAll(d.followerKeysDir(), 0o700); err != nil {
+		return fmt.Errorf("create the directory of the followers' keys: %w", err)
+	}
+	key := stream.DeriveKeys(keys.Secret(nil), devCluster).FollowerText() + "\n"
+	for name, content := range map[string]string{"follower.key": key, "jwks.json": string(set)} {
+		path := filepath.Join(d.followerKeysDir(), name)
+		if _, err := atomicfile.Write(path, 0o600, strings.NewReader(content)); err != nil {
+			return fmt.Errorf("store the followers' keys: %w", err)
+		}
 	}
 	return nil
 }
@@ -204,7 +212,7 @@ func (d *dev) start(listeners []net.Listener) (err error) {
 	if d.keys, err = devKeys(d.keyFile()); err != nil {
 		return err
 	}
-	if err := d.publishKeys(); err != nil {
+	if err := d.writeFollowerKeys(); err != nil {
 		return err
 	}
 	if d.members, d.whyOpen, err = devMembers(d.dir, d.nodes); err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"log/slog"
 	"net"
 	"net/http"
 	"os"
@@ -59,8 +60,12 @@ func (d devRun) follow(t *testing.T) *follower.Node {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), within)
 	defer cancel()
+	key, err := os.ReadFile(filepath.Join(d.find(`KEYS='(.*?)'`), "follower.key"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	n, err := follower.Open(ctx, follower.Config{
-		Parents: []string{d.find(`PARENTS='(.*?)'`)}, Key: d.find(`FOLLOWER_KEY='(.*?)'`),
+		Parents: []string{d.find(`PARENTS='(.*?)'`)}, Key: string(key), Logger: slog.New(slog.DiscardHandler),
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -189,7 +194,8 @@ func TestDevRefusesBadFlags(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		args := []string{"dev", "--nodes", "1", "--http", "127.0.0.1:0", c.flag, c.value}
-		if code := run(t.Context(), env{args, nil, &out, &out}); code != c.code || !strings.Contains(out.String(), c.says) {
+		code := run(t.Context(), env{args, nil, &out, &out})
+		if code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%s %s: exit code %d and %q; want %d and %q", c.flag, c.value, code, &out, c.code, c.says)
 		}
 	}

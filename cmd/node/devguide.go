@@ -5,9 +5,7 @@ import (
 	"io"
 	"strings"
 
-	"rescind/follow/stream"
 	"rescind/httpapi/dashboard"
-	"rescind/internal/keys"
 )
 
 // printGuide prints what to try.
@@ -60,10 +58,9 @@ See the cluster as node1 sees it, with how long logouts took to propagate:
 // exampleLine is the shell command that starts three replicas of examples/api as followers. xargs keeps them in the
 // foreground, so that Ctrl-C stops all three.
 func (d *dev) exampleLine() string {
-	key := stream.DeriveKeys(keys.Secret(nil), devCluster).FollowerText()
-	return fmt.Sprintf("export PARENTS=%s FOLLOWER_KEY=%s JWKS_FILE=%s; "+
+	return fmt.Sprintf("export PARENTS=%s KEYS=%s; "+
 		"echo localhost:9001 localhost:9002 localhost:9003 | xargs -n1 -P3 go run examples/api/main.go",
-		shellQuote(d.follow), shellQuote(key), shellQuote(d.jwksFile()))
+		shellQuote(d.follow), shellQuote(d.followerKeysDir()))
 }
 
 func shellQuote(s string) string { return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'" }

@@ -28,8 +28,8 @@ func loadDevTrust(path string, log *slog.Logger) (devTrust, error) {
 	}
 	for k, i := range cfg.Tokens.Issuers {
 		if i.Issuer == demoIssuer {
-			return devTrust{}, fmt.Errorf("tokens.issuers[%d] is %s, which dev runs itself with keys of its own; remove "+
-				"that entry", k, demoIssuer)
+			return devTrust{}, fmt.Errorf("tokens.issuers[%d] is %s, which dev runs itself with keys of its own; "+
+				"remove that entry", k, demoIssuer)
 		}
 		if i.EventsPollURL != "" {
 			log.Warn(fmt.Sprintf("tokens.issuers[%d].events-poll-url has no effect in dev; use 'rescind serve'", k))

@@ -100,14 +100,14 @@ services:
     volumes: ["keys:/keys"]
 
   nats-a:
-    image: nats:2.12-alpine
+    image: nats:2.15.4-alpine
     command: ["--config", "/etc/nats/nats.conf"]
     restart: unless-stopped
     networks: [region-a, wan]
     volumes: ["./nats-a.conf:/etc/nats/nats.conf:ro"]
 
   nats-b:
-    image: nats:2.12-alpine
+    image: nats:2.15.4-alpine
     command: ["--config", "/etc/nats/nats.conf"]
     restart: unless-stopped
     networks: [region-b, wan]

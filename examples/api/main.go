@@ -19,11 +19,15 @@ func main() {
 	if len(os.Args) != 2 {
 		log.Fatal("usage: api HOST:PORT")
 	}
+	key, err := os.ReadFile(os.Getenv("KEYS") + "/follower.key")
+	if err != nil {
+		log.Fatal("set KEYS to the directory with follower.key and jwks.json: ", err)
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	node, err := follower.Open(ctx, follower.Config{
 		Parents: strings.Split(os.Getenv("PARENTS"), ","),
-		Key:     os.Getenv("FOLLOWER_KEY"),
+		Key:     string(key),
 		Name:    os.Args[1],
 	})
 	if err != nil {
@@ -33,7 +37,7 @@ func main() {
 		Checker: node,
 		Issuers: []token.TrustedIssuer{{
 			Issuer: "https://demo.rescind.invalid", Audience: []string{"demo"},
-			Algorithms: []string{"ES256"}, JWKSFile: os.Getenv("JWKS_FILE"),
+			Algorithms: []string{"ES256"}, JWKSFile: os.Getenv("KEYS") + "/jwks.json",
 		}},
 	})
 	if err != nil {
