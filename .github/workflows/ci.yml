@@ -1,0 +1,46 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  # .ci/run installs Debian packages as root, so it runs in a container. There it skips the steps that need Docker.
+  checks:
+    runs-on: ubuntu-24.04
+    container:
+      image: golang:1.26-bookworm
+      options: --init
+    timeout-minutes: 100
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the checks compare this tree with the commits in .ci/releases
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: .ci/run
+
+  containers:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@v5
+        with:
+          go-version-file: go.mod
+      - run: sudo apt-get update && sudo apt-get install -y busybox-static
+      # With the real images present, .ci/images makes no stand-ins.
+      - run: docker pull golang:1.26 && docker pull "$(grep -om1 'nats:[0-9.]*-alpine' docker-compose.cluster.yml)"
+      - run: .ci/step image
+      - run: .ci/step containers

@@ -1,0 +1,24 @@
+# Shortcuts for everyday work. .ci/run has all the checks.
+
+# go install would name the program "node", after its directory.
+PROGRAM = rescind$(shell go env GOEXE)
+INSTALL_DIR = $(or $(GOBIN),$(shell go env GOBIN),$(shell go env GOPATH | cut -d: -f1)/bin)
+
+.PHONY: build install test lint bench
+
+build:
+	go build -o bin/$(PROGRAM) ./cmd/node
+
+install:
+	go build -o "$(INSTALL_DIR)/$(PROGRAM)" ./cmd/node
+
+test:
+	go test ./...
+
+lint:
+	.ci/step formatted
+	.ci/step vet
+	.ci/step static
+
+bench:
+	go run ./bench all --quick
