@@ -95,7 +95,8 @@ func (b *browser) watch(event any) {
 	case *runtime.EventConsoleAPICalled:
 		wrong = fmt.Sprintf("console: %s", e.Type)
 	case *network.EventRequestWillBeSent:
-		if u := e.Request.URL; !strings.HasPrefix(u, b.base+"/") && !strings.HasPrefix(u, "data:,") {
+		// A data URL leaves no machine. Chromium loads the icon of a date field from one.
+		if u := e.Request.URL; !strings.HasPrefix(u, b.base+"/") && !strings.HasPrefix(u, "data:") {
 			wrong = "a request to elsewhere: " + u
 		}
 	}
@@ -201,11 +202,16 @@ func (b *browser) size(width, height int64, theme string) {
 	})
 }
 
-// fits asserts that a page is not wider than the window.
+// fits asserts that a page is not wider than the window, and that no table is cut off.
 func (b *browser) fits(width int) {
 	b.t.Helper()
 	if got := ask(b, chromedp.Evaluate[int]("document.documentElement.scrollWidth")); got > width {
 		b.t.Errorf("the page is %d pixels wide in a window of %d", got, width)
+	}
+	const cutOff = `[...document.querySelectorAll("table")].filter(t => t.parentElement.scrollWidth >
+		t.parentElement.clientWidth).map(t => t.innerText.slice(0, 40))`
+	if got := ask(b, chromedp.Evaluate[[]string](cutOff)); len(got) > 0 {
+		b.t.Errorf("in a window of %d pixels, these tables are cut off: %q", width, got)
 	}
 }
 
@@ -213,7 +219,7 @@ func (b *browser) fits(width int) {
 // what is to be seen on both, in both themes.
 func (b *browser) picture(name string) {
 	b.t.Helper()
-	for _, width := range []int{400, 1280} {
+	for _, width := range []int{375, 1280} {
 		b.size(int64(width), 900, "light")
 		b.fits(width)
 		if *pictures == "" {
