@@ -2,7 +2,8 @@
 
 // Record makes a released commit write everything that a node stores, and packs it into the zip file that its
 // argument names. .ci/record-release runs it inside the source of that commit, so it uses only what every release has.
-// follow/follower/released_test.go reads the result, and repeats the key and the tokens of this program.
+// follow/follower/integration/released_test.go reads the result, and repeats the key and the tokens of
+// this program.
 //
 //	recorded-at   the time at which the recording ended, in RFC 3339
 //	data/         the data directory of a member with strict one-time tokens

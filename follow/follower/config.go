@@ -50,7 +50,8 @@ type Config struct {
 	// Logger receives what an operator should know. nil means slog.Default().
 	Logger *slog.Logger
 
-	wall func() time.Time // the wall clock, which tests set; nil means time.Now
+	// Now is the wall clock, as in cluster.Config; nil means time.Now.
+	Now func() time.Time
 }
 
 // Policy is what Node.SetPolicy can change.

@@ -7,22 +7,16 @@ import (
 	"os"
 
 	"rescind"
-	"rescind/cluster"
 	"rescind/follow/follower"
 )
 
 // A pod revokes through a member, and answers checks from its own memory.
 func ExampleOpen() {
 	ctx := context.Background()
-	dir, _ := os.MkdirTemp("", "rescind")
-	defer os.RemoveAll(dir)
-	member, err := cluster.Open(ctx, cluster.Config{DataDir: dir, Followers: &cluster.Followers{Listen: "127.0.0.1:0"}})
-	if err != nil {
-		log.Fatal(err)
-	}
-	defer member.Close()
-
-	pod, err := follower.Open(ctx, follower.Config{Parents: []string{member.FollowAddr()}})
+	pod, err := follower.Open(ctx, follower.Config{
+		Parents: []string{"dns+rescind:7947"},
+		Key:     os.Getenv("FOLLOWER_KEY"), // from "rescind keys follower"
+	})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -31,6 +25,5 @@ func ExampleOpen() {
 	phone := rescind.Token{Issuer: "https://shop.example", Session: "phone"}
 	session := rescind.Key{Scope: rescind.ScopeSID, Issuer: phone.Issuer, ID: phone.Session}
 	_, err = pod.Revoke(ctx, rescind.Revocation{Key: session}, rescind.AckDefault)
-	fmt.Println(pod.Check(phone), member.Check(phone), err)
-	// Output: revoked revoked <nil>
+	fmt.Println(pod.Check(phone), err)
 }

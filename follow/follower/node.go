@@ -161,8 +161,8 @@ func (n *Node) tell() follow.Told {
 }
 
 func (n *Node) wallClock() time.Time {
-	if n.cfg.wall != nil {
-		return n.cfg.wall()
+	if n.cfg.Now != nil {
+		return n.cfg.Now()
 	}
 	return time.Now()
 }

@@ -1,4 +1,4 @@
-package follower_test
+package integration_test
 
 import (
 	"archive/zip"
@@ -55,7 +55,7 @@ type recording struct {
 // eachRelease runs test with the recording of each commit in .ci/releases.
 func eachRelease(t *testing.T, test func(*testing.T, *recording)) {
 	t.Parallel()
-	for line := range strings.Lines(string(must(os.ReadFile("../../.ci/releases")))) {
+	for line := range strings.Lines(string(must(os.ReadFile("../../../.ci/releases")))) {
 		commit, _, _ := strings.Cut(line, "#")
 		if commit = strings.TrimSpace(commit); commit == "" {
 			continue
@@ -127,7 +127,7 @@ type consumer interface {
 func (r *recording) withFollower(member *cluster.Node) map[string]consumer {
 	return map[string]consumer{"member": member, "follower": open(r.t, func(c *follower.Config) {
 		c.Key = stream.DeriveKeys(recordedKey, "rescind").FollowerText()
-		follower.SetClock(c, r.now)
+		c.Now = r.now
 	}, member.FollowAddr())}
 }
 

@@ -1,4 +1,4 @@
-package follower_test
+package integration_test
 
 import (
 	"slices"

@@ -1,0 +1,5 @@
+// Package integration tests followers against real members.
+//
+// These tests are not in package follower because go mod tidy records the dependencies of an imported package's
+// tests. There, they would add Pebble, memberlist and NATS to the go.sum of every program that only follows.
+package integration
