@@ -85,7 +85,7 @@ func (f Finding) Why() string {
 	case Absent:
 		return "the token has no such claim"
 	case NotRevoked:
-		return "no revocation of it is known here"
+		return "this node knows of no revocation of this value"
 	case IssuedLater:
 		return "tokens that were issued earlier are revoked; this one was issued later"
 	}
@@ -93,20 +93,20 @@ func (f Finding) Why() string {
 	case !f.SuspendedUntil.IsZero():
 		return "the subject is suspended until " + f.SuspendedUntil.Format(time.RFC3339) + ", unless it is reinstated"
 	case used:
-		return "it is a one-time token that has been used"
+		return "this one-time token has been consumed"
 	case f.Record.IssuedBefore.Time().IsZero():
-		return "it is revoked, whenever the token was issued"
+		return "this value is revoked, regardless of when the token was issued"
 	case f.undated:
-		return "tokens that were issued up to then are revoked, and this one has no iat, so it counts as older: " +
+		return "the token has no iat, so it counts as issued before the revocation; " +
 			"have the issuer add iat, or set issued-at-claim or access-lifetime"
 	case f.backdated:
-		return "tokens that were issued up to then are revoked, and the iat of this one is earlier; if it is from a " +
+		return "the token's iat is before the revocation's cutoff; if the token comes from a " +
 			"later login, its issuer backdates iat, as Entra does by five minutes: set issued-at-offset"
 	case f.SameSecond:
-		return "tokens that were issued up to then are revoked, and this one tells only that it was issued in the " +
+		return "the token's iat is in whole seconds, and the token and the revocation have the " +
 			"same second: have the issuer write iat with milliseconds, or set issued-at-precision"
 	default:
-		return "tokens that were issued up to then are revoked, and this one was"
+		return "the token was issued at or before the revocation's cutoff"
 	}
 }
 
@@ -145,16 +145,16 @@ var steps = []Step{
 	{Check: "form", Asks: "Is it a JWT: three parts in base64url?"},
 	{Check: "encryption", Asks: "Can it be decrypted here?"},
 	{Check: "header", Asks: "Can its header be read, and is its algorithm known?"},
-	{Check: "claims", Asks: "Can its claims be read, and have they the right types?"},
+	{Check: "claims", Asks: "Can its claims be read, and do they have the right types?"},
 	{Check: "issuer", Asks: "Is its issuer (iss) trusted here?"},
 	{Check: "algorithm", Asks: "May this issuer use its algorithm (alg)?"},
 	{Check: "key", Asks: "Is the key that signed it (kid) known?"},
-	{Check: "signature", Asks: "Is its signature good?"},
+	{Check: "signature", Asks: "Is its signature valid?"},
 	{Check: "type", Asks: "Is it an access token (typ)?"},
 	{Check: "audience", Asks: "Is it meant for this audience (aud)?"},
 	{Check: "time", Asks: "Is it valid now (exp, nbf, iat), and not for too long?"},
 	{Check: "holder", Asks: "If it is bound to a key of its holder (cnf), is that checked here?"},
-	{Check: "revocation", Asks: "Has nobody revoked it?"},
+	{Check: "revocation", Asks: "Is it free of revocations and suspensions?"},
 	{Check: "status", Asks: "Does the status list that it refers to call it valid?"},
 }
 

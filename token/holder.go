@@ -154,11 +154,11 @@ func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h H
 	case t.holderIgnored:
 		return nil
 	case asDPoP && !c.needsProof():
-		return refuseProof("the token is not bound to a key: show it as Authorization: Bearer")
+		return refuseProof("the token is not bound to a key: send it as Authorization: Bearer")
 	case c == nil:
 		return nil
 	case c.Key != "" && !asDPoP:
-		return refuseProof("the token is bound to a key: show it as Authorization: DPoP, with a proof")
+		return refuseProof("the token is bound to a key: send it as Authorization: DPoP, with a proof")
 	case c.Key == "" && c.Certificate == "" || len(c.Others) > 0 && string(c.Others) != "{}":
 		return refuseProof("the token is bound in a way that is not known here")
 	case c.Certificate != "" && !isThumbprint(c.Certificate, h.Certificate):

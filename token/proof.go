@@ -116,7 +116,7 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	thumbprint, err := key.Thumbprint(crypto.SHA256)
 	p.key = base64.RawURLEncoding.EncodeToString(thumbprint)
 	if err != nil || want.key != "" && p.key != want.key {
-		return p, refuseProof("the DPoP proof is by another key than the token is bound to")
+		return p, refuseProof("the DPoP proof is signed by a key that the token is not bound to")
 	}
 	payload, err := signed.Verify(key)
 	if err != nil {
@@ -139,7 +139,7 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 		if err == nil && !KnowsTime(v.config.Checker) {
 			return p, verdictError(rescind.Unknown, false)
 		}
-		return p, refuseProof("the DPoP proof is not of this minute")
+		return p, refuseProof("the iat of the DPoP proof is too far from the current time")
 	}
 	return p, nil
 }
@@ -170,7 +170,7 @@ func sameResource(raw string, asked *url.URL) bool {
 func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
 	once, ok := v.config.Checker.(Consumer)
 	if !ok {
-		return fmt.Errorf("token: DPoP proofs count once, and this Checker can't use anything up")
+		return fmt.Errorf("token: DPoP replay protection needs a Checker that implements Consumer")
 	}
 	err := once.Consume(ctx, rescind.Token{
 		Issuer:    issuer,

@@ -43,12 +43,12 @@ func (q Requirement) And(other Requirement) Requirement {
 func (q Requirement) Check(v *Verified) error {
 	for _, iss := range q.Issuer {
 		if v.Token.Issuer != iss {
-			return refuse(ErrIssuer, "issuer", "the token is of another issuer than is required here")
+			return refuse(ErrIssuer, "issuer", "this route requires a different issuer")
 		}
 	}
 	for _, aud := range q.Audience {
 		if !slices.Contains(v.Audience, aud) {
-			return refuse(ErrAudience, "audience", "the token is meant for another audience than is required here")
+			return refuse(ErrAudience, "audience", "this route requires a different audience")
 		}
 	}
 	for _, c := range q.Claim {

@@ -84,7 +84,7 @@ func (s *statusLists) add(uri string, fixed bool) *statusList {
 	defer s.mu.Unlock()
 	if s.count >= maxStatusLists {
 		if !s.full {
-			s.log.Error("tokens of the issuer refer to too many status lists; what those beyond say is unknown",
+			s.log.Error("the issuer's tokens refer to too many status lists; the excess lists are not fetched",
 				"limit", maxStatusLists)
 		}
 		s.full = true
@@ -158,7 +158,7 @@ func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 	}
 	old := l.held.Load()
 	if old != nil && next.issued.Add(s.leeway) < old.issued {
-		return errors.New("the status list is older than the one at hand")
+		return errors.New("the fetched status list is older than the current one")
 	}
 	if old != nil { // several servers may publish it, whose clocks differ
 		next.issued = max(next.issued, old.issued)
@@ -200,9 +200,9 @@ func (s *statusLists) read(raw, uri string, now rescind.Millis) (*goodList, erro
 	}
 	switch {
 	case c.sub != uri:
-		return nil, errors.New("the status list is that of another URI")
+		return nil, errors.New("the status list belongs to another URI")
 	case c.iss != "" && s.keysURL == "" && c.iss != signer.Issuer:
-		return nil, errors.New("the status list is that of another issuer")
+		return nil, errors.New("the status list belongs to another issuer")
 	case c.iat == 0 || c.bits == 0 || c.lst == "":
 		return nil, errors.New("the status list lacks iat, bits or lst")
 	case c.iat > now.Add(s.leeway) || c.nbf > now.Add(s.leeway):

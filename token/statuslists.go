@@ -94,7 +94,7 @@ func newStatusLists(c TrustedIssuer, v *VerifierConfig) (*statusLists, error) {
 	follow := s.client.CheckRedirect
 	s.client.CheckRedirect = func(req *http.Request, via []*http.Request) error {
 		if !s.permits(req.URL.String()) {
-			return errors.New("redirect to where no list of the issuer is")
+			return errors.New("redirect to a URL outside the issuer's status-lists")
 		}
 		return follow(req, via)
 	}

@@ -263,7 +263,7 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	}
 }
 
-var errSignerRevoked = refuse(ErrRevoked, "revocation", "the key that signed the token has been revoked, or its issuer")
+var errSignerRevoked = refuse(ErrRevoked, "revocation", "the token's signing key or issuer has been revoked")
 
 // rules are the exceptions from Verify's judgement; the zero value has none.
 type rules struct {

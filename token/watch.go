@@ -83,7 +83,7 @@ func expiredBy(w Watcher) error {
 
 var (
 	errRevoked = refuse(ErrRevoked, "revocation", "the token has been revoked")
-	errOver    = refuse(ErrNotReady, "revocation", "this node no longer learns which tokens are revoked")
+	errOver    = refuse(ErrNotReady, "revocation", "this node has stopped receiving revocations")
 	errExpired = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
 

@@ -162,7 +162,7 @@ func TestDashboardInABrowser(t *testing.T) {
 	b.fill("#token", phone.AccessToken)
 	b.submit("main form button")
 	b.reads("[role=status] h2", "Rejected: 401")
-	b.reads("[role=status]", "it is revoked, whenever the token was issued")
+	b.reads("[role=status]", "this value is revoked, regardless of when the token was issued")
 	b.picture("check")
 	page := ask(b, chromedp.OuterHTML(chromedp.CSS("html")))
 	if strings.Contains(page, phone.AccessToken[len(phone.AccessToken)-20:]) {

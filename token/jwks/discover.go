@@ -54,7 +54,7 @@ func keysAt(ctx context.Context, client *http.Client, where, issuer string) (str
 		return "", errors.New("the issuer's metadata are not a JSON object of the known form")
 	}
 	if metadata.Issuer != issuer {
-		return "", errors.New("the metadata are about another issuer; write the issuer exactly as its tokens do, " +
+		return "", errors.New("the metadata name another issuer; write the issuer exactly as its tokens do, " +
 			"with or without the slash at the end")
 	}
 	if err := fetch.CheckURL(metadata.Keys); err != nil {

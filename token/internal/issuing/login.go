@@ -248,7 +248,7 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 	case at > now.Add(MaxAhead):
 		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "lies in the future"}
 	case at <= now.Add(-i.sessionLifetime()):
-		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "is longer ago than a session may live"}
+		return 0, &rescind.InvalidError{Field: "auth_time", Problem: "is older than the maximum session lifetime"}
 	case !current:
 		return 0, i.tokens.Refuse(
 			problem.ErrSuperseded,
@@ -308,7 +308,7 @@ func (i *Issuer) issueTime(t []rescind.Token) (rescind.Millis, error) {
 		return 0, i.tokens.Refuse(rescind.ErrRevoked, "revocation", "the client is revoked for good")
 	default:
 		return 0, i.tokens.Refuse(problem.ErrTooSoon, "revocation",
-			"the subject is revoked up to a time that lies too far ahead")
+			"the subject's revocation reaches too far into the future; check the clocks")
 	}
 }
 

@@ -43,7 +43,7 @@ func (i *Issuer) OneTime(ctx context.Context, subject string, o OneTimeOptions) 
 	claims := maps.Clone(o.Claims)
 	if o.Purpose != "" {
 		if _, twice := claims[PurposeClaim]; twice {
-			return "", &rescind.InvalidError{Field: PurposeClaim, Problem: "is there twice"}
+			return "", &rescind.InvalidError{Field: PurposeClaim, Problem: "is given twice"}
 		}
 		if claims == nil {
 			claims = make(map[string]any)

@@ -112,7 +112,7 @@ const useUpWithin = 5 * time.Second
 // refreshing.
 func (i *Issuer) useUp(ctx context.Context, v *Verified, s session) error {
 	if err := ctx.Err(); err != nil {
-		return fmt.Errorf("issuer: using up the refresh token: %w", err)
+		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), useUpWithin)
 	defer cancel()
@@ -127,7 +127,7 @@ func (i *Issuer) useUp(ctx context.Context, v *Verified, s session) error {
 		ExpiresAt:    max(v.Token.ExpiresAt, s.began.Add(i.sessionLifetime())).Time(), // a copy may live longer than v
 	}
 	if err := i.revoke(ctx, use); err != nil {
-		return fmt.Errorf("issuer: using up the refresh token: %w", err)
+		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
 	i.unclaim(v)
 	return nil

@@ -32,7 +32,7 @@ func (i *Issuer) claim(ctx context.Context, v *Verified) error {
 		i.remember(i.claimed, v)
 		return nil
 	case !errors.Is(err, rescind.ErrConsumed):
-		return fmt.Errorf("issuer: using up the refresh token: %w", i.tokens.ConsumeError(err))
+		return fmt.Errorf("issuer: consuming the refresh token: %w", i.tokens.ConsumeError(err))
 	case i.Config.Now().Sub(i.remember(i.contested, v)) > i.Config.RetryGrace+rescind.MaxClockSkew:
 		return i.tokens.Refuse(rescind.ErrRevoked, "use",
 			"the refresh token was consumed by a node that did not finish; sign in again")
