@@ -162,7 +162,7 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 const newKeyWithin = 10 * time.Minute
 
 // errKeyEnded refuses what only a thief can have signed.
-var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token has ended, and so have all of its tokens")
+var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
 
 // judge decides what depends on the moment, on the issuer's rules and on the
 // caller's exceptions, but not on revocations.
@@ -196,7 +196,7 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 
 // checkType refuses a token of a type that the caller does not accept.
 func (a *authentic) checkType(r rules) error {
-	const otherType = "the token is of another type than is accepted here"
+	const otherType = "this type of token is not accepted here"
 	claim := cmp.Or(a.claims.typeClaim, headerType)
 	switch {
 	case a.issuer.EventsOnly && a.Type != TypeEvent:

@@ -20,7 +20,7 @@ type ClockChecker interface {
 
 // errClock is what a refusal becomes that rests on the time, where nobody here
 // knows the time. 401 would make the client throw away a token that may be good.
-var errClock = refuse(ErrNotReady, "time", "this node can not tell right now whether its clock is right")
+var errClock = refuse(ErrNotReady, "time", "this node cannot confirm right now that its clock is correct")
 
 // restsOnTime reports whether another clock might have come to another answer.
 func restsOnTime(err error) bool {

@@ -47,7 +47,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 		return nil, err
 	}
 	if _, once := v.Checker.(Consumer); c.SenderConstrained == BoundCheck && !once {
-		return nil, errors.New("sender-constrained: check needs a Checker that can use up a proof, such as a node")
+		return nil, errors.New("sender-constrained: check needs a Checker that implements Consumer, such as a node")
 	}
 	if _, keyed := v.Checker.(Digester); c.DPoPNonce && (!keyed || c.SenderConstrained != BoundCheck) {
 		return nil, errors.New("dpop-nonce needs sender-constrained: check, and a node as the Checker")
@@ -203,7 +203,7 @@ func (t *trusted) verify(c compact, h header, a *jwks.Algorithm, issued rescind.
 		return nil, nil, refuse(errKeysPending,
 			"key", "the key is not known yet; the file with the keys is read again within seconds")
 	case err != nil:
-		return nil, nil, refuse(err, "key", "no key of the issuer has the kid of the token, or fits if it has none")
+		return nil, nil, refuse(err, "key", "the issuer has no key that matches the token's kid and algorithm")
 	}
 	return nil, nil, refuseClaim(ErrSignature, "signature", "alg", "the signature does not match", "")
 }

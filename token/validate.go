@@ -43,7 +43,7 @@ func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 	case c.MaxLifetime < 0 || c.MaxLifetime > rescind.MaxLifetimeLimit:
 		return c, fmt.Errorf("a MaxLifetime of %v; use at most %v", c.MaxLifetime, rescind.MaxLifetimeLimit)
 	case !following && c.MaxLifetime > Remembers(c.Checker):
-		return c, fmt.Errorf("a MaxLifetime of %v; the Checker remembers revocations for %v only: "+
+		return c, fmt.Errorf("a MaxLifetime of %v; the Checker keeps revocations for only %v: "+
 			"raise its MaxLifetime on every node first", c.MaxLifetime, Remembers(c.Checker))
 	case c.MaxTokenBytes < 0 || c.MaxDepth < 0:
 		return c, errors.New("negative MaxTokenBytes or MaxDepth; they must not be negative")
@@ -199,7 +199,7 @@ func (c TrustedIssuer) validateSource() error {
 	case c.signsNothing() && sources > 0:
 		return errors.New("algorithms: name those that the issuer signs with, or remove its source of keys")
 	case sources == 0 && !c.signsNothing() && fetch.CheckURL(c.Issuer) != nil:
-		return errors.New("its name is not an https URL where its keys could be found; name a source of keys: " + keySources)
+		return errors.New("the issuer is not an https URL, so its keys cannot be discovered; name a source of keys: " + keySources)
 	}
 	for _, alias := range c.IssuerAliases {
 		if err := validateAlias(alias, sources == 0 && !c.signsNothing() || c.JWKSURL != ""); err != nil {

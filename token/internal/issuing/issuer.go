@@ -131,7 +131,7 @@ func (c Config) validate(tokens Tokens) error {
 		c.RefreshLifetime > c.SessionLifetime:
 		return errors.New("lifetimes must satisfy 1 s <= AccessLifetime <= RefreshLifetime <= SessionLifetime")
 	case c.SessionLifetime > c.fixedLifetime(tokens):
-		return fmt.Errorf("a SessionLifetime of %v; the Checker remembers revocations for %v only: "+
+		return fmt.Errorf("a SessionLifetime of %v; the Checker keeps revocations for only %v: "+
 			"raise its MaxLifetime on every node first", c.SessionLifetime, tokens.Remembers(c.Checker))
 	case c.RetryGrace > MaxRetryGrace:
 		return fmt.Errorf("a RetryGrace of %v; at most %v is allowed", c.RetryGrace, MaxRetryGrace)

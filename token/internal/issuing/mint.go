@@ -61,7 +61,7 @@ func newSession(subject string, o LoginOptions) (session, error) {
 		if aud == "" || len(aud) > rescind.MaxIDLen {
 			return session{}, &rescind.InvalidError{
 				Field:   "audience",
-				Problem: fmt.Sprintf("must name each in 1 to %d bytes", rescind.MaxIDLen),
+				Problem: fmt.Sprintf("must have entries of 1 to %d bytes", rescind.MaxIDLen),
 			}
 		}
 	}
@@ -78,7 +78,7 @@ func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	if end := i.expiry(s, i.sessionLifetime()); end <= now || end <= s.issued {
 		if !i.tokens.KnowsTime(i.Config.Checker) {
 			return Pair{}, i.tokens.Refuse(problem.ErrNotReady, "time",
-				"this node can not tell right now whether its clock is right")
+				"this node cannot confirm right now that its clock is correct")
 		}
 		return Pair{}, i.tokens.Refuse(problem.ErrExpired, "time", "the session has reached its hard time-out")
 	}
@@ -167,13 +167,13 @@ func (i *Issuer) sign(
 	}
 	if err := i.tokens.Readable(raw); err != nil { // the caller's claims may be too many, too deep or misnamed
 		return "", &rescind.InvalidError{Field: "claims",
-			Problem: "make a token that would be refused: " + i.tokens.Reason(err)}
+			Problem: "would produce a token that is rejected: " + i.tokens.Reason(err)}
 	}
 	if i.Config.Encrypt == nil {
 		return raw, nil
 	}
 	if raw, err = i.Config.Encrypt(raw); err != nil {
-		return "", &rescind.InvalidError{Field: "claims", Problem: "make a token that would be refused: " + err.Error()}
+		return "", &rescind.InvalidError{Field: "claims", Problem: "would produce a token that is rejected: " + err.Error()}
 	}
 	return raw, nil
 }
