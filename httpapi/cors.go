@@ -16,7 +16,7 @@ const requestedMethod = "Access-Control-Request-Method"
 func (f *router) shareWith(w http.ResponseWriter, r *http.Request, here []route) (asked bool) {
 	h := w.Header()
 	switch origins := f.settings.origins; {
-	case len(here) == 0 || here[0].who == "admin":
+	case len(here) == 0 || here[0].who == byAdmin:
 		return false
 	case here[0].document():
 		h.Set("Access-Control-Allow-Origin", "*")

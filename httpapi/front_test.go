@@ -92,7 +92,7 @@ func TestTheCookieOpensNothingElse(t *testing.T) {
 	r := newRig(t)
 	cookie := r.signIn(testAdmin)
 	for _, rt := range r.api.settings.Load().routers[everyone].listed {
-		if rt.who != "admin" || rt.path == dashboardPath {
+		if rt.who != byAdmin || rt.path == dashboardPath {
 			continue
 		}
 		req := newReq(t, methodOf(rt), rt.path, `{"scope":"sub","id":"bob"}`, "application/json")

@@ -77,7 +77,7 @@ func FuzzRequest(f *testing.F) {
 		}
 		path := req.URL.Path
 		for _, rt := range r.api.settings.Load().routers[everyone].listed {
-			if rt.path == path && rt.who == "admin" && rt.path != dashboardPath && rec.Code < http.StatusBadRequest {
+			if rt.path == path && rt.who == byAdmin && rt.path != dashboardPath && rec.Code < http.StatusBadRequest {
 				t.Fatalf("%q: %d %s", raw, rec.Code, rec.Body)
 			}
 		}

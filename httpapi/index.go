@@ -37,9 +37,9 @@ func (a *API) readyLine() string {
 // offNote says what this node's configuration leaves out.
 func (f *router) offNote(rt route) string {
 	switch {
-	case rt.who == "admin" && !f.access.Open():
+	case rt.who == byAdmin && !f.access.Open():
 		return " (off: no admin token)"
-	case (rt.who == "receiver" || rt.path == ssf.ConfigurationPath) && f.api.cfg.Transmitter == nil:
+	case (rt.who == byReceiver || rt.path == ssf.ConfigurationPath) && f.api.cfg.Transmitter == nil:
 		return " (off: no receivers)"
 	case rt.path == jwksPath && f.settings.jwks == nil:
 		return " (off: no public keys)"

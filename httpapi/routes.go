@@ -22,8 +22,8 @@ import (
 type route struct {
 	method string // anyMethod, or one; GET serves HEAD, too
 	path   string
-	who    string // who may ask
-	what   string // for the index
+	who    callers // who may ask; it decides which listeners serve the route
+	what   string  // for the index
 	serve  http.HandlerFunc
 }
 
@@ -40,94 +40,94 @@ const (
 func (f *router) table() []route {
 	a := f.api
 	return []route{
-		{anyMethod, checkPath, "bearer",
+		{anyMethod, checkPath, byBearer,
 			"check whether a token is valid and not revoked (forward auth; any subpath works)", a.check},
-		{http.MethodDelete, "/v1/session", "bearer", "log out this device", f.limited(f.sessions.EndSession)},
-		{http.MethodDelete, "/v1/sessions", "bearer", "log out everywhere", f.limited(f.sessions.EndSessions)},
-		{http.MethodPost, "/v1/sessions", "client or admin",
+		{http.MethodDelete, "/v1/session", byBearer, "log out this device", f.limited(f.sessions.EndSession)},
+		{http.MethodDelete, "/v1/sessions", byBearer, "log out everywhere", f.limited(f.sessions.EndSessions)},
+		{http.MethodPost, "/v1/sessions", byClient | byAdmin,
 			"start a session for a user", f.issuing(f.sessions.PostSession)},
-		{http.MethodDelete, sessions.SessionPath, "client or admin",
+		{http.MethodDelete, sessions.SessionPath, byClient | byAdmin,
 			"log out one session by its ID", f.issuing(f.sessions.EndNamedSession)},
-		{http.MethodPost, "/v1/session/end-others", "client or token",
+		{http.MethodPost, "/v1/session/end-others", byClient | byToken,
 			"log out all other devices, given a refresh token", f.oauthLimited(f.sessions.EndOtherSessions)},
-		{http.MethodPost, sessions.PasswordPath, "client or admin",
+		{http.MethodPost, sessions.PasswordPath, byClient | byAdmin,
 			"end the sessions that started before a password change", f.issuing(f.sessions.PostPasswordChanged)},
-		{http.MethodPost, admin.SuspendPath, "client or admin",
+		{http.MethodPost, admin.SuspendPath, byClient | byAdmin,
 			"suspend a user: reject all tokens, including new ones", f.managingUsers(f.admin.PostSuspend)},
-		{http.MethodPost, admin.ReinstatePath, "client or admin",
+		{http.MethodPost, admin.ReinstatePath, byClient | byAdmin,
 			"lift a user's suspension", f.managingUsers(f.admin.PostReinstate)},
-		{http.MethodPost, "/v1/one-time-tokens", "client or admin",
+		{http.MethodPost, "/v1/one-time-tokens", byClient | byAdmin,
 			"issue a one-time token, such as for an email link", f.issuing(f.sessions.PostOneTimeToken)},
-		{http.MethodGet, "/v1/session/events", "bearer",
+		{http.MethodGet, "/v1/session/events", byBearer,
 			"get notified when this token is revoked or expires (server-sent events)",
 			a.answered(f.sessions.GetSessionEvents)},
-		{http.MethodPost, "/v1/backchannel-logout", "token",
+		{http.MethodPost, "/v1/backchannel-logout", byToken,
 			"OpenID Connect Back-Channel Logout 1.0", f.oauthLimited(f.providers.PostLogout)},
-		{http.MethodPost, "/v1/security-events", "token",
+		{http.MethodPost, "/v1/security-events", byToken,
 			"push a security event (RFC 8935, Shared Signals, CAEP, RISC)", f.limited(f.providers.PostEvent)},
-		{http.MethodPost, ssf.PollPath, "receiver",
+		{http.MethodPost, ssf.PollPath, byReceiver,
 			"poll for security events about revocations (RFC 8936)", f.receiverOnly(a.receivers.PostPoll)},
-		{http.MethodPost, ssf.VerifyPath, "receiver",
+		{http.MethodPost, ssf.VerifyPath, byReceiver,
 			"request a verification event (Shared Signals)", f.receiverOnly(a.receivers.PostVerify)},
-		{http.MethodGet, ssf.StreamPath, "receiver",
+		{http.MethodGet, ssf.StreamPath, byReceiver,
 			"read the receiver's security event stream", f.receiverOnly(a.receivers.GetStream)},
-		{http.MethodPost, ssf.StreamPath, "receiver",
+		{http.MethodPost, ssf.StreamPath, byReceiver,
 			"create the stream", f.receiverOnly(a.receivers.SetStream)},
-		{http.MethodPatch, ssf.StreamPath, "receiver",
+		{http.MethodPatch, ssf.StreamPath, byReceiver,
 			"update the stream", f.receiverOnly(a.receivers.SetStream)},
-		{http.MethodPut, ssf.StreamPath, "receiver",
+		{http.MethodPut, ssf.StreamPath, byReceiver,
 			"replace the stream", f.receiverOnly(a.receivers.SetStream)},
-		{http.MethodDelete, ssf.StreamPath, "receiver",
+		{http.MethodDelete, ssf.StreamPath, byReceiver,
 			"delete the stream", f.receiverOnly(a.receivers.DeleteStream)},
-		{http.MethodGet, ssf.StatusPath, "receiver",
+		{http.MethodGet, ssf.StatusPath, byReceiver,
 			"read the stream's status", f.receiverOnly(a.receivers.GetStatus)},
-		{http.MethodPost, ssf.StatusPath, "receiver",
+		{http.MethodPost, ssf.StatusPath, byReceiver,
 			"enable, pause or disable the stream", f.receiverOnly(a.receivers.PostStatus)},
-		{http.MethodPost, "/v1/revocations", "admin",
+		{http.MethodPost, "/v1/revocations", byAdmin,
 			"revoke by scope and id, or by token", f.adminOnly(f.admin.PostRevocation)},
-		{http.MethodPost, "/v1/revocations/bulk", "admin",
+		{http.MethodPost, "/v1/revocations/bulk", byAdmin,
 			"revoke in bulk, one revocation per line (NDJSON)", f.adminOnly(f.admin.PostBulk)},
-		{http.MethodGet, admin.BackupPath, "admin",
+		{http.MethodGet, admin.BackupPath, byAdmin,
 			"download an encrypted backup of all revocations", f.adminOnly(f.admin.GetBackup)},
-		{http.MethodPost, "/v1/restore", "admin",
+		{http.MethodPost, "/v1/restore", byAdmin,
 			"restore a backup", f.adminOnly(f.admin.PostBackup)},
-		{http.MethodGet, feed.Path, "follower", "read all revocations, then poll for changes", a.getFeed},
-		{http.MethodPost, "/v1/tokens/consume", "bearer or admin",
+		{http.MethodGet, feed.Path, byFollower, "read all revocations, then poll for changes", a.getFeed},
+		{http.MethodPost, "/v1/tokens/consume", byBearer | byAdmin,
 			"consume a one-time token: 200 the first time, then 409", f.limited(f.sessions.PostConsume)},
-		{http.MethodPost, "/v1/explain", "admin",
+		{http.MethodPost, "/v1/explain", byAdmin,
 			"explain why a token is accepted or rejected", f.adminOnly(f.admin.PostExplain)},
-		{http.MethodGet, "/v1/cluster", "admin", "members, staleness, counters", f.adminOnly(f.admin.GetCluster)},
-		{http.MethodPost, "/v1/members/accept-loss", "admin",
+		{http.MethodGet, "/v1/cluster", byAdmin, "members, staleness, counters", f.adminOnly(f.admin.GetCluster)},
+		{http.MethodPost, "/v1/members/accept-loss", byAdmin,
 			"recover quorum after losing most data directories", f.adminOnly(f.admin.PostAcceptLoss)},
-		{http.MethodPost, admin.ForgetPath, "admin",
+		{http.MethodPost, admin.ForgetPath, byAdmin,
 			"remove a permanently lost member", f.adminOnly(f.admin.PostForget)},
-		{http.MethodGet, "/v1/events", "admin",
+		{http.MethodGet, "/v1/events", byAdmin,
 			"stream revocations and membership changes (server-sent events)", f.adminOnly(f.admin.GetEvents)},
-		{http.MethodPost, "/oauth2/revoke", "token", "revoke a token (RFC 7009)", f.oauthLimited(f.oauth.PostRevoke)},
-		{http.MethodPost, oauth.GlobalRevocationPath, "provider, client or admin",
+		{http.MethodPost, "/oauth2/revoke", byToken, "revoke a token (RFC 7009)", f.oauthLimited(f.oauth.PostRevoke)},
+		{http.MethodPost, oauth.GlobalRevocationPath, byProvider | byClient | byAdmin,
 			"log a user out everywhere (Okta Universal Logout)", f.oauthLimited(f.providers.PostGlobalRevocation)},
-		{http.MethodPost, "/oauth2/token", "client or token",
+		{http.MethodPost, "/oauth2/token", byClient | byToken,
 			"exchange a refresh token (RFC 6749)", f.oauthLimited(f.sessions.PostToken)},
-		{http.MethodPost, "/oauth2/introspect", "client or admin",
+		{http.MethodPost, "/oauth2/introspect", byClient | byAdmin,
 			"introspect a token (RFC 7662)", f.oauth.Answered(f.oauth.PostIntrospect)},
-		{http.MethodGet, jwksPath, "", "verification keys", a.answered(f.getJWKS)},
-		{http.MethodGet, oauth.MetadataPath, "",
+		{http.MethodGet, jwksPath, byAnyone, "verification keys", a.answered(f.getJWKS)},
+		{http.MethodGet, oauth.MetadataPath, byAnyone,
 			"authorization server metadata (RFC 8414)", f.oauth.GetMetadata},
-		{http.MethodGet, oauth.ResourcePath, "",
+		{http.MethodGet, oauth.ResourcePath, byAnyone,
 			"protected resource metadata (RFC 9728)", f.oauth.GetResource},
-		{http.MethodGet, statuslist.Path, "",
+		{http.MethodGet, statuslist.Path, byAnyone,
 			"a Token Status List", a.answered(f.settings.lists.Get)},
-		{http.MethodGet, ssf.ConfigurationPath, "",
+		{http.MethodGet, ssf.ConfigurationPath, byAnyone,
 			"transmitter metadata (Shared Signals)", a.answered(a.receivers.GetConfiguration)},
-		{http.MethodGet, "/healthz", "", "liveness", a.healthz},
-		{http.MethodGet, "/readyz", "", "readiness, with reasons", a.readyz},
-		{http.MethodGet, "/readyz/fresh", "", "readiness that also fails while the node is stale", a.readyzFresh},
-		{http.MethodGet, metricsPath, "", "Prometheus", func(w http.ResponseWriter, r *http.Request) {
+		{http.MethodGet, "/healthz", byAnyone, "liveness", a.healthz},
+		{http.MethodGet, "/readyz", byAnyone, "readiness, with reasons", a.readyz},
+		{http.MethodGet, "/readyz/fresh", byAnyone, "readiness that also fails while the node is stale", a.readyzFresh},
+		{http.MethodGet, metricsPath, byAnyone, "Prometheus", func(w http.ResponseWriter, r *http.Request) {
 			a.metrics.ServeHTTP(w, r)
 		}},
-		{http.MethodGet, "/openapi.json", "", "this API's description (OpenAPI 3.1)", a.openapi},
-		{anyMethod, dashboardPath, "admin", "dashboard pages; open / in a browser", a.dashboard.ServeHTTP},
-		{http.MethodGet, "/", "", "this page", f.front},
+		{http.MethodGet, "/openapi.json", byAnyone, "this API's description (OpenAPI 3.1)", a.openapi},
+		{anyMethod, dashboardPath, byAdmin, "dashboard pages; open / in a browser", a.dashboard.ServeHTTP},
+		{http.MethodGet, "/", byAnyone, "this page", f.front},
 	}
 }
 
@@ -197,9 +197,9 @@ const (
 func (l listener) serves(rt route) bool {
 	switch l {
 	case public:
-		return rt.who != "admin" && rt.path != metricsPath
+		return rt.who != byAdmin && rt.path != metricsPath
 	case admins:
-		return rt.operators() || rt.who == ""
+		return rt.who&byAdmin != 0 || rt.who == byAnyone
 	}
 	return true
 }
@@ -313,11 +313,6 @@ var (
 // document reports whether it serves a document that is meant for everybody.
 func (rt route) document() bool {
 	return strings.HasPrefix(rt.path, "/.well-known/") || rt.path == statuslist.Path || rt.path == "/openapi.json"
-}
-
-// operators reports whether operators may use it.
-func (rt route) operators() bool {
-	return rt.who == "admin" || strings.HasSuffix(rt.who, " or admin")
 }
 
 func (rt route) allows(method string) bool {

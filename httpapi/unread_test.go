@@ -32,7 +32,7 @@ func TestAttackBodiesNobodyMaySend(t *testing.T) {
 		case rt.path == "/oauth2/introspect": // client_secret_post
 			return given == "nothing"
 		}
-		return rt.who == "token"
+		return rt.who == byToken
 	}
 	for _, rt := range r.api.settings.Load().routers[everyone].listed {
 		paths := []string{rt.path}
