@@ -150,7 +150,7 @@ func newServing(
 	valid.follow(cfg)
 	api.Certificates = valid.list
 	l.rooms.trust(cfg.HTTP.TrustedProxies)
-	traces, err := openTraces(cfg, log)
+	traces, err := tracing.Open(cfg.Tracing.OTLPEndpoint, cfg.Node.Name, buildVersion(), log)
 	if err != nil {
 		return nil, err
 	}
@@ -280,14 +280,6 @@ func apiConfig(cfg *config.Config) (httpapi.Config, error) {
 		}
 	}
 	return c, nil
-}
-
-// openTraces returns nil if there are to be none.
-func openTraces(cfg *config.Config, log *slog.Logger) (*tracing.Tracer, error) {
-	if cfg.Tracing.OTLPEndpoint == "" {
-		return nil, nil
-	}
-	return tracing.Open(cfg.Tracing.OTLPEndpoint, cfg.Node.Name, buildVersion(), log)
 }
 
 func clusterConfig(cfg *config.Config, room memory, key []byte, log *slog.Logger) cluster.Config {

@@ -195,7 +195,7 @@ func table() []setting {
 		row("tracing.otlp-endpoint", "",
 			text(func(c *Config) *string { return &c.Tracing.OTLPEndpoint }, optional(collectorURL)),
 			"URL of an OpenTelemetry collector that receives spans of HTTP and gRPC requests by OTLP over HTTP; if unset, "+
-				"tracing is off").own(),
+				"OTEL_EXPORTER_OTLP_ENDPOINT is used, and without that tracing is off").own(),
 		row("log.level", "info", logLevel(),
 			"lowest level to log: debug, info, warn or error").live().own(),
 		row("log.format", "text", text(func(c *Config) *string { return &c.Log.Format }, oneOf("text", "json")),

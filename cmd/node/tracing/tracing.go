@@ -36,15 +36,18 @@ type Tracer struct {
 	tracer   trace.Tracer
 }
 
-// Open returns a Tracer whose spans go to endpoint, the URL of a collector that
-// takes OTLP over HTTP. It does not wait for the collector; while that is away
-// spans are dropped, of which log hears. The variables OTEL_TRACES_SAMPLER,
-// OTEL_TRACES_SAMPLER_ARG, OTEL_BSP_* and OTEL_RESOURCE_ATTRIBUTES of OpenTelemetry
-// count. Close it.
+// Open returns a Tracer whose spans go to a collector that takes OTLP over HTTP. endpoint is the collector's URL. If
+// it is empty, OpenTelemetry's environment variables may name a collector; if they name none, the Tracer is nil. Open
+// does not wait for the collector. While that is unavailable, spans are dropped and log gets a warning. Close the
+// Tracer.
 func Open(endpoint, node, version string, log *slog.Logger) (*Tracer, error) {
-	exporter, err := otlptracehttp.New(context.Background(), otlptracehttp.WithEndpointURL(endpoint))
+	options, wanted := exporterOptions(endpoint, log)
+	if !wanted {
+		return nil, nil
+	}
+	exporter, err := otlptracehttp.New(context.Background(), options...)
 	if err != nil {
-		return nil, fmt.Errorf("tracing: send spans to %s: %w", endpoint, err)
+		return nil, fmt.Errorf("tracing: set up the exporter: %w", err)
 	}
 	who, err := resource.New(context.Background(), resource.WithTelemetrySDK(), resource.WithAttributes(
 		attribute.String("service.name", "rescind"), attribute.String("service.version", version),
