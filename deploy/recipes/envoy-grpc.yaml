@@ -1,6 +1,6 @@
-# Envoy asks Rescind by gRPC (ext_authz), at grpc.addr. It is the better way:
-# requirements stand in each route, and the claims reach other filters as dynamic
-# metadata. Checked against Envoy's own API types, not run in Envoy.
+# Envoy asks Rescind by gRPC (ext_authz), at grpc.addr. Prefer this recipe to envoy-http.yaml: each
+# route states its own requirements, DPoP works, and other filters get the claims as dynamic
+# metadata. This recipe has not run in Envoy; see docs/proxies.md.
 static_resources:
   listeners:
     - name: api
@@ -11,14 +11,14 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
-                # CGI and its like take X_Auth_Subject for X-Auth-Subject.
+                # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
                 upgrade_configs: [{upgrade_type: websocket}]
                 route_config:
                   virtual_hosts:
                     - name: api
                       domains: ["*"]
-                      # The web pages of other origins that may call the backend and read refusals.
+                      # The origins whose pages may call the backend and read refusals.
                       typed_per_filter_config:
                         envoy.filters.http.cors:
                           "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.CorsPolicy
@@ -28,8 +28,11 @@ static_resources:
                           expose_headers: WWW-Authenticate, DPoP-Nonce, Retry-After
                           allow_credentials: true
                       routes:
-                        # Logout by the user's own token: DELETE, for this device or everywhere.
-                        - match: {safe_regex: {regex: "/v1/sessions?"}}
+                        # The only unchecked route: users log out with their own token, which
+                        # Rescind verifies.
+                        - match:
+                            safe_regex: {regex: "/v1/sessions?"}
+                            headers: [{name: ":method", string_match: {exact: DELETE}}]
                           route: {cluster: rescind-http, timeout: 2.5s, retry_policy: {retry_on: 5xx, num_retries: 1, per_try_timeout: 1.2s}}
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -41,18 +44,19 @@ static_resources:
                             envoy.filters.http.ext_authz:
                               "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthzPerRoute
                               check_settings:
-                                # What this route requires of a token, parted by blanks.
+                                # The requirements for a token. Separate several values with spaces.
                                 context_extensions: {require_aud: api}
                 http_filters:
-                  # What the client sent under these names must not pass, nor with anything else
-                  # for a dash, which CGI and its like take for the same.
+                  # Remove identity headers that the client sent, including lookalikes such as
+                  # X_Auth_Subject, which CGI treats as the same header.
                   - name: envoy.filters.http.header_mutation
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                       mutations:
                         request_mutations:
                           - remove_on_match: {key_matcher: {safe_regex: {regex: "x[^a-z0-9]auth[^a-z0-9].*"}}}
-                  # Before the check: it answers preflights, which carry no token.
+                  # This filter answers preflights from the allowed origins. Envoy checks all other
+                  # OPTIONS requests.
                   - name: envoy.filters.http.cors
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors
@@ -62,11 +66,11 @@ static_resources:
                       transport_api_version: V3
                       grpc_service:
                         envoy_grpc: {cluster_name: rescind}
-                        timeout: 2.5s # above checks.version-wait
-                        # Where a node fails the next is asked. One that can't know has answered:
-                        # it is left out by its health, which says so, too.
+                        timeout: 2.5s # longer than checks.version-wait
+                        # Envoy retries if a node fails. The health check removes a node that is not
+                        # ready.
                         retry_policy: {retry_on: "unavailable,connect-failure,refused-stream,reset", num_retries: 1, retry_back_off: {base_interval: 0.025s}}
-                      # Without an answer nothing passes.
+                      # Envoy refuses the request if no node answers.
                       failure_mode_allow: false
                       status_on_error: {code: ServiceUnavailable}
                   - name: envoy.filters.http.router
@@ -84,17 +88,17 @@ static_resources:
       load_assignment:
         cluster_name: rescind
         endpoints:
-          - lb_endpoints: # two nodes at least
-              - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8090}}}}
-              - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8091}}}}
+          - lb_endpoints: # at least two nodes
+              - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9001}}}}
+              - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 9002}}}}
     - name: rescind-http # for logouts
       type: STRICT_DNS
       health_checks:
         - {timeout: 1s, interval: 1s, unhealthy_threshold: 1, healthy_threshold: 1, http_health_check: {path: /readyz}}
       load_assignment:
-        cluster_name: rescind-http # for logouts
+        cluster_name: rescind-http
         endpoints:
-          - lb_endpoints: # two nodes at least
+          - lb_endpoints: # at least two nodes
               - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8080}}}}
               - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8081}}}}
     - name: backend

@@ -1,7 +1,7 @@
-# Envoy asks Rescind by HTTP (ext_authz), at http.addr. Envoy appends the original
-# path to path_prefix; what stands after uri= is not read. Envoy counts a 5xx as a
-# failure of its own and answers status_on_error. Checked against Envoy's own API
-# types, not run in Envoy; envoy-grpc.yaml is the better way.
+# Envoy asks Rescind by HTTP (ext_authz), at http.addr. Envoy appends the original path to
+# path_prefix, and Rescind ignores everything after uri=. Envoy replaces any 5xx with
+# status_on_error. DPoP tokens are refused, so prefer envoy-grpc.yaml. This recipe has not run in
+# Envoy; see docs/proxies.md.
 static_resources:
   listeners:
     - name: api
@@ -12,14 +12,14 @@ static_resources:
               typed_config:
                 "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
                 stat_prefix: api
-                # CGI and its like take X_Auth_Subject for X-Auth-Subject.
+                # CGI treats X_Auth_Subject and X-Auth-Subject as the same header.
                 common_http_protocol_options: {headers_with_underscores_action: REJECT_REQUEST}
                 upgrade_configs: [{upgrade_type: websocket}]
                 route_config:
                   virtual_hosts:
                     - name: api
                       domains: ["*"]
-                      # The web pages of other origins that may call the backend and read refusals.
+                      # The origins whose pages may call the backend and read refusals.
                       typed_per_filter_config:
                         envoy.filters.http.cors:
                           "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.CorsPolicy
@@ -29,8 +29,11 @@ static_resources:
                           expose_headers: WWW-Authenticate, Retry-After
                           allow_credentials: true
                       routes:
-                        # Logout by the user's own token: DELETE, for this device or everywhere.
-                        - match: {safe_regex: {regex: "/v1/sessions?"}}
+                        # The only unchecked route: users log out with their own token, which
+                        # Rescind verifies.
+                        - match:
+                            safe_regex: {regex: "/v1/sessions?"}
+                            headers: [{name: ":method", string_match: {exact: DELETE}}]
                           route: {cluster: rescind, timeout: 2.5s, retry_policy: {retry_on: 5xx, num_retries: 1, per_try_timeout: 1.2s}}
                           typed_per_filter_config:
                             envoy.filters.http.ext_authz:
@@ -39,15 +42,16 @@ static_resources:
                         - match: {prefix: "/"}
                           route: {cluster: backend}
                 http_filters:
-                  # What the client sent under these names must not pass, nor with anything else
-                  # for a dash, which CGI and its like take for the same.
+                  # Remove identity headers that the client sent, including lookalikes such as
+                  # X_Auth_Subject, which CGI treats as the same header.
                   - name: envoy.filters.http.header_mutation
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.header_mutation.v3.HeaderMutation
                       mutations:
                         request_mutations:
                           - remove_on_match: {key_matcher: {safe_regex: {regex: "x[^a-z0-9]auth[^a-z0-9].*"}}}
-                  # Before the check: it answers preflights, which carry no token.
+                  # This filter answers preflights from the allowed origins. Envoy checks all other
+                  # OPTIONS requests.
                   - name: envoy.filters.http.cors
                     typed_config:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors
@@ -56,15 +60,17 @@ static_resources:
                       "@type": type.googleapis.com/envoy.extensions.filters.http.ext_authz.v3.ExtAuthz
                       transport_api_version: V3
                       http_service:
-                        server_uri: {uri: "http://rescind", cluster: rescind, timeout: 2.5s} # above checks.version-wait
-                        # Where a node fails, or can't know, the next is asked.
+                        server_uri: {uri: "http://rescind", cluster: rescind, timeout: 2.5s} # longer than checks.version-wait
+                        # Envoy retries if a node fails or cannot decide.
                         retry_policy: {retry_on: "5xx", num_retries: 1, retry_back_off: {base_interval: 0.025s}}
                         path_prefix: "/v1/check?require_aud=api&uri="
                         authorization_response:
-                          # Replaced also by nothing, since Rescind always answers with all of them.
+                          # Rescind always sends all of these headers, so they replace any earlier
+                          # value.
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
                           allowed_client_headers: {patterns: [{exact: www-authenticate, ignore_case: true}, {exact: retry-after, ignore_case: true}]}
-                      # Only these reach Rescind.
+                      # Only these headers reach Rescind, so a client cannot forge X-Forwarded-Uri
+                      # or its relatives.
                       allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}]}
                       failure_mode_allow: false
                       status_on_error: {code: ServiceUnavailable}
@@ -79,7 +85,7 @@ static_resources:
       load_assignment:
         cluster_name: rescind
         endpoints:
-          - lb_endpoints: # two nodes at least
+          - lb_endpoints: # at least two nodes
               - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8080}}}}
               - {endpoint: {address: {socket_address: {address: 127.0.0.1, port_value: 8081}}}}
     - name: backend

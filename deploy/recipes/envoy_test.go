@@ -51,8 +51,9 @@ func serveAsEnvoy(t testing.TB, backend string, ask asks) string {
 				delete(r.Header, name)
 			}
 		}
-		if r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != "" {
-			return // the CORS filter answers
+		preflight := r.Method == http.MethodOptions && r.Header.Get("Access-Control-Request-Method") != ""
+		if preflight && r.Header.Get("Origin") == page {
+			return // the CORS filter answers only the allowed origins
 		}
 		set, remove, denied := ask(r)
 		if denied != nil {

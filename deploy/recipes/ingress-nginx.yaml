@@ -1,31 +1,64 @@
-# ingress-nginx asks Rescind before it passes a request on. Not run: read by the schema of
-# Kubernetes alone. The project ended in March 2026, and Traefik reads most of these
-# annotations; see traefik.yaml for more.
+# ingress-nginx asks Rescind before it forwards a request. This recipe has not run in the
+# controller; see docs/proxies.md. The ingress-nginx project ended in March 2026, so prefer
+# another recipe for a new cluster.
 #
-# A header that CGI takes for another, such as X_Auth_Subject, is dropped unless the
-# controller has enable-underscores-in-headers or ignore-invalid-headers: false.
+# It expects the Helm release "rescind" in the namespace "default". If Rescind answers 400 or 503,
+# or does not answer, the client gets 500.
+#
+# Keep enable-underscores-in-headers off and ignore-invalid-headers on. These defaults drop
+# lookalikes such as X_Auth_Subject, which CGI treats as an identity header.
+#
+# Add these keys to the controller's ConfigMap.
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: ingress-nginx-controller, namespace: ingress-nginx}
+data:
+  # The snippets below are required. With these two settings, anyone who can edit an Ingress can
+  # configure nginx and read the controller's secrets.
+  allow-snippet-annotations: "true"
+  annotations-risk-level: Critical
+  # The controller checks every Ingress, unless it has enable-global-auth: "false".
+  global-auth-url: http://rescind.default.svc.cluster.local:8080/v1/check?require_aud=api
+  global-auth-method: GET
+  # The controller replaces or removes these headers if the client sent them.
+  global-auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope
+  # Without this snippet, the client could set the X-Forwarded headers that Rescind compares with
+  # a DPoP proof, and a hung node would hold a request for 60 s.
+  global-auth-snippet: |
+    proxy_connect_timeout 1s;
+    proxy_read_timeout 1200ms;
+    proxy_set_header X-Forwarded-Method $request_method;
+    proxy_set_header X-Forwarded-Uri $request_uri;
+    proxy_set_header X-Forwarded-Host $http_host;
+  # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the backend
+  # on which no request is checked.
+  location-snippet: |
+    if ($http_upgrade !~* "^(websocket)?$") {
+      return 400;
+    }
+---
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: api
+  namespace: default
   annotations:
-    # What this route requires of a token; see nginx.conf. The Service of the chart balances
-    # over all nodes that are ready.
+    # The query states the requirements for a token; see nginx.conf. These annotations repeat the
+    # global settings, so that the API is never served unchecked if the ConfigMap lacks them.
     nginx.ingress.kubernetes.io/auth-url: http://rescind.default.svc.cluster.local:8080/v1/check?require_aud=api
     nginx.ingress.kubernetes.io/auth-method: GET
-    # What the client sent under these names is replaced, also by nothing.
     nginx.ingress.kubernetes.io/auth-response-headers: X-Auth-Issuer,X-Auth-Subject,X-Auth-Session,X-Auth-Token-Id,X-Auth-Scope
-    # This needs allow-snippet-annotations and annotations-risk-level: Critical. Without it a
-    # node that hangs holds a request for 60 s, and tokens in a cookie or the URL do not count.
     nginx.ingress.kubernetes.io/auth-snippet: |
       proxy_connect_timeout 1s;
       proxy_read_timeout 1200ms;
       proxy_set_header X-Forwarded-Method $request_method;
       proxy_set_header X-Forwarded-Uri $request_uri;
       proxy_set_header X-Forwarded-Host $http_host;
-    # The controller answers preflights, which carry no token, before it asks.
+    # The controller answers OPTIONS requests from this origin itself, and checks all others.
     nginx.ingress.kubernetes.io/enable-cors: "true"
     nginx.ingress.kubernetes.io/cors-allow-origin: https://app.example
+    nginx.ingress.kubernetes.io/cors-allow-headers: Authorization,DPoP,Content-Type
+    nginx.ingress.kubernetes.io/cors-expose-headers: WWW-Authenticate
 spec:
   ingressClassName: nginx
   rules:
@@ -34,14 +67,26 @@ spec:
         paths:
           - {path: /, pathType: Prefix, backend: {service: {name: api, port: {number: 80}}}}
 ---
-# Logout by the user's own token: DELETE, for this device or everywhere.
+# The only exception: users log out with their own token, which Rescind verifies.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: logout
+  namespace: default
   annotations:
+    nginx.ingress.kubernetes.io/enable-global-auth: "false"
+    # nginx matches the normalized path but forwards the original one. Without the second test,
+    # /v1/check/../session would reach another endpoint of Rescind.
+    nginx.ingress.kubernetes.io/configuration-snippet: |
+      if ($request_method != DELETE) {
+        return 405;
+      }
+      if ($request_uri !~ "^/v1/sessions?(\?|$)") {
+        return 404;
+      }
     nginx.ingress.kubernetes.io/enable-cors: "true"
     nginx.ingress.kubernetes.io/cors-allow-origin: https://app.example
+    nginx.ingress.kubernetes.io/cors-allow-headers: Authorization,DPoP,Content-Type
 spec:
   ingressClassName: nginx
   rules:

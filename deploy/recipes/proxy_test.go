@@ -25,6 +25,9 @@ type proxy struct {
 	silent         bool   // it can't write a body of its own
 
 	standIn func(t testing.TB, nodes [2]string) asks // instead of a program: see envoys
+
+	// imitate replaces the whole proxy, and returns its URL.
+	imitate func(t testing.TB, backend string, nodes [2]string) string
 }
 
 var proxies = []proxy{
@@ -65,6 +68,9 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 	if p.standIn != nil {
 		return serveAsEnvoy(t, backend, p.standIn(t, nodes))
 	}
+	if p.imitate != nil {
+		return p.imitate(t, backend, nodes)
+	}
 	path, err := exec.LookPath(p.name)
 	if err != nil {
 		t.Skipf("%s is not on the PATH", p.name)
@@ -96,11 +102,18 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "XDG_CONFIG_HOME="+dir) // Caddy keeps its configuration, elsewhere than at home
 	run(t, cmd)
-	await(t, p.name+" serves", func() bool { // Traefik listens before it knows what to do
+	awaitProxy(t, p.name, front)
+	return "http://" + front
+}
+
+func awaitProxy(t testing.TB, name, front string) {
+	t.Helper()
+	await(t, name+" serves", func() bool { // Traefik listens before it knows what to do
 		req, err := http.NewRequestWithContext(t.Context(), "OPTIONS", "http://"+front, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
+		req.Header.Set("Origin", page)
 		req.Header.Set("Access-Control-Request-Method", "GET") // no node is asked
 		resp, err := http.DefaultClient.Do(req)
 		if err != nil {
@@ -109,7 +122,6 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 		resp.Body.Close()
 		return resp.StatusCode != http.StatusNotFound
 	})
-	return "http://" + front
 }
 
 func write(t testing.TB, path, content string) {

@@ -1,36 +1,38 @@
-# Traefik (3.7.12 or later) asks Rescind before it passes a request on (ForwardAuth). This
-# is its dynamic configuration; traefik-static.yaml is the other half. Change the addresses.
+# Traefik (3.7.12 or later) asks Rescind before it forwards a request (ForwardAuth). This is the
+# dynamic configuration, and it needs traefik-static.yaml. Change the addresses. Every request is
+# checked, except logouts and CORS preflights. A router that you add needs the middlewares of the
+# router "api".
 http:
   middlewares:
     rescind:
       forwardAuth:
-        # What this route requires of a token; see nginx.conf.
-        # It asks the entry point "checks" of this very process, which knows two nodes.
+        # The query states the requirements for a token; see nginx.conf. The address is the entry
+        # point "checks" of this process, which balances over the nodes.
         address: http://127.0.0.1:8001/v1/check?require_aud=api
-        # What the client sent under these names is replaced, also by nothing.
+        # Traefik replaces or removes these headers if the client sent them.
         authResponseHeaders: [X-Auth-Issuer, X-Auth-Subject, X-Auth-Session, X-Auth-Token-Id, X-Auth-Scope]
         trustForwardHeader: false
         maxResponseBodySize: 65536
-    # A router that does not ask Rescind needs this one: else what the client sent passes.
+    # Every unchecked router needs this middleware. Otherwise Traefik forwards the identity headers
+    # that the client sent.
     without-identity:
       headers:
         customRequestHeaders: {X-Auth-Issuer: "", X-Auth-Subject: "", X-Auth-Session: "", X-Auth-Token-Id: "", X-Auth-Scope: ""}
-    # WebSockets pass and no other upgrade: by h2c a client would get a connection to the
-    # backend on which nobody checks its requests. Nor may a client have the identity dropped
-    # on the way, by naming its headers as those of this connection alone.
+    # WebSocket is the only upgrade allowed. With h2c, a client would get a connection to the
+    # backend on which no request is checked. Both middlewares also replace Connection, because
+    # Traefik removes every header that it names, even an identity header.
     no-upgrade:
       headers:
         customRequestHeaders: {Connection: "", Upgrade: ""}
     upgrade:
       headers:
-        customRequestHeaders: {Connection: Upgrade}
-    # Where a node fails, or can't know, one is asked again, which may be the same: the tries
-    # take longer than health checks, so the last one finds the next node. None is begun
-    # after 1.5 s.
+        customRequestHeaders: {Connection: Upgrade, Upgrade: websocket}
+    # Traefik retries if a node fails or cannot decide. A retry may reach the same node, so the
+    # retries outlast a health check. None starts after 1.5 s.
     next-node:
       retry: {attempts: 5, initialInterval: 100ms, timeout: 1500ms, status: ["500-504"]}
-    # Where none answers the client is asked to try again. 500 is what Traefik makes of an
-    # answer that breaks off.
+    # If no node answers, the client gets 503 with Retry-After. Traefik reports a truncated answer
+    # as 500.
     unavailable:
       errors: {status: ["500-502", "504"], statusRewrites: {"500-504": 503}, service: this, query: /unavailable}
     retry-after:
@@ -49,18 +51,19 @@ http:
       priority: 2
       middlewares: [upgrade, rescind]
       service: api
-    # Before a page of another origin sends a request, the browser asks whether it may
-    # (CORS), without a token. The backend answers that, without an identity.
+    # Exception: a CORS preflight has no token. It goes to the backend without an identity.
     preflight:
       entryPoints: [web]
-      rule: Method(`OPTIONS`) && HeaderRegexp(`Access-Control-Request-Method`, `.`)
+      rule: Method(`OPTIONS`) && HeaderRegexp(`Origin`, `.`) && HeaderRegexp(`Access-Control-Request-Method`, `.`)
       priority: 3
       middlewares: [no-upgrade, without-identity]
       service: api
-    # Logout by the user's own token: DELETE, for this device or everywhere.
+    # Exception: users log out with their own token, which Rescind verifies. OPTIONS is for the
+    # preflight of a logout. Keep the sanitizePath option on, so that Rescind receives the path that
+    # matched.
     logout:
       entryPoints: [web]
-      rule: Path(`/v1/session`) || Path(`/v1/sessions`)
+      rule: (Method(`DELETE`) || Method(`OPTIONS`)) && (Path(`/v1/session`) || Path(`/v1/sessions`))
       priority: 4
       middlewares: [no-upgrade, unavailable, next-node]
       service: rescind
@@ -78,13 +81,13 @@ http:
     api:
       loadBalancer:
         servers: [{url: "http://127.0.0.1:9000"}]
-    # If all nodes are out by their health checks, they are asked all the same: they may have
-    # been restarted one after the other, and be back already.
+    # If every node fails its health check, the proxy still tries them all. In a rolling restart, a
+    # node may be back before its health check notices.
     rescind:
       failover: {service: healthy, fallback: all}
     healthy:
       loadBalancer:
-        servers: [{url: "http://127.0.0.1:8080"}, {url: "http://127.0.0.1:8081"}] # two nodes at least
+        servers: [{url: "http://127.0.0.1:8080"}, {url: "http://127.0.0.1:8081"}] # at least two nodes
         healthCheck: {path: /readyz, interval: 200ms, timeout: 1s}
         serversTransport: rescind
     all:
@@ -96,4 +99,4 @@ http:
         servers: [{url: "http://127.0.0.1:8001"}]
   serversTransports:
     rescind:
-      forwardingTimeouts: {dialTimeout: 1s, responseHeaderTimeout: 1200ms} # above checks.version-wait
+      forwardingTimeouts: {dialTimeout: 1s, responseHeaderTimeout: 1200ms} # longer than checks.version-wait

@@ -31,7 +31,7 @@ func TestKubernetesRecipes(t *testing.T) {
 	}
 	// Kubernetes has no such files for its own resources, but an example with every field.
 	core := module(t, "k8s.io/api@v0.36.1") + "/testdata/HEAD/"
-	schemas["v1 Service"] = schemaOf(documents(t, core+"core.v1.Service.yaml")[0])
+	schemas["v1 ConfigMap"] = schemaOf(documents(t, core+"core.v1.ConfigMap.yaml")[0])
 	schemas["networking.k8s.io/v1 Ingress"] = schemaOf(documents(t, core+"networking.k8s.io.v1.Ingress.yaml")[0])
 	for _, name := range []string{"ingress-nginx.yaml", "envoy-gateway.yaml", "istio.yaml"} {
 		for _, resource := range documents(t, "../../deploy/recipes/"+name) {
