@@ -64,12 +64,12 @@ func TestOnlyNamedExceptionsSkipTheCheck(t *testing.T) {
 				expect(logout, atNode)
 			}
 			for _, request := range []string{
-				"GET /", "GET /v1/check", "GET /v1/check?optional=true", "GET /_rescind", "DELETE /_logout", "GET /metrics",
+				"GET /", "GET /v1/check", "GET /v1/check?optional=true", "GET /_rescind", "DELETE /_logout",
 				"GET /v1/session", "POST /v1/sessions", "PUT /v1/session", "POST /v1/sessions" + origin + method,
 				"DELETE /v1/sessions/other", "DELETE /v1/session/", "DELETE /v1/sessionsx", "DELETE /x/v1/session",
 				"DELETE /V1/SESSION", "DELETE /v1/session;x", "DELETE /v1/session/../../x", "DELETE /x?/v1/session",
 				"OPTIONS /", "OPTIONS /" + origin, "OPTIONS /" + method, "OPTIONS /\r\nOrigin:" + method,
-				"GET /" + origin + method,
+				"GET /" + origin + method, "GET /metrics",
 			} {
 				expect(request, atProxy)
 			}
@@ -96,10 +96,11 @@ func TestLogoutRouteReachesOnlyLogouts(t *testing.T) {
 					w.WriteHeader(http.StatusUnauthorized)
 				}
 			}), "http://")
-			addr := strings.TrimPrefix(p.start(t, "http://"+reporter(t, atBackend, 0), [2]string{node, node}), "http://")
+			url := p.start(t, "http://"+reporter(t, atBackend, 0), [2]string{node, node})
+			addr := strings.TrimPrefix(url, "http://")
 			for _, path := range []string{
-				"/v1/check/../session", "/v1/check/%2e%2e/session", "/v1/check/..%2fsession", "/dashboard/../v1/session",
-				"/v1/sessions/other/../../session", "//v1//session", "/v1/%73ession",
+				"/v1/check/../session", "/v1/check/%2e%2e/session", "/v1/check/..%2fsession",
+				"/dashboard/../v1/session", "/v1/sessions/other/../../session", "//v1//session", "/v1/%73ession",
 			} {
 				if status, _ := raw(t, addr, "DELETE "+path+" HTTP/1.1"); status < 300 {
 					t.Errorf("DELETE %s gets %d", path, status)
@@ -131,7 +132,8 @@ func TestNoOtherUpgradeHidesBehindWebSocket(t *testing.T) {
 			for _, protocols := range []string{
 				"h2c", "h2c, websocket", "websocket, h2c", "h2c\r\nUpgrade: websocket", "websocket\r\nUpgrade: h2c",
 			} {
-				if _, got := send("GET /\r\nConnection: Upgrade\r\nUpgrade: " + protocols); strings.Contains(got, "h2c") {
+				_, got := send("GET /\r\nConnection: Upgrade\r\nUpgrade: " + protocols)
+				if strings.Contains(got, "h2c") {
 					t.Errorf("Upgrade: %q reaches the backend as %q", protocols, got)
 				}
 			}

@@ -40,7 +40,8 @@ func ingressRecipe(t testing.TB) (settings map[string]string, api, logout ingres
 func TestIngressNginxChecksEveryIngressAlike(t *testing.T) {
 	settings, api, _ := ingressRecipe(t)
 	for _, name := range []string{"auth-url", "auth-method", "auth-response-headers", "auth-snippet"} {
-		if global, own := settings["global-"+name], api.Metadata.Annotations[annotation+name]; own == "" || global != own {
+		global, own := settings["global-"+name], api.Metadata.Annotations[annotation+name]
+		if own == "" || global != own {
 			t.Errorf("%s is %q for the API, but %q for other Ingresses", name, own, global)
 		}
 	}
@@ -69,8 +70,8 @@ func imitateIngressNginx(t testing.TB, backend string, nodes [2]string) string {
 				%s
 				%s
 				proxy_pass %s;
-			}`, modifier, path.Path, check, annotations[annotation+"configuration-snippet"], settings["location-snippet"],
-				upstreams[path.Backend.Service.Name])
+			}`, modifier, path.Path, check, annotations[annotation+"configuration-snippet"],
+				settings["location-snippet"], upstreams[path.Backend.Service.Name])
 		}
 	}
 	dir, front := t.TempDir(), freePort(t)

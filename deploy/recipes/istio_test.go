@@ -106,7 +106,8 @@ func (v virtualService) place(r istioRequest) string {
 	for _, route := range v.Spec.HTTP {
 		matches := len(route.Match) == 0
 		for _, match := range route.Match {
-			matches = matches || match.URI.Exact == r.path && slices.Contains([]string{"", r.method}, match.Method.Exact)
+			methodMatches := match.Method.Exact == "" || match.Method.Exact == r.method
+			matches = matches || methodMatches && match.URI.Exact == r.path
 		}
 		if !matches {
 			continue

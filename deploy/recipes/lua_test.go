@@ -34,9 +34,11 @@ func TestLuaGateways(t *testing.T) {
 			upgrades(t, url, mint(t, "a"))
 
 			resp := ask(t, "GET", url, mint(t, "a", "sid", nil), "",
-				"X-Auth-Session", "root", "X_Auth_Subject", "root", "x.auth-roles", "root", "Connection", "X-Auth-Subject")
+				"X-Auth-Session", "root", "X_Auth_Subject", "root", "x.auth-roles", "root",
+				"Connection", "X-Auth-Subject")
 			body, _ := io.ReadAll(resp.Body)
-			if got := string(body); strings.Contains(got, "root") || !strings.Contains(got, `"X-Auth-Subject":["alice"]`) {
+			got := string(body)
+			if strings.Contains(got, "root") || !strings.Contains(got, `"X-Auth-Subject":["alice"]`) {
 				t.Errorf("the backend must get only the token's identity, but got %s", got)
 			}
 
