@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -128,13 +129,34 @@ func (n *NATS) prove(ctx context.Context) error {
 		nats.ErrorHandler(n.problem),
 	}
 	options, _ = n.identified(options)
+	subjects := [numLoops]string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)}
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
-		return fmt.Errorf("open a second NATS connection to test the subjects: %w", n.cfg.Login.Explain(err))
+		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.cfg.Login.Explain(err)))
+		return n.proveByRefusals(subjects)
 	}
 	defer conn.Close()
 	number := n.loops.last.Add(1)
-	subjects := [numLoops]string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)}
+	if err := n.publishLoops(conn, number, subjects); err != nil {
+		return err
+	}
+	return n.awaitLoops(ctx, number, subjects)
+}
+
+// proveByRefusals is the weaker test for when the server admits no second connection, as at max_connections. That says
+// nothing against the first connection, so the transport counts as working unless the server refuses a subject.
+func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
+	if err := n.publishLoops(n.conn, n.loops.last.Add(1), subjects); err != nil {
+		return err
+	}
+	if err := n.conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
+		return fmt.Errorf("%w; grant %s", err, Grants(n.cfg.Cluster, n.cfg.Node))
+	}
+	return nil
+}
+
+// publishLoops publishes the messages of one proof, and waits until the server has processed them.
+func (n *NATS) publishLoops(conn *nats.Conn, number uint64, subjects [numLoops]string) error {
 	for kind, subject := range subjects {
 		msg := binary.BigEndian.AppendUint64([]byte{loopMark}, uint64(n.cfg.Node))
 		msg = append(binary.BigEndian.AppendUint64(msg, number), byte(kind))
@@ -145,7 +167,7 @@ func (n *NATS) prove(ctx context.Context) error {
 	if err := conn.FlushTimeout(loopWithin); err != nil {
 		return fmt.Errorf("publish a test message: %w", err)
 	}
-	return n.awaitLoops(ctx, number, subjects)
+	return nil
 }
 
 func (n *NATS) awaitLoops(ctx context.Context, number uint64, subjects [numLoops]string) error {
@@ -166,6 +188,9 @@ func (n *NATS) awaitLoops(ctx context.Context, number uint64, subjects [numLoops
 		select {
 		case <-poll.C:
 		case <-ctx.Done():
+			if err := n.conn.LastError(); errors.Is(err, nats.ErrMaxSubscriptionsExceeded) {
+				return fmt.Errorf("the transport needs two subscriptions; raise max_subscriptions: %w", err)
+			}
 			return fmt.Errorf("messages on %s do not arrive: "+
 				"the server does not let this node publish or subscribe there; grant %s",
 				missing, Grants(n.cfg.Cluster, n.cfg.Node))
