@@ -57,8 +57,12 @@ var (
 
 	// ErrUndecided: the store that decides about strict one-time tokens did not
 	// say in time whether this use is the first. The token may have been consumed,
-	// with no winner.
+	// with no winner, unless the error also matches ErrNotConsumed.
 	ErrUndecided = errors.New("could not determine in time whether the token has been used")
+
+	// ErrNotConsumed is the ErrUndecided of a request that certainly did not consume the token, because no claim
+	// reached the store. The token can be presented again.
+	ErrNotConsumed = fmt.Errorf("%w: this request did not consume the token", ErrUndecided)
 
 	// ErrStrictOff: the node is not configured for strict one-time tokens.
 	ErrStrictOff = errors.New("strict one-time tokens are not configured")

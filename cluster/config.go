@@ -170,6 +170,10 @@ type OneTime struct {
 	// Each must have sync_interval: always in its configuration, which NATS
 	// does not tell: without it a power failure can give a token a second use.
 	DangerouslyAssumeSync bool
+
+	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain, or else the servers' own domain.
+	// Buckets that already exist in the servers' own domain stay in use.
+	Domain string
 }
 
 // Gossip configures the memberlist transport.

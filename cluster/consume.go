@@ -32,6 +32,7 @@ import (
 // ErrStale where stale checks are rejected, those of Revoke, and
 // *rescind.InvalidError. After ErrUndecided, the end of ctx or a failed disk the
 // token may have been consumed although no request was let through; nothing restores it.
+// An ErrUndecided that also matches rescind.ErrNotConsumed has left the token as it was.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	return n.countUse(n.consume(ctx, t, mode))
 }
@@ -47,6 +48,7 @@ func (n *Node) countUse(err error) error {
 	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked):
 		n.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
+		n.strict.useFailed()
 		if c := n.counters.ConsumeUndecided.Add(1); seldom.Log(c) {
 			n.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
 		}
@@ -194,9 +196,13 @@ func (n *Node) openOneTime(nats transport.NATSConfig) error {
 	if c == nil {
 		return nil
 	}
+	domain := c.Domain
+	if domain == "" && n.cfg.SharedLog != nil {
+		domain = n.cfg.SharedLog.Domain
+	}
 	store, err := onetime.Open(onetime.Config{
 		Cluster: n.cfg.Cluster, URL: nats.URL, Login: nats.Login,
-		Buckets: c.Buckets, Replicas: c.Replicas,
+		Domain: domain, Buckets: c.Buckets, Replicas: c.Replicas,
 		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: keys.Check(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), Now: n.cfg.Now, Logger: n.log,
 		Knows: func(d rescind.Digest) bool { _, found := n.set.Lookup(d); return found },
@@ -205,5 +211,6 @@ func (n *Node) openOneTime(nats transport.NATSConfig) error {
 		return fmt.Errorf("cluster: %w", err)
 	}
 	n.onetime = store
+	n.strict.suspect = make(chan struct{}, 1)
 	return nil
 }

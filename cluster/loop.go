@@ -66,7 +66,7 @@ func (n *Node) run(ctx context.Context) {
 	if n.shared != nil {
 		workers.Go(func() { n.follow(ctx) })
 	}
-	workers.Go(func() { n.openExistingBuckets(ctx) })
+	workers.Go(func() { n.watchBuckets(ctx) })
 	workers.Go(func() { n.sweep(ctx, diskClock{clock}) })
 	workers.Go(func() { n.readers.read(ctx, n.readers.scans, 0) })
 	workers.Go(func() { n.readers.read(ctx, n.readers.compares, comparePause) })

@@ -71,6 +71,7 @@ type Node struct {
 	outdated    outdatedNodes
 
 	onetime   *onetime.Store // nil if strict one-time tokens are off
+	strict    strictHealth
 	storeTold atomic.Int64   // when others were told which store decides, on the steady clock; 0: not yet
 	storeTurn atomic.Uint64  // see storeRecord
 	shared    *sharedlog.Log // the store, if it is the shared log, or nil

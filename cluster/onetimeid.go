@@ -55,10 +55,10 @@ func (n *Node) oneStore(ctx context.Context) error {
 	defer cancel()
 	id, err := n.onetime.Identity(ctx)
 	if err != nil {
-		return fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
+		return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
 	if err := n.sameStore(id); err != nil {
-		return err
+		return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
 	now := steady()
 	last := time.Duration(n.storeTold.Load())
@@ -74,10 +74,13 @@ func (n *Node) oneStore(ctx context.Context) error {
 	}
 	if err := n.await(ctx, w); err != nil {
 		return fmt.Errorf("%w: too few nodes have confirmed which JetStream store decides on one-time tokens: "+
-			"%w", rescind.ErrUndecided, err)
+			"%w", rescind.ErrNotConsumed, err)
 	}
 	n.storeTold.Store(int64(now))
-	return n.sameStore(id)
+	if err := n.sameStore(id); err != nil {
+		return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
+	}
+	return nil
 }
 
 // sameStore compares with what this node was told.
@@ -86,7 +89,7 @@ func (n *Node) sameStore(id rescind.Millis) error {
 	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(n.cfg.Now()) {
 		return nil
 	}
-	return fmt.Errorf("%w: another node uses a different JetStream store (%x; this node uses %x): nats.url must name "+
+	return fmt.Errorf("another node uses a different JetStream store (%x; this node uses %x): nats.url must name "+
 		"the same server or NATS cluster on all nodes; if the buckets were recreated, wait for %v",
-		rescind.ErrUndecided, held.IssuedBefore, id, storeLives)
+		held.IssuedBefore, id, storeLives)
 }

@@ -2,8 +2,10 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"rescind"
@@ -29,19 +31,24 @@ func (n *Node) claimBoth(
 	defer cancel()
 	both, err := n.hasLegacyClaims(bounded)
 	if err != nil {
-		return onetime.Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
+		return onetime.Outcome{}, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
 	if both && legacyDigest == (rescind.Digest{}) {
 		return onetime.Outcome{}, fmt.Errorf("%w: the buckets hold tokens that the first release consumed, and the "+
-			"follower has not sent the digest of that release; the token has not been consumed. "+
-			"Try again, and upgrade the follower if this goes on", rescind.ErrUndecided)
+			"follower has not sent the digest of that release; try again, and upgrade the follower if this goes on",
+			rescind.ErrNotConsumed)
 	}
 	out, err := n.onetime.Claim(ctx, record.Digest, use, record.ExpiresAt)
 	if err != nil || !out.Won || !both {
 		return out, err
 	}
 	// This is a claim and not a read, because a replica that is behind may answer a read.
-	return n.onetime.Claim(ctx, legacyDigest, use, record.ExpiresAt)
+	out, err = n.onetime.Claim(ctx, legacyDigest, use, record.ExpiresAt)
+	if errors.Is(err, rescind.ErrNotConsumed) { // but the first claim has consumed the token
+		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
+		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
+	}
+	return out, err
 }
 
 // hasLegacyClaims reports whether the buckets may hold legacy claims. If so, it makes sure that this node's followers
@@ -57,26 +64,6 @@ func (n *Node) hasLegacyClaims(ctx context.Context) (bool, error) {
 	record := rescind.Record{Digest: legacy.Convert(n.set.Digest(legacyClaimsKey)), ExpiresAt: until}
 	record, _ = n.merge(record)
 	return true, n.keepUse(ctx, time.Now(), record)
-}
-
-// openExistingBuckets reads the format of the buckets as soon as the node is ready. Unversioned buckets can take
-// longer to read than a request may wait, and followers need the legacy key before their first request.
-func (n *Node) openExistingBuckets(ctx context.Context) {
-	if n.onetime == nil {
-		return
-	}
-	select {
-	case <-n.readyCh:
-	case <-ctx.Done():
-		return
-	}
-	exists, err := n.onetime.Exists(ctx)
-	if exists {
-		_, err = n.hasLegacyClaims(ctx)
-	}
-	if err != nil && ctx.Err() == nil {
-		n.log.Warn("the buckets of strict one-time tokens cannot be used", "error", err)
-	}
 }
 
 // legacyJTI returns the legacy digest of the jti among the digests of a follower's use, or zero if there is none.

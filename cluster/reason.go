@@ -47,6 +47,12 @@ const (
 
 	// ReasonWritesPending means that a follower holds revocations that no member has stored.
 	ReasonWritesPending ReasonKind = "writes-pending"
+
+	// ReasonStoreUnread means that the node cannot read the shared log, although it may be able to write to it.
+	ReasonStoreUnread ReasonKind = "store-unread"
+
+	// ReasonStrictUnusable means that strict one-time tokens are configured but cannot be consumed. The node stays ready.
+	ReasonStrictUnusable ReasonKind = "strict-unusable"
 )
 
 // ReasonKinds returns all kinds, for whoever must have something to say of each.
@@ -54,7 +60,7 @@ func ReasonKinds() []ReasonKind {
 	return []ReasonKind{
 		ReasonFailed, ReasonClosed, ReasonLoading, ReasonLooking, ReasonSynchronising, ReasonNoPeer, ReasonEmpty,
 		ReasonNoRoom, ReasonForeignKey, ReasonNoMajority, ReasonMembers, ReasonNotNamed, ReasonClockOff, ReasonOtherVersion,
-		ReasonNarrow, ReasonUnreachable, ReasonWritesPending,
+		ReasonNarrow, ReasonUnreachable, ReasonWritesPending, ReasonStoreUnread, ReasonStrictUnusable,
 		ReasonStoreAway, ReasonStoreFull, ReasonStoreLost, ReasonStoreUnfit, ReasonStoreRollup, ReasonStrangers,
 		ReasonMerged, ReasonNoParent, ReasonNoTransport, ReasonOtherCluster, ReasonMixedParents, ReasonLifetime,
 	}

@@ -118,7 +118,13 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 			reasons = append(reasons, Reason{ReasonMembers, note})
 		}
 	}
+	if trouble := l.node.strict.trouble.Load(); trouble != nil {
+		reasons = append(reasons, *trouble)
+	}
 	if l.node.shared != nil {
+		if err := l.node.shared.ReadTrouble(); err != nil && !Has(reasons, ReasonStoreAway) {
+			reasons = append(reasons, because(ReasonStoreUnread, "it cannot read the stream of revocations: %v", err))
+		}
 		s := l.node.shared.Stats()
 		if n := s.Skipped + s.Duplicates; n > 0 {
 			reasons = append(reasons, because(ReasonStrangers,

@@ -58,7 +58,7 @@ var meanings = map[string]string{
 		"(`follow.writes`).",
 	"unconfirmed": "The revocation is in effect, but too few nodes confirmed it. Only embedding programs " +
 		"send this type.",
-	"undecided":              "The node could not decide whether this is the first use. The token may be consumed.",
+	"undecided":              "The node could not decide on the first use. The detail says if the token may be consumed.",
 	"unsupported-media-type": "The body has the wrong Content-Type, or is compressed.",
 }
 

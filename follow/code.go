@@ -108,9 +108,14 @@ func (e *remoteError) Error() string { return e.error.Error() + ": " + e.problem
 
 func (e *remoteError) Unwrap() error { return e.error }
 
-// Is recognises the errors that say which limit an ErrFull refers to. They have no code of their own, so that
-// older followers still see ErrFull; their text is the start of the problem.
+// Is recognises the errors that refine an ErrFull or an ErrUndecided. They have no code of their own, so that
+// older followers still see the general error; the problem starts with their words.
 func (e *remoteError) Is(target error) bool {
-	limit := target == rescind.ErrStoreFull || target == rescind.ErrTooManyWithdrawals
-	return limit && e.error == rescind.ErrFull && strings.HasPrefix(e.problem, target.Error())
+	switch target {
+	case rescind.ErrStoreFull, rescind.ErrTooManyWithdrawals:
+		return e.error == rescind.ErrFull && strings.HasPrefix(e.problem, target.Error())
+	case rescind.ErrNotConsumed:
+		return strings.HasPrefix(e.Error(), target.Error())
+	}
+	return false
 }

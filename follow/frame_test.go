@@ -98,6 +98,18 @@ func TestTheLimitThatIsReachedTravels(t *testing.T) {
 	}
 }
 
+// TestNotConsumedTravels checks that a follower's client learns whether its token may have been consumed.
+func TestNotConsumedTravels(t *testing.T) {
+	for _, sent := range []error{rescind.ErrNotConsumed, rescind.ErrUndecided} {
+		atRelay := Outcome(fmt.Errorf("%w: details", sent)).Err()
+		got := Outcome(atRelay).Err()
+		want := sent == rescind.ErrNotConsumed
+		if !errors.Is(got, rescind.ErrUndecided) || errors.Is(got, rescind.ErrNotConsumed) != want {
+			t.Errorf("%q arrives as %q", sent, got)
+		}
+	}
+}
+
 func TestErrorsTravel(t *testing.T) {
 	for _, want := range codes {
 		if want == nil {

@@ -95,6 +95,7 @@ func TestConsumeRefuses(t *testing.T) {
 	wantProblem(t, r.post(consumePath, `{"token":"`+good+`","mode":"strict"}`), problem.Token, "")
 	for err, want := range map[error]problem.Kind{
 		rescind.ErrUndecided:     problem.Undecided,
+		rescind.ErrNotConsumed:   problem.NotConsumed,
 		rescind.ErrNotReady:      problem.CannotKnow,
 		rescind.ErrStale:         problem.Stale,
 		rescind.ErrStrictOff:     problem.StrictOff,

@@ -61,6 +61,9 @@ func ConsumeError(err error) error {
 	switch {
 	case errors.Is(err, rescind.ErrConsumed):
 		return refuse(ErrConsumed, "use", "the token has been used before")
+	case errors.Is(err, rescind.ErrNotConsumed):
+		return refuse(rescind.ErrNotConsumed,
+			"use", "the store of one-time tokens is unavailable; this request did not consume the token")
 	case errors.Is(err, rescind.ErrUndecided):
 		return refuse(ErrUndecided,
 			"use", "whether this is the first use could not be decided in time; the token may have been consumed")

@@ -84,7 +84,7 @@ func uses(v View) (found []Problem) {
 		"Use mode strict where a second use matters. Many double uses suggest an attack; the log lists the " +
 			"tokens by digest."}
 	undecided := Problem{"undecided", Critical, "Uses of strict one-time tokens could not be decided",
-		"Those requests got 503. Their tokens may have been consumed although no request succeeded.",
+		"Those requests got 503. Each answer says whether its token may have been consumed.",
 		"JetStream has no quorum, is unreachable, or is not known to sync its files; the log shows which. Check the " +
 			"servers in nats.url."}
 	return append(double.seen(now.DoubleUses-before.DoubleUses),

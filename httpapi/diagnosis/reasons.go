@@ -75,6 +75,12 @@ var known = map[cluster.ReasonKind]advice{
 			"out who restored or purged the stream."},
 	cluster.ReasonStoreUnfit: {severity: Critical, meaning: notAcknowledged,
 		do: "Fix the reported cause on the NATS servers. The node retries by itself; restart it if it has exited."},
+	cluster.ReasonStoreUnread: {severity: Critical,
+		meaning: "This node learns of other nodes' logouts only from those nodes, and may become stale.",
+		do:      "Fix the reported cause on the NATS servers. The node retries by itself."},
+	cluster.ReasonStrictUnusable: {severity: Critical,
+		meaning: "Requests in mode strict get 503. Checks and logouts are not affected, so the node stays ready.",
+		do:      "Fix the reported cause. The node retries by itself; see docs/one-time-tokens.md."},
 	cluster.ReasonNarrow: {severity: Warning,
 		meaning: "The node is catching up in smaller and smaller chunks, which takes longer.",
 		do: "Open the gossip.bind port for TCP and UDP between the nodes, fix the MTU of tunnels or allow ICMP " +

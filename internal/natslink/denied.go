@@ -59,7 +59,13 @@ func (l *Link) Attempt(ctx context.Context, timeout time.Duration, about ...stri
 	inner context.Context, cancel context.CancelFunc,
 ) {
 	timed, expire := context.WithTimeout(ctx, timeout)
-	inner, end := context.WithCancelCause(timed)
+	inner, end := l.Watch(timed, about...)
+	return inner, func() { end(); expire() }
+}
+
+// Watch is Attempt without a timeout.
+func (l *Link) Watch(ctx context.Context, about ...string) (inner context.Context, cancel context.CancelFunc) {
+	inner, end := context.WithCancelCause(ctx)
 	a := &l.attempts
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -74,7 +80,6 @@ func (l *Link) Attempt(ctx context.Context, timeout time.Duration, about ...stri
 		delete(a.open, n)
 		a.mu.Unlock()
 		end(nil)
-		expire()
 	}
 }
 
@@ -84,21 +89,30 @@ func Cause(ctx context.Context, err error) error {
 	if d, ok := errors.AsType[*DeniedError](context.Cause(ctx)); ok {
 		return d
 	}
+	if errors.Is(context.Cause(ctx), errSubscriptions) {
+		return errSubscriptions
+	}
 	return err
 }
+
+var errSubscriptions = fmt.Errorf("%w: raise max_subscriptions", ErrQuota)
 
 // denied ends the attempts that err is about.
 func (l *Link) denied(err error) {
 	d := deniedIn(err)
-	if d == nil || !errors.Is(err, nats.ErrPermissionViolation) {
-		return
+	if d != nil && d.Verb == "subscribe" {
+		l.deaf.Store(d)
 	}
 	a := &l.attempts
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for _, one := range a.open {
-		if d.Verb == "subscribe" ||
-			slices.ContainsFunc(one.about, func(about string) bool { return strings.Contains(d.Subject, about) }) {
+		switch {
+		case errors.Is(err, nats.ErrMaxSubscriptionsExceeded):
+			one.cancel(errSubscriptions)
+		case d == nil || !errors.Is(err, nats.ErrPermissionViolation):
+		case d.Verb == "subscribe",
+			slices.ContainsFunc(one.about, func(about string) bool { return strings.Contains(d.Subject, about) }):
 			one.cancel(d)
 		}
 	}

@@ -1,7 +1,8 @@
 // Package natslink is a connection to NATS servers for requests that must be
 // answered: JetStream's. It dials for ever, and never keeps a request for
 // later, since that would arrive long after its caller was told that nobody
-// knows.
+// knows. The shared log and the one-time buckets both use JetStream through it,
+// so they treat domains, account limits and permissions alike.
 package natslink
 
 import (
@@ -37,6 +38,11 @@ type Link struct {
 	ended    sync.WaitGroup // nats.go's last call of us
 	attempts attempts
 	refused  atomic.Pointer[natslogin.RefusedError]
+	lastErr  atomic.Pointer[string] // the last problem since a connection was made, without credentials
+
+	// deaf is the subscription that the server denied on this connection. The server says that only once, and all
+	// later requests time out, because their answers need that subscription.
+	deaf atomic.Pointer[DeniedError]
 
 	stop    context.CancelFunc
 	running sync.WaitGroup // who follows the files
@@ -60,7 +66,10 @@ func Dial(cfg Config) (*Link, error) {
 		nats.ConnectHandler(func(*nats.Conn) { l.accepted() }),
 		nats.ReconnectHandler(func(*nats.Conn) { l.accepted() }),
 		nats.ReconnectErrHandler(func(_ *nats.Conn, err error) { l.problem(err) }),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) { l.problem(err) }),
+		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
+			l.deaf.Store(nil)
+			l.problem(err)
+		}),
 		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
 			l.problem(err)
 			l.denied(err)
@@ -89,7 +98,22 @@ func (l *Link) Refused() error {
 	return nil
 }
 
+// Down returns why there is no connection, or nil if there is one. A refused login is an ErrRefused.
+func (l *Link) Down() error {
+	if why := l.Refused(); why != nil {
+		return fmt.Errorf("%w: %w", ErrRefused, why)
+	}
+	if l.IsConnected() {
+		return nil
+	}
+	if why := l.lastErr.Load(); why != nil {
+		return fmt.Errorf("there is no connection to NATS: %s", *why)
+	}
+	return errors.New("there is no connection to NATS")
+}
+
 func (l *Link) accepted() {
+	l.lastErr.Store(nil)
 	if l.refused.Swap(nil) != nil {
 		l.cfg.Logger.Info("the NATS server accepts this node again", "for", l.cfg.Name)
 	}
@@ -102,6 +126,8 @@ func (l *Link) problem(err error) {
 		return
 	}
 	err = l.cfg.Login.Explain(err)
+	text := natslogin.Redact(err.Error())
+	l.lastErr.Store(&text)
 	l.cfg.Logger.Debug("NATS connection for "+l.cfg.Name, "error", err)
 	refused, ok := errors.AsType[*natslogin.RefusedError](err)
 	if !ok {

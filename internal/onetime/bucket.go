@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"rescind/internal/natslink"
 )
 
 // spreadOver is where a bucket's metadata says how many there are. Two nodes
@@ -30,20 +32,11 @@ func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	if known != nil {
 		return known, nil
 	}
-	name := s.bucketName(i)
-	kv, err := s.js.KeyValue(ctx, name)
+	name, js := s.bucketName(i), s.js.Load()
+	kv, err := js.KeyValue(ctx, name)
 	if errors.Is(err, jetstream.ErrBucketNotFound) {
-		kv, err = s.js.CreateKeyValue(ctx, jetstream.KeyValueConfig{
-			Bucket:         name,
-			Description:    "used one-time tokens; deleting a key lets its token be used again",
-			MaxValueSize:   1024, // headers count, too
-			Storage:        jetstream.FileStorage,
-			Replicas:       s.cfg.Replicas,
-			LimitMarkerTTL: markerTTL,
-			Metadata:       map[string]string{spreadOver: strconv.Itoa(s.cfg.Buckets)},
-		})
-		if errors.Is(err, jetstream.ErrBucketExists) { // another node was faster
-			kv, err = s.js.KeyValue(ctx, name)
+		if _, _, err = js.Create(ctx, s.newBucket(name), s.bucketSize); err == nil {
+			kv, err = js.KeyValue(ctx, name)
 		}
 	}
 	if err != nil {
@@ -56,6 +49,49 @@ func (s *Store) open(ctx context.Context, i int) (jetstream.KeyValue, error) {
 	s.buckets[i] = kv
 	s.mu.Unlock()
 	return kv, nil
+}
+
+// newBucket returns the stream behind a key-value bucket. It is what jetstream.CreateKeyValue would create, except
+// for the duplicate window: CreateKeyValue insists on two minutes, which a server may forbid and claims do not need.
+func (s *Store) newBucket(name string) jetstream.StreamConfig {
+	return jetstream.StreamConfig{
+		Name:                   "KV_" + name,
+		Description:            "used one-time tokens; deleting a key lets its token be used again",
+		Subjects:               []string{"$KV." + name + ".>"},
+		MaxMsgsPerSubject:      1,
+		MaxMsgSize:             1024, // headers count, too
+		Storage:                jetstream.FileStorage,
+		Replicas:               s.cfg.Replicas,
+		Discard:                jetstream.DiscardNew, // a full bucket must not forget a claim
+		AllowRollup:            true,
+		DenyDelete:             true,
+		AllowDirect:            true,
+		AllowMsgTTL:            true,
+		SubjectDeleteMarkerTTL: markerTTL,
+		Metadata:               map[string]string{spreadOver: strconv.Itoa(s.cfg.Buckets)},
+	}
+}
+
+// The bounds of a bucket's size in an account that requires a size.
+const (
+	largestBucket  = 64 << 20
+	smallestBucket = 64 << 10
+)
+
+// bucketSize returns a new bucket's MaxBytes. There is no limit unless the account requires one. In that case, the
+// buckets together reserve at most half of the account's free storage, or smallestBucket each.
+func (s *Store) bucketSize(quota natslink.Quota) int64 {
+	if !quota.SizeRequired {
+		return -1
+	}
+	size := int64(largestBucket)
+	if quota.Free >= 0 {
+		size = min(size, max(quota.Free/int64(2*s.cfg.Buckets), smallestBucket))
+	}
+	if quota.Largest >= 0 {
+		size = min(size, quota.Largest)
+	}
+	return size
 }
 
 // ErrWrongBucket: a bucket is not what this node is configured for.

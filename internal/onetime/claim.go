@@ -2,20 +2,21 @@ package onetime
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
 	"rescind/internal/layout"
 	"rescind/internal/natslink"
-	"rescind/internal/natslogin"
 	"rescind/internal/retry"
 )
 
@@ -43,7 +44,8 @@ type Outcome struct {
 // Claim claims the token called d, which expires at expires, for use. Without
 // an error it has either won or lost, for good. Any error means that it has not
 // won, or that nobody knows: it matches rescind.ErrUndecided and says why. The
-// token may be used up then. ctx bounds it, and 10 s do.
+// token may be consumed then, unless the error also matches rescind.ErrNotConsumed.
+// ctx bounds it, and 10 s do.
 //
 // A lost answer is settled by asking again: the value holds a nonce of this
 // claim, so a key that is there already may be found to be our own.
@@ -53,10 +55,13 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 	mine := newClaim(use)
 	before, err := s.Identity(ctx)
 	if err != nil {
-		return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
+		return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
 	}
-	for {
-		held, err := s.attempt(ctx, d, mine, expires)
+	for failure := rescind.ErrNotConsumed; ; {
+		held, mayExist, err := s.attempt(ctx, d, mine, expires)
+		if mayExist {
+			failure = rescind.ErrUndecided
+		}
 		switch {
 		case err == nil && bytes.Equal(held, mine):
 			if s.lapsed(expires) {
@@ -69,63 +74,78 @@ func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, ex
 			return Outcome{Won: true, Use: use}, nil
 		case err == nil:
 			return Outcome{Use: useOf(held)}, nil
-		case fatal(err):
-			return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
-		}
-		if !retry.Pause(ctx, retryPause) {
-			return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrUndecided, err)
+		case NeedsOperator(err) || !retry.Pause(ctx, retryPause):
+			return Outcome{}, fmt.Errorf("%w: %w", failure, err)
 		}
 	}
 }
 
-// cause returns why a request failed: that the servers refuse this node, or what they
-// denied it, if they did, and else err.
+// errFull means that a bucket has reached its MaxBytes.
+var errFull = errors.New("a bucket is full; raise its max_bytes (nats stream edit), or wait for tokens to expire")
+
+// cause returns why a request under the context of an Attempt failed, in words that name what to change.
 func (s *Store) cause(ctx context.Context, err error) error {
-	if err == nil {
-		return nil
+	if full(err) {
+		return fmt.Errorf("%w (%v)", errFull, err)
 	}
-	return cmp.Or(s.conn.Refused(), natslink.Cause(ctx, err))
+	return s.js.Load().Explain(ctx, err)
 }
 
-// fatal reports whether trying again can't help before somebody has changed
-// something.
-func fatal(err error) bool {
-	_, denied := errors.AsType[*natslink.DeniedError](err)
-	_, refused := errors.AsType[*natslogin.RefusedError](err)
-	return denied || refused || errors.Is(err, ErrMayNotSync) || errors.Is(err, ErrWrongBucket)
+// full reports whether a bucket refused a write for its size. The same code also stands for failures of a disk.
+func full(err error) bool {
+	return natslink.Code(err) == natslink.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes exceeded")
+}
+
+// NeedsOperator reports whether err lasts until somebody changes something, so that trying again at once cannot help.
+func NeedsOperator(err error) bool {
+	lasting := []error{
+		natslink.ErrDenied, natslink.ErrRefused, natslink.ErrTooOld, natslink.ErrQuota, errFull, ErrMayNotSync,
+		ErrWrongBucket,
+	}
+	return slices.ContainsFunc(lasting, func(target error) bool { return errors.Is(err, target) })
+}
+
+// notWritten reports whether the failed write of key certainly stored nothing. A timeout does not show that.
+func notWritten(ctx context.Context, key string, err error) bool {
+	if denied, ok := errors.AsType[*natslink.DeniedError](natslink.Cause(ctx, err)); ok {
+		return strings.HasSuffix(denied.Subject, key) && !strings.Contains(denied.Subject, ".GET.")
+	}
+	return full(err) || natslink.Code(err) == natslink.CodeAccountResources ||
+		errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, nats.ErrReconnectBufExceeded)
 }
 
 // request bounds one attempt, and ends it when the server denies what it asks for.
 func (s *Store) request(ctx context.Context) (context.Context, context.CancelFunc) {
-	return s.conn.Attempt(ctx, attemptTimeout, bucketPrefix+s.cfg.Cluster+"-", "$JS.API.INFO")
+	return s.conn.Attempt(ctx, attemptTimeout, bucketPrefix+s.cfg.Cluster+"-")
 }
 
-// attempt puts mine if nothing is there and returns what is there.
+// attempt puts mine if nothing is there and returns what is there. mayExist is false if this attempt certainly stored
+// no claim and met none.
 func (s *Store) attempt(
 	ctx context.Context, d rescind.Digest, mine []byte, expires rescind.Millis,
-) (held []byte, err error) {
+) (held []byte, mayExist bool, err error) {
 	ctx, cancel := s.request(ctx)
 	defer cancel()
 	defer func() { err = s.cause(ctx, err) }()
 	kv, err := s.bucket(ctx, d)
 	if err != nil {
-		return nil, err
+		return nil, false, err
 	}
 	_, err = kv.Create(ctx, d.String(), mine, jetstream.KeyTTL(s.keyTTL(expires)))
 	if err == nil {
-		return mine, nil
+		return mine, true, nil
 	}
 	if !errors.Is(err, jetstream.ErrKeyExists) {
-		return nil, err
+		return nil, !notWritten(ctx, d.String(), err), err
 	}
 	entry, err := kv.Get(ctx, d.String())
 	if err != nil {
-		return nil, err // a replica that is behind may not have it yet
+		return nil, true, err // a replica that is behind may not have it yet
 	}
 	if len(entry.Value()) != claimSize {
-		return nil, errors.New("the claim in the bucket has an unknown format")
+		return nil, true, errors.New("the claim in the bucket has an unknown format")
 	}
-	return entry.Value(), nil
+	return entry.Value(), true, nil
 }
 
 // keyTTL is until no verifier accepts the token any more: Create succeeds again

@@ -28,16 +28,24 @@ type description struct {
 // describe returns the description of buckets whose format this node can use. It writes the format if there is none.
 func (s *Store) describe(ctx context.Context) (description, error) {
 	for {
-		d, err := s.identify(ctx)
-		if errors.Is(err, errUnversioned) {
-			if err = s.writeFormat(ctx); err == nil {
-				d, err = s.identify(ctx)
-			}
-		}
-		if err == nil || fatal(err) || !retry.Pause(ctx, retryPause) {
+		d, err := s.describeOnce(ctx)
+		if err == nil || NeedsOperator(err) || !retry.Pause(ctx, retryPause) {
 			return d, err
 		}
 	}
+}
+
+func (s *Store) describeOnce(ctx context.Context) (description, error) {
+	if err := s.locate(ctx); err != nil {
+		return description{}, err
+	}
+	d, err := s.identify(ctx)
+	if errors.Is(err, errUnversioned) {
+		if err = s.writeFormat(ctx); err == nil {
+			d, err = s.identify(ctx)
+		}
+	}
+	return d, err
 }
 
 func (s *Store) identify(ctx context.Context) (d description, err error) {
@@ -55,7 +63,7 @@ func (s *Store) identify(ctx context.Context) (d description, err error) {
 	if err != nil {
 		return d, err
 	}
-	info, err := s.js.Stream(ctx, "KV_"+kv.Bucket())
+	info, err := s.js.Load().Stream(ctx, "KV_"+kv.Bucket())
 	if err != nil {
 		return d, fmt.Errorf("ask for the identity of bucket %s: %w", kv.Bucket(), err)
 	}

@@ -14,16 +14,14 @@ import (
 
 	"rescind"
 	"rescind/internal/layout"
-	"rescind/internal/retry"
 )
 
 // Unversioned buckets may hold claims under legacy digests (see package legacy), under current digests, or both. Only
 // the digests show which: the current digests of one issuer share 32 bits, and legacy digests are random there.
 
 const (
-	listTimeout     = time.Minute // for listing the keys of one bucket
-	parallelReads   = 32
-	pauseUntilReady = time.Second // between the attempts of Exists
+	listTimeout   = time.Minute // for listing the keys of one bucket
+	parallelReads = 32
 )
 
 // LegacyUntil returns the latest expiry of the claims that may be stored under legacy digests, or 0 if there are none.
@@ -31,23 +29,6 @@ const (
 func (s *Store) LegacyUntil(ctx context.Context) (rescind.Millis, error) {
 	d, err := s.describe(ctx)
 	return d.legacyUntil, err
-}
-
-// Exists reports whether the buckets exist, without creating them. It waits for a server to answer.
-func (s *Store) Exists(ctx context.Context) (bool, error) {
-	for {
-		attempt, cancel := s.request(ctx)
-		_, err := s.js.KeyValue(attempt, s.bucketName(0))
-		if err == nil || errors.Is(err, jetstream.ErrBucketNotFound) {
-			cancel()
-			return err == nil, nil
-		}
-		err = s.cause(attempt, err)
-		cancel()
-		if fatal(err) || !retry.Pause(ctx, pauseUntilReady) {
-			return false, err
-		}
-	}
 }
 
 // storedClaim says where a claim is stored.
@@ -93,7 +74,7 @@ func (s *Store) findLegacyClaims(ctx context.Context) (rescind.Millis, error) {
 func (s *Store) listClaims(ctx context.Context, bucket string) (claims []storedClaim, err error) {
 	ctx, cancel := s.conn.Attempt(ctx, listTimeout, bucket)
 	defer cancel()
-	stream, err := s.js.Stream(ctx, "KV_"+bucket)
+	stream, err := s.js.Load().Stream(ctx, "KV_"+bucket)
 	if errors.Is(err, jetstream.ErrStreamNotFound) {
 		return nil, nil
 	}

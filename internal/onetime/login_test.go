@@ -115,7 +115,7 @@ func TestRights(t *testing.T) {
 		}
 		err := try(rights)
 		_, denied := errors.AsType[*natslink.DeniedError](err)
-		if !denied {
+		if optional := missing == "$JS.API.INFO"; optional && err != nil || !optional && !denied {
 			t.Errorf("without %s: %v", missing, err)
 		}
 	}

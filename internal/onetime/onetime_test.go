@@ -130,7 +130,7 @@ func TestKeysOutliveTheirTokens(t *testing.T) {
 	if _, err := store.Claim(t.Context(), digest(1), use(1), in(time.Minute)); err != nil {
 		t.Fatal(err)
 	}
-	stream, err := store.js.Stream(t.Context(), "KV_rescind-onetime-test-0")
+	stream, err := store.js.Load().Stream(t.Context(), "KV_rescind-onetime-test-0")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestLostAnswerIsSettled(t *testing.T) {
 	if _, err := kv.Create(t.Context(), digest(1).String(), mine, jetstream.KeyTTL(time.Hour)); err != nil {
 		t.Fatal(err)
 	}
-	held, err := store.attempt(t.Context(), digest(1), mine, in(time.Hour)) // as if the first answer had not come
+	held, _, err := store.attempt(t.Context(), digest(1), mine, in(time.Hour)) // as if the first answer had not come
 	if err != nil || string(held) != string(mine) {
 		t.Errorf("%x, %v", held, err)
 	}

@@ -30,9 +30,9 @@ import (
 	"log/slog"
 	"regexp"
 	"sync"
+	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
@@ -58,6 +58,10 @@ type Config struct {
 
 	// Login says who this node is there, and which servers it believes.
 	Login natslogin.Login
+
+	// Domain is the JetStream domain that the buckets are in. Empty means the connected server's own. Buckets that
+	// already exist in the server's own domain take precedence.
+	Domain string
 
 	// Buckets is over how many buckets the digests are spread. 0 means
 	// DefaultBuckets; at most MaxBuckets. It can be changed only by deleting
@@ -91,7 +95,10 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-var clusterNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
+var (
+	clusterNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
+	domainNames  = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
+)
 
 func (c *Config) validate() error {
 	c.Buckets, c.Replicas = cmp.Or(c.Buckets, DefaultBuckets), cmp.Or(c.Replicas, 1)
@@ -106,6 +113,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("the cluster name %.80q is not valid in a bucket name; use letters, digits, - and _", c.Cluster)
 	case c.URL == "":
 		return errors.New("no URL; strict one-time tokens need a NATS server that all nodes share")
+	case c.Domain != "" && !domainNames.MatchString(c.Domain):
+		return fmt.Errorf("the JetStream domain %.80q is not valid; use letters, digits, - and _", c.Domain)
 	case c.Buckets < 1 || c.Buckets > MaxBuckets:
 		return fmt.Errorf("%d buckets; use 1 to %d", c.Buckets, MaxBuckets)
 	case c.Replicas != 1 && c.Replicas != 3 && c.Replicas != 5:
@@ -126,7 +135,10 @@ type Store struct {
 	cfg  Config
 	log  *slog.Logger
 	conn *natslink.Link
-	js   jetstream.JetStream
+
+	js       atomic.Pointer[natslink.JetStream] // of the server's own domain, until locate chooses another
+	located  atomic.Bool                        // js is final
+	locating chan struct{}                      // has capacity 1, and is full while a call of locate runs
 
 	writingFormat chan struct{} // has capacity 1, and is full while a call of writeFormat runs
 
@@ -144,6 +156,7 @@ func Open(cfg Config) (*Store, error) {
 	}
 	s := &Store{cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), buckets: make([]jetstream.KeyValue, cfg.Buckets)}
 	s.writingFormat = make(chan struct{}, 1)
+	s.locating = make(chan struct{}, 1)
 	conn, err := natslink.Dial(natslink.Config{
 		URL: cfg.URL, Login: cfg.Login, Name: "rescind one-time tokens", Logger: s.log,
 	})
@@ -151,10 +164,13 @@ func Open(cfg Config) (*Store, error) {
 		return nil, fmt.Errorf("one-time tokens: %w", err)
 	}
 	s.conn = conn
-	if s.js, err = jetstream.New(conn.Conn); err != nil {
+	js, err := conn.JetStream("", settings)
+	if err != nil {
 		s.Close()
 		return nil, fmt.Errorf("one-time tokens: %w", err)
 	}
+	s.js.Store(js)
+	s.located.Store(cfg.Domain == "")
 	return s, nil
 }
 
@@ -164,10 +180,7 @@ func (s *Store) Close() { s.conn.Close() }
 // bucket returns the bucket of d, and makes it at its first use.
 func (s *Store) bucket(ctx context.Context, d rescind.Digest) (jetstream.KeyValue, error) {
 	if !s.cfg.DangerouslyAssumeSync && (s.cfg.SyncingServer == "" || s.conn.ConnectedServerName() != s.cfg.SyncingServer) {
-		if !s.conn.IsConnected() {
-			return nil, cmp.Or(s.conn.Refused(), nats.ErrDisconnected)
-		}
-		return nil, ErrMayNotSync
+		return nil, cmp.Or(s.conn.Down(), ErrMayNotSync)
 	}
 	if _, err := s.open(ctx, 0); err != nil { // it says how many there are
 		return nil, err

@@ -237,6 +237,8 @@ var (
 			"another node")
 	Undecided = passing("undecided", "First use could not be determined", time.Second,
 		"the node could not determine in time whether this is the token's first use; the token may have been consumed")
+	NotConsumed = passing("undecided", "First use could not be determined", time.Second,
+		"the store of one-time tokens is unavailable; this request did not consume the token, so retry later")
 	Behind = passing("behind", "Node has not reached the requested version", time.Second,
 		"the revocation that the request's version refers to has not reached this node yet; retry shortly")
 	Busy = passing("busy", "Too many waiting requests", time.Second,
@@ -308,6 +310,6 @@ func Kinds() []Kind {
 		Token, NoToken, OtherType, Proof, Header, OtherIssuer, OtherClaim, Scope, Superseded, Consumed,
 		Admin, Receiver, Feed, AdminOff, InvalidClient, OtherClient, MayNot,
 		CannotKnow, Stale, Undecided, Behind, Busy, Full, FullStore, FullWithdrawals, NotReady, Closing, Isolated,
-		Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,
+		NotConsumed, Pending, Unstored, NotConfirmed, Timeout, Unconfirmed, Unexpected,
 	}
 }

@@ -23,7 +23,8 @@ import (
 // sentinels are all that a client can meet, by the names that the sources give
 // them; the test reads these for what is missing.
 var sentinels = map[string]error{
-	"rescind.ErrFull": rescind.ErrFull, "rescind.ErrStoreFull": rescind.ErrStoreFull,
+	"rescind.ErrNotConsumed": rescind.ErrNotConsumed,
+	"rescind.ErrFull":        rescind.ErrFull, "rescind.ErrStoreFull": rescind.ErrStoreFull,
 	"rescind.ErrTooManyWithdrawals": rescind.ErrTooManyWithdrawals,
 	"rescind.ErrNotReady":           rescind.ErrNotReady, "rescind.ErrUnavailable": rescind.ErrUnavailable,
 	"rescind.ErrPending": rescind.ErrPending,

@@ -26,6 +26,7 @@ type row struct {
 // however the token looks.
 var table = []row{
 	{rescind.ErrStale, Stale},
+	{rescind.ErrNotConsumed, NotConsumed},
 	{rescind.ErrUndecided, Undecided},
 	{rescind.ErrBehind, Behind},
 	{rescind.ErrBusy, Busy},

@@ -42,6 +42,7 @@
 //	under that ID
 //	the stream is full                  Commit tries on, Trouble wraps ErrFull: an operator has to raise the limit
 //	a server is killed, one of three    another leads after some seconds
+//	the node cannot read                ReadTrouble says why, Held grows stale, and commits go on
 //	a message does not open             it is skipped and counted: anybody who may publish there could
 //	                                    keep every node from starting otherwise, and what a node of ours
 //	                                    acknowledged does open. A wrong key shows in the stream's metadata

@@ -20,19 +20,9 @@ import (
 	"rescind/internal/store"
 )
 
-const (
-	// maxFetched bounds, in bytes, what has been fetched and not been read.
-	maxFetched = 8 << 20
-
-	// silence is after how long without a message reading begins again. Marks come
-	// more often, so either the consumer is gone, with the server that had it, or
-	// nothing can be written.
-	silence = 5 * time.Second
-
-	// maxPositions bounds the origins whose positions are remembered; beyond,
-	// the eldest go, which costs a newcomer a transfer from a peer at the worst.
-	maxPositions = 512
-)
+// maxPositions bounds the origins whose positions are remembered; beyond,
+// the eldest go, which costs a newcomer a transfer from a peer at the worst.
+const maxPositions = 512
 
 // reader is how far the stream has been read, and what that has shown.
 type reader struct {
@@ -339,10 +329,13 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 	defer others.Wait()
 	others.Go(func() { l.writeMarks(ctx) })
 	others.Go(func() { l.compareCounts(ctx) })
-	for ctx.Err() == nil {
+	for pauses := retry.Backoff(retryPause, retryMost); ctx.Err() == nil; {
 		err := l.followOn(ctx, merge, holding, held)
 		l.log.Debug("restarting the reader of the stream of revocations", "error", err)
-		retry.Pause(ctx, retryPause)
+		if l.ReadTrouble() == nil {
+			pauses.Reset()
+		}
+		retry.Pause(ctx, pauses.NextBackOff())
 	}
 }
 
@@ -368,24 +361,28 @@ func (l *Log) followOn(
 // read hands the messages of s from the first unread one on to handle until that
 // wants no more. Positions move, and held is told of it, after handle has put what
 // they stand for in force.
-func (l *Log) read(ctx context.Context, s *stream, handle func(seq uint64, e entry) (more bool), held func()) error {
-	messages, stop, err := l.consume(ctx, s)
+func (l *Log) read(
+	ctx context.Context, s *stream, handle func(seq uint64, e entry) (more bool), held func(),
+) (err error) {
+	defer func() {
+		if err != nil && ctx.Err() == nil {
+			l.readFailed(err)
+		}
+	}()
+	c, err := l.consume(ctx, s)
 	if err != nil {
 		return err
 	}
-	defer stop()
+	defer c.stop()
 	for {
-		m, err := messages.Next(jetstream.NextMaxWait(silence))
+		m, meta, err := c.next()
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 		if err != nil {
-			return fmt.Errorf("wait for a message: %w", err)
+			return err
 		}
-		meta, err := m.Metadata()
-		if err != nil {
-			return fmt.Errorf("a message from elsewhere: %w", err)
-		}
+		l.readSucceeded()
 		seq := meta.Sequence.Stream
 		l.reader.next = seq + 1
 		l.history.saw(seq)
@@ -465,26 +462,6 @@ func (r *reader) claimed(seq uint64, at rescind.Millis) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.claim, r.claimAt = seq, at
-}
-
-// consume begins to fetch from the first unread message on.
-func (l *Log) consume(ctx context.Context, s *stream) (messages jetstream.MessagesContext, stop func(), err error) {
-	attempt, cancel := l.attempt(ctx, "CONSUMER.")
-	defer cancel()
-	consumer, err := s.OrderedConsumer(attempt, jetstream.OrderedConsumerConfig{
-		FilterSubjects: []string{s.prefix + ">"}, // a stream of the same name made anew has none of these
-		DeliverPolicy:  jetstream.DeliverByStartSequencePolicy,
-		OptStartSeq:    l.reader.next,
-	})
-	if err != nil {
-		return nil, nil, fmt.Errorf("begin to read: %w", l.cause(attempt, err))
-	}
-	messages, err = consumer.Messages(jetstream.PullMaxMessagesWithBytesLimit(1024, maxFetched))
-	if err != nil {
-		return nil, nil, fmt.Errorf("begin to read: %w", l.cause(attempt, err))
-	}
-	ended := context.AfterFunc(ctx, messages.Stop)
-	return messages, func() { ended(); messages.Stop() }, nil
 }
 
 // entryIn returns the records in m.

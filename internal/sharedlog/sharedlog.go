@@ -11,8 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"rescind/internal/identity"
 	"rescind/internal/natslink"
 	"rescind/internal/natslogin"
@@ -129,7 +127,7 @@ type Log struct {
 	cfg      Config
 	log      *slog.Logger
 	link     *natslink.Link
-	js       jetstream.JetStream
+	js       *natslink.JetStream
 	identity store.Identity
 
 	closed  context.Context // ends with Close
@@ -137,12 +135,13 @@ type Log struct {
 	closing sync.Mutex // orders calls.Add before calls.Wait
 	calls   sync.WaitGroup
 
-	stream  atomic.Pointer[stream] // nil until it has been opened
-	own     atomic.Uint64          // the durable end of this node's own numbers
-	reader  reader
-	history history
-	size    size
-	clocks  clocks
+	stream    atomic.Pointer[stream] // nil until it has been opened
+	own       atomic.Uint64          // the durable end of this node's own numbers
+	reader    reader
+	consumers consumers
+	history   history
+	size      size
+	clocks    clocks
 
 	legacyUntil atomic.Int64 // the latest expiry of the legacy records that were read or written
 
@@ -175,11 +174,7 @@ func Open(cfg Config) (*Log, error) {
 	l.written, l.marking = counts{}, make(chan struct{}, 1)
 	l.reader.reset(false)
 	l.trouble.init()
-	if cfg.Domain == "" {
-		l.js, err = jetstream.New(link.Conn)
-	} else {
-		l.js, err = jetstream.NewWithDomain(link.Conn, cfg.Domain)
-	}
+	l.js, err = link.JetStream(cfg.Domain, natslink.Settings{Replicas: "store.replicas", Size: "store.max-bytes"})
 	if err != nil {
 		l.Close()
 		return nil, fmt.Errorf("the shared log: %w", err)

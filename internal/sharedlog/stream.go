@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"rescind/internal/natslink"
 	"rescind/internal/store"
 )
 
@@ -31,6 +32,9 @@ type stream struct {
 	prefix string // of the subjects, up to the dot before r, m and w
 	id     uint64
 	rollup atomic.Bool // it still allows roll-up headers, see Log.forbidRollup
+
+	replicas          int           // as of when the stream was opened
+	inactiveThreshold time.Duration // for consumers; the stream may demand a shorter one than ours
 }
 
 // StreamID returns the random ID of the stream, which outlasts all nodes. It is 0 until Load has opened the stream.
@@ -64,7 +68,7 @@ func (l *Log) open(ctx context.Context) (*stream, error) {
 	if err := l.checkSyncing(); err != nil {
 		return nil, err
 	}
-	if err := l.checkVersion(); err != nil {
+	if err := l.link.CheckVersion(); err != nil {
 		return nil, err
 	}
 	s, err := l.lookUp(ctx)
@@ -117,19 +121,11 @@ func (l *Log) reconfigure(ctx context.Context, s *stream, change func(*jetstream
 	return l.cause(ctx, err)
 }
 
-// make makes the stream, after it has looked whether that can work.
+// make creates the stream, or returns the one that another node has just created.
 func (l *Log) make(ctx context.Context) (s jetstream.Stream, made bool, err error) {
-	if err := l.checkAccount(ctx); err != nil {
-		return nil, false, err
-	}
-	attempt, cancel := l.attempt(ctx, "STREAM.CREATE")
+	ctx, cancel := l.link.Attempt(ctx, 2*attemptTimeout, "STREAM.CREATE")
 	defer cancel()
-	s, err = l.js.CreateStream(attempt, l.newStream())
-	if errors.Is(err, jetstream.ErrStreamNameAlreadyInUse) {
-		s, err = l.lookUp(ctx)
-		return s, false, err
-	}
-	return s, err == nil, l.cause(attempt, err)
+	return l.js.Create(ctx, l.newStream(), func(natslink.Quota) int64 { return l.cfg.MaxBytes })
 }
 
 // unmake removes a stream that this node has just made and that turned out not to
@@ -146,15 +142,14 @@ func (l *Log) unmake(ctx context.Context) {
 
 // checkSyncing refuses servers that may forget what they have acknowledged.
 func (l *Log) checkSyncing() error {
-	switch {
-	case !l.link.IsConnected():
-		return cmp.Or(l.refused(), errors.New("there is no connection to NATS"))
-	case !l.cfg.DangerouslyAssumeSync &&
-		(l.cfg.SyncingServer == "" || l.link.ConnectedServerName() != l.cfg.SyncingServer):
-		return ErrMayNotSync
-	default:
-		return nil
+	if err := l.link.Down(); err != nil {
+		return err
 	}
+	known := l.cfg.SyncingServer != "" && l.link.ConnectedServerName() == l.cfg.SyncingServer
+	if !known && !l.cfg.DangerouslyAssumeSync {
+		return cmp.Or(l.link.Down(), ErrMayNotSync) // a connection that has just ended has no server name
+	}
+	return nil
 }
 
 func (l *Log) newStream() jetstream.StreamConfig {
@@ -164,13 +159,12 @@ func (l *Log) newStream() jetstream.StreamConfig {
 		Name: l.cfg.Stream,
 		Description: "revocations of the Rescind cluster " + l.cfg.Cluster +
 			"; what is deleted here is lost when its nodes restart",
-		Subjects:   []string{l.subjects() + hex.EncodeToString(id[:]) + ".>"},
-		Storage:    jetstream.FileStorage,
-		Replicas:   l.cfg.Replicas,
-		MaxBytes:   l.cfg.MaxBytes,
-		Discard:    jetstream.DiscardNew,
-		Duplicates: 2 * time.Minute,
-		Metadata:   map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:])},
+		Subjects: []string{l.subjects() + hex.EncodeToString(id[:]) + ".>"},
+		Storage:  jetstream.FileStorage,
+		Replicas: l.cfg.Replicas,
+		MaxBytes: l.cfg.MaxBytes,
+		Discard:  jetstream.DiscardNew,
+		Metadata: map[string]string{keyCheckName: hex.EncodeToString(l.cfg.KeyCheck[:])},
 	}
 }
 
@@ -187,7 +181,10 @@ func (l *Log) check(found jetstream.Stream) (*stream, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &stream{Stream: found}
+	s := &stream{Stream: found, replicas: c.Replicas, inactiveThreshold: inactiveThreshold}
+	if limit := c.ConsumerLimits.InactiveThreshold; limit > 0 {
+		s.inactiveThreshold = min(inactiveThreshold, limit)
+	}
 	fits := false
 	if len(subjects) == 1 {
 		text, after := strings.CutSuffix(subjects[0], ".>")

@@ -3,6 +3,7 @@ package sharedlog
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 )
@@ -37,15 +38,15 @@ func (t *trouble) set(field *error, err error) {
 // tell sets the trouble where it is worth it: err after so many attempts since
 // start.
 func (t *trouble) tell(field *error, err error, since time.Duration) {
-	for _, plain := range []error{ErrFull, ErrReplaced, ErrLost, ErrDenied, ErrRefused, ErrQuota, ErrOff, ErrTooOld} {
-		if errors.Is(err, plain) {
-			t.set(field, err)
-			return
-		}
-	}
-	if since >= patience {
+	if needsOperator(err) || since >= patience {
 		t.set(field, err)
 	}
+}
+
+// needsOperator reports whether err is more than a server that is slow or briefly unreachable.
+func needsOperator(err error) bool {
+	lasting := []error{ErrFull, ErrReplaced, ErrLost, ErrDenied, ErrRefused, ErrQuota, ErrOff, ErrTooOld}
+	return slices.ContainsFunc(lasting, func(target error) bool { return errors.Is(err, target) })
 }
 
 // Trouble says why nothing can be made durable at the moment, or nil. changed

@@ -15,7 +15,6 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind"
-	"rescind/internal/natslink"
 	"rescind/internal/store/storetest"
 )
 
@@ -64,7 +63,7 @@ func nodeRights() *server.Permissions {
 			"rescind.test.log.>", "$JS.API.INFO",
 			"$JS.API.STREAM.INFO." + stream, "$JS.API.STREAM.CREATE." + stream, "$JS.API.STREAM.UPDATE." + stream,
 			"$JS.API.STREAM.PURGE." + stream, "$JS.API.STREAM.MSG.GET." + stream,
-			"$JS.API.CONSUMER.CREATE." + stream + ".>", "$JS.API.CONSUMER.INFO." + stream + ".>",
+			"$JS.API.CONSUMER.CREATE." + stream + ".>",
 			"$JS.API.CONSUMER.DELETE." + stream + ".>",
 			"$JS.API.CONSUMER.MSG.NEXT." + stream + ".>",
 		}},
@@ -99,10 +98,11 @@ func TestRights(t *testing.T) {
 		t.Error(err)
 	}
 	for missing, says := range map[string]string{
-		"rescind.test.log.>":                         "publish to rescind.test.log.",
-		"$JS.API.STREAM.INFO.rescind-log-test":       "publish to $JS.API.STREAM.INFO.rescind-log-test",
-		"$JS.API.STREAM.CREATE.rescind-log-test":     "publish to $JS.API.STREAM.CREATE.rescind-log-test",
-		"$JS.API.CONSUMER.CREATE.rescind-log-test.>": "publish to $JS.API.CONSUMER.CREATE.rescind-log-test",
+		"rescind.test.log.>":                           "publish to rescind.test.log.",
+		"$JS.API.STREAM.INFO.rescind-log-test":         "publish to $JS.API.STREAM.INFO.rescind-log-test",
+		"$JS.API.STREAM.CREATE.rescind-log-test":       "publish to $JS.API.STREAM.CREATE.rescind-log-test",
+		"$JS.API.CONSUMER.CREATE.rescind-log-test.>":   "publish to $JS.API.CONSUMER.CREATE.rescind-log-test",
+		"$JS.API.CONSUMER.MSG.NEXT.rescind-log-test.>": "publish to $JS.API.CONSUMER.MSG.NEXT.rescind-log-test",
 		"_INBOX.>": "subscribe to _INBOX.",
 	} {
 		rights := nodeRights()
@@ -218,23 +218,4 @@ func sayingVersion(t testing.TB, to, version string) (addr string) {
 		}
 	})
 	return listener.Addr().String()
-}
-
-// TestDeniedIsToldFromOthers: a request ends when it is denied, and not when
-// another one is.
-func TestDeniedIsToldFromOthers(t *testing.T) {
-	d := &natslink.DeniedError{Verb: "publish", Subject: "x"}
-	if !errors.Is((&Log{link: &natslink.Link{}}).cause(contextDenied(d), context.Canceled), ErrDenied) {
-		t.Error("what was denied is not told")
-	}
-	if err := (&Log{link: &natslink.Link{}}).cause(t.Context(), context.DeadlineExceeded); !errors.Is(err,
-		context.DeadlineExceeded) {
-		t.Error(err)
-	}
-}
-
-func contextDenied(d error) context.Context {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	cancel(d)
-	return ctx
 }

@@ -19,8 +19,8 @@ func storeRows() []setting {
 		row("store.stream", "", text(func(c *Config) *string { return &c.Store.Stream }, optional(clusterName)),
 			"name of the JetStream stream; the default is rescind-log- followed by cluster.name"),
 		row("store.domain", "", text(func(c *Config) *string { return &c.Store.Domain }, optional(clusterName)),
-			"JetStream domain of the stream, needed if nats.url points to leaf nodes; if unset, the servers' own domain "+
-				"is used"),
+			"JetStream domain of the stream and of the buckets of strict one-time tokens, needed if nats.url points to "+
+				"leaf nodes; if unset, the servers' own domain is used"),
 		row("store.replicas", "1", replicas(func(c *Config) *int { return &c.Store.Replicas }),
 			"number of JetStream replicas of the stream: 1, 3 or 5; applies only when the stream is created"),
 		row("store.max-bytes", "1GiB", size(func(c *Config) *int64 { return &c.Store.MaxBytes }, 1<<20),
