@@ -25,7 +25,8 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	put(t, "quoted", `"`+admin+`"`)
 	put(t, "issuers", `[{"issuer":"https:\/\/id.test","hs256-secret-file":"secret"}]`)
 	addr := freePorts(t, 1)[0]
-	settings := []string{"--tokens.issuers=issuers", "--admin.token-file=admin", "--http.addr", addr, "--shutdown.delay=0s"}
+	settings := []string{"--tokens.issuers=issuers", "--admin.token-file=admin", "--http.addr", addr,
+		"--shutdown.delay=0s"}
 	t.Setenv("RESCIND_FOLLOWER_KEY", "of another program")
 
 	expect := func(code int, want, stdin string, args ...string) {
@@ -63,6 +64,7 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	expect(exitUsage, "copy the whole token", raw[:len(raw)-5], "check", "--addr", addr)
 	expect(exitUsage, "looks like a token", "", "check", "--addr", addr, raw)
 	expect(exitUsage, "larger than 64 KiB", strings.Repeat(raw, 1000), "check", "--addr", addr)
+	expect(exitUsage, "is a directory", "", "restore", "--addr", addr, dir)
 	expect(exitRefused, "has quotes", raw, "revoke", "--addr", addr, "--token=-", "--admin-token-file=quoted")
 
 	revoke := []string{"revoke", "--addr", addr, "--admin-token-file=admin\r"}

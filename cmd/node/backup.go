@@ -125,6 +125,9 @@ func (c *client) restore(ctx context.Context, e env, path string, retired bool) 
 			return usage("restore: %v", err)
 		}
 		defer f.Close()
+		if info, err := f.Stat(); err == nil && info.IsDir() {
+			return usage("restore: %s is a directory, not a backup file", path)
+		}
 		bar = newBar(e.stderr, f)
 		in = bar.reading(f)
 	}

@@ -147,6 +147,15 @@ func TestReadPEMLosesNoBlock(t *testing.T) {
 	}
 }
 
+func TestExplainJSON(t *testing.T) {
+	refused := errors.New("refused")
+	for text, want := range map[string]string{"{\n\"a\": 1,\n}": "; line 3 ", " ": "; the text is empty", "[]": ""} {
+		if err := userfile.ExplainJSON(refused, []byte(text)); !strings.HasPrefix(err.Error(), "refused"+want) {
+			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
 func TestDamage(t *testing.T) {
 	encode := func(s string) string { return base64.RawURLEncoding.EncodeToString([]byte(s)) }
 	body := "." + encode(`{"sub":"ada"}`) + "."

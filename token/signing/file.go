@@ -56,7 +56,7 @@ func parsePrivateKeys(raw []byte) ([]*Key, error) {
 		Keys []fileKey `json:"keys"`
 	}
 	if err := json.Unmarshal(raw, &doc); err != nil {
-		return nil, errors.New("not a JWK Set")
+		return nil, userfile.ExplainJSON(errors.New("not a JWK Set"), raw)
 	}
 	if len(doc.Keys) == 0 || len(doc.Keys) > jwks.MaxKeys {
 		return nil, fmt.Errorf("has %d keys; 1 to %d are allowed", len(doc.Keys), jwks.MaxKeys)

@@ -108,7 +108,8 @@ func TestRelativePathsFallBackToTheFile(t *testing.T) {
 
 func TestAudienceWithCommas(t *testing.T) {
 	workIn(t, map[string]string{"i": "- issuer: https://id.test\n  audience: api, web\n  hs256-secret-file: s\n"})
-	wantWarnings(t, loadFromDisk(t, "RESCIND_TOKENS_ISSUERS=i").Warnings(), "issuers[0].audience is one value with a comma")
+	c := loadFromDisk(t, "RESCIND_TOKENS_ISSUERS=i")
+	wantWarnings(t, c.Warnings(), "issuers[0].audience is one value with a comma")
 }
 
 func TestValidJSONIsValid(t *testing.T) {
@@ -127,6 +128,24 @@ func TestValidJSONIsValid(t *testing.T) {
 	}
 }
 
+func TestPastedYAML(t *testing.T) {
+	c, err := load(nil, nil, "cluster: {bootstrap: True}\ntokens: {issuers: [{issuer: 'https://a', allow-no-exp: TRUE}]}")
+	if err != nil || !c.Cluster.Bootstrap || !c.Tokens.Issuers[0].AllowNoExp {
+		t.Errorf("booleans in capitals: %v", err)
+	}
+	for file, want := range map[string]string{
+		"```yaml\nlog: {}\n```":                    "(node.yaml:1): use the text without the ```",
+		"log:\n\tlevel: info":                      "(node.yaml:2): use spaces",
+		"log:\n  level:\u00a0info\n  format: text": "(node.yaml:2): use ordinary spaces",
+		"// logs\nlog:\n  level: info":             "(node.yaml:1): use # to start",
+		"node:\n  name: Zo\xeb":                    "(node.yaml:2): use UTF-8",
+	} {
+		if _, err := load(nil, nil, file); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %q", file, err, want)
+		}
+	}
+}
+
 func TestLargeSettingsAreRefusedCheaply(t *testing.T) {
 	var unknown, bomb strings.Builder
 	for i := range 90_000 {
@@ -138,7 +157,8 @@ func TestLargeSettingsAreRefusedCheaply(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ file, want string }{
 		"1 MB of issuers":     {"tokens: {issuers: [" + strings.Repeat("a,", 500_000) + "]}", "at most 150000"},
-		"many bad issuers":    {"tokens: {issuers: [" + strings.Repeat("a,", 20_000) + "]}", "more than 100 problems"},
+		"many bad issuers":    {"tokens: {issuers: [" + strings.Repeat("a,", 5000) + "]}", "more than 100 problems"},
+		"many issuers":        {"tokens:\n issuers:\n" + strings.Repeat(" - issuer: a\n", 5001), "at most 5000 issuers"},
 		"90,000 unknown keys": {unknown.String(), "more than 100 problems"},
 		"one long key":        {`{"` + strings.Repeat("k", 100_000) + `": 1}`, "no such setting"},
 		"an alias bomb":       {bomb.String(), "without anchors"},

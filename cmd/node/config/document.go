@@ -82,6 +82,9 @@ func parse(b []byte) (root *yaml.Node, line int, err error) {
 	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
 		return nil, 0, nil
 	} else if err != nil {
+		if line, want := pastingMistake(b); want != "" {
+			return nil, line, errors.New(want)
+		}
 		return nil, lineOf(err), fmt.Errorf("valid YAML: %s", strings.TrimPrefix(err.Error(), "yaml: "))
 	}
 	if err := dec.Decode(&more); !errors.Is(err, io.EOF) {
@@ -94,6 +97,27 @@ func parse(b []byte) (root *yaml.Node, line int, err error) {
 		return nil, n.Line, errors.New("plain YAML, without anchors, aliases and tags")
 	}
 	return doc.Content[0], 0, nil
+}
+
+// pastingMistakes are causes of syntax errors that the parser's own messages do not name.
+var pastingMistakes = []struct {
+	pattern *regexp.Regexp
+	want    string
+}{
+	{regexp.MustCompile("(?m)^ *```"), "the text without the ``` lines of Markdown"},
+	{regexp.MustCompile(`(?m)^ *\t\s*[\w-]`), "spaces to indent YAML, not tabs"},
+	{regexp.MustCompile(`(?m)(^ *-?|:)\x{A0}`), "ordinary spaces; this line has a no-break space"},
+	{regexp.MustCompile(`(?m)^[ \t]*//`), "# to start a comment, not //"},
+}
+
+// pastingMistake returns the line of a likely cause why b is not valid YAML, and what would be right.
+func pastingMistake(b []byte) (line int, want string) {
+	for _, mistake := range pastingMistakes {
+		if at := mistake.pattern.FindIndex(b); at != nil {
+			return 1 + bytes.Count(b[:at[0]], []byte("\n")), mistake.want
+		}
+	}
+	return 0, ""
 }
 
 // fancy returns the first node with an anchor, alias or tag. Settings don't

@@ -169,7 +169,8 @@ func (f field[T]) read(entry *T, v *yaml.Node) (want string) {
 			(*to)[all[k]] = all[k+1]
 		}
 	case *bool:
-		if *to = v.Value == "true"; !plain || !*to && v.Value != "false" {
+		var ok bool
+		if *to, ok = parseBool(v.Value); !plain || !ok {
 			return "use true or false"
 		}
 	case *time.Duration:

@@ -152,6 +152,9 @@ var issuerFields = []field[Issuer]{
 			"if unset, they are all rejected"),
 }
 
+// maxIssuers bounds tokens.issuers. Each issuer costs memory for its keys, and often a loop that fetches them.
+const maxIssuers = 5000
+
 // issuerList is tokens.issuers: the list in the settings file, or the path of a
 // file with the list.
 func issuerList() codec {
@@ -170,6 +173,9 @@ func issuerList() codec {
 			}
 			if root == nil {
 				return nil
+			}
+			if len(root.Content) > maxIssuers {
+				return fmt.Errorf("at most %d issuers, not %d", maxIssuers, len(root.Content))
 			}
 			r := issuerReader{entryReader: entryReader{file: file}, lines: map[string]int{}, published: map[string]string{}}
 			issuers := readEntries(&r.entryReader, "tokens.issuers", root, issuerFields, r.check)

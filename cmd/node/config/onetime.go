@@ -3,6 +3,7 @@ package config
 import (
 	"errors"
 	"strconv"
+	"strings"
 )
 
 // OneTime says how one-time tokens are used up.
@@ -40,14 +41,21 @@ func oneTimeRows() []setting {
 func onOff(field func(*Config) *bool) codec {
 	return codec{
 		store: func(c *Config, v value) error {
-			if v.text != "true" && v.text != "false" {
+			on, ok := parseBool(v.text)
+			if !ok {
 				return errors.New("true or false")
 			}
-			*field(c) = v.text == "true"
+			*field(c) = on
 			return nil
 		},
 		show: func(c *Config) any { return strconv.FormatBool(*field(c)) },
 	}
+}
+
+// parseBool reads true or false in any letter case.
+func parseBool(text string) (on, ok bool) {
+	on = strings.EqualFold(text, "true")
+	return on, on || strings.EqualFold(text, "false")
 }
 
 // replicas is a number of servers that JetStream can hold something on.
