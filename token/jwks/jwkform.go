@@ -11,6 +11,7 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"rescind/internal/userfile"
 	"rescind/token/internal/strict"
 )
 
@@ -28,7 +29,7 @@ func Split(raw []byte) ([]jsontext.Value, error) {
 		Keys []jsontext.Value `json:"keys"`
 	}
 	if err := json.Unmarshal(raw, &doc); err != nil {
-		return nil, errors.New(`not a JWK Set: {"keys":[...]} in JSON without duplicate names`)
+		return nil, userfile.ExplainJSON(errors.New(`not a JWK Set: {"keys":[...]} in JSON without duplicate names`), raw)
 	}
 	return doc.Keys, nil
 }
