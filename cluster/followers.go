@@ -149,8 +149,11 @@ func (n *Node) tellFollowers() follow.Told {
 	}
 	if n.named() {
 		told.Members = n.cfg.Members
+		if v := n.view.Load(); v != nil && v.quorum != nil {
+			told.Members = v.quorum.Names
+		}
 		list := fnv.New64a()
-		list.Write([]byte(strings.Join(n.cfg.Members, "\x00")))
+		list.Write([]byte(strings.Join(told.Members, "\x00")))
 		told.Kind = max(1, list.Sum64())
 		return told
 	}

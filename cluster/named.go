@@ -205,6 +205,23 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	return nil
 }
 
+// SetMembers changes Config.Members while the node runs. Call it on all members that stay, with the same names. They
+// then move the list towards names, one name at a time, and Status().Quorum shows the progress. Each step needs a
+// majority of the list before it and of the list after it.
+//
+// names must include this node. A node that started without Config.Members needs a restart to get them.
+func (n *Node) SetMembers(ctx context.Context, names []string) error {
+	changed := n.cfg
+	changed.Members = sorted(names)
+	if err := changed.checkMembers(); err != nil {
+		return err
+	}
+	if err := n.order(ctx, func(c *gossip.Core) error { return c.SetMembers(steady(), changed.Members) }); err != nil {
+		return fmt.Errorf("cluster: change the members: %w", err)
+	}
+	return nil
+}
+
 // Forget removes an unreachable member of an open cluster from this node's staleness bound and
 // from "all" and "majority", without waiting for Config.ForgetAfter. name is its name or its origin.
 // Call it on every node: none takes another's word for it. The removal is stored with the next

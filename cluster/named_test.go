@@ -259,6 +259,29 @@ func TestNamedListGrowsAndShrinks(t *testing.T) {
 	}
 }
 
+func TestSetMembers(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, 4, false, true, func(c *Config) { c.Members = append(slices.Clone(threeNames), "n3") })
+	r.revoke(3, "a", rescind.AckMajority)
+	for want, names := range map[string][]string{"2 names": {"n0", "n1"}, "does not name n0": {"n1", "n2", "n3"},
+		"0 names": nil} {
+		if err := r.nodes[0].SetMembers(t.Context(), names); !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%v: got %v, want %q", names, err, want)
+		}
+	}
+	for _, n := range r.nodes[:3] {
+		if err := n.SetMembers(t.Context(), []string{"n2", "n1", "n0"}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	await(t, "the list takes effect, and followers are sent it", func() bool {
+		q := r.nodes[0].Status().Quorum
+		return q.Size == 3 && q.Before == nil && slices.Equal(r.nodes[0].tellFollowers().Members, threeNames)
+	})
+	r.stop(3)
+	r.revoke(0, "b", rescind.AckAll)
+}
+
 func TestMembersConfig(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

@@ -269,7 +269,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 	if m.needsOlder() {
 		c.olderUntil = now + olderFor // also for a node that is turned away: it has to learn why
 	}
-	if c.named != nil && !c.named.takes(c.peers[m.From], m) {
+	if c.named != nil && !c.named.takes(now, c.peers[m.From], m) {
 		return
 	}
 	if c.isOver(m.From, Position{Epoch: m.Epoch}) && !c.refutesLeave(m) {

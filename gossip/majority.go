@@ -20,13 +20,14 @@ func (c *Core) progressNamed(now time.Duration) {
 		c.becomeWhole(now)
 	}
 	if n.want.Before != nil {
-		c.changeList()
+		c.changeList(now)
 	}
+	c.proposeList(now)
 	if !n.moved {
 		return
 	}
 	n.moved = false
-	c.becomeSure()
+	c.becomeSure(now)
 	n.replaced = n.outdatedBy(c)
 	n.bound, n.bounded = c.bound(now)
 	n.majority, n.everywhere = c.confirmedUpTo()
@@ -37,10 +38,11 @@ func (c *Core) progressNamed(now time.Duration) {
 // before; else what a folder lacks that went back would be hidden, at the next start,
 // by what it has written since. Others are told at once, since they acknowledge nothing of the
 // epoch until then, see buildsOn.
-func (c *Core) becomeSure() {
+func (c *Core) becomeSure(now time.Duration) {
 	n := c.named
 	checked := n.quorum.set(slices.Collect(maps.Keys(n.checkedBy))...)
-	if n.want.Whole && !n.sure && n.quorum.enough(n.quorum.set(n.self)|checked) {
+	onlyVoter := slices.Equal(n.want.Before, []string{n.self}) && c.growsFromOne(now) // nobody else can check it
+	if n.want.Whole && !n.sure && (onlyVoter || n.quorum.enough(n.quorum.set(n.self)|checked)) {
 		n.sure = true
 		n.decided()
 	}
@@ -119,6 +121,9 @@ func (c *Core) bound(now time.Duration) (asOf time.Duration, ok bool) {
 	if upTo > math.MaxInt64 {
 		return now, ok // alone
 	}
+	if !ok && n.earlier != nil {
+		return n.earlier.asOf, true
+	}
 	return time.Duration(upTo), ok
 }
 
@@ -163,7 +168,7 @@ func (n *named) outdatedBy(c *Core) bool {
 // changeList ends a change of the list: it is in force when a majority of its members
 // has, since they know of it, held durably what a majority of the list before said
 // that knows of it, too.
-func (c *Core) changeList() {
+func (c *Core) changeList(now time.Duration) {
 	n := c.named
 	if !n.want.Caught && n.have.List == n.want.List && n.counts() {
 		told := n.quorum.set(n.self)
@@ -189,7 +194,6 @@ func (c *Core) changeList() {
 	}
 	after := majorities{names: n.quorum.names, lists: n.quorum.lists[:1]}
 	if after.enough(caught) {
-		n.want.Before = nil
-		n.decided()
+		c.setList(now, n.want.List, n.want.Names, nil)
 	}
 }

@@ -55,6 +55,10 @@ type named struct {
 
 	firstHeard time.Duration // when anybody was first heard in this life; silence before that says nothing
 
+	listAt     time.Duration            // when the majorities last changed; echoes of earlier heartbeats do not count
+	earlier    *proof                   // the bound at that time, without a roll; nil if there was none
+	candidates map[string]time.Duration // when each name that only the setting has was last heard
+
 	witnesses map[string]*witness
 	second    bool          // the witnesses are being asked again
 	secondAt  time.Duration // since when
@@ -111,7 +115,7 @@ func newNamed(cfg Config) *named {
 	n := &named{
 		self: cfg.Name, origin: cfg.Origin, epoch: cfg.Epoch, bootstrap: m.Bootstrap, fresh: m.Fresh,
 		want: m.State.clone(), have: m.State.clone(), refused: map[string]string{}, moved: true,
-		checkedBy: map[string]bool{},
+		checkedBy: map[string]bool{}, candidates: map[string]time.Duration{},
 	}
 	if len(n.want.Names) == 0 { // the folder was made before, or just now
 		n.want.Names, n.want.Opened = slices.Clone(m.Names), m.Holds
@@ -129,26 +133,7 @@ func newNamed(cfg Config) *named {
 		n.entry = cfg.Previous // of a version that did not keep it, or of a folder from before
 	}
 	n.configure(m.Names)
-	n.decided()
 	return n
-}
-
-// configure takes the setting, which asks for a change of the list only where it
-// differs from what it was at the last start: a node that is started late with the
-// older setting changes nothing. One change must be in force before the next, but for the
-// one that takes it back: that needs the same two majorities.
-func (n *named) configure(names []string) {
-	changed := n.want.Configured != nil && !slices.Equal(n.want.Configured, names)
-	if changed && n.want.List > 0 && !slices.Equal(n.want.Names, names) &&
-		(n.want.Before == nil || slices.Equal(n.want.Before, names)) && checkChange(n.want.Names, names) == nil {
-		n.want.Before, n.want.Names = n.want.Names, slices.Clone(names)
-		n.want.List++
-		n.want.Caught = false
-	}
-	if n.want.List == 0 {
-		n.want.Names = slices.Clone(names)
-	}
-	n.want.Configured = slices.Clone(names)
 }
 
 // decided notes that want has changed and is to be stored.
@@ -209,16 +194,20 @@ func (n *named) roll() *Roll {
 
 // admits reports whether messages of an origin are taken that is not known yet: only
 // a member's heartbeat makes a place for it.
-func (n *named) admits(m Message) bool {
+func (n *named) admits(now time.Duration, m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	if !ok {
 		return false
 	}
+	outsider := !n.isMember(b.Name) && (b.Roll == nil || b.Roll.List <= n.want.List)
 	switch {
-	case !n.isMember(b.Name) && (b.Roll == nil || b.Roll.List <= n.want.List):
-		n.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it")
 	case b.Roll != nil && n.foreign(b.Roll):
 		n.refuse(b.Name, "it belongs to another cluster with the same name and key")
+	case outsider && b.Roll != nil && slices.Contains(n.want.Configured, b.Name):
+		n.candidates[b.Name] = now
+		delete(n.refused, b.Name)
+	case outsider:
+		n.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it")
 	default:
 		delete(n.refused, b.Name)
 		return true
@@ -228,12 +217,12 @@ func (n *named) admits(m Message) bool {
 
 // takes reports whether a message is taken: of a member, or of an origin whose
 // streams are known already.
-func (n *named) takes(p *peer, m Message) bool {
+func (n *named) takes(now time.Duration, p *peer, m Message) bool {
 	if p == nil {
-		return n.admits(m)
+		return n.admits(now, m)
 	}
 	if _, ok := m.Body.(*Heartbeat); ok {
-		return n.admits(m)
+		return n.admits(now, m)
 	}
 	return true
 }
@@ -327,11 +316,12 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 	p.named.heard = p.named.heard || echoed
 	n.adoptIdentity(r)
 	c.note(now, p)
+	n.moved = n.moved || len(n.want.Before) == 1 // growsFromOne listens to members that are not noted yet
 	if n.whole() && !n.is(p) {
 		return // whoever has the key can give himself a member's name
 	}
 	if !n.unfounded() {
-		c.learnList(r)
+		c.learnList(now, r)
 	}
 	n.learnOwn(p)
 	if echoed { // else it may be older than what was stated before this node's start
@@ -342,7 +332,7 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 	}
 	if r.counts() {
 		p.count(r, 0)
-		if echoed {
+		if echoed && sent >= n.listAt {
 			p.queueEcho(vectorEcho{sent, b.Views, r})
 		}
 	}
@@ -355,7 +345,7 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 // learnList takes a later list, or that the one before no longer counts. A single member may be
 // in a stranger's hands. So a later list is the one that this node's own setting asks for, or
 // that a majority of the members has; until then those that have the next one go on counting.
-func (c *Core) learnList(r *Roll) {
+func (c *Core) learnList(now time.Duration, r *Roll) {
 	n := c.named
 	if r == nil || !r.Whole || n.foreign(r) {
 		return
@@ -363,17 +353,16 @@ func (c *Core) learnList(r *Roll) {
 	names, before := r.lists()
 	valid := CheckMembers(names) == nil && len(before) <= MaxMembers && reachable(n.want.List, r.List)
 	switch {
-	case r.List > n.want.List && valid && (slices.Equal(names, n.want.Configured) || c.haveList(r.List, names)):
-		n.want.List, n.want.Names, n.want.Before, n.want.Caught = r.List, names, before, false
+	case r.List > n.want.List && valid && (n.asksFor(names) || c.haveList(r.List, names)):
+		c.setList(now, r.List, names, before)
 	case r.List == n.want.List && before == nil && n.want.Before != nil && slices.Equal(names, n.want.Names):
-		n.want.Before = nil
-	default:
-		return
+		c.setList(now, r.List, names, nil)
 	}
-	n.decided()
 }
 
 // haveList reports whether so many of the members say that this is the list that they are a majority.
+// A new directory has only its setting, which may be several steps ahead of the list that adds this node. A majority
+// of that shorter list is then enough.
 func (c *Core) haveList(number uint64, names []string) bool {
 	n, say := c.named, members(0)
 	for _, p := range c.list {
@@ -384,6 +373,9 @@ func (c *Core) haveList(number uint64, names []string) bool {
 		if its, _ := r.lists(); slices.Equal(its, names) {
 			say |= n.quorum.set(p.name)
 		}
+	}
+	if n.unfounded() && slices.Contains(names, n.self) && len(without(names, n.want.Names)) == 0 {
+		return majorities{n.quorum.names, []members{n.quorum.set(names...)}}.enough(say) || n.accepted && say != 0
 	}
 	return n.quorum.enough(say) || n.accepted && say != 0
 }

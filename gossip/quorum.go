@@ -127,8 +127,8 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 	}
 	if !slices.Equal(n.want.Configured, n.want.Names) && !n.unfounded() {
 		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
-			"(number %d)",
-			strings.Join(n.want.Configured, ","), strings.Join(n.want.Names, ","), n.want.List))
+			"(number %d)%s",
+			strings.Join(n.want.Configured, ","), strings.Join(n.want.Names, ","), n.want.List, n.settingNote()))
 	}
 	if n.bootstrap && n.want.Whole {
 		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the setting, or "+

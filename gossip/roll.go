@@ -153,9 +153,9 @@ type RollState struct {
 	Before []string `json:"before,omitempty"`
 	Caught bool     `json:"caught,omitempty"`
 
-	// Configured is the setting as of the last start: only one that has changed
-	// since asks for a change of the list.
+	// Configured is the latest setting. Requested is true from a change of the setting until the list equals it.
 	Configured []string `json:"configured"`
+	Requested  bool     `json:"requested,omitempty"`
 
 	// Whole: the folder has not forgotten what it acknowledged, so it counts.
 	Whole bool `json:"whole"`

@@ -32,12 +32,12 @@ func (c *Core) becomeWhole(now time.Duration) {
 	}
 	set := n.voicesOf(func(w *witness) bool { return w.held })
 	if !n.second {
-		if n.sufficient(set) {
+		if c.sufficient(now, set) {
 			n.second, n.secondAt, n.moved = true, now, true
 		}
 		return
 	}
-	if n.sufficient(n.voicesOf(func(w *witness) bool { return w.held && w.confirmed })) {
+	if c.sufficient(now, n.voicesOf(func(w *witness) bool { return w.held && w.confirmed })) {
 		n.join()
 	}
 }
@@ -50,13 +50,13 @@ func (c *Core) number(now time.Duration) {
 	var heard []string
 	for _, p := range c.list {
 		if r := p.named.roll; n.reads(r) && p.named.heard && p.alive(now) && p.name != n.self && !n.foreign(r) {
-			c.learnList(r)
+			c.learnList(now, r)
 			n.adoptKnown(r)
 			n.adoptIdentity(r)
 			heard = append(heard, p.name)
 		}
 	}
-	if set := n.quorum.set(heard...); !n.unfounded() && (n.quorum.enough(set) || n.accepted && set != 0) {
+	if !n.unfounded() && c.enoughOthers(now, n.quorum.set(heard...)) {
 		n.renumber()
 	}
 }
@@ -133,18 +133,23 @@ func (n *named) voicesOf(which func(*witness) bool) (voices []voice) {
 
 // sufficient reports whether a majority not counting this folder is among the
 // witnesses, of whom nobody knows that another has been replaced.
-func (n *named) sufficient(witnesses []voice) bool {
+func (c *Core) sufficient(now time.Duration, witnesses []voice) bool {
+	n := c.named
 	self := n.quorum.set(n.self)
-	_, ok := n.quorum.best(n.voice(), witnesses, func(s members) bool {
-		return n.quorum.enough(s&^self) || n.accepted && s&^self != 0
-	})
+	_, ok := n.quorum.best(n.voice(), witnesses, func(s members) bool { return c.enoughOthers(now, s&^self) })
 	return ok
+}
+
+// enoughOthers reports whether a new directory may build on what this set of other members holds.
+func (c *Core) enoughOthers(now time.Duration, set members) bool {
+	return c.named.quorum.enough(set) || c.named.accepted && set != 0 || c.firstSuffices(now, set)
 }
 
 // join makes this folder whole. It is stored together with all that was taken until
 // now, and told only then.
 func (n *named) join() {
 	n.want.Whole, n.sure, n.witnesses, n.second, n.accepted = true, true, nil, false, false
+	n.earlier = nil // a directory that was rolled back may have stated it
 	n.decided()
 }
 
@@ -163,7 +168,7 @@ func (c *Core) found(now time.Duration) bool {
 			return true
 		}
 	}
-	if len(met) > 0 {
+	if len(met) > 0 || c.established(now) != nil {
 		return false
 	}
 	if n.want.Vote == 0 {
@@ -190,6 +195,22 @@ func (c *Core) found(now time.Duration) bool {
 	n.want.Cluster, n.want.List, n.want.Known, n.want.Number = n.fresh, 1, known, 1
 	n.join()
 	return true
+}
+
+// established returns a running node of the list that belongs to an existing cluster, or nil. Such a node ignores this
+// one until its own setting names it, and a new directory must not bootstrap a second cluster meanwhile. A directory
+// that has data from an open cluster does not wait for the nodes that still run without the list.
+func (c *Core) established(now time.Duration) *peer {
+	n := c.named
+	for _, p := range c.list {
+		if p.name == n.self || !n.isMember(p.name) || !p.alive(now) {
+			continue
+		}
+		if r := p.named.roll; r != nil && r.Whole || r == nil && p.synced && !n.want.Opened {
+			return p
+		}
+	}
+	return nil
 }
 
 // unfoundedOthers returns the members that hear this node, by name, that have not been
@@ -267,10 +288,13 @@ func (c *Core) AcceptLoss() error {
 func (c *Core) foundingReason(now time.Duration) string {
 	n := c.named
 	others, whole := c.unfoundedOthers(now)
-	for _, p := range whole {
+	if p := c.established(now); p != nil {
+		if p.named.roll == nil {
+			return p.name + " is running without cluster.members: restart it with the same list as this node"
+		}
 		if names, _ := p.named.roll.lists(); !slices.Equal(names, n.want.Names) {
-			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the list "+
-				"is %s: set that list on this node",
+			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
+				"list is %s: set the same list on all members, and wait until they have loaded it",
 				strings.Join(n.want.Names, ","), p.name, strings.Join(names, ","))
 		}
 	}
@@ -292,8 +316,8 @@ func (c *Core) foundingReason(now time.Duration) string {
 	missing = slices.DeleteFunc(missing, func(name string) bool {
 		return name == n.self || slices.ContainsFunc(others, func(p *peer) bool { return p.name == name })
 	})
-	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before the cluster "+
-		"is bootstrapped (with cluster.bootstrap, a majority is enough)",
+	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before this node "+
+		"can join or bootstrap the cluster: start them with the same cluster.members, and check the network",
 		strings.Join(missing, ","))
 }
 

@@ -54,7 +54,7 @@ func (s *Sim) changeList() {
 // mayStart reports whether n may be started: it is not if the setting does not name it, but in the end it is
 // with its old one, since a member that was removed is needed until the new list is in force.
 func (s *Sim) mayStart(n *node) bool {
-	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm
+	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm && n.setting != nil
 }
 
 // settleSetting gives all members the latest list as their setting, as they ask for. If they went on
@@ -193,7 +193,7 @@ func (s *Sim) empty(n *node) {
 // folder lacks.
 func (s *Sim) remembered(n *node) bool {
 	others := s.others(n, func(*node) bool { return true })
-	if s.opt.Change > 0 { // of each list that may still count
+	if s.opt.Change > 0 || s.opt.Resize > 0 { // of each list that may still count
 		return others == s.opt.Nodes-1
 	}
 	return others > s.opt.Nodes/2

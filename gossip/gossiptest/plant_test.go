@@ -27,7 +27,7 @@ var namedBugs = []bug{
 		"if after.names != nil || after.enough(caught) {"},
 	{"no W3", "gossip/majority.go", "return p.named.knew[name] }", "return Incarnation{} }"},
 	{"no R2", "gossip/majority.go", "c.voiceOf(p, r, r.known, ", "c.voiceOf(p, r, (&Roll{}).known, "},
-	{"one witness less (I1)", "gossip/whole.go", "return n.quorum.enough(s&^self) ||", "return n.quorum.enough(s) ||"},
+	{"one witness less (I1)", "gossip/whole.go", "c.enoughOthers(now, s&^self)", "c.enoughOthers(now, s|self)"},
 	{"a folder counts that is not whole (I3)", "gossip/roll.go", "r != nil && r.Whole && r.Sure", "r != nil"},
 	{
 		"a new epoch builds on what a folder says that may have gone back",

@@ -134,7 +134,7 @@ const maxHistory = 60
 
 // fewer leaves so many nodes, if a list of members can have so few, and be changed.
 func (o *Options) fewer(nodes int) {
-	if !o.Named || nodes >= 3 && o.Change == 0 {
+	if !o.Named || nodes >= 3 && o.Change == 0 && o.Founders == 0 {
 		o.Nodes = nodes
 	}
 }

@@ -53,6 +53,8 @@ type Options struct {
 	Wipe     float64       // per tick: the folder of a named member is replaced by an empty one
 	Ghost    float64       // of those: the process with the old folder lives on
 	Change   float64       // per tick: the last of the named members is taken from the list, or put back
+	Resize   float64       // per tick: running members load a setting with another number of names; not with Change
+	Founders int           // how many of the nodes the first setting names; 0 means all
 	Replay   float64       // per tick: a message that was recorded is sent again, to whom it was sent or to anybody
 	Night    time.Duration // how long all are down after the first moments, of which messages are sent again to the end
 	Store    bool          // the nodes have the real store, on disks that lose what was not synced
@@ -146,11 +148,12 @@ type node struct {
 	key        identity.Key
 	origin     gossip.Origin // of key
 	name       string
-	void       uint64       // the incarnation of its folder that went back to an older copy, and all before
-	heartbeatN uint64       // of its last heartbeat
-	setting    []string     // who the named members are, as it was told at its last start
-	ghost      bool         // its folder was replaced, and it lives on
-	core       *gossip.Core // nil while down
+	void       uint64        // the incarnation of its folder that went back to an older copy, and all before
+	heartbeatN uint64        // of its last heartbeat
+	setting    []string      // who the named members are, as it was last told
+	reloadAt   time.Duration // when it loads the setting while it runs; 0: never
+	ghost      bool          // its folder was replaced, and it lives on
+	core       *gossip.Core  // nil while down
 	set        *filter.Set
 	disk       disk
 	old        disk    // some earlier copy
@@ -212,6 +215,7 @@ func New(seed uint64, opt Options) *Sim {
 		verified: map[[identity.SigSize]byte]bool{},
 		written:  map[rescind.Digest]rescind.Record{}, skipped: map[rescind.Digest]bool{},
 	}
+	s.apart = opt.Nodes - cmp.Or(opt.Founders, opt.Nodes)
 	for i := range opt.Nodes {
 		n := &node{
 			index: i, key: keyOf(i, 0), origin: origin(i), name: fmt.Sprint("n", i), disk: emptyDisk(),
@@ -225,7 +229,9 @@ func New(seed uint64, opt Options) *Sim {
 		}
 		n.skew = time.Duration(s.rng.Int64N(2*int64(opt.Skew)+1)) - opt.Skew
 		s.nodes = append(s.nodes, n)
-		s.open(n)
+		if s.mayStart(n) {
+			s.open(n)
+		}
 	}
 	return s
 }
@@ -246,13 +252,17 @@ func (s *Sim) Run() (err error) {
 	s.heal()
 	for end := s.now + s.opt.Bound; s.now < end; {
 		s.endChanges()
+		s.endResizing()
 		s.replay(s.ancient)
 		if err := s.step(); err != nil {
 			return err
 		}
-		if s.now%(100*time.Millisecond) == 0 && s.converged() == nil {
+		if s.now%(100*time.Millisecond) == 0 && s.opt.Resize == 0 && s.converged() == nil {
 			return nil
 		}
+	}
+	if s.opt.Resize > 0 {
+		return fmt.Errorf("the list has not become %v within %v", s.setting(), s.opt.Bound)
 	}
 	return fmt.Errorf("not converged within %v: %w", s.opt.Bound, s.converged())
 }
@@ -362,6 +372,9 @@ func (s *Sim) trouble() {
 	}
 	if s.opt.Change > 0 && s.rng.Float64() < s.opt.Change {
 		s.changeList()
+	}
+	if s.opt.Resize > 0 && s.rng.Float64() < s.opt.Resize {
+		s.resize()
 	}
 	if s.rng.Float64() < s.opt.Leave {
 		if n := s.nodes[s.rng.IntN(len(s.nodes))]; n.core != nil {

@@ -66,6 +66,7 @@ func (s *Sim) turn() error {
 			n.core.Advance()
 			s.touched(n)
 		}
+		s.reload(n)
 		s.acknowledge(n)
 		s.turnClock(n)
 		if s.now >= n.tickAt {
