@@ -80,8 +80,29 @@ func (a *API) readiness(st cluster.Status) readiness {
 		Reasons:     cluster.Words(st.Reasons),
 		StalenessMS: wire.MillisOrNull(st.Staleness.Bound, st.Staleness.Known),
 	}
+	if a.lacksAllKeys() {
+		ready.fail("this node can verify no token, because it has not fetched the keys of any issuer; if this " +
+			"persists, see the log and check that the node can reach the issuers")
+	}
 	if a.draining.Load() {
 		ready.fail("draining")
 	}
 	return ready
+}
+
+// lacksAllKeys reports whether the node trusts issuers of access tokens and has never fetched the keys of any. Such a
+// node answers every check with 503, so a rollout must not replace working nodes with it. One issuer with keys is
+// enough, or an outage of one issuer would take the others down. Replication does not depend on this.
+func (a *API) lacksAllKeys() bool {
+	lacks := false
+	for _, issuer := range a.cfg.Verifier.Issuers() {
+		if issuer.EventsOnly {
+			continue
+		}
+		if issuer.Keys.URL == "" || issuer.Keys.Keys > 0 {
+			return false
+		}
+		lacks = true
+	}
+	return lacks
 }
