@@ -44,6 +44,11 @@ func render(t *testing.T, values string) map[string]map[string]any {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return objectsIn(t, out)
+}
+
+func objectsIn(t *testing.T, out string) map[string]map[string]any {
+	t.Helper()
 	objects := map[string]map[string]any{}
 	for d := yaml.NewDecoder(strings.NewReader(out)); ; {
 		var o map[string]any
@@ -219,15 +224,78 @@ func TestMemoryLimit(t *testing.T) {
 	}
 }
 
-// TestNodeTakesTheSettings: what the chart writes passes "rescind config check",
-// with what settings adds, and with the secrets where the test can put them.
-func TestNodeTakesTheSettings(t *testing.T) {
-	dir := t.TempDir()
-	binary := filepath.Join(dir, "rescind")
+// build returns the path of the program.
+func build(t *testing.T) string {
+	t.Helper()
+	if _, err := exec.LookPath("helm"); err != nil {
+		t.Skip("helm is not on the PATH")
+	}
+	binary := filepath.Join(t.TempDir(), "rescind")
 	if out, err := exec.Command("go", "build", "-ldflags=-s -w",
 		"-o", binary, "rescind/cmd/node").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
+	return binary
+}
+
+// shared are settings of the members. Followers need some of them, and must not get the others.
+const shared = `
+settings:
+  cluster: {name: shop, max-members: 9}
+  tokens: {leeway: 9s, max-lifetime: 48h}
+  checks: {on-stale: reject, token-cookie: jwt}
+  http: {trusted-proxies: [10.0.0.0/8], cors-origins: ["https://shop.example"], client-rate: 7}
+  oauth: {resource: "https://api.example", status-list-ttl: 2m}
+  admin: {scope: root}
+  log: {format: json}
+`
+
+func TestFollowersInheritSettings(t *testing.T) {
+	const fleet = `
+secret: {name: keys}
+issuer: {url: "https://auth.example", dpop-nonce: true}
+followers: {enabled: true, secret: f, settings: {checks: {on-stale: serve}, http: {client-rate: 0}}}
+`
+	o := render(t, fleet+shared)
+	var config map[string]any
+	if err := yaml.Unmarshal([]byte(at(t, o["ConfigMap/r-rescind-follower"], "data", "node.yaml").(string)),
+		&config); err != nil {
+		t.Fatal(err)
+	}
+	for key, want := range map[string]string{
+		"cluster.name": "shop", "tokens.leeway": "9s", "checks.token-cookie": "jwt", "log.format": "json",
+		"http.trusted-proxies": "[10.0.0.0/8]", "http.cors-origins": "[https://shop.example]",
+		"oauth.resource": "https://api.example", "checks.on-stale": "serve", "http.client-rate": "0",
+		"tokens.max-lifetime": "<nil>", "admin.scope": "<nil>", "cluster.key-file": "<nil>", "cluster.members": "<nil>",
+	} {
+		section, name, _ := strings.Cut(key, ".")
+		if got := fmt.Sprint(at(t, config, section, name)); got != want {
+			t.Errorf("%s is %s, want %s", key, got, want)
+		}
+	}
+	if own := at(t, config, "tokens", "issuers", 0); at(t, own, "sender-constrained") != "check" ||
+		at(t, own, "dpop-nonce") != true {
+		t.Errorf("followers treat the cluster's DPoP tokens differently from members: %v", own)
+	}
+	if at(t, o["Service/r-rescind-feed"], "spec", "publishNotReadyAddresses") != true {
+		t.Error("followers cannot find members that lack the issuers' keys")
+	}
+	changed := render(t, fleet+strings.Replace(shared, "9s", "8s", 1))
+	for _, name := range []string{"StatefulSet/r-rescind", "Deployment/r-rescind-follower"} {
+		template := fmt.Sprint(at(t, o[name], "spec", "template"))
+		if template == fmt.Sprint(at(t, changed[name], "spec", "template")) {
+			t.Errorf("%s does not restart for a new tokens.leeway", name)
+		}
+		if !strings.Contains(template, "name:GOMEMLIMIT") {
+			t.Errorf("%s has no GOMEMLIMIT", name)
+		}
+	}
+}
+
+// TestNodeTakesTheSettings: what the chart writes passes "rescind config check",
+// with what settings adds, and with the secrets where the test can put them.
+func TestNodeTakesTheSettings(t *testing.T) {
+	dir, binary := t.TempDir(), build(t)
 	if out, err := exec.Command(binary, "keys", "generate", "--dir", dir).CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -236,9 +304,9 @@ func TestNodeTakesTheSettings(t *testing.T) {
 	}
 	const issuing = `
 secret: {name: keys}
-issuer: {url: "https://auth.example", audience: [shop]}
+issuer: {url: "https://auth.example", audience: [shop], dpop-nonce: true}
 followers: {enabled: true, secret: f}
-`
+` + shared
 	const fleet = needed + listeners + "followers: {enabled: true, secret: f, settings: {checks: {on-stale: reject}}}\n"
 	for name, c := range map[string]struct{ values, object string }{
 		"disk": {needed + "settings: {checks: {on-stale: reject, max-staleness: 5s}}\n", "r-rescind"},

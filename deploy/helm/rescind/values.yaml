@@ -16,11 +16,11 @@ store:
   replicas: 3 # replicas of the JetStream stream
   assumeSync: false # confirms that every NATS server sets sync_interval: always, which Rescind cannot check
 
-# The number of members. Read docs/kubernetes.md before you change it on a running cluster: the rollout can stall.
+# The number of members. A single member tolerates no failure. To change the number, see docs/kubernetes.md.
 replicas: 3
 
-# Lists the pods in cluster.members, if store.kind is disk and there are 3 to 9 replicas. A majority of the pods then
-# acknowledges each revocation, and the cluster tolerates the loss of any minority. To turn this on for a running
+# Lists the pods in cluster.members, if store.kind is disk and replicas is 1, or 3 to 9. A majority of the pods then
+# acknowledges each revocation, and the cluster tolerates the loss of any minority. To turn this on or off for a running
 # release, upgrade it and then restart all its pods together:
 #
 #   kubectl delete pod -l app.kubernetes.io/instance=RELEASE
@@ -78,7 +78,10 @@ followers:
   port: 7947 # the port on which members serve followers
   autoscaling: {enabled: false, maxReplicas: 50, cpuPercent: 70}
   clients: [] # NetworkPolicy peers that may also follow the members, such as pods that embed follow/follower
-  settings: {} # node settings for followers, which do not inherit the members' settings
+  # Followers inherit these from settings: checks, log, metrics, shutdown, tracing, tokens (except max-lifetime),
+  # cluster.name, http.trusted-proxies, http.cors-origins, http.client-rate, oauth.resource and events.email.
+  # Override them, or add others, here. Put the files that issuers name into the followers' Secret too.
+  settings: {}
   readyOnlyIfFresh: false # the same as the top-level value, for followers
   resources:
     requests: {cpu: 100m, memory: 128Mi}

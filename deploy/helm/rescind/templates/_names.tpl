@@ -51,7 +51,7 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $_ := set $c.cluster "forget-after" "2m" }}
 {{- $_ := set $c "store" (dict "kind" "jetstream" "replicas" .Values.store.replicas "dangerously-assume-sync" .Values.store.assumeSync) }}
 {{- end }}
-{{- if and .Values.members (eq .Values.store.kind "disk") (ge (int .Values.replicas) 3) (le (int .Values.replicas) 9) }}
+{{- if and .Values.members (eq .Values.store.kind "disk") (ne (int .Values.replicas) 2) (le (int .Values.replicas) 9) }}
 {{- $names := list }}
 {{- range $i := until (int .Values.replicas) }}{{ $names = append $names (printf "%s-%d" (include "rescind.name" $) $i) }}{{ end }}
 {{- $_ := set $c.cluster "members" $names }}
@@ -71,6 +71,40 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- $_ := set $c "gossip" (dict "bind" (printf "0.0.0.0:%v" .Values.gossip.port) "join" (list (printf "dns+%s-gossip.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.gossip.port))) }}
 {{- end }}
 {{- mergeOverwrite $c (include "rescind.addresses" . | fromYaml) (deepCopy .Values.settings) | toYaml }}
+{{- end }}
+
+{{/* The followers' node.yaml. Followers take the members' settings that decide how a request is answered or logged, so
+that both kinds of node answer alike. They take no setting that grants admin rights, and none that names a file of the
+members' Secret, except in tokens.issuers. followers.settings overrides them. */}}
+{{- define "rescind.followerConfig" -}}
+{{- $members := include "rescind.config" . | fromYaml }}
+{{- $c := pick $members "tokens" "checks" "log" "tracing" "metrics" "shutdown" }}
+{{- /* A follower learns the lifetime from its parent. */}}
+{{- $_ := unset $c.tokens "max-lifetime" }}
+{{- range $path := list "cluster.name" "http.trusted-proxies" "http.cors-origins" "http.client-rate" "oauth.resource" "events.email" }}
+{{- $keys := splitList "." $path }}
+{{- $section := pick (get $members (first $keys) | default dict) (last $keys) }}
+{{- if $section }}{{ $c = mergeOverwrite $c (dict (first $keys) $section) }}{{ end }}
+{{- end }}
+{{- with $members.issuer }}{{ if .url }}
+{{- $row := dict "issuer" .url "auth-time" true "types" (list "at+jwt") "sender-constrained" "check" "jwks-url" (printf "%s/.well-known/jwks.json" (trimSuffix "/" .url)) }}
+{{- $row = merge $row (pick . "audience" "dpop-nonce") }}
+{{- $_ := set $c.tokens "issuers" (append ($c.tokens.issuers | default list) $row) }}
+{{- end }}{{ end }}
+{{- $own := dict
+  "cluster" (dict "follow" (list (printf "dns+%s-feed.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.followers.port)))
+  "follow" (dict "key-file" "/etc/rescind/secrets/follower.key")
+  "admin" (dict "token-file" "/etc/rescind/secrets/admin.token") }}
+{{- mergeOverwrite $c $own (include "rescind.addresses" . | fromYaml) (deepCopy .Values.followers.settings) | toYaml }}
+{{- end }}
+
+{{/* A checksum of a node.yaml, which restarts the pods when it changes. It leaves out the issuers and the names of the
+members, which running nodes reload. A node needs a restart to gain or lose the list of members. */}}
+{{- define "rescind.checksum" -}}
+{{- $c := fromYaml . }}
+{{- $_ := unset $c.tokens "issuers" }}
+{{- $_ := set $c.cluster "members" (not (empty $c.cluster.members)) }}
+{{- toYaml $c | sha256sum }}
 {{- end }}
 
 {{/* Every listener for clients, by name. Members and followers have the same. */}}

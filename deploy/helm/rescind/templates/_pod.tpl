@@ -5,8 +5,7 @@ metadata:
     {{- include "rescind.labels" . | nindent 4 }}
     {{- with .Values.podLabels }}{{ toYaml . | nindent 4 }}{{ end }}
   annotations:
-    # Nodes reload changed issuers. Any other change restarts the pods.
-    checksum/config: {{ omit (include "rescind.config" . | fromYaml) "tokens" | toYaml | sha256sum }}
+    checksum/config: {{ include "rescind.checksum" (include "rescind.config" .) }}
     {{- with .Values.podAnnotations }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   serviceAccountName: {{ include "rescind.serviceAccount" . }}
@@ -59,7 +58,7 @@ spec:
         httpGet: {path: /healthz, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 10
         timeoutSeconds: 5
-      # A node is ready once it has loaded its revocations and caught up with its peers.
+      # A node is ready once it has loaded its revocations, caught up with its peers and has some issuer's keys.
       readinessProbe:
         httpGet: {path: /readyz{{ if .Values.readyOnlyIfFresh }}/fresh{{ end }}, port: http, scheme: {{ include "rescind.scheme" .Values.settings }}}
         periodSeconds: 2

@@ -1,9 +1,12 @@
 {{- include "rescind.check" . }}
+{{- include "rescind.checkResize" . }}
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "rescind.name" . }}
   labels: {{- include "rescind.labels" . | nindent 4 }}
+  annotations:
+    rescind/reloads-members: "true" # read by the next upgrade; see _resize.tpl
 data:
   node.yaml: |
     {{- include "rescind.config" . | nindent 4 }}

@@ -2,7 +2,8 @@
 {{- $name := printf "%s-follower" (include "rescind.name" .) }}
 {{- $labels := dict "app.kubernetes.io/name" (printf "%s-follower" .Chart.Name) "app.kubernetes.io/instance" .Release.Name }}
 {{- if not .Values.followers.secret }}{{ fail "followers.secret is empty: set it to a Secret that holds follower.key and admin.token but not cluster.key; values.yaml shows how to create one" }}{{ end }}
-# Followers find the ready members through this Service.
+# Followers find the members through this Service. It includes unready pods, because a member that lacks the issuers'
+# keys still serves followers. A member that has not caught up turns followers away by itself.
 apiVersion: v1
 kind: Service
 metadata:
@@ -10,6 +11,7 @@ metadata:
   labels: {{- include "rescind.labels" . | nindent 4 }}
 spec:
   clusterIP: None
+  publishNotReadyAddresses: true
   selector: {{- include "rescind.selector" . | nindent 4 }}
   ports:
     - {name: feed, port: {{ .Values.followers.port }}, targetPort: {{ .Values.followers.port }}}
@@ -30,18 +32,7 @@ metadata:
   labels: {{- toYaml $labels | nindent 4 }}
 data:
   node.yaml: |
-    {{- $issuers := .Values.issuers }}
-    {{- with .Values.issuer }}{{ if .url }}
-    {{- $row := dict "issuer" .url "auth-time" true "types" (list "at+jwt") "jwks-url" (printf "%s/.well-known/jwks.json" (trimSuffix "/" .url)) }}
-    {{- if .audience }}{{ $_ := set $row "audience" .audience }}{{ end }}
-    {{- $issuers = append $issuers $row }}
-    {{- end }}{{ end }}
-    {{- $own := dict
-      "cluster" (dict "follow" (list (printf "dns+%s-feed.%s.svc:%v" (include "rescind.name" .) .Release.Namespace .Values.followers.port)))
-      "follow" (dict "key-file" "/etc/rescind/secrets/follower.key")
-      "admin" (dict "token-file" "/etc/rescind/secrets/admin.token")
-      "tokens" (dict "issuers" $issuers) }}
-    {{- mergeOverwrite $own (include "rescind.addresses" . | fromYaml) (deepCopy .Values.followers.settings) | toYaml | nindent 4 }}
+    {{- include "rescind.followerConfig" . | nindent 4 }}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -60,7 +51,7 @@ spec:
     metadata:
       labels: {{- toYaml $labels | nindent 8 }}
       annotations:
-        checksum/config: {{ printf "%s%s" (toYaml .Values.followers.settings) (toString .Values.followers.port) | sha256sum }}
+        checksum/config: {{ include "rescind.checksum" (include "rescind.followerConfig" .) }}
     spec:
       automountServiceAccountToken: false
       {{- with .Values.imagePullSecrets }}
@@ -75,6 +66,11 @@ spec:
           env:
             - name: RESCIND_NODE_NAME
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            {{- $memory := dig "limits" "memory" "" (.Values.followers.resources | default dict) | toString }}
+            {{- if regexMatch "^[0-9]+([KMGT]i|[kMGT])?$" $memory }}
+            - name: GOMEMLIMIT
+              value: {{ include "rescind.memLimit" (dict "memory" $memory "percent" .Values.goMemLimitPercent) | quote }}
+            {{- end }}
             {{- with .Values.extraEnv }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             {{- include "rescind.containerPorts" . | trim | nindent 12 }}
