@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"rescind/gossip"
 )
 
 // resizingDay starts with one, three or five members, whose number changes while they run.
@@ -118,18 +116,15 @@ func TestFirstMemberRestartsWhileItsListGrows(t *testing.T) {
 // witness of a replaced disk.
 func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
 	s := newResizing(t, 1, 3)
-	s.alter = func(_ int, b gossip.Body) {
-		if h, is := b.(*gossip.Heartbeat); is && h.Name == "n0" && h.Roll.List == 2 {
-			h.Roll.Entries[0].InBefore, h.Roll.Caught = true, false
-		}
-	}
 	s.setSize(3, 0)
-	s.awaitResized()
+	for roll := &s.nodes[0].disk.roll; len(roll.Known) < 3; {
+		s.run(tick)
+	}
 	s.empty(s.nodes[1])
 	s.empty(s.nodes[2])
 	s.run(6 * time.Second)
-	if s.nodes[1].disk.roll.Whole || s.nodes[2].disk.roll.Whole {
-		t.Error("a replaced disk counts with one witness")
+	if q := s.quorum(0); q.Before == nil || s.nodes[1].disk.roll.Whole || s.nodes[2].disk.roll.Whole {
+		t.Errorf("a replaced disk counts with one witness: %+v", q)
 	}
 }
 
