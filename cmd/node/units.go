@@ -34,6 +34,7 @@ func (f *service) units(level *slog.LevelVar) []unit {
 			return []string{c.HTTP.CertFile, c.HTTP.KeyFile}
 		}, f.prepareCertificate},
 		{"policy", none, f.preparePolicy},
+		{"members", none, f.prepareMembers},
 		{"log level", none, func(c *config.Config) (func(), error) { return func() { level.Set(c.Log.Level) }, nil }},
 	}
 }
