@@ -8,7 +8,7 @@ import (
 	"testing/iotest"
 
 	"rescind"
-	"rescind/internal/store/storetest"
+	"rescind/internal/layout"
 )
 
 // key is a Sealer whose seal says which key it was and what it covers.
@@ -42,7 +42,7 @@ func file(t testing.TB, frames ...int) []byte {
 		var records []rescind.Record
 		for range size {
 			n++
-			records = append(records, storetest.Record(n, storetest.Far))
+			records = append(records, record(n))
 		}
 		if err := w.Add(records); err != nil {
 			t.Fatal(err)
@@ -73,7 +73,7 @@ func TestWhatIsReadIsWhatWasWritten(t *testing.T) {
 			t.Errorf("%v: %d of %d records at %d, %v", frames, len(got), count, at, err)
 		}
 		for i, r := range got {
-			if r != storetest.Record(uint64(i+1), storetest.Far) {
+			if r != record(uint64(i+1)) {
 				t.Fatalf("%v: record %d is %v", frames, i, r)
 			}
 		}
@@ -163,4 +163,12 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("%d of %d", len(got), count)
 		}
 	})
+}
+
+// record returns the nth record. Package storetest has one too, but importing it would add Pebble to the go.sum of
+// every program that follows.
+func record(n uint64) rescind.Record {
+	return rescind.Record{
+		Digest: layout.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: rescind.Millis(4e12),
+	}
 }
