@@ -292,7 +292,7 @@ func clusterConfig(cfg *config.Config, room memory, key []byte, log *slog.Logger
 	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
 	if cfg.OneTime.Strict {
 		c.OneTime = &cluster.OneTime{
-			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas,
+			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas, Domain: cfg.Store.Domain,
 			DangerouslyAssumeSync: cfg.OneTime.DangerouslyAssumeSync,
 		}
 	}
