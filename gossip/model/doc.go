@@ -29,6 +29,7 @@
 //
 // The model has no members that lie, no crash of the reader, no more than two replaced members, and no replaced
 // process that keeps running while the list changes. Members that differ only in name are treated as identical.
+// Rule I4, by which one member grows to three, is checked only by the simulator.
 //
 // If an event can happen at several times and the earliest is the worst case, only the earliest is explored. For
 // example, an acknowledgement is sent and counted at once, because later its sender would know more and be refused

@@ -36,6 +36,9 @@ func (c *Config) NeedRestart(next *Config) (keys []string) {
 			keys = append(keys, key)
 		}
 	}
+	if (len(c.Cluster.Members) == 0) != (len(next.Cluster.Members) == 0) { // a running node can only change its list
+		keys = append(keys, "cluster.members")
+	}
 	slices.Sort(keys)
 	return keys
 }

@@ -18,7 +18,7 @@ func TestNeedRestart(t *testing.T) {
 		if !slices.Contains(keys, s.Key) {
 			t.Errorf("a change of %s is not seen: %v", s.Key, keys)
 		}
-		begins := strings.HasPrefix(s.Key, "http.tls-") // TLS begins
+		begins := strings.HasPrefix(s.Key, "http.tls-") || s.Key == "cluster.members" // TLS or the list begins
 		if restart := slices.Contains(standard.NeedRestart(changed), s.Key); restart == s.Live && !begins ||
 			begins && !restart {
 			t.Errorf("%s is live: %v, and needs a restart: %v", s.Key, s.Live, restart)
@@ -28,6 +28,11 @@ func TestNeedRestart(t *testing.T) {
 	other := mustLoad(t, []string{"--http.tls-cert-file=b"}, nil, "")
 	if got := one.NeedRestart(other); got != nil {
 		t.Errorf("another certificate needs a restart: %v", got)
+	}
+	three := mustLoad(t, []string{"--node.name=a", "--cluster.members=a,b,c"}, needs["cluster.members"], "")
+	four := mustLoad(t, []string{"--node.name=a", "--cluster.members=a,b,c,d"}, needs["cluster.members"], "")
+	if got := three.NeedRestart(four); got != nil {
+		t.Errorf("another list of members needs a restart: %v", got)
 	}
 }
 

@@ -52,7 +52,8 @@ func table() []setting {
 		row("cluster.members", "", members(),
 			"names of the members that store revocations, including this node: 1, or 3 to 9, as a list, comma-separated "+
 				"or in repeated flags; must be the same on all members; acknowledgements and staleness are based on a "+
-				"majority of them; if unset, every node that joins is a member"),
+				"majority of them; if unset, every node that joins is a member; setting or unsetting it needs a "+
+				"restart").live(),
 		row("cluster.join-timeout", "10s",
 			duration(func(c *Config) *time.Duration { return &c.Cluster.JoinTimeout }, 1, 0),
 			"how long a starting node looks for a peer"),
