@@ -10,7 +10,7 @@ cluster:
   key-file: /etc/rescind/cluster.key
 
 data:
-  # This folder belongs to one node. Never copy it to another.
+  # This directory belongs to one node. Never copy it to another.
   dir: /var/lib/rescind
 
 gossip:
