@@ -61,7 +61,7 @@ func (n *Node) decide(
 	}
 	suspends := request.Kind == decision.Suspend
 	if suspends && !n.ready.Load() {
-		return rescind.Receipt{}, fmt.Errorf("%w: it does not know yet whether all members enforce suspensions",
+		return rescind.Receipt{}, fmt.Errorf("%w: this node does not know yet whether all members enforce suspensions",
 			rescind.ErrNotReady)
 	}
 	outdated := n.notEnforcing()
@@ -85,7 +85,8 @@ func (n *Node) decide(
 type NotEnforcing struct {
 	Members []string
 
-	// Followers describes followers and feed readers. For those of another member, it names that member.
+	// Followers describes each follower and feed reader of this member. Other members report only that they have
+	// one, so their entries name the member.
 	Followers []string
 }
 

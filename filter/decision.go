@@ -27,8 +27,8 @@ func (t *table) decision(d rescind.Digest) decision.Decision {
 	return decision.Of(rescind.Record{Digest: d, IssuedBefore: rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))})
 }
 
-// InEffect is Lookup, but for a subject the result also covers the tokens that its suspension or reinstatement refuses.
-// The set does not hold such a record, so it must not be passed on.
+// InEffect is like Lookup. For a subject, the returned record also covers the tokens that the subject's suspension or
+// reinstatement refuses. That record is computed, so the caller must not store or replicate it.
 func (s *Set) InEffect(d rescind.Digest) (rescind.Record, bool) {
 	held, found := s.Lookup(d)
 	if d.Scope() != rescind.ScopeSub {

@@ -11,8 +11,8 @@ import (
 // SuspensionVersion is the first version whose followers enforce suspensions. It added the frame Outdated.
 const SuspensionVersion = 5
 
-// Outdated goes with each Probe of a relay while a follower or feed reader below that relay does not enforce
-// suspensions.
+// Outdated is a frame that a relay sends with each Probe while one of its followers or feed readers, direct or
+// indirect, does not enforce suspensions.
 type Outdated struct{}
 
 func (*Outdated) kind() byte { return 20 }
@@ -51,7 +51,7 @@ func (f *Feed) NoteOutdated(who string, until time.Time) {
 	}
 }
 
-// Outdated returns, sorted, the descriptions that were passed to NoteOutdated and are not forgotten at now.
+// Outdated returns the descriptions from NoteOutdated that have not expired at now, in sorted order.
 func (f *Feed) Outdated(now time.Time) []string {
 	o := &f.outdated
 	o.mu.Lock()

@@ -170,8 +170,8 @@ func (t *trusted) issuedAtValue(payload jsontext.Value) jsontext.Value {
 	return claimvalue.Find(payload, t.IssuedAtClaim)
 }
 
-// latest returns the last moment at which a token may have been issued that says iat, as
-// far as IssuedAtPrecision lets that count.
+// latest returns the last moment at which a token with this iat may have been issued, given that the issuer rounds
+// iat down to IssuedAtPrecision.
 func (t *trusted) latest(iat rescind.Millis) rescind.Millis {
 	unit := rescind.Millis(t.IssuedAtPrecision / time.Millisecond)
 	if unit <= 1 || iat == 0 || iat%unit != 0 {
@@ -180,11 +180,11 @@ func (t *trusted) latest(iat rescind.Millis) rescind.Millis {
 	return iat + unit - 1
 }
 
-// formerName is what revocations would match if one of the issuer's settings were off. A token is looked up under
-// these names too, because revocations from before the setting use them, and so do an issuer's logout messages.
+// formerName holds the identifiers that a token would have if one of the issuer's settings were off. The token is
+// looked up under them too, because revocations that predate the setting use them, and so do logout messages.
 type formerName struct {
 	rescind.Token
-	label string // how an explanation tells it from the current name
+	label string // distinguishes this name from the current one in an explanation
 }
 
 // formerNames completes c.former for the token whose current name is current. If the token's iss is an alias, every

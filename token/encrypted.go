@@ -88,7 +88,7 @@ func (d *decrypted) unsigned(maxDepth int) (c compact, ok bool) {
 	return c, ok && err == nil && h.alg == "none"
 }
 
-// authenticateUnsigned accepts claims on the strength of the key that encrypted them.
+// authenticateUnsigned accepts unsigned claims if a dir key has encrypted them, since only its holders can do that.
 func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*authentic, error) {
 	const notSigned = "the token is encrypted but not signed"
 	t := d.issuer

@@ -117,7 +117,7 @@ func refuseClaim(err error, check, claim, reason, advice string) error {
 	return &Error{Check: check, Reason: reason, Err: err, Claim: claim, Advice: advice}
 }
 
-// refuseValue refuses the value of a claim. called is what clients are told of the claim.
+// refuseValue refuses the value of a claim. called is the phrase for the claim in the Reason, which clients see.
 func refuseValue(claim, called string, flaw *claimvalue.Flaw) error {
 	advice := "it must be " + flaw.Want
 	if flaw.Tolerable {

@@ -181,7 +181,7 @@ func (v *Verifier) Explain(raw string) Explanation {
 
 func (v *Verifier) findings(t *Verified) []Finding {
 	found := v.lookUps(t)
-	// The token may be backdated only if it already looks as old as a backdated token does when it is new.
+	// A backdated token looks about usualBackdating old when it is new, so a younger token cannot be backdated.
 	ifBackdated := t.Token.IssuedAt.Add(usualBackdating)
 	mayBeBackdated := t.issuer.IssuedAtOffset == 0 && t.issuer.Keys == nil &&
 		ifBackdated <= v.latestIssue(rescind.MillisOf(t.at), rules{})
@@ -242,7 +242,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 func (v *Verified) formerLookUps(explainer Explainer, name formerName) (findings []Finding) {
 	for _, f := range explainer.Explain(name.Token) {
 		value := name.Value(f.Scope)
-		// Of the names under one issuer, only the one with an ID stands for the issuer itself.
+		// All former names under one iss give the same finding for that iss. Keep it only for the name with an ID.
 		if value == "" || f.Scope == rescind.ScopeIss && name.ID == "" {
 			continue
 		}

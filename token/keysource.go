@@ -120,8 +120,8 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		log.Warn("an HMAC secret file has "+userfile.Accident(string(stored))+"; "+outcome, "issuer", c.Issuer)
 	}
 	if s.short {
-		log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; replace it with the "+
-			"help of hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
+		log.Warn("an HMAC secret is shorter than its algorithm needs, and easier to guess; rotate to a longer "+
+			"secret by using hs256-more-secret-files, then remove allow-short-secret", "issuer", c.Issuer)
 	}
 	return s.set, nil
 }

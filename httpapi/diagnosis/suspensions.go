@@ -16,7 +16,8 @@ func suspensions(v View) (found []Problem) {
 	}
 	if names := v.NotEnforcing.Followers; len(names) > 0 {
 		found = append(found, Problem{"suspension-old-follower", Warning,
-			"A subject is suspended, and these are too old to enforce that: " + firstNames(names) + ".", effect,
+			"A subject is suspended, and these followers or feed readers are too old to enforce that: " +
+				firstNames(names) + ".", effect,
 			"Upgrade them. A feed reader that enforces suspensions sends the header Rescind-Accept-Suspensions: 1."})
 	}
 	return found

@@ -31,7 +31,7 @@ const (
 	requireScope    = "require_scope" // may hold several, parted by blanks
 	requireClaim    = "require_claim" // path:value
 
-	// These two can admit a request that would fail without them, so they count only if the proxy has set them.
+	// requireType and optional can admit a request that would otherwise fail, so they apply only if the proxy set them.
 	requireType = "require_type"
 	optional    = "optional"
 

@@ -26,7 +26,7 @@ type accountEvent struct {
 	used    rescind.Revocation
 }
 
-// outdates returns the revocation that covers the account events of e's subject from before e.
+// outdates returns the revocation that marks all earlier account events of e's subject as outdated.
 func (e accountEvent) outdates() rescind.Revocation {
 	sum := sha256.Sum256([]byte(e.subject.Issuer + "\x00" + e.subject.ID))
 	id := rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])

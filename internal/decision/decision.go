@@ -1,7 +1,7 @@
 // Package decision stores suspensions and reinstatements in ordinary records.
 //
-// A decision is a cutoff for a subject that a later decision can move in either direction: it refuses the tokens
-// that were issued up to its end. A check therefore needs no clock, and a suspension ends like a logout.
+// A decision has a stamp, which orders it, and an end. It refuses the subject's tokens that were issued up to its end,
+// so a check needs no clock, and a suspension ends like a logout. A later decision can move the end either way.
 //
 // A decision's record has the scope sub. Its IssuedBefore holds the stamp in the upper 42 bits and the end in the
 // lower 21. Records merge by maximum, so the greater stamp wins and brings its own end. Releases that know nothing
@@ -28,8 +28,8 @@ const (
 	Lift
 
 	// LiftUnknown is a reinstatement at a node that knew of no suspension. It must not log out a subject that was
-	// never suspended, but it must win over an earlier suspension that is still in transit. So it has a digest of
-	// its own, and can only shorten the other decision; see [Resolve].
+	// never suspended, but it must win over an earlier suspension that is still in transit. It is therefore stored
+	// under a second digest, and its only effect is to shorten a suspension under the main digest; see [Resolve].
 	LiftUnknown
 )
 
@@ -46,7 +46,7 @@ const MaxSpan = rescind.Millis(rescind.MaxSuspension / time.Millisecond)
 
 const (
 	codeBits   = 21
-	leastValue = rescind.Millis(1) << 60 // a stamp in 1987; no cutoff of a revocation comes near
+	leastValue = rescind.Millis(1) << 60 // a stamp in 1987, and far above any revocation's cutoff
 	lastStamp  = 1<<42 - 2               // in 2109
 
 	second = 1000
@@ -87,7 +87,7 @@ func flip(d rescind.Digest, kind Kind) rescind.Digest {
 // setting, so a later decision never expires before an earlier one.
 const retention = MaxSpan + day + rescind.Millis(rescind.MaxLifetimeLimit/time.Millisecond)
 
-// expiryStep keeps the number of expiry buckets small that decisions occupy over the years.
+// expiryStep is the unit to which a decision's expiry is rounded up, so that decisions occupy few expiry buckets.
 const expiryStep = 30 * day
 
 // Record returns the record of d, with the end rounded up. The end of a reinstatement may lie at most
@@ -155,8 +155,8 @@ func (d Decision) Covers(issuedAt rescind.Millis) bool { return d.End != 0 && is
 // SuspendsAt reports whether d is a suspension that has not ended at now.
 func (d Decision) SuspendsAt(now rescind.Millis) bool { return d.Kind == Suspend && now <= d.End }
 
-// Next returns the decision that a node makes at now, if d is in effect there and a caller asks for request. Only
-// the subject, kind and end of request count. A suspension that ends MaxSpan after its stamp has no stated end.
+// Next returns the decision that follows d, the decision in effect, when a caller makes request at now. Next assigns
+// a new stamp. It reads request.Stamp only to recognize a suspension without an end, whose End is Stamp + MaxSpan.
 func (d Decision) Next(request Decision, now rescind.Millis) Decision {
 	next := Decision{Subject: request.Subject, Kind: request.Kind, Stamp: max(now, d.Stamp+1)}
 	switch {
@@ -171,7 +171,7 @@ func (d Decision) Next(request Decision, now rescind.Millis) Decision {
 	default:
 		next.End = request.End
 	}
-	// What an ended decision has refused stays refused, also if its end lies a little ahead of this node's clock.
+	// The end of an earlier reinstatement may lie a little ahead of now. The tokens that it covers must stay refused.
 	if next.Kind != LiftUnknown && !d.SuspendsAt(now) {
 		next.End = max(next.End, d.End)
 	}

@@ -33,7 +33,7 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	if !ok {
 		return Outcome{}, errNoSuspender
 	}
-	// The logout of the same subject has the issuer's proper name, and a cutoff that allows for the issuer's clock.
+	// Complete replaces an alias by the issuer's name, and chooses a cutoff that allows for the issuer's clock.
 	logout, before := rescind.Revocation{Key: req.Key}, []rescind.Revocation(nil)
 	if s.Complete != nil {
 		logout, before = s.Complete(logout)
@@ -55,9 +55,9 @@ func (s *Service) decide(ctx context.Context, req Request) (Outcome, error) {
 	})
 }
 
-// suspend stores the suspension. The node adds a plain logout of the subject. If the issuer's tokens may be dated
-// ahead, that is not enough after an early reinstatement, so suspend also stores the complete logout. The suspension
-// goes first, because a suspension that the node refuses must have no effect.
+// suspend stores the suspension, with which the node also logs the subject out up to now. Tokens that the issuer has
+// dated ahead would escape that logout after an early reinstatement, so suspend then stores the logout from
+// Service.Complete too. The suspension goes first, so that nobody is logged out if the node refuses it.
 func (s *Service) suspend(
 	ctx context.Context, node Suspender, req Request, before []rescind.Revocation,
 ) (rescind.Receipt, error) {
@@ -71,8 +71,8 @@ func (s *Service) suspend(
 		return receipt, err
 	}
 	_, failure := Store(ctx, s.Node, rescind.AckLocal, req.Revocation, before...)
-	// An unconfirmed suspension has taken all of the caller's time, and its error already asks for a retry. A follower
-	// delivers a pending logout by itself.
+	// The error of an unconfirmed suspension takes precedence, and makes the caller retry. ErrPending is no failure,
+	// because a follower delivers a pending logout by itself.
 	if err == nil && !Stored(failure) && !errors.Is(failure, rescind.ErrPending) {
 		return rescind.Receipt{}, failure
 	}
@@ -98,7 +98,7 @@ func (a Action) auditAttrs(receipt rescind.Receipt) []slog.Attr {
 	return []slog.Attr{slog.Time("until", receipt.IssuedBefore)}
 }
 
-// add returns noted and those of a node's warnings that noted lacks, and counts the latter.
+// add appends to noted each warning in ofNode that noted lacks, and counts the appended warnings.
 func (w *Warnings) add(noted, ofNode []string) []string {
 	for _, warning := range ofNode {
 		if !slices.Contains(noted, warning) {

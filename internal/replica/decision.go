@@ -24,14 +24,15 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 		}
 	case s.Until.After(now.Add(rescind.MaxSuspension)):
 		err = &rescind.InvalidError{Field: "until", Problem: fmt.Sprintf(
-			"lies more than %d days ahead; leave it out to suspend for that long", rescind.MaxSuspension/(24*time.Hour))}
+			"lies more than %d days ahead; leave it out to suspend for the maximum", rescind.MaxSuspension/(24*time.Hour))}
 	default:
 		request.End = rescind.MillisOf(s.Until.Add(time.Millisecond - 1))
 	}
 	return request, err
 }
 
-// Reinstatement is Suspension for the arguments of a Reinstate.
+// Reinstatement validates the arguments of a Reinstate and returns the request to pass to Decide. Errors are of type
+// *rescind.InvalidError.
 func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now time.Time) (decision.Decision, error) {
 	request, err := r.request(s.Key(), decision.Lift, ack, now)
 	switch {
@@ -82,7 +83,8 @@ func (r *Replica) Decide(
 		return rescind.Receipt{}, err
 	}
 	if next.Kind == decision.Suspend { // last, so that watchers find the subject suspended when they are called
-		// An unconfirmed decision has taken all of the caller's time, and its error already asks for a retry.
+		// If the decision is unconfirmed, the caller's deadline has passed and this logout may fail for that reason.
+		// The decision's error then takes precedence, and makes the caller retry.
 		if failure := logOut(rescind.MillisOf(now)); err == nil && !records.Stored(failure) {
 			return rescind.Receipt{}, failure
 		}

@@ -119,7 +119,7 @@ func (r *Replica) Explain(t rescind.Token) []rescind.Finding {
 	findings := r.set.Explain(t) // before the ledger, which knows every record that the set shows
 	for i, f := range findings {
 		if f.Scope == rescind.ScopeSub && r.set.Decision(f.Digest).Covers(t.IssuedAt) {
-			continue // the holder of a token never repeats a decision
+			continue // a token's holder may resubmit an unconfirmed logout, but never a suspension
 		}
 		doubted := r.Ledger.doubted.has(f.Record.Digest) && r.inOutage()
 		findings[i].Unconfirmed = f.Covers && (doubted || r.Ledger.unconfirmed(f.Record, t.IssuedAt))
