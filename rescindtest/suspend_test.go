@@ -58,6 +58,7 @@ func TestSuspension(t *testing.T) {
 	after := mint()
 	reinstate()
 	want("issued before the reinstatement", rescind.Revoked, before, during)
+	want("without a time of issue", rescind.Revoked, rescind.Token{Issuer: "iss", Subject: "alice"})
 	want("issued after it, and reinstated again", rescind.Valid, after)
 
 	end := now.Add(time.Hour)

@@ -220,6 +220,15 @@ func TestIssuerSettingsThatAreRefused(t *testing.T) {
 	}
 }
 
+func TestErrorTextWithAdvice(t *testing.T) {
+	for claim, want := range map[string]string{"": "(do this)", "exp": "(exp: do this)"} {
+		got := refuseClaim(ErrClaims, "claims", claim, "reason", "do this").Error()
+		if got != "token refused: claims: reason "+want {
+			t.Errorf("with the claim %q: %s", claim, got)
+		}
+	}
+}
+
 func TestSecretsAsApplicationsStoreThem(t *testing.T) {
 	raw := mint(`"iss":"ISS","exp":T+60`)
 	std := base64.StdEncoding.EncodeToString([]byte(testSecret))
@@ -253,6 +262,8 @@ func TestSecretsAsApplicationsStoreThem(t *testing.T) {
 		{"aaaaaaaaaaaaaaaaaaaaaaaa", "", true, "easy to guess"},
 		{fastAPI, "", false, "well-known"},
 		{fastAPI + "\n", "", true, "well-known"},
+		{`"` + fastAPI + `"`, "", false, "well-known"},
+		{"\uFEFF" + fastAPI + "\r\n", "", false, "well-known"},
 		{fastAPI, "hex", true, "well-known"},
 		{fastAPI, "base64", false, "well-known"},
 	} {

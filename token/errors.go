@@ -97,10 +97,13 @@ type Error struct {
 
 func (e *Error) Error() string {
 	text := "token refused: " + e.Check + ": " + e.Reason
-	if e.Advice != "" {
-		text += " (" + e.Claim + ": " + e.Advice + ")"
+	switch {
+	case e.Advice == "":
+		return text
+	case e.Claim == "":
+		return text + " (" + e.Advice + ")"
 	}
-	return text
+	return text + " (" + e.Claim + ": " + e.Advice + ")"
 }
 
 // ProblemDetail returns the words for the token's holder: Reason and Scope.

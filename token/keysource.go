@@ -145,7 +145,8 @@ func (s *secretKeys) add(stored []byte) error {
 }
 
 func (s *secretKeys) decode(stored []byte) ([]byte, error) {
-	if hmacsecret.IsPublished(stored) { // once it is decoded, it cannot be recognised
+	// A published secret is recognizable only before it is decoded. Quotes or a byte-order mark do not make it secret.
+	if hmacsecret.IsPublished(userfile.Secret(stored)) {
 		return nil, hmacsecret.ErrPublished
 	}
 	key, err := hmacsecret.Decode(stored, s.issuer.HS256SecretEncoding)

@@ -173,6 +173,7 @@ func All() []Preset {
 		Issuer:    "https://TENANT.auth0.com/",
 		NamesUser: true, Refresh: RefreshPrivate,
 		Add:      "a session ID in an Action, named by `session-claim`",
+		Note:     "Set `audience`, or ID tokens can pass as access tokens.",
 		Evidence: readDocs,
 	}, {
 		Name: "okta", Title: "Okta",
@@ -189,8 +190,9 @@ func All() []Preset {
 		Marks:     []string{"tid", "uti"},
 		Issuer:    "https://login.microsoftonline.com/TENANT/v2.0",
 		NamesUser: true, Refresh: RefreshPrivate,
-		Add:      "the optional claim `sid`",
-		Note:     "Version 1 tokens have the issuer `https://sts.windows.net/TENANT/`.",
+		Add: "the optional claim `sid`",
+		Note: "Set `audience`, or ID tokens can pass as access tokens. " +
+			"Version 1 tokens have the issuer `https://sts.windows.net/TENANT/`.",
 		Evidence: readDocs,
 	}, {
 		Name: "cognito", Title: "Amazon Cognito", OtherNames: []string{"aws-cognito", "amazon-cognito"},

@@ -28,7 +28,7 @@ import (
 func Load(path string) ([]Key, error) {
 	raw, err := userfile.ReadPrivate(path, jwks.MaxBytes)
 	if err != nil {
-		return nil, fmt.Errorf("token: decryption keys: %w", err)
+		return nil, fmt.Errorf("token: decryption keys: %w", userfile.Redact(err)) // path may be the key itself
 	}
 	raw = bytes.TrimSpace(raw)
 	if !bytes.HasPrefix(raw, []byte("{")) {

@@ -45,6 +45,11 @@ var (
 // loginRoute matches an iss that is the URL of the request that minted the token.
 var loginRoute = regexp.MustCompile(`^https?://[^/]+/(.*/)?(login|signin|register|refresh)$`)
 
+// otherType matches a header typ, in lower case, that marks a refresh token, an ID token or a logout token.
+var otherType = regexp.MustCompile(`^(refresh|rt|id|logout)([_ -]?token)?(\+jwt)?$`)
+
+var errNoAccessToken = errors.New("the sample is a refresh token, an ID token or a logout token; give an access token")
+
 const day = 24 * time.Hour
 
 // commonLifetimes are the values that access-lifetime is rounded up to.
@@ -88,7 +93,7 @@ func Entry(ctx context.Context, raw string, now time.Time) (string, error) {
 	}
 	switch {
 	case errors.Is(err, token.ErrType):
-		return "", errors.New("the sample is a refresh token, an ID token or a logout token; give an access token")
+		return "", errNoAccessToken
 	case err != nil:
 		return "", fmt.Errorf("no entry accepts this token: %w", err)
 	}
@@ -110,8 +115,10 @@ func (s *suggestion) chooseHeaderFields() error {
 	s.entry.AllowShortSecret = s.hasSecret() && s.library.Fields.AllowShortSecret
 
 	typ, _ := s.sample.header["typ"].(string)
-	standard := []string{"", token.TypeJWT, token.TypeAccess, token.TypeRefresh, token.TypeLogout}
-	if !slices.Contains(standard, strings.TrimPrefix(strings.ToLower(typ), "application/")) {
+	switch normal := strings.TrimPrefix(strings.ToLower(typ), "application/"); {
+	case otherType.MatchString(normal): // listing it in types would make such tokens pass as access tokens
+		return errNoAccessToken
+	case !slices.Contains([]string{"", token.TypeJWT, token.TypeAccess}, normal):
 		s.entry.Types = []string{typ}
 	}
 	return nil

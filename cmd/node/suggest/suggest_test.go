@@ -205,6 +205,9 @@ func TestSamplesThatNoEntryAccepts(t *testing.T) {
 		{with("", `{"sub":["$user","$user"],"iat":$iat}`), "sub"},
 		{with("", `{"user_id":$user,"token_type":"refresh","iat":$iat,"exp":$exp}`), "give an access token"},
 		{with("", `{"sub":"$user","at_hash":"h","iat":$iat,"exp":$exp}`), "give an access token"},
+		{with(`{"alg":"HS256","typ":"Refresh"}`, `{"sub":"$user","iat":$iat,"exp":$exp}`), "give an access token"},
+		{with(`{"alg":"HS256","typ":"rt+jwt"}`, `{"sub":"$user","iat":$iat,"exp":$exp}`), "give an access token"},
+		{with(`{"alg":"HS256","typ":"id_token+jwt"}`, `{"sub":"$user","iat":$iat,"exp":$exp}`), "give an access token"},
 	} {
 		entry, err := suggest.Entry(t.Context(), c.raw, now)
 		if err = cmp.Or(err, errors.New("")); entry != "" || !strings.Contains(err.Error(), c.want) {
