@@ -10,6 +10,7 @@ import (
 
 	"rescind/httpapi/oauth"
 	"rescind/httpapi/provider"
+	"rescind/token"
 )
 
 // universalLogout is a request as Okta makes it, with changed claims.
@@ -80,4 +81,14 @@ func TestGlobalRevocationByOthers(t *testing.T) {
 	}
 	wantStatus(t, r.do("GET", "/v1/check", accessToken(t), "", ""), http.StatusUnauthorized)
 	wantStatus(t, r.do("POST", oauth.GlobalRevocationPath, "", "application/json", aliceByIssuer), http.StatusUnauthorized)
+}
+
+func TestGlobalRevocationByAnAlias(t *testing.T) {
+	for _, alias := range []string{"old", "https://app.test/login"} {
+		r := frameworkRig(t, func(i *token.TrustedIssuer) { i.IssuerAliases = []string{"old", "https://app.test/*"} })
+		raw := accessToken(t)
+		body := strings.Replace(aliceByIssuer, testIssuer, alias, 1)
+		wantStatus(t, r.post(oauth.GlobalRevocationPath, body), http.StatusNoContent)
+		r.wantCheck(raw, http.StatusUnauthorized)
+	}
 }

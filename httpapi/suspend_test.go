@@ -19,6 +19,7 @@ import (
 	"rescind/httpapi/revoke"
 	"rescind/httpapi/ssf"
 	"rescind/internal/problem"
+	"rescind/token"
 	"rescind/token/signing"
 )
 
@@ -205,5 +206,42 @@ func TestSuspensionsAreTransmittedBySetting(t *testing.T) {
 		if slices.Sort(got); !slices.Equal(got, want) {
 			t.Errorf("suspensions %v: the receiver gets %q", setting, got)
 		}
+	}
+}
+
+func TestDecisionsReachASuspensionFromBeforeAnAlias(t *testing.T) {
+	t.Parallel()
+	until := time.Now().Add(time.Hour).Truncate(time.Second).UTC()
+	for _, c := range []struct {
+		alias, path, body string
+		want              time.Time
+	}{
+		{testIssuer, reinstateAlice, `{"iss":"new"}`, time.Time{}},
+		{testIssuer, reinstateAlice, `{"iss":"` + testIssuer + `"}`, time.Time{}},
+		{"https://app.test/*", reinstateAlice, `{"iss":"https://app.test/login"}`, time.Time{}},
+		{testIssuer, suspendAlice, `{"iss":"new","until":"` + until.Format(time.RFC3339) + `"}`, until},
+	} {
+		r, node := suspensionRig(t)
+		old := strings.Replace(c.alias, "*", "login", 1)
+		wantStatus(t, r.post(suspendAlice, `{"iss":"`+old+`"}`), http.StatusCreated)
+		during := accessToken(t, "iss", old)
+		if err := r.api.cfg.Verifier.SetIssuers([]token.TrustedIssuer{{
+			Issuer: "new", IssuerAliases: []string{c.alias}, Algorithms: []string{"HS256"}, HS256Secret: testKey,
+		}}); err != nil {
+			t.Fatal(err)
+		}
+		r.wantRefusal(during, "suspended")
+
+		rec := r.post(c.path, c.body)
+		if wantStatus(t, rec, http.StatusCreated); strings.Contains(rec.Body.String(), "not suspended") {
+			t.Errorf("%+v: %s", c, rec.Body)
+		}
+		if _, suspended := node.SuspendedUntil(old, "alice"); suspended {
+			t.Errorf("%+v: the subject stays suspended under the alias", c)
+		}
+		if got, _ := node.SuspendedUntil("new", "alice"); !got.Equal(c.want) {
+			t.Errorf("%+v: suspended until %v", c, got)
+		}
+		r.wantCheck(during, http.StatusUnauthorized)
 	}
 }

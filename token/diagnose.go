@@ -153,6 +153,9 @@ func (v *Verifier) expectedTime(t refusedToken, refusal *Error) string {
 		return fmt.Sprintf("%s, and access-lifetime is %v", expected, t.issuer.AccessLifetime)
 	case errors.Is(refusal, ErrLifetime):
 		return fmt.Sprintf("%s, and the maximum lifetime is %v", expected, v.maxLifetime())
+	case errors.Is(refusal, ErrExpired) && t.claims.exp == 0:
+		return fmt.Sprintf("%s, and a token without exp expires tokens.max-lifetime (%v) after it was issued",
+			expected, v.maxLifetime())
 	case errors.Is(refusal, ErrExpired):
 		return expected + ", and exp must be later; if the application refreshes expired tokens, set refresh-window " +
 			"and ask with require_type=refresh"

@@ -178,3 +178,12 @@ func TestExplainTellsOfWholeSeconds(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainAnOldTokenWithoutExp(t *testing.T) {
+	a := newApp(t, func(i *TrustedIssuer) { i.AllowNoExp = true })
+	a.now = epoch.Add(2 * DefaultMaxLifetime)
+	e := a.Explain(mint(`"iss":"ISS","iat":T+0`))
+	if !strings.Contains(e.Diagnosis.Advice, "tokens.max-lifetime") {
+		t.Errorf("%v, %+v", e.Err, e.Diagnosis)
+	}
+}

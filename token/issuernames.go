@@ -126,6 +126,15 @@ func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
 	return r
 }
 
+// Aliases returns the IssuerAliases of a trusted issuer, without those that end in /*. It is safe for concurrent use.
+func (v *Verifier) Aliases(issuer string) []string {
+	t := v.trust.Load().issuers[issuer]
+	if t == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(t.IssuerAliases), func(a string) bool { return strings.HasSuffix(a, "*") })
+}
+
 // resolveAlias returns r under the name of its trusted issuer, and that issuer. If there is none, it returns r and nil.
 func (v *Verifier) resolveAlias(r rescind.Revocation) (rescind.Revocation, *trusted) {
 	t := v.trust.Load().names.find(r.Issuer)

@@ -197,6 +197,8 @@ func (r *Reader) everythingOf(s *subject, by requester, only string) (m Message,
 	}
 	if teller == "" {
 		if teller = only; s.format() == "iss_sub" {
+			// An administrator may name any alias, as at /v1/revocations.
+			s.Iss = r.verifier.Resolve(rescind.Revocation{Key: rescind.Key{Issuer: s.Iss}}).Issuer
 			teller = s.Iss
 		}
 		if teller == "" {

@@ -30,7 +30,8 @@ func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
 const proxiedWait = time.Second
 
 var errNoSubject = &rescind.InvalidError{
-	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session",
+	Field: "sub", Problem: "is missing from this token, so there is no user to log out; use DELETE /v1/session, " +
+		"or set subject-claim if another claim names the user",
 }
 
 // endBy verifies the caller's own token, and makes the revocation that pick returns for it.

@@ -47,6 +47,9 @@ type Service struct {
 	// revoked before it for that. nil means that revocations are taken as they are.
 	Complete func(rescind.Revocation) (whole rescind.Revocation, before []rescind.Revocation)
 
+	// Aliases returns the other names of an issuer. nil means that issuers have none.
+	Aliases func(issuer string) []string
+
 	// Warnings finds and counts the reasons why a revocation may end nothing. nil means that
 	// receipts have only the node's warnings.
 	Warnings *Warnings
@@ -150,7 +153,7 @@ func isInvalid(err error) bool {
 // revoke carries out req.Revocation with all the records that belong to it.
 func (s *Service) revoke(ctx context.Context, req Request) (Outcome, error) {
 	if req.Action != Revoke {
-		return s.decide(ctx, req)
+		return s.withAliases(req.Key).decide(ctx, req)
 	}
 	if s.Complete != nil && !req.AsItIs {
 		whole, before := s.Complete(req.Revocation)
