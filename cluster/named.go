@@ -126,7 +126,7 @@ func (l *loop) namedReady(v *view) (reasons []Reason, ready bool) {
 		reasons = append(reasons, Reason{ReasonSynchronising, "synchronising with a majority of the members"})
 	} else if q := v.quorum; q.Reached < q.Need {
 		reasons = append(reasons,
-			because(ReasonNoMajority, "no majority: of %d members, %d are reachable and %d are needed; missing: %s",
+			because(ReasonNoMajority, "no majority: of %d members, this node reaches %d and needs %d; missing: %s",
 				q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", ")))
 	}
 	return reasons, v.synced

@@ -230,7 +230,7 @@ func (r *Reading) scan() ([]rescind.Record, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.life != r.life {
-		return nil, fmt.Errorf("%w: the node begins anew", ErrBusy)
+		return nil, fmt.Errorf("%w: the node is reloading its list", ErrBusy)
 	}
 	return records, nil
 }

@@ -105,13 +105,13 @@ func (c *Core) blocked(now time.Duration) string {
 	case n.unfounded():
 		return c.foundingReason(now)
 	case !n.want.Whole:
-		return fmt.Sprintf("this data directory is new or was restored from an older copy: the node counts once it has "+
+		return fmt.Sprintf("this data directory is new or was restored from an older copy: the node votes once it has "+
 			"caught up with %d other voting members; of %s, it has caught up with %d (if their data directories are "+
 			"permanently lost, run rescind members accept-loss)",
 			len(n.want.Names)/2+1, names, len(n.witnesses))
 	case !n.counts():
-		return fmt.Sprintf("this node counts once %d other members of %s have confirmed that its data directory is not "+
-			"an older copy",
+		return fmt.Sprintf("this node votes once %d of the other members of %s can confirm that its data directory is "+
+			"not an older copy",
 			len(n.want.Names)/2, names)
 	case !n.bounded:
 		return fmt.Sprintf("waiting for a majority of %s: %s", names, c.waitingFor(now))

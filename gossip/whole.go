@@ -300,8 +300,8 @@ func (c *Core) foundingReason(now time.Duration) string {
 	}
 	switch {
 	case len(whole) > 0:
-		return fmt.Sprintf("this data directory is new: the node counts once it has caught up with %d other voting "+
-			"members; %d are reachable (if their data directories are permanently lost, run rescind members accept-loss)",
+		return fmt.Sprintf("this data directory is new: the node votes once it has caught up with %d other voting "+
+			"members; it reaches %d (if their data directories are permanently lost, run rescind members accept-loss)",
 			len(n.want.Names)/2+1, len(whole))
 	case n.want.Vote != 0 && n.want.Vote != n.origin:
 		return fmt.Sprintf("waiting for the member with the data directory %v to bootstrap the cluster; if that "+

@@ -47,8 +47,8 @@ func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 			"Correct that clock and revoke again.", issuer, rescind.MaxClockSkew)}
 	case t.Keys == nil && t.Clock.Ahead(v.config.Now()) > noticeablyAhead:
 		// With Keys, the issuer is in this process and dates a new login after the revocation.
-		return []string{fmt.Sprintf("Recent tokens of %q are dated in the future, so the revocation reaches as far "+
-			"ahead. A login until then is refused unless it is dated ahead too. Check the issuer's clock.", issuer)}
+		return []string{fmt.Sprintf("Recent tokens of %q are dated in the future, so the revocation's cutoff is "+
+			"in the future too. A token dated before that cutoff is refused, even a new one. Check the issuer's clock.", issuer)}
 	}
 	return nil
 }

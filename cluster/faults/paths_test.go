@@ -142,7 +142,7 @@ var pathCases = []pathCase{
 	{name: "none", only: -1, converges: true},
 	{
 		name: "UDP closed, TCP open", fault: [][]string{block("udp")}, only: -1, converges: true,
-		told: "UDP to it, UDP from it",
+		told: "UDP is blocked in both directions",
 	},
 	{name: "UDP closed towards the newcomer", fault: [][]string{block("udp")}, only: 1, converges: true, told: "UDP"},
 	{name: "UDP closed from the newcomer", fault: [][]string{block("udp")}, only: 0, converges: true, told: "UDP"},

@@ -33,6 +33,9 @@ func configCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if plan, err := memoryOf(cfg); err == nil {
+				cfg.Revocations.Max = plan.records // its default depends on the memory limit
+			}
 			if *asJSON {
 				return cfg.PrintJSON(e.stdout, *changed)
 			}

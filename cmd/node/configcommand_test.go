@@ -114,6 +114,14 @@ func TestConfigCheckWarns(t *testing.T) {
 }
 
 // TestConfigPrint: switches stand anywhere among the settings.
+func TestConfigPrintShowsWhatFitsIntoMemory(t *testing.T) {
+	var out, errs bytes.Buffer
+	run(t.Context(), env{[]string{"config", "print", "--memory.limit", "512MiB"}, nil, &out, &errs})
+	if !strings.Contains(out.String(), "  max: 7190235") {
+		t.Errorf("revocations.max is not what fits: %s%s", out.String(), errs.String())
+	}
+}
+
 func TestConfigPrint(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "1GiB") // else the control group's limit is a setting, too
 	for line, want := range map[string]string{

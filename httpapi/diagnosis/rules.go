@@ -287,15 +287,32 @@ func halfPaths(paths []transport.Path) (found []Problem) {
 		if !p.UDPOut && !p.TCPOut || !p.UDPIn && !p.TCPIn {
 			severity = Critical
 		}
+		advice := "Open the gossip.bind port for UDP and TCP in both directions between these nodes: check security " +
+			"groups, network policies and host firewalls."
+		what := blocked("UDP", p.UDPOut, p.UDPIn) + blocked("TCP", p.TCPOut, p.TCPIn)
+		if !p.UDPOut && !p.UDPIn && !p.TCPOut && !p.TCPIn {
+			what, advice = " Nothing gets through.", "Start the member if it is not running. Otherwise: "+advice
+		}
 		found = append(found, Problem{"path-half", severity,
-			fmt.Sprintf("Some traffic between this node and %s at %s is blocked: %s%s.",
-				p.Name, p.Address, strings.Join(p.Missing(), ", "), lastError(p.Why)),
+			fmt.Sprintf("Gossip between this node and %s at %s fails%s.%s", p.Name, p.Address, lastError(p.Why), what),
 			"If only one of UDP and TCP works in a direction, it carries all traffic, more slowly and in smaller " +
 				"chunks. If neither works, gossip carries no logouts in that direction.",
-			"Open the gossip.bind port for UDP and TCP in both directions between these nodes: check security " +
-				"groups, network policies and host firewalls."})
+			advice})
 	}
 	return found
+}
+
+// blocked returns a sentence about the directions in which a protocol does not get through, or "".
+func blocked(protocol string, out, in bool) string {
+	switch {
+	case !out && !in:
+		return " " + protocol + " is blocked in both directions."
+	case !out:
+		return " Outgoing " + protocol + " is blocked."
+	case !in:
+		return " Incoming " + protocol + " is blocked."
+	}
+	return ""
 }
 
 func down(name string, up int, what, why, do string) Problem {
