@@ -55,9 +55,11 @@ type named struct {
 
 	firstHeard time.Duration // when anybody was first heard in this life; silence before that says nothing
 
-	listAt     time.Duration            // when the majorities last changed; echoes of earlier heartbeats do not count
-	earlier    *proof                   // the bound at that time, without a roll; nil if there was none
-	candidates map[string]time.Duration // when each name that only the setting has was last heard
+	listAt  time.Duration // when the majorities last changed; echoes of earlier heartbeats do not count
+	earlier *proof        // the node's bound at listAt, or nil if it had none; only asOf is set
+
+	// candidates holds the time of the last heartbeat from each node that is in the setting but not yet in the list.
+	candidates map[string]time.Duration
 
 	witnesses map[string]*witness
 	second    bool          // the witnesses are being asked again
@@ -316,7 +318,8 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 	p.named.heard = p.named.heard || echoed
 	n.adoptIdentity(r)
 	c.note(now, p)
-	n.moved = n.moved || len(n.want.Before) == 1 // growsFromOne listens to members that are not noted yet
+	n.moved = n.moved || len(n.want.Before) == 1 // growsFromOne also depends on members without an incarnation
+	n.learnOutgrown(p)
 	if n.whole() && !n.is(p) {
 		return // whoever has the key can give himself a member's name
 	}
@@ -361,8 +364,8 @@ func (c *Core) learnList(now time.Duration, r *Roll) {
 }
 
 // haveList reports whether so many of the members say that this is the list that they are a majority.
-// A new directory has only its setting, which may be several steps ahead of the list that adds this node. A majority
-// of that shorter list is then enough.
+// A node with a new directory knows only its setting, which may hold more names than the list that adds the node. For
+// such a node, a majority of that shorter list is enough.
 func (c *Core) haveList(number uint64, names []string) bool {
 	n, say := c.named, members(0)
 	for _, p := range c.list {

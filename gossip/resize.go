@@ -72,8 +72,8 @@ func (n *named) asksFor(names []string) bool {
 	return slices.Equal(names, n.want.Configured)
 }
 
-// proposeList begins the next step of a requested change. The previous step must be in effect, unless the next one
-// takes it back, which needs the same two majorities.
+// proposeList begins the next step of a requested change, once the previous step is in effect. A step that undoes the
+// previous step need not wait, because both steps need majorities of the same two lists.
 func (c *Core) proposeList(now time.Duration) {
 	n := c.named
 	if !n.want.Requested || !n.want.Whole || !slices.Contains(n.want.Names, n.self) {
@@ -129,8 +129,8 @@ func (c *Core) setList(now time.Duration, number uint64, names, before []string)
 	n.decided()
 }
 
-// growsFromOne reports whether a list of one name is becoming a list of three, and both added members, unless one of
-// them is this node, report that they are not voters yet. The first member then holds all that was ever acknowledged.
+// growsFromOne reports whether a list of one name is becoming a list of three, and each added member other than this
+// node reports that it is not a voter yet. The first member then holds every acknowledged record.
 func (c *Core) growsFromOne(now time.Duration) bool {
 	n := c.named
 	if len(n.want.Before) != 1 {
@@ -145,14 +145,28 @@ func (c *Core) growsFromOne(now time.Duration) bool {
 	return true
 }
 
-// firstSuffices reports whether the set holds the member from which the list grows, and this new directory needs no
-// other witness (I4). That member witnesses every directory of a list of three. So if it knows no earlier directory
-// under this node's name, the name has acknowledged nothing that could be forgotten.
+// firstSuffices reports whether set contains the first member of a list that grows from one name, and that member is
+// the only witness that this node needs (I4). In a list of three, no directory becomes a voter without the first member
+// as a witness. If the first member knows no earlier directory under this node's name, then no such directory has
+// acknowledged a record.
 func (c *Core) firstSuffices(now time.Duration, set members) bool {
 	n := c.named
 	known := n.want.Known[n.self]
 	isFirstDirectory := known == Incarnation{} || known == Incarnation{1, n.origin}
 	return isFirstDirectory && c.growsFromOne(now) && set&n.quorum.set(n.want.Before...) != 0
+}
+
+// learnOutgrown makes a single member stop counting if p, which its setting names, has a later list of the same
+// cluster. Only the single member can have proposed that list, so its directory is a copy from before the change. No
+// peer checks a list of one for a rollback, and the member would remain a second majority beside the grown cluster.
+func (n *named) learnOutgrown(p *peer) {
+	r := p.named.roll
+	hasLaterList := r.Whole && r.Cluster == n.want.Cluster && r.List > n.want.List
+	if n.whole() && len(n.want.Names) == 1 && hasLaterList && slices.Contains(n.want.Configured, p.name) {
+		n.want.Whole, n.sure = false, false
+		n.want.Number, n.witnesses = 0, nil
+		n.decided()
+	}
 }
 
 // settingNote explains why the list differs from this node's setting.

@@ -128,6 +128,27 @@ func TestFirstMemberAloneWitnessesNoReplacedDisk(t *testing.T) {
 	}
 }
 
+// A copy from before the growth has a list of one, which is a majority without any peer.
+func TestOldCopyOfTheFirstMemberRejoins(t *testing.T) {
+	s := newResizing(t, 1, 3)
+	old := s.nodes[0].disk.clone()
+	s.setSize(3, 0)
+	s.awaitResized()
+	s.confirms(1)
+	s.down(0)
+	s.nodes[0].disk = old
+	s.up(0)
+	for end := s.now + time.Second; s.now < end; {
+		_ = s.step() // n0 states a wrong bound until it hears a peer, which is a known limit
+	}
+	s.run(5 * time.Second)
+	if q := s.quorum(0); q.Size != 3 || !q.Whole || s.nodes[0].disk.roll.Number < 2 {
+		t.Fatalf("n0 has not rejoined as a new incarnation: %+v", q)
+	}
+	s.holdsAll(0)
+	s.confirms(0)
+}
+
 // Added nodes start before the members have loaded the setting, and the members ignore them until then.
 func TestAddedNodesBootstrapNoSecondCluster(t *testing.T) {
 	s := newResizing(t, 1, 3)
