@@ -292,6 +292,21 @@ followers: {enabled: true, secret: f, settings: {checks: {on-stale: serve}, http
 	}
 }
 
+// Members may read their issuers from a file in their own Secret. Followers then get the value "issuers".
+func TestFollowersInheritNoFileOfIssuers(t *testing.T) {
+	o := render(t, needed+`
+issuer: {url: "https://auth.example"}
+settings: {tokens: {issuers: /etc/rescind/secrets/issuers.yaml}}
+followers: {enabled: true, secret: f}
+`)
+	config := at(t, o["ConfigMap/r-rescind-follower"], "data", "node.yaml").(string)
+	for _, want := range []string{"issuer: https://login.example.com", "issuer: https://auth.example"} {
+		if !strings.Contains(config, want) {
+			t.Errorf("the followers lack %q:\n%s", want, config)
+		}
+	}
+}
+
 // TestNodeTakesTheSettings: what the chart writes passes "rescind config check",
 // with what settings adds, and with the secrets where the test can put them.
 func TestNodeTakesTheSettings(t *testing.T) {

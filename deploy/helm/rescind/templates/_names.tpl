@@ -81,6 +81,8 @@ members' Secret, except in tokens.issuers. followers.settings overrides them. */
 {{- $c := pick $members "tokens" "checks" "log" "tracing" "metrics" "shutdown" }}
 {{- /* A follower learns the lifetime from its parent. */}}
 {{- $_ := unset $c.tokens "max-lifetime" }}
+{{- /* A string names a file of issuers, which the followers' pods may not have. */}}
+{{- if kindIs "string" $c.tokens.issuers }}{{ $_ := set $c.tokens "issuers" .Values.issuers }}{{ end }}
 {{- range $path := list "cluster.name" "http.trusted-proxies" "http.cors-origins" "http.client-rate" "oauth.resource" "events.email" }}
 {{- $keys := splitList "." $path }}
 {{- $section := pick (get $members (first $keys) | default dict) (last $keys) }}
