@@ -34,8 +34,9 @@ func (h *strictHealth) useFailed() {
 	}
 }
 
-// watchBuckets probes the buckets from when the node is ready until ctx ends. It starts before the first request,
-// because unversioned buckets can take longer to read than a request may wait, and followers need the legacy key.
+// watchBuckets waits until the node is ready, and then probes the buckets until ctx ends. It does not wait for the
+// first request, because reading unversioned buckets can take longer than a request may wait, and because followers
+// need the legacy key.
 func (n *Node) watchBuckets(ctx context.Context) {
 	if n.onetime == nil {
 		return

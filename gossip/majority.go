@@ -41,7 +41,7 @@ func (c *Core) progressNamed(now time.Duration) {
 func (c *Core) becomeSure(now time.Duration) {
 	n := c.named
 	checked := n.quorum.set(slices.Collect(maps.Keys(n.checkedBy))...)
-	onlyVoter := slices.Equal(n.want.Before, []string{n.self}) && c.growsFromOne(now) // nobody else can check it
+	onlyVoter := slices.Equal(n.want.Before, []string{n.self}) && c.growsFromOne(now) // no peer could check this node
 	if n.want.Whole && !n.sure && (onlyVoter || n.quorum.enough(n.quorum.set(n.self)|checked)) {
 		n.sure = true
 		n.decided()

@@ -70,7 +70,7 @@ static_resources:
                           allowed_upstream_headers: {patterns: [{prefix: x-auth-, ignore_case: true}]}
                           allowed_client_headers: {patterns: [{exact: www-authenticate, ignore_case: true}, {exact: retry-after, ignore_case: true}]}
                       # Only these headers reach Rescind, so a client cannot forge X-Forwarded-Uri
-                      # or its relatives.
+                      # or the other X-Forwarded headers.
                       allowed_headers: {patterns: [{exact: authorization, ignore_case: true}, {exact: cookie, ignore_case: true}, {exact: sec-fetch-site, ignore_case: true}, {exact: sec-fetch-mode, ignore_case: true}, {exact: rescind-version, ignore_case: true}, {exact: rescind-max-staleness, ignore_case: true}]}
                       failure_mode_allow: false
                       status_on_error: {code: ServiceUnavailable}

@@ -18,7 +18,8 @@
 #
 # The Gateway, the AuthorizationPolicy and the EnvoyFilter must have the same selector, and be in
 # the gateway's namespace or in Istio's root namespace. Istio silently ignores a policy that
-# selects no pod. With one selector, a wrong label leaves the API unreachable instead of open.
+# selects no pod. If all three share a selector, a wrong label leaves the API unreachable instead
+# of open.
 apiVersion: networking.istio.io/v1
 kind: Gateway
 metadata: {name: api, namespace: istio-system}
@@ -48,7 +49,8 @@ spec:
     - to: [{operation: {notHosts: [api.example, "api.example:443"]}}]
     - to: [{operation: {notMethods: [DELETE, OPTIONS]}}]
     - to: [{operation: {methods: [DELETE], notPaths: [/v1/session, /v1/sessions]}}]
-    # The CORS filter forwards an OPTIONS request from any other origin, or without a method.
+    # The CORS filter does not answer an OPTIONS request that comes from another origin or lacks
+    # Access-Control-Request-Method, so these two rules check such requests.
     - to: [{operation: {methods: [OPTIONS]}}]
       when: [{key: "request.headers[origin]", notValues: ["https://app.example"]}]
     - to: [{operation: {methods: [OPTIONS]}}]

@@ -143,8 +143,8 @@ func (n *NATS) prove(ctx context.Context) error {
 	return n.awaitLoops(ctx, number, subjects)
 }
 
-// proveByRefusals is the weaker test for when the server admits no second connection, as at max_connections. That says
-// nothing against the first connection, so the transport counts as working unless the server refuses a subject.
+// proveByRefusals is the weaker test for when the server admits no second connection, as at max_connections. The first
+// connection may still work, so the transport counts as working unless the server refuses a subject.
 func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
 	if err := n.publishLoops(n.conn, n.loops.last.Add(1), subjects); err != nil {
 		return err

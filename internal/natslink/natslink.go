@@ -40,8 +40,8 @@ type Link struct {
 	refused  atomic.Pointer[natslogin.RefusedError]
 	lastErr  atomic.Pointer[string] // the last problem since a connection was made, without credentials
 
-	// deaf is the subscription that the server denied on this connection. The server says that only once, and all
-	// later requests time out, because their answers need that subscription.
+	// deaf is the subscription that the server denied on this connection. The server reports that only once, and
+	// all later requests time out, because their answers need that subscription.
 	deaf atomic.Pointer[DeniedError]
 
 	stop    context.CancelFunc

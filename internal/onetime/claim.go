@@ -119,8 +119,8 @@ func (s *Store) request(ctx context.Context) (context.Context, context.CancelFun
 	return s.conn.Attempt(ctx, attemptTimeout, bucketPrefix+s.cfg.Cluster+"-")
 }
 
-// attempt puts mine if nothing is there and returns what is there. mayExist is false if this attempt certainly stored
-// no claim and met none.
+// attempt stores the claim mine unless d already has a claim, and returns the claim that d has afterwards. mayExist is
+// false if this attempt certainly neither stored nor found a claim.
 func (s *Store) attempt(
 	ctx context.Context, d rescind.Digest, mine []byte, expires rescind.Millis,
 ) (held []byte, mayExist bool, err error) {

@@ -100,7 +100,7 @@ func TestRights(t *testing.T) {
 				}
 			}
 		}
-		return nil
+		return first.Probe(t.Context())
 	}
 	if err := try(nodeRights()); err != nil {
 		t.Error(err)

@@ -15,7 +15,8 @@ import (
 // probeTTL is how long the key of a probe stays in a bucket.
 const probeTTL = time.Second
 
-// errDeleted is not repaired by a running node, because an empty bucket lets consumed tokens be used again.
+// errDeleted reports a deleted bucket. A running node does not recreate the bucket, because an empty bucket would let
+// consumed tokens be used again.
 var errDeleted = errors.New("it was deleted; once the tokens that it held have expired, restart the nodes")
 
 // Probe returns why claims cannot succeed at the moment, or nil. It creates the buckets that this Store has not opened
@@ -47,7 +48,8 @@ func (s *Store) probe(ctx context.Context, i int) (err error) {
 	case err != nil:
 		return fmt.Errorf("bucket %s: %w", kv.Bucket(), err)
 	}
-	// The key is not a digest, and is no shorter than one, so that a probe does not fit where a claim would not.
+	// The key cannot be mistaken for a digest. It is at least as long as one, so that the probe fails if the bucket is
+	// too full for a claim.
 	_, err = kv.Create(ctx, "probe-key-"+rand.Text(), make([]byte, claimSize), jetstream.KeyTTL(probeTTL))
 	if err != nil {
 		return fmt.Errorf("write to bucket %s: %w", kv.Bucket(), err)

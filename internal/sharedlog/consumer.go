@@ -23,8 +23,8 @@ const (
 	maxBatch   = 1024
 	maxFetched = 8 << 20
 
-	// inactiveThreshold is when the server deletes a consumer that its node did not delete, because the node was
-	// killed or lacks the permission. A node that is merely slow creates another consumer.
+	// inactiveThreshold is how long the server keeps an unused consumer. It matters if a node was killed or may not
+	// delete consumers. A node that was merely slow for that long creates another consumer.
 	inactiveThreshold = 5 * time.Second
 
 	// A consumer is replaced after two missed heartbeats, which is how a node notices that the consumer's server has
