@@ -73,6 +73,9 @@ func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query
 	for _, note := range rows.Notes {
 		fmt.Fprintf(log, "note: %s\n", note)
 	}
+	if rows.Warning != "" {
+		fmt.Fprintf(log, "warning: %s\n", rows.Warning)
+	}
 	report := &blacklist.Report{
 		Out: bar.around(e.stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: bar == nil && !dryRun,
 	}

@@ -15,22 +15,23 @@ import (
 type role string
 
 const (
-	roleJTI      role = "jti"
-	roleSID      role = "sid"
-	roleSub      role = "sub"
-	roleClientID role = "client_id"
-	roleKID      role = "kid"
-	roleToken    role = "token"
-	roleTokenID  role = "token_id" // a jti, or the key of another table
-	roleID       role = "id"       // an identifier of any scope, or the table's primary key
-	roleHash     role = "hash"
-	roleScope    role = "scope"
-	roleIssuer   role = "iss"
-	roleExpires  role = "expires_at"
-	roleCutoff   role = "issued_before"
-	roleReason   role = "reason"
-	roleRevoked  role = "revoked"
-	roleOther    role = "other" // known, and of no use
+	roleJTI       role = "jti"
+	roleSID       role = "sid"
+	roleSub       role = "sub"
+	roleClientID  role = "client_id"
+	roleKID       role = "kid"
+	roleToken     role = "token"
+	roleTokenID   role = "token_id" // a jti, or the key of another table
+	roleID        role = "id"       // an identifier of any scope, or the table's primary key
+	roleHash      role = "hash"
+	roleScope     role = "scope"
+	roleIssuer    role = "iss"
+	roleExpires   role = "expires_at"
+	roleCutoff    role = "issued_before"
+	roleReason    role = "reason"
+	roleRevoked   role = "revoked"
+	roleRevokedAt role = "revoked_at"
+	roleOther     role = "other" // a known column that the import ignores
 )
 
 // roles has the role of each known column name, as plainName spells it.
@@ -50,10 +51,11 @@ var roles = func() map[string]role {
 		roleIssuer:   "iss issuer",
 		roleExpires: "exp expires expiresat expireat expiredat expireson expiry expiryat expirydate expirytime " +
 			"expiration expirationdate expirationtime expiretime expiredate expiresutc validuntil",
-		roleCutoff:  "issuedbefore",
-		roleReason:  "reason",
-		roleRevoked: "revoked isrevoked blacklisted isblacklisted",
-		roleOther:   "createdat updatedat revokedat blacklistedat ttl",
+		roleCutoff:    "issuedbefore",
+		roleReason:    "reason",
+		roleRevoked:   "revoked isrevoked blacklisted isblacklisted",
+		roleRevokedAt: "revokedat blacklistedat",
+		roleOther:     "createdat updatedat ttl",
 	} {
 		for name := range strings.FieldsSeq(names) {
 			all[name] = r
@@ -91,7 +93,8 @@ func headerScore(fields []string, opts *Options) (score int) {
 			score++
 		}
 	}
-	// Whoever chooses a column by position may have no header, but a row with a word such as "token".
+	// With a column chosen by position, the file may have no header. A row of data is then no header merely because
+	// one of its fields is a word such as "token".
 	isValue := func(field string) bool { return field != "" && !columnName.MatchString(field) }
 	if isDigits(opts.IDColumn) && slices.ContainsFunc(fields, isValue) {
 		return 0
@@ -105,7 +108,7 @@ func isNamed(field, name string) bool {
 
 // columns are the positions of a row's fields, from 1. Zero means that the table has no such column.
 type columns struct {
-	id, scope, issuer, expires, cutoff, reason, revoked int
+	id, scope, issuer, expires, cutoff, reason, revoked, revokedAt int
 
 	scopeName string // for rows without a scope of their own; "" if nobody has named one
 	tokens    bool   // the id column is expected to hold whole tokens
@@ -133,7 +136,7 @@ func findColumn(header []string, flag, choice string) (int, error) {
 	if position, err := strconv.Atoi(choice); err == nil && position >= 1 && position <= len(header) {
 		return position, nil
 	}
-	return 0, fmt.Errorf("%s %q is none of the columns, which are %s", flag, choice, listColumns(header))
+	return 0, fmt.Errorf("%s %q matches no column; the columns are %s", flag, choice, listColumns(header))
 }
 
 func listColumns(header []string) string {
@@ -144,7 +147,8 @@ func listColumns(header []string) string {
 	return strings.Join(names, ", ")
 }
 
-// nameOf returns the name of a column for a message. The header may be a row, so other text is not shown.
+// nameOf returns the name of a column for a message, or its position if the name does not look like one. The
+// supposed header may be a row of data, whose tokens must not be printed.
 func nameOf(header []string, position int) string {
 	if position <= len(header) && columnName.MatchString(header[position-1]) {
 		return header[position-1]
@@ -170,7 +174,8 @@ func chooseColumns(header []string, opts *Options) (c columns, err error) {
 	}
 	c = columns{
 		issuer: at.first(roleIssuer), expires: at.first(roleExpires), cutoff: at.first(roleCutoff),
-		reason: at.first(roleReason), revoked: at.first(roleRevoked), scopeName: opts.Scope,
+		reason: at.first(roleReason), revoked: at.first(roleRevoked), revokedAt: at.first(roleRevokedAt),
+		scopeName: opts.Scope,
 	}
 	if opts.IDColumn != "" {
 		c.id, err = findColumn(header, "--id-column", opts.IDColumn)
@@ -195,7 +200,7 @@ func (c *columns) takeScopeFrom(r role, at positions, opts *Options) {
 	guessed := opts.IDColumn == ""
 	switch r {
 	case roleJTI, roleSID, roleSub, roleClientID, roleKID:
-		// Beside such a column, one named scope holds OAuth scopes.
+		// The column's name gives the scope. If the table also has a column named scope, that holds OAuth scopes.
 		if guessed || c.scopeName == "" {
 			c.scopeName = string(r)
 		}
@@ -227,7 +232,7 @@ func guessIDColumn(header []string, at positions, scope role) (int, error) {
 	case len(at[roleHash]) > 0:
 		return 0, errors.New("the table has hashes, and a hash cannot be revoked; export the jti or the whole token, " +
 			"or choose another column with --id-column")
-	case unknownToken:
+	case unknownToken, mayBePrimaryKey(header, at, scope):
 	case len(at[roleID]) > 0:
 		found = at[roleID]
 	case scope == "" && isListOfBroadScope(header, at):
@@ -240,11 +245,22 @@ func guessIDColumn(header []string, at positions, scope role) (int, error) {
 	return found[0], nil
 }
 
-// isListOfBroadScope reports whether a column of users, clients or keys is what the table lists. It may instead
-// describe tokens that an unknown column identifies.
+// mayBePrimaryKey reports whether a column named id may be the table's own key, while an unknown column identifies
+// the token. A key that is a UUID looks like a jti, so the rows would not reveal the mistake.
+func mayBePrimaryKey(header []string, at positions, scope role) bool {
+	listsTokens := len(at[roleScope]) == 0 && (scope == "" || scope == roleJTI || scope == roleSID)
+	namedID := len(at[roleID]) > 0 && plainName(header[at.first(roleID)-1]) == "id"
+	return listsTokens && namedID && hasUnknownColumn(header, at)
+}
+
+func hasUnknownColumn(header []string, at positions) bool {
+	return slices.ContainsFunc(at[""], func(position int) bool { return header[position-1] != "" })
+}
+
+// isListOfBroadScope reports whether the table lists users, clients or keys. A table with such a column may instead
+// list tokens, which an unknown column identifies.
 func isListOfBroadScope(header []string, at positions) bool {
-	hasUnknown := slices.ContainsFunc(at[""], func(position int) bool { return header[position-1] != "" })
-	return !hasUnknown || len(at[roleCutoff]) > 0 || plainName(header[0]) == "sub"
+	return !hasUnknownColumn(header, at) || len(at[roleCutoff]) > 0 || plainName(header[0]) == "sub"
 }
 
 // isAboutTokens reports whether an unknown column may hold the real identifier.

@@ -17,8 +17,8 @@ const (
 var separators = []string{"\t", ",", ";", " |", "|", "│", aligned}
 
 // split returns the trimmed fields of a row. open reports that a quoted field does not end on this line. Such a
-// field is returned as it stands, like one with text after its closing quote. encoding/csv does not fit here: it
-// reads on without bound after a stray quote, and loses the rows that it has passed.
+// field keeps its quotes, and so does a field with text after its closing quote. encoding/csv does not fit here:
+// after a stray quote it reads without bound, and loses the rows that it has passed.
 func split(text, separator string) (fields []string, open bool) {
 	switch separator {
 	case oneColumn:

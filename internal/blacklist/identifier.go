@@ -18,8 +18,8 @@ func cleanIdentifier(field string, prefix *string) (id string, isToken bool, err
 	id = unwrap(field)
 	if prefix != nil && *prefix != "" {
 		var had bool
-		if id, had = strings.CutPrefix(id, *prefix); !had && strings.Contains(id, ":") {
-			return "", false, errors.New("the key has another prefix than --strip-prefix names")
+		if id, had = strings.CutPrefix(id, *prefix); !had && (strings.Contains(id, ":") || listPrefix.MatchString(id)) {
+			return "", false, errors.New("the key has another prefix; give --strip-prefix the exact text, without *")
 		}
 	}
 	if !utf8.ValidString(id) {
@@ -87,6 +87,8 @@ func findDamage(id string) error {
 		return errors.New("the identifier has a stray quote; correct the row, or write it as NDJSON")
 	case strings.Contains(id, `\`) && escape.MatchString(id):
 		return errors.New(`the identifier has a backslash escape, like \r; export the list as CSV or NDJSON`)
+	case strings.HasPrefix(id, "ZXlK") && len(id) > 64: // "eyJ" in base64
+		return errors.New("the identifier is a token that was encoded in base64 again; decode it first")
 	case strings.Contains(id, "eyJ") && partOfToken.MatchString(id):
 		return errors.New("the row has a part of a token, or a token after other text; put each token on one " +
 			"line, and remove a key prefix with --strip-prefix")

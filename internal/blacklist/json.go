@@ -107,7 +107,8 @@ var revocationMembers = []string{"scope", "id", "iss", "issued_before", "expires
 
 func isForeign(name string) bool { return !slices.Contains(revocationMembers, name) }
 
-// isRevocation reports whether the object is written for the node. Then a misspelt member must stay an error.
+// isRevocation reports whether the object is written for the node. In such an object, an unknown member is
+// probably misspelt, and must be an error.
 func (o *objects) isRevocation() bool {
 	has := func(name string) bool { return slices.Contains(o.names, name) }
 	switch {
@@ -162,7 +163,8 @@ func (o *objects) revocation() (_ []byte, err error) {
 	return body.close()
 }
 
-// isEarlyUnix reports whether a member is a number of seconds before 2001, which the node takes for a cutoff.
+// isEarlyUnix reports whether member i is a Unix time before 2001. The node accepts such a number as issued_before,
+// so it is passed on unchanged.
 func (o *objects) isEarlyUnix(i int) bool {
 	whole, _, _ := strings.Cut(o.values[i], ".")
 	return o.kinds[i] == '0' && len(whole) < 10

@@ -1,9 +1,9 @@
 // Package blacklist turns an exported list of revoked tokens into the lines of a bulk revocation.
 //
-// It tells the form by the content: NDJSON, JSON arrays, tables with a header as databases and
+// It detects the format from the content: NDJSON, JSON arrays, tables with a header as databases and
 // spreadsheets write them, and lists with one identifier or token on each line. It guarantees:
 //
-//   - A row is sent with its certain meaning, or it fails with the cause. A bad row stops no other.
+//   - A row is sent only if its meaning is certain; otherwise it fails with the cause. Later rows are still read.
 //   - Memory does not grow with the file.
 //   - No error or note contains a token or an identifier.
 //
@@ -17,7 +17,7 @@ import (
 	"time"
 )
 
-// Options say what a file leaves open. The zero value reads files that need no help.
+// Options supply what a file does not state itself. The zero value suits a file with a well-known header.
 type Options struct {
 	// Scope and Issuer apply to rows that name none.
 	Scope, Issuer string
@@ -63,11 +63,15 @@ type Reader struct {
 	// Notes tell the user how the file is understood.
 	Notes []string
 
+	// Warning is set if the first row's identifier may differ from the claim in its token. The rows of an export
+	// have the same form, so the first one stands for all.
+	Warning string
+
 	lines *lines
 	next  func() (Row, error)
 }
 
-// Open finds the form of in from its first lines. An error says what to change in the file or the options.
+// Open detects the format of in from its first lines. An error says what to change in the file or the options.
 func Open(in io.Reader, opts Options) (*Reader, error) {
 	lines := newLines(in)
 	if err := lines.refuseBinary(); err != nil {
@@ -86,7 +90,22 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 		}
 		r.next, r.Notes = t.next, t.notes
 	}
+	r.inspectFirstRow()
 	return r, nil
+}
+
+// inspectFirstRow reads one row ahead, and adds the note or the warning that the row calls for.
+func (r *Reader) inspectFirstRow() {
+	rest := r.next
+	first, err := rest()
+	r.next = func() (Row, error) {
+		r.next = rest
+		return first, err
+	}
+	if err == io.EOF {
+		r.Notes = append(r.Notes, "the file has no rows; check that the export has worked")
+	}
+	r.Warning = doubtAbout(first.Request)
 }
 
 // Next returns the next row, or io.EOF after the last one. After any other error, the rest of the file is unread.

@@ -151,7 +151,7 @@ func TestColumns(t *testing.T) {
 		"simplejwt, joined": {
 			text: "id,token,created_at,expires_at,user_id,jti\n1," + jwt + ",,1798711200,7,a\n", want: "2 jti a END",
 		},
-		"simplejwt, not joined": {text: "id,blacklisted_at,token_id\n1,,9\n", want: "2 !join", opts: jtis},
+		"simplejwt, not joined": {text: "id,blacklisted_at,token_id\n1,2026-01-01,9\n", want: "2 !join", opts: jtis},
 		"a primary key":         {text: "id,created_at\n1,\n", want: "2 !key of the database", opts: jtis},
 		"a confirmed number": {
 			text: "id,created_at\n1,\n",
@@ -161,14 +161,21 @@ func TestColumns(t *testing.T) {
 		"hashes":            {text: "id,token_hash,user_id\nu,0a1b,7\n", want: "0 !hash"},
 		"an unknown column": {text: "signature,user_id\nx,7\n", want: "0 !signature, user_id"},
 		"an unknown token":  {text: "id,auth_token\nu,x\n", want: "0 !--id-column"},
-		"two tokens":        {text: "access_token,refresh_token\nx,y\n", want: "0 !--id-column"},
-		"two expiries":      {text: "jti,exp,expires_at\na,,\n", want: "0 !--expires-column"},
-		"tokens or users":   {text: "jti,user_id\na,7\n", want: "0 !--id-column", opts: subs},
-		"users":             {text: "id,user_id,issued_before\n1,7,1798711200\n", want: "2 sub 7 END", opts: subs},
-		"users who stay":    {text: "Note,user_id,issued_before\nx,7,\n", want: "2 !issued_before is empty"},
-		"a last separator":  {text: "user_id;\n7;\n", want: "2 sub 7"},
-		"Markdown fence":    {text: "```csv\nsub,Note\n7,x\n```\n", want: "3 sub 7"},
-		"OAuth scopes":      {text: "jti,scope\na,read\n", want: "2 jti a"},
+		"a UUID as key":     {text: "id,value\nu," + jwt + "\n", want: "0 !--id-column"},
+		"a Redis key":       {text: "key,value\nblacklist:a,1\n", want: "2 jti a", opts: redis},
+		"never revoked":     {text: "jti,revoked_at\na,\nb,2026-01-01\n", want: "2 !may be valid / 3 jti b"},
+		"other flags": {
+			text: "jti,revoked\na,NULL\nb,\\0\nc,FALSCH\nd,2026-01-01 10:00:00\ne,\x01\n",
+			want: "2 !may be valid / 3 !not revoked / 4 !true, false / 5 jti d / 6 jti e",
+		},
+		"two tokens":       {text: "access_token,refresh_token\nx,y\n", want: "0 !--id-column"},
+		"two expiries":     {text: "jti,exp,expires_at\na,,\n", want: "0 !--expires-column"},
+		"tokens or users":  {text: "jti,user_id\na,7\n", want: "0 !--id-column", opts: subs},
+		"users":            {text: "id,user_id,issued_before\n1,7,1798711200\n", want: "2 sub 7 END", opts: subs},
+		"users who stay":   {text: "Note,user_id,issued_before\nx,7,\n", want: "2 !issued_before is empty"},
+		"a last separator": {text: "user_id;\n7;\n", want: "2 sub 7"},
+		"Markdown fence":   {text: "```csv\nsub,Note\n7,x\n```\n", want: "3 sub 7"},
+		"OAuth scopes":     {text: "jti,scope\na,read\n", want: "2 jti a"},
 		"scopes": {
 			text: "scope,id,iss\nSID,s,\n,7,x\nuser,7,\n", want: "2 sid s i / 3 sub 7 x / 4 !scope must be",
 			opts: Options{Scope: "sub", Issuer: "i"},
@@ -210,8 +217,9 @@ func TestLists(t *testing.T) {
 			text: "blacklist:a\napp:jwt:revoked:a\nbl_a\nx:" + jwt + "\nonrtac:a\nrevoked-1\n",
 			want: `1 !"blacklist:" / 2 !"app:jwt:revoked:" / 3 !"bl_" / 4 !--strip-prefix / 5 jti onrtac:a / 6 jti revoked-1`,
 		},
-		"half a prefix": {text: "blacklist:a\n", want: `1 !"blacklist:"`, opts: Options{StripPrefix: new("blacklist")}},
-		"no prefix":     {text: "token:a\n", want: "1 jti token:a", opts: Options{StripPrefix: new("")}},
+		"another prefix": {text: "blacklist_a\n", want: "1 !another prefix", opts: redis},
+		"half a prefix":  {text: "blacklist:a\n", want: `1 !"blacklist:"`, opts: Options{StripPrefix: new("blacklist")}},
+		"no prefix":      {text: "token:a\n", want: "1 jti token:a", opts: Options{StripPrefix: new("")}},
 	})
 }
 
@@ -221,8 +229,28 @@ func TestDamagedIdentifiersFail(t *testing.T) {
 		"7.0": "formatted", "1 234": "formatted",
 		`"1,234"`: "formatted", "#NAME?": "spreadsheet", "####": "spreadsheet", "abc...": "cut short",
 		`a\r`: "backslash", "a\u200bb": "U+200B", "a\x00": "U+0000", "Zo\xeb": "UTF-8", "a b": "blank",
+		"ZXlK" + strings.Repeat("a", 99): "base64",
 	} {
 		check(t, map[string]file{id: {text: "jti,exp\n" + id + ",\n12e34,\n", want: "2 !" + cause + " / 3 jti 12e34"}})
+	}
+}
+
+func TestDoubtfulIdentifiersGetAWarning(t *testing.T) {
+	const uuid = "0b9f6c1e-58a1-4c57-9d3e-1f2a3b4c5d6e"
+	for text, want := range map[string]string{
+		uuid: "", strings.Repeat("0a", 16): "", jwt: "", "sub\ntenant:7": "", "": "",
+		"revoked_" + uuid: "key prefix", uuid + "_1": "key prefix", "myapp:a": "key prefix",
+		`{"scope":"jti","id":"blacklist:a"}`: "key prefix",
+		strings.Repeat("0a", 32):             "hash", strings.Repeat("x", 43): "signature",
+		"jti\n" + strings.ToUpper(uuid): "upper case",
+	} {
+		r, err := Open(strings.NewReader(text), Options{})
+		if err != nil {
+			t.Fatalf("%q: %v", text, err)
+		}
+		if !strings.Contains(r.Warning, want) || want == "" && r.Warning != "" {
+			t.Errorf("%q: got warning %q, want %q", text, r.Warning, want)
+		}
 	}
 }
 

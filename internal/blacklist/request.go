@@ -23,9 +23,8 @@ func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
 		}
 		return fields[position-1]
 	}
-	switch strings.ToLower(field(c.revoked)) {
-	case "f", "false", "0", "n", "no":
-		return nil, ErrNotRevoked
+	if err := c.checkRevoked(field(c.revoked), field(c.revokedAt)); err != nil {
+		return nil, err
 	}
 	scope := cmp.Or(strings.ToLower(field(c.scope)), c.scopeName)
 	issuer := cmp.Or(field(c.issuer), opts.Issuer)
@@ -61,12 +60,34 @@ func (c *columns) request(fields []string, opts *Options) ([]byte, error) {
 	return body.close()
 }
 
+// checkRevoked returns an error unless the row's own columns, if it has them, confirm that its token is revoked. A
+// table of all issued tokens lists valid ones too, and a revocation cannot be undone.
+func (c *columns) checkRevoked(flag, at string) error {
+	switch strings.ToLower(unwrap(flag)) {
+	case "f", "false", "0", "0.0", "n", "no", `\0`, "\x00": // mysql prints a BIT column as a byte.
+		return ErrNotRevoked
+	case "t", "true", "1", "1.0", "y", "yes", "\x01":
+		return nil
+	case "":
+		if c.revoked == 0 && c.revokedAt == 0 || at != "" {
+			return nil
+		}
+		return errors.New("the column revoked or revoked_at is empty, so the token may be valid; export only " +
+			"revoked tokens, without that column")
+	}
+	if t, err := cutoff.parse(flag, time.UTC); err != nil || t.IsZero() {
+		return errors.New("the column revoked is not true, false or a time; export only revoked tokens, without " +
+			"that column")
+	}
+	return nil
+}
+
 // lacksCutoff reports whether a row of a table of users has no time of logout, although the table has such a column.
 func (c *columns) lacksCutoff(scope, value string) bool {
 	return scope == "sub" && c.scope == 0 && c.cutoff > 0 && value == ""
 }
 
-// checkIdentifier returns an error if id is not what the column is taken for.
+// checkIdentifier returns an error if id is damaged, or does not fit its column or scope.
 func (c *columns) checkIdentifier(id, scope string, opts *Options) error {
 	if scope != "" {
 		if _, err := rescind.ParseScope(strings.ToValidUTF8(scope, "?")); err != nil {
@@ -78,7 +99,7 @@ func (c *columns) checkIdentifier(id, scope string, opts *Options) error {
 	}
 	switch {
 	case c.tokens:
-		return errors.New("the column of tokens holds something else; if that is the jti, pass --id-column with " +
+		return errors.New("the token column holds no JWT; if it holds the jti, pass --id-column with " +
 			"--scope jti. A hash of a token cannot be revoked")
 	case c.mayBeKey && isDigits(id):
 		return errors.New("the identifier is a number, probably a key of the database and no token's claim; export " +
@@ -94,7 +115,7 @@ func (c *columns) checkIdentifier(id, scope string, opts *Options) error {
 	return findKeyPrefix(id, scope, opts.StripPrefix)
 }
 
-// shortened returns a reason that the node takes. A reason is only for the log, so it must not fail its row.
+// shortened cuts reason to the node's limit. A reason is only for the log, so it must not fail its row.
 func shortened(reason string) string {
 	return strings.ToValidUTF8(reason[:min(len(reason), maxReason)], "")
 }

@@ -37,7 +37,6 @@ func newTable(lines *lines, opts *Options) (*table, error) {
 	} else if first, ok := t.firstRow(); ok {
 		t.columns, err = t.withoutHeader(first, candidates)
 	} else {
-		t.notes = []string{"the file has no rows; check that the export has worked"}
 		return t, nil
 	}
 	if err != nil {
@@ -86,7 +85,7 @@ func (t *table) firstRow() (line, bool) {
 // findHeader takes the line with the most known column names for the header, and the lines above it for a title.
 func (t *table) findHeader(candidates []string) bool {
 	best, at := 0, 0
-	titlesOnly := true // An identifier above would mean that a lone "id" or "user" is an identifier too.
+	titlesOnly := true // Below an identifier, a line with only "id" is another identifier, not a header.
 	for i := range lookAhead {
 		candidate, ok := t.lines.peek(i)
 		if !ok {
@@ -133,8 +132,8 @@ func (t *table) withoutHeader(first line, candidates []string) (columns, error) 
 	return positionalColumns(t.width, t.opts)
 }
 
-// isRowOfTable reports whether separator divides the first two lines into fields. It does not if it is in a title
-// alone, or is the bar in a subject such as auth0|7.
+// isRowOfTable reports whether separator divides both of the first two lines into fields. A comma in a title and the
+// bar in a subject such as auth0|7 are not separators.
 func (t *table) isRowOfTable(separator string) bool {
 	for i := range 2 {
 		next, ok := t.lines.peek(i)
@@ -196,7 +195,8 @@ func (t *table) fieldsOf(text string) []string {
 	return fields
 }
 
-// isQuotedOverLines reports whether no field with a line break has kept an opening quote that was never closed.
+// isQuotedOverLines reports whether every field with a line break was properly quoted. split leaves the opening
+// quote on a field that was not.
 func isQuotedOverLines(fields []string) bool {
 	return !slices.ContainsFunc(fields, func(f string) bool {
 		return strings.HasPrefix(f, `"`) && strings.Contains(f, "\n")
@@ -207,8 +207,8 @@ func isEmpty(fields []string) bool {
 	return !slices.ContainsFunc(fields, func(field string) bool { return field != "" })
 }
 
-// checkWidth returns an error if the fields of a row may have slipped into other columns. Spreadsheets leave out
-// empty fields at the end of a row, and add them.
+// checkWidth returns an error if the fields of a row may have slipped into other columns. Missing or extra empty
+// fields at the end of a row are allowed, because spreadsheets write both.
 func (t *table) checkWidth(text string, fields []string) error {
 	switch {
 	case len(fields) > t.width && !isEmpty(fields[t.width:]), len(fields) < t.width && t.separator == aligned:

@@ -90,7 +90,7 @@ func parseUnix(whole, fraction string) (time.Time, error) {
 		nanos, _ := strconv.ParseInt((whole[10:] + fraction + "000000000")[:9], 10, 64)
 		return time.Unix(seconds, nanos), nil
 	}
-	return time.Time{}, errors.New("is a number, but no Unix time in seconds or milliseconds such as 1798711200; " +
+	return time.Time{}, errors.New("is a number, but not a Unix time in seconds or milliseconds such as 1798711200; " +
 		"convert a time to live or a spreadsheet's day number to a date such as " + exampleTime)
 }
 
@@ -207,8 +207,8 @@ func zoneOf(text string, chosen *time.Location) (*time.Location, error) {
 	return chosen, nil
 }
 
-// latestIn returns the last moment at which the clocks of zone show wall, which is given in UTC. They show one hour
-// twice when daylight saving time ends.
+// latestIn returns the last moment at which the clocks of zone show wall, which is given in UTC. The clocks show
+// one hour twice when daylight saving time ends.
 func latestIn(zone *time.Location, wall time.Time) time.Time {
 	year, month, day := wall.Date()
 	t := time.Date(year, month, day, wall.Hour(), wall.Minute(), wall.Second(), wall.Nanosecond(), zone)
