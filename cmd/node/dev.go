@@ -34,7 +34,7 @@ import (
 	"rescind/token/signing"
 )
 
-// The demo issuer, and for whom its tokens are.
+// The iss and aud claims of the demo issuer's tokens.
 const (
 	demoIssuer   = "https://demo.rescind.invalid"
 	demoAudience = "demo"
@@ -124,7 +124,7 @@ func runDev(ctx context.Context, guide io.Writer, addr string, d *dev) error {
 	return d.run(ctx)
 }
 
-// dev is the cluster of 'node dev'.
+// dev is the cluster of 'rescind dev'.
 type dev struct {
 	dir      string
 	nodes    int
@@ -146,8 +146,8 @@ type dev struct {
 	players    []dashboard.PlaygroundNode
 }
 
-// listenInRow listens on addr and the ports that follow it, or with port 0 on
-// any.
+// listenInRow listens on addr and the ports that follow it. With port 0, each
+// listener gets a free port.
 func listenInRow(addr string, n int) ([]net.Listener, error) {
 	host, service, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -261,7 +261,7 @@ func (d *dev) startNode(i int, l net.Listener) (*service, error) {
 	cfg := cluster.Config{
 		Cluster: devCluster, Name: name, Members: d.members, DataDir: filepath.Join(d.dir, name), Logger: d.log,
 	}
-	if d.nats != nil { // else alone by configuration, not for lack of peers
+	if d.nats != nil { // A single node gets no gossip, so that it does not wait for peers.
 		cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0"}
 		cfg.NATS, cfg.OneTime = &cluster.NATS{URL: d.nats.ClientURL()}, &cluster.OneTime{}
 	}
@@ -339,7 +339,7 @@ func (d *dev) run(ctx context.Context) error {
 	all.Go(func() error {
 		<-ctx.Done()
 		if d.playground != nil {
-			d.playground.Close() // its streams would keep the servers
+			d.playground.Close() // Its open streams would delay the servers' shutdown.
 		}
 		return nil
 	})

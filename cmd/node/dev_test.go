@@ -165,6 +165,18 @@ func TestDevTrustsOtherIssuers(t *testing.T) {
 	d.expect(t, http.StatusOK, demo.Access)
 }
 
+func TestDevWarnsOfAccidentsInTheIssuers(t *testing.T) {
+	t.Parallel()
+	var logged strings.Builder
+	list := "- {issuer: 'https://login.example', audience: 'api, web'}"
+	if _, err := loadDevTrust(savedFile(t, list), slog.New(slog.NewTextHandler(&logged, nil))); err != nil {
+		t.Fatal(err)
+	}
+	if !strings.Contains(logged.String(), "audience is one value with a comma") {
+		t.Errorf("got the log %q", logged.String())
+	}
+}
+
 func savedFile(t *testing.T, content string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "file")

@@ -13,8 +13,8 @@ import (
 	"rescind/internal/atomicfile"
 )
 
-// devMembersFile records which names the data directory of 'rescind dev' was started with. It is missing until the
-// members are named for the first time, and empty once the directory has become an open cluster again.
+// devMembersFile, in the data directory of 'rescind dev', holds the member list. The file is missing until a run
+// names members, and empty once the cluster has become open.
 const devMembersFile = "members"
 
 func devNodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
@@ -23,8 +23,8 @@ func devNodeName(i int) string { return fmt.Sprintf("node%d", i+1) }
 // form an open cluster.
 //
 // A member list changes by one name at a time, while a majority of the previous list runs, but --nodes can jump to any
-// number. A directory whose number changes therefore becomes an open cluster, which keeps every revocation. It stays
-// open, because the list that its nodes have stored does not cover what they accept from then on.
+// number. When --nodes changes, the cluster therefore becomes open, and keeps every revocation. It stays open,
+// because revocations that it accepts from then on may not be on a majority of the old members.
 func devMembers(dir string, nodes int) (names []string, whyOpen string, err error) {
 	for i := range nodes {
 		names = append(names, devNodeName(i))

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"rescind/cmd/node/config"
 	"rescind/httpapi/forwardauth"
@@ -35,7 +36,7 @@ func loadDevTrust(path string, log *slog.Logger) (devTrust, error) {
 			log.Warn(fmt.Sprintf("tokens.issuers[%d].events-poll-url has no effect in dev; use 'rescind serve'", k))
 		}
 	}
-	for _, warning := range withoutAudience(cfg) {
+	for _, warning := range slices.Concat(withoutAudience(cfg), cfg.Warnings()) {
 		log.Warn(warning)
 	}
 	api, err := apiConfig(cfg)

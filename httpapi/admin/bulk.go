@@ -45,7 +45,7 @@ type bulkLine struct {
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// BulkSummary is the last line: without it the answer is not complete.
+// BulkSummary is the last line of the response. A response without it was cut off.
 type BulkSummary struct {
 	Done     bool `json:"done"`
 	Lines    int  `json:"lines"`
@@ -54,9 +54,9 @@ type BulkSummary struct {
 }
 
 // PostBulk revokes what each line of the body names, as postRevocation does, and
-// answers each with a line, in order, while the body still arrives. A line that
-// fails stops no other. Sending lines again is harmless: a revocation is
-// idempotent by nature.
+// answers each with a line, in order, while the body still arrives. Later lines
+// are handled even if one fails. Revocations are idempotent, so a client may
+// send lines again.
 func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err == nil {
@@ -90,7 +90,7 @@ func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 		b.failure = b.read(ctx)
 	})
 	sum, err := b.answer(w)
-	cancel() // who can't be answered need not be read
+	cancel() // If the answers cannot be written, stop reading lines.
 	b.running.Wait()
 	b.batch.Summarize(r.Context(), b.asked, b.started)
 	if err == nil {
@@ -156,7 +156,7 @@ type idleLimited struct {
 }
 
 func (l idleLimited) Read(p []byte) (int, error) {
-	l.control.SetReadDeadline(time.Now().Add(bulkIdle)) // not supported: then nothing is slow
+	l.control.SetReadDeadline(time.Now().Add(bulkIdle)) // This fails only for a writer without a connection.
 	return l.body.Read(p)
 }
 
@@ -182,10 +182,10 @@ func (b *bulk) start(ctx context.Context, line []byte) {
 	}
 }
 
-// errPanic stands for what the log says.
+// errPanic is what the client sees of a panic. The details are in the log.
 var errPanic = &problem.Error{Kind: problem.Unexpected, Detail: "the request failed unexpectedly; see the node's log"}
 
-// one is revoke, of which a panic concerns that line alone.
+// one calls revoke, and turns a panic into the failure of that line.
 func (b *bulk) one(n int, line []byte) (result bulkLine) {
 	defer problem.Survive(b.api.Log, b.r, func() {
 		p := problem.BodyOf(errPanic)

@@ -12,7 +12,7 @@ import (
 	"syscall"
 )
 
-// MaxBytes is the limit of a file with settings, keys or certificates, unless its reader has a reason for another.
+// MaxBytes is the default size limit of a file with settings, keys or certificates.
 const MaxBytes = 1 << 20
 
 var errDirectory = errors.New("the path is a directory, not a file")

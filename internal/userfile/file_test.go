@@ -147,6 +147,18 @@ func TestReadPEMLosesNoBlock(t *testing.T) {
 	}
 }
 
+func TestKeyPairNamesTheCause(t *testing.T) {
+	encrypted := pem.EncodeToMemory(&pem.Block{Type: "ENCRYPTED PRIVATE KEY", Bytes: []byte("key")})
+	for want, content := range map[string]string{
+		"passphrase": string(encrypted), "base64 -d": base64.StdEncoding.EncodeToString(encrypted),
+	} {
+		path := save(t, filepath.Join(t.TempDir(), "tls.pem"), content)
+		if _, err := userfile.KeyPair(path, path); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
 func TestExplainJSON(t *testing.T) {
 	refused := errors.New("refused")
 	for text, want := range map[string]string{"{\n\"a\": 1,\n}": "; line 3 ", " ": "; the text is empty", "[]": ""} {
@@ -171,6 +183,7 @@ func TestDamage(t *testing.T) {
 	for _, text := range []string{
 		good[1:], good[:30], good[:len(good)-1], good + "A", good + "=", good + ",", good + good, "JWT " + good,
 		good[:5] + " " + good[5:], strings.ReplaceAll(good, ".", "%2E"), encrypted[:len(encrypted)-2],
+		good[:28] + good[29:], good[:28] + good[32:],
 	} {
 		if userfile.Damage(text) == nil {
 			t.Errorf("%q counts as intact", text)

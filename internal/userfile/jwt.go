@@ -14,6 +14,9 @@ var (
 	errCutOff = errors.New("the JWT's signature has the wrong length for its algorithm; copy the whole token and " +
 		"nothing else")
 
+	errClaims = errors.New("the JWT's claims cannot be decoded, so characters were lost or added; copy the whole " +
+		"token and nothing else")
+
 	compactForm = regexp.MustCompile(`^[\w-]+\.[\w-]*\.[\w-]*(\.[\w-]*\.[\w-]*)?$`)
 
 	// partOfJWT matches the start of a JSON object in base64url, and a later dot, also a percent-encoded one.
@@ -25,7 +28,7 @@ var signatureBytes = map[string]int{
 	"HS256": 32, "HS384": 48, "HS512": 64, "ES256": 64, "ES384": 96, "ES512": 132, "EdDSA": 64,
 }
 
-// Damage returns an error if the result of Token is recognizably a JWT that was copied badly. It judges the form
+// Damage returns an error if token, a result of Token, is recognizably a JWT that was copied badly. It judges the form
 // alone, so it returns nil for a forged token and for text that is no JWT at all. The error repeats nothing of token.
 func Damage(token string) error {
 	parts := strings.Split(token, ".")
@@ -36,6 +39,11 @@ func Damage(token string) error {
 			return errExtraText
 		}
 		return nil
+	}
+	if len(parts) == 3 && strings.HasPrefix(parts[1], "eyJ") {
+		if claims, err := base64.RawURLEncoding.DecodeString(parts[1]); err != nil || !json.Valid(claims) {
+			return errClaims
+		}
 	}
 	last := parts[len(parts)-1]
 	size := base64.RawURLEncoding.DecodedLen(len(last))

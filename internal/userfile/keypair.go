@@ -1,6 +1,12 @@
 package userfile
 
-import "crypto/tls"
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+)
+
+var errEncryptedKey = errors.New("the private key is encrypted; remove its passphrase with openssl pkey")
 
 // KeyPair is tls.LoadX509KeyPair for files that ReadPEM reads.
 func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
@@ -12,5 +18,9 @@ func KeyPair(certFile, keyFile string) (tls.Certificate, error) {
 	if err != nil {
 		return tls.Certificate{}, Redact(err)
 	}
-	return tls.X509KeyPair(cert, key)
+	pair, err := tls.X509KeyPair(cert, key)
+	if err != nil && bytes.Contains(key, []byte("ENCRYPTED")) {
+		return pair, pathError(keyFile, errEncryptedKey)
+	}
+	return pair, err
 }

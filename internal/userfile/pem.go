@@ -2,6 +2,7 @@ package userfile
 
 import (
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -24,10 +25,13 @@ func ReadPEM(path string, limit int) ([]byte, error) {
 	return text, nil
 }
 
-// PEM returns text in a form of which pem.Decode finds every block. It repairs indentation, quotes, and line breaks
+// PEM returns text in a form in which pem.Decode finds every block. It repairs indentation, quotes, and line breaks
 // that are missing or written as \n. A block that stays damaged is an error, because pem.Decode would skip it
-// silently. A block whose markers are commented out stays out.
+// silently. A block whose markers are commented out is ignored.
 func PEM(text []byte) ([]byte, error) {
+	if strings.HasPrefix(Value(string(text)), "LS0tLS1CRUdJTi") { // "-----BEGIN " in base64
+		return nil, errors.New("the PEM text is encoded in base64, as in a Kubernetes Secret; decode it with base64 -d")
+	}
 	var clean strings.Builder
 	inside := false
 	for line := range strings.Lines(string(text)) {

@@ -78,8 +78,8 @@ func IsUTF16(content []byte) bool {
 	return marked || unmarkedOrder(content) != nil
 }
 
-// Accident names what an editor or a shell has probably added to a value, as the object of "has". It returns "" if
-// the value looks clean. The result repeats nothing of the value.
+// Accident names what an editor or a shell has probably added to a value. The result completes the sentence "the
+// value has ...", and repeats nothing of the value. It is "" if the value looks clean.
 func Accident(value string) string {
 	_, quoted := unquote(strings.TrimFunc(value, isBlank))
 	switch {

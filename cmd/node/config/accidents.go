@@ -107,8 +107,6 @@ func (c *Config) warnings() []string {
 				"if that is an accident", key, accident))
 		}
 	}
-	admin, _ := c.AdminToken()
-	secret("admin.token-file", string(admin))
 	for k, i := range c.Tokens.Issuers {
 		token, _ := c.PollToken(i)
 		secret(fmt.Sprintf("tokens.issuers[%d].events-poll-token-file", k), token)

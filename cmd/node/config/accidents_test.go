@@ -75,14 +75,14 @@ func TestVariablesFromAnEnvFile(t *testing.T) {
 	wantWarnings(t, IgnoredVariables([]string{"\uFEFFRESCIND_DATA_DIR=data"}), "RESCIND_DATA_DIR is ignored")
 }
 
-func TestAdminTokenKeepsBytesThatWork(t *testing.T) {
+func TestAdminTokenAsPeopleSaveIt(t *testing.T) {
 	const token = "0123456789abcdef"
 	for saved, want := range map[string]string{
-		"\uFEFF" + token + "\r\n": token, "Bearer " + token: token, `"` + token + `"`: `"` + token + `"`,
+		"\uFEFF" + token + "\r\n": token, "Bearer " + token: token, `"` + token + "\" \r\n": token,
 	} {
 		workIn(t, map[string]string{"admin.token": saved})
 		c := loadFromDisk(t, "RESCIND_ADMIN_TOKEN_FILE=admin.token")
-		if got, err := c.AdminToken(); string(got) != want || (len(c.Warnings()) > 0) != (want != token) {
+		if got, err := c.AdminToken(); string(got) != want || len(c.Warnings()) > 0 {
 			t.Errorf("%q: got %q, %v, %q", saved, got, err, c.Warnings())
 		}
 	}

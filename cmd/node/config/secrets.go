@@ -71,7 +71,8 @@ func (c *Config) AdminToken() ([]byte, error) {
 	if b == nil || err != nil {
 		return nil, err
 	}
-	b = []byte(userfile.Credential(string(b)))
+	// The node accepts no quote in an admin token, so removing outer quotes changes no token that works.
+	b = []byte(userfile.Credential(userfile.Value(string(b))))
 	if len(b) < minAdminToken || bytes.ContainsFunc(b, unprintable) {
 		return nil, fmt.Errorf("admin.token-file: %s does not hold a token; it must be at least %d printable ASCII "+
 			"characters without spaces; `rescind keys generate` creates one",
