@@ -6,14 +6,11 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -142,27 +139,6 @@ func look(program string, patterns []string) string {
 func lastLine(out []byte) string {
 	lines := strings.Split(strings.TrimSpace(string(out)), "\n")
 	return lines[len(lines)-1]
-}
-
-// Ports are taken from below those that the system hands out, which any connection may take between
-// FreeAddr and the start of the server. Each process begins elsewhere, and goes round.
-const firstPort, ports = 11000, 21000
-
-var (
-	portsBegin = rand.Uint32N(ports) // #nosec G404 -- it only spreads processes
-	portsTried atomic.Uint32
-)
-
-// FreeAddr returns a loopback address at which nobody listens right now, another one each time.
-func FreeAddr() (addr string, err error) {
-	for range 100 {
-		addr = fmt.Sprint("127.0.0.1:", firstPort+(portsBegin+portsTried.Add(1))%ports)
-		var l net.Listener
-		if l, err = net.Listen("tcp", addr); err == nil {
-			return addr, l.Close()
-		}
-	}
-	return "", fmt.Errorf("find a free port: %w", err)
 }
 
 // tail keeps the end of what is written.
