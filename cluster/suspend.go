@@ -100,7 +100,8 @@ func (n *Node) notEnforcing() (found NotEnforcing) {
 	}
 	for _, m := range v.members {
 		switch {
-		case m.Protocol == 0 || m.Left: // this process has had no heartbeat of the member, or the member is gone
+		case m.Protocol == 0: // this process has had no heartbeat of the member
+		case m.Left && v.quorum == nil: // the member is gone; a named member that has stopped will come back
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:

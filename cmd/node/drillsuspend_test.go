@@ -3,6 +3,7 @@ package main
 import (
 	"net/http"
 	"strings"
+	"syscall"
 	"testing"
 )
 
@@ -45,6 +46,16 @@ func TestDrillSuspension(t *testing.T) {
 	if code, body := d.post(0, suspend); code != http.StatusConflict || !strings.Contains(body, "member-too-old") {
 		t.Fatalf("with an old member: %d %s", code, body)
 	}
+	d.load.without(2, func() { // A named member that has stopped still counts.
+		if err := d.processes[2].end(t, syscall.SIGTERM); err != nil {
+			t.Error(err)
+		}
+		if code, body := d.post(0, strings.TrimSuffix(suspend, "?ack=all")); code != http.StatusConflict {
+			t.Errorf("with an old member that has stopped: %d %s", code, body)
+		}
+		d.serve(2, old)
+		d.ready()
+	})
 	d.expect(http.StatusOK, before)
 
 	// The old relay carries the suspension in both directions. It refuses only the old token, and is reported.
