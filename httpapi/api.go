@@ -346,7 +346,8 @@ func (a *API) Run(ctx context.Context) { a.dashboard.Run(ctx) }
 func newLogout(cfg Config) *logout.Service {
 	s := &logout.Service{
 		Node: cfg.Node, Log: cfg.Logger, AckTimeout: cfg.AckTimeout, Complete: cfg.Verifier.Complete,
-		Aliases: cfg.Verifier.Aliases, Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings},
+		Aliases:  cfg.Verifier.Aliases,
+		Warnings: &logout.Warnings{OfIssuer: cfg.Verifier.Warnings, OfSubject: cfg.Verifier.SubjectWarnings},
 	}
 	if cfg.Transmitter != nil {
 		s.Announce = func(rev rescind.Revocation, receipt rescind.Receipt, from logout.Origin) {

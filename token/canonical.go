@@ -99,6 +99,7 @@ func (t *trusted) rename(c *claims, payload jsontext.Value) error {
 	if prefix == "" || c.sub == "" {
 		return err
 	}
+	c.prefixed = true
 	if standard.Subject != "" {
 		prefixed := rescind.Token{Subject: PrefixedSubject(prefix, standard.Subject)}
 		c.former = append(c.former, formerName{prefixed, "standard"})

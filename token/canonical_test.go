@@ -333,6 +333,10 @@ func TestSubjectPrefix(t *testing.T) {
 	a.revoke(t, a.want(t, user, nil).Subject())
 	a.want(t, user, ErrRevoked)
 	a.want(t, admin, nil)
+	if bare, whole := a.SubjectWarnings(testIssuer, "7"), a.SubjectWarnings(testIssuer, "user:7"); len(bare) != 1 ||
+		len(whole) != 0 {
+		t.Errorf("warnings without the prefix: %q; with it: %q", bare, whole)
+	}
 	for claims, want := range map[string]string{
 		`"prv":"a:b","sub":"c"`: "a%3Ab:c", `"prv":"a","sub":"b:c"`: "a:b:c", `"prv":"a%3Ab","sub":"c"`: "a%253Ab:c",
 		`"prv":1,"sub":"c"`: "1:c", `"sub":"c"`: "c", `"prv":"a"`: "",

@@ -107,6 +107,8 @@ type seen struct {
 	// undatedRefresh is set once a refresh token had no time of issue. tooLong and notBackdated are set once a token
 	// was refused by errLongerThanAccessLifetime and errNotBackdated.
 	undatedRefresh, tooLong, notBackdated atomic.Bool
+
+	prefixed atomic.Bool // a token had the SubjectPrefixClaim
 }
 
 // noteRefusal remembers a refusal that indicates a wrong setting.
@@ -124,6 +126,9 @@ func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scop
 // note remembers which claims a has, if it is an access token. It writes only what is new,
 // because a write slows down every processor that reads.
 func (s *seen) note(a *authentic) {
+	if a.claims.prefixed && !s.prefixed.Load() {
+		s.prefixed.Store(true)
+	}
 	if a.Type == TypeRefresh && a.claims.issued == 0 && !s.undatedRefresh.Load() {
 		s.undatedRefresh.Store(true)
 	}

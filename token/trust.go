@@ -89,7 +89,8 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 
 // readsClaimsLike reports whether c takes the session, subject and time of issue from the same claims as t.
 func (t *trusted) readsClaimsLike(c TrustedIssuer) bool {
-	sameNames := t.SessionClaim == c.SessionClaim && t.SubjectClaim == c.SubjectClaim
+	sameNames := t.SessionClaim == c.SessionClaim && t.SubjectClaim == c.SubjectClaim &&
+		t.SubjectPrefixClaim == c.SubjectPrefixClaim
 	sameDates := t.IssuedAtClaim == c.IssuedAtClaim && t.IssuedAtOffset == c.IssuedAtOffset &&
 		t.AccessLifetime == c.AccessLifetime
 	return sameNames && sameDates

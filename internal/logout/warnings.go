@@ -26,6 +26,9 @@ type Warnings struct {
 	// OfIssuer returns the warnings that hold for every revocation of this issuer and scope.
 	OfIssuer func(issuer string, scope rescind.Scope) []string
 
+	// OfSubject returns the warnings that hold for one subject of an issuer. nil means that there are none.
+	OfSubject func(issuer, subject string) []string
+
 	count atomic.Uint64
 
 	mu     sync.Mutex // guards causes
@@ -44,7 +47,14 @@ type occurrences struct {
 
 // Of returns the warnings that a revocation of key would get.
 func (w *Warnings) Of(key rescind.Key) []string {
-	return append(key.Warnings(), w.ofIssuer(key)...)
+	return append(w.ofKey(key), w.ofIssuer(key)...)
+}
+
+func (w *Warnings) ofKey(key rescind.Key) []string {
+	if key.Scope != rescind.ScopeSub || w.OfSubject == nil {
+		return key.Warnings()
+	}
+	return append(key.Warnings(), w.OfSubject(key.Issuer, key.ID)...)
 }
 
 func (w *Warnings) ofIssuer(key rescind.Key) []string {
@@ -60,7 +70,7 @@ func (w *Warnings) note(key rescind.Key, hasReceipt bool, now time.Time) []strin
 	if len(faults(ofIssuer)) > 0 {
 		w.remember(cause{strings.Clone(key.Issuer), key.Scope}, now)
 	}
-	all := append(key.Warnings(), ofIssuer...)
+	all := append(w.ofKey(key), ofIssuer...)
 	if !hasReceipt {
 		all = faults(all)
 	}
