@@ -207,7 +207,7 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 
 // SetMembers changes Config.Members while the node runs. Call it on all members that stay, with the same names. They
 // then move the list towards names, one name at a time, and Status().Quorum shows the progress. Each step needs a
-// majority of the list before it and of the list after it.
+// majority of the list before it and of the list after it, so the members that stay must be a majority of the old list.
 //
 // names must include this node. A node that started without Config.Members needs a restart to get them.
 func (n *Node) SetMembers(ctx context.Context, names []string) error {

@@ -149,7 +149,7 @@ func (c *Core) enoughOthers(now time.Duration, set members) bool {
 // now, and told only then.
 func (n *named) join() {
 	n.want.Whole, n.sure, n.witnesses, n.second, n.accepted = true, true, nil, false, false
-	n.earlier = nil // a directory that was rolled back may have stated it
+	n.earlier = nil // if the directory was rolled back, that bound was wrong
 	n.decided()
 }
 
@@ -197,9 +197,9 @@ func (c *Core) found(now time.Duration) bool {
 	return true
 }
 
-// established returns a running node of the list that belongs to an existing cluster, or nil. Such a node ignores this
-// one until its own setting names it, and a new directory must not bootstrap a second cluster meanwhile. A directory
-// that has data from an open cluster does not wait for the nodes that still run without the list.
+// established returns a running peer that is in the list and belongs to an existing cluster, or nil. That peer ignores
+// this node until the peer's setting names this node, which must not bootstrap a second cluster meanwhile. If this node
+// has data from an open cluster, it does not wait for peers that still run without the list.
 func (c *Core) established(now time.Duration) *peer {
 	n := c.named
 	for _, p := range c.list {

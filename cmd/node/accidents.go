@@ -1,13 +1,10 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"log/slog"
 	"os"
 	"slices"
-	"strings"
 
 	"rescind/cmd/node/config"
 	"rescind/internal/userfile"
@@ -39,8 +36,7 @@ func logInputs(cfg *config.Config, log *slog.Logger) {
 // keyWarnings returns what the verifier of 'rescind serve' would log about the issuers' keys and secrets. It leaves
 // errors to checkFace.
 func keyWarnings(cfg *config.Config) (warnings []string) {
-	var logged bytes.Buffer
-	log := slog.New(slog.NewJSONHandler(&logged, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	log := slog.New(warningCollector{&warnings})
 	node := unopened{maxLifetime: cfg.Tokens.MaxLifetime}
 	verifier, err := token.NewVerifier(context.Background(), verifierConfig(cfg, node, log))
 	if err != nil {
@@ -49,11 +45,23 @@ func keyWarnings(cfg *config.Config) (warnings []string) {
 	defer verifier.Close()
 	issuers, _ := issuerConfigs(cfg)
 	_, _ = verifier.PrepareIssuers(issuers)
-	for line := range strings.Lines(logged.String()) {
-		var record struct{ Msg, Issuer string }
-		if json.Unmarshal([]byte(line), &record) == nil {
-			warnings = append(warnings, "tokens.issuers: "+record.Issuer+": "+record.Msg)
+	return warnings
+}
+
+// warningCollector is a slog.Handler that keeps the verifier's warnings as sentences.
+type warningCollector struct{ warnings *[]string }
+
+func (warningCollector) Enabled(_ context.Context, level slog.Level) bool {
+	return level >= slog.LevelWarn
+}
+func (c warningCollector) WithAttrs([]slog.Attr) slog.Handler { return c }
+func (c warningCollector) WithGroup(string) slog.Handler      { return c }
+
+func (c warningCollector) Handle(_ context.Context, r slog.Record) error {
+	for attr := range r.Attrs {
+		if attr.Key == "issuer" {
+			*c.warnings = append(*c.warnings, "tokens.issuers: "+attr.Value.String()+": "+r.Message)
 		}
 	}
-	return warnings
+	return nil
 }

@@ -61,8 +61,7 @@ func checkConfig(_ context.Context, e env) error {
 
 // doubts are what serve starts with and hardly anybody wants.
 func doubts(cfg *config.Config) []string {
-	found := slices.Concat(accidents(cfg), keyWarnings(cfg), withoutAudience(cfg), shortSecrets(cfg),
-		cfg.Inapplicable())
+	found := slices.Concat(accidents(cfg), keyWarnings(cfg), withoutAudience(cfg), cfg.Inapplicable())
 	if len(cfg.Tokens.Issuers) == 0 && cfg.Issuer.URL == "" {
 		found = append(found, "tokens.issuers is empty: every token is refused")
 	}

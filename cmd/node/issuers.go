@@ -68,14 +68,3 @@ func withoutAudience(cfg *config.Config) (warnings []string) {
 	}
 	return warnings
 }
-
-// shortSecrets warns of each issuer whose secret may be short. A running node warns only if the secret is short.
-func shortSecrets(cfg *config.Config) (warnings []string) {
-	for k, i := range cfg.Tokens.Issuers {
-		if i.AllowShortSecret {
-			warnings = append(warnings, fmt.Sprintf("tokens.issuers[%d] has allow-short-secret: a short secret is "+
-				"easier to guess, so move to one of 32 random bytes or more", k))
-		}
-	}
-	return warnings
-}

@@ -40,7 +40,7 @@ var notEntrances = map[string][]string{
 	"It runs or stops nodes, or changes the members.": {
 		"POST /v1/members/accept-loss", "POST /v1/members/{name}/forget",
 		"rescind dev", "rescind serve", "rescind members accept-loss", "rescind members forget",
-		"API.Run", "Node.AcceptLoss", "Node.Forget", "Node.Shutdown",
+		"API.Run", "Node.AcceptLoss", "Node.Forget", "Node.SetMembers", "Node.Shutdown",
 	},
 	"It issues or consumes a one-time token, or a proof.": {
 		"POST /v1/one-time-tokens", "POST /v1/tokens/consume", "Issuer.OneTime", "Node.Consume", "Verifier.Consume",
