@@ -145,15 +145,9 @@ const maxCandidates = 4
 
 // Decrypt returns what is inside raw, whose header is h, and the key that decrypted it. Errors are of type *Error.
 func (all Keys) Decrypt(raw string, h *Header) (plaintext string, key *IssuerKey, err error) {
-	candidates := all.candidates(h)
-	switch {
-	case len(candidates) == 0:
-		return "", nil, refuse(problem.ErrUnknownKey, "no decryption key has the kid of the token and fits its alg and enc")
-	case len(candidates) > maxCandidates:
-		return "", nil, refuse(problem.ErrUnknownKey, "too many decryption keys fit; the token must name one by kid")
-	case h.hasKey != algorithms[h.alg].wraps: // RFC 7516 section 5.2, steps 9 and 10
-		return "", nil, refuse(problem.ErrMalformed,
-			"there is an encrypted key where there must be none, or none where there must be one")
+	candidates, err := all.fitting(h, maxCandidates)
+	if err != nil {
+		return "", nil, err
 	}
 	for _, key := range candidates {
 		if plaintext, err = key.Open(raw); err == nil {
@@ -161,6 +155,21 @@ func (all Keys) Decrypt(raw string, h *Header) (plaintext string, key *IssuerKey
 		}
 	}
 	return "", nil, err
+}
+
+// fitting returns the candidates for h, or an error if there are none or more than most.
+func (all Keys) fitting(h *Header, most int) ([]*IssuerKey, error) {
+	candidates := all.candidates(h)
+	switch {
+	case len(candidates) == 0:
+		return nil, refuse(problem.ErrUnknownKey, "no decryption key has the kid of the token and fits its alg and enc")
+	case len(candidates) > most:
+		return nil, refuse(problem.ErrUnknownKey, "too many decryption keys fit; the token must name one by kid")
+	case h.hasKey != algorithms[h.alg].wraps: // RFC 7516 section 5.2, steps 9 and 10
+		return nil, refuse(problem.ErrMalformed,
+			"there is an encrypted key where there must be none, or none where there must be one")
+	}
+	return candidates, nil
 }
 
 // candidates returns the keys that may have encrypted a token; see Key.KeyID.
