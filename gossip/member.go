@@ -109,7 +109,8 @@ func (p *peer) shown() string {
 
 func (p *peer) member(now time.Duration) Member {
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(), ReadsLegacy: p.latestHeartbeat().ReadsLegacy,
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(),
+		ReadsLegacy:         p.latestHeartbeat().ReadsLegacy,
 		EnforcesSuspensions: p.latestHeartbeat().EnforcesSuspensions, FeedsOutdated: p.latestHeartbeat().FeedsOutdated,
 		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
 		Staleness: now - p.asOf, Known: p.proven,

@@ -199,7 +199,8 @@ func (c TrustedIssuer) validateSource() error {
 	case c.signsNothing() && sources > 0:
 		return errors.New("algorithms: name those that the issuer signs with, or remove its source of keys")
 	case sources == 0 && !c.signsNothing() && fetch.CheckURL(c.Issuer) != nil:
-		return errors.New("the issuer is not an https URL, so its keys cannot be discovered; name a source of keys: " + keySources)
+		return errors.New("the issuer is not an https URL, so its keys cannot be discovered; " +
+			"name a source of keys: " + keySources)
 	}
 	for _, alias := range c.IssuerAliases {
 		if err := validateAlias(alias, sources == 0 && !c.signsNothing() || c.JWKSURL != ""); err != nil {

@@ -66,7 +66,8 @@ func (r httpAnswer) refusesToken() bool {
 }
 
 var refusedWith400 = regexp.MustCompile(
-	`invalid_grant|was used before|has already been used|is not the refresh token of an active session|has expired, but its session`)
+	`invalid_grant|was used before|has already been used|is not the refresh token of an active session|` +
+		`has expired, but its session`)
 
 // ofSuccess reads the answer of a protocol that has no receipt, and reports success by one status.
 func (r httpAnswer) ofSuccess(success int) answer {
