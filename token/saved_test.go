@@ -37,6 +37,14 @@ func TestSecretFilesAsPeopleSaveThem(t *testing.T) {
 		"UTF-16":       {saved: inUTF16(secret), warning: "UTF-16", accepted: []string{secret, inUTF16(secret)}},
 		"binary":       {saved: random, accepted: []string{random}, refused: strings.TrimSpace(random)},
 		"base64":       {saved: inUTF16(b64([]byte(secret))), encoding: "base64", accepted: []string{secret}},
+		"an env file": {
+			saved: "JWT_SECRET=" + secret + "\n", warning: "env file", accepted: []string{"JWT_SECRET=" + secret},
+			refused: secret,
+		},
+		"export":          {saved: "# app\nexport x='" + secret + "'", warning: "env file", refused: secret},
+		"properties":      {saved: "jwt.secret = " + secret, warning: "env file", refused: secret},
+		"padding":         {saved: strings.ToUpper("x"+secret) + "==\n"},
+		"a random equals": {saved: "a8x=" + secret, accepted: []string{"a8x=" + secret}, refused: secret},
 		"too short without its quotes": {
 			saved: "'" + short + "'", warning: "has 31 bytes", accepted: []string{"'" + short + "'"}, refused: short,
 		},
@@ -78,12 +86,29 @@ mXgHd1UQ247QQCk9msafdDDbun2t5jzpgimeBLedInhz0Q==
 "x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY", "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"},
 {"kty": "EC", "crv": "P-256", "kid": "k1", "use": "enc",
 "x": "fPJ7GI0DT36KUjgDBLUaw8CJaeJ38hs1pgtI_EdmmXg", "y": "B3dVENuO0EApPZrGn3Qw27p9reY86YIpngS3nSJ4c9E"}]}`
-	for text, want := range map[string]int{twoKeys: 2, withEncryptionKey: 1} {
+	const oneKey = `{"kty": "EC", "crv": "P-256",
+"x": "axfR8uEsQkf4vOblY6RA8ncDfYEt6zOg9KE5RdiYwpY", "y": "T-NC4v4af5uO5-tKfA-eFivOM1drMV7Oy7ZAaDe_UfU"}
+`
+	for text, want := range map[string]int{twoKeys: 2, withEncryptionKey: 1, oneKey: 1} {
 		for _, saved := range []string{text, "\uFEFF" + text, inUTF16(text), strings.ReplaceAll(text, "\n", "\r\n ")} {
 			set, err := TrustedIssuer{JWKSFile: savedAs(t, saved)}.loadKeys(nil, slog.New(slog.DiscardHandler))
 			if err != nil || len(set.Keys) != want {
 				t.Errorf("%.30q: want %d keys, got %v, %v", saved, want, set, err)
 			}
+		}
+	}
+}
+
+func TestRefusedKeyFilesNameTheCause(t *testing.T) {
+	for want, issuer := range map[string]TrustedIssuer{
+		"base64 -d":   {JWKSFile: savedAs(t, b64([]byte("-----BEGIN PUBLIC KEY-----\n")))},
+		"private key": {JWKSFile: savedAs(t, `{"kty": "EC", "d": "AA"}`)},
+		"symmetric":   {JWKSFile: savedAs(t, `{"kty": "oct", "k": "AA"}`)},
+		"env file":    {HS256SecretFile: savedAs(t, "JWT_SECRET=00ff"), HS256SecretEncoding: "hex"},
+	} {
+		_, err := issuer.loadKeys(nil, slog.New(slog.DiscardHandler))
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("want %q, got %v", want, err)
 		}
 	}
 }

@@ -21,11 +21,16 @@ type secretKeys struct {
 	short bool      // set exists only because of AllowShortSecret
 }
 
+const envLineAdvice = "the file seems to have a line of an env file (NAME=value); save only the value in it"
+
 // loadSecrets returns the set of the issuer's HMAC secrets.
 //
 // A file may hold more than its author meant, such as a byte-order mark or quotes. The application may sign with
 // those bytes or without them, so both forms are accepted if each is a good secret by itself. Whoever knows one form
 // knows the other, so the second form lets nobody else sign.
+//
+// That does not hold for NAME=value. The supposed name may be the random part of a secret, so the value alone is not
+// accepted.
 func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	s := secretKeys{issuer: c, allowed: allowed}
 	var doubtful [][]byte
@@ -35,7 +40,8 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		}
 		content, err := userfile.Read(path, jwks.MaxBytes)
 		if err != nil {
-			return nil, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w", userfile.Redact(err))
+			return nil, fmt.Errorf("hs256-secret-file: use the path of a file that can be read: %w",
+				userfile.Redact(err))
 		}
 		stored := jwks.TrimNewline(content)
 		if meant := userfile.Secret(stored); s.add(stored) != nil {
@@ -43,8 +49,14 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.keys[len(s.keys)-1]) {
 			doubtful = append(doubtful, stored)
 		}
-		if err != nil {
+		switch assigns := userfile.HasAssignment(stored); {
+		case err != nil && assigns:
+			return nil, fmt.Errorf("%w; %s", err, envLineAdvice)
+		case err != nil:
 			return nil, err
+		case assigns:
+			log.Warn("an HMAC secret file is used whole, so tokens signed with only a part of it are refused; "+
+				envLineAdvice, "issuer", c.Issuer)
 		}
 	}
 	for _, secret := range slices.Concat([][]byte{c.HS256Secret}, c.HS256MoreSecrets) {

@@ -1,7 +1,6 @@
 package token
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -152,7 +151,7 @@ func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Lo
 			return nil, fmt.Errorf("jwks-file: %w", err)
 		}
 		parse := jwks.Parse
-		if bytes.Contains(raw, []byte("-----BEGIN ")) {
+		if userfile.IsPEM(raw) {
 			parse = jwks.ParsePEM
 		}
 		set, err := parse(raw)

@@ -8,10 +8,17 @@ import (
 	"strings"
 )
 
+const beginInBase64 = "LS0tLS1CRUdJTi" // "-----BEGIN "
+
 var (
 	pemMarker       = regexp.MustCompile(`-----(BEGIN|END) [A-Z0-9 ]+-----`)
 	escapedLineEnds = strings.NewReplacer(`\r`, "", `\n`, "\n")
 )
+
+// IsPEM reports whether text is meant as PEM, even if PEM refuses it.
+func IsPEM(text []byte) bool {
+	return strings.Contains(string(text), "-----BEGIN ") || strings.HasPrefix(Value(string(text)), beginInBase64)
+}
 
 // ReadPEM is ReadText followed by PEM.
 func ReadPEM(path string, limit int) ([]byte, error) {
@@ -29,7 +36,7 @@ func ReadPEM(path string, limit int) ([]byte, error) {
 // that are missing or written as \n. A block that stays damaged is an error, because pem.Decode would skip it
 // silently. A block whose markers are commented out is ignored.
 func PEM(text []byte) ([]byte, error) {
-	if strings.HasPrefix(Value(string(text)), "LS0tLS1CRUdJTi") { // "-----BEGIN " in base64
+	if strings.HasPrefix(Value(string(text)), beginInBase64) {
 		return nil, errors.New("the PEM text is encoded in base64, as in a Kubernetes Secret; decode it with base64 -d")
 	}
 	var clean strings.Builder

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"io"
+	"regexp"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -71,6 +72,14 @@ func Secret(content []byte) []byte {
 	}
 	return []byte(secret)
 }
+
+// assignment matches a line that sets a variable. The name must look like one, because a random secret may contain "=",
+// and a value must follow, because base64 ends with "=".
+var assignment = regexp.MustCompile(
+	`(?m)^[ \t]*(export[ \t]+\w+|[A-Z][A-Z\d_]{2,}|(?i:[\w.-]*(secret|key|jwt)[\w.-]*))[ \t]*=[ \t]*[^=\s]`)
+
+// HasAssignment reports whether the content of a file with a secret has a line of an env file, such as NAME=value.
+func HasAssignment(content []byte) bool { return assignment.Match(Secret(content)) }
 
 // IsUTF16 reports whether content starts like UTF-16 text.
 func IsUTF16(content []byte) bool {

@@ -1,12 +1,14 @@
 package jwks
 
 import (
+	"bytes"
 	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind/token/internal/strict"
@@ -32,11 +34,14 @@ var errEncryptionKey = fmt.Errorf("%w: it is for encryption", ErrForeign)
 // skips encryption keys, which providers publish beside their signing keys. It refuses the
 // whole set, with the reason, if any other key is unfit or for something else, or
 // if two share a kid. No text of the set is repeated in an error, since it may hold a
-// private key.
+// private key. A single JWK is read as a set of that key.
 func Parse(raw []byte) (*Set, error) {
 	entries, err := entriesOf(raw)
 	if err != nil {
 		return nil, err
+	}
+	if len(entries) == 0 && isJWK(raw) {
+		entries = []jsontext.Value{bytes.TrimSpace(raw)}
 	}
 	var keys []*Key
 	for i, entry := range entries {
@@ -55,6 +60,12 @@ func Parse(raw []byte) (*Set, error) {
 		return nil, fmt.Errorf("%w; key 1: %w", errNoKey, errEncryptionKey)
 	}
 	return NewSet(keys)
+}
+
+// isJWK reports whether raw is a single key.
+func isJWK(raw []byte) bool {
+	var members map[string]jsontext.Value
+	return json.Unmarshal(raw, &members) == nil && members["kty"] != nil
 }
 
 // ParseFetched reads a JWK Set that an issuer publishes for everybody. As RFC 7517 section
