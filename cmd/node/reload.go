@@ -134,6 +134,9 @@ func (r *reloader) prepare() (cfg *config.Config, commit []func(), read [][]stam
 	if cfg, err = r.load(); err != nil {
 		return nil, nil, nil, err
 	}
+	if err := r.config().CheckNotEmptied(cfg); err != nil {
+		return nil, nil, nil, err
+	}
 	for _, u := range r.units {
 		read = append(read, stamps(u.files(cfg)))
 		c, err := u.prepare(cfg)

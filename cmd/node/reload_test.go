@@ -126,6 +126,38 @@ func TestReloadIsAllOrNothing(t *testing.T) {
 	})
 }
 
+func TestReloadRefusesAnEmptiedFile(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		rig := newReloadRig(t)
+		settings := "log: {level: warn}\ntokens: {issuers: issuers.yaml}\n"
+		const issuers = "- issuer: https://id.test\n"
+		rig.put(t, "issuers.yaml", issuers)
+		rig.put(t, "node.yaml", settings)
+		rig.passed(1)
+		for name, content := range map[string]string{"node.yaml": settings, "issuers.yaml": issuers} {
+			for _, empty := range []string{"", " \r\n", "\uFEFF\n"} {
+				rig.put(t, name, empty)
+				rig.passed(2)
+				rig.want(t, "first", "first", "warn", "settings")
+				if len(rig.r.config().Tokens.Issuers) != 1 || !strings.Contains(rig.log.String(), name+" is empty") {
+					t.Errorf("%s with %q: want one issuer and a report:\n%s", name, empty, rig.log.String())
+				}
+				rig.put(t, name, content)
+				rig.passed(1)
+				rig.want(t, "first", "first", "warn")
+			}
+		}
+		rig.put(t, "issuers.yaml", "[]")
+		rig.passed(1)
+		if issuers := rig.r.config().Tokens.Issuers; len(issuers) != 0 {
+			t.Errorf("an empty list leaves %d issuers", len(issuers))
+		}
+		rig.put(t, "node.yaml", "{}")
+		rig.passed(1)
+		rig.want(t, "first", "first", "info")
+	})
+}
+
 // SIGHUP reads all, also what seems to be the same.
 func TestReloadAtHangup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -62,10 +62,24 @@ func storeTolerantly(c *Config, s setting, v value) error {
 // checkDataDir refuses to create a data directory whose name looks like an accident. The node would start without
 // its revocations, and accept revoked tokens.
 func (r *reading) checkDataDir(c *Config) {
-	if accident := userfile.Accident(c.Data.Dir); accident != "" && c.StoresOnDisk() && !userfile.Exists(c.Data.Dir) {
+	if accident := dataDirAccident(c.Data.Dir); accident != "" && c.StoresOnDisk() && !userfile.Exists(c.Data.Dir) {
 		r.bad(dataDirKey, r.values[dataDirKey], "the value has "+accident+", so the node would start on a new, "+
 			"empty data directory; correct the value")
 	}
+}
+
+// dataDirAccident is userfile.Accident for the data directory. It also finds what only a shell would have expanded or
+// removed.
+func dataDirAccident(dir string) string {
+	switch accident := userfile.Accident(dir); {
+	case accident != "":
+		return accident
+	case strings.HasPrefix(dir, "~"), strings.HasPrefix(dir, "$"):
+		return "a " + dir[:1] + " that no shell has expanded"
+	case strings.Contains(dir, " #"), strings.Contains(dir, "\t#"):
+		return "a comment at its end"
+	}
+	return ""
 }
 
 // StoresOnDisk reports whether the node keeps its revocations in data.dir.
@@ -130,11 +144,12 @@ func (c *Config) settingWarnings() (warnings []string) {
 		if list, ok := s.show(c).([]string); ok {
 			text = strings.Join(list, ",")
 		}
-		advice := "correct it"
+		accident, advice := userfile.Accident(text), "correct it"
 		if s.Key == dataDirKey {
+			accident = dataDirAccident(text)
 			advice = "stop the node, rename the directory and correct the value"
 		}
-		if accident := userfile.Accident(text); accident != "" {
+		if accident != "" {
 			warnings = append(warnings, fmt.Sprintf("%s (%s) has %s, and is used as given; if that is an accident, %s",
 				s.Key, c.sources[s.Key], accident, advice))
 		}
@@ -142,8 +157,8 @@ func (c *Config) settingWarnings() (warnings []string) {
 	return warnings
 }
 
-// entryWarnings finds values of entries that have an accident, and lists that were written as one value with commas.
-// Such a value is not split, because an audience may contain a comma.
+// entryWarnings finds values of entries that have an accident, and lists that were written as one value.
+// Such a value is not split, because an audience may contain a comma or a space.
 func entryWarnings[T any](key string, entries []T, fields []field[T]) (warnings []string) {
 	for k := 0; k < len(entries) && len(warnings) < maxProblems; k++ {
 		for _, f := range fields {
@@ -153,9 +168,9 @@ func entryWarnings[T any](key string, entries []T, fields []field[T]) (warnings 
 				values = []string{*at}
 			case *[]string:
 				values = *at
-				if len(values) == 1 && strings.Contains(values[0], ",") {
-					warnings = append(warnings, fmt.Sprintf("%s[%d].%s is one value with a comma; for several "+
-						"values, write a list: [a, b]", key, k, f.Name))
+				if separator := separatorIn(f.Name, values); separator != "" {
+					warnings = append(warnings, fmt.Sprintf("%s[%d].%s is one value with %s; for several "+
+						"values, write a list: [a, b]", key, k, f.Name, separator))
 				}
 			}
 			i := slices.IndexFunc(values, func(value string) bool { return userfile.Accident(value) != "" })
@@ -166,4 +181,17 @@ func entryWarnings[T any](key string, entries []T, fields []field[T]) (warnings 
 		}
 	}
 	return warnings
+}
+
+// separatorIn names the separator in a list of one value that was probably meant as several, or returns "".
+func separatorIn(field string, values []string) string {
+	mayHaveSpaces := namesFile(field) || field == "require-claims"
+	switch {
+	case len(values) != 1:
+	case strings.Contains(values[0], ","):
+		return "a comma"
+	case len(strings.Fields(values[0])) > 1 && !mayHaveSpaces:
+		return "a space"
+	}
+	return ""
 }

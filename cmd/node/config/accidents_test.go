@@ -44,12 +44,12 @@ func wantWarnings(t *testing.T, got []string, want ...string) {
 
 func TestDataDirWithAnAccident(t *testing.T) {
 	workIn(t, map[string]string{"data/revocations": ""})
-	for _, dir := range []string{"data\r", `"data"`, "data ", "\r"} {
+	for _, dir := range []string{"data\r", `"data"`, "data ", "\r", "~/data", "data # comment", "${HOME}/data"} {
 		environ := []string{"RESCIND_DATA_DIR=" + dir}
 		if _, err := (Loader{Environ: environ}).Load(); err == nil || !strings.Contains(err.Error(), "data.dir is") {
 			t.Errorf("%q is missing: %v", dir, err)
 		}
-		if err := os.Mkdir(dir, 0o700); err != nil {
+		if err := os.MkdirAll(dir, 0o700); err != nil {
 			t.Skipf("this file system has no such names: %v", err)
 		}
 		c := loadFromDisk(t, environ...)
@@ -57,6 +57,13 @@ func TestDataDirWithAnAccident(t *testing.T) {
 			t.Errorf("%q exists, but the node moves to %q", dir, c.Data.Dir)
 		}
 		wantWarnings(t, c.Warnings(), "data.dir (RESCIND_DATA_DIR) has ")
+	}
+}
+
+func TestOrdinaryDataDirs(t *testing.T) {
+	workIn(t, nil)
+	for _, dir := range []string{"my data", "data#1", "data~", "./~/data"} {
+		wantWarnings(t, loadFromDisk(t, "RESCIND_DATA_DIR="+dir).Warnings())
 	}
 }
 
@@ -110,6 +117,25 @@ func TestAudienceWithCommas(t *testing.T) {
 	workIn(t, map[string]string{"i": "- issuer: https://id.test\n  audience: api, web\n  hs256-secret-file: s\n"})
 	c := loadFromDisk(t, "RESCIND_TOKENS_ISSUERS=i")
 	wantWarnings(t, c.Warnings(), "issuers[0].audience is one value with a comma")
+}
+
+func TestAudienceWithSpaces(t *testing.T) {
+	workIn(t, map[string]string{"i": "- issuer: https://id.test\n  audience: api web\n  hs256-secret-file: s\n" +
+		"  hs256-more-secret-files: old secret\n  require-claims: role:team lead\n"})
+	c := loadFromDisk(t, "RESCIND_TOKENS_ISSUERS=i")
+	wantWarnings(t, c.Warnings(), "issuers[0].audience is one value with a space")
+}
+
+func TestFilesThatAreEmptyFromTheStart(t *testing.T) {
+	workIn(t, map[string]string{"node.yaml": "", "issuers.yaml": "\n"})
+	environ := []string{"RESCIND_CONFIG=node.yaml", "RESCIND_TOKENS_ISSUERS=issuers.yaml"}
+	c := loadFromDisk(t, environ...)
+	if err := c.CheckNotEmptied(loadFromDisk(t, environ...)); err != nil {
+		t.Error(err)
+	}
+	if got := c.Files(); !slices.Equal(got, []string{"node.yaml", "issuers.yaml"}) {
+		t.Errorf("only %q are watched for changes", got)
+	}
 }
 
 func TestValidJSONIsValid(t *testing.T) {

@@ -124,5 +124,6 @@ type Config struct {
 
 	sources map[string]string            // of each key, for Print
 	files   []string                     // that were read for this
+	empty   []string                     // the files that held only white space
 	read    func(string) ([]byte, error) // nil means readFile
 }

@@ -9,7 +9,7 @@ import (
 
 // file reads the settings file that v names.
 func (r *reading) file(v value) {
-	root, p := document(v.text, configKey, r.read)
+	root, p := document(v.text, configKey, r.readSettings)
 	if p != nil {
 		if p.Source == v.text {
 			p.Source = v.source // which asked for the file

@@ -78,7 +78,7 @@ var issuerFields = []field[Issuer]{
 		"URL of the issuer's JWK Set; if jwks-url, jwks-file and hs256-secret-file are all unset, keys are discovered "+
 			"from the issuer's metadata"),
 	in("jwks-file", func(i *Issuer) any { return &i.JWKSFile },
-		"file with the issuer's keys: a JWK Set, or public keys or certificates in PEM"),
+		"file with the issuer's keys: a JWK Set, a single JWK, or public keys or certificates in PEM"),
 	in("hs256-secret-file", func(i *Issuer) any { return &i.HS256SecretFile },
 		"file with the shared secret for HS256, HS384 and HS512"),
 	in("hs256-more-secret-files", func(i *Issuer) any { return &i.HS256MoreSecretFiles },
@@ -170,6 +170,7 @@ func issuerList() codec {
 					return &Error{[]Problem{*p}}
 				}
 				file = v.text
+				c.files = append(c.files, file)
 			}
 			if root == nil {
 				return nil
@@ -183,9 +184,6 @@ func issuerList() codec {
 				return &Error{r.problems}
 			}
 			c.Tokens.Issuers = issuers
-			if v.list == nil {
-				c.files = append(c.files, file)
-			}
 			return nil
 		},
 		show: func(c *Config) any {

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"bytes"
 	"errors"
 	"flag"
 	"unicode/utf8"
@@ -62,6 +63,7 @@ type reading struct {
 	problems []Problem
 	read     func(string) ([]byte, error)
 	used     []string // the files that hold settings
+	empty    []string // the files of settings or issuers that held only white space
 }
 
 func newReading(l Loader) *reading {
@@ -93,7 +95,7 @@ func (r *reading) store() *Config {
 	c := &Config{sources: map[string]string{}, read: r.read, files: r.used}
 	for _, s := range r.settings {
 		v := located(s.Key, r.values[s.Key])
-		v.read = r.read
+		v.read = r.readSettings
 		c.sources[s.Key] = v.source
 		err := errNotUTF8
 		if utf8.ValidString(v.text) {
@@ -107,7 +109,20 @@ func (r *reading) store() *Config {
 			r.bad(s.Key, v, "use "+err.Error())
 		}
 	}
+	c.empty = r.empty
 	return c
+}
+
+// readSettings reads a file of settings or issuers, and records whether the file is empty.
+func (r *reading) readSettings(path string) ([]byte, error) {
+	content, err := r.read(path)
+	if err != nil {
+		return nil, err
+	}
+	if text, err := userfile.Text(content); err == nil && len(bytes.TrimSpace(text)) == 0 {
+		r.empty = append(r.empty, path)
+	}
+	return content, nil
 }
 
 func (r *reading) bad(key string, v value, want string) {

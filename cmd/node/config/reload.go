@@ -11,6 +11,18 @@ import (
 // not among them.
 func (c *Config) Files() []string { return slices.Clone(c.files) }
 
+// CheckNotEmptied returns an error if next was read from an empty file, unless that file was empty for c too. An
+// editor or a shell empties a file before it writes the new text, and a reload in between would drop every setting.
+func (c *Config) CheckNotEmptied(next *Config) error {
+	for _, path := range next.empty {
+		if !slices.Contains(c.empty, path) {
+			return fmt.Errorf("%s is empty, perhaps because it is being rewritten; to clear it on purpose, write {} "+
+				"into a settings file or [] into a list of issuers", path)
+		}
+	}
+	return nil
+}
+
 // Changed returns the keys of the settings in which next differs from c.
 func (c *Config) Changed(next *Config) (keys []string) {
 	for _, s := range table() {
