@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -95,10 +96,18 @@ func (o *objects) parse(text []byte) bool {
 	return err == io.EOF
 }
 
+// mongoDate matches a time as mongoexport writes it: a date, or milliseconds with or without $numberLong.
+var mongoDate = regexp.MustCompile(`^\{\s*"\$date"\s*:\s*(?:\{\s*"\$numberLong"\s*:\s*)?"?([\w:.+-]+)"?[\s}]*$`)
+
 // textOf returns a valid value as a field of a table.
 func textOf(value jsontext.Value) string {
-	if value.Kind() == '"' {
+	switch value.Kind() {
+	case '"':
 		value, _ = jsontext.AppendUnquote(nil, value)
+	case '{':
+		if date := mongoDate.FindSubmatch(value); date != nil {
+			value = date[1]
+		}
 	}
 	return string(value)
 }

@@ -78,6 +78,7 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{Unit: "line", lines: lines}
+	var ifEmpty error
 	switch {
 	case lines.startsDocument():
 		r.Unit, r.next = "item", newDocument(lines.in, &opts).next
@@ -89,13 +90,16 @@ func Open(in io.Reader, opts Options) (*Reader, error) {
 			return nil, err
 		}
 		r.next, r.Notes = t.next, t.notes
+		ifEmpty = t.ifEmpty
 	}
-	r.inspectFirstRow()
+	if empty := r.inspectFirstRow(); empty && ifEmpty != nil {
+		return nil, ifEmpty
+	}
 	return r, nil
 }
 
 // inspectFirstRow reads one row ahead, and adds the note or the warning that the row calls for.
-func (r *Reader) inspectFirstRow() {
+func (r *Reader) inspectFirstRow() (empty bool) {
 	rest := r.next
 	first, err := rest()
 	r.next = func() (Row, error) {
@@ -106,6 +110,7 @@ func (r *Reader) inspectFirstRow() {
 		r.Notes = append(r.Notes, "the file has no rows; check that the export has worked")
 	}
 	r.Warning = doubtAbout(first.Request)
+	return err == io.EOF
 }
 
 // Next returns the next row, or io.EOF after the last one. After any other error, the rest of the file is unread.

@@ -143,6 +143,26 @@ func TestTables(t *testing.T) {
 	})
 }
 
+func TestOnlyAnEmptyExportHasNoRows(t *testing.T) {
+	const dump, data = "0 !SQL dump", "0 !taken for the header"
+	check(t, map[string]file{
+		"inserts":   {text: "INSERT INTO denylist (id, jti, exp) VALUES (1, 'a', 2);\n", want: dump},
+		"pg_dump":   {text: "SET x = 0;\nCOPY public.denylist (id, jti, exp) FROM stdin;\n1\ta\t2\n\\.\n", want: dump},
+		"mysqldump": {text: "-- MySQL dump 10.13\n", want: dump},
+		"sqlite3":   {text: "BEGIN TRANSACTION;\nCREATE TABLE t(id, jti, exp);\n", want: dump},
+
+		"a scope and a UUID": {text: "jti,ab9f6c1e-58a1-4c57-9d3e-1f2a3b4c5d6e\n", want: data},
+		"a type and a token": {text: "access_token," + jwt, want: data},
+		"a user":             {text: "sub\t7\n", want: data},
+		"the last row":       {text: "a,x\nb,token\n", want: data},
+
+		"unknown columns": {text: "id,jti,type,address2,created_at\n"},
+		"psql":            {text: " id | jti \n----+-----\n(0 rows)\n"},
+		"a title":         {text: "Revoked tokens;\n;\njti;exp\n"},
+		"a title as SQL":  {text: "Insert into Rescind today\njti\na\n", want: "3 jti a"},
+	})
+}
+
 func TestColumns(t *testing.T) {
 	check(t, map[string]file{
 		"devise-jwt":         {text: "id,jti,exp\n1,a,2026-12-31 10:00:00\n", want: "2 jti a END", opts: utc},
@@ -283,6 +303,12 @@ func TestJSON(t *testing.T) {
 		"rows": {
 			text: `[{"id":1,"jti":"a","created_at":1,"exp":1798711200},{"id":2,"token":"` + jwt + `"},{"jti":{}}]`,
 			want: "1 jti a END / 2 JWT / 3 !neither",
+		},
+		"mongoexport": {
+			text: `{"_id":{"$oid":"65"},"jti":"a","expiresAt":{"$date":"2026-12-31T10:00:00.000Z"}}` + "\n" +
+				`{"jti":"b","exp":{"$date": {"$numberLong": "1798711200000"}}}` + "\n" +
+				`{"jti":"c","exp":{"$date":1798711200000}}` + "\n" + `{"jti":"d","exp":{"$date":1798711200000,"x":1}}`,
+			want: "1 jti a END / 2 jti b END / 3 jti c END / 4 !not a time",
 		},
 		"cut off":   {text: `["a","b`, want: "1 jti a / 0 !item 2"},
 		"huge item": {text: `["` + strings.Repeat("x", 1<<20+maxLine+9) + `"]`, want: "0 !1 MiB"},

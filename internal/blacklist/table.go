@@ -17,12 +17,17 @@ type table struct {
 	width     int      // how many fields a row has
 	columns   columns
 	notes     []string
+
+	// ifEmpty is the error of a table without rows whose supposed header or title may be data.
+	ifEmpty error
 }
 
 var (
 	separatorHint = regexp.MustCompile(`^"?(?i:sep)=(.)"?[,;\t]*$`)
 	verticalRow   = regexp.MustCompile(`^(-\[ RECORD \d+ \]|\*+ \d+\. row \*+)`)
 	scanCursor    = regexp.MustCompile(`^1\) "(\d+)"\s*$`)
+	sqlStatement  = regexp.MustCompile(`(?i)^\s*((insert|replace) (\w+ ){0,2}into \S+ *(\(|values|$)|` +
+		`create table (if not exists )?\S+ *(\(|$)|copy .* from stdin|-- (mysql|mariadb|postgresql database) dump)`)
 )
 
 // newTable finds the separator, the header and the columns, and leaves lines at the first row.
@@ -49,6 +54,12 @@ func newTable(lines *lines, opts *Options) (*table, error) {
 // readPreamble consumes what a tool writes before the table, and returns the separators that remain possible.
 func (t *table) readPreamble() ([]string, error) {
 	first, _ := t.firstRow()
+	for i := range lookAhead {
+		if next, _ := t.lines.peek(i); sqlStatement.MatchString(next.text) {
+			return nil, errors.New("the file is an SQL dump; export the table as CSV with a header, such as with " +
+				"psql --csv, mysql --batch or sqlite3 -header -csv")
+		}
+	}
 	second, _ := t.lines.peek(1)
 	if verticalRow.MatchString(first.text) {
 		return nil, errors.New("the file has one line for each field; export it again with one line for each row")
@@ -103,13 +114,35 @@ func (t *table) findHeader(candidates []string) bool {
 	if best == 0 {
 		return false
 	}
-	if header, _ := t.lines.peek(at); at > 0 {
+	header, _ := t.lines.peek(at)
+	if t.mayBeData(at) {
+		t.ifEmpty = fmt.Errorf("line %d is taken for the header and no rows follow it, but the file seems to hold "+
+			"data; add a header such as jti,exp as the first line, and put one entry on each line", header.number)
+	}
+	if at > 0 {
 		t.notes = append(t.notes, fmt.Sprintf("line %d is the header; the lines above it are ignored", header.number))
 	}
 	t.lines.skip(at + 1)
 	t.width = len(t.header)
 	return true
 }
+
+// mayBeData reports whether the header, or one of the lines above it, looks like a row of data.
+func (t *table) mayBeData(linesAbove int) bool {
+	for i := range linesAbove {
+		above, _ := t.lines.peek(i)
+		if fields, _ := split(above.text, t.separator); !isTitle(above.text) && !isEmpty(fields) {
+			return true
+		}
+	}
+	return slices.ContainsFunc(t.header, func(field string) bool {
+		known := field == "" || roleOf(field) != "" || isNamed(field, t.opts.IDColumn)
+		return !known && (!columnName.MatchString(field) || threeDigits.MatchString(field))
+	})
+}
+
+// threeDigits matches most random identifiers, and hardly any name of a column.
+var threeDigits = regexp.MustCompile(`\d.*\d.*\d`)
 
 func isTitle(text string) bool {
 	hasWords := strings.Contains(unquoteItem(strings.TrimSpace(text)), " ")
