@@ -71,6 +71,9 @@ func (s *suggestion) printKey(out *printer) {
 func (s *suggestion) printClaims(out *printer) {
 	e := s.entry
 	out.field("subject-claim", e.SubjectClaim, "Check that this claim is unique to a user and never changes.")
+	if other := s.sample.otherUserID(); other != "" && e.SubjectClaim == "" {
+		out.option("subject-claim: "+scalar(other), "The user is read from sub. If sub is not unique to a user, add:")
+	}
 	out.field("subject-prefix-claim", e.SubjectPrefixClaim, "Users of different kinds may have the same ID.")
 	if tenant := s.sample.first(tenantClaims...); tenant != "" && e.SubjectPrefixClaim == "" {
 		out.option("subject-prefix-claim: "+tenant, "If users of different tenants may have the same ID, add:")
@@ -94,6 +97,10 @@ func (s *suggestion) limits(verified *token.Verified) (all []string) {
 	if verified.Token.Subject == "" {
 		all = append(all, `"Log out everywhere" and suspension cannot work, because no claim was found that names the `+
 			"user. Add sub to the tokens, or set subject-claim.")
+	}
+	if s.sample.hasFixedSub() && s.entry.SubjectClaim == "" {
+		all = append(all, `The token's sub looks like a fixed word. If all users share it, "log out everywhere" logs `+
+			"out all of them. Put the user's ID into sub, or set subject-claim.")
 	}
 	if verified.Token.Session == "" {
 		all = append(all, `"Log out this device" ends only the token that is presented, not its refresh token or the `+

@@ -5,6 +5,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -118,6 +119,31 @@ func (s *sample) audiences() (all []string) {
 		}
 	}
 	return all
+}
+
+// fixedWord matches the words that applications put into sub to name the token's purpose.
+var fixedWord = regexp.MustCompile(
+	`(?i)^(access|api|auth|authentication|authorization|jwt|login|session|subject|token|user)([_ -]?(token|details))?$`)
+
+// hasFixedSub reports whether sub is probably the same for all users.
+func (s *sample) hasFixedSub() bool { return fixedWord.MatchString(s.text("sub")) }
+
+// userClaim returns the claim that most likely names the user, or "".
+func (s *sample) userClaim() string {
+	if s.hasFixedSub() {
+		return s.first(slices.Concat(userIDClaims, userNameClaims)...)
+	}
+	return s.first(subjectClaims...)
+}
+
+// otherUserID returns a claim that may hold the user's ID and differs from sub, or "".
+func (s *sample) otherUserID() string {
+	for _, path := range userIDClaims {
+		if id := s.text(path); id != "" && id != s.text("sub") {
+			return path
+		}
+	}
+	return ""
 }
 
 // identifiesUser reports whether value is also the value of a claim that may name the user.

@@ -31,10 +31,13 @@ import (
 
 // The claims in which applications put the user, the session, the tenant and the time of issue, the likeliest first.
 var (
-	subjectClaims = []string{
-		"sub", "user_id", "userId", "userID", "uid", "id", "_id", "nameid",
+	subjectClaims = slices.Concat([]string{"sub"}, userIDClaims, userNameClaims)
+	userIDClaims  = []string{
+		"user_id", "userId", "userID", "uid", "id", "_id", "nameid",
 		"http://schemas.xmlsoap.org/ws/2005/05/identity/claims/nameidentifier", "identity", "oid",
 		"sub.id", "sub.user_id", "identity.id", "user.id", "user._id", "data.user.id", "data.id", "user",
+	}
+	userNameClaims = []string{
 		"username", "user_name", "unique_name", "http://schemas.xmlsoap.org/ws/2005/05/identity/claims/name", "email",
 	}
 	sessionClaims  = []string{"sid", "session_id", "sessionId", "session_state", "origin_jti"}
@@ -151,7 +154,7 @@ func (s *suggestion) discoverable() bool {
 
 func (s *suggestion) chooseClaims() {
 	known, e := s.library.Fields, &s.entry
-	if path := cmp.Or(s.sample.first(known.SubjectClaim), s.sample.first(subjectClaims...)); path != "sub" {
+	if path := cmp.Or(s.sample.first(known.SubjectClaim), s.sample.userClaim()); path != "sub" {
 		e.SubjectClaim = path
 	}
 	if path := cmp.Or(s.sample.first(known.SessionClaim), s.sample.first(sessionClaims...)); path != "sid" {

@@ -123,6 +123,8 @@ func TestEntryAcceptsOddTokens(t *testing.T) {
 		"nested user":     {claims: `{"data":{"user":{"id":"$user"}},` + times + `}`, want: "subject-claim: data.user.id"},
 		"object in sub":   {claims: `{"sub":{"id":$user},` + times + `}`, want: "subject-claim: sub.id"},
 		"null sub":        {claims: `{"sub":null,"email":"$user@a.test",` + times + `}`, want: "subject-claim: email"},
+		"a word in sub":   {claims: `{"sub":"access","user_id":$user,` + times + `}`, want: "  subject-claim: user_id"},
+		"a second ID":     {claims: `{"sub":"$user","uid":5,` + times + `}`, want: "# subject-claim: uid"},
 		"times in quotes": {claims: `{"sub":"$user","iat":"$iat","exp":"$exp"}`, want: "lenient-claims: true"},
 		"fractions":       {claims: `{"sub":"$user","iat":$iat.25,"exp":$exp.25}`},
 		"only nbf":        {claims: `{"nameid":"$user","nbf":$iat,"exp":$exp}`, want: "issued-at-claim: nbf"},
@@ -164,6 +166,18 @@ func TestEntryAcceptsOddTokens(t *testing.T) {
 				t.Errorf("the subject is %q\n%s", subject, entry)
 			}
 		})
+	}
+}
+
+func TestHintsAboutSub(t *testing.T) {
+	for claims, want := range map[string]bool{
+		`"sub":"Auth"`: true, `"sub":"author"`: false, `"sub":"$user","user_id":$user,"email":"a@b.test"`: false,
+	} {
+		raw := mint(t, odd("", `{`+claims+`,"iat":$iat,"exp":$exp}`, 0), "")
+		entry, err := suggest.Entry(t.Context(), raw, now)
+		if err != nil || strings.Contains(entry, "subject-claim") != want {
+			t.Errorf("%s: want a hint: %v; got %v\n%s", claims, want, err, entry)
+		}
 	}
 }
 
