@@ -149,7 +149,8 @@ func TestOnlyAnEmptyExportHasNoRows(t *testing.T) {
 		"inserts":   {text: "INSERT INTO denylist (id, jti, exp) VALUES (1, 'a', 2);\n", want: dump},
 		"pg_dump":   {text: "SET x = 0;\nCOPY public.denylist (id, jti, exp) FROM stdin;\n1\ta\t2\n\\.\n", want: dump},
 		"mysqldump": {text: "-- MySQL dump 10.13\n", want: dump},
-		"sqlite3":   {text: "BEGIN TRANSACTION;\nCREATE TABLE t(id, jti, exp);\n", want: dump},
+		"sqlite3":   {text: "BEGIN TRANSACTION;\nCREATE TABLE \"deny list\"(id, jti, exp);\n", want: dump},
+		"T-SQL":     {text: "INSERT [dbo].[t] ([id], [jti]) VALUES (1, N'a')\n", want: dump},
 
 		"a scope and a UUID": {text: "jti,ab9f6c1e-58a1-4c57-9d3e-1f2a3b4c5d6e\n", want: data},
 		"a type and a token": {text: "access_token," + jwt, want: data},

@@ -26,8 +26,9 @@ var (
 	separatorHint = regexp.MustCompile(`^"?(?i:sep)=(.)"?[,;\t]*$`)
 	verticalRow   = regexp.MustCompile(`^(-\[ RECORD \d+ \]|\*+ \d+\. row \*+)`)
 	scanCursor    = regexp.MustCompile(`^1\) "(\d+)"\s*$`)
-	sqlStatement  = regexp.MustCompile(`(?i)^\s*((insert|replace) (\w+ ){0,2}into \S+ *(\(|values|$)|` +
-		`create table (if not exists )?\S+ *(\(|$)|copy .* from stdin|-- (mysql|mariadb|postgresql database) dump)`)
+	sqlStatement  = regexp.MustCompile(`(?i)^\s*((insert|replace) (\w+ ){0,2}into ("[^"]+"|\S+) *(\(|values|$)|` +
+		`create table (if not exists )?("[^"]+"|\S+) *(\(|$)|insert \[|copy .* from stdin|` +
+		`-- (mysql|mariadb|postgresql database) dump)`)
 )
 
 // newTable finds the separator, the header and the columns, and leaves lines at the first row.
