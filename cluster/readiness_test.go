@@ -166,7 +166,8 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 		r.revoke(0, "x", rescind.AckAll)
 		cfg := r.cfgs[0]
 		cfg.Name, cfg.DataDir, cfg.Key = "stranger", t.TempDir(), bytes.Repeat([]byte{2}, 32)
-		cfg.JoinTimeout, cfg.Bootstrap = 300*time.Millisecond, true
+		// The node rightly bootstraps if it hears nobody within the timeout, so a busy machine needs a long one.
+		cfg.JoinTimeout, cfg.Bootstrap = 5*time.Second, true
 		if gossip {
 			cfg.Gossip = &Gossip{Bind: "127.0.0.1:0", Join: []string{r.nodes[0].GossipAddr()}}
 		}
@@ -183,7 +184,7 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 		await(t, "counted on both sides", func() bool {
 			return n.Status().Counters.Refused > 0 && r.nodes[0].Status().Counters.Refused > 0
 		})
-		await(t, "the join timeout is over", func() bool { return steady()-n.started > 2*cfg.JoinTimeout })
+		await(t, "the join timeout is over", func() bool { return steady()-n.started > cfg.JoinTimeout+time.Second })
 		if v := n.Check(tokenOf("x")); v == rescind.Valid || n.Status().Ready {
 			t.Errorf("%v for a revoked token, ready: %v", v, n.Status().Ready)
 		}
