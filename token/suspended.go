@@ -16,7 +16,7 @@ type SuspensionChecker interface {
 	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 }
 
-var errSuspended = refuse(problem.SubjectSuspended, "revocation", "the token's subject is suspended")
+var errSuspended = refuse(problem.ErrSubjectSuspended, "revocation", "the token's subject is suspended")
 
 // suspended reports whether checker knows the token's subject to be suspended, under any of its names.
 func (v *Verified) suspended(checker any) bool {

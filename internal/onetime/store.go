@@ -125,7 +125,7 @@ func (c *Config) validate() error {
 
 // ErrMayNotSync: the server is not known to sync what it acknowledges, see
 // Config.DangerouslyAssumeSync.
-var ErrMayNotSync = errors.New("Rescind cannot check that the NATS servers sync each write, and without that a " +
+var ErrMayNotSync = errors.New("a node cannot check that the NATS servers sync each write, and without that a " +
 	"power failure can let a one-time token be used twice; set sync_interval: always on every server and then set " +
 	"one-time.dangerously-assume-sync, or use a node's embedded server")
 

@@ -25,7 +25,7 @@ var (
 		"or wait for revocations to expire")
 
 	// ErrMayNotSync: the servers are not known to sync what they acknowledge.
-	ErrMayNotSync = errors.New("Rescind cannot check that the NATS servers sync each write, and without that a power " +
+	ErrMayNotSync = errors.New("a node cannot check that the NATS servers sync each write, and without that a power " +
 		"failure can lose acknowledged revocations; set sync_interval: always on every server, then set " +
 		"store.dangerously-assume-sync")
 

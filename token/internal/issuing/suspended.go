@@ -8,7 +8,7 @@ import (
 // checkSuspended returns an error that matches rescind.ErrSuspended if subject is suspended.
 func (i *Issuer) checkSuspended(subject string) error {
 	if _, suspended := names.SuspendedUntil(i.Config.Checker, i.Config.Issuer, subject); suspended {
-		return i.tokens.Refuse(problem.SubjectSuspended, "revocation", "the subject is suspended")
+		return i.tokens.Refuse(problem.ErrSubjectSuspended, "revocation", "the subject is suspended")
 	}
 	return nil
 }
