@@ -27,6 +27,8 @@
 // it covers tokens whenever they were issued, as revocations of tokens and
 // sessions do, else 32; the table is at most 7/8 full; and 13 bits in the
 // filter. Neither holds pointers, so garbage collection passes over them.
+// Fuller tables would save about 4 bytes a record, but make checks and
+// additions much slower.
 //
 // # How it changes
 //

@@ -54,8 +54,12 @@ type file struct {
 func check(t *testing.T, files map[string]file) {
 	t.Helper()
 	for name, f := range files {
+		inPieces := iotest.OneByteReader
+		if len(f.text) > 1<<20 { // single bytes would take minutes under the race detector
+			inPieces = iotest.HalfReader
+		}
 		for _, in := range []io.Reader{
-			strings.NewReader(f.text), iotest.OneByteReader(strings.NewReader("\uFEFF" + f.text)),
+			strings.NewReader(f.text), inPieces(strings.NewReader("\uFEFF" + f.text)),
 			strings.NewReader(strings.ReplaceAll(f.text, "\n", "\r\n")),
 		} {
 			got, want := rowsOf(t, in, f.opts), strings.Split(f.want, " / ")
