@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Two nodes were told different things of one subject. In whatever order the
 // records meet, what is left refuses what either of them refused.
 func ExampleRecord_Join() {
 	noon := rescind.MillisOf(time.Date(2026, 11, 26, 12, 0, 0, 0, time.UTC))
-	d := layout.MakeDigest(rescind.ScopeSub, 1, 2) // nodes make it from the key
+	d := recordfmt.MakeDigest(rescind.ScopeSub, 1, 2) // nodes make it from the key
 	here := rescind.Record{Digest: d, IssuedBefore: noon, ExpiresAt: noon.Add(2 * time.Hour)}
 	there := rescind.Record{Digest: d, IssuedBefore: noon.Add(time.Minute), ExpiresAt: noon.Add(time.Hour)}
 

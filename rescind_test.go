@@ -9,13 +9,13 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 func recordGen() *rapid.Generator[rescind.Record] {
 	return rapid.Custom(func(t *rapid.T) rescind.Record {
 		return rescind.Record{
-			Digest: layout.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"),
+			Digest: recordfmt.MakeDigest(rapid.SampledFrom([]rescind.Scope{1, 2, 3, 4, 5, 6}).Draw(t, "scope"),
 				rapid.Uint64().Draw(t, "hi"), rapid.Uint64().Draw(t, "lo")),
 			IssuedBefore: rescind.Millis(rapid.Int64Min(0).Draw(t, "before")),
 			ExpiresAt:    rescind.Millis(rapid.Int64Min(0).Draw(t, "expires")),
@@ -46,21 +46,21 @@ func TestRecordSurvivesItsBinaryForm(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := recordGen().Draw(t, "record")
 		b := r.Append(nil)
-		got, err := layout.RecordOf(b)
-		if err != nil || got != r || len(b) != layout.RecordSize {
+		got, err := recordfmt.Decode(b)
+		if err != nil || got != r || len(b) != recordfmt.Size {
 			t.Fatalf("%v comes back as %v, %v", r, got, err)
 		}
 	})
 }
 
 func FuzzRecordOf(f *testing.F) {
-	f.Add(rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: 3, ExpiresAt: 4}.Append(nil))
-	f.Add(make([]byte, layout.RecordSize))
+	f.Add(rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeSub, 1, 2), IssuedBefore: 3, ExpiresAt: 4}.Append(nil))
+	f.Add(make([]byte, recordfmt.Size))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if len(b) < layout.RecordSize {
+		if len(b) < recordfmt.Size {
 			return
 		}
-		if r, err := layout.RecordOf(b); err == nil && !bytes.Equal(r.Append(nil), b[:layout.RecordSize]) {
+		if r, err := recordfmt.Decode(b); err == nil && !bytes.Equal(r.Append(nil), b[:recordfmt.Size]) {
 			t.Errorf("%x reads as %v", b, r)
 		}
 	})

@@ -5,14 +5,14 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // A use covers its token for good, is not a time, and two of them differ.
 func TestUseCoversItsToken(t *testing.T) {
 	now := rescind.MillisOf(time.Now())
-	digest := layout.MakeDigest(rescind.ScopeJTI, 1, 2)
-	use := rescind.Use{At: now, Node: layout.NodeOf(0xfedcba9876543210)}
+	digest := recordfmt.MakeDigest(rescind.ScopeJTI, 1, 2)
+	use := rescind.Use{At: now, Node: recordfmt.NodeOf(0xfedcba9876543210)}
 	r := rescind.Record{Digest: digest, IssuedBefore: use.IssuedBefore()}
 	if got, ok := r.Use(); !ok || got != use {
 		t.Errorf("%+v became %+v", use, got)
@@ -35,12 +35,12 @@ func TestUseCoversItsToken(t *testing.T) {
 
 func TestRevocationsAreNoUses(t *testing.T) {
 	for _, before := range []rescind.Millis{0, rescind.MillisOf(time.Now()), rescind.Ever} {
-		if _, ok := (rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 2), IssuedBefore: before}).Use(); ok {
+		if _, ok := (rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 2), IssuedBefore: before}).Use(); ok {
 			t.Errorf("%d passes for a use", before)
 		}
 	}
 	if _, ok := (rescind.Record{
-		Digest:       layout.MakeDigest(rescind.ScopeSub, 1, 2),
+		Digest:       recordfmt.MakeDigest(rescind.ScopeSub, 1, 2),
 		IssuedBefore: rescind.Use{At: rescind.MillisOf(time.Now())}.IssuedBefore(),
 	}).Use(); ok {
 		t.Error("a subject can be used")

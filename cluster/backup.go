@@ -8,10 +8,9 @@ import (
 
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/internal/acks"
-	"rescind/internal/backup"
 	"rescind/internal/keys"
-	"rescind/internal/sharedlog"
+	"rescind/internal/storage/backup"
+	"rescind/internal/storage/sharedlog"
 )
 
 // Restored says what became of a backup.
@@ -118,13 +117,13 @@ func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
 // readmit puts records into the set and this node's stream, and waits until all
 // are durable.
 func (n *Node) readmit(ctx context.Context, records []rescind.Record) error {
-	waiters := make([]*acks.Waiter, 0, len(records))
+	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
 		joined, err := n.readmitOne(rec)
 		if err != nil {
 			return err
 		}
-		w := acks.NewWaiter(time.Now(), rescind.AckLocal, nil)
+		w := newAckWaiter(time.Now(), rescind.AckLocal, nil)
 		if err := n.propose(ctx, joined, w); err != nil {
 			return err
 		}

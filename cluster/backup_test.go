@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/backup"
+	"rescind/internal/storage/backup"
 )
 
 // backedUp returns a backup of a node and how many revocations are in it.

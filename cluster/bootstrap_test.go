@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/store"
+	"rescind/internal/recordfmt"
+	"rescind/internal/storage/diskstore"
 )
 
 // BenchmarkBootstrap measures how long an empty node takes until it is ready
@@ -52,10 +52,10 @@ func fill(b *testing.B, s durable, n int) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	now := rescind.MillisOf(time.Now())
 	for n > 0 {
-		batch := store.Batch{Records: make([]rescind.Record, min(n, 10_000))}
+		batch := diskstore.Batch{Records: make([]rescind.Record, min(n, 10_000))}
 		for i := range batch.Records {
 			batch.Records[i] = rescind.Record{
-				Digest:       layout.MakeDigest(rescind.ScopeJTI, rng.Uint64(), rng.Uint64()),
+				Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, rng.Uint64(), rng.Uint64()),
 				IssuedBefore: rescind.Ever,
 				ExpiresAt:    now.Add(time.Hour + time.Duration(rng.Int64N(int64(23*time.Hour)))),
 			}

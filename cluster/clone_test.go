@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/internal/keys"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // TestClonedFolderDoesNotFlap: of two processes that run from copies of one folder, the one
@@ -65,7 +65,7 @@ func TestClonedFolderDoesNotFlap(t *testing.T) {
 	}
 	for range 3 {
 		again, err := start(dir, second.GossipAddr())
-		if !errors.Is(err, store.ErrSuperseded) {
+		if !errors.Is(err, diskstore.ErrSuperseded) {
 			t.Fatalf("started again: %v, %v", again != nil, err)
 		}
 	}
@@ -116,7 +116,7 @@ func TestRestoredWhileTheClockWasBehind(t *testing.T) {
 	}
 	tomorrow := func() time.Time { return time.Now().Add(24 * time.Hour) }
 	check := keyCheckOf(keys.OfDigests(other.cfg.Key, other.cfg.Cluster))
-	s, err := store.Open(dir, store.Options{KeyCheck: check, Now: tomorrow, Logger: quiet})
+	s, err := diskstore.Open(dir, diskstore.Options{KeyCheck: check, Now: tomorrow, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}

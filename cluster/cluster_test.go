@@ -17,13 +17,13 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/natstest"
-	"rescind/internal/parallel"
-	"rescind/internal/process"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/proc"
 )
 
 func TestMain(m *testing.M) {
-	parallel.Tests(6)
+	fixtures.RunInParallel(6)
 	goleak.VerifyTestMain(m, append(natstest.Leftovers,
 		// memberlist's push/pull trigger sleeps for a random time before it
 		// sees that it has been stopped.
@@ -467,7 +467,7 @@ func TestCheckDoesNotAllocate(t *testing.T) {
 // freeAddr returns an address that can be listened at again after a stop: the kernel gives its port to nobody else.
 func freeAddr(t testing.TB) string {
 	t.Helper()
-	addr, err := process.FreeAddr()
+	addr, err := proc.FreeAddr()
 	if err != nil {
 		t.Fatal(err)
 	}

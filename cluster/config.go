@@ -15,9 +15,9 @@ import (
 
 	"rescind"
 	"rescind/internal/keys"
-	"rescind/internal/natslogin"
-	"rescind/internal/onetime"
+	"rescind/internal/natsconn"
 	"rescind/internal/replica"
+	"rescind/internal/storage/onetime"
 )
 
 // Config says what a node is part of. Only DataDir is required, or SharedLog and
@@ -236,8 +236,8 @@ type NATSServer interface {
 	Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error)
 }
 
-func (n *NATS) login() natslogin.Login {
-	return natslogin.Login{
+func (n *NATS) login() natsconn.Login {
+	return natsconn.Login{
 		CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User, PasswordFile: n.PasswordFile,
 		CAFile: n.CAFile, CertFile: n.CertFile, KeyFile: n.KeyFile, TLS: n.TLS, Like: n.Conn,
 	}

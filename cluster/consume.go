@@ -8,12 +8,11 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport"
-	"rescind/internal/acks"
 	"rescind/internal/keys"
-	"rescind/internal/layout"
-	"rescind/internal/natslogin"
-	"rescind/internal/onetime"
-	"rescind/internal/seldom"
+	"rescind/internal/natsconn"
+	"rescind/internal/recordfmt"
+	"rescind/internal/storage/onetime"
+	"rescind/internal/telemetry"
 )
 
 // Consume uses up a one-time token whose signature and times have been
@@ -49,7 +48,7 @@ func (n *Node) countUse(err error) error {
 		n.counters.ConsumeRefused.Add(1)
 	case errors.Is(err, rescind.ErrUndecided):
 		n.strict.useFailed()
-		if c := n.counters.ConsumeUndecided.Add(1); seldom.Log(c) {
+		if c := n.counters.ConsumeUndecided.Add(1); telemetry.ShouldLog(c) {
 			n.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
 		}
 	}
@@ -111,7 +110,7 @@ func (n *Node) useOf(t *rescind.Token, now time.Time) (rescind.Record, rescind.U
 
 func (n *Node) usable(t rescind.Token, d rescind.Digest) error { return n.replica.Usable(&t, d) }
 
-func (n *Node) useNode() uint32 { return layout.NodeOf(n.store.Identity().Origin) }
+func (n *Node) useNode() uint32 { return recordfmt.NodeOf(n.store.Identity().Origin) }
 
 // claim asks the shared store. A use that lost may be the first that this node
 // hears of the winner's, whose node may have died before it could tell.
@@ -169,7 +168,7 @@ func (n *Node) enterUse(
 
 // keepUse makes a use durable here and spreads it.
 func (n *Node) keepUse(ctx context.Context, start time.Time, record rescind.Record) error {
-	w := acks.NewWaiter(start, rescind.AckLocal, nil)
+	w := newAckWaiter(start, rescind.AckLocal, nil)
 	if err := n.propose(ctx, record, w); err != nil {
 		return err
 	}
@@ -203,7 +202,7 @@ func (n *Node) openOneTime(nats transport.NATSConfig) error {
 	store, err := onetime.Open(onetime.Config{
 		Cluster: n.cfg.Cluster, URL: nats.URL, Login: nats.Login,
 		Domain: domain, Buckets: c.Buckets, Replicas: c.Replicas,
-		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
+		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: keys.Check(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), Now: n.cfg.Now, Logger: n.log,
 		Knows: func(d rescind.Digest) bool { _, found := n.set.Lookup(d); return found },
 	})

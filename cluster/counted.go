@@ -3,8 +3,6 @@ package cluster
 import (
 	"strings"
 
-	"rescind/internal/acks"
-
 	"rescind"
 )
 
@@ -16,7 +14,7 @@ import (
 // it, since one that left, and came back out of reach, is in nobody's bound. For all
 // and majority a member must have been met at least, and of the seeds that a node is
 // told, half: nobody is not all.
-func (n *Node) onceCounted(w *acks.Waiter, ack rescind.Ack) {
+func (n *Node) onceCounted(w *ackWaiter, ack rescind.Ack) {
 	if n.uncounted(ack) == "" && !n.floored(ack) {
 		return
 	}
@@ -24,7 +22,7 @@ func (n *Node) onceCounted(w *acks.Waiter, ack rescind.Ack) {
 	if n.floored(ack) && ack == rescind.AckMajority {
 		floor = n.cfg.majorityOfSeeds()
 	}
-	w.Need = func(w *acks.Waiter) bool { return n.uncounted(ack) == "" && len(w.By) >= floor && enough(w) }
+	w.Need = func(w *ackWaiter) bool { return n.uncounted(ack) == "" && len(w.By) >= floor && enough(w) }
 }
 
 // floored reports whether the seeds are the least that must acknowledge.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // diskLag is for how much longer than memory the disk keeps what has lapsed, in
@@ -21,7 +21,7 @@ const diskLag = 6 * time.Hour
 const firstDrop = time.Second
 
 // diskClock decides by which time the disk drops what memory has forgotten.
-type diskClock struct{ store.Clock }
+type diskClock struct{ diskstore.Clock }
 
 // turn notes that by now memory forgets what lapsed at lapsing, so long after the
 // turn before, and returns the time by which the disk drops; 0: it drops nothing.
@@ -39,7 +39,7 @@ func (c *diskClock) turn(lapsing rescind.Millis, elapsed time.Duration) (drop re
 // loadWithClock fills the set, and returns the stored clock. The node does not know yet whether this machine's
 // clock is right. Records that expired in an earlier process run stay on disk for a while, and are loaded only if
 // the clock has been set back since.
-func (n *Node) loadWithClock(ctx context.Context) ([]store.Watermark, store.Clock, error) {
+func (n *Node) loadWithClock(ctx context.Context) ([]diskstore.Watermark, diskstore.Clock, error) {
 	clock, err := n.store.Clock()
 	if err != nil {
 		return nil, clock, err
@@ -86,9 +86,9 @@ func (n *Node) shareClock() {
 	if n.shared == nil {
 		return
 	}
-	var c store.Clock
+	var c diskstore.Clock
 	if v := n.view.Load(); v.trusted {
-		c = store.Clock{Confirmed: v.lapsing, Trials: string(v.trials.Encode())}
+		c = diskstore.Clock{Confirmed: v.lapsing, Trials: string(v.trials.Encode())}
 	}
 	_ = n.shared.KeepClock(c) // it never fails
 }

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // TestDiskDropsLater: the disk drops hours of running after memory, and what memory
@@ -29,7 +29,7 @@ func TestDiskDropsLater(t *testing.T) {
 		t.Errorf("the disk is %v behind memory", lag)
 	}
 	for range 5 { // a start goes on where the last life ended
-		c = diskClock{store.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
+		c = diskClock{diskstore.Clock{Confirmed: c.Confirmed, Waiting: c.Waiting, Waited: c.Waited}}
 		at, _ = run(&c, at, time.Hour)
 	}
 	before := at

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // DoubleUse says that two nodes have accepted the same one-time token, which
@@ -230,7 +230,7 @@ func (n *Node) nameOf(node uint32) string {
 	}
 	if v := n.view.Load(); v != nil {
 		for _, m := range v.members {
-			if layout.NodeOf(uint64(m.Origin)) == node {
+			if recordfmt.NodeOf(uint64(m.Origin)) == node {
 				return m.Name
 			}
 		}

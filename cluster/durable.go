@@ -6,19 +6,19 @@ import (
 
 	"rescind"
 	"rescind/internal/keys"
-	"rescind/internal/natslogin"
-	"rescind/internal/sharedlog"
-	"rescind/internal/store"
+	"rescind/internal/natsconn"
+	"rescind/internal/storage/diskstore"
+	"rescind/internal/storage/sharedlog"
 )
 
 // durable is where records are kept: this node's disk, or the shared log. What
 // Commit has returned nil for, Load yields after a kill of every node.
 type durable interface {
-	Identity() store.Identity
-	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error)
-	Commit(ctx context.Context, b store.Batch) error
+	Identity() diskstore.Identity
+	Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error)
+	Commit(ctx context.Context, b diskstore.Batch) error
 	Drop(ctx context.Context, now rescind.Millis) error
-	Stats() store.Stats
+	Stats() diskstore.Stats
 
 	// Supersede notes durably that another process has gone on from a copy.
 	Supersede() error
@@ -27,11 +27,11 @@ type durable interface {
 	BeginAbove(epoch uint64) error
 
 	// Notes returns what Commit was given of members.
-	Notes() ([]store.Note, error)
+	Notes() ([]diskstore.Note, error)
 
 	// Clock returns what KeepClock stored, or something older. With the shared log, call it after Load.
-	Clock() (store.Clock, error)
-	KeepClock(c store.Clock) error
+	Clock() (diskstore.Clock, error)
+	KeepClock(c diskstore.Clock) error
 
 	// Trouble says why Commit does not return, if that may end by itself. changed
 	// is closed when that is no longer the answer.
@@ -42,13 +42,13 @@ type durable interface {
 
 // disk is a data folder. It is read and written without regard to contexts,
 // because a write that was begun can't be taken back.
-type disk struct{ *store.Store }
+type disk struct{ *diskstore.Store }
 
-func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]store.Watermark, error) {
+func (d disk) Load(_ context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error) {
 	return d.Store.Load(now, yield)
 }
 
-func (d disk) Commit(_ context.Context, b store.Batch) error { return d.Store.Commit(b) }
+func (d disk) Commit(_ context.Context, b diskstore.Batch) error { return d.Store.Commit(b) }
 
 func (d disk) Drop(_ context.Context, now rescind.Millis) error { return d.Store.Drop(now) }
 
@@ -66,7 +66,7 @@ func (logStore) BeginAbove(uint64) error { return nil }
 
 // Notes returns nothing: a node without a disk is a new origin at each start, and hears
 // of the others from those that run.
-func (logStore) Notes() ([]store.Note, error) { return nil, nil }
+func (logStore) Notes() ([]diskstore.Note, error) { return nil, nil }
 
 // keyCheckOf tells, in what is stored, which digests it holds.
 func keyCheckOf(digestKey [32]byte) [16]byte { return keys.Check(digestKey) }
@@ -75,7 +75,7 @@ func keyCheckOf(digestKey [32]byte) [16]byte { return keys.Check(digestKey) }
 // tells which cluster and key they belong to.
 func (n *Node) openStore(keyCheck [16]byte) error {
 	if n.cfg.SharedLog == nil {
-		s, err := store.Open(n.cfg.DataDir, store.Options{
+		s, err := diskstore.Open(n.cfg.DataDir, diskstore.Options{
 			KeyCheck: keyCheck, LegacyKeyCheck: n.cfg.legacyKeyCheck(), Logger: n.log,
 		})
 		if err != nil {
@@ -92,7 +92,7 @@ func (n *Node) openStore(keyCheck [16]byte) error {
 	n.shared, err = sharedlog.Open(sharedlog.Config{
 		Cluster: n.cfg.Cluster, URL: n.natsURL(), Login: n.cfg.NATS.login(),
 		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
-		SyncingServer: natslogin.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
+		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
 		KeyCheck: keyCheck, LegacyKeyCheck: n.cfg.legacyKeyCheck(),
 		Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: n.log,
 	})

@@ -12,8 +12,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/decision"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // Followers configures the feed, by which nodes that only check tokens hold the
@@ -190,8 +189,8 @@ func (f forFollowers) write(ctx context.Context, w *follow.Write) (rescind.Recei
 	if w.Administrator {
 		ctx = rescind.AsAdministrator(ctx)
 	}
-	if decision.Is(w.Record) && !legacy.Is(w.Record) && !legacy.Is(decision.Of(w.Record).Revocation()) {
-		return f.n.decide(ctx, fromFollowers, decision.Of(w.Record), w.Ack)
+	if recordfmt.IsDecision(w.Record) && !recordfmt.IsLegacy(w.Record) && !recordfmt.IsLegacy(recordfmt.DecisionOf(w.Record).Revocation()) {
+		return f.n.decide(ctx, fromFollowers, recordfmt.DecisionOf(w.Record), w.Ack)
 	}
 	if err := f.checkTimes(w.Record, f.n.cfg.Now()); err != nil {
 		return rescind.Receipt{}, err
@@ -210,7 +209,7 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
-	case legacy.Is(r): // storing a legacy record would shut out the nodes of earlier releases
+	case recordfmt.IsLegacy(r): // storing a legacy record would shut out the nodes of earlier releases
 		return &rescind.InvalidError{Field: "digest",
 			Problem: "has issuer bits that are reserved for the first release"}
 	case r.ExpiresAt > most:
@@ -280,7 +279,7 @@ func (f forFollowers) usable(u *follow.Use) error {
 	able := f.n.usable(rescind.Token{}, u.Digests[0]) // before the set is asked, see Check
 	for i, d := range u.Digests {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
-			d = legacy.Convert(d)
+			d = recordfmt.ToLegacy(d)
 		}
 		held, found := f.n.set.InEffect(d)
 		if !found || !held.Covers(u.IssuedAt) {

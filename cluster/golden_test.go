@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/golden"
+	"rescind/internal/testing/fixtures"
 )
 
 // goldenDay is when the golden files are written and read, so that nothing in them expires.
@@ -51,7 +51,7 @@ func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
 // three members become ready only if they also understand what their folders say of the members.
 func TestGoldenFolderAndBackup(t *testing.T) {
 	t.Parallel()
-	golden.Stored(t, func(t *testing.T, dir string) {
+	fixtures.GoldenStored(t, func(t *testing.T, dir string) {
 		r := goldenRig(t, dir, 3, goldenDay)
 		mustConsume(t, r.nodes[0], goldenOneTime, rescind.Available)
 		for scope, token := range goldenTokens {

@@ -7,7 +7,7 @@ import (
 	"rescind"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 func followed(c *Config) { c.Followers = &Followers{Listen: "127.0.0.1:0"} }
@@ -16,7 +16,7 @@ func followed(c *Config) { c.Followers = &Followers{Listen: "127.0.0.1:0"} }
 // member again. The follower must accept that member, and must still refuse one of another cluster.
 func outlast(t *testing.T, r *rig, history func()) {
 	t.Helper()
-	way, err := link.New(link.Config{To: r.nodes[0].FollowAddr()})
+	way, err := netfault.NewLink(netfault.Config{To: r.nodes[0].FollowAddr()})
 	if err != nil {
 		t.Fatal(err)
 	}

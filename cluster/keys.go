@@ -7,7 +7,7 @@ import (
 
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
-	"rescind/internal/sharedlog"
+	"rescind/internal/storage/sharedlog"
 	"rescind/internal/userfile"
 )
 

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/backup"
 	"rescind/internal/keys"
-	"rescind/internal/store"
+	"rescind/internal/storage/backup"
+	"rescind/internal/storage/diskstore"
 )
 
 func transportKeys(ks ...byte) (keys [][]byte) {
@@ -177,7 +177,7 @@ func TestChangedKeyAndTheSharedLog(t *testing.T) {
 		until := rescind.MillisOf(time.Now().Add(time.Hour))
 		written++
 		records := []rescind.Record{{Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: until}}
-		must(0, old.store.Commit(t.Context(), store.Batch{Records: records, Own: written}))
+		must(0, old.store.Commit(t.Context(), diskstore.Batch{Records: records, Own: written}))
 	}
 	write("before")
 	r.cfgs[0].Key = changed(leaked, 3)

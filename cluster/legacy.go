@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/keys"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // This file holds what a member does about legacy records (see package legacy) beyond storing and
@@ -31,7 +31,7 @@ func (n *Node) legacyBlindMembers() (names []string) {
 
 // checkRestorable refuses legacy records while a running member would go on accepting their tokens.
 func (n *Node) checkRestorable(records []rescind.Record) error {
-	if !legacy.Any(records) {
+	if !recordfmt.AnyLegacy(records) {
 		return nil
 	}
 	if names := n.legacyBlindMembers(); len(names) > 0 {

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 func TestLegacyRecordsAreNotRestoredBesideOlderMembers(t *testing.T) {
@@ -19,7 +19,7 @@ func TestLegacyRecordsAreNotRestoredBesideOlderMembers(t *testing.T) {
 	if err := n.checkRestorable(records); err != nil {
 		t.Errorf("current records are refused: %v", err)
 	}
-	legacy.ConvertAll(records)
+	recordfmt.AllToLegacy(records)
 	if err := n.checkRestorable(records); err == nil || !strings.Contains(err.Error(), "the members older cannot") {
 		t.Errorf("got %v, want an error that names the older member alone", err)
 	}

@@ -6,7 +6,7 @@ import (
 
 	"rescind/gossip"
 	"rescind/gossip/transport"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // messageFrame is what a message of records has beside them: the seal, the header,
@@ -44,7 +44,7 @@ func (n *Node) recordsTo(to transport.Node) int {
 	if most == 0 {
 		return 0
 	}
-	return max(1, (most-messageFrame)/layout.RecordSize)
+	return max(1, (most-messageFrame)/recordfmt.Size)
 }
 
 // stuck says why the transfer of the state does not end, if it gets no answer.
@@ -60,7 +60,7 @@ func (l *loop) stuck() []Reason {
 	text := fmt.Sprintf("the transfer of revocations is stalled: %s did not answer %d requests, the latest for %d "+
 		"records (%d bytes); small messages arrive but large ones do not, so check for an MTU mismatch or a firewall "+
 		"that allows UDP but blocks TCP",
-		name, t.Unanswered, t.Portion, t.Portion*layout.RecordSize)
+		name, t.Unanswered, t.Portion, t.Portion*recordfmt.Size)
 	for _, c := range l.node.transports {
 		if s := c.Status(); s.Largest > 0 && s.Largest < transport.MaxMessage {
 			text += fmt.Sprintf("; %s accepts messages of at most %d bytes (max_payload of the NATS "+

@@ -11,11 +11,10 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/acks"
 	"rescind/internal/identity"
 	"rescind/internal/replica"
-	"rescind/internal/stages"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -28,7 +27,7 @@ const (
 // proposal is a revocation on its way into this node's stream.
 type proposal struct {
 	record rescind.Record
-	waiter *acks.Waiter
+	waiter *ackWaiter
 }
 
 // run loads the disk and then owns the core until ctx ends.
@@ -76,13 +75,13 @@ func (n *Node) run(ctx context.Context) {
 }
 
 // load fills the set from the store. Somebody may watch a token since before its record was there.
-func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Watermark, error) {
+func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]diskstore.Watermark, error) {
 	if d, ok := n.store.(disk); ok {
 		watermarks, err := d.LoadShards(lapsed, func(shard []rescind.Record) {
 			n.set.MergeAll(shard, n.replica.Watches.Fire)
 		})
 		if withdrawals := n.set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-			err = d.Commit(ctx, store.Batch{Records: withdrawals}) // so that those of an older version come first, too
+			err = d.Commit(ctx, diskstore.Batch{Records: withdrawals}) // so that those of an older version come first, too
 		}
 		return watermarks, err
 	}
@@ -92,7 +91,7 @@ func (n *Node) load(ctx context.Context, lapsed rescind.Millis) ([]store.Waterma
 }
 
 func (n *Node) newCore(
-	watermarks []store.Watermark, notes []store.Note, clock store.Clock, members *gossip.Membership,
+	watermarks []diskstore.Watermark, notes []diskstore.Note, clock diskstore.Clock, members *gossip.Membership,
 ) *gossip.Core {
 	id := n.store.Identity()
 	if n.cfg.alone() {
@@ -143,28 +142,28 @@ func (n *Node) writeCommits(ctx context.Context) {
 // several; the last one holds the numbers and watermarks that say so.
 func (n *Node) write(ctx context.Context, c *gossip.Commit) error {
 	b := n.batch(c)
-	for len(b.Records) > store.MaxBatch {
-		if err := n.store.Commit(ctx, store.Batch{Records: b.Records[:store.MaxBatch]}); err != nil {
+	for len(b.Records) > diskstore.MaxBatch {
+		if err := n.store.Commit(ctx, diskstore.Batch{Records: b.Records[:diskstore.MaxBatch]}); err != nil {
 			return err
 		}
-		b.Records = b.Records[store.MaxBatch:]
+		b.Records = b.Records[diskstore.MaxBatch:]
 	}
 	return n.store.Commit(ctx, b)
 }
 
 // batch gives each record the times that the set holds by now, so that the
 // disk keeps the join whatever the order of writes.
-func (n *Node) batch(c *gossip.Commit) store.Batch {
-	b := store.Batch{Own: c.Own, Records: c.Records, Complete: c.Complete, Founder: uint64(c.Founder)}
+func (n *Node) batch(c *gossip.Commit) diskstore.Batch {
+	b := diskstore.Batch{Own: c.Own, Records: c.Records, Complete: c.Complete, Founder: uint64(c.Founder)}
 	b.Filling = !n.ready.Load() && !c.Complete
 	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
-		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
+		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: diskstore.Position(at)})
 	}
 	for o, m := range c.Notes {
 		b.Notes = append(
 			b.Notes,
-			store.Note{Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave},
+			diskstore.Note{Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave},
 		)
 	}
 	if c.Roll != nil {
@@ -381,7 +380,7 @@ func (l *loop) propose() {
 	if len(l.taken) == 0 {
 		return
 	}
-	stages.Mark(l.node.cfg.Name, stages.Taken)
+	telemetry.MarkStage(l.node.cfg.Name, telemetry.Taken)
 	records := make([]rescind.Record, len(l.taken))
 	for i, p := range l.taken {
 		records[i] = p.record

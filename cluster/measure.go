@@ -7,9 +7,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/acks"
-	"rescind/internal/layout"
-	"rescind/internal/timing"
+	"rescind/internal/recordfmt"
+	"rescind/internal/telemetry"
 )
 
 // delayBounds are the buckets of the staleness bound, of which some 350 ms are
@@ -23,14 +22,14 @@ var delayBounds = []time.Duration{
 
 // measured are the distributions that a node keeps.
 type measured struct {
-	window    *timing.Histogram // of all peers together; see ackTracker for each
-	staleness *timing.Histogram // the bound, looked at every stalenessEvery
-	gaps      *timing.Histogram // from a gap in a peer's stream to its end
+	window    *telemetry.Histogram // of all peers together; see ackTracker for each
+	staleness *telemetry.Histogram // the bound, looked at every stalenessEvery
+	gaps      *telemetry.Histogram // from a gap in a peer's stream to its end
 }
 
 func newMeasured() measured {
 	return measured{
-		window: timing.New(acks.WindowBounds), staleness: timing.New(delayBounds), gaps: timing.New(delayBounds),
+		window: telemetry.NewHistogram(ackWindowBounds), staleness: telemetry.NewHistogram(delayBounds), gaps: telemetry.NewHistogram(delayBounds),
 	}
 }
 
@@ -55,7 +54,7 @@ type gaps map[gossip.Origin]time.Duration
 
 // look counts the gaps that have ended. One of a member that is no longer listed
 // is forgotten: it has not ended.
-func (g gaps) look(now time.Duration, members []gossip.Member, ended *timing.Histogram) {
+func (g gaps) look(now time.Duration, members []gossip.Member, ended *telemetry.Histogram) {
 	if len(g) > 0 {
 		listed := make(map[gossip.Origin]bool, len(members))
 		for _, m := range members {
@@ -84,7 +83,7 @@ type counters struct {
 	Counts[atomic.Uint64]
 	nextVersion atomic.Uint64 // only paces the log
 
-	accepted [layout.NumScopes]atomic.Uint64 // parts of revoked, by scope
+	accepted [recordfmt.NumScopes]atomic.Uint64 // parts of revoked, by scope
 
 	revokeRefused, consumeDenied refusals
 }
@@ -101,7 +100,7 @@ func (c *counters) first(via string, records int) {
 
 // byScope returns how many revocations were accepted of each scope.
 func (c *counters) byScope() map[rescind.Scope]uint64 {
-	accepted := make(map[rescind.Scope]uint64, layout.NumScopes)
+	accepted := make(map[rescind.Scope]uint64, recordfmt.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		accepted[scope] = c.accepted[scope].Load()
 	}

@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/timing"
+	"rescind/internal/telemetry"
 )
 
 func TestStatusMeasures(t *testing.T) {
@@ -46,7 +46,7 @@ func TestStatusMeasures(t *testing.T) {
 func TestGapsAreTimed(t *testing.T) {
 	t.Parallel()
 	const a, b = gossip.Origin(1), gossip.Origin(2)
-	g, ended := gaps{}, timing.New([]time.Duration{time.Second})
+	g, ended := gaps{}, telemetry.NewHistogram([]time.Duration{time.Second})
 	look := func(at time.Duration, behind ...uint64) {
 		members := []gossip.Member{{Origin: a, Behind: behind[0]}}
 		if len(behind) > 1 {

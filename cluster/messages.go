@@ -10,8 +10,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/gossip/transport"
-	"rescind/internal/seldom"
-	"rescind/internal/stages"
+	"rescind/internal/telemetry"
 )
 
 // Bounds of what waits for the loop.
@@ -59,7 +58,7 @@ var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
 // receive takes a message from a transport, and keeps nothing of sealed. It never blocks: what does not fit
 // is dropped, and repaired later.
 func (n *Node) receive(via string, sealed []byte) {
-	stages.Mark(n.cfg.Name, stages.Arrived)
+	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
 	path := pathOf(via)
 	if err := n.guard.Seen(path, sealed); err != nil {
 		n.again(err) // a second copy is not worth opening
@@ -79,7 +78,7 @@ func (n *Node) receive(via string, sealed []byte) {
 	m, err := gossip.Decode(plain)
 	switch {
 	case errors.Is(err, gossip.ErrNextVersion):
-		if c := n.counters.nextVersion.Add(1); seldom.Log(c) {
+		if c := n.counters.nextVersion.Add(1); telemetry.ShouldLog(c) {
 			n.log.Info("ignored a message from an upgraded node; that node will switch to this node's protocol version "+
 				"once it hears from this node",
 				"so_far", c)
@@ -91,7 +90,7 @@ func (n *Node) receive(via string, sealed []byte) {
 		n.refuse("a node with another protocol version; upgrade the older nodes", err)
 		return
 	case errors.Is(err, gossip.ErrUnsigned):
-		if c := n.counters.Unsigned.Add(1); seldom.Log(c) {
+		if c := n.counters.Unsigned.Add(1); telemetry.ShouldLog(c) {
 			n.log.Warn("ignored a message that its claimed sender did not sign: a holder of the cluster key is "+
 				"impersonating a member", "so_far", c)
 		}
@@ -109,9 +108,9 @@ func (n *Node) receive(via string, sealed []byte) {
 	// News takes effect at once. The core will say the same a little later, and
 	// records may be applied any number of times.
 	if b, ok := m.Body.(*gossip.Batch); ok {
-		stages.Mark(n.cfg.Name, stages.Opened)
+		telemetry.MarkStage(n.cfg.Name, telemetry.Opened)
 		n.counters.first(via, n.apply(b.Records))
-		stages.Mark(n.cfg.Name, stages.Applied)
+		telemetry.MarkStage(n.cfg.Name, telemetry.Applied)
 	}
 	if !n.inbox.put(arrival{m, int64(len(plain))}) {
 		n.counters.Dropped.Add(1)
@@ -141,13 +140,13 @@ func (n *Node) again(err error) {
 		n.counters.Duplicates.Add(1)
 		return
 	}
-	if c := n.counters.Replayed.Add(1); seldom.Log(c) {
+	if c := n.counters.Replayed.Add(1); telemetry.ShouldLog(c) {
 		n.log.Warn("ignored a duplicate message: it was replayed, or the network duplicated it", "so_far", c)
 	}
 }
 
 func (n *Node) refuse(what string, err error) {
-	if c := n.counters.Refused.Add(1); seldom.Log(c) {
+	if c := n.counters.Refused.Add(1); telemetry.ShouldLog(c) {
 		n.log.Warn("ignored "+what, "error", err, "so_far", c)
 	}
 }
@@ -166,7 +165,7 @@ func (n *Node) move(out gossip.Outgoing) {
 	}
 	sealed := n.sealer.Seal(plain)
 	if _, ok := out.Message.Body.(*gossip.Batch); ok {
-		stages.Mark(n.cfg.Name, stages.Encrypted)
+		telemetry.MarkStage(n.cfg.Name, telemetry.Encrypted)
 	}
 	if out.To == 0 {
 		for _, c := range n.transports {

@@ -12,8 +12,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/acks"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // named reports whether the members are named.
@@ -58,7 +57,7 @@ func sorted(names []string) []string {
 
 // membership is what the core starts from where members are named: the setting and
 // what the folder keeps.
-func (n *Node) membership(watermarks []store.Watermark) (*gossip.Membership, error) {
+func (n *Node) membership(watermarks []diskstore.Watermark) (*gossip.Membership, error) {
 	d, ok := n.store.(disk)
 	if !n.named() || !ok {
 		return nil, nil
@@ -84,13 +83,13 @@ func (n *Node) membership(watermarks []store.Watermark) (*gossip.Membership, err
 type stored struct{ majority, everywhere atomic.Uint64 }
 
 // concern makes w wait for members by name.
-func (s *stored) concern(w *acks.Waiter, ack rescind.Ack) {
+func (s *stored) concern(w *ackWaiter, ack rescind.Ack) {
 	w.Named = true
 	switch ack {
 	case rescind.AckMajority:
-		w.Need = func(w *acks.Waiter) bool { return s.majority.Load() >= w.Seq }
+		w.Need = func(w *ackWaiter) bool { return s.majority.Load() >= w.Seq }
 	case rescind.AckAll:
-		w.Need = func(w *acks.Waiter) bool { return s.everywhere.Load() >= w.Seq }
+		w.Need = func(w *ackWaiter) bool { return s.everywhere.Load() >= w.Seq }
 	}
 }
 

@@ -15,8 +15,8 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/link"
-	"rescind/internal/natstest"
+	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/netfault"
 )
 
 // natsOf returns what node i says of its NATS transport.
@@ -50,7 +50,7 @@ func (r *rig) burst(i, n int, prefix string) (ids []string) {
 
 // newWiredRig is a rig over NATS alone in which node 1 reaches the server by a
 // wire.
-func newWiredRig(t testing.TB, n int, url string, change func(*Config)) (*rig, *link.Link) {
+func newWiredRig(t testing.TB, n int, url string, change func(*Config)) (*rig, *netfault.Link) {
 	t.Helper()
 	wire := natstest.NewLink(t, strings.TrimPrefix(url, "nats://"))
 	return newRigWith(t, n, false, false, func(c *Config) {
@@ -109,7 +109,7 @@ func TestNATSWriteDeadline(t *testing.T) {
 	}
 	defer noise.Close()
 
-	wire.Back.Set(link.Hold)
+	wire.Back.Set(netfault.Hold)
 	subject, block := "rescind.rescind.all", make([]byte, 256<<10)
 	await(t, "the server cuts it", func() bool {
 		if err := noise.Publish(subject, block); err != nil {
@@ -141,8 +141,8 @@ func TestNATSBlackHole(t *testing.T) {
 	}
 	t.Cleanup(func() { embedded.Shutdown() })
 	r, wire := newWiredRig(t, 3, embedded.ClientURL(), func(*Config) {})
-	wire.There.Set(link.Drop)
-	wire.Back.Set(link.Drop)
+	wire.There.Set(netfault.Drop)
+	wire.Back.Set(netfault.Drop)
 	began := time.Now()
 	ids := r.burst(0, 20, "unheard-")
 	acked := time.Now()

@@ -16,11 +16,10 @@ import (
 	"rescind/follow/stream"
 	"rescind/gossip"
 	"rescind/gossip/transport"
-	"rescind/internal/acks"
 	"rescind/internal/keys"
-	"rescind/internal/onetime"
 	"rescind/internal/replica"
-	"rescind/internal/sharedlog"
+	"rescind/internal/storage/onetime"
+	"rescind/internal/storage/sharedlog"
 )
 
 // Node is one member of the cluster. All its methods are safe for concurrent
@@ -59,7 +58,7 @@ type Node struct {
 	clockOff atomic.Bool // most members being heard contradict this machine's clock
 	readyCh  chan struct{}
 	view     atomic.Pointer[view] // published by the loop; nil until loaded
-	acks     acks.Tracker
+	acks     ackTracker
 	stored   stored // by how many of the named members
 	events   hub
 

@@ -5,8 +5,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/onetime"
 	"rescind/internal/retry"
+	"rescind/internal/storage/onetime"
 )
 
 // A node whose strict mode cannot work reports that, but stays ready. Its checks are unaffected, and all nodes share

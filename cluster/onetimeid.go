@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"time"
 
-	"rescind/internal/acks"
-
 	"rescind"
 )
 
@@ -68,7 +66,7 @@ func (n *Node) oneStore(ctx context.Context) error {
 	// Past the limit: it is one record, and who consumes makes more.
 	until := rescind.MillisOf(n.cfg.Now().Add(storeLives))
 	record, _ := n.set.Merge(rescind.Record{Digest: n.storeRecord(), IssuedBefore: id, ExpiresAt: until})
-	w := acks.NewWaiter(time.Now(), rescind.AckMajority, n.listed())
+	w := newAckWaiter(time.Now(), rescind.AckMajority, n.listed())
 	if err := n.propose(ctx, record, w); err != nil {
 		return err
 	}

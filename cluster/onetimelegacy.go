@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/legacy"
-	"rescind/internal/onetime"
+	"rescind/internal/recordfmt"
+	"rescind/internal/storage/onetime"
 )
 
 // The buckets of strict one-time tokens may hold claims of the first release even if no node holds a legacy record,
@@ -55,13 +55,13 @@ func (n *Node) claimBoth(
 // get the legacy key.
 func (n *Node) hasLegacyClaims(ctx context.Context) (bool, error) {
 	until, err := n.onetime.LegacyUntil(ctx)
-	if err != nil || until == 0 || legacy.Over(until, rescind.MillisOf(n.cfg.Now())) {
+	if err != nil || until == 0 || recordfmt.LegacyOver(until, rescind.MillisOf(n.cfg.Now())) {
 		return false, err
 	}
 	if n.feed == nil || n.set.LegacyUntil() >= until {
 		return true, nil
 	}
-	record := rescind.Record{Digest: legacy.Convert(n.set.Digest(legacyClaimsKey)), ExpiresAt: until}
+	record := rescind.Record{Digest: recordfmt.ToLegacy(n.set.Digest(legacyClaimsKey)), ExpiresAt: until}
 	record, _ = n.merge(record)
 	return true, n.keepUse(ctx, time.Now(), record)
 }

@@ -1,6 +1,6 @@
 package cluster
 
-import "rescind/internal/watch"
+import "rescind/internal/replica"
 
 // Queue is a place in a node where something waits.
 type Queue struct {
@@ -16,6 +16,6 @@ func (n *Node) queues() []Queue {
 		{"proposals", len(n.proposals), cap(n.proposals)},
 		{"scans", len(n.readers.scans), cap(n.readers.scans)},
 		{"comparisons", len(n.readers.compares), cap(n.readers.compares)},
-		{"version_waits", n.replica.Versions.Waiting(), watch.MaxWaiting},
+		{"version_waits", n.replica.Versions.Waiting(), replica.MaxWaiting},
 	}
 }

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // maxReads is how many orders wait for the reader. Those that find no room are
@@ -64,7 +64,7 @@ func (l *loop) orderReads(r gossip.Ready) {
 		order(l.node.readers.compares, &read{
 			take: func() {
 				// By the wall clock, which nobody's lapsing is ahead of.
-				found = c.Against(l.node.set, ranges.FirstUnswept(rescind.MillisOf(l.node.cfg.Now()), gossip.CompareSpan))
+				found = c.Against(l.node.set, recordfmt.FirstUnswept(rescind.MillisOf(l.node.cfg.Now()), gossip.CompareSpan))
 			},
 			deliver: func() { l.core.Compared(steady(), c, found) },
 		})

@@ -6,7 +6,6 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/acks"
 )
 
 // maxRepeats is how many of the latest revocations are remembered at least. At most it is twice as many.
@@ -32,7 +31,7 @@ type repeat struct {
 }
 
 // remember keeps what w has come to. Its record is on this node's disk.
-func (r *repeats) remember(record rescind.Record, w *acks.Waiter) {
+func (r *repeats) remember(record rescind.Record, w *ackWaiter) {
 	w.Mu.Lock()
 	one := repeat{record, w.Seq, slices.Clone(w.Origins), slices.Clone(w.By)}
 	w.Mu.Unlock()
@@ -46,7 +45,7 @@ func (r *repeats) remember(record rescind.Record, w *acks.Waiter) {
 
 // answers reports whether record is durable, and acknowledged by all whom w needs
 // now; w then says by whom.
-func (r *repeats) answers(record rescind.Record, w *acks.Waiter) bool {
+func (r *repeats) answers(record rescind.Record, w *ackWaiter) bool {
 	r.mu.Lock()
 	one, ok := r.recent[record.Digest]
 	if !ok {

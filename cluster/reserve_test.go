@@ -6,10 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/acks"
-
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 func revocationOf(scope rescind.Scope, issuer, id string) rescind.Revocation {
@@ -156,9 +154,9 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 func TestRepeatsAreBounded(t *testing.T) {
 	var r repeats
 	record := func(i int) rescind.Record {
-		return rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i), 0)}
+		return rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i), 0)}
 	}
-	w := &acks.Waiter{Need: func(*acks.Waiter) bool { return true }}
+	w := &ackWaiter{Need: func(*ackWaiter) bool { return true }}
 	for i := range 3*maxRepeats + 1 {
 		r.remember(record(i), w)
 		if oldest := max(0, i+1-maxRepeats); !r.answers(record(oldest), w) {

@@ -11,7 +11,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/keys"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // runFor opens a lone node, calls during, and ends the node after d of virtual time. It returns the data directory
@@ -171,7 +171,7 @@ func storeInLog(t *testing.T, cfg Config, trial gossip.ClockTrial) {
 		t.Fatal(err)
 	}
 	defer n.store.Close()
-	if err := n.store.KeepClock(store.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
+	if err := n.store.KeepClock(diskstore.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := n.store.Load(t.Context(), 0, func(rescind.Record) {}); err != nil {

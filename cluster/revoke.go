@@ -8,9 +8,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/acks"
-	"rescind/internal/stages"
-	"rescind/internal/watch"
+	"rescind/internal/replica"
+	"rescind/internal/telemetry"
 )
 
 // ackTimeout bounds the wait for other nodes where the caller's context has no
@@ -81,7 +80,7 @@ func (n *Node) keep(
 		return rescind.Receipt{}, err
 	}
 	defer n.replica.Ledger.End(record.Digest)
-	stages.Mark(n.cfg.Name, stages.Merged)
+	telemetry.MarkStage(n.cfg.Name, telemetry.Merged)
 	receipt, err := n.commitRecord(ctx, start, joined, changed, ack)
 	if err == nil {
 		n.replica.Ledger.Confirm(joined, ack, receipt)
@@ -117,7 +116,7 @@ func (n *Node) commitRecord(
 	receipt.Digest = record.Digest
 	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
 	id := n.store.Identity()
-	receipt.Version = watch.Version{
+	receipt.Version = replica.Version{
 		Origin: gossip.Origin(id.Origin),
 		At:     gossip.Position{Epoch: id.Epoch, Seq: w.Number()},
 	}.String()
@@ -133,8 +132,8 @@ func (n *Node) withdrawsTooMany(r rescind.Record) bool {
 	return !held.Withdraws() && len(n.set.Withdrawals()) >= maxWithdrawn
 }
 
-func (n *Node) waiterFor(start time.Time, ack rescind.Ack) *acks.Waiter {
-	w := acks.NewWaiter(start, ack, n.listed())
+func (n *Node) waiterFor(start time.Time, ack rescind.Ack) *ackWaiter {
+	w := newAckWaiter(start, ack, n.listed())
 	if n.named() {
 		n.stored.concern(w, ack)
 		return w
@@ -149,8 +148,8 @@ func (n *Node) waiterFor(start time.Time, ack rescind.Ack) *acks.Waiter {
 // onceReady is what all and majority need where a node that looks for its peers is
 // asked. It may list nobody because it has met nobody yet, and nobody is not all:
 // they are counted when it is ready.
-func (n *Node) onceReady(ack rescind.Ack) func(*acks.Waiter) bool {
-	return func(w *acks.Waiter) bool {
+func (n *Node) onceReady(ack rescind.Ack) func(*ackWaiter) bool {
+	return func(w *ackWaiter) bool {
 		if !n.ready.Load() {
 			return false
 		}
@@ -168,7 +167,7 @@ func (n *Node) onceReady(ack rescind.Ack) func(*acks.Waiter) bool {
 
 // propose puts a record that the set holds already into this node's stream. While
 // the store is in trouble, it does not wait for room there.
-func (n *Node) propose(ctx context.Context, record rescind.Record, w *acks.Waiter) error {
+func (n *Node) propose(ctx context.Context, record rescind.Record, w *ackWaiter) error {
 	p := proposal{record, w}
 	for {
 		select {
@@ -249,7 +248,7 @@ func (n *Node) listed() map[gossip.Origin]string {
 }
 
 // await waits first for this node's disk, then for the others.
-func (n *Node) await(ctx context.Context, w *acks.Waiter) error {
+func (n *Node) await(ctx context.Context, w *ackWaiter) error {
 	if err := n.awaitDisk(ctx, w); err != nil {
 		return err
 	}
@@ -275,7 +274,7 @@ func (n *Node) await(ctx context.Context, w *acks.Waiter) error {
 // awaitDisk waits for this node's disk. A deadline is for the others: one that
 // ends before the disk has answered is overrun a little, since "not accepted"
 // would be wrong and "accepted" not yet true.
-func (n *Node) awaitDisk(ctx context.Context, w *acks.Waiter) error {
+func (n *Node) awaitDisk(ctx context.Context, w *ackWaiter) error {
 	done, cancel := ctx, context.CancelFunc(func() {})
 	if _, bounded := ctx.Deadline(); bounded {
 		done, cancel = afterDeadline(ctx, diskGrace)

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"rescind/gossip/transport"
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 // alone reports whether the node is configured to have no peers.
@@ -42,7 +42,7 @@ func (c Config) checkLoopback() error {
 		}
 	}
 	for _, a := range addresses {
-		if a != "" && !loopback.Is(strings.TrimPrefix(a, "dns+")) {
+		if a != "" && !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
 			return fmt.Errorf("cluster: without Config.Key only loopback addresses are allowed, and %s is not one; create "+
 				"a key with 'rescind keys generate'", a)
 		}

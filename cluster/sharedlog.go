@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/sharedlog"
+	"rescind/internal/storage/sharedlog"
 )
 
 // SharedLog configures a node without a disk: what is revoked is kept in one

@@ -15,8 +15,8 @@ import (
 	"rescind/filter"
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/keys"
-	"rescind/internal/natstest"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/natstest"
 )
 
 // logRig is a NATS server at one address for all its lives, and nodes without
@@ -199,7 +199,7 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 		Digest: r.nodes[0].set.Digest(key), IssuedBefore: rescind.Ever,
 		ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
 	}
-	if err := ghost.store.Commit(t.Context(), store.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
+	if err := ghost.store.Commit(t.Context(), diskstore.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
 		t.Fatal(err)
 	}
 	ghost.store.Close()
@@ -269,7 +269,7 @@ func TestStreamOfAnotherCluster(t *testing.T) {
 	r.cfgs[0].Key = make([]byte, 32)
 	n := r.start(0)
 	<-n.Failed()
-	if !errors.Is(n.Err(), store.ErrOtherCluster) || n.Status().Ready {
+	if !errors.Is(n.Err(), diskstore.ErrOtherCluster) || n.Status().Ready {
 		t.Errorf("%v, ready: %v", n.Err(), n.Status().Ready)
 	}
 }

@@ -11,13 +11,13 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 // split is two nodes that are parted, revoke, and are brought together again.
 type split struct {
 	*rig
-	wire *link.Link
+	wire *netfault.Link
 }
 
 func newSplit(t testing.TB, records int) split {

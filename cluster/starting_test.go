@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // TestNoValidWhileLoading: whoever asks while a node loads, and is held up between
@@ -24,7 +24,7 @@ func TestNoValidWhileLoading(t *testing.T) {
 		t.Fatal(err)
 	}
 	const many = 200
-	var b store.Batch
+	var b diskstore.Batch
 	for i := range many {
 		d := n.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(i)})
 		b.Records = append(b.Records, rescind.Record{

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // Suspend refuses all tokens of a subject, also those that are issued later, until the suspension ends or Reinstate
@@ -39,7 +39,7 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 
 // decideAbout carries out a caller's request, unless err says that it is invalid.
 func (n *Node) decideAbout(
-	ctx context.Context, key rescind.Key, request decision.Decision, ack rescind.Ack, err error,
+	ctx context.Context, key rescind.Key, request recordfmt.Decision, ack rescind.Ack, err error,
 ) (receipt rescind.Receipt, _ error) {
 	if err == nil {
 		receipt, err = n.decide(ctx, key.Issuer, request, ack)
@@ -53,13 +53,13 @@ func (n *Node) decideAbout(
 
 // decide carries out a request of a caller or a follower. The records count towards the share of issuer.
 func (n *Node) decide(
-	ctx context.Context, issuer string, request decision.Decision, ack rescind.Ack,
+	ctx context.Context, issuer string, request recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {
 	start := time.Now()
 	if err := n.accepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
-	suspends := request.Kind == decision.Suspend
+	suspends := request.Kind == recordfmt.Suspend
 	if suspends && !n.ready.Load() {
 		return rescind.Receipt{}, fmt.Errorf("%w: this node does not know yet whether all members enforce suspensions",
 			rescind.ErrNotReady)

@@ -10,8 +10,8 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/gossip/transport"
-	"rescind/internal/layout"
-	"rescind/internal/readable"
+	"rescind/internal/recordfmt"
+	"rescind/internal/telemetry"
 )
 
 // view is what the loop publishes for other goroutines to read.
@@ -101,7 +101,7 @@ func (l *loop) warnings(v *view) (reasons []Reason) {
 	if v.clockOff = off; off {
 		reasons = append(reasons, because(ReasonClockOff,
 			"this machine's clock is %v off from most of its peers' clocks, and the limit is %v; synchronise the clocks",
-			readable.Duration(behind.Abs()), readable.Duration(rescind.MaxClockSkew)))
+			telemetry.FormatDuration(behind.Abs()), telemetry.FormatDuration(rescind.MaxClockSkew)))
 	}
 	if other := time.Duration(l.node.lastOther.Load()); other > 0 && v.at-other < time.Minute {
 		reasons = append(reasons, because(ReasonOtherVersion, "another node's protocol is two or more versions apart "+
@@ -278,7 +278,7 @@ func (n *Node) isolated() bool {
 
 // held returns the number of live records by scope.
 func (n *Node) held() map[rescind.Scope]int {
-	held := make(map[rescind.Scope]int, layout.NumScopes)
+	held := make(map[rescind.Scope]int, recordfmt.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		held[scope] = n.set.Held(scope)
 	}

@@ -9,9 +9,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/decision"
-	"rescind/internal/layout"
-	"rescind/internal/watch"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
 )
 
 // EventKind says what an Event is about.
@@ -68,8 +67,8 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 
 // hub gives events to whoever watches. Its zero value is ready for use.
 type hub struct {
-	inForce [layout.NumScopes]atomic.Uint64 // revocations that came into force here, by scope
-	watch.Hub[Event]
+	inForce [recordfmt.NumScopes]atomic.Uint64 // revocations that came into force here, by scope
+	replica.Hub[Event]
 }
 
 // publish gives e to all and says when.
@@ -82,8 +81,8 @@ func (h *hub) publish(e Event) {
 
 // recordChanged counts and publishes a record that has changed the set. It never blocks.
 func (h *hub) recordChanged(r rescind.Record, here bool) {
-	if decision.Is(r) {
-		h.publish(Event{Kind: EventDecided, Record: r, Here: here, Decision: decision.Of(r).Public()})
+	if recordfmt.IsDecision(r) {
+		h.publish(Event{Kind: EventDecided, Record: r, Here: here, Decision: recordfmt.DecisionOf(r).Public()})
 		return
 	}
 	if scope := r.Digest.Scope(); scope.Valid() {

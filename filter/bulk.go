@@ -4,7 +4,7 @@ import (
 	"iter"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // minRun is from how many records on it pays to merge them into their shard together.
@@ -43,7 +43,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	v := s.views[shard].Load()
 	inserted = make([]bool, len(records))
 	var more need
-	var counted, unused [layout.NumScopes]int
+	var counted, unused [recordfmt.NumScopes]int
 	for i, r := range records {
 		if scope := r.Digest.Scope(); quietScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
 			inserted[i], more = true, more.and(r)

@@ -8,8 +8,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // mixed returns n records of both widths and of six buckets in so many shards. One in ten has
@@ -18,7 +17,7 @@ func mixed(n int, shards uint64) (records []rescind.Record) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for i := range n {
 		r := rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, rng.Uint64N(shards)<<shardShift|rng.Uint64()>>shardBits,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, rng.Uint64N(shards)<<shardShift|rng.Uint64()>>shardBits,
 				rng.Uint64()),
 			IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom + rescind.Millis(rng.IntN(3_600_000)),
 		}
@@ -131,10 +130,10 @@ func TestMergeAllBesideOthers(t *testing.T) {
 }
 
 func TestShardSumsLeaveOutEarlyBuckets(t *testing.T) {
-	from := ranges.BucketOf(narrowFrom) + 3
+	from := recordfmt.BucketOf(narrowFrom) + 3
 	all, late := newSet(0), newSet(0)
 	all.MergeAll(mixed(5000, numShards), func(rescind.Record) {})
-	records, _ := all.RecordsIn(ranges.Range{From: ranges.Bound{Bucket: from}, To: ranges.End}, 5000)
+	records, _ := all.RecordsIn(recordfmt.Range{From: recordfmt.Bound{Bucket: from}, To: recordfmt.End}, 5000)
 	late.MergeAll(records, func(rescind.Record) {})
 	for range 2 {
 		if all.ShardSums(from) != late.ShardSums(0) || all.ShardSums(from-1) == late.ShardSums(0) {

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // census counts the records.
@@ -19,7 +19,7 @@ type census struct {
 	bytes      atomic.Int64  // of tables and filters
 
 	mu   sync.Mutex // held to change any of this
-	held [layout.NumScopes]int
+	held [recordfmt.NumScopes]int
 	max  int // of total, for those who must keep to it; 0 is no limit
 
 	maxBytes int // likewise
@@ -42,7 +42,7 @@ func (c *census) add(scope rescind.Scope, by claim) bool {
 }
 
 // addAll counts replicated records that are about to be inserted, by scope.
-func (c *census) addAll(more [layout.NumScopes]int) {
+func (c *census) addAll(more [recordfmt.NumScopes]int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for scope, n := range more {
@@ -55,7 +55,7 @@ func (c *census) addAll(more [layout.NumScopes]int) {
 
 // remove counts records that have been removed, by scope, and returns how many
 // they are.
-func (c *census) remove(gone [layout.NumScopes]int) (total int) {
+func (c *census) remove(gone [recordfmt.NumScopes]int) (total int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for scope, n := range gone {

@@ -4,27 +4,27 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // Decision returns the suspension or reinstatement that is in effect for the subject with that digest, or the zero
 // value. It takes no lock and does not allocate.
-func (s *Set) Decision(subject rescind.Digest) decision.Decision {
+func (s *Set) Decision(subject rescind.Digest) recordfmt.Decision {
 	return s.views[subject.Hi>>shardShift].Load().decision(subject)
 }
 
-func (v *view) decision(subject rescind.Digest) decision.Decision {
-	main, liftUnknown := decision.Digests(subject)
-	return decision.Resolve(v.wide.decision(main), v.wide.decision(liftUnknown))
+func (v *view) decision(subject rescind.Digest) recordfmt.Decision {
+	main, liftUnknown := recordfmt.DecisionDigests(subject)
+	return recordfmt.ResolveDecision(v.wide.decision(main), v.wide.decision(liftUnknown))
 }
 
 // decision returns the decision that a wide table holds under d.
-func (t *table) decision(d rescind.Digest) decision.Decision {
+func (t *table) decision(d rescind.Digest) recordfmt.Decision {
 	i, ok := t.find(d)
 	if !ok {
-		return decision.Decision{}
+		return recordfmt.Decision{}
 	}
-	return decision.Of(rescind.Record{Digest: d, IssuedBefore: rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))})
+	return recordfmt.DecisionOf(rescind.Record{Digest: d, IssuedBefore: rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))})
 }
 
 // InEffect is like Lookup. For a subject, the returned record also covers the tokens that the subject's suspension or
@@ -66,7 +66,7 @@ func (s *Set) anySuspendedIn(shard int, now rescind.Millis) bool {
 type suspensions map[rescind.Digest]struct{}
 
 func (s *suspensions) add(r rescind.Record) {
-	if d := decision.Of(r); d.Kind == decision.Suspend {
+	if d := recordfmt.DecisionOf(r); d.Kind == recordfmt.Suspend {
 		if *s == nil {
 			*s = suspensions{}
 		}
@@ -75,7 +75,7 @@ func (s *suspensions) add(r rescind.Record) {
 }
 
 func (s suspensions) remove(r rescind.Record) {
-	if d := decision.Of(r); d.Kind == decision.Suspend {
+	if d := recordfmt.DecisionOf(r); d.Kind == recordfmt.Suspend {
 		delete(s, d.Subject)
 	}
 }

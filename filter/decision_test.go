@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"rescind"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // A decision needs no other record, however it gets into the set and however often the Bloom filter is rebuilt.
@@ -20,7 +20,7 @@ func TestDecisionAloneRefusesItsSubject(t *testing.T) {
 	}
 	loader := s.NewLoader(func(rescind.Record) {})
 	for i := range count {
-		loader.Add(decision.Decision{Subject: digest(i), Kind: decision.Suspend, Stamp: now, End: now + 60_000}.Record())
+		loader.Add(recordfmt.Decision{Subject: digest(i), Kind: recordfmt.Suspend, Stamp: now, End: now + 60_000}.Record())
 	}
 	loader.Flush()
 	for i := range count {
@@ -37,8 +37,8 @@ func TestDecisionAloneRefusesItsSubject(t *testing.T) {
 		t.Error("AnySuspended does not follow the ends of the suspensions")
 	}
 	for i := range count {
-		kind := decision.Lift + decision.Kind(i%2)
-		s.Merge(decision.Decision{Subject: digest(i), Kind: kind, Stamp: now + 5, End: now + 5}.Record())
+		kind := recordfmt.Lift + recordfmt.DecisionKind(i%2)
+		s.Merge(recordfmt.Decision{Subject: digest(i), Kind: kind, Stamp: now + 5, End: now + 5}.Record())
 		if !s.Revoked(token(i, now+5)) || s.Revoked(token(i, now+6)) {
 			t.Fatalf("the reinstatement of user %d is not exact", i)
 		}

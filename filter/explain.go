@@ -2,7 +2,7 @@ package filter
 
 import (
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Explain returns what the set holds against each claim of a token whose signature has
@@ -10,7 +10,7 @@ import (
 // for people who ask, not for requests. A revocation that arrives between Revoked and
 // Explain shows in the later of them.
 func (s *Set) Explain(t rescind.Token) []rescind.Finding {
-	findings := make([]rescind.Finding, 0, layout.NumScopes-1)
+	findings := make([]rescind.Finding, 0, recordfmt.NumScopes-1)
 	for _, scope := range rescind.Scopes() {
 		f := rescind.Finding{Scope: scope}
 		if id := t.Value(scope); id != "" {

@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // digest returns the digest of k, which must be valid. It does not allocate.
@@ -28,7 +28,7 @@ func (p *prf) digest(k rescind.Key) rescind.Digest {
 // digest returns the digest of an identifier with hash b, of the issuer with these
 // bits. A Bloom filter does not read the bits that they replace ([selected]).
 func (b uint128) digest(scope rescind.Scope, issuer uint32) rescind.Digest {
-	return layout.MakeDigest(scope, b.hi, b.lo).OfIssuer(issuer)
+	return recordfmt.MakeDigest(scope, b.hi, b.lo).OfIssuer(issuer)
 }
 
 // issuer returns the bits that all digests of an issuer share, of which b is the hash

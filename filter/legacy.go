@@ -4,7 +4,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // legacyHeld is the bit of census.scopes that is set while the set may hold a live legacy record
@@ -25,7 +25,7 @@ type legacyHasher struct {
 }
 
 // legacyIssuer makes confirm look for digests with the issuer bits of legacy records.
-var legacyIssuer = knownIssuer{self: uint128{lo: legacy.Convert(rescind.Digest{}).Lo}}
+var legacyIssuer = knownIssuer{self: uint128{lo: recordfmt.ToLegacy(rescind.Digest{}).Lo}}
 
 // SetLegacyKey gives the set the key under which the first release derived digests. Call it before
 // adding a record of that release. The set uses the key only while it holds such a record.
@@ -74,7 +74,7 @@ func (s *Set) lookupLegacy(k rescind.Key) (rescind.Record, bool) {
 	if !ok {
 		return rescind.Record{}, false
 	}
-	return s.Lookup(legacy.Convert(d))
+	return s.Lookup(recordfmt.ToLegacy(d))
 }
 
 // revokedByLegacy reports whether a legacy record of one of the scopes in held covers t.
@@ -95,7 +95,7 @@ func (s *Set) revokedByLegacy(t *rescind.Token, held uint64) bool {
 
 // noteLegacy turns the second look-up on if r is a legacy record. Writers call it before r becomes visible.
 func (s *Set) noteLegacy(r rescind.Record) {
-	if !legacy.Is(r) || r.ExpiresAt <= s.LegacyUntil() {
+	if !recordfmt.IsLegacy(r) || r.ExpiresAt <= s.LegacyUntil() {
 		return
 	}
 	s.census.mu.Lock()
@@ -111,7 +111,7 @@ func (s *Set) sweepLegacy(now rescind.Millis) {
 	}
 	s.census.mu.Lock()
 	defer s.census.mu.Unlock()
-	if legacy.Over(s.LegacyUntil(), now) {
+	if recordfmt.LegacyOver(s.LegacyUntil(), now) {
 		s.legacy.until.Store(0)
 		s.census.scopes.And(^uint64(legacyHeld))
 	}

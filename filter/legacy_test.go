@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 const legacyExpiry = rescind.Millis(1 << 40)
@@ -24,7 +24,7 @@ func newLegacySet() *Set {
 
 func legacyRecord(s *Set, t rescind.Token, scope rescind.Scope) rescind.Record {
 	d, _ := s.LegacyDigest(rescind.Key{Scope: scope, Issuer: t.Issuer, ID: t.Value(scope)})
-	return rescind.Record{Digest: legacy.Convert(d), IssuedBefore: t.IssuedAt, ExpiresAt: legacyExpiry}
+	return rescind.Record{Digest: recordfmt.ToLegacy(d), IssuedBefore: t.IssuedAt, ExpiresAt: legacyExpiry}
 }
 
 func TestLegacyRecordRevokesInEachScope(t *testing.T) {
@@ -83,7 +83,7 @@ func TestWithdrawalKeepsLegacyRecords(t *testing.T) {
 	s := newLegacySet()
 	s.Merge(legacyRecord(s, legacyToken, rescind.ScopeJTI))
 	other := s.Digest(rescind.Key{Scope: rescind.ScopeIss, Issuer: "other"})
-	s.Merge(rescind.Record{Digest: legacy.Convert(other), IssuedBefore: rescind.Ever, ExpiresAt: 2 * legacyExpiry})
+	s.Merge(rescind.Record{Digest: recordfmt.ToLegacy(other), IssuedBefore: rescind.Ever, ExpiresAt: 2 * legacyExpiry})
 	for shard := range uint64(numShards) {
 		s.Sweep(shard, 0)
 	}

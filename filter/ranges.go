@@ -8,17 +8,16 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // SumRange returns the sum of the records in g. It costs a look at each shard's
 // sums of the buckets in between; at most two shards, those in which g begins
 // and ends, are read record by record, as far as they lie in g. Each shard is
 // locked on its own, so records that come or go meanwhile may be counted or not.
-func (s *Set) SumRange(g ranges.Range) (total ranges.Sum) {
+func (s *Set) SumRange(g recordfmt.Range) (total recordfmt.Sum) {
 	for shard := range uint64(numShards) {
-		s.sumShard(shard, g, func(_ ranges.Bucket, sum ranges.Sum) { total = total.Plus(sum) })
+		s.sumShard(shard, g, func(_ recordfmt.Bucket, sum recordfmt.Sum) { total = total.Plus(sum) })
 	}
 	return total
 }
@@ -31,15 +30,15 @@ func (s *Set) SumRange(g ranges.Range) (total ranges.Sum) {
 //
 // It reads what SumRange reads, and if all records of g lie in one shard, it
 // copies them: 32 bytes each, 1/256 of the set at most if digests are random.
-func (s *Set) Split(g ranges.Range, n int) []ranges.Part {
+func (s *Set) Split(g recordfmt.Range, n int) []recordfmt.Part {
 	buckets := sums{}
 	for shard := range uint64(numShards) {
-		s.sumShard(shard, g, func(b ranges.Bucket, sum ranges.Sum) { buckets[b] = buckets[b].Plus(sum) })
+		s.sumShard(shard, g, func(b recordfmt.Bucket, sum recordfmt.Sum) { buckets[b] = buckets[b].Plus(sum) })
 	}
 	if len(buckets) != 1 {
 		cells := make([]cell, 0, len(buckets))
 		for _, b := range slices.Sorted(maps.Keys(buckets)) {
-			cells = append(cells, cell{ranges.Bound{Bucket: b}, buckets[b]})
+			cells = append(cells, cell{recordfmt.Bound{Bucket: b}, buckets[b]})
 		}
 		return group(g, cells, n)
 	}
@@ -50,17 +49,17 @@ func (s *Set) Split(g ranges.Range, n int) []ranges.Part {
 }
 
 // splitBucket is Split where one bucket alone holds records.
-func (s *Set) splitBucket(g ranges.Range, b ranges.Bucket, n int) []ranges.Part {
+func (s *Set) splitBucket(g recordfmt.Range, b recordfmt.Bucket, n int) []recordfmt.Part {
 	var cells []cell
 	for shard := range uint64(numShards) {
-		var sum ranges.Sum
-		s.sumShard(shard, g, func(at ranges.Bucket, part ranges.Sum) {
+		var sum recordfmt.Sum
+		s.sumShard(shard, g, func(at recordfmt.Bucket, part recordfmt.Sum) {
 			if at == b {
 				sum = sum.Plus(part)
 			}
 		})
 		if sum.Count > 0 {
-			cells = append(cells, cell{ranges.Bound{Bucket: b, Digest: rescind.Digest{Hi: shard << shardShift}}, sum})
+			cells = append(cells, cell{recordfmt.Bound{Bucket: b, Digest: rescind.Digest{Hi: shard << shardShift}}, sum})
 		}
 	}
 	if len(cells) != 1 {
@@ -73,19 +72,19 @@ func (s *Set) splitBucket(g ranges.Range, b ranges.Bucket, n int) []ranges.Part 
 
 // cell is a stretch that group does not divide. It reaches to the next cell.
 type cell struct {
-	from ranges.Bound
-	sum  ranges.Sum
+	from recordfmt.Bound
+	sum  recordfmt.Sum
 }
 
 // group joins neighbouring cells, none of which is empty, into at most n parts.
 // A part ends before the cell that would make it larger than what is its due of
 // the rest.
-func group(g ranges.Range, cells []cell, n int) []ranges.Part {
+func group(g recordfmt.Range, cells []cell, n int) []recordfmt.Part {
 	var rest uint64
 	for _, c := range cells {
 		rest += c.sum.Count
 	}
-	parts := make([]ranges.Part, 1, n)
+	parts := make([]recordfmt.Part, 1, n)
 	parts[0].Range = g
 	for _, c := range cells {
 		last := &parts[len(parts)-1]
@@ -93,7 +92,7 @@ func group(g ranges.Range, cells []cell, n int) []ranges.Part {
 		if last.Sum.Count > 0 && last.Sum.Count+c.sum.Count > due && len(parts) < n {
 			rest -= last.Sum.Count
 			last.Range.To = c.from
-			parts = append(parts, ranges.Part{Range: ranges.Range{From: c.from, To: g.To}})
+			parts = append(parts, recordfmt.Part{Range: recordfmt.Range{From: c.from, To: g.To}})
 			last = &parts[len(parts)-1]
 		}
 		last.Sum = last.Sum.Plus(c.sum)
@@ -102,15 +101,15 @@ func group(g ranges.Range, cells []cell, n int) []ranges.Part {
 }
 
 // chunk divides records, which are in order, into at most n parts.
-func (s *Set) chunk(g ranges.Range, records []rescind.Record, n int) []ranges.Part {
-	parts := make([]ranges.Part, 0, n)
+func (s *Set) chunk(g recordfmt.Range, records []rescind.Record, n int) []recordfmt.Part {
+	parts := make([]recordfmt.Part, 0, n)
 	from := g.From
 	size := max(1, (len(records)+n-1)/n)
 	for first := 0; first == 0 || first < len(records); first += size {
 		last := min(first+size, len(records))
-		p := ranges.Part{Range: ranges.Range{From: from, To: g.To}}
+		p := recordfmt.Part{Range: recordfmt.Range{From: from, To: g.To}}
 		if last < len(records) {
-			p.Range.To = between(ranges.PlaceOf(records[last-1]), ranges.PlaceOf(records[last]))
+			p.Range.To = between(recordfmt.PlaceOf(records[last-1]), recordfmt.PlaceOf(records[last]))
 		}
 		for _, r := range records[first:last] {
 			p.Sum = p.Sum.Plus(s.summing.sumOf(r))
@@ -122,9 +121,9 @@ func (s *Set) chunk(g ranges.Range, records []rescind.Record, n int) []ranges.Pa
 
 // between returns a bound behind low and not behind high, which is greater, with
 // as many zero bytes at the end as possible: such bounds are short on the wire.
-func between(low, high ranges.Bound) ranges.Bound {
+func between(low, high recordfmt.Bound) recordfmt.Bound {
 	if low.Bucket != high.Bucket {
-		return ranges.Bound{Bucket: high.Bucket}
+		return recordfmt.Bound{Bucket: high.Bucket}
 	}
 	var l, h [16]byte
 	binary.BigEndian.PutUint64(l[:8], low.Digest.Hi)
@@ -137,13 +136,13 @@ func between(low, high ranges.Bound) ranges.Bound {
 			break
 		}
 	}
-	return ranges.Bound{Bucket: high.Bucket, Digest: layout.DigestOf(h[:])}
+	return recordfmt.Bound{Bucket: high.Bucket, Digest: recordfmt.DigestOf(h[:])}
 }
 
 // RecordsIn returns the records in g in order, or ok false if there are more
 // than limit. It reads each shard that holds some of them record by record, as
 // far as it lies in g.
-func (s *Set) RecordsIn(g ranges.Range, limit int) (records []rescind.Record, ok bool) {
+func (s *Set) RecordsIn(g recordfmt.Range, limit int) (records []rescind.Record, ok bool) {
 	if s.SumRange(g).Count > uint64(limit) {
 		return nil, false
 	}
@@ -157,12 +156,12 @@ func (s *Set) RecordsIn(g ranges.Range, limit int) (records []rescind.Record, ok
 	return records, true
 }
 
-func byPlace(a, b rescind.Record) int { return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) }
+func byPlace(a, b rescind.Record) int { return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) }
 
 // sumShard calls yield with the sums of what one shard holds of g, by bucket, in
 // any order and perhaps in more than one piece for a bucket. It holds the lock
 // of the shard meanwhile.
-func (s *Set) sumShard(shard uint64, g ranges.Range, yield func(ranges.Bucket, ranges.Sum)) {
+func (s *Set) sumShard(shard uint64, g recordfmt.Range, yield func(recordfmt.Bucket, recordfmt.Sum)) {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -172,7 +171,7 @@ func (s *Set) sumShard(shard uint64, g ranges.Range, yield func(ranges.Bucket, r
 		case whole:
 			yield(b, sum)
 		case some:
-			var part ranges.Sum
+			var part recordfmt.Sum
 			for r := range s.views[shard].Load().within(shard, only(g, b)) {
 				part = part.Plus(s.summing.sumOf(r))
 			}
@@ -184,7 +183,7 @@ func (s *Set) sumShard(shard uint64, g ranges.Range, yield func(ranges.Bucket, r
 }
 
 // recordsOfShard appends the records of one shard that lie in g, in any order.
-func (s *Set) recordsOfShard(shard uint64, g ranges.Range, records []rescind.Record) []rescind.Record {
+func (s *Set) recordsOfShard(shard uint64, g recordfmt.Range, records []rescind.Record) []rescind.Record {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -197,8 +196,8 @@ func (s *Set) recordsOfShard(shard uint64, g ranges.Range, records []rescind.Rec
 }
 
 // within yields the buckets of one shard that g reaches, in any order.
-func (s sums) within(g ranges.Range) iter.Seq2[ranges.Bucket, ranges.Sum] {
-	return func(yield func(ranges.Bucket, ranges.Sum) bool) {
+func (s sums) within(g recordfmt.Range) iter.Seq2[recordfmt.Bucket, recordfmt.Sum] {
+	return func(yield func(recordfmt.Bucket, recordfmt.Sum) bool) {
 		if !g.From.Less(g.To) {
 			return
 		}
@@ -220,28 +219,28 @@ func (s sums) within(g ranges.Range) iter.Seq2[ranges.Bucket, ranges.Sum] {
 
 // covers reports whether g holds all that a shard may hold of bucket b, and
 // whether it may hold some.
-func covers(g ranges.Range, shard uint64, b ranges.Bucket) (whole, some bool) {
+func covers(g recordfmt.Range, shard uint64, b recordfmt.Bucket) (whole, some bool) {
 	first := rescind.Digest{Hi: shard << shardShift}
 	last := rescind.Digest{Hi: shard<<shardShift | (1<<shardShift - 1), Lo: math.MaxUint64}
-	from, to := ranges.Bound{Bucket: b, Digest: first}, ranges.Bound{Bucket: b, Digest: last}
+	from, to := recordfmt.Bound{Bucket: b, Digest: first}, recordfmt.Bound{Bucket: b, Digest: last}
 	whole = !from.Less(g.From) && to.Less(g.To)
 	return whole, !to.Less(g.From) && from.Less(g.To)
 }
 
 // only returns what of g lies in bucket b.
-func only(g ranges.Range, b ranges.Bucket) ranges.Range {
+func only(g recordfmt.Range, b recordfmt.Bucket) recordfmt.Range {
 	if g.From.Bucket < b {
-		g.From = ranges.Bound{Bucket: b}
+		g.From = recordfmt.Bound{Bucket: b}
 	}
 	if b < g.To.Bucket {
-		g.To = ranges.Bound{Bucket: b + 1}
+		g.To = recordfmt.Bound{Bucket: b + 1}
 	}
 	return g
 }
 
 // within yields the records of v that lie in g, in any order. Only the writer
 // may call it.
-func (v *view) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
+func (v *view) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		for r := range v.narrow.within(shard, g) {
 			if !yield(r) {
@@ -254,7 +253,7 @@ func (v *view) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
 
 // within yields the records of t that lie in g. If g lies in one bucket, it
 // reads no further than the digests of g can be.
-func (t *table) within(shard uint64, g ranges.Range) iter.Seq[rescind.Record] {
+func (t *table) within(shard uint64, g recordfmt.Range) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		if len(t.keys) == 0 {
 			return

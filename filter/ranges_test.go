@@ -8,8 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // smallDigests come from few shards and are close to each other, so that ranges
@@ -18,21 +17,21 @@ var smallDigests = rapid.Custom(func(t *rapid.T) rescind.Digest {
 	shard := rapid.SampledFrom([]uint64{0, 1, 7, numShards - 1}).Draw(t, "shard")
 	rest := rapid.SampledFrom([]uint64{0, 1, 2, 1 << 30, 1 << 50, 1<<shardShift - 1}).Draw(t, "rest")
 	lo := rapid.SampledFrom([]uint64{0, 1 << 8, 1 << 40, 1<<64 - 8}).Draw(t, "lo")
-	return layout.MakeDigest(rescind.ScopeJTI, shard<<shardShift|rest, lo|rapid.Uint64Range(0, 40).Draw(t, "id")<<20)
+	return recordfmt.MakeDigest(rescind.ScopeJTI, shard<<shardShift|rest, lo|rapid.Uint64Range(0, 40).Draw(t, "id")<<20)
 })
 
-var smallBuckets = rapid.SampledFrom([]ranges.Bucket{3_000_000, 3_000_001, 3_000_007, 3_100_000})
+var smallBuckets = rapid.SampledFrom([]recordfmt.Bucket{3_000_000, 3_000_001, 3_000_007, 3_100_000})
 
-var smallBounds = rapid.Custom(func(t *rapid.T) ranges.Bound {
+var smallBounds = rapid.Custom(func(t *rapid.T) recordfmt.Bound {
 	if rapid.IntRange(0, 9).Draw(t, "end") == 0 {
 		// Also what no record lies near: a loop over buckets must not wrap round.
-		return rapid.SampledFrom([]ranges.Bound{
-			ranges.End, {Bucket: math.MaxInt64 - 1}, {Bucket: math.MaxInt64 - 7}, {Bucket: math.MinInt64}, {Bucket: -1},
+		return rapid.SampledFrom([]recordfmt.Bound{
+			recordfmt.End, {Bucket: math.MaxInt64 - 1}, {Bucket: math.MaxInt64 - 7}, {Bucket: math.MinInt64}, {Bucket: -1},
 			{Bucket: math.MaxInt64, Digest: rescind.Digest{Hi: math.MaxUint64, Lo: math.MaxUint64}},
 		}).Draw(t, "far")
 	}
-	b := ranges.Bound{
-		Bucket: smallBuckets.Draw(t, "bucket") + rapid.SampledFrom([]ranges.Bucket{-1, 0, 0, 0, 1}).Draw(t, "beside"),
+	b := recordfmt.Bound{
+		Bucket: smallBuckets.Draw(t, "bucket") + rapid.SampledFrom([]recordfmt.Bucket{-1, 0, 0, 0, 1}).Draw(t, "beside"),
 	}
 	if rapid.Bool().Draw(t, "within") {
 		b.Digest = smallDigests.Draw(t, "digest")
@@ -47,9 +46,9 @@ func TestRangesModel(t *testing.T) {
 		s := newSet(0)
 		model := map[rescind.Digest]rescind.Record{}
 		now := smallBucketsStart - 1e9
-		inModel := func(g ranges.Range) (records []rescind.Record, sum ranges.Sum) {
+		inModel := func(g recordfmt.Range) (records []rescind.Record, sum recordfmt.Sum) {
 			for _, r := range model {
-				if at := ranges.PlaceOf(r); !at.Less(g.From) && at.Less(g.To) {
+				if at := recordfmt.PlaceOf(r); !at.Less(g.From) && at.Less(g.To) {
 					records = append(records, r)
 					sum = sum.Plus(s.summing.sumOf(r))
 				}
@@ -80,7 +79,7 @@ func TestRangesModel(t *testing.T) {
 				}
 			},
 			"": func(t *rapid.T) {
-				g := ranges.Range{From: smallBounds.Draw(t, "from"), To: smallBounds.Draw(t, "to")}
+				g := recordfmt.Range{From: smallBounds.Draw(t, "from"), To: smallBounds.Draw(t, "to")}
 				records, sum := inModel(g)
 				if got := s.SumRange(g); got != sum {
 					t.Fatalf("SumRange(%v) = %v, want %v", g, got, sum)
@@ -127,7 +126,7 @@ func TestSplitIsEven(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes a minute with the race detector, and has one goroutine")
 	}
-	all := ranges.Range{To: ranges.End}
+	all := recordfmt.Range{To: recordfmt.End}
 	for name, place := range map[string]func(i uint64) rescind.Record{
 		"buckets": func(i uint64) rescind.Record { return placed(i%1000, i<<40) },
 		"shards":  func(i uint64) rescind.Record { return placed(0, i<<50) },
@@ -148,13 +147,13 @@ func TestSplitIsEven(t *testing.T) {
 
 func placed(bucket, hi uint64) rescind.Record {
 	return rescind.Record{
-		Digest:       layout.MakeDigest(rescind.ScopeJTI, hi, hi<<8),
+		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, hi, hi<<8),
 		IssuedBefore: rescind.Ever,
-		ExpiresAt:    startOf(3_000_000 + ranges.Bucket(bucket)),
+		ExpiresAt:    startOf(3_000_000 + recordfmt.Bucket(bucket)),
 	}
 }
 
 // startOf returns the earliest expiry in a bucket.
-func startOf(b ranges.Bucket) rescind.Millis {
-	return rescind.Millis(b) * rescind.Millis(ranges.BucketWidth.Milliseconds())
+func startOf(b recordfmt.Bucket) rescind.Millis {
+	return rescind.Millis(b) * rescind.Millis(recordfmt.BucketWidth.Milliseconds())
 }

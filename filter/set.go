@@ -7,7 +7,7 @@ import (
 	"unsafe"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // The shard of a record is the first byte of its digest, so the order of
@@ -289,7 +289,7 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	if !(rescind.Record{ExpiresAt: w.soonest}).Lapsed(now) && s.withdrawn.byIssuer.Load() == nil {
 		return 0
 	}
-	var gone [layout.NumScopes]int
+	var gone [recordfmt.NumScopes]int
 	forget := func(r rescind.Record) bool { return r.Lapsed(now) || s.withdrawn.replace(r) }
 	s.publish(shard, s.views[shard].Load().without(shard, forget, func(r rescind.Record) {
 		gone[r.Digest.Scope()]++

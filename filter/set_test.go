@@ -14,8 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 var testPRF = newPRF([16]byte(testKey[:16]))
@@ -47,7 +46,7 @@ func TestModel(t *testing.T) {
 		gen := rapid.Custom(func(t *rapid.T) rescind.Record {
 			scope := rapid.SampledFrom([]rescind.Scope{rescind.ScopeJTI, rescind.ScopeSub}).Draw(t, "scope")
 			// Few prefixes and few identifiers make collisions in a shard likely.
-			d := layout.MakeDigest(scope, rapid.Uint64Range(0, 3).Draw(t,
+			d := recordfmt.MakeDigest(scope, rapid.Uint64Range(0, 3).Draw(t,
 				"shard")<<shardShift|rapid.SampledFrom([]uint64{1, 1<<shardShift - 1}).Draw(t, "end"),
 				rapid.Uint64Range(0, 40).Draw(t, "id")<<20)
 			return rescind.Record{
@@ -148,7 +147,7 @@ func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
 		want.add(s.summing, r)
 	}
 	for b, sum := range want.sums {
-		if got := s.SumRange(ranges.Range{From: ranges.Bound{Bucket: b}, To: ranges.Bound{Bucket: b + 1}}); got != sum {
+		if got := s.SumRange(recordfmt.Range{From: recordfmt.Bound{Bucket: b}, To: recordfmt.Bound{Bucket: b + 1}}); got != sum {
 			t.Fatalf("bucket %d has the sum %v, want %v", b, got, sum)
 		}
 	}
@@ -157,7 +156,7 @@ func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
 	}
 }
 
-var everything = ranges.Range{To: ranges.End}
+var everything = recordfmt.Range{To: recordfmt.End}
 
 // TestNoFalseNegative checks tokens that have been revoked while one goroutine
 // adds and another sweeps at full speed, all in one shard. With the lock taken
@@ -361,7 +360,7 @@ func TestChosenDigests(t *testing.T) {
 			t.Fatalf("%.2f of the bits are set, and the filter goes on", f.fill())
 		}
 		s.Merge(rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, hi, lo), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, hi, lo), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50,
 		})
 	}
 	if held := f.added.Load(); held >= int64(f.limit) {
@@ -376,11 +375,11 @@ func TestCrowdedDigests(t *testing.T) {
 	const n = 2000
 	for i := range uint64(n) {
 		s.Merge(rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3), IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3), IssuedBefore: rescind.Ever, ExpiresAt: narrowFrom,
 		})
 	}
 	for i := range uint64(n) {
-		if _, ok := s.Lookup(layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3)); !ok {
+		if _, ok := s.Lookup(recordfmt.MakeDigest(rescind.ScopeJTI, 1<<64-1, i<<3)); !ok {
 			t.Fatalf("lost %d", i)
 		}
 	}
@@ -407,15 +406,15 @@ func TestSumsTellSetsApart(t *testing.T) {
 	later.IssuedBefore = 6
 	longer.IssuedBefore = 5
 	longer.ExpiresAt++
-	seen := map[ranges.Sum][]rescind.Record{{}: nil}
+	seen := map[recordfmt.Sum][]rescind.Record{{}: nil}
 	for _, list := range [][]rescind.Record{{r}, {later}, {longer}, {other}, {r, other}, {other, later}} {
-		var sum ranges.Sum
+		var sum recordfmt.Sum
 		for range 5 {
 			s := newSet(0)
 			for _, i := range append(rand.Perm(len(list)), 0) { // in any order, one of them twice
 				s.Merge(list[i])
 			}
-			if sum != (ranges.Sum{}) && s.SumRange(everything) != sum {
+			if sum != (recordfmt.Sum{}) && s.SumRange(everything) != sum {
 				t.Errorf("%v has two sums", list)
 			}
 			sum = s.SumRange(everything)

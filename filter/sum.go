@@ -6,19 +6,18 @@ import (
 	"unsafe"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // sumOf returns the sum of one record. A set keeps its sums incrementally: they
 // follow each record that comes or goes.
-func (p *prf) sumOf(r rescind.Record) ranges.Sum {
+func (p *prf) sumOf(r rescind.Record) recordfmt.Sum {
 	var b summand
 	return p.one(&p.start, b.set(r)).sum()
 }
 
 // summand is a record as it is hashed.
-type summand [layout.RecordSize]byte
+type summand [recordfmt.Size]byte
 
 // set makes b the summand of r. The string is b itself.
 func (b *summand) set(r rescind.Record) string {
@@ -30,15 +29,15 @@ func (b *summand) set(r rescind.Record) string {
 }
 
 // sum returns the sum of the one record whose hash is b.
-func (b uint128) sum() ranges.Sum { return ranges.Sum{Hi: b.hi, Lo: b.lo, Count: 1} }
+func (b uint128) sum() recordfmt.Sum { return recordfmt.Sum{Hi: b.hi, Lo: b.lo, Count: 1} }
 
 // sums holds the sum of each bucket of one shard that is not empty.
-type sums map[ranges.Bucket]ranges.Sum
+type sums map[recordfmt.Bucket]recordfmt.Sum
 
 // tally is what is counted of the records of one shard.
 type tally struct {
 	sums    sums
-	total   ranges.Sum     // of sums
+	total   recordfmt.Sum  // of sums
 	soonest rescind.Millis // no record expires earlier
 
 	suspensions suspensions
@@ -47,7 +46,7 @@ type tally struct {
 func newTally() tally { return tally{sums: sums{}, soonest: rescind.Ever} }
 
 func (t *tally) add(p *prf, r rescind.Record) {
-	t.addSum(bucketSum{ranges.BucketOf(r.ExpiresAt), p.sumOf(r)})
+	t.addSum(bucketSum{recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)})
 	t.soonest = min(t.soonest, r.ExpiresAt)
 	t.suspensions.add(r)
 }
@@ -72,7 +71,7 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 				continue
 			}
 			t.suspensions.add(r)
-			b := ranges.BucketOf(r.ExpiresAt)
+			b := recordfmt.BucketOf(r.ExpiresAt)
 			g := &gathered[uint8(b)]
 			if g.bucket != b {
 				t.addSum(*g)
@@ -88,8 +87,8 @@ func (t *tally) addAll(p *prf, records []rescind.Record, chosen []bool) {
 }
 
 type bucketSum struct {
-	bucket ranges.Bucket
-	sum    ranges.Sum
+	bucket recordfmt.Bucket
+	sum    recordfmt.Sum
 }
 
 func (t *tally) addSum(s bucketSum) {
@@ -99,7 +98,7 @@ func (t *tally) addSum(s bucketSum) {
 }
 
 func (t *tally) remove(p *prf, r rescind.Record) {
-	b, sum := ranges.BucketOf(r.ExpiresAt), p.sumOf(r)
+	b, sum := recordfmt.BucketOf(r.ExpiresAt), p.sumOf(r)
 	t.total = t.total.Minus(sum)
 	t.suspensions.remove(r)
 	if left := t.sums[b].Minus(sum); left.Count > 0 {
@@ -111,12 +110,12 @@ func (t *tally) remove(p *prf, r rescind.Record) {
 
 // ShardSums returns, by the first byte of their digests, 64 bits of the sum of the records that
 // expire in bucket from or later. It reads no record, and only the buckets before from.
-func (s *Set) ShardSums(from ranges.Bucket) (all [numShards]uint64) {
+func (s *Set) ShardSums(from recordfmt.Bucket) (all [numShards]uint64) {
 	for shard := range all {
 		w := &s.writers[shard]
 		w.mu.Lock()
 		all[shard] = w.total.Lo
-		early := ranges.Range{From: ranges.Bound{Bucket: ranges.BucketOf(w.soonest)}, To: ranges.Bound{Bucket: from}}
+		early := recordfmt.Range{From: recordfmt.Bound{Bucket: recordfmt.BucketOf(w.soonest)}, To: recordfmt.Bound{Bucket: from}}
 		for b, sum := range w.sums.within(early) {
 			if b < from {
 				all[shard] -= sum.Lo

@@ -7,8 +7,7 @@ import (
 	"sync/atomic"
 
 	"rescind"
-	"rescind/internal/legacy"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // withdrawn are the records of a set that withdraw an issuer. A set need not hold what
@@ -24,7 +23,7 @@ type withdrawn struct {
 // replace reports whether a withdrawal replaces r. No withdrawal replaces a legacy record, whose issuer is unknown.
 func (w *withdrawn) replace(r rescind.Record) bool {
 	all := w.byIssuer.Load()
-	return all != nil && !legacy.Is(r) && (*all)[r.Digest.Issuer()].Replaces(r)
+	return all != nil && !recordfmt.IsLegacy(r) && (*all)[r.Digest.Issuer()].Replaces(r)
 }
 
 // add takes a record that withdraws. Of two issuers that share their bits by chance,
@@ -69,7 +68,7 @@ func (s *Set) Withdrawals() []rescind.Record {
 		return nil
 	}
 	return slices.SortedFunc(maps.Values(*all), func(a, b rescind.Record) int {
-		return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b)) // always alike, for runs that replay
+		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b)) // always alike, for runs that replay
 	})
 }
 

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"rescind"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 const rogue = "https://rogue.example"
@@ -161,7 +161,7 @@ func TestWithdrawnConverges(t *testing.T) {
 			}
 		}
 		refuseAll()
-		all := ranges.Range{To: ranges.End}
+		all := recordfmt.Range{To: recordfmt.End}
 		for i, s := range sets {
 			if s.SumRange(all) != sets[0].SumRange(all) {
 				t.Fatalf("set %d holds %v, and set 0 %v", i, s.SumRange(all), sets[0].SumRange(all))

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Bounds of what one frame may hold.
@@ -101,7 +101,7 @@ func (f *Busy) code(c *coder) {
 	c.text(&f.Reason)
 }
 
-func (f *Records) code(c *coder) { each(c, &f.Records, maxRecords, layout.RecordSize, c.record) }
+func (f *Records) code(c *coder) { each(c, &f.Records, maxRecords, recordfmt.Size, c.record) }
 
 func (f *Mark) code(c *coder) {
 	c.flag(&f.Loaded)
@@ -135,7 +135,7 @@ func (f *Write) code(c *coder) {
 
 func (f *Use) code(c *coder) {
 	c.number(&f.ID)
-	each(c, &f.Digests, layout.NumScopes, 16, c.digest)
+	each(c, &f.Digests, recordfmt.NumScopes, 16, c.digest)
 	hasSession := f.Session.Digest != rescind.Digest{}
 	if c.flag(&hasSession); hasSession {
 		c.record(&f.Session)
@@ -298,7 +298,7 @@ func (c *coder) digest(v *rescind.Digest) {
 	if c.writes {
 		c.b = v.Append(c.b)
 	} else if p := c.take(16); p != nil {
-		*v = layout.DigestOf(p)
+		*v = recordfmt.DigestOf(p)
 	}
 }
 
@@ -307,8 +307,8 @@ func (c *coder) record(v *rescind.Record) {
 		c.b = v.Append(c.b)
 		return
 	}
-	if p := c.take(layout.RecordSize); p != nil {
-		r, err := layout.RecordOf(p)
+	if p := c.take(recordfmt.Size); p != nil {
+		r, err := recordfmt.Decode(p)
 		*v, c.failed = r, c.failed || err != nil
 	}
 }

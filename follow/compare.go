@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // A child compares its set with its parent's, for what the feed can't tell: memory that has
@@ -34,7 +34,7 @@ const (
 type comparison struct {
 	due     time.Duration     // the next Compare
 	asked   bool              // one is not answered yet
-	from    ranges.Bucket     // of that
+	from    recordfmt.Bucket  // of that
 	again   bool              // it follows a look that found something
 	resend  []uint64          // for the next one
 	last    [numShards]uint64 // the differences at the last look
@@ -46,7 +46,7 @@ func (c *comparison) ask(now Now) *Compare {
 	if c.asked || now.Steady < c.due {
 		return nil
 	}
-	c.asked, c.from = true, ranges.FirstUnswept(max(now.Wall, 0), time.Minute)
+	c.asked, c.from = true, recordfmt.FirstUnswept(max(now.Wall, 0), time.Minute)
 	return &Compare{From: c.from, Resend: c.resend}
 }
 
@@ -91,7 +91,7 @@ func (p *Parent) compared(now time.Duration) Frame {
 		c.Resend, p.resentTo = c.Resend[1:], 0
 	}
 	records = slices.DeleteFunc(records, func(r rescind.Record) bool {
-		return r.Digest.Hi>>shardShift != shard || ranges.BucketOf(r.ExpiresAt) < c.From
+		return r.Digest.Hi>>shardShift != shard || recordfmt.BucketOf(r.ExpiresAt) < c.From
 	})
 	return &Shard{records[:min(len(records), maxRecords)]}
 }

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // talk lets a child that has been sent an empty set follow a parent for five minutes, after
@@ -56,7 +56,7 @@ func fill(s *filter.Set, shard, n uint64) {
 	for i := range n {
 		random := (i + 1) * 0x9e3779b97f4a7c15
 		s.Merge(rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, shard<<shardShift|random>>8, random), ExpiresAt: simWall,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, shard<<shardShift|random>>8, random), ExpiresAt: simWall,
 		})
 	}
 }
@@ -92,7 +92,7 @@ func TestVersion1HearsNoNewFrames(t *testing.T) {
 func TestNoComparisonRightAfterAWithdrawal(t *testing.T) {
 	c := followed(t)
 	c.cfg.Set, c.comparison.due = newSet(), 0
-	withdrawal := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeIss, 1, 0), IssuedBefore: rescind.Ever}
+	withdrawal := rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeIss, 1, 0), IssuedBefore: rescind.Ever}
 	c.Step(at(0), &Records{[]rescind.Record{withdrawal}})
 	for _, now := range []time.Duration{sweptWithin - 1, sweptWithin} {
 		if c.probe(at(now)); c.comparison.asked != (now == sweptWithin) {

@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // maxPoints is how many places of a feed are remembered at which a child may go on.
@@ -17,7 +17,7 @@ const maxPoints = 128
 // Set is what a node holds; *filter.Set is one.
 type Set interface {
 	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
-	ShardSums(from ranges.Bucket) [numShards]uint64
+	ShardSums(from recordfmt.Bucket) [numShards]uint64
 }
 
 // FeedConfig is what a Feed needs of the node that it is of.

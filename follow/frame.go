@@ -5,7 +5,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Version is what this package speaks, and OldestVersion the oldest that it still
@@ -85,8 +85,8 @@ func (o Oldest) Or(other Oldest) Oldest {
 
 // Compare asks for the records of some shards, and then for Sums.
 type Compare struct {
-	From   ranges.Bucket // what expires earlier does not count: one side may have forgotten it
-	Resend []uint64      // shards, which are the first bytes of digests
+	From   recordfmt.Bucket // what expires earlier does not count: one side may have forgotten it
+	Resend []uint64         // shards, which are the first bytes of digests
 }
 
 // Sums answers a Compare: see filter.Set.ShardSums.

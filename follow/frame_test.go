@@ -10,12 +10,12 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 var (
 	someRecord = rescind.Record{
-		Digest: layout.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99,
+		Digest: recordfmt.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99,
 	}
 	someHeld = gossip.Held{
 		Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9},

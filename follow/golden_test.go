@@ -3,7 +3,7 @@ package follow
 import (
 	"testing"
 
-	"rescind/internal/golden"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestGoldenFrames: each version that is spoken has its recorded frames, which
@@ -21,6 +21,6 @@ func TestGoldenFrames(t *testing.T) {
 		for _, f := range someFrames[:kindsOf[v]] {
 			wire = append(wire, Append(nil, f))
 		}
-		golden.Wire(t, v, wire)
+		fixtures.GoldenWire(t, v, wire)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // The simulation drives real cores of members, feeds, parents and children through a
@@ -107,7 +107,7 @@ func (n *simNode) Scan(from rescind.Digest, limit int) ([]rescind.Record, rescin
 	return n.set.Scan(from, min(limit, 32)) // small parts, so that things happen between them
 }
 
-func (n *simNode) ShardSums(from ranges.Bucket) [numShards]uint64 { return n.set.ShardSums(from) }
+func (n *simNode) ShardSums(from recordfmt.Bucket) [numShards]uint64 { return n.set.ShardSums(from) }
 
 // happens reports whether a trouble begins now that comes once in so long.
 func (w *world) happens(every time.Duration) bool {
@@ -328,7 +328,7 @@ func (w *world) workMember(m *simMember) {
 		m.core.Scanned(s, records, next, done)
 	}
 	for _, c := range r.Compares {
-		m.core.Compared(w.now, c, c.Against(m.set, ranges.FirstUnswept(w.wall(), gossip.CompareSpan)))
+		m.core.Compared(w.now, c, c.Against(m.set, recordfmt.FirstUnswept(w.wall(), gossip.CompareSpan)))
 	}
 	if r.Commit != nil {
 		m.commit, m.done = r.Commit, w.now+time.Duration(w.rng.IntN(10))*time.Millisecond

@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // busyNode takes in more while its set is read than its feed holds.
@@ -29,7 +29,7 @@ func newBusyNode() busyNode {
 func (n busyNode) revoke(count int) {
 	for range count {
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, rand.Uint64(), rand.Uint64()),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, rand.Uint64(), rand.Uint64()),
 			IssuedBefore: rescind.Ever, ExpiresAt: rescind.Ever,
 		}
 		n.set.Merge(r)

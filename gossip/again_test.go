@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // TestAnsweredOnce: a request goes by every transport, so it comes twice, and is
@@ -22,7 +22,7 @@ func TestAnsweredOnce(t *testing.T) {
 		}
 		return n
 	}
-	whole := []Part{{Part: ranges.Part{Range: ranges.Range{}}}}
+	whole := []Part{{Part: recordfmt.Part{Range: recordfmt.Range{}}}}
 	for name, c := range map[string]struct {
 		body  Body
 		later int // answers to the same a second later

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Bounds of what one message may hold.
@@ -241,17 +241,17 @@ func (r *reader) position() Position { return Position{Epoch: r.uvarint(), Seq: 
 
 func (r *reader) digest() rescind.Digest {
 	if p := r.take(16); p != nil {
-		return layout.DigestOf(p)
+		return recordfmt.DigestOf(p)
 	}
 	return rescind.Digest{}
 }
 
 func (r *reader) records() []rescind.Record {
-	records := make([]rescind.Record, r.count(maxRecords, layout.RecordSize))
-	p := r.take(len(records) * layout.RecordSize)
-	for i := range len(p) / layout.RecordSize {
+	records := make([]rescind.Record, r.count(maxRecords, recordfmt.Size))
+	p := r.take(len(records) * recordfmt.Size)
+	for i := range len(p) / recordfmt.Size {
 		var err error
-		records[i], err = layout.RecordOf(p[i*layout.RecordSize:])
+		records[i], err = recordfmt.Decode(p[i*recordfmt.Size:])
 		r.failed = r.failed || err != nil
 	}
 	return records
@@ -295,7 +295,7 @@ func appendBool(b []byte, v bool) []byte {
 
 func appendRecords(b []byte, records []rescind.Record) []byte {
 	b = binary.AppendUvarint(b, uint64(len(records)))
-	b = slices.Grow(b, len(records)*layout.RecordSize+tagSize)
+	b = slices.Grow(b, len(records)*recordfmt.Size+tagSize)
 	for _, r := range records {
 		b = r.Append(b)
 	}

@@ -12,26 +12,25 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // examples holds one message of each kind.
 func examples() []Message {
 	records := []rescind.Record{
-		{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 2<<8), IssuedBefore: rescind.Ever, ExpiresAt: 3},
-		{Digest: layout.MakeDigest(rescind.ScopeSub, 4, 5<<8), IssuedBefore: 6, ExpiresAt: 7},
+		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 2<<8), IssuedBefore: rescind.Ever, ExpiresAt: 3},
+		{Digest: recordfmt.MakeDigest(rescind.ScopeSub, 4, 5<<8), IssuedBefore: 6, ExpiresAt: 7},
 	}
 	views := []View{
 		{Origin: 1, At: Position{2, 3}, Past: Position{1, 9}, Based: true, Echo: 4, Age: 5 * time.Millisecond},
 		{Origin: 6, Left: true},
 	}
 	d := records[0].Digest
-	from := ranges.Bound{Bucket: 2_980_000}
-	middle := ranges.Bound{Bucket: 2_980_000, Digest: rescind.Digest{Hi: 0x1200 << 48}}
-	to := ranges.PlaceOf(records[0])
+	from := recordfmt.Bound{Bucket: 2_980_000}
+	middle := recordfmt.Bound{Bucket: 2_980_000, Digest: rescind.Digest{Hi: 0x1200 << 48}}
+	to := recordfmt.PlaceOf(records[0])
 	to.Bucket = 2_980_001
-	beyond := ranges.Bound{Bucket: 2_980_005}
+	beyond := recordfmt.Bound{Bucket: 2_980_005}
 	return signedBy(identity.Of([32]byte{1}),
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Batch{First: 3, Head: 4, Records: records}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Heartbeat{
@@ -62,9 +61,9 @@ func examples() []Message {
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Leave{Head: 5}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Compare{Round: 3, Hop: 4, Cut: true, Most: 16}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Compare{Round: 3, Parts: []Part{
-			{Part: ranges.Part{Range: ranges.Range{From: from, To: middle}, Sum: ranges.Sum{Hi: 1, Lo: 2, Count: 300}}},
-			{Part: ranges.Part{Range: ranges.Range{From: middle, To: to}}, Listed: true, Records: records},
-			{Part: ranges.Part{Range: ranges.Range{From: beyond, To: ranges.End}}, Listed: true, Records: records[:0]},
+			{Part: recordfmt.Part{Range: recordfmt.Range{From: from, To: middle}, Sum: recordfmt.Sum{Hi: 1, Lo: 2, Count: 300}}},
+			{Part: recordfmt.Part{Range: recordfmt.Range{From: middle, To: to}}, Listed: true, Records: records},
+			{Part: recordfmt.Part{Range: recordfmt.Range{From: beyond, To: recordfmt.End}}, Listed: true, Records: records[:0]},
 		}}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Supply{Records: records}},
 		Message{From: 1, Epoch: 2, Clock: 1_790_000_000_000, Body: &Full{Limit: 64}},
@@ -150,7 +149,7 @@ func TestStreamModel(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		all := make([]rescind.Record, 200)
 		for i := range all {
-			all[i].Digest = layout.MakeDigest(rescind.ScopeJTI, uint64(i)+1, 0)
+			all[i].Digest = recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i)+1, 0)
 		}
 		var s stream
 		seen := map[uint64]bool{}

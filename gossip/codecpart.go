@@ -4,8 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // What the first byte of a part says.
@@ -22,7 +21,7 @@ func (m *Compare) append(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Round), m.Hop)
 	b = binary.AppendUvarint(appendBool(b, m.Cut), m.Most)
 	b = binary.AppendUvarint(b, uint64(len(m.Parts)))
-	var at ranges.Bound
+	var at recordfmt.Bound
 	for _, p := range m.Parts {
 		b = appendPart(b, p, at)
 		at = p.Range.To
@@ -33,7 +32,7 @@ func (m *Compare) append(b []byte) []byte {
 func (m *Compare) read(r *reader) {
 	m.Round, m.Hop, m.Cut, m.Most = r.uvarint(), r.uvarint(), r.bool(), r.uvarint()
 	n := r.count(maxParts, 3)
-	var at ranges.Bound
+	var at recordfmt.Bound
 	for range n {
 		p := r.part(at)
 		if r.failed {
@@ -46,7 +45,7 @@ func (m *Compare) read(r *reader) {
 
 // appendPart appends the binary form of p, which follows a part that ends at a
 // bound: flags, the bounds that these don't imply, and the sum or the records.
-func appendPart(b []byte, p Part, at ranges.Bound) []byte {
+func appendPart(b []byte, p Part, at recordfmt.Bound) []byte {
 	flags := byte(0)
 	if p.Listed {
 		flags |= partListed
@@ -54,7 +53,7 @@ func appendPart(b []byte, p Part, at ranges.Bound) []byte {
 	if p.Range.From == at {
 		flags |= partFollows
 	}
-	if p.Range.To == ranges.End {
+	if p.Range.To == recordfmt.End {
 		flags |= partToTheEnd
 	}
 	b = append(b, flags)
@@ -72,16 +71,16 @@ func appendPart(b []byte, p Part, at ranges.Bound) []byte {
 	return binary.AppendUvarint(b, p.Sum.Count)
 }
 
-func (r *reader) part(at ranges.Bound) (p Part) {
+func (r *reader) part(at recordfmt.Bound) (p Part) {
 	flags := r.byte()
-	p.Range = ranges.Range{From: at, To: ranges.End}
+	p.Range = recordfmt.Range{From: at, To: recordfmt.End}
 	if flags&partFollows == 0 {
 		p.Range.From = r.bound()
 		r.failed = r.failed || p.Range.From == at
 	}
 	if flags&partToTheEnd == 0 {
 		p.Range.To = r.bound()
-		r.failed = r.failed || p.Range.To == ranges.End
+		r.failed = r.failed || p.Range.To == recordfmt.End
 	}
 	// Parts that follow each other are read once in all, however many there are.
 	r.failed = r.failed || flags > partFlags || p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To)
@@ -89,13 +88,13 @@ func (r *reader) part(at ranges.Bound) (p Part) {
 		p.Listed, p.Records = true, r.records()
 		return p
 	}
-	p.Sum = ranges.Sum{Hi: r.uint64(), Lo: r.uint64(), Count: r.uvarint()}
+	p.Sum = recordfmt.Sum{Hi: r.uint64(), Lo: r.uint64(), Count: r.uvarint()}
 	return p
 }
 
 // appendBound appends the bucket and the digest without the zero bytes at its
 // end, of which the bounds that sets choose have many.
-func appendBound(b []byte, at ranges.Bound) []byte {
+func appendBound(b []byte, at recordfmt.Bound) []byte {
 	b = binary.AppendUvarint(b, uint64(at.Bucket))
 	digest := at.Digest.Append(make([]byte, 0, 16))
 	for len(digest) > 0 && digest[len(digest)-1] == 0 {
@@ -105,20 +104,20 @@ func appendBound(b []byte, at ranges.Bound) []byte {
 }
 
 // maxBucket is the last bucket that any time lies in. Only ranges.End is beyond.
-var maxBucket = uint64(ranges.BucketOf(math.MaxInt64))
+var maxBucket = uint64(recordfmt.BucketOf(math.MaxInt64))
 
-func (r *reader) bound() ranges.Bound {
+func (r *reader) bound() recordfmt.Bound {
 	bucket := r.uvarint()
 	length := int(r.byte())
-	r.failed = r.failed || bucket > maxBucket && bucket != uint64(ranges.End.Bucket) || length > 16
+	r.failed = r.failed || bucket > maxBucket && bucket != uint64(recordfmt.End.Bucket) || length > 16
 	significant := r.take(length)
 	if r.failed || length > 0 && significant[length-1] == 0 {
 		r.failed = true
-		return ranges.Bound{}
+		return recordfmt.Bound{}
 	}
 	var digest [16]byte
 	copy(digest[:], significant)
-	return ranges.Bound{Bucket: ranges.Bucket(bucket), Digest: layout.DigestOf(digest[:])}
+	return recordfmt.Bound{Bucket: recordfmt.Bucket(bucket), Digest: recordfmt.DigestOf(digest[:])}
 }
 
 func (r *reader) uint64() uint64 {

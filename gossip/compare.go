@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Comparison by sums, for what the numbers of streams can't tell: an apply that
@@ -61,7 +61,7 @@ type Comparison struct {
 	most  int    // records and parts that the outcome may hold
 	whole bool   // all is compared, also what may be swept soon
 
-	resume ranges.Bound // where a first step begins, unless that is about to be swept
+	resume recordfmt.Bound // where a first step begins, unless that is about to be swept
 	// fetches says that the member is made to list its records. This node then holds what it lacked when the
 	// pass ends, and need not wait to be supplied.
 	fetches bool
@@ -74,10 +74,10 @@ func (c Comparison) initiator() bool { return c.parts == nil || c.hop%2 == 1 }
 // comparing is the round that this node has begun.
 type comparing struct {
 	round     uint64
-	with      Origin       // 0: none is under way
-	whole     bool         // it compares all
-	resume    ranges.Bound // where it goes on with the pass of an earlier one; zero: it begins one
-	streak    int          // rounds in a row that have advanced a pass and left it unfinished
+	with      Origin          // 0: none is under way
+	whole     bool            // it compares all
+	resume    recordfmt.Bound // where it goes on with the pass of an earlier one; zero: it begins one
+	streak    int             // rounds in a row that have advanced a pass and left it unfinished
 	began     time.Duration
 	fruitless time.Duration // spent in vain on the bucket that is being swept
 	found     int           // unlapsed records of it, found meanwhile
@@ -198,7 +198,7 @@ func (u *comparing) goesOn(p *peer) bool { return p.origin == u.last && u.streak
 
 // restart gives up the pass with p, because what it has covered may have changed.
 func (u *comparing) restart(p *peer) {
-	p.compared = ranges.Bound{}
+	p.compared = recordfmt.Bound{}
 	if u.with == p.origin {
 		u.with, u.streak = 0, 0
 	}
@@ -287,7 +287,7 @@ func (c *Core) takeDifferences(now time.Duration, s Comparison, o Outcome) (take
 // endRound ends this node's round, and with it the pass unless that is unfinished.
 func (c *Core) endRound(now time.Duration, different, unfinished bool) {
 	u := &c.comparing
-	with, resumed := u.with, u.resume != ranges.Bound{}
+	with, resumed := u.with, u.resume != recordfmt.Bound{}
 	u.with, u.teller = 0, 0
 	u.verify = u.verify && unfinished
 	if p := c.peers[with]; p != nil {
@@ -296,7 +296,7 @@ func (c *Core) endRound(now time.Duration, different, unfinished bool) {
 			u.streak = 0
 		}
 		if !unfinished {
-			p.compared = ranges.Bound{}
+			p.compared = recordfmt.Bound{}
 		}
 		p.toldFor = p.toldFor && u.goesOn(p)
 		p.portion.grow(0)
@@ -406,9 +406,9 @@ func (c *Core) mend(records ...rescind.Record) {
 
 // count notes how much fruit it bears to compare the bucket that is being swept.
 func (u *comparing) count(now rescind.Millis, found []rescind.Record) {
-	unswept := ranges.FirstUnswept(now, CompareSpan)
+	unswept := recordfmt.FirstUnswept(now, CompareSpan)
 	for _, r := range found {
-		if ranges.BucketOf(r.ExpiresAt) < unswept && !r.Lapsed(now) {
+		if recordfmt.BucketOf(r.ExpiresAt) < unswept && !r.Lapsed(now) {
 			u.found++
 		}
 	}

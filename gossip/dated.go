@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Every message says when it was sent, by its sender's wall clock. Whoever has
@@ -140,7 +140,7 @@ func (a *allowance) left(now time.Duration) bool {
 // answer sends b to p, which asked for it, and charges it.
 func (c *Core) answer(to Origin, b Body, records int) {
 	if p := c.peers[to]; p != nil {
-		p.allowance.used += int64(records)*layout.RecordSize + 64
+		p.allowance.used += int64(records)*recordfmt.Size + 64
 	}
 	c.sendTo(to, b)
 }

@@ -5,8 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // replayRig is a node whose clock is right, and what others send it.
@@ -102,9 +101,9 @@ func TestReplayFillsNoTable(t *testing.T) {
 // wrong is, once it has echoed us.
 func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 	requests := []Body{
-		&StateRequest{}, &StateRequest{Cursor: layout.MakeDigest(rescind.ScopeJTI, 5, 8)},
+		&StateRequest{}, &StateRequest{Cursor: recordfmt.MakeDigest(rescind.ScopeJTI, 5, 8)},
 		&RangeRequest{Origin: 9, Epoch: 20, From: 1, To: 3}, &RangeRequest{Origin: 9, Epoch: 20, From: 2, To: 3},
-		&Compare{Round: 1, Parts: []Part{{Part: ranges.Part{}}}},
+		&Compare{Round: 1, Parts: []Part{{Part: recordfmt.Part{}}}},
 	}
 	answers := func(out Ready) int { return len(out.Scans) + len(out.Compares) + len(out.Send) }
 	r := newReplayRig(time.Hour)
@@ -160,7 +159,7 @@ func TestOneMemberMakesANodeSendSoMuch(t *testing.T) {
 	const seconds = 10
 	for i := range 1000 * seconds {
 		r.now, r.wall = r.now+time.Millisecond, r.wall.Add(time.Millisecond)
-		out := r.say(1, 0, &StateRequest{Cursor: layout.MakeDigest(rescind.ScopeJTI, uint64(i+1), 0)})
+		out := r.say(1, 0, &StateRequest{Cursor: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i+1), 0)})
 		for _, s := range out.Scans {
 			r.Scanned(s, records, rescind.Digest{}, true)
 		}
@@ -171,7 +170,7 @@ func TestOneMemberMakesANodeSendSoMuch(t *testing.T) {
 			sent += len(o.Message.Append(nil))
 		}
 	}
-	if most := answerBurst + seconds*answerRate + 4*len(records)*layout.RecordSize; sent > most || sent < most/2 {
+	if most := answerBurst + seconds*answerRate + 4*len(records)*recordfmt.Size; sent > most || sent < most/2 {
 		t.Errorf("%d MiB in %d s, want at most %d", sent>>20, seconds, most>>20)
 	}
 	if r.Replayed().Deferred == 0 {

@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Two nodes in one loop: what the caller of a Core does, without a network and a
@@ -42,7 +42,7 @@ func ExampleCore() {
 	}
 
 	record := rescind.Record{
-		Digest: layout.MakeDigest(rescind.ScopeSID, 1, 2), IssuedBefore: rescind.Ever, ExpiresAt: wall.Add(time.Hour),
+		Digest: recordfmt.MakeDigest(rescind.ScopeSID, 1, 2), IssuedBefore: rescind.Ever, ExpiresAt: wall.Add(time.Hour),
 	}
 	for _, core := range cores {
 		core.Tick(now, wall)

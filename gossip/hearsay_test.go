@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // twoWithKeys are two cores that know each other's keys and have echoed each other.
@@ -55,7 +55,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	a.Propose(
 		slices.Repeat(
 			[]rescind.Record{
-				{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
+				{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 			},
 			3,
 		),

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // A node of a release that knows only the current digests would store legacy records (see package
@@ -20,15 +20,15 @@ func legacyFlag(b Body) byte {
 	found := false
 	switch b := b.(type) {
 	case *Batch:
-		found = legacy.Any(b.Records)
+		found = recordfmt.AnyLegacy(b.Records)
 	case *RangeReply:
-		found = legacy.Any(b.Records)
+		found = recordfmt.AnyLegacy(b.Records)
 	case *StateReply:
-		found = legacy.Any(b.Records)
+		found = recordfmt.AnyLegacy(b.Records)
 	case *Supply:
-		found = legacy.Any(b.Records)
+		found = recordfmt.AnyLegacy(b.Records)
 	case *Compare:
-		found = slices.ContainsFunc(b.Parts, func(p Part) bool { return legacy.Any(p.Records) })
+		found = slices.ContainsFunc(b.Parts, func(p Part) bool { return recordfmt.AnyLegacy(p.Records) })
 	}
 	if found {
 		return legacyBit

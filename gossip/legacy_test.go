@@ -6,14 +6,14 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // A release that compares the whole first byte with its versions must refuse every message that
 // has a legacy record.
 func TestLegacyRecordsTravelUnderAnotherVersion(t *testing.T) {
 	records := freshRecords(1, 1)
-	legacy.ConvertAll(records)
+	recordfmt.AllToLegacy(records)
 	for _, body := range []Body{
 		&Batch{First: 1, Head: 1, Records: records},
 		&RangeReply{Origin: 1, Epoch: 1, From: 1, Records: records},

@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Origin names a data folder, and so a node: the first 64 bits of a hash of the
@@ -175,7 +175,7 @@ type Compare struct {
 
 // Part is what a node holds of a range: the sum, or all records.
 type Part struct {
-	ranges.Part
+	recordfmt.Part
 	Listed  bool // then there is no sum
 	Records []rescind.Record
 }

@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // peer is another node and the current epoch of its stream.
@@ -95,10 +95,10 @@ type peer struct {
 
 	allowance allowance // of what it makes this node send
 
-	asked     Position       // round and step of the last comparison of its that was taken
-	compared  ranges.Bound   // how far this node's pass with it has come; zero: none is unfinished
-	lastUntil time.Duration  // see putLast
-	scanned   rescind.Digest // the cursor of its last request for the state
+	asked     Position        // round and step of the last comparison of its that was taken
+	compared  recordfmt.Bound // how far this node's pass with it has come; zero: none is unfinished
+	lastUntil time.Duration   // see putLast
+	scanned   rescind.Digest  // the cursor of its last request for the state
 	scannedAt time.Duration
 	gavePart  int          // records in the last part of the state that it was sent
 	ranged    RangeRequest // its last request for a range

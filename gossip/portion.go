@@ -3,7 +3,7 @@ package gossip
 import (
 	"cmp"
 
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Bounds of how many records one message brings.
@@ -111,7 +111,7 @@ func (c *Core) SetLimit(to Origin, records int) {
 func (c *Core) batchMost() int {
 	if c.limit > 0 {
 		codes := min(len(c.list), maxCodes) * codeSize
-		return max(1, min(maxBatch, c.limit-(codes+layout.RecordSize-1)/layout.RecordSize))
+		return max(1, min(maxBatch, c.limit-(codes+recordfmt.Size-1)/recordfmt.Size))
 	}
 	return maxBatch
 }

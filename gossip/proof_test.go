@@ -7,14 +7,14 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 func freshRecords(from, n int) []rescind.Record {
 	records := make([]rescind.Record, n)
 	for i := range records {
 		records[i] = rescind.Record{
-			Digest: layout.MakeDigest(
+			Digest: recordfmt.MakeDigest(
 				rescind.ScopeJTI,
 				1,
 				uint64(from+i)<<8,

@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"rescind"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Bounds of one step of a comparison.
@@ -18,15 +18,15 @@ const (
 // RangeSet is what a comparison needs of a set of records; *filter.Set has it.
 type RangeSet interface {
 	// SumRange returns the sum of the records in a range.
-	SumRange(ranges.Range) ranges.Sum
+	SumRange(recordfmt.Range) recordfmt.Sum
 
 	// Split divides a range into at most n parts that follow each other
 	// without a gap. If it holds two records or more, no part holds all.
-	Split(g ranges.Range, n int) []ranges.Part
+	Split(g recordfmt.Range, n int) []recordfmt.Part
 
 	// RecordsIn returns the records in a range in order, or false if there are
 	// more than limit.
-	RecordsIn(g ranges.Range, limit int) ([]rescind.Record, bool)
+	RecordsIn(g recordfmt.Range, limit int) ([]rescind.Record, bool)
 }
 
 // Outcome is what a step of a comparison has found. It belongs to Core.Compared.
@@ -46,13 +46,13 @@ type Outcome struct {
 //
 // Parts are answered in order. Those for which the answer has no room become one range with one sum, which
 // the next step divides again. So no difference is dropped, and all before the first part of a step is done.
-func (c Comparison) Against(set RangeSet, from ranges.Bucket) Outcome {
+func (c Comparison) Against(set RangeSet, from recordfmt.Bucket) Outcome {
 	o := Outcome{most: cmp.Or(c.most, maxRecords), fetches: c.fetches}
 	if c.parts == nil {
 		if c.whole {
 			from-- // it holds records that are needed, beside those that may be gone
 		}
-		g := ranges.Range{From: ranges.Bound{Bucket: from}, To: ranges.End}
+		g := recordfmt.Range{From: recordfmt.Bound{Bucket: from}, To: recordfmt.End}
 		if g.From.Less(c.resume) && c.resume.Less(g.To) {
 			g.From = c.resume
 		}
@@ -66,15 +66,15 @@ func (c Comparison) Against(set RangeSet, from ranges.Bucket) Outcome {
 			answer = o.differences
 		}
 		if !o.add(answer(set, p), i == last) {
-			o.reply = append(o.reply, summed(set, ranges.Range{From: p.Range.From, To: c.parts[last].Range.To}))
+			o.reply = append(o.reply, summed(set, recordfmt.Range{From: p.Range.From, To: c.parts[last].Range.To}))
 			break
 		}
 	}
 	return o
 }
 
-func summed(set RangeSet, g ranges.Range) Part {
-	return Part{Part: ranges.Part{Range: g, Sum: set.SumRange(g)}}
+func summed(set RangeSet, g recordfmt.Range) Part {
+	return Part{Part: recordfmt.Part{Range: g, Sum: set.SumRange(g)}}
 }
 
 // room is how many parts the reply may hold: at least two halves and the rest.
@@ -115,10 +115,10 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	if !ok { // some came since they were counted
 		return o.divide(set, theirs.Range)
 	}
-	return []Part{{Part: ranges.Part{Range: theirs.Range}, Listed: true, Records: records}}
+	return []Part{{Part: recordfmt.Part{Range: theirs.Range}, Listed: true, Records: records}}
 }
 
-func (o *Outcome) divide(set RangeSet, g ranges.Range) (parts []Part) {
+func (o *Outcome) divide(set RangeSet, g recordfmt.Range) (parts []Part) {
 	for _, p := range set.Split(g, min(fanOut, o.room()-1)) {
 		parts = append(parts, Part{Part: p})
 	}

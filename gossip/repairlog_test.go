@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // TestRepairLogModel compares a log with a plain slice.
@@ -54,7 +54,7 @@ func TestLogsOfAllStreamsAreBounded(t *testing.T) {
 	c.logs = 40 << 10
 	records := make([]rescind.Record, 4096)
 	for i := range records {
-		records[i] = rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i+1), 0), ExpiresAt: 1 << 41}
+		records[i] = rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i+1), 0), ExpiresAt: 1 << 41}
 	}
 	for round := range uint64(8) {
 		for o := range Origin(15) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // TestReplayOfAnEarlierEpoch: who has captured a batch of an earlier epoch fills no
@@ -15,7 +15,7 @@ func TestReplayOfAnEarlierEpoch(t *testing.T) {
 	recs := make([]rescind.Record, 4096)
 	for i := range recs {
 		recs[i] = rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, uint64(i+1), 7), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i+1), 7), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41,
 		}
 	}
 	c.Step(0, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1}})

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // acksIn returns up to where r acknowledges a member's stream, zero if it does not.
@@ -34,7 +34,7 @@ func committed(c *Core, now time.Duration) (*Commit, Ready) {
 func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
 	rec := []rescind.Record{
-		{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
+		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 	}
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: Position{4, 9}}})
 	c.peers[1].admitted = true // as if it had echoed us

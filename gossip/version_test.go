@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/golden"
 	"rescind/internal/identity"
+	"rescind/internal/testing/fixtures"
 )
 
 // everyMessage returns the examples in one of the two versions, and messages with the
@@ -51,7 +51,7 @@ func TestGoldenMessages(t *testing.T) {
 		if next := newBody(byte(len(kinds) + 1)); next != nil {
 			t.Errorf("there are examples of %d kinds, and more kinds, such as %T", len(kinds), next)
 		}
-		golden.Wire(t, int(wire[0][0]), wire)
+		fixtures.GoldenWire(t, int(wire[0][0]), wire)
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/internal/prooftest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -22,7 +22,7 @@ import (
 // user logs out with a token that is bound to a key like with any other.
 func TestBoundTokensAreDescribed(t *testing.T) {
 	r := newRig(t)
-	confirmation := prooftest.New().Confirmation()
+	confirmation := fixtures.NewProofClient().Confirmation()
 	raw := accessToken(t, "cnf", confirmation)
 	wantStatus(t, r.ask("/v1/check", raw), http.StatusUnauthorized)
 	type described struct {
@@ -93,7 +93,7 @@ func checkingRig(t *testing.T, header string) *rig {
 // TestProofAtAProxy: a proxy tells which request a proof is for, and the proof counts once.
 func TestProofAtAProxy(t *testing.T) {
 	r := checkingRig(t, "")
-	holder := prooftest.New()
+	holder := fixtures.NewProofClient()
 	raw := accessToken(t, "cnf", holder.Confirmation())
 	for _, c := range []struct {
 		name, uri, host string
@@ -107,7 +107,7 @@ func TestProofAtAProxy(t *testing.T) {
 		{"a proxy that does not say which host", "/things", "", false, http.StatusUnauthorized},
 	} {
 		req := requestOf("GET", "/v1/check", "DPoP "+raw)
-		req.Header.Set("DPoP", holder.Proof(prooftest.Claims("GET", "https://api.example/things", raw, time.Now())))
+		req.Header.Set("DPoP", holder.Proof(fixtures.ProofClaims("GET", "https://api.example/things", raw, time.Now())))
 		req.Header.Set("X-Forwarded-Method", "GET")
 		req.Header.Set("X-Forwarded-Uri", c.uri)
 		req.Header.Set("X-Forwarded-Host", c.host)
@@ -131,9 +131,9 @@ func requestOf(method, target, authorization string) *http.Request {
 func TestBoundSession(t *testing.T) {
 	const endpoint = "https://own.example/oauth2/token"
 	r := newIssuingRig(t, issuer.AnyNumber)
-	holder, thief := prooftest.New(), prooftest.New()
-	proof := func(c prooftest.Client, url string) []string {
-		return []string{c.Proof(prooftest.Claims("POST", url, "", time.Now()))}
+	holder, thief := fixtures.NewProofClient(), fixtures.NewProofClient()
+	proof := func(c fixtures.ProofClient, url string) []string {
+		return []string{c.Proof(fixtures.ProofClaims("POST", url, "", time.Now()))}
 	}
 	ask := func(url, raw string, proofs []string, authorization ...string) *httptest.ResponseRecorder {
 		req := newReq(t, "POST", url, "grant_type=refresh_token&refresh_token="+raw, "application/x-www-form-urlencoded")
@@ -174,13 +174,13 @@ func TestBoundSession(t *testing.T) {
 		wantStatus(t, ask(endpoint, last, proof(thief, endpoint), basic("backend", appSecret)), 400)
 		bound(ask(endpoint, last, proof(holder, endpoint)))
 	}
-	bound(ask(endpoint, login("backend"), proof(prooftest.New(), endpoint), basic("backend", appSecret)))
+	bound(ask(endpoint, login("backend"), proof(fixtures.NewProofClient(), endpoint), basic("backend", appSecret)))
 	wantStatus(t, r.post("/v1/sessions", `{"sub":"ada","dpop_jkt":"short"}`), 400)
 }
 
 // TestNonceAtARefresh: a proof with the nonce binds the next tokens, at end-others as well.
 func TestNonceAtARefresh(t *testing.T) {
-	node, holder := checkingRig(t, "").api.cfg.Node, prooftest.New()
+	node, holder := checkingRig(t, "").api.cfg.Node, fixtures.NewProofClient()
 	keys, _ := signing.Generate()
 	r := newRig(t, func(c *Config) {
 		c.Node = node
@@ -191,7 +191,7 @@ func TestNonceAtARefresh(t *testing.T) {
 	for _, path := range []string{"/oauth2/token", "/v1/session/end-others"} {
 		raw, nonce := decode[tokens](t, r.post("/v1/sessions", `{"sub":"ada"}`).Body).Refresh, ""
 		for _, want := range []string{`"error":"use_dpop_nonce"`, `"token_type":"DPoP"`} {
-			claims := prooftest.Claims("POST", ourName+path, "", time.Now())
+			claims := fixtures.ProofClaims("POST", ourName+path, "", time.Now())
 			claims["nonce"] = nonce
 			req := newReq(t, "POST", path, "grant_type=refresh_token&refresh_token="+raw, "application/x-www-form-urlencoded")
 			req.Header.Set("DPoP", holder.Proof(claims))

@@ -15,17 +15,17 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi/revoke"
-	"rescind/internal/link"
-	"rescind/internal/natstest"
 	"rescind/internal/problem"
+	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/netfault"
 )
 
 // newCluster starts three real nodes with their HTTP interfaces; the third is behind a
 // link that can be cut.
-func newCluster(t *testing.T) ([]*rig, *link.Link) {
+func newCluster(t *testing.T) ([]*rig, *netfault.Link) {
 	t.Helper()
 	var rigs []*rig
-	var wire *link.Link
+	var wire *netfault.Link
 	var server string
 	for i := range 3 {
 		nats := &cluster.NATS{URL: server}

@@ -9,8 +9,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi/sessions"
-	"rescind/internal/layout"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 )
 
 // Consume remembers uses as revocations, as a node does, and fails as told.
@@ -32,7 +32,7 @@ func (n *fakeNode) Consume(_ context.Context, t rescind.Token, _ rescind.Mode) e
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.records[key] = rescind.Record{
-		Digest: layout.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt,
+		Digest: recordfmt.MakeDigest(key.Scope, 1, 2), IssuedBefore: use.IssuedBefore(), ExpiresAt: t.ExpiresAt,
 	}
 	return nil
 }

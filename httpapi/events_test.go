@@ -11,7 +11,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 func TestEvents(t *testing.T) {
@@ -35,7 +35,7 @@ func TestEvents(t *testing.T) {
 	}
 	at := time.Unix(1_800_000_000, 0)
 	record := rescind.Record{
-		Digest: layout.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at),
+		Digest: recordfmt.MakeDigest(rescind.ScopeSub, 1, 0), IssuedBefore: rescind.MillisOf(at),
 		ExpiresAt: rescind.MillisOf(at.Add(time.Hour)),
 	}
 	r.node.events <- cluster.Event{Kind: cluster.EventRevoked, At: at, Record: record, Here: true}

@@ -8,8 +8,8 @@ import (
 
 	"rescind"
 	"rescind/httpapi/admin"
-	"rescind/internal/layout"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
@@ -20,7 +20,7 @@ func (n *fakeNode) Explain(t rescind.Token) (out []rescind.Finding) {
 	for _, scope := range rescind.Scopes() {
 		f := rescind.Finding{Scope: scope}
 		if id := t.Value(scope); id != "" {
-			f.Digest = layout.MakeDigest(scope, 1, 2)
+			f.Digest = recordfmt.MakeDigest(scope, 1, 2)
 			f.Record, f.Held = n.records[rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id}]
 			f.Covers = f.Held && f.Record.Covers(t.IssuedAt)
 		}

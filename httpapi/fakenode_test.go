@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // fakeNode remembers revocations, so that a check follows from them, and fails
@@ -119,7 +119,7 @@ func (n *fakeNode) Revoke(ctx context.Context, rev rescind.Revocation, ack resci
 		return rescind.Receipt{}, err
 	}
 	rec := rescind.Record{
-		Digest: layout.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before,
+		Digest: recordfmt.MakeDigest(rev.Scope, 0x0123456789abcdef, 0xfedcba9876543210), IssuedBefore: before,
 		ExpiresAt: expires,
 	}
 	receipt := rescind.Receipt{

@@ -8,8 +8,8 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
-	"rescind/internal/readable"
 	"rescind/internal/replica"
+	"rescind/internal/telemetry"
 )
 
 // Drain makes /readyz answer 503 from now on, so that load balancers send
@@ -51,7 +51,7 @@ func (a *API) readyzFresh(w http.ResponseWriter, _ *http.Request) {
 		ready.fail("the staleness is unknown")
 	} else if st.Staleness.Bound > most {
 		ready.fail(fmt.Sprintf("this node may be %s behind; checks.max-staleness is %v",
-			readable.Duration(st.Staleness.Bound), most))
+			telemetry.FormatDuration(st.Staleness.Bound), most))
 	}
 	writeReadiness(w, ready)
 }

@@ -3,13 +3,13 @@ package httpapi
 import (
 	"testing"
 
-	"rescind/internal/parallel"
+	"rescind/internal/testing/fixtures"
 
 	"go.uber.org/goleak"
 )
 
 func TestMain(m *testing.M) {
-	parallel.Tests(4)
+	fixtures.RunInParallel(4)
 	goleak.VerifyTestMain(m,
 		// Of nodes that tests run: memberlist's timers end a probe that is under
 		// way before they see that they have been stopped, see package cluster.

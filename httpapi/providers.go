@@ -5,7 +5,7 @@ import (
 
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/provider"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 )
 
 // inVainFor is how long a message that came to nothing is held against its provider.
@@ -16,7 +16,7 @@ func (a *API) issuers() (all []diagnosis.Issuer) {
 	entries := a.ledger.Entries()
 	for _, s := range a.cfg.Verifier.Issuers() {
 		i := diagnosis.Issuer{
-			Name: series.Label(s.Issuer), AnyAudience: s.AnyAudience, Undated: s.Undated, Misdated: s.Misdated,
+			Name: promtable.Label(s.Issuer), AnyAudience: s.AnyAudience, Undated: s.Undated, Misdated: s.Misdated,
 			Fetched: s.Keys.URL != "", Keys: s.Keys.Keys, KeysAge: s.Keys.Age,
 			KeysSkipped: s.Keys.Skipped, SkippedReason: s.Keys.Reason,
 		}
@@ -48,7 +48,7 @@ func messagesOf(e provider.Entry) (m diagnosis.Messages) {
 		}
 	}
 	if e.Stream != provider.StreamEnabled {
-		m.Stopped = series.Label(e.Stream)
+		m.Stopped = promtable.Label(e.Stream)
 	}
 	return m
 }

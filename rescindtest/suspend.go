@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // Suspend refuses all tokens of a subject until the suspension ends or Reinstate lifts it.
@@ -28,7 +28,7 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 
 // decide carries out request, unless err says that it is invalid.
 func (n *Node) decide(
-	key rescind.Key, request decision.Decision, ack rescind.Ack, err error,
+	key rescind.Key, request recordfmt.Decision, ack rescind.Ack, err error,
 ) (receipt rescind.Receipt, _ error) {
 	if err = cmp.Or(n.refusal(), err); err == nil {
 		receipt, err = n.replica.Decide(request, ack, n.now(), n.store)

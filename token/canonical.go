@@ -14,7 +14,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/token/internal/claimvalue"
+	"rescind/token/internal/strict"
 )
 
 // canonicalize rewrites c, the claims of a token that t has signed. typ is the type in the token's header.
@@ -44,7 +44,7 @@ func (t *trusted) classify(c *claims, typ string, payload jsontext.Value) {
 	isAccess := slices.Contains(t.types, typ)
 	vague := typ == "" || typ == TypeJWT
 	switch {
-	case !isAccess && claimvalue.IsRefresh(typ):
+	case !isAccess && strict.IsRefresh(typ):
 		c.typ, c.foreignRefresh = TypeRefresh, true
 	case c.hint != "" && vague, c.hint == TypeRefresh && isAccess && t.Keys == nil:
 		// With Keys the issuer is ours. Its header is always right, whatever claims an application adds.
@@ -59,11 +59,11 @@ func (t *trusted) classify(c *claims, typ string, payload jsontext.Value) {
 // hasClaim reports whether payload has what required asks for: a path, or path:value. Both parts may contain colons,
 // so each colon is tried as the separator.
 func hasClaim(payload jsontext.Value, required string) bool {
-	if value := claimvalue.Find(payload, required); value != nil && value.Kind() != jsontext.KindNull {
+	if value := strict.FindClaim(payload, required); value != nil && value.Kind() != jsontext.KindNull {
 		return true
 	}
 	for i, c := range required {
-		if c == ':' && (ClaimValue{Value: required[i+1:]}).meets(claimvalue.Find(payload, required[:i])) {
+		if c == ':' && (ClaimValue{Value: required[i+1:]}).meets(strict.FindClaim(payload, required[:i])) {
 			return true
 		}
 	}
@@ -126,11 +126,11 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 	if path == "" {
 		return "", nil
 	}
-	value := claimvalue.Find(payload, path)
+	value := strict.FindClaim(payload, path)
 	if value == nil {
 		return "", nil
 	}
-	name, flaw := claimvalue.Identifier(value)
+	name, flaw := strict.Identifier(value)
 	_, notInt64 := strconv.ParseInt(string(value), 10, 64)
 	if t.tolerates(flaw) || notInt64 == nil || value.Kind() == jsontext.KindNull {
 		return name, nil
@@ -139,14 +139,14 @@ func (t *trusted) identifierAt(payload jsontext.Value, path string) (string, err
 }
 
 // tolerates reports whether t accepts a value with this flaw, which may be nil.
-func (t *trusted) tolerates(flaw *claimvalue.Flaw) bool {
+func (t *trusted) tolerates(flaw *strict.Flaw) bool {
 	return flaw == nil || flaw.Tolerable && t.LenientClaims
 }
 
 // date sets c.issued, the time of issue that revocations compare with.
 func (t *trusted) date(c *claims, payload jsontext.Value) error {
 	if value := t.issuedAtValue(payload); value != nil {
-		at, flaw := claimvalue.Time(value)
+		at, flaw := strict.ClaimTime(value)
 		if !t.tolerates(flaw) {
 			return refuseValue(t.IssuedAtClaim, "the claim with the time of issue", flaw)
 		}
@@ -168,7 +168,7 @@ func (t *trusted) issuedAtValue(payload jsontext.Value) jsontext.Value {
 	if t.IssuedAtClaim == "" {
 		return nil
 	}
-	return claimvalue.Find(payload, t.IssuedAtClaim)
+	return strict.FindClaim(payload, t.IssuedAtClaim)
 }
 
 // latest returns the last moment at which a token with this iat may have been issued, given that the issuer rounds

@@ -7,7 +7,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/token/internal/claimvalue"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 )
@@ -100,7 +99,7 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 		c.nbf, err = c.readTime(name, dec)
 	case "scope":
 		// Some tutorials mark a refresh token by this scope alone.
-		if c.scope, err = readScopes(dec); len(c.scope) == 1 && claimvalue.IsRefresh(c.scope[0]) {
+		if c.scope, err = readScopes(dec); len(c.scope) == 1 && strict.IsRefresh(c.scope[0]) {
 			c.noteHint(TypeRefresh, name)
 		}
 	case "scp":
@@ -109,7 +108,7 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 		err = c.status.readStatus(dec)
 	case "cnf":
 		if c.confirmation, err = readConfirmation(dec); err != nil {
-			err = refuseValue(name, "the claim cnf", &claimvalue.Flaw{
+			err = refuseValue(name, "the claim cnf", &strict.Flaw{
 				Problem: "is malformed", Want: "an object that names a key, such as by jkt or x5t#S256",
 			})
 		}
@@ -126,7 +125,7 @@ func (c *claims) read(name string, dec *jsontext.Decoder) (err error) {
 }
 
 // tolerate returns the refusal for a flaw in the claim name, or notes it if LenientClaims would accept the claim.
-func (c *claims) tolerate(name string, flaw *claimvalue.Flaw) error {
+func (c *claims) tolerate(name string, flaw *strict.Flaw) error {
 	switch {
 	case flaw != nil && !flaw.Tolerable:
 		return refuseValue(name, "the claim "+name, flaw)
@@ -141,7 +140,7 @@ func (c *claims) readIdentifier(name string, dec *jsontext.Decoder) (string, err
 	if err != nil {
 		return "", strict.ErrJSON
 	}
-	id, flaw := claimvalue.Identifier(value)
+	id, flaw := strict.Identifier(value)
 	return id, c.tolerate(name, flaw)
 }
 
@@ -159,7 +158,7 @@ func (c *claims) readTime(name string, dec *jsontext.Decoder) (rescind.Millis, e
 	if err != nil {
 		return 0, strict.ErrJSON
 	}
-	at, flaw := claimvalue.Time(value)
+	at, flaw := strict.ClaimTime(value)
 	return at, c.tolerate(name, flaw)
 }
 
@@ -168,7 +167,7 @@ func (c *claims) readExpiry(dec *jsontext.Decoder) (rescind.Millis, error) {
 	isNull := dec.PeekKind() == jsontext.KindNull
 	m, err := c.readTime("exp", dec)
 	if err == nil && m == 0 && !isNull {
-		err = c.tolerate("exp", &claimvalue.Flaw{Problem: "is 0", Want: "a number of seconds since 1970, in the future"})
+		err = c.tolerate("exp", &strict.Flaw{Problem: "is 0", Want: "a number of seconds since 1970, in the future"})
 	}
 	return m, err
 }
@@ -216,12 +215,12 @@ func (c *claims) readHint(name string, dec *jsontext.Decoder) error {
 	case "nonce":
 		c.nonce = true
 	case "typ", "token_use":
-		c.noteHint(purposes[claimvalue.Text(value)], name)
+		c.noteHint(purposes[strict.ClaimText(value)], name)
 	}
-	if claimvalue.SaysRefresh(name, value) {
+	if strict.SaysRefresh(name, value) {
 		c.noteHint(TypeRefresh, name)
 	}
-	c.access = c.access || claimvalue.SaysAccess(name, value)
+	c.access = c.access || strict.SaysAccess(name, value)
 	return nil
 }
 

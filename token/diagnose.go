@@ -12,7 +12,6 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/token/internal/claimvalue"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
 	"rescind/token/jwe"
@@ -97,20 +96,20 @@ func (t refusedToken) quote(claim string, refusal *Error) string {
 	if claim == "" {
 		return ""
 	}
-	value := claimvalue.Find(t.payload, claim)
+	value := strict.FindClaim(t.payload, claim)
 	inHeader := slices.Contains([]string{"header", "algorithm", "key", "signature"}, refusal.Check)
 	if inHeader || claim == headerType {
-		value = claimvalue.Find(t.header, strings.TrimPrefix(claim, "header "))
+		value = strict.FindClaim(t.header, strings.TrimPrefix(claim, "header "))
 	}
 	for i := len(claim) - 1; value == nil && refusal.Check == "type" && i > 0; i-- {
 		if claim[i] == ':' { // an entry of RequireClaims that names a value
-			value = claimvalue.Find(t.payload, claim[:i])
+			value = strict.FindClaim(t.payload, claim[:i])
 		}
 	}
 	if value == nil {
 		return "missing"
 	}
-	if at, flaw := claimvalue.Time(value); refusal.Check == "time" && (flaw == nil || flaw.Tolerable) {
+	if at, flaw := strict.ClaimTime(value); refusal.Check == "time" && (flaw == nil || flaw.Tolerable) {
 		return fmt.Sprintf("%s (%s)", value, formatTime(at))
 	}
 	return fmt.Sprintf("%.200s", value)

@@ -5,7 +5,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
-	"rescind/token/internal/claimvalue"
+	"rescind/token/internal/strict"
 )
 
 // Why a token was refused, for errors.Is. [Status] maps them to HTTP. They are
@@ -121,7 +121,7 @@ func refuseClaim(err error, check, claim, reason, advice string) error {
 }
 
 // refuseValue refuses the value of a claim. called is the phrase for the claim in the Reason, which clients see.
-func refuseValue(claim, called string, flaw *claimvalue.Flaw) error {
+func refuseValue(claim, called string, flaw *strict.Flaw) error {
 	advice := "it must be " + flaw.Want
 	if flaw.Tolerable {
 		advice += "; set lenient-claims to accept it as it is"

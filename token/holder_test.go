@@ -14,12 +14,12 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/internal/prooftest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/internal/tokentest"
 )
 
 type heldRig struct {
-	holder  prooftest.Client
+	holder  fixtures.ProofClient
 	handler http.Handler
 }
 
@@ -29,7 +29,7 @@ func newHeldRig(t *testing.T, how string) heldRig {
 	once := tokentest.NewConsumer(newNode(atEpoch))
 	v := newVerifier(t, nil, func(c *VerifierConfig) { c.Checker = once }, issuer)
 	ok := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
-	return heldRig{prooftest.New(), Middleware(v)(ok)}
+	return heldRig{fixtures.NewProofClient(), Middleware(v)(ok)}
 }
 
 // get asks for /things with a token and proofs, and returns the answer.
@@ -55,7 +55,7 @@ func TestAttackStolenBoundToken(t *testing.T) {
 	bound := func(cnf any) string { return signHS(hsHeader, payload(`"cnf":`+string(must(json.Marshal(cnf))))) }
 	raw := bound(r.holder.Confirmation())
 	claims := func(raw string) map[string]any {
-		return prooftest.Claims("GET", "https://api.example/things", raw, epoch)
+		return fixtures.ProofClaims("GET", "https://api.example/things", raw, epoch)
 	}
 	if w := r.get("DPoP", raw, nil, r.holder.Proof(claims(raw))); w.Code != http.StatusNoContent {
 		t.Fatalf("a good proof: %d %s", w.Code, w.Body)
@@ -81,7 +81,7 @@ func TestAttackStolenBoundToken(t *testing.T) {
 			t.Errorf("a proof with %s: %d %q", name, w.Code, challenge)
 		}
 	}
-	thief := prooftest.New()
+	thief := fixtures.NewProofClient()
 	twoThings := bound(map[string]any{"jkt": r.holder.Confirmation()["jkt"], "kid": "a"})
 	good, used := r.holder.Proof(claims(raw)), r.holder.Proof(claims(raw))
 	r.get("DPoP", raw, nil, used)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/token/internal/fetch"
+	"rescind/internal/netpolicy"
 )
 
 // KeySource describes the keys of one issuer that come from a URL, for metrics.
@@ -51,7 +51,7 @@ func (v *Verifier) keySource(t *trusted) KeySource {
 	if t.remote == nil {
 		return s
 	}
-	s.URL, s.Failures = fetch.Redact(t.remote.URL()), t.remote.Failed()
+	s.URL, s.Failures = netpolicy.RedactURL(t.remote.URL()), t.remote.Failed()
 	if set != nil {
 		s.Age, s.Skipped = v.config.Now().Sub(t.remote.AsOf()), len(set.Skipped)
 	}

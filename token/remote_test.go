@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/fetch"
+	"rescind/internal/netpolicy"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -104,7 +104,7 @@ func TestRemoteKeysArriveInTheBackground(t *testing.T) {
 			t.Errorf("%d attempts in 20 minutes", n)
 		}
 		o.serve(jwksOf(jwk(&testECKey().PublicKey, "k", nil)), 200, nil)
-		advance(fetch.RetryMax + fetch.RetryMax/5)
+		advance(netpolicy.RetryMax + netpolicy.RetryMax/5)
 		synctest.Wait()
 		_, err = v.Verify(freshToken(t, testECKey(), "k"))
 		wantError(t, err, nil)

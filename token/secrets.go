@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"slices"
 
+	"rescind/internal/keys"
 	"rescind/internal/userfile"
-	"rescind/token/internal/hmacsecret"
 	"rescind/token/jwks"
 )
 
@@ -102,10 +102,10 @@ func (s *secretKeys) add(stored []byte) error {
 
 func (s *secretKeys) decode(stored []byte) ([]byte, error) {
 	// A published secret is recognizable only before it is decoded. Quotes or a byte-order mark do not make it secret.
-	if hmacsecret.IsPublished(userfile.Secret(stored)) {
-		return nil, hmacsecret.ErrPublished
+	if keys.IsPublished(userfile.Secret(stored)) {
+		return nil, keys.ErrPublished
 	}
-	key, err := hmacsecret.Decode(stored, s.issuer.HS256SecretEncoding)
+	key, err := keys.DecodeHMACSecret(stored, s.issuer.HS256SecretEncoding)
 	if err != nil {
 		return nil, fmt.Errorf("hs256-secret-encoding: %w", err)
 	}

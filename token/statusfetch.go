@@ -10,8 +10,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
+	"rescind/internal/netpolicy"
 	"rescind/internal/retry"
-	"rescind/token/internal/fetch"
 	"rescind/token/internal/strict"
 	"rescind/token/statuslist"
 )
@@ -32,7 +32,7 @@ const (
 	statusTTLMax = time.Hour
 )
 
-var statusListDocument = fetch.Document{
+var statusListDocument = netpolicy.Document{
 	Name: "the status list", Accept: "application/" + TypeStatusList, MaxBytes: maxStatusTokenBytes,
 }
 
@@ -112,7 +112,7 @@ func (s *statusLists) forget(l *statusList) {
 // follow fetches a list at once and then as often as it asks for, until nobody
 // refers to it or ctx ends.
 func (s *statusLists) follow(ctx context.Context, l *statusList) {
-	failures, pauses := 0, retry.Backoff(fetch.RetryMin, fetch.RetryMax)
+	failures, pauses := 0, retry.Backoff(netpolicy.RetryMin, netpolicy.RetryMax)
 	for ctx.Err() == nil {
 		if idle := s.now().Sub(time.UnixMilli(l.asked.Load())); idle > statusIdle && !l.fixed {
 			s.forget(l)
@@ -126,11 +126,11 @@ func (s *statusLists) follow(ctx context.Context, l *statusList) {
 			failures++
 			s.failed.Add(1)
 			s.log.Warn("can't fetch a status list; the last good one stays in use until it expires",
-				"uri", fetch.Redact(l.uri), "err", err, "failures", failures, "have-list", l.held.Load() != nil)
+				"uri", netpolicy.RedactURL(l.uri), "err", err, "failures", failures, "have-list", l.held.Load() != nil)
 			retry.Pause(ctx, pauses.NextBackOff())
 		default:
 			if failures > 0 {
-				s.log.Info("the status list can be fetched again", "uri", fetch.Redact(l.uri), "failures", failures)
+				s.log.Info("the status list can be fetched again", "uri", netpolicy.RedactURL(l.uri), "failures", failures)
 			}
 			failures = 0
 			pauses.Reset()
@@ -148,7 +148,7 @@ func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 		return ctx.Err()
 	}
 	began := rescind.MillisOf(s.now())
-	body, err := fetch.Download(ctx, s.client, l.uri, statusListDocument)
+	body, err := netpolicy.Download(ctx, s.client, l.uri, statusListDocument)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/token/internal/fetch"
+	"rescind/internal/netpolicy"
 	"rescind/token/jwks"
 	"rescind/token/statuslist"
 )
@@ -90,7 +90,7 @@ func newStatusLists(c TrustedIssuer, v *VerifierConfig) (*statusLists, error) {
 		allowed: slices.Clone(c.StatusLists), keysURL: c.StatusKeysURL, leeway: v.Leeway, now: v.Now,
 		log: v.Logger.With("iss", c.Issuer), wanted: make(chan string, 16), slots: make(chan struct{}, maxStatusFetches),
 	}
-	s.client = fetch.Client(v.HTTPClient)
+	s.client = netpolicy.Client(v.HTTPClient)
 	follow := s.client.CheckRedirect
 	s.client.CheckRedirect = func(req *http.Request, via []*http.Request) error {
 		if !s.permits(req.URL.String()) {
@@ -134,7 +134,7 @@ func newStatusSigner(c TrustedIssuer, v *VerifierConfig, t, old *trusted) (*trus
 // checkStatusURI accepts what checkURL does, if it has one spelling and nothing
 // that a server could take for another path.
 func checkStatusURI(rawURL string) error {
-	if err := fetch.CheckURL(rawURL); err != nil {
+	if err := netpolicy.CheckURL(rawURL); err != nil {
 		return err
 	}
 	u, err := url.Parse(rawURL)

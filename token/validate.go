@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/netpolicy"
 	"rescind/internal/preset"
-	"rescind/token/internal/fetch"
 	"rescind/token/internal/names"
 	"rescind/token/jwe"
 )
@@ -198,7 +198,7 @@ func (c TrustedIssuer) validateSource() error {
 		return errors.New("allow-unsigned-jwe needs a key with alg dir in decryption-keys-file or, in code, DecryptionKeys")
 	case c.signsNothing() && sources > 0:
 		return errors.New("algorithms: name those that the issuer signs with, or remove its source of keys")
-	case sources == 0 && !c.signsNothing() && fetch.CheckURL(c.Issuer) != nil:
+	case sources == 0 && !c.signsNothing() && netpolicy.CheckURL(c.Issuer) != nil:
 		return errors.New("the issuer is not an https URL, so its keys cannot be discovered; " +
 			"name a source of keys: " + keySources)
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/token/internal/claimvalue"
+	"rescind/token/internal/strict"
 )
 
 // Verified is what a verified token says.
@@ -102,7 +102,7 @@ func (v *Verified) aliases(yield func(rescind.Token) bool) {
 
 // Claim returns the claim of that name as JSON, or nil. Where there is none, dots in path lead
 // into nested objects: realm_access.roles. It must not be changed.
-func (v *Verified) Claim(path string) []byte { return claimvalue.Find(v.claims, path) }
+func (v *Verified) Claim(path string) []byte { return strict.FindClaim(v.claims, path) }
 
 // Claims returns the claims as JSON, which must not be changed.
 func (v *Verified) Claims() []byte { return v.claims }

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/timing"
+	"rescind/internal/telemetry"
 	"rescind/token/jwe"
 )
 
@@ -24,7 +24,7 @@ type Verifier struct {
 	closed  bool
 	running sync.WaitGroup // the loops of the remote key sets and the status lists
 
-	times   *timing.Histogram
+	times   *telemetry.Histogram
 	_       [64]byte // each check writes a result, and reads the fields above
 	results [numResults]atomic.Uint64
 }
@@ -50,7 +50,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	}
 	issuers := c.Issuers
 	c.Issuers = nil // may hold secrets; the key sets hold them once
-	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: timing.New(checkBounds)}
+	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
 	v.following, _ = c.Checker.(FollowingChecker)
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/netns"
+	"rescind/internal/testing/netfault"
 )
 
 // The service in front of the nodes: an address that belongs to nobody, from which the kernel leads each new
@@ -38,7 +38,7 @@ type service struct {
 // newService has no node yet.
 func newService(t *testing.T) *service {
 	t.Helper()
-	if why := netns.Missing(); why != "" {
+	if why := netfault.Missing(); why != "" {
 		t.Skip(why)
 	}
 	if !*paths {

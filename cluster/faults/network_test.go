@@ -5,18 +5,18 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/netns"
+	"rescind/internal/testing/netfault"
 )
 
 // network fails the test where a fault can't be made.
 type network struct {
 	t *testing.T
-	*netns.Network
+	*netfault.Network
 }
 
 func newNetwork(t *testing.T, hosts int) *network {
 	t.Helper()
-	n, err := netns.New(hosts)
+	n, err := netfault.NewNetwork(hosts)
 	if err != nil {
 		t.Fatal(err)
 	}

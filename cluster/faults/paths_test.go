@@ -20,7 +20,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/netns"
+	"rescind/internal/testing/netfault"
 )
 
 var paths = flag.Bool("faults.paths", false, "try faults of the network between two nodes")
@@ -172,7 +172,7 @@ const pathRecords = 3000
 // holds everything; it states no staleness that is smaller than the truth; and what
 // does not get through is named. docs/troubleshooting.md summarises the cases.
 func TestPaths(t *testing.T) {
-	if why := netns.Missing(); why != "" {
+	if why := netfault.Missing(); why != "" {
 		t.Skip(why)
 	}
 	if !*paths {

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/netns"
+	"rescind/internal/testing/netfault"
 )
 
 var (
@@ -72,7 +72,7 @@ func TestFaults(t *testing.T) {
 	if *runFor == 0 {
 		t.Skip("takes minutes: say how many, -faults.for 3m")
 	}
-	if why := netns.Missing(); why != "" {
+	if why := netfault.Missing(); why != "" {
 		t.Skip(why)
 	}
 	if end, bounded := t.Deadline(); bounded && time.Until(end) < *runFor+5*time.Minute {

@@ -21,7 +21,7 @@ import (
 
 	"rescind"
 	"rescind/internal/keys"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // The hosts of the network: the members, then three followers, then NATS.
@@ -113,9 +113,9 @@ func (s *site) confirmClocks() {
 	digestKey := keys.OfDigests([]byte(clusterKey), clusterName)
 	check := sha256.Sum256(digestKey[:])
 	for i := range members {
-		folder, err := store.Open(s.data(i), store.Options{KeyCheck: [16]byte(check[:])})
+		folder, err := diskstore.Open(s.data(i), diskstore.Options{KeyCheck: [16]byte(check[:])})
 		if err == nil {
-			err = errors.Join(folder.KeepClock(store.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
+			err = errors.Join(folder.KeepClock(diskstore.Clock{Confirmed: rescind.MillisOf(time.Now())}), folder.Close())
 		}
 		if err != nil {
 			s.t.Fatal(err)

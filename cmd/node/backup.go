@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/internal/atomicfile"
+	"rescind/internal/userfile"
 )
 
 func backupCommand() *cobra.Command {
@@ -55,7 +55,7 @@ func (c *client) backup(ctx context.Context, e env, path string) error {
 		return broken(err)
 	}
 	sent := &sentBy{Reader: file}
-	size, err := atomicfile.Write(path, 0o600, sent)
+	size, err := userfile.WriteAtomic(path, 0o600, sent)
 	switch {
 	case sent.failure != nil:
 		return broken(sent.failure)

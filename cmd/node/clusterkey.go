@@ -14,7 +14,6 @@ import (
 
 	"rescind/cluster"
 	"rescind/follow/stream"
-	"rescind/internal/atomicfile"
 	"rescind/internal/keys"
 	"rescind/internal/userfile"
 )
@@ -95,7 +94,7 @@ func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 }
 
 func replaceKeyFile(e env, path string, content []byte) error {
-	if _, err := atomicfile.Update(path, 0o600, bytes.NewReader(content)); err != nil {
+	if _, err := userfile.UpdateAtomic(path, 0o600, bytes.NewReader(content)); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
 	fmt.Fprintf(e.stderr, "wrote %s\n", path)

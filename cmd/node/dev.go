@@ -27,8 +27,8 @@ import (
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi"
 	"rescind/httpapi/dashboard"
-	"rescind/internal/atomicfile"
 	"rescind/internal/keys"
+	"rescind/internal/userfile"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -191,7 +191,7 @@ func (d *dev) writeFollowerKeys() error {
 	key := stream.DeriveKeys(keys.Secret(nil), devCluster).FollowerText() + "\n"
 	for name, content := range map[string]string{"follower.key": key, "jwks.json": string(set)} {
 		path := filepath.Join(d.followerKeysDir(), name)
-		if _, err := atomicfile.Write(path, 0o600, strings.NewReader(content)); err != nil {
+		if _, err := userfile.WriteAtomic(path, 0o600, strings.NewReader(content)); err != nil {
 			return fmt.Errorf("store the followers' keys: %w", err)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"rescind/gossip"
-	"rescind/internal/atomicfile"
+	"rescind/internal/userfile"
 )
 
 // devMembersFile, in the data directory of 'rescind dev', holds the member list. The file is missing until a run
@@ -41,7 +41,7 @@ func devMembers(dir string, nodes int) (names []string, whyOpen string, err erro
 	case gossip.CheckMembers(names) != nil:
 		return nil, fmt.Sprintf("a member list has 1 name, or 3 to %d", gossip.MaxMembers), nil
 	}
-	if _, err := atomicfile.Write(path, 0o600, strings.NewReader(list)); err != nil {
+	if _, err := userfile.WriteAtomic(path, 0o600, strings.NewReader(list)); err != nil {
 		return nil, "", fmt.Errorf("store the member list: %w", err)
 	}
 	return names, whyOpen, nil

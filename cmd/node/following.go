@@ -16,7 +16,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/ssf"
 	"rescind/internal/keys"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 	"rescind/internal/userfile"
 )
 
@@ -159,7 +159,7 @@ func (f *following) Status() cluster.Status {
 			Kind: cluster.ReasonClockOff,
 			Text: fmt.Sprintf("this machine's clock is %v off from the clock of %s, and the limit is %v; synchronize the "+
 				"clocks",
-				readable.Duration(s.ClockOff.Abs()), s.Parent, rescind.MaxClockSkew),
+				telemetry.FormatDuration(s.ClockOff.Abs()), s.Parent, rescind.MaxClockSkew),
 		})
 	case s.Orphaned:
 		status.Reasons = append(status.Reasons, cluster.Reason{

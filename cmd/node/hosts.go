@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 
 	"rescind/cmd/node/config"
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 // hostCheck is for listeners on loopback: they take requests for loopback hosts only.
@@ -79,5 +79,5 @@ func (h *hostCheck) takes(r *http.Request) bool {
 	if r.URL.Path == "/v1/check" || strings.HasPrefix(r.URL.Path, "/v1/check/") {
 		return true
 	}
-	return loopback.Is(host)
+	return netpolicy.IsLoopback(host)
 }

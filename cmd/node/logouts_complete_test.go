@@ -136,11 +136,11 @@ func methodsWithContext(pointers ...any) (names []string) {
 var revokingPackages = []string{
 	// TestLogouts covers their entrances.
 	"httpapi", "httpapi/admin", "httpapi/dashboard", "httpapi/oauth", "httpapi/provider", "httpapi/revoke",
-	"httpapi/sessions", "internal/logout", "internal/logout/records", "token/internal/issuing",
+	"httpapi/sessions", "internal/logout", "internal/logout", "token/internal/issuing",
 
 	"httpapi/ssf", // It keeps the settings of streams in records.
 
-	"internal/natstest", "token/internal/tokentest", // They help tests.
+	"internal/testing/natstest", "token/internal/tokentest", // They help tests.
 }
 
 // TestOnlyKnownPackagesRevoke notices an entrance of a new kind, which TestEveryEntranceHasARow cannot list.

@@ -18,9 +18,9 @@ import (
 	"testing"
 	"time"
 
-	servers "rescind/internal/process"
+	"rescind/internal/testing/proc"
 
-	"rescind/internal/parallel"
+	"rescind/internal/testing/fixtures"
 )
 
 // These tests run the real binary as processes, as users do, and a real
@@ -33,7 +33,7 @@ var built struct {
 }
 
 func TestMain(m *testing.M) {
-	parallel.Tests(3)
+	fixtures.RunInParallel(3)
 	code := m.Run()
 	os.RemoveAll(built.dir) // "" if nothing was built
 	os.Exit(code)
@@ -141,7 +141,7 @@ func freePorts(t *testing.T, n int) []string {
 	t.Helper()
 	addrs := make([]string, n)
 	for i := range addrs {
-		addr, err := servers.FreeAddr()
+		addr, err := proc.FreeAddr()
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,7 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/statuslist"
 	"rescind/internal/admission"
-	"rescind/internal/tuning"
+	"rescind/internal/replica"
 	"rescind/token"
 	"rescind/token/signing"
 
@@ -101,8 +101,8 @@ func runServe(ctx context.Context, e env) error {
 	if err != nil {
 		return err
 	}
-	tuning.Starting()
-	defer tuning.Ready() // tests go on in this process, also after a node that never got ready
+	replica.TuneForStart()
+	defer replica.TuneForServing() // tests go on in this process, also after a node that never got ready
 	f, err := newServing(cfg, func() (*config.Config, error) { return loadConfig(e) }, listeners, log, level)
 	if err != nil {
 		return errors.Join(err, listeners.close())

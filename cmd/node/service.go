@@ -16,8 +16,8 @@ import (
 
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
+	"rescind/internal/replica"
 	"rescind/internal/retry"
-	"rescind/internal/tuning"
 	"rescind/token"
 )
 
@@ -143,7 +143,7 @@ func (f *service) run(ctx context.Context, delay func() time.Duration, hangup <-
 	running.Go(func() {
 		select {
 		case <-f.node.Ready():
-			tuning.Ready()
+			replica.TuneForServing()
 		case <-watching.Done():
 		}
 	})

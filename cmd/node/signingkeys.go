@@ -10,7 +10,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"rescind/internal/atomicfile"
+	"rescind/internal/userfile"
 	"rescind/token"
 	"rescind/token/signing"
 
@@ -64,7 +64,7 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 	if err != nil {
 		return err
 	}
-	if _, err := atomicfile.Write(filepath.Join(dir, "jwks.json"), 0o644, bytes.NewReader(published)); err != nil {
+	if _, err := userfile.WriteAtomic(filepath.Join(dir, "jwks.json"), 0o644, bytes.NewReader(published)); err != nil {
 		return fmt.Errorf("publish the keys: %w", err)
 	}
 	if leaked != "" {

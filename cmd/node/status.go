@@ -17,7 +17,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/cluster"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // clusterView is what the tables show of GET /v1/cluster.
@@ -272,7 +272,7 @@ func millis(ms *float64) string {
 	if ms == nil {
 		return "unknown"
 	}
-	return readable.Duration(time.Duration(*ms * float64(time.Millisecond)))
+	return telemetry.FormatDuration(time.Duration(*ms * float64(time.Millisecond)))
 }
 
 // showCluster prints what a node says of its cluster, and returns it.

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 var allResizes = flag.Bool("resizes", false, "run every change of replicas; see .ci/nightly resizes")
@@ -33,8 +33,8 @@ type statefulSet struct {
 
 type pod struct {
 	name, http, gossip string
-	process            *process.Process // nil while the pod does not exist
-	template           string           // from which it was created
+	process            *proc.Process // nil while the pod does not exist
+	template           string        // from which it was created
 }
 
 func newStatefulSet(t *testing.T, program string) *statefulSet {
@@ -57,7 +57,7 @@ func newStatefulSet(t *testing.T, program string) *statefulSet {
 }
 
 func (s *statefulSet) freeAddr() string {
-	addr, err := process.FreeAddr()
+	addr, err := proc.FreeAddr()
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func (s *statefulSet) create(p *pod) {
 	}
 	var err error
 	p.template = s.template()
-	p.process, err = process.Start(p.name, exec.Command(s.program, "serve", "--config", s.mount(p),
+	p.process, err = proc.Start(p.name, exec.Command(s.program, "serve", "--config", s.mount(p),
 		"--node.name", p.name, "--http.addr", p.http, "--gossip.bind", p.gossip, "--gossip.join", strings.Join(seeds, ","),
 		"--data.dir", filepath.Join(s.dir, p.name), "--tokens.issuers", filepath.Join(s.dir, "issuers.yaml"),
 		"--shutdown.delay", "0s"))

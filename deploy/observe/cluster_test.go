@@ -17,8 +17,8 @@ import (
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/identity"
-	"rescind/internal/link"
-	"rescind/internal/natstest"
+	"rescind/internal/testing/natstest"
+	"rescind/internal/testing/netfault"
 )
 
 var named = object{"cluster.members": []string{"a", "b", "c"}}
@@ -231,7 +231,7 @@ func flappingBalancer(f *fixture) (fault, fix func()) {
 }
 
 // pair starts two nodes, and returns the only way between them.
-func (f *fixture) pair(settings object) (a, b *node, way *link.Link) {
+func (f *fixture) pair(settings object) (a, b *node, way *netfault.Link) {
 	broker := f.broker("")
 	way = natstest.NewLink(f, broker.addr)
 	a = f.add("a", settings).set(object{"nats.url": broker.url()}).start()

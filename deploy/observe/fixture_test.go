@@ -20,7 +20,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // patience bounds every wait. The longest range of a rule is two minutes here.
@@ -63,7 +63,7 @@ func (f *fixture) write(name, content string) {
 }
 
 func (f *fixture) freeAddr() string {
-	addr, err := process.FreeAddr()
+	addr, err := proc.FreeAddr()
 	f.must(err)
 	return addr
 }
@@ -87,10 +87,10 @@ func (f *fixture) token() string {
 }
 
 // spawn starts a process that ends with the test.
-func (f *fixture) spawn(name, program string, args ...string) *process.Process {
+func (f *fixture) spawn(name, program string, args ...string) *proc.Process {
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.SysProcAttr = f.dir, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
-	p, err := process.Start(name, cmd)
+	p, err := proc.Start(name, cmd)
 	f.must(err)
 	f.Cleanup(func() {
 		if p.Kill(); f.Failed() {
@@ -137,7 +137,7 @@ func (f *fixture) repeat(every time.Duration, do func()) (stop func()) {
 
 // node is a rescind serve, with the process that runs it or ran it last.
 type node struct {
-	*process.Process
+	*proc.Process
 	f                                *fixture
 	name, job, scheme, addr, program string
 	settings                         object

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/prooftest"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestForwardedByClient: a thief who has a bound token, and a proof that was made for
@@ -20,7 +20,7 @@ func TestForwardedByClient(t *testing.T) {
 			s := newSite(t)
 			s.meet(t)
 			addr := strings.TrimPrefix(p.start(t, s.backend.URL, s.addrs()), "http://")
-			holder := prooftest.New()
+			holder := fixtures.NewProofClient()
 			bound := mint(t, "a", "cnf", holder.Confirmation())
 			for _, c := range []struct {
 				method, url string // what the proof is for; the request is GET http://api/
@@ -37,7 +37,7 @@ func TestForwardedByClient(t *testing.T) {
 				{"GET", "http://api/other", "X-Forwarded-Prefix: /other", false},
 				{"GET", "http://api/other", "X-Original-Url: /other", false},
 			} {
-				proof := holder.Proof(prooftest.Claims(c.method, c.url, bound, time.Now()))
+				proof := holder.Proof(fixtures.ProofClaims(c.method, c.url, bound, time.Now()))
 				status, _ := raw(t, addr,
 					fmt.Sprintf("GET / HTTP/1.1\r\nAuthorization: DPoP %s\r\nDPoP: %s\r\n%s", bound, proof, c.header))
 				if (status == 200) != c.pass {
@@ -59,11 +59,11 @@ func TestNonceReachesTheClient(t *testing.T) {
 			s := newSite(t)
 			s.meet(t)
 			url := p.start(t, s.backend.URL, s.addrs())
-			holder := prooftest.New()
+			holder := fixtures.NewProofClient()
 			bound := mint(t, "a", "iss", nonceIssuer, "cnf", holder.Confirmation())
 			nonce := "guessed"
 			for _, want := range []int{401, 200, 200, 200} {
-				claims := prooftest.Claims("GET", "http://api/", bound, time.Now())
+				claims := fixtures.ProofClaims("GET", "http://api/", bound, time.Now())
 				claims["nonce"] = nonce
 				req, _ := http.NewRequest("GET", url, nil)
 				req.Host = "api"

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/prooftest"
+	"rescind/internal/testing/fixtures"
 )
 
 var updateMatrix = flag.Bool("update-matrix", false, "write testdata/answers.txt")
@@ -103,11 +103,11 @@ func TestMatrix(t *testing.T) {
 			return outcome(ask(t, method, urls[p.name], c.raw, "", c.headers...))
 		})
 	}
-	holder := prooftest.New()
+	holder := fixtures.NewProofClient()
 	bound := mint(t, "a", "cnf", holder.Confirmation())
 	row("bound to a key, and stolen", func(p proxy) string { return outcome(ask(t, "GET", urls[p.name], bound, "")) })
 	row("bound to a key, with a proof", func(p proxy) string {
-		proof := holder.Proof(prooftest.Claims("GET", urls[p.name], bound, time.Now()))
+		proof := holder.Proof(fixtures.ProofClaims("GET", urls[p.name], bound, time.Now()))
 		return outcome(ask(t, "GET", urls[p.name], "", "", "Authorization", "DPoP "+bound, "DPoP", proof))
 	})
 	row("server-sent events", func(p proxy) string { return firstEvent(t, urls[p.name]) })

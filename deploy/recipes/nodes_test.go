@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/parallel"
-	"rescind/internal/process"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
 )
 
 // atMost is how long a recipe may take to give up, whatever nodes do.
@@ -119,7 +119,7 @@ func TestRestart(t *testing.T) {
 		t.Skip("builds the node and restarts it")
 	}
 	dir := t.TempDir()
-	program, err := process.NodeProgram(t.Context(), "", dir)
+	program, err := proc.NodeProgram(t.Context(), "", dir)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -127,12 +127,12 @@ func TestRestart(t *testing.T) {
 	write(t, filepath.Join(dir, "issuers.yaml"),
 		fmt.Sprintf("- {issuer: %q, hs256-secret-file: %s, audience: [api]}\n", issuer, filepath.Join(dir, "secret")))
 	addrs, gossip := [2]string{freePort(t), freePort(t)}, [2]string{freePort(t), freePort(t)}
-	start := func(i int) *process.Process {
+	start := func(i int) *proc.Process {
 		name := fmt.Sprint("node", i)
 		cmd := exec.Command(program, "serve", "--node.name", name, "--http.addr", addrs[i],
 			"--gossip.bind", gossip[i], "--gossip.join", gossip[1-i], "--data.dir", filepath.Join(dir, name),
 			"--tokens.issuers", filepath.Join(dir, "issuers.yaml"), "--shutdown.delay", "0s")
-		node, err := process.Start(name, cmd)
+		node, err := proc.Start(name, cmd)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,11 +146,11 @@ func TestRestart(t *testing.T) {
 	}
 	ready := func(i int) {
 		await(t, "a node is ready", func() bool {
-			status, _ := process.Get(t.Context(), http.DefaultClient, "http://"+addrs[i]+"/readyz")
+			status, _ := proc.Get(t.Context(), http.DefaultClient, "http://"+addrs[i]+"/readyz")
 			return status == 200
 		})
 	}
-	nodes := [2]*process.Process{start(0), start(1)}
+	nodes := [2]*proc.Process{start(0), start(1)}
 	ready(0)
 	ready(1)
 	backend := newBackend(t)
@@ -265,6 +265,6 @@ func underLoad(t *testing.T, url string, do func(answered func())) (int64, time.
 }
 
 func TestMain(m *testing.M) {
-	parallel.Tests(3)
+	fixtures.RunInParallel(3)
 	m.Run()
 }

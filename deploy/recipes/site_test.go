@@ -15,7 +15,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -190,7 +190,7 @@ func mint(t testing.TB, jti string, pairs ...any) string {
 // freePort returns a loopback address on which nobody listens.
 func freePort(t testing.TB) string {
 	t.Helper()
-	addr, err := process.FreeAddr()
+	addr, err := proc.FreeAddr()
 	if err != nil {
 		t.Fatal(err)
 	}

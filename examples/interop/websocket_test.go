@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // TestWebSocketBackends: the examples in other languages end a connection when its token
@@ -69,7 +69,7 @@ func endsWithToken(t *testing.T, s *site, addr string) {
 
 func unused(t *testing.T) string {
 	t.Helper()
-	addr, err := process.FreeAddr()
+	addr, err := proc.FreeAddr()
 	if err != nil {
 		t.Fatal(err)
 	}

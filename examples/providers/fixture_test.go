@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 const adminToken = "an-admin-token-0123456789abcdef"
@@ -42,7 +42,7 @@ func must[T any](v T, err error) T {
 // unused returns so many URLs on loopback at which nobody listens.
 func unused(n int) (all []*url.URL) {
 	for range n {
-		all = append(all, &url.URL{Scheme: "http", Host: must(process.FreeAddr())})
+		all = append(all, &url.URL{Scheme: "http", Host: must(proc.FreeAddr())})
 	}
 	return all
 }

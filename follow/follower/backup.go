@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"rescind"
-	"rescind/internal/backup"
 	"rescind/internal/keys"
+	"rescind/internal/storage/backup"
 )
 
 // Backup writes all revocations that this node holds to w, including the pending ones.

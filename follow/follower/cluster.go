@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/clock"
-	"rescind/internal/seldom"
+	"rescind/internal/replica"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -48,7 +48,7 @@ type notice struct {
 
 // recent returns the text, or "" if the conflict was seen more than noticeFor ago.
 func (n notice) recent() string {
-	if clock.Steady()-n.at > noticeFor {
+	if replica.SteadyClock()-n.at > noticeFor {
 		return ""
 	}
 	return n.text
@@ -66,8 +66,8 @@ type conflicts struct {
 // refuse reports a parent of another cluster.
 func (l *link) refuse(err error) {
 	c := &l.conflicts
-	c.refused, c.orphaned = notice{err.Error(), clock.Steady()}, true
-	if c.refusals++; seldom.Log(c.refusals) {
+	c.refused, c.orphaned = notice{err.Error(), replica.SteadyClock()}, true
+	if c.refusals++; telemetry.ShouldLog(c.refusals) {
 		l.cfg.Logger.Error("refused a parent of another cluster; to move this follower there, restart it. "+
 			"If all members were rebuilt empty, this follower holds the last copy of their revocations: "+
 			"run 'rescind backup' first",
@@ -97,7 +97,7 @@ func (l *link) reportLifetime(before time.Duration) {
 		l.conflicts.changed = notice{
 			fmt.Sprintf("the members' maximum token lifetime was %v, and %s now states %v",
 				before, parent, l.statedLifetime),
-			clock.Steady(),
+			replica.SteadyClock(),
 		}
 		log.Warn(l.conflicts.changed.text + "; set the same lifetime on all members")
 	}

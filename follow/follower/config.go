@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/follow/stream"
 	"rescind/internal/keys"
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 // Config says whom a node follows. Only Parents is required, and Key where one of them is
@@ -112,7 +112,7 @@ func (c Config) withDefaults() (Config, stream.Keys, error) {
 	c.Logger = cmp.Or(c.Logger, slog.Default()).With("component", "rescind")
 	if c.Key == "" {
 		for _, address := range append([]string{c.Listen}, c.Parents...) {
-			if address != "" && !loopback.Is(strings.TrimPrefix(address, "dns+")) {
+			if address != "" && !netpolicy.IsLoopback(strings.TrimPrefix(address, "dns+")) {
 				return fail(
 					fmt.Errorf(
 						"without Config.Key only loopback addresses are allowed, and %s is not one; 'rescind keys follower' "+

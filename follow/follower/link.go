@@ -9,7 +9,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 )
 
 // link is the part of a node that one goroutine owns: the connection to its parent, or
@@ -149,7 +149,7 @@ func (l *link) failed(err error) {
 	if l.troubles > 1 {
 		level = slog.LevelWarn
 	}
-	if seldom.Log(l.troubles) {
+	if telemetry.ShouldLog(l.troubles) {
 		l.cfg.Logger.Log(l.alive, level, "not connected to any parent; trying again",
 			"node", l.cfg.Name, "error", err, "attempts", l.troubles)
 	}
@@ -228,7 +228,7 @@ func (l *link) mended(r rescind.Record) {
 	if l.feed != nil {
 		l.feed.Append(r)
 	}
-	if n := l.healed.Add(1); seldom.Log(n) {
+	if n := l.healed.Add(1); telemetry.ShouldLog(n) {
 		l.cfg.Logger.Warn("anti-entropy with the parent found a revocation that was missing here",
 			"node", l.cfg.Name, "so_far", n)
 	}

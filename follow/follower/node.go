@@ -16,11 +16,9 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
-	"rescind/internal/clock"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
-	"rescind/internal/seldom"
-	"rescind/internal/watch"
+	"rescind/internal/telemetry"
 )
 
 // Node follows a cluster. All its methods are safe for concurrent use.
@@ -29,7 +27,7 @@ type Node struct {
 	set      *filter.Set
 	replica  *replica.Replica         // wraps set
 	standing atomic.Pointer[standing] // never nil
-	events   watch.Hub[Event]
+	events   replica.Hub[Event]
 	writes   *writes
 
 	healed, unsound atomic.Uint64 // see Status
@@ -139,7 +137,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	)
 	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
-		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: clock.Steady,
+		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: replica.SteadyClock,
 		Wall:   func() rescind.Millis { return rescind.MillisOf(n.wallClock()) },
 		Limits: n.cfg.Limits, Logger: n.cfg.Logger,
 	})
@@ -169,7 +167,7 @@ func (n *Node) wallClock() time.Time {
 
 // now reads both clocks.
 func (n *Node) now() follow.Now {
-	return follow.Now{Steady: clock.Steady(), Wall: rescind.MillisOf(n.wallClock())}
+	return follow.Now{Steady: replica.SteadyClock(), Wall: rescind.MillisOf(n.wallClock())}
 }
 
 // Check answers for a token whose signature and times have been verified. A token that is
@@ -272,7 +270,7 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 // publishEvent reports a record that has changed the set to the readers of Watch.
 func (n *Node) publishEvent(r rescind.Record, here bool) {
 	if n.events.Watched() {
-		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here, Decision: decision.Of(r).Public()})
+		n.events.Publish(Event{At: n.wallClock(), Record: r, Here: here, Decision: recordfmt.DecisionOf(r).Public()})
 	}
 }
 
@@ -328,7 +326,7 @@ func (n *Node) sweep(ctx context.Context) {
 		}
 		lapsing := n.standing.Load().told.Lapsing
 		_, corrupted := n.replica.Sweep(lapsing, auditShards)
-		if corrupted > 0 && seldom.Log(n.unsound.Add(uint64(corrupted))) {
+		if corrupted > 0 && telemetry.ShouldLog(n.unsound.Add(uint64(corrupted))) {
 			n.cfg.Logger.Error("a part of the set in memory is corrupted; it will be repaired from the parent",
 				"node", n.cfg.Name)
 		}

@@ -10,7 +10,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/internal/replica"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 )
 
 // The delay before a refused write is retried doubles from retryMin to retryMax. While the
@@ -159,7 +159,7 @@ func (o *outbox) refused(p *pendingWrite, err error, now time.Duration) {
 	}
 	o.markOverdue(p)
 	o.refusal = err.Error()
-	if o.refusals++; seldom.Log(o.refusals) {
+	if o.refusals++; telemetry.ShouldLog(o.refusals) {
 		o.log.Warn("the parent refused a revocation; it is in effect only at this follower and will be sent again",
 			"error", err, "pending", o.overdue)
 	}

@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // Suspend has a member suspend a subject; see cluster.Node.Suspend. It returns that member's receipt once the
@@ -43,7 +43,7 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 
 // decide sends d to a member, which gives it its final stamp.
 func (n *Node) decide(
-	ctx context.Context, key rescind.Key, d decision.Decision, ack rescind.Ack,
+	ctx context.Context, key rescind.Key, d recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {
 	if err := n.accepting(); err != nil {
 		return rescind.Receipt{}, err

@@ -8,24 +8,24 @@ import (
 
 	"rescind"
 	"rescind/follow/follower"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 )
 
 // Of returns the metrics of n, for a registry of the caller's. Each scrape asks n.Status once.
 // Package token/tokenmetrics has those of verifiers and issuers.
-func Of(n *follower.Node) prometheus.Collector { return series.Of(n.Status, ofFollower) }
+func Of(n *follower.Node) prometheus.Collector { return promtable.Of(n.Status, ofFollower) }
 
 type (
 	status = follower.Status
-	metric series.Row[status]
-	put    = series.Put
+	metric promtable.Row[status]
+	put    = promtable.Put
 )
 
 var ofFollower = []metric{
 	{"ready", "1 if the node is ready to answer checks.", "",
 		func(s status, put put) { put(s.Ready) }},
 	{"staleness_bound_seconds", "Upper bound on how far the node is behind the members; +Inf if unknown.", "",
-		func(s status, put put) { put(series.Age(s.Staleness, s.Known)) }},
+		func(s status, put put) { put(promtable.Age(s.Staleness, s.Known)) }},
 	{"revocations", "Unexpired revocations on this node.", "scope",
 		func(s status, put put) {
 			for _, scope := range rescind.Scopes() {

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"rescind/follow"
-	"rescind/internal/segments"
+	"rescind/internal/netpolicy"
 )
 
 // dialWait bounds a connection from the look-up of its name to the proof of the key.
@@ -126,7 +126,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 }
 
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
-	tcp, err := (&net.Dialer{Control: segments.Narrow}).DialContext(ctx, "tcp", address)
+	tcp, err := (&net.Dialer{Control: netpolicy.NarrowSegments}).DialContext(ctx, "tcp", address)
 	if err != nil {
 		return nil, err // it names the operation and the address
 	}

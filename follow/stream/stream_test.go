@@ -19,7 +19,7 @@ import (
 	"rescind/follow"
 	"rescind/gossip"
 	"rescind/internal/keys"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -126,7 +126,7 @@ func await[T follow.Frame](t *testing.T, c *Conn) (f T) {
 
 func TestFollowerIsToldAllAndThenWhatIsNew(t *testing.T) {
 	s := newSite(t, nil)
-	old := rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1), IssuedBefore: 1, ExpiresAt: 1 << 50}
+	old := rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1), IssuedBefore: 1, ExpiresAt: 1 << 50}
 	s.set.Merge(old)
 	c, welcome, err := connect(t, s.server.Addr().String(), DeriveKeys(secret, "c").FollowerText())
 	if _, ok := welcome.(*follow.Welcome); !ok {
@@ -291,14 +291,14 @@ func TestCloseWaitsForNobodyLong(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := writes.Send(&follow.Write{
-		ID: 1, Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute,
+		ID: 1, Record: rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Minute,
 	}); err != nil {
 		t.Fatal(err)
 	}
 	<-members.asked
 	for i := range uint64(1 << 19) { // 16 MB, which no socket takes in
 		s.set.Merge(rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, i*0x9E3779B97F4A7C15, i), IssuedBefore: 1, ExpiresAt: 1 << 50,
 		})
 	}
 	if _, _, err := connect(t, s.server.Addr().String(), text); err != nil {
@@ -322,7 +322,7 @@ func TestAgeEndsNothingThatIsUnderWay(t *testing.T) {
 		c, _, err := connect(t, s.server.Addr().String(), DeriveKeys(secret, "c").FollowerText())
 		if err == nil {
 			err = c.Send(&follow.Use{
-				ID: 1, Digests: []rescind.Digest{layout.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second,
+				ID: 1, Digests: []rescind.Digest{recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1)}, Wait: time.Second,
 			})
 		}
 		for err == nil {

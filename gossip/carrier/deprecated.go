@@ -10,7 +10,7 @@ import (
 
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // These are the limits of messages and keys, and the states of a peer.
@@ -56,7 +56,7 @@ type (
 // SyncingServer is the name of an embedded server that syncs each write.
 //
 // Deprecated: Only nodes need it.
-const SyncingServer = natslogin.SyncingServer
+const SyncingServer = natsconn.SyncingServer
 
 // Embedded is a NATS server inside this process.
 //
@@ -116,7 +116,7 @@ type NATSConfig struct {
 // Deprecated: Use [transport.NewNATS].
 func NewNATS(cfg NATSConfig) (*NATS, error) {
 	return transport.NewNATS(transport.NATSConfig{
-		Cluster: cfg.Cluster, URL: cfg.URL, Login: natslogin.Login{CredsFile: cfg.CredsFile}, Name: cfg.Name,
+		Cluster: cfg.Cluster, URL: cfg.URL, Login: natsconn.Login{CredsFile: cfg.CredsFile}, Name: cfg.Name,
 		Node: cfg.Node, InProcess: cfg.InProcess, MaxPending: cfg.MaxPending, Handler: cfg.Handler,
 		Logger: cfg.Logger, OnChange: cfg.OnChange,
 	})

@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // load is how busy a cluster is. Rate times latency is how many records are on their way at any time, each of
@@ -31,7 +31,7 @@ func (l load) String() string { return fmt.Sprintf("%d a second over %v", l.perS
 func (s scenario) stock(nodes []*node) (last rescind.Record) {
 	for range 100_000 {
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
 			IssuedBefore: rescind.Ever, ExpiresAt: s.expiry(),
 		}
 		for _, n := range nodes {
@@ -39,7 +39,7 @@ func (s scenario) stock(nodes []*node) (last rescind.Record) {
 		}
 		last.ExpiresAt = max(last.ExpiresAt, r.ExpiresAt)
 	}
-	last.Digest, last.IssuedBefore = layout.MakeDigest(rescind.ScopeJTI, 1<<64-1, 0), rescind.Ever
+	last.Digest, last.IssuedBefore = recordfmt.MakeDigest(rescind.ScopeJTI, 1<<64-1, 0), rescind.Ever
 	return last
 }
 

@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // check holds one node against the promises that concern it at any time. Those which
@@ -257,7 +257,7 @@ func (s *Sim) usualStaleness() time.Duration {
 // equal returns nil if all nodes hold the same, but for what some may have
 // swept already.
 func (s *Sim) equal() error {
-	g := ranges.Range{From: ranges.Bound{Bucket: ranges.FirstUnswept(s.trueTime(), s.opt.Skew)}, To: ranges.End}
+	g := recordfmt.Range{From: recordfmt.Bound{Bucket: recordfmt.FirstUnswept(s.trueTime(), s.opt.Skew)}, To: recordfmt.End}
 	first := s.nodes[0].set.SumRange(g)
 	for _, n := range s.nodes[1:] {
 		if sum := n.set.SumRange(g); sum != first {

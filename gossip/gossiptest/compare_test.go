@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // compareSets has two nodes hold the given records beside many that both hold,
@@ -19,7 +19,7 @@ func compareSets(t *testing.T, first, second []rescind.Record) (bytes int) {
 	s := newScenario(t, 2)
 	for i := range n {
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()),
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    dawn.Add(time.Hour + time.Duration(i%(30*24*3600))*time.Second),
 		}
@@ -46,7 +46,7 @@ func compareSets(t *testing.T, first, second []rescind.Record) (bytes int) {
 
 func extra(i uint64, hi uint64) rescind.Record {
 	return rescind.Record{
-		Digest:       layout.MakeDigest(rescind.ScopeSID, hi, i<<8),
+		Digest:       recordfmt.MakeDigest(rescind.ScopeSID, hi, i<<8),
 		IssuedBefore: rescind.Ever,
 		ExpiresAt:    dawn.Add(90 * time.Minute),
 	}

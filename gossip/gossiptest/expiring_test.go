@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // behindAfterRestart returns three members, of which n2 is down and will need a transfer of the state.
@@ -30,7 +30,7 @@ func TestReadyWhileRecordsExpire(t *testing.T) {
 	s := behindAfterRestart(t)
 	for range 40_000 {
 		r := rescind.Record{
-			Digest: layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
+			Digest: recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
 			ExpiresAt: s.trueTime().Add(-rescind.RetentionMargin - time.Second),
 		}
 		s.nodes[2].disk.records[r.Digest], s.written[r.Digest] = r, r
@@ -56,7 +56,7 @@ func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 	s.lose = func(b gossip.Body) bool { // as if the transfer had left them out
 		for r, is := b.(*gossip.StateReply); is && r.Done && len(missed) < 20_000; {
 			one := rescind.Record{
-				Digest: layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
+				Digest: recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
 				ExpiresAt: s.trueTime().Add(3 * time.Minute),
 			}
 			s.nodes[0].set.Merge(one)

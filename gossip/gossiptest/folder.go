@@ -13,7 +13,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // folder is a node's data folder, in the days that have real ones: the real
@@ -22,7 +22,7 @@ import (
 type folder struct {
 	fs    *vfs.MemFS
 	old   *vfs.MemFS // some earlier copy
-	store *store.Store
+	store *diskstore.Store
 }
 
 func newFolder() *folder {
@@ -33,7 +33,7 @@ func newFolder() *folder {
 // n.disk, whose next epoch has begun. It returns the content.
 func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	var err error
-	n.folder.store, err = store.Open("data", store.Options{
+	n.folder.store, err = diskstore.Open("data", diskstore.Options{
 		FS: n.folder.fs, Logger: slog.New(slog.DiscardHandler), MemTable: 256 << 10,
 		Now: func() time.Time { return time.UnixMilli(s.now.Milliseconds()) },
 	})
@@ -102,15 +102,15 @@ func (s *Sim) checkFolder(n *node, found disk) error {
 // commitToFolder makes c durable in n's folder, with the times that the set
 // holds by now, as a node does.
 func (n *node) commitToFolder(c *gossip.Commit) error {
-	b := store.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
+	b := diskstore.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
 	n.set.JoinAll(b.Records)
 	for o, at := range c.Watermarks {
-		b.Watermarks = append(b.Watermarks, store.Watermark{Origin: uint64(o), Position: store.Position(at)})
+		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: diskstore.Position(at)})
 	}
 	for o, m := range c.Notes {
 		b.Notes = append(
 			b.Notes,
-			store.Note{Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave},
+			diskstore.Note{Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave},
 		)
 	}
 	for _, o := range c.Forget {

@@ -12,8 +12,7 @@ import (
 	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // victim is a node of which messages are made that no honest member sends. It does
@@ -33,7 +32,7 @@ func newVictim() *victim {
 		v.now, v.wall)
 	for i := range 500 { // in few buckets, so that ranges begin and end amid records
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, uint64(i)*0x9e3779b97f4a7c15, uint64(i)<<32),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i)*0x9e3779b97f4a7c15, uint64(i)<<32),
 			IssuedBefore: rescind.Ever, ExpiresAt: v.wall + rescind.Millis(i%7)*600_000,
 		}
 		v.set.Merge(r)
@@ -59,7 +58,7 @@ func (v *victim) work() {
 		v.core.Scanned(s, records, next, done)
 	}
 	for _, c := range r.Compares {
-		v.core.Compared(v.now, c, c.Against(v.set, ranges.FirstUnswept(v.wall, gossip.CompareSpan)))
+		v.core.Compared(v.now, c, c.Against(v.set, recordfmt.FirstUnswept(v.wall, gossip.CompareSpan)))
 	}
 	for _, out := range r.Send {
 		out.Message.Append(nil)
@@ -79,7 +78,7 @@ func ends(what func() string, f func()) {
 
 // extremes are numbers with which loops and sums go wrong.
 var extremes = []uint64{
-	0, 1, 2, 5, 500, 501, 1 << 16, math.MaxUint32, 1 << 40, 2_983_333, 2_983_334, uint64(ranges.BucketOf(math.MaxInt64)),
+	0, 1, 2, 5, 500, 501, 1 << 16, math.MaxUint32, 1 << 40, 2_983_333, 2_983_334, uint64(recordfmt.BucketOf(math.MaxInt64)),
 	math.MaxInt64 - 1, math.MaxInt64, math.MaxInt64 + 1, math.MaxUint64 - 1, math.MaxUint64,
 }
 
@@ -116,7 +115,7 @@ func strange(rng *rand.Rand, v reflect.Value) {
 		*o = []gossip.Origin{origin(0), origin(1), origin(2), victimOrigin}[rng.IntN(4)]
 	}
 	if r, ok := v.Addr().Interface().(*rescind.Record); ok && rng.IntN(4) > 0 {
-		r.Digest = layout.MakeDigest(rescind.ScopeSID, r.Digest.Hi, r.Digest.Lo) // else it is refused nearly always
+		r.Digest = recordfmt.MakeDigest(rescind.ScopeSID, r.Digest.Hi, r.Digest.Lo) // else it is refused nearly always
 		r.IssuedBefore, r.ExpiresAt = max(r.IssuedBefore, 0), max(r.ExpiresAt, 0)
 	}
 }
@@ -176,24 +175,24 @@ func encoded(m gossip.Message) (wire []byte) {
 // TestCompareOfTheLastBuckets is the message with which a member kept a node's
 // reader busy for ever, and a part of its set locked.
 func TestCompareOfTheLastBuckets(t *testing.T) {
-	part := func(from, to ranges.Bound) gossip.Message {
-		p := ranges.Part{Range: ranges.Range{From: from, To: to}, Sum: ranges.Sum{Hi: 1, Lo: 2, Count: 3}}
+	part := func(from, to recordfmt.Bound) gossip.Message {
+		p := recordfmt.Part{Range: recordfmt.Range{From: from, To: to}, Sum: recordfmt.Sum{Hi: 1, Lo: 2, Count: 3}}
 		return gossip.Message{From: 1, Epoch: 1, Body: &gossip.Compare{Round: 1, Parts: []gossip.Part{{Part: p}}}}
 	}
-	last := ranges.BucketOf(math.MaxInt64)
+	last := recordfmt.BucketOf(math.MaxInt64)
 	for _, m := range []gossip.Message{
-		part(ranges.Bound{Bucket: math.MaxInt64 - 1}, ranges.End),
-		part(ranges.Bound{Bucket: last + 1}, ranges.End),
+		part(recordfmt.Bound{Bucket: math.MaxInt64 - 1}, recordfmt.End),
+		part(recordfmt.Bound{Bucket: last + 1}, recordfmt.End),
 	} {
 		if _, err := gossip.Decode(m.Append(nil)); err == nil {
 			t.Errorf("%+v is accepted: no time reaches its buckets", m.Body)
 		}
 		ends(func() string { return fmt.Sprintf("%+v", m.Body) }, func() { newVictim().take(m) }) // also if it were
 	}
-	if _, err := gossip.Decode(part(ranges.Bound{Bucket: last}, ranges.End).Append(nil)); err != nil {
+	if _, err := gossip.Decode(part(recordfmt.Bound{Bucket: last}, recordfmt.End).Append(nil)); err != nil {
 		t.Errorf("the last bucket of all: %v", err)
 	}
-	twice := part(ranges.Bound{}, ranges.End)
+	twice := part(recordfmt.Bound{}, recordfmt.End)
 	b := twice.Body.(*gossip.Compare)
 	b.Parts = append(b.Parts, b.Parts[0])
 	if _, err := gossip.Decode(twice.Append(nil)); err == nil {

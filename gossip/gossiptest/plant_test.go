@@ -75,12 +75,12 @@ var bugs = []bug{
 		"gossip/heartbeat.go", "c.comparing.verify || c.awaits(now) {", "c.comparing.verify {"},
 	{"a new epoch counts without its base", "gossip/peer.go", "p.based, p.known, p.lost, p.left, p.greet = false,",
 		"p.based, p.known, p.lost, p.left, p.greet = true,"},
-	{"a commit returns before the sync", "internal/store/commit.go", `s.write("commit", b.fill, pebble.Sync)`,
+	{"a commit returns before the sync", "internal/storage/diskstore/commit.go", `s.write("commit", b.fill, pebble.Sync)`,
 		`s.write("commit", b.fill, pebble.NoSync)`},
-	{"the disk drops a bucket too early", "internal/store/commit.go", "end := firstLive(now)",
+	{"the disk drops a bucket too early", "internal/storage/diskstore/commit.go", "end := firstLive(now)",
 		"end := firstLive(now.Add(2*BucketWidth+rescind.RetentionMargin))"},
 	{"an epoch keeps the number of the one before",
-		"internal/store/identity.go", "b.Set(keyOwn, make([]byte, 8), nil)", "b.Merge(keyOwn, make([]byte, 8), nil)"},
+		"internal/storage/diskstore/identity.go", "b.Set(keyOwn, make([]byte, 8), nil)", "b.Merge(keyOwn, make([]byte, 8), nil)"},
 }
 
 // planted returns the file with the bug in it.

@@ -7,8 +7,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 type lie struct {
@@ -124,9 +123,9 @@ func (s *Sim) surplus(n int) []rescind.Record {
 	for i := range records {
 		s.next++
 		r := rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36),
 			IssuedBefore: rescind.Ever,
-			ExpiresAt:    s.trueTime().Add(2*ranges.BucketWidth + time.Hour),
+			ExpiresAt:    s.trueTime().Add(2*recordfmt.BucketWidth + time.Hour),
 		}
 		s.written[r.Digest], records[i] = r, r
 	}

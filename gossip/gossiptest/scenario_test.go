@@ -7,7 +7,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Scenarios that random days rarely hit, on a calm network.
@@ -430,7 +430,7 @@ func TestTransferIsVerified(t *testing.T) {
 		s.up(0) // a second epoch, so that the newcomer needs its base
 		s.run(time.Second)
 		long := slices.IndexFunc(s.acked, func(a acked) bool {
-			return a.record.ExpiresAt > s.trueTime().Add(ranges.BucketWidth)
+			return a.record.ExpiresAt > s.trueTime().Add(recordfmt.BucketWidth)
 		})
 		s.hidden = s.acked[long].record.Digest
 		s.skipped[s.hidden] = true // steps excuse it; complete does not

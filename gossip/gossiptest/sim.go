@@ -13,10 +13,8 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/gossip"
-	"rescind/internal/decision"
 	"rescind/internal/identity"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // Options sets how bad the day is. Probabilities are per message or per tick.
@@ -81,7 +79,7 @@ type Sim struct {
 	next     uint64                            // for fresh digests
 	written  map[rescind.Digest]rescind.Record // the join of all that was revoked, by whomever
 	acked    []acked
-	decided  []decision.Decision             // all suspensions and reinstatements
+	decided  []recordfmt.Decision            // all suspensions and reinstatements
 	compared int                             // bytes sent to compare and to heal
 	relayed  int                             // messages that another than their author has sent
 	latency  time.Duration                   // of every message, beside Options.Delay
@@ -285,7 +283,7 @@ func (s *Sim) open(n *node) {
 	lapsed := min(loaded.clock, s.wall(n))
 	// In one order, since that in which a set answers depends on it, and a seed must replay.
 	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
-		return ranges.PlaceOf(a).Compare(ranges.PlaceOf(b))
+		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b))
 	}) {
 		if !r.Lapsed(lapsed) {
 			n.set.Merge(r)
@@ -420,12 +418,12 @@ func (s *Sim) write(n *node) {
 	for i := range batch {
 		s.next++
 		batch[i] = rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36).OfIssuer(uint32(s.next % issuers)),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.next<<36).OfIssuer(uint32(s.next % issuers)),
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    s.expiry(),
 		}
 		if again := s.rng.IntN(len(s.acked) + 1); s.rng.IntN(8) == 0 && again < len(s.acked) { // revoked again, for longer
-			if earlier := s.acked[again].record; !decision.Is(earlier) {
+			if earlier := s.acked[again].record; !recordfmt.IsDecision(earlier) {
 				batch[i].Digest = earlier.Digest
 			}
 		}
@@ -455,12 +453,12 @@ func (s *Sim) withdrawal(issuer uint32) rescind.Record {
 	return rescind.Record{
 		Digest:       withdrawn(issuer),
 		IssuedBefore: rescind.Ever,
-		ExpiresAt:    s.trueTime().Add(2*ranges.BucketWidth + time.Hour),
+		ExpiresAt:    s.trueTime().Add(2*recordfmt.BucketWidth + time.Hour),
 	}
 }
 
 func withdrawn(issuer uint32) rescind.Digest {
-	return layout.MakeDigest(rescind.ScopeIss, uint64(issuer+1)*0x9e3779b97f4a7c15, 0).OfIssuer(issuer)
+	return recordfmt.MakeDigest(rescind.ScopeIss, uint64(issuer+1)*0x9e3779b97f4a7c15, 0).OfIssuer(issuer)
 }
 
 // expiry is now and then so early that the record lapses within the run: it must
@@ -469,7 +467,7 @@ func (s *Sim) expiry() rescind.Millis {
 	if s.rng.IntN(10) == 0 && !s.lasting {
 		return s.trueTime().Add(s.upTo(8*time.Second) - required)
 	}
-	return s.trueTime().Add(2*ranges.BucketWidth + s.upTo(time.Hour))
+	return s.trueTime().Add(2*recordfmt.BucketWidth + s.upTo(time.Hour))
 }
 
 // required is how long after its expiry a record is needed by the verifier with

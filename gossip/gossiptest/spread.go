@@ -8,7 +8,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Spread lets real cores spread revocations over a network in virtual time and
@@ -103,7 +103,7 @@ func (r *spreading) revoke(n int) {
 	r.began = append(r.began, r.now)
 	r.held = append(r.held, make([]bool, r.Nodes))
 	r.cores[i].Propose([]rescind.Record{{
-		Digest: layout.MakeDigest(rescind.ScopeJTI, r.rng.Uint64(), uint64(n)<<8), IssuedBefore: rescind.Ever,
+		Digest: recordfmt.MakeDigest(rescind.ScopeJTI, r.rng.Uint64(), uint64(n)<<8), IssuedBefore: rescind.Ever,
 		ExpiresAt: dawn.Add(time.Hour),
 	}})
 	r.work(i)

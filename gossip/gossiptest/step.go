@@ -13,8 +13,8 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
-	"rescind/internal/ranges"
-	"rescind/internal/store"
+	"rescind/internal/recordfmt"
+	"rescind/internal/storage/diskstore"
 )
 
 // step moves time by one tick and holds all nodes against the promises.
@@ -120,7 +120,7 @@ func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	n.disk.clock = lapsing
 	if n.folder != nil {
 		s.broken = errors.Join(s.broken, n.folder.store.Drop(lapsing),
-			n.folder.store.KeepClock(store.Clock{Confirmed: lapsing}))
+			n.folder.store.KeepClock(diskstore.Clock{Confirmed: lapsing}))
 	}
 }
 
@@ -139,7 +139,7 @@ func (s *Sim) ready(n *node) error {
 		r := n.core.Ready(s.now)
 		n.works, n.due = false, r.Due
 		for _, rec := range r.Apply {
-			if !s.calm && s.rng.Float64() < s.opt.Skip && rec.ExpiresAt > s.trueTime().Add(ranges.BucketWidth) {
+			if !s.calm && s.rng.Float64() < s.opt.Skip && rec.ExpiresAt > s.trueTime().Add(recordfmt.BucketWidth) {
 				s.skipped[rec.Digest] = true
 				s.note("n%d skips %v", n.index, rec.Digest)
 				continue
@@ -168,7 +168,7 @@ func (s *Sim) ready(n *node) error {
 			n.core.Scanned(scan, records, next, done)
 		}
 		for _, c := range r.Compares {
-			n.core.Compared(s.now, c, c.Against(n.set, ranges.FirstUnswept(s.wall(n), gossip.CompareSpan)))
+			n.core.Compared(s.now, c, c.Against(n.set, recordfmt.FirstUnswept(s.wall(n), gossip.CompareSpan)))
 		}
 		if len(r.Scans)+len(r.Compares) == 0 {
 			return nil

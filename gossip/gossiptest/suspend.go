@@ -6,7 +6,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // With Options.Suspend, one of every decideEvery records suspends or reinstates one of a few subjects, so that
@@ -34,14 +34,14 @@ func (s *Sim) decide(n *node) rescind.Record {
 	}
 	now := s.trueTime().Add(skew)
 	subject := n.set.Digest(subjectKey(s.rng.IntN(len(subjects))))
-	request := decision.Decision{Subject: subject, Kind: decision.Suspend, Stamp: now}
+	request := recordfmt.Decision{Subject: subject, Kind: recordfmt.Suspend, Stamp: now}
 	switch s.rng.IntN(4) {
 	case 0:
-		request.End = now + decision.MaxSpan
+		request.End = now + recordfmt.MaxDecisionSpan
 	case 1:
 		request.End = now.Add(s.upTo(3 * time.Second))
 	default:
-		request.Kind, request.End = decision.Lift, now
+		request.Kind, request.End = recordfmt.Lift, now
 	}
 	d := n.set.Decision(subject).Next(request, now)
 	s.decided = append(s.decided, d)
@@ -78,7 +78,7 @@ func (s *Sim) checkLatestWins(n *node) error {
 	for i := range subjects {
 		key := subjectKey(i)
 		subject := n.set.Digest(key)
-		var latest decision.Decision
+		var latest recordfmt.Decision
 		for _, d := range s.decided {
 			later := d.Record().IssuedBefore > latest.Record().IssuedBefore
 			if d.Subject == subject && later && s.nodes[0].refuses(d.Record()) {
@@ -89,7 +89,7 @@ func (s *Sim) checkLatestWins(n *node) error {
 		if n.set.Revoked(&next) {
 			return fmt.Errorf("n%d refuses %s beyond the end of the latest decision, %+v", n.index, key.ID, latest)
 		}
-		if next.IssuedAt--; latest.Kind == decision.Suspend && !n.set.Revoked(&next) {
+		if next.IssuedAt--; latest.Kind == recordfmt.Suspend && !n.set.Revoked(&next) {
 			return fmt.Errorf("n%d does not enforce the latest decision about %s, %+v", n.index, key.ID, latest)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // counters are what Status shows. All methods are safe for concurrent use.
@@ -43,7 +43,7 @@ func (c *counters) drop(n int) { c.dropped.Add(uint64(n)) }
 
 func (c *counters) fail(err error) {
 	c.errors.Add(1)
-	text := natslogin.Redact(err.Error())
+	text := natsconn.Redact(err.Error())
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.last, c.lastAt = text, time.Now()

@@ -11,9 +11,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 	"rescind/internal/retry"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -67,9 +67,9 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 		if err := m.join(ctx, settling); err != nil && ctx.Err() == nil {
 			failures++
 			m.counters.fail(err)
-			if seldom.Log(failures) {
+			if telemetry.ShouldLog(failures) {
 				m.log.Warn("gossip: could not join a seed; trying again",
-					"error", natslogin.Redact(err.Error()), "attempts", failures)
+					"error", natsconn.Redact(err.Error()), "attempts", failures)
 			}
 		}
 		wait := alone.NextBackOff()

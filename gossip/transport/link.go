@@ -12,8 +12,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natslogin"
-	"rescind/internal/segments"
+	"rescind/internal/natsconn"
+	"rescind/internal/netpolicy"
 )
 
 // link is what is known of the connection to the server. Its atomics can be
@@ -116,10 +116,10 @@ func (n *NATS) options() []nats.Option {
 
 // identified adds to options who this node is, and to which server. The returned
 // identity must be told of the connection.
-func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natslogin.Identity) {
+func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
 	identity := n.cfg.Login.New()
 	options = append(options,
-		identity.Options(&net.Dialer{Timeout: dialTimeout, Control: segments.Narrow}, n.cfg.InProcess != nil)...)
+		identity.Options(&net.Dialer{Timeout: dialTimeout, Control: netpolicy.NarrowSegments}, n.cfg.InProcess != nil)...)
 	if n.cfg.InProcess != nil {
 		options = append(options, nats.InProcessServer(n.cfg.InProcess))
 	}
@@ -205,7 +205,7 @@ func describeError(err error) string {
 	if err == nil {
 		return "none given"
 	}
-	return natslogin.Redact(err.Error())
+	return natsconn.Redact(err.Error())
 }
 
 // problem is called by nats.go for what concerns no call of ours: a failed
@@ -223,13 +223,13 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	err = n.explain(err)
 	n.counters.fail(err)
 	n.says.Say(time.Now(), kindOf(err), func(muted int) {
-		n.log.Warn("nats: connection error", "error", natslogin.Redact(err.Error()), "muted", muted)
+		n.log.Warn("nats: connection error", "error", natsconn.Redact(err.Error()), "muted", muted)
 	})
 }
 
 // kindOf tells apart what the log is told of.
 func kindOf(err error) string {
-	if _, refused := errors.AsType[*natslogin.RefusedError](err); refused {
+	if _, refused := errors.AsType[*natsconn.RefusedError](err); refused {
 		return "login"
 	}
 	for kind, one := range map[string]error{"permission": nats.ErrPermissionViolation, "slow": nats.ErrSlowConsumer} {
@@ -244,8 +244,8 @@ func kindOf(err error) string {
 // each other.
 func (n *NATS) explain(err error) error {
 	err = n.cfg.Login.Explain(err)
-	if refused, ok := errors.AsType[*natslogin.RefusedError](err); ok {
-		text := natslogin.Redact(refused.Error())
+	if refused, ok := errors.AsType[*natsconn.RefusedError](err); ok {
+		text := natsconn.Redact(refused.Error())
 		n.link.loginsRefused.Add(1)
 		n.link.login.Store(&text)
 	}
@@ -264,7 +264,7 @@ func (n *NATS) renewed() {
 func (n *NATS) unusable(err error) {
 	n.counters.fail(err)
 	n.log.Error("nats: the credential or TLS files changed but are invalid; keeping the current connection",
-		"error", natslogin.Redact(err.Error()))
+		"error", natsconn.Redact(err.Error()))
 }
 
 // overrun returns how many messages nats.go dropped because the handler was

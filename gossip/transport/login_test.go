@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/natstest"
+	"rescind/internal/testing/natstest"
 )
 
 // lockedBuffer is a log that a test reads while it is written.

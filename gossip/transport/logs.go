@@ -6,7 +6,7 @@ import (
 	"log"
 	"log/slog"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // debugLog returns a logger for memberlist that writes to slog at debug level:
@@ -32,7 +32,7 @@ func (w debugWriter) Write(line []byte) (int, error) {
 		w.foreign()
 	}
 	if w.to.Enabled(context.Background(), slog.LevelDebug) {
-		w.to.Debug(natslogin.Redact(string(bytes.TrimSpace(line))))
+		w.to.Debug(natsconn.Redact(string(bytes.TrimSpace(line))))
 	}
 	return len(line), nil
 }

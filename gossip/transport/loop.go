@@ -10,7 +10,7 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 	"rescind/internal/retry"
 )
 
@@ -105,7 +105,7 @@ func (n *NATS) judge(err error) {
 		}
 		return
 	}
-	text := natslogin.Redact(err.Error())
+	text := natsconn.Redact(err.Error())
 	n.loops.broken.Store(&text)
 	n.counters.fail(err)
 	if before == nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/parallel"
+	"rescind/internal/testing/fixtures"
 
 	"go.uber.org/goleak"
 )
@@ -23,7 +23,7 @@ const patience = 30 * time.Second
 // to eight on a busy machine. goleak's own retries are shorter.
 func TestMain(m *testing.M) {
 	addressEvery = time.Second
-	parallel.Tests(6)
+	fixtures.RunInParallel(6)
 	code := m.Run()
 	deadline := time.Now().Add(15 * time.Second)
 	for err := goleak.Find(); err != nil && code == 0; err = goleak.Find() {

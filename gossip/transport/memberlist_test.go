@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	servers "rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 var testKey = []byte("0123456789abcdef0123456789abcdef")
@@ -368,7 +368,7 @@ func TestMemberlistCloseEndsHandling(t *testing.T) {
 // freeAddr returns an address that no other test gets, also after this one has stopped listening there.
 func freeAddr(t testing.TB) string {
 	t.Helper()
-	addr, err := servers.FreeAddr()
+	addr, err := proc.FreeAddr()
 	if err != nil {
 		t.Fatal(err)
 	}

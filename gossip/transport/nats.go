@@ -12,9 +12,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natslogin"
-	"rescind/internal/seldom"
-	"rescind/internal/stages"
+	"rescind/internal/natsconn"
+	"rescind/internal/telemetry"
 )
 
 // NATSConfig says which server to use.
@@ -27,7 +26,7 @@ type NATSConfig struct {
 
 	// Login says who this node is there, and which servers it believes. Where its
 	// files change the connection is made anew.
-	Login natslogin.Login
+	Login natsconn.Login
 
 	// Name is shown in the server's monitoring, at most 255 bytes.
 	Name string
@@ -81,7 +80,7 @@ type NATS struct {
 	gate     gate
 	counters counters
 	link     link
-	says     seldom.Limiter
+	says     telemetry.LogLimiter
 	loops    loops
 
 	closing atomic.Bool
@@ -119,12 +118,12 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	n := &NATS{
 		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: subjectAll(cfg.Cluster),
 		queue: make(chan publication, maxPublications), stop: stop,
-		says: seldom.Limiter{Period: 5 * time.Second},
+		says: telemetry.LogLimiter{Period: 5 * time.Second},
 	}
 	n.gate = gate{handler: cfg.Handler, counters: &n.counters}
 	if err := n.connect(); err != nil {
 		stop()
-		return nil, fmt.Errorf("nats: %s", natslogin.Redact(err.Error()))
+		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
 	}
 	n.running.Go(func() { n.publish(ctx) })
 	n.running.Go(func() { n.proveLoops(ctx) })
@@ -192,7 +191,7 @@ func (n *NATS) publishOne(p publication) {
 		close(p.flushed)
 		return
 	}
-	stages.Mark(n.cfg.Name, stages.Sending)
+	telemetry.MarkStage(n.cfg.Name, telemetry.Sending)
 	err := n.conn.Publish(p.subject, p.msg)
 	if err == nil {
 		n.counters.sent(len(p.msg))

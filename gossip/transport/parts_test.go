@@ -12,7 +12,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // TestEverywhere: ":7946" is every interface of the kind that the host has, so that an
@@ -257,11 +257,11 @@ func TestRedact(t *testing.T) {
 		"nats://token@h":                   "nats://***@h",
 		"dial tcp 127.0.0.1:4222: refused": "dial tcp 127.0.0.1:4222: refused",
 	} {
-		if got := natslogin.Redact(in); got != want {
+		if got := natsconn.Redact(in); got != want {
 			t.Errorf("natslogin.Redact(%q) = %q", in, got)
 		}
 	}
-	if n := len(natslogin.Redact(string(big(10_000)))); n > 300+3 {
+	if n := len(natsconn.Redact(string(big(10_000)))); n > 300+3 {
 		t.Errorf("an error text of %d bytes", n)
 	}
 }

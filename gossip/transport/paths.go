@@ -16,8 +16,8 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/loopback"
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
+	"rescind/internal/netpolicy"
 	"rescind/internal/retry"
 )
 
@@ -242,7 +242,7 @@ func (m *Memberlist) dialBack(ctx context.Context, asker pathMessage) error {
 
 // pathDial connects and writes the mark.
 func (m *Memberlist) pathDial(ctx context.Context, address string) (net.Conn, error) {
-	if m.transport.loopbackOnly && !loopback.Is(address) {
+	if m.transport.loopbackOnly && !netpolicy.IsLoopback(address) {
 		return nil, fmt.Errorf("without a key only loopback addresses are dialled, and %s is not one", address)
 	}
 	ctx, cancel := context.WithTimeout(ctx, pathTimeout)
@@ -474,7 +474,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
 	case !path.Whole() && (before == nil || before.Whole()):
 		m.log.Warn("gossip: a path to or from the member is blocked",
-			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natslogin.Redact(path.Why))
+			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natsconn.Redact(path.Why))
 	}
 	if path.TCPIn || path.UDPIn {
 		m.unreached.Store(nil)

@@ -12,8 +12,8 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"rescind/internal/loopback"
-	"rescind/internal/seldom"
+	"rescind/internal/netpolicy"
+	"rescind/internal/telemetry"
 )
 
 // presence is this process in memberlist's member table: a name, and the address at
@@ -72,7 +72,7 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		}
 		is := m.present.Load()
 		to, err := m.addressNow(ctx, is.advertise)
-		if err != nil || m.transport.loopbackOnly && !loopback.Is(to.String()) {
+		if err != nil || m.transport.loopbackOnly && !netpolicy.IsLoopback(to.String()) {
 			continue // where this host has no address for a while, there is nothing to tell
 		}
 		if to != is.advertise || is.over.Load() {
@@ -88,7 +88,7 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		}
 		failures++
 		m.counters.fail(err)
-		if seldom.Log(failures) {
+		if telemetry.ShouldLog(failures) {
 			m.log.Warn("gossip: could not rejoin at the new address; trying again",
 				"address", to, "error", err, "attempts", failures)
 		}

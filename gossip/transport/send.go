@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"rescind/internal/stages"
+	"rescind/internal/telemetry"
 )
 
 // Broadcast sends msg to every other member that is alive as far as known. It
@@ -78,7 +78,7 @@ func (m *Memberlist) sendDatagram(d datagram) {
 		close(d.flushed)
 		return
 	}
-	stages.Mark(m.cfg.Name, stages.Sending)
+	telemetry.MarkStage(m.cfg.Name, telemetry.Sending)
 	m.marked = append(append(m.marked[:0], dataMark), d.msg...)
 	if d.to != nil {
 		m.sendSmall(d.to, d.msg)

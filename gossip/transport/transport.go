@@ -15,8 +15,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"rescind/internal/admission"
-	"rescind/internal/loopback"
-	"rescind/internal/segments"
+	"rescind/internal/netpolicy"
 )
 
 const (
@@ -59,7 +58,7 @@ const (
 const dataMark = 'D'
 
 // dialer makes connections whose segments pass tunnels.
-var dialer = net.Dialer{Control: segments.Narrow}
+var dialer = net.Dialer{Control: netpolicy.NarrowSegments}
 
 // transport is the network as memberlist sees it, and the direct way for our
 // own messages. It differs from memberlist's in three ways. Messages of ours
@@ -115,7 +114,7 @@ func newTransport(
 }
 
 func (t *transport) listen(bind netip.AddrPort) error {
-	config := net.ListenConfig{Control: segments.Narrow}
+	config := net.ListenConfig{Control: netpolicy.NarrowSegments}
 	listener, err := config.Listen(t.ctx, "tcp", bind.String())
 	if err != nil {
 		return err
@@ -294,7 +293,7 @@ func (t *transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, e
 
 // DialAddressTimeout is part of memberlist.NodeAwareTransport.
 func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	if t.loopbackOnly && !loopback.Is(a.Addr) {
+	if t.loopbackOnly && !netpolicy.IsLoopback(a.Addr) {
 		return nil, fmt.Errorf("without a key only loopback addresses are dialled, and %s is not one", a.Addr)
 	}
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)

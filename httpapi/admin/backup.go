@@ -12,8 +12,8 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/access"
 	"rescind/httpapi/wire"
-	"rescind/internal/backup"
 	"rescind/internal/problem"
+	"rescind/internal/storage/backup"
 )
 
 // Archive is a Node whose revocations can be saved and merged again;

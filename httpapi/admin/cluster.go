@@ -8,7 +8,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
 	"rescind/httpapi/wire"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // clusterJSON is a [cluster.Status] as operators read it. Durations carry
@@ -220,7 +220,7 @@ func membersOf(members []cluster.Member) []memberJSON {
 
 // byScope lists every scope, also those that hold nothing.
 func byScope(counts map[rescind.Scope]int) map[string]int {
-	out := make(map[string]int, layout.NumScopes)
+	out := make(map[string]int, recordfmt.NumScopes)
 	for _, scope := range rescind.Scopes() {
 		out[scope.String()] = counts[scope]
 	}

@@ -12,7 +12,7 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // TestABurstIsListedInPart: the first of a second, one line that there are
@@ -29,7 +29,7 @@ func TestABurstIsListedInPart(t *testing.T) {
 		for i := range 200 {
 			n.events <- cluster.Event{
 				Kind: cluster.EventRevoked, At: at, Here: true,
-				Record: rescind.Record{Digest: layout.MakeDigest(rescind.ScopeSID, uint64(i+1), 1)},
+				Record: rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeSID, uint64(i+1), 1)},
 			}
 		}
 		synctest.Wait()

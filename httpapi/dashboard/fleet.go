@@ -6,7 +6,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // fleet is what a node knows of the tree below it: its own followers, and of each relay among
@@ -35,9 +35,9 @@ func behindOf(name string, s cluster.Staleness) *behind {
 	case !s.Known:
 		return &behind{name, "staleness unknown", "left"}
 	case s.Bound > diagnosis.StaleAfter:
-		return &behind{name, readable.Duration(s.Bound), "one-way"}
+		return &behind{name, telemetry.FormatDuration(s.Bound), "one-way"}
 	}
-	return &behind{name, readable.Duration(s.Bound), "alive"}
+	return &behind{name, telemetry.FormatDuration(s.Bound), "alive"}
 }
 
 func fleetOf(st cluster.Status) *fleet {
@@ -52,7 +52,7 @@ func fleetOf(st cluster.Status) *fleet {
 	for _, f := range all.Followers {
 		b := branch{
 			behind:  *behindOf(f.Name, cluster.Staleness{Known: f.Known, Bound: f.Staleness}),
-			Address: f.Address, Since: readable.Duration(f.Since), Below: f.Below,
+			Address: f.Address, Since: telemetry.FormatDuration(f.Since), Below: f.Below,
 		}
 		if o := f.Oldest; o.Name != "" && o.Name != f.Name {
 			b.Stalest = behindOf(o.Name, cluster.Staleness{Known: true, Bound: o.Behind})

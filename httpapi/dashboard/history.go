@@ -7,7 +7,7 @@ import (
 
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 const (
@@ -28,7 +28,7 @@ const keptPeers = 32
 // each of at most keptPeers members.
 type sample struct {
 	at        time.Time
-	inForce   [layout.NumScopes]uint64
+	inForce   [recordfmt.NumScopes]uint64
 	window    []uint64
 	counters  cluster.Counters
 	lost      map[string]uint64 // by transport, messages not sent or overrun
@@ -113,7 +113,7 @@ func (h *history) before(v *diagnosis.View) {
 type bin struct {
 	from      time.Time
 	known     bool // there were samples at both ends
-	inForce   [layout.NumScopes]uint64
+	inForce   [recordfmt.NumScopes]uint64
 	window    []uint64
 	staleness time.Duration            // the largest; negative where unknown
 	peers     map[string]time.Duration // the largest, by origin

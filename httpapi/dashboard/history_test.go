@@ -11,7 +11,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // statusAfter is a node that accepts two sid a second, acknowledged in 2 ms.
@@ -193,14 +193,14 @@ func TestStalenessOfEachMember(t *testing.T) {
 
 func TestShow(t *testing.T) {
 	for want, got := range map[string]string{
-		"0.07 ms":   readable.Duration(71 * time.Microsecond),
-		"1.5 ms":    readable.Duration(1500 * time.Microsecond),
-		"89 ms":     readable.Duration(89 * time.Millisecond),
-		"-4.0 s":    readable.Duration(-4 * time.Second),
-		"3.2 s":     readable.Duration(3200 * time.Millisecond),
-		"2 min 5 s": readable.Duration(125 * time.Second),
-		"3 h 0 min": readable.Duration(3 * time.Hour),
-		"5 days":    readable.Duration(121 * time.Hour),
+		"0.07 ms":   telemetry.FormatDuration(71 * time.Microsecond),
+		"1.5 ms":    telemetry.FormatDuration(1500 * time.Microsecond),
+		"89 ms":     telemetry.FormatDuration(89 * time.Millisecond),
+		"-4.0 s":    telemetry.FormatDuration(-4 * time.Second),
+		"3.2 s":     telemetry.FormatDuration(3200 * time.Millisecond),
+		"2 min 5 s": telemetry.FormatDuration(125 * time.Second),
+		"3 h 0 min": telemetry.FormatDuration(3 * time.Hour),
+		"5 days":    telemetry.FormatDuration(121 * time.Hour),
 		"-":         showSeconds(math.NaN()), "10\u00a0000\u00a0000": showCount(10_000_000), "999": showCount(999),
 		"1.5 KiB": showBytes(1536), "12\u00a0346": showNumber(12345.6), "0.33": showNumber(1.0 / 3),
 		"abc…": short("abcdef", 4), "äöüß": short("äöüß", 4),

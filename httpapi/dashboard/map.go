@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"rescind/cluster"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // clusterMap is the drawing of a node, the members and the transports that it
@@ -90,7 +90,7 @@ func placed(m cluster.Member, i, n int, bad bool) mapNode {
 	case m.State == cluster.MemberLeft:
 		p.Link = "left"
 	case m.Known:
-		p.Link = readable.Duration(m.Staleness)
+		p.Link = telemetry.FormatDuration(m.Staleness)
 	}
 	if bad && m.State == cluster.MemberAlive {
 		p.Class = "one-way"

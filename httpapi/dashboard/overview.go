@@ -11,7 +11,7 @@ import (
 	"rescind/cluster"
 	"rescind/gossip/transport"
 	"rescind/httpapi/diagnosis"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // maxRows bounds tables, whose rows come from the network.
@@ -196,7 +196,7 @@ func tiles(st cluster.Status) (first, internals []tile) {
 			fmt.Sprintf("gaps requested; anti-entropy rounds: %d equal, %d different, %d unanswered",
 				st.Comparisons.Equal, st.Comparisons.Different, st.Comparisons.Unanswered),
 		},
-		{"Uptime", readable.Duration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
+		{"Uptime", telemetry.FormatDuration(st.Uptime), "origin " + st.Origin + ", epoch " + fmt.Sprint(st.Epoch)},
 	}
 }
 

@@ -4,7 +4,7 @@ import (
 	"net/http"
 	"time"
 
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 	"rescind/token"
 )
 
@@ -82,13 +82,13 @@ func (p *Playground) visitLocked(v *visit) visitView {
 			shown.Over = false
 		}
 		if r := v.refused[i]; r.done && r.after >= 0 {
-			a.After, shown.Why = readable.Duration(r.after), r.why
+			a.After, shown.Why = telemetry.FormatDuration(r.after), r.why
 			slowest = max(slowest, r.after)
 		}
 		shown.Answers = append(shown.Answers, a)
 	}
 	if shown.Over && slowest > 0 {
-		shown.All = readable.Duration(slowest)
+		shown.All = telemetry.FormatDuration(slowest)
 	}
 	return shown
 }

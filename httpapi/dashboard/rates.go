@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // rateWidth is how much time one column of the rates stands for.
@@ -20,7 +20,7 @@ func classOf(s rescind.Scope) string { return fmt.Sprintf("c%d", s) }
 func rateChart(now time.Time, bins []bin) chart {
 	c := chart{ID: "rates", Title: "Revocations per second, by scope"}
 	peak := 0.0
-	var total [layout.NumScopes]uint64
+	var total [recordfmt.NumScopes]uint64
 	for _, b := range bins {
 		sum := uint64(0)
 		for scope, n := range b.inForce {

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 	"rescind/internal/userfile"
 )
 
@@ -159,7 +159,7 @@ func cookie(r *http.Request) *http.Cookie {
 	if _, port, err := net.SplitHostPort(r.Host); err == nil && strings.Trim(port, "0123456789") == "" {
 		c.Name += "-" + port
 	}
-	if r.TLS != nil || !loopback.Is(r.Host) {
+	if r.TLS != nil || !netpolicy.IsLoopback(r.Host) {
 		c.Name, c.Secure = "__Host-"+c.Name, true
 	}
 	return c
@@ -177,7 +177,7 @@ func sessionOf(r *http.Request) string {
 // exposed reports whether the form of r crossed a network in the clear: not to
 // this machine, not by TLS, and not to a proxy by TLS, which Origin tells.
 func exposed(r *http.Request) bool {
-	return r.TLS == nil && !loopback.Is(r.Host) && !strings.HasPrefix(r.Header.Get("Origin"), "https://")
+	return r.TLS == nil && !netpolicy.IsLoopback(r.Host) && !strings.HasPrefix(r.Header.Get("Origin"), "https://")
 }
 
 // signIn takes the admin token and answers with a cookie.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // showSeconds is readable.Duration for what may be NaN.
@@ -14,7 +14,7 @@ func showSeconds(s float64) string {
 	if math.IsNaN(s) {
 		return "-"
 	}
-	return readable.Duration(time.Duration(s * float64(time.Second)))
+	return telemetry.FormatDuration(time.Duration(s * float64(time.Second)))
 }
 
 // showCount groups digits by thousands.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind/cluster"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 const maxName = 24 // of a member in a legend
@@ -57,7 +57,7 @@ func showStaleness(bound time.Duration, known bool) string {
 	if !known {
 		return "unknown"
 	}
-	return readable.Duration(bound)
+	return telemetry.FormatDuration(bound)
 }
 
 // stalest returns at most n of the members that count, by name: those that this

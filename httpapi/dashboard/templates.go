@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 //go:embed pages style.css script.js
@@ -21,7 +21,7 @@ const (
 )
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
-	"duration": readable.Duration,
+	"duration": telemetry.FormatDuration,
 	"bytes":    showBytes[uint64],
 	"count":    showCount[uint64],
 	"time":     showTime,

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // Certificate says until when what a setting names is good: a certificate, an authority
@@ -48,7 +48,7 @@ func certificates(v View) (found []Problem) {
 			means = otherMeans
 		}
 		p := Problem{"certificate-expires", Warning, fmt.Sprintf("The certificate or CRL in %s expires in %s, at %s.",
-			c.Setting, readable.Duration(c.Expires.Sub(v.Now)), c.Expires.UTC().Format(time.RFC3339)),
+			c.Setting, telemetry.FormatDuration(c.Expires.Sub(v.Now)), c.Expires.UTC().Format(time.RFC3339)),
 			"After that: " + means, "Renew the file. The node reloads it without a restart."}
 		if c.Expired(v.Now) {
 			p.Name, p.Severity, p.Meaning = "certificate-expired", Critical, means

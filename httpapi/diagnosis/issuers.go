@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 // Issuer is what is known of an identity provider whose tokens are accepted.
@@ -129,7 +129,7 @@ func (i Issuer) keys(uptime time.Duration) (found []Problem) {
 			"All of the issuer's tokens get 503.", look})
 	case i.Fetched && i.Keys > 0 && i.KeysAge > keysOld:
 		found = append(found, Problem{"issuer-keys-old", Warning,
-			fmt.Sprintf("The keys of %s could not be fetched for %s.", i.Name, readable.Duration(i.KeysAge)),
+			fmt.Sprintf("The keys of %s could not be fetched for %s.", i.Name, telemetry.FormatDuration(i.KeysAge)),
 			"The node is using the last keys that it fetched. Tokens signed with a newer key get 503.", look})
 	}
 	if i.KeysSkipped > 0 {

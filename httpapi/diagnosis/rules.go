@@ -8,7 +8,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/gossip/transport"
-	"rescind/internal/readable"
+	"rescind/internal/telemetry"
 )
 
 func readiness(v View) []Problem {
@@ -48,7 +48,7 @@ func reach(v View) []Problem {
 		if v.Follows != nil {
 			where = "Its parents are unreachable or stale themselves: run 'rescind status' against them."
 		}
-		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", readable.Duration(v.Staleness.Bound)),
+		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", telemetry.FormatDuration(v.Staleness.Bound)),
 			"This node may be missing logouts that other nodes accepted in that time. With checks.on-stale set to " +
 				"reject, checks get 503 once the staleness exceeds checks.max-staleness.",
 			where + " This node catches up by itself once they are reachable again."}}
@@ -123,7 +123,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 			"Give the stopped node a new, empty data directory. Never copy data directories: use 'rescind backup' " +
 				"and 'rescind restore'."}, true
 	case m.State == cluster.MemberUnreachable:
-		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, readable.Duration(m.LastHeard))
+		what := fmt.Sprintf("%s has been unreachable for %s.", m.Name, telemetry.FormatDuration(m.LastHeard))
 		if m.Unacked > 0 {
 			what += fmt.Sprintf(" It has not acknowledged %d of this node's revocations.", m.Unacked)
 		}
@@ -144,7 +144,7 @@ func memberProblem(v View, m cluster.Member) (Problem, bool) {
 	case m.State == cluster.MemberAlive && v.Ready && (!m.Known || m.Staleness > StaleAfter) && v.Uptime > StaleAfter:
 		bound := "but it has not acknowledged this node yet"
 		if m.Known {
-			bound = "but it has not acknowledged this node for " + readable.Duration(m.Staleness)
+			bound = "but it has not acknowledged this node for " + telemetry.FormatDuration(m.Staleness)
 		}
 		return Problem{"member-one-way", Warning, fmt.Sprintf("Messages from %s arrive, %s.", m.Name, bound),
 			"Either messages get through in only one direction, or that member is too busy to answer. It may be " +
@@ -163,10 +163,10 @@ func clocks(v View) (found []Problem) {
 			continue
 		}
 		p := Problem{"clock-skew", Warning, fmt.Sprintf("The clock of %s is %s %s this node's.",
-			m.Name, readable.Duration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
+			m.Name, telemetry.FormatDuration(m.ClockSkew.Abs()), aheadOrBehind(m.ClockSkew)),
 			fmt.Sprintf("Rescind tolerates up to %s of skew. Logging out everywhere compares each token's issue time "+
 				"with the time of the logout.",
-				readable.Duration(rescind.MaxClockSkew)),
+				telemetry.FormatDuration(rescind.MaxClockSkew)),
 			"Synchronise the clocks with NTP. The clock that differs from most others is the wrong one."}
 		if off >= rescind.MaxClockSkew {
 			p.Severity = Critical

@@ -23,8 +23,8 @@ import (
 
 	"rescind"
 	"rescind/follow"
-	"rescind/internal/layout"
 	"rescind/internal/problem"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
@@ -184,7 +184,7 @@ func answer(w http.ResponseWriter, r *http.Request, reading *follow.Reading) {
 		sent += uint64(len(records))
 		switch {
 		case errors.Is(err, io.EOF):
-			end := [layout.RecordSize]byte{}
+			end := [recordfmt.Size]byte{}
 			binary.BigEndian.PutUint64(end[16:], sent)
 			part = append(part, end[:]...)
 		case err != nil:

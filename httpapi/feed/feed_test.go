@@ -13,7 +13,7 @@ import (
 	"rescind/filter"
 	"rescind/follow"
 	"rescind/gossip"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // node is one whose records a test makes.
@@ -61,8 +61,8 @@ func ask(n Node, query, token string) *httptest.ResponseRecorder {
 func records(t *testing.T, w *httptest.ResponseRecorder) int {
 	t.Helper()
 	b := w.Body.Bytes()
-	n := len(b)/layout.RecordSize - 1
-	if w.Code != http.StatusOK || len(b)%layout.RecordSize != 0 || n < 0 ||
+	n := len(b)/recordfmt.Size - 1
+	if w.Code != http.StatusOK || len(b)%recordfmt.Size != 0 || n < 0 ||
 		binary.BigEndian.Uint64(b[len(b)-16:]) != uint64(n) {
 		t.Fatalf("status %d, %d bytes: % x", w.Code, len(b), b[max(0, len(b)-32):])
 	}

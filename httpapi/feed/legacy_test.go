@@ -12,7 +12,7 @@ import (
 	"rescind"
 	"rescind/filter"
 	"rescind/follow"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // TestLegacyRecordsNeedTheKey covers the readers and followers of earlier releases: those that
@@ -52,7 +52,7 @@ func TestLegacyRecordsNeedTheKey(t *testing.T) {
 	connected, _ := greet()
 
 	d, _ := n.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: "i", ID: "a"})
-	r := rescind.Record{Digest: legacy.Convert(d), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50}
+	r := rescind.Record{Digest: recordfmt.ToLegacy(d), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 50}
 	n.set.Merge(r)
 	n.feed.Append(r)
 

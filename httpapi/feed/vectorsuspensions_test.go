@@ -9,7 +9,7 @@ import (
 
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/decision"
+	"rescind/internal/recordfmt"
 )
 
 // decided describes a record of a suspension or a reinstatement, to help the author of a reader find a mistake.
@@ -68,13 +68,13 @@ func suspensionVectors(t *testing.T, jwks []byte) (vectors []vector) {
 				t.Fatalf("%s: %v", c.name, err)
 			}
 		}
-		main, liftUnknown := decision.Digests(
+		main, liftUnknown := recordfmt.DecisionDigests(
 			judge.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: v.Issuer.Issuer, ID: "ada"}))
 		for _, n := range []*cluster.Node{reinstater, suspender} {
 			copyRecords(t, n, judge)
 			held := readFeed(t, n)
 			for _, r := range []rescind.Record{held[main], held[liftUnknown]} {
-				if d := decision.Of(r); d.Kind != 0 {
+				if d := recordfmt.DecisionOf(r); d.Kind != 0 {
 					v.Records = append(v.Records, hex.EncodeToString(r.Append(nil)))
 					v.Decisions = append(v.Decisions, decided{d.Subject.String(), d.Stamp, d.End})
 				}

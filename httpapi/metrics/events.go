@@ -5,7 +5,7 @@ import (
 
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 )
 
 var ofProviders = []metric[[]provider.Entry]{
@@ -16,7 +16,7 @@ var ofProviders = []metric[[]provider.Entry]{
 		func(s []provider.Entry, put put) {
 			for _, e := range s {
 				for _, result := range provider.Results {
-					put(e.Count[result], series.Label(e.Issuer), string(e.Kind), string(result))
+					put(e.Count[result], promtable.Label(e.Issuer), string(e.Kind), string(result))
 				}
 			}
 		}},
@@ -38,7 +38,7 @@ var ofPolls = []metric[[]ssf.PollStats]{
 	{"event_polls_total", "Polls for security events that the transmitter answered.", "transmitter",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
-				put(p.Polls, series.Label(p.Issuer))
+				put(p.Polls, promtable.Label(p.Issuer))
 			}
 		}},
 	{
@@ -47,7 +47,7 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		"transmitter",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
-				put(p.Failed, series.Label(p.Issuer))
+				put(p.Failed, promtable.Label(p.Issuer))
 			}
 		}},
 	{
@@ -56,7 +56,7 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		"transmitter",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
-				put(series.Age(time.Since(p.Last), !p.Last.IsZero()), series.Label(p.Issuer))
+				put(promtable.Age(time.Since(p.Last), !p.Last.IsZero()), promtable.Label(p.Issuer))
 			}
 		}},
 	{
@@ -66,10 +66,10 @@ var ofPolls = []metric[[]ssf.PollStats]{
 		"transmitter result",
 		func(s []ssf.PollStats, put put) {
 			for _, p := range s {
-				put(p.Taken, series.Label(p.Issuer), "taken")
-				put(p.Kept, series.Label(p.Issuer), "kept")
+				put(p.Taken, promtable.Label(p.Issuer), "taken")
+				put(p.Kept, promtable.Label(p.Issuer), "kept")
 				for _, code := range ssf.Codes {
-					put(p.Refused[code], series.Label(p.Issuer), code)
+					put(p.Refused[code], promtable.Label(p.Issuer), code)
 				}
 			}
 		}},

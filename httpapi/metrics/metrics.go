@@ -24,15 +24,15 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
 	"rescind/internal/admission"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/tokenmetrics"
 )
 
 type (
-	metric[S any] series.Row[S]
-	put           = series.Put
+	metric[S any] promtable.Row[S]
+	put           = promtable.Put
 )
 
 // Config says what is measured. A function that is nil has nothing to show.
@@ -86,7 +86,7 @@ func nodeCollector(n Node, draining func() bool, rows []metric[status]) promethe
 		s.count()
 		return s
 	}
-	return series.Of(look, rows)
+	return promtable.Of(look, rows)
 }
 
 // New registers everything that there is to show.
@@ -104,18 +104,18 @@ func New(cfg Config) *Metrics {
 		collectors.NewGoCollector(),
 		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		nodeCollector(cfg.Node, cfg.Draining, statusRows),
-		series.Of(func() string { return cfg.Version }, ofBuild),
-		series.Of(func() *Metrics { return m }, ofServers),
-		series.Of(func() *access.Stats { return cfg.Callers }, ofCallers),
-		series.Of(cfg.Providers.Entries, ofProviders),
-		series.Of(optional(cfg.Warnings), ofWarnings),
+		promtable.Of(func() string { return cfg.Version }, ofBuild),
+		promtable.Of(func() *Metrics { return m }, ofServers),
+		promtable.Of(func() *access.Stats { return cfg.Callers }, ofCallers),
+		promtable.Of(cfg.Providers.Entries, ofProviders),
+		promtable.Of(optional(cfg.Warnings), ofWarnings),
 		tokenmetrics.OfVerifier(cfg.Verifier),
 		tokenmetrics.OfIssuer(cfg.Issued),
-		series.Of(orNothing(cfg.EventPolls), ofPolls),
-		series.Of(receivers, receiverRows),
-		series.Of(optional(cfg.Settings), ofSettings),
-		series.Of(orNothing(cfg.Certificates), ofCertificates),
-		series.Of(orNothing(cfg.Rooms), ofRooms),
+		promtable.Of(orNothing(cfg.EventPolls), ofPolls),
+		promtable.Of(receivers, receiverRows),
+		promtable.Of(optional(cfg.Settings), ofSettings),
+		promtable.Of(orNothing(cfg.Certificates), ofCertificates),
+		promtable.Of(orNothing(cfg.Rooms), ofRooms),
 	)
 	m.Handler = promhttp.HandlerFor(m.Registry, promhttp.HandlerOpts{
 		ErrorLog: slog.NewLogLogger(cfg.Logger.Handler(), slog.LevelError),
@@ -129,7 +129,7 @@ func New(cfg Config) *Metrics {
 
 var ofBuild = []metric[string]{
 	{"build_info", "Always 1; the labels give the Rescind and Go versions.", "version goversion",
-		func(version string, put put) { put(1, series.Label(version), runtime.Version()) }},
+		func(version string, put put) { put(1, promtable.Label(version), runtime.Version()) }},
 }
 
 // optional returns a source of nil where there is nothing to ask.

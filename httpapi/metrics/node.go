@@ -3,7 +3,7 @@ package metrics
 import (
 	"rescind"
 	"rescind/cluster"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 )
 
 // status is what a node says of itself at the moment of a scrape.
@@ -20,7 +20,7 @@ var ofNode = []metric[status]{
 	{"ready", "1 if the node is ready to answer checks and is not shutting down.", "",
 		func(s status, put put) { put(s.Ready && !s.draining) }},
 	{"node_info", "Always 1; the labels identify the cluster and the node.", "cluster node",
-		func(s status, put put) { put(1, series.Label(s.Cluster), series.Label(s.Name)) }},
+		func(s status, put put) { put(1, promtable.Label(s.Cluster), promtable.Label(s.Name)) }},
 	{"members", "Other members of the cluster, by their state as this node sees it.", "state",
 		func(s status, put put) {
 			for state, n := range s.states {
@@ -32,7 +32,7 @@ var ofNode = []metric[status]{
 		"Upper bound on this node's staleness; +Inf if unknown. The node has every revocation that a majority " +
 			"(without cluster.members: any known member) acknowledged longer ago than this.",
 		"",
-		func(s status, put put) { put(series.Age(s.Staleness.Bound, s.Staleness.Known)) }},
+		func(s status, put put) { put(promtable.Age(s.Staleness.Bound, s.Staleness.Known)) }},
 	{"members_needed", "Number of members that form a majority of cluster.members.", "",
 		func(s status, put put) {
 			if s.Quorum != nil {
@@ -289,31 +289,31 @@ var ofTransports = []metric[status]{
 	{"transport_connected", "1 if the transport is connected to another member or to a server.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Connected, series.Label(t.Name))
+				put(t.Connected, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_sent_messages_total", "Messages sent.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Sent, series.Label(t.Name))
+				put(t.Sent, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_sent_bytes_total", "Bytes sent.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.SentBytes, series.Label(t.Name))
+				put(t.SentBytes, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_received_messages_total", "Messages received.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Received, series.Label(t.Name))
+				put(t.Received, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_received_bytes_total", "Bytes received.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.ReceivedBytes, series.Label(t.Name))
+				put(t.ReceivedBytes, promtable.Label(t.Name))
 			}
 		}},
 	{
@@ -322,7 +322,7 @@ var ofTransports = []metric[status]{
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Dropped, series.Label(t.Name))
+				put(t.Dropped, promtable.Label(t.Name))
 			}
 		}},
 	{
@@ -331,7 +331,7 @@ var ofTransports = []metric[status]{
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Overrun, series.Label(t.Name))
+				put(t.Overrun, promtable.Label(t.Name))
 			}
 		}},
 	{
@@ -340,19 +340,19 @@ var ofTransports = []metric[status]{
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Refused, series.Label(t.Name))
+				put(t.Refused, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_first_total", "Revocations that arrived over this transport first.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(s.Counters.FirstBy(t.Name), series.Label(t.Name))
+				put(s.Counters.FirstBy(t.Name), promtable.Label(t.Name))
 			}
 		}},
 	{"transport_reconnects_total", "Times that the transport reconnected.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Reconnects, series.Label(t.Name))
+				put(t.Reconnects, promtable.Label(t.Name))
 			}
 		}},
 	{
@@ -361,13 +361,13 @@ var ofTransports = []metric[status]{
 		"transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.LoginsRefused, series.Label(t.Name))
+				put(t.LoginsRefused, promtable.Label(t.Name))
 			}
 		}},
 	{"transport_errors_total", "Send and connection errors.", "transport",
 		func(s status, put put) {
 			for _, t := range s.Transports {
-				put(t.Errors, series.Label(t.Name))
+				put(t.Errors, promtable.Label(t.Name))
 			}
 		}},
 }

@@ -4,7 +4,7 @@ import (
 	"math"
 
 	"rescind/cluster"
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 )
 
 // Bounds of the series per peer: names come from the network, and a cluster in
@@ -84,7 +84,7 @@ func (s *status) count() {
 		}
 		name := peerLabel(s.peers, m.Name, MaxPeers)
 		p := s.peers[name]
-		p.staleness = max(p.staleness, series.Age(m.Staleness, m.Known))
+		p.staleness = max(p.staleness, promtable.Age(m.Staleness, m.Known))
 		if skew := m.ClockSkew.Seconds(); math.Abs(skew) >= math.Abs(p.skew) {
 			p.skew = skew
 		}
@@ -109,7 +109,7 @@ func stateLabel(state cluster.MemberState) string {
 // peerLabel returns the label of a member: its name, unless limit others have
 // labels of their own.
 func peerLabel[T any](seen map[string]T, name string, limit int) string {
-	name = series.Label(name)
+	name = promtable.Label(name)
 	if _, ok := seen[name]; !ok && len(seen) >= limit {
 		return otherPeers
 	}

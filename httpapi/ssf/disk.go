@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"log/slog"
 
-	"rescind/internal/store"
+	"rescind/internal/storage/diskstore"
 )
 
 // DiskLog is a [Log] in a folder of its own, built as the store of revocations is.
 // After a failed write it takes nothing more until a restart.
-type DiskLog struct{ store *store.Store }
+type DiskLog struct{ store *diskstore.Store }
 
 // OpenLog opens the folder dir, and makes it if it does not exist. Only one
 // process can have it open.
 func OpenLog(dir string, logger *slog.Logger) (*DiskLog, error) {
-	s, err := store.Open(dir, store.Options{Logger: logger, MemTable: 1 << 20})
+	s, err := diskstore.Open(dir, diskstore.Options{Logger: logger, MemTable: 1 << 20})
 	if err != nil {
 		return nil, fmt.Errorf("ssf: open the log of queued events: %w", err)
 	}
@@ -23,18 +23,18 @@ func OpenLog(dir string, logger *slog.Logger) (*DiskLog, error) {
 
 // Append implements Log.
 func (d *DiskLog) Append(entries []LogEntry) error {
-	all := make([]store.Queued, len(entries))
+	all := make([]diskstore.Queued, len(entries))
 	for i, e := range entries {
-		all[i] = store.Queued(e)
+		all[i] = diskstore.Queued(e)
 	}
 	return d.store.Enqueue(all)
 }
 
 // Remove implements Log.
 func (d *DiskLog) Remove(queue string, seqs []uint64) error {
-	all := make([]store.Queued, len(seqs))
+	all := make([]diskstore.Queued, len(seqs))
 	for i, seq := range seqs {
-		all[i] = store.Queued{Queue: queue, Seq: seq}
+		all[i] = diskstore.Queued{Queue: queue, Seq: seq}
 	}
 	return d.store.Dequeue(all)
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/golden"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestGoldenOutbox: an event that waited when an earlier release stopped is delivered.
@@ -21,7 +21,7 @@ func TestGoldenOutbox(t *testing.T) {
 		defer tx.Close()
 		use(tx)
 	}
-	golden.Stored(t, func(t *testing.T, dir string) {
+	fixtures.GoldenStored(t, func(t *testing.T, dir string) {
 		with(t, dir, func(tx *Transmitter) {
 			alice := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: idp, ID: "alice"}}
 			now := time.Now() // the transmitter has no other clock, so the sample must outlive the project

@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 const (
@@ -26,7 +26,7 @@ func checkURL(rawURL string) error {
 	if err != nil || u.Host == "" || u.User != nil {
 		return errors.New("must be an absolute URL without user and password")
 	}
-	if u.Scheme == "https" || u.Scheme == "http" && loopback.Is(u.Host) {
+	if u.Scheme == "https" || u.Scheme == "http" && netpolicy.IsLoopback(u.Host) {
 		return nil
 	}
 	return errors.New("must be https, or http on loopback")

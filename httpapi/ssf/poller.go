@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"rescind/internal/retry"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -198,7 +198,7 @@ func (p *Poller) failed(err error, failures int) {
 	p.mu.Lock()
 	p.stats.Failed++
 	p.mu.Unlock()
-	if seldom.Log(failures) {
+	if telemetry.ShouldLog(failures) {
 		p.log.Warn("cannot poll or process security events", "error", err, "failures", failures)
 	}
 }

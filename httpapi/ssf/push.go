@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 
 	"github.com/go-json-experiment/json"
 
@@ -67,7 +67,7 @@ func (t *Transmitter) push(ctx context.Context, o *outlet) {
 		default:
 			failures++
 			atOnce = 1
-			if seldom.Log(failures) {
+			if telemetry.ShouldLog(failures) {
 				t.log.Warn("cannot deliver security events to a receiver; they stay queued",
 					"receiver", o.Name, "error", err, "failures", failures)
 			}

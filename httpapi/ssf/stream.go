@@ -12,7 +12,7 @@ import (
 
 	"rescind"
 	"rescind/internal/retry"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 	"rescind/token"
 )
 
@@ -190,7 +190,7 @@ func (t *Transmitter) follow() {
 				err = errors.Join(err, t.keep(t.ctx, o, r.IssuedBefore, rescind.AckLocal))
 			}
 			if err != nil && t.ctx.Err() == nil {
-				if failures++; seldom.Log(failures) {
+				if failures++; telemetry.ShouldLog(failures) {
 					t.log.Warn(
 						"cannot maintain a receiver's stream", "receiver", o.Name, "error", err, "failures", failures)
 				}

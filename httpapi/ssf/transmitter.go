@@ -17,7 +17,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -280,7 +280,7 @@ func (t *Transmitter) intake() {
 			}
 		}
 		if err := t.store(all); err != nil {
-			if failures++; seldom.Log(failures) {
+			if failures++; telemetry.ShouldLog(failures) {
 				t.log.Error("cannot queue security events for receivers; the events are dropped",
 					"error", err, "failures", failures)
 			}

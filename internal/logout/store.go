@@ -1,18 +1,52 @@
+// Package records stores the revocations that make up one logout. It is separate from package logout because every
+// program that verifies tokens imports this package.
 package logout
 
 import (
 	"context"
+	"errors"
+	"sync"
 
 	"rescind"
-	"rescind/internal/logout/records"
 )
 
-// Store makes the revocations in before, and then the revocation main with ack; see [records.Store].
+// Revoker stores revocations.
+type Revoker interface {
+	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
+}
+
+// Store makes the revocations in before, and then the revocation main with ack. It returns the receipt of main, and
+// an error unless all records are stored.
+//
+// The records of before need no acknowledgement of their own. A node's revocations are numbered
+// and held without a gap, so a node that acknowledges main has them too. Store attempts main even if a record of
+// before fails, unless that record is invalid. A follower keeps a failed record and delivers it later. Without
+// main, that record would refuse the token that has to retry the logout.
 func Store(
-	ctx context.Context, n Node, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
+	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	return records.Store(ctx, n, ack, main, before...)
+	var (
+		first   sync.WaitGroup // at once, so that they share a commit
+		failed  sync.Once
+		failure error
+	)
+	for _, rev := range before {
+		first.Go(func() {
+			if _, err := n.Revoke(ctx, rev, rescind.AckLocal); !Stored(err) {
+				failed.Do(func() { failure = err })
+			}
+		})
+	}
+	first.Wait()
+	if _, invalid := errors.AsType[*rescind.InvalidError](failure); invalid {
+		return rescind.Receipt{}, failure
+	}
+	receipt, err := n.Revoke(ctx, main, ack)
+	if failure != nil {
+		return rescind.Receipt{}, failure
+	}
+	return receipt, err
 }
 
 // Stored reports whether a revocation that ended with err is durable on at least one member.
-func Stored(err error) bool { return records.Stored(err) }
+func Stored(err error) bool { return err == nil || errors.Is(err, rescind.ErrUnconfirmed) }

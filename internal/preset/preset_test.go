@@ -10,7 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/preset"
-	"rescind/internal/preset/presettest"
+	"rescind/internal/testing/fixtures"
 	"rescind/rescindtest"
 	"rescind/token"
 )
@@ -19,7 +19,7 @@ import (
 type site struct {
 	*testing.T
 	row      preset.Preset
-	sample   presettest.Sample
+	sample   fixtures.PresetSample
 	clock    rescindtest.Clock
 	node     *rescindtest.Node
 	verifier *token.Verifier
@@ -29,7 +29,7 @@ type site struct {
 func forEachPreset(t *testing.T, test func(*site)) {
 	for _, row := range preset.All() {
 		t.Run(row.Name, func(t *testing.T) {
-			s := &site{T: t, row: row, sample: presettest.Samples[row.Name]}
+			s := &site{T: t, row: row, sample: fixtures.PresetSamples[row.Name]}
 			if s.sample.Access == "" {
 				t.Fatal("package presettest has no sample for this preset")
 			}
@@ -59,7 +59,7 @@ type device struct{ access, refresh string }
 // login mints the tokens of a session, a second after whatever happened before.
 func (s *site) login(user, session string) device {
 	s.clock.Advance(time.Second)
-	l := presettest.Login{Issuer: s.row.Issuer, User: user, Session: session, At: s.clock.Now()}
+	l := fixtures.PresetLogin{Issuer: s.row.Issuer, User: user, Session: session, At: s.clock.Now()}
 	d := device{access: s.sample.Mint(s, s.sample.Access, l, s.sample.Lifetime)}
 	switch s.row.Refresh {
 	case preset.RefreshJWT:
@@ -104,7 +104,7 @@ func TestOnlyAccessTokensAreAccepted(t *testing.T) {
 			s.want(token.ErrType, "swapped tokens", device{access: d.refresh, refresh: d.access})
 		}
 		if s.sample.Other != "" {
-			l := presettest.Login{Issuer: s.row.Issuer, User: "7", Session: "phone", At: s.clock.Now()}
+			l := fixtures.PresetLogin{Issuer: s.row.Issuer, User: "7", Session: "phone", At: s.clock.Now()}
 			s.want(token.ErrType, "another kind of token", device{access: s.sample.Mint(s, s.sample.Other, l, time.Hour)})
 		}
 	})
@@ -228,8 +228,8 @@ func TestWrittenFieldsWin(t *testing.T) {
 func TestPresetsWorkWithEveryKindOfKey(t *testing.T) {
 	for _, row := range preset.All() {
 		for _, entry := range []token.TrustedIssuer{
-			{JWKSFile: presettest.Samples["lexik"].KeyFile(t)},
-			{HS256SecretFile: presettest.Sample{SecretBytes: 64, Base64: true}.KeyFile(t)},
+			{JWKSFile: fixtures.PresetSamples["lexik"].KeyFile(t)},
+			{HS256SecretFile: fixtures.PresetSample{SecretBytes: 64, Base64: true}.KeyFile(t)},
 		} {
 			entry.Issuer, entry.Preset = row.Issuer, row.Name
 			verifier, err := token.NewVerifier(t.Context(), token.VerifierConfig{

@@ -5,19 +5,18 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/decision"
-	"rescind/internal/layout"
-	"rescind/internal/logout/records"
+	"rescind/internal/logout"
+	"rescind/internal/recordfmt"
 )
 
 // Suspension validates the arguments of a Suspend and returns the request to pass to Decide, here or at a member.
 // Errors are of type *rescind.InvalidError.
-func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Time) (decision.Decision, error) {
-	request, err := r.request(s.Key(), decision.Suspend, ack, now)
+func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Time) (recordfmt.Decision, error) {
+	request, err := r.request(s.Key(), recordfmt.Suspend, ack, now)
 	switch {
 	case err != nil:
 	case s.Until.IsZero():
-		request.End = request.Stamp + decision.MaxSpan
+		request.End = request.Stamp + recordfmt.MaxDecisionSpan
 	case !s.Until.After(now):
 		err = &rescind.InvalidError{
 			Field: "until", Problem: "is in the past; to lift a suspension, reinstate the subject",
@@ -33,8 +32,8 @@ func (r *Replica) Suspension(s rescind.Suspension, ack rescind.Ack, now time.Tim
 
 // Reinstatement validates the arguments of a Reinstate and returns the request to pass to Decide. Errors are of type
 // *rescind.InvalidError.
-func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now time.Time) (decision.Decision, error) {
-	request, err := r.request(s.Key(), decision.Lift, ack, now)
+func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now time.Time) (recordfmt.Decision, error) {
+	request, err := r.request(s.Key(), recordfmt.Lift, ack, now)
 	switch {
 	case err != nil:
 	case s.IssuedBefore.After(now.Add(rescind.MaxClockSkew)):
@@ -48,13 +47,13 @@ func (r *Replica) Reinstatement(s rescind.Reinstatement, ack rescind.Ack, now ti
 }
 
 func (r *Replica) request(
-	key rescind.Key, kind decision.Kind, ack rescind.Ack, now time.Time,
-) (decision.Decision, error) {
+	key rescind.Key, kind recordfmt.DecisionKind, ack rescind.Ack, now time.Time,
+) (recordfmt.Decision, error) {
 	if err := key.Validate(); err != nil {
-		return decision.Decision{}, err
+		return recordfmt.Decision{}, err
 	}
 	at := rescind.MillisOf(now)
-	return decision.Decision{Subject: r.Digest(key), Kind: kind, Stamp: at, End: at}, ack.Validate()
+	return recordfmt.Decision{Subject: r.Digest(key), Kind: kind, Stamp: at, End: at}, ack.Validate()
 }
 
 // Decide stamps a request and passes its records to store, which applies a record and makes it as durable as the
@@ -63,34 +62,34 @@ func (r *Replica) request(
 // A suspension and its lifting each come with an ordinary "log out everywhere", so that followers and feed readers
 // that know nothing of decisions refuse at least the tokens that have been issued so far.
 func (r *Replica) Decide(
-	request decision.Decision, ack rescind.Ack, now time.Time,
+	request recordfmt.Decision, ack rescind.Ack, now time.Time,
 	store func(rescind.Record, rescind.Ack) (rescind.Receipt, error),
 ) (rescind.Receipt, error) {
 	next := r.set.Decision(request.Subject).Next(request, rescind.MillisOf(now))
 	logOut := func(cutoff rescind.Millis) error {
-		expiresAt := layout.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
+		expiresAt := recordfmt.RoundExpiry(rescind.MillisOf(now.Add(r.MaxLifetime())), r.MaxLifetime())
 		logout := rescind.Record{Digest: next.Subject, IssuedBefore: cutoff, ExpiresAt: expiresAt}
 		_, err := store(logout, rescind.AckLocal)
 		return err
 	}
-	if next.Kind == decision.Lift { // first, so that a failure leaves the subject suspended
-		if err := logOut(next.End); !records.Stored(err) {
+	if next.Kind == recordfmt.Lift { // first, so that a failure leaves the subject suspended
+		if err := logOut(next.End); !logout.Stored(err) {
 			return rescind.Receipt{}, err
 		}
 	}
 	receipt, err := store(next.Record(), ack)
-	if !records.Stored(err) {
+	if !logout.Stored(err) {
 		return rescind.Receipt{}, err
 	}
-	if next.Kind == decision.Suspend { // last, so that watchers find the subject suspended when they are called
+	if next.Kind == recordfmt.Suspend { // last, so that watchers find the subject suspended when they are called
 		// If the decision is unconfirmed, the caller's deadline has passed and this logout may fail for that reason.
 		// The decision's error then takes precedence, and makes the caller retry.
-		if failure := logOut(rescind.MillisOf(now)); err == nil && !records.Stored(failure) {
+		if failure := logOut(rescind.MillisOf(now)); err == nil && !logout.Stored(failure) {
 			return rescind.Receipt{}, failure
 		}
 	}
 	receipt.Digest, receipt.IssuedBefore = next.Subject, r.set.Decision(next.Subject).End.Time()
-	if next.Kind == decision.LiftUnknown {
+	if next.Kind == recordfmt.LiftUnknown {
 		receipt.Warnings = append(receipt.Warnings, "The subject was not suspended, as far as this node knows.")
 	}
 	return receipt, err

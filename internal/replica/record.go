@@ -4,8 +4,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/layout"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // Record validates the arguments of a Revoke and returns the record to store. An expiry that
@@ -24,7 +23,7 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 		return rescind.Record{}, err
 	}
 	if rev.ExpiresAt.IsZero() {
-		expires = layout.RoundExpiry(expires, lifetime)
+		expires = recordfmt.RoundExpiry(expires, lifetime)
 	}
 	return rescind.Record{Digest: r.Digest(rev.Key), IssuedBefore: before, ExpiresAt: expires}, nil
 }
@@ -32,7 +31,7 @@ func (r *Replica) Record(rev rescind.Revocation, ack rescind.Ack, now time.Time)
 // LatestExpiry returns an upper bound for the expiry of any record that Record makes at now.
 func (r *Replica) LatestExpiry(now rescind.Millis) rescind.Millis {
 	lifetime := r.MaxLifetime()
-	return layout.RoundExpiry(now.Add(lifetime+rescind.MaxLeeway+time.Millisecond), lifetime)
+	return recordfmt.RoundExpiry(now.Add(lifetime+rescind.MaxLeeway+time.Millisecond), lifetime)
 }
 
 // UseRecord returns the record that marks the one-time token t as consumed by use.
@@ -68,7 +67,7 @@ func (r *Replica) Usable(t *rescind.Token, d rescind.Digest) error {
 		// would look like a revocation.
 		held, _ := r.set.Lookup(d)
 		if old, ok := r.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID}); ok {
-			before, _ := r.set.Lookup(legacy.Convert(old))
+			before, _ := r.set.Lookup(recordfmt.ToLegacy(old))
 			held = rescind.Record{Digest: d}.Join(held).Join(before)
 		}
 		if _, used := held.Use(); used {

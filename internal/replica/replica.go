@@ -14,8 +14,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
-	"rescind/internal/decision"
-	"rescind/internal/watch"
+	"rescind/internal/recordfmt"
 )
 
 // Config connects a Replica to its node. All fields but Changed and StoreFailing are required.
@@ -46,10 +45,10 @@ type Config struct {
 // Replica is one node's copy of the revocation list. It is safe for concurrent use.
 type Replica struct {
 	// Versions tracks how far the set holds each member's stream. The node publishes to it.
-	Versions watch.Versions
+	Versions Versions
 
 	// Watches are the watched tokens. The node runs or flushes their callbacks.
-	Watches *watch.Tokens
+	Watches *Tokens
 
 	// Ledger tracks the revocations that this node accepted until they are durable.
 	Ledger *Ledger
@@ -70,7 +69,7 @@ type Replica struct {
 // New returns the Replica of cfg.Set.
 func New(cfg Config) *Replica {
 	r := &Replica{
-		Watches: watch.NewTokens(), Ledger: newLedger(cfg.Set, maxFailed),
+		Watches: NewTokens(), Ledger: newLedger(cfg.Set, maxFailed),
 		set: cfg.Set, alive: cfg.Alive, ready: cfg.Ready, staleness: cfg.Staleness, changed: cfg.Changed,
 		storeFailing: cfg.StoreFailing,
 	}
@@ -147,8 +146,8 @@ func (r *Replica) Notify(record rescind.Record, here bool) {
 	if _, used := record.Use(); !here && !used && r.inOutage() {
 		r.Ledger.doubted.add(record.Digest)
 	}
-	if decision.Is(record) {
-		if d := r.set.Decision(decision.Of(record).Subject); d.End != 0 {
+	if recordfmt.IsDecision(record) {
+		if d := r.set.Decision(recordfmt.DecisionOf(record).Subject); d.End != 0 {
 			r.Watches.Fire(d.Revocation())
 		}
 	} else {

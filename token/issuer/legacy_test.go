@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 	"rescind/token"
 )
 
@@ -14,7 +14,7 @@ type upgraded struct{ *node }
 
 func (u upgraded) Explain(t rescind.Token) []rescind.Finding {
 	findings := u.node.Explain(t)
-	findings[0].Record.Digest = legacy.Convert(findings[0].Record.Digest)
+	findings[0].Record.Digest = recordfmt.ToLegacy(findings[0].Record.Digest)
 	return findings
 }
 

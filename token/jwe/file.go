@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"rescind/internal/keys"
 	"rescind/internal/userfile"
-	"rescind/token/internal/hmacsecret"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -75,7 +75,7 @@ func parseLine(line string) (Key, error) {
 	k := Key{Algorithm: algDir, Encryption: "A256GCM"}
 	line, k.DecryptOnly = strings.CutSuffix(line, "decrypt-only")
 	for _, encoding := range []string{"hex", "base64"} {
-		secret, err := hmacsecret.Decode([]byte(strings.TrimSpace(line)), encoding)
+		secret, err := keys.DecodeHMACSecret([]byte(strings.TrimSpace(line)), encoding)
 		if err != nil || len(secret) != encryptions[k.Encryption].key {
 			continue
 		}

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"slices"
 
-	"rescind/token/internal/hmacsecret"
+	"rescind/internal/keys"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
 )
@@ -82,7 +82,7 @@ func (k Key) checkShared(bytes int) error {
 	switch {
 	case !ok || len(secret) != bytes:
 		return fmt.Errorf("%s with %s needs a shared key of exactly %d bytes", k.Algorithm, k.Encryption, bytes)
-	case hmacsecret.IsPublished(secret):
+	case keys.IsPublished(secret):
 		return errors.New("the key is a published example; use random bytes")
 	case !jwks.LooksRandom(secret):
 		return errors.New("the key repeats a few bytes; use random ones")

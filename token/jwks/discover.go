@@ -10,10 +10,10 @@ import (
 
 	"github.com/go-json-experiment/json"
 
-	"rescind/token/internal/fetch"
+	"rescind/internal/netpolicy"
 )
 
-var metadataDocument = fetch.Document{Name: "the issuer's metadata", Accept: "application/json", MaxBytes: 256 << 10}
+var metadataDocument = netpolicy.Document{Name: "the issuer's metadata", Accept: "application/json", MaxBytes: 256 << 10}
 
 // keysOf asks an issuer where its keys are: by OpenID Connect Discovery 1.0 section 4, and
 // where it has no such document by RFC 8414 section 3.
@@ -42,7 +42,7 @@ func authorizationServerMetadata(issuer string) string {
 // keysAt reads one document. It must be about the issuer itself: otherwise one provider
 // could name the keys of another (section 3.3 of RFC 8414).
 func keysAt(ctx context.Context, client *http.Client, where, issuer string) (string, error) {
-	body, err := fetch.Download(ctx, client, where, metadataDocument)
+	body, err := netpolicy.Download(ctx, client, where, metadataDocument)
 	if err != nil {
 		return "", err
 	}
@@ -57,7 +57,7 @@ func keysAt(ctx context.Context, client *http.Client, where, issuer string) (str
 		return "", errors.New("the metadata name another issuer; write the issuer exactly as its tokens do, " +
 			"with or without the slash at the end")
 	}
-	if err := fetch.CheckURL(metadata.Keys); err != nil {
+	if err := netpolicy.CheckURL(metadata.Keys); err != nil {
 		return "", fmt.Errorf("jwks_uri: %w", err)
 	}
 	if strings.HasPrefix(issuer, "https:") && !strings.HasPrefix(metadata.Keys, "https:") {

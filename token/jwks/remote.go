@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/netpolicy"
 	"rescind/internal/retry"
-	"rescind/token/internal/fetch"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 	refreshGap = 10 * time.Second
 )
 
-var keySetDocument = fetch.Document{
+var keySetDocument = netpolicy.Document{
 	Name: "the key set", Accept: "application/jwk-set+json, application/json", MaxBytes: MaxBytes,
 }
 
@@ -63,15 +63,15 @@ type RemoteConfig struct {
 
 // NewRemote returns a set that is fetched from rawURL.
 func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
-	if err := fetch.CheckURL(rawURL); err != nil {
+	if err := netpolicy.CheckURL(rawURL); err != nil {
 		return nil, err
 	}
 	r := &Remote{
 		url:    rawURL,
-		client: fetch.Client(c.Client),
+		client: netpolicy.Client(c.Client),
 		leeway: c.Leeway,
 		now:    c.Now,
-		log:    c.Logger.With("jwks-url", fetch.Redact(rawURL)),
+		log:    c.Logger.With("jwks-url", netpolicy.RedactURL(rawURL)),
 		wanted: make(chan struct{}, 1),
 	}
 	r.ctx, r.stop = context.WithCancel(context.Background())
@@ -136,7 +136,7 @@ func (r *Remote) Outdated(issued rescind.Millis) bool {
 
 // run fetches the set at once and then as often as needed, until ctx ends.
 func (r *Remote) run(ctx context.Context) {
-	failures, pauses := 0, retry.Backoff(fetch.RetryMin, fetch.RetryMax)
+	failures, pauses := 0, retry.Backoff(netpolicy.RetryMin, netpolicy.RetryMax)
 	for ctx.Err() == nil {
 		err := r.fetch(ctx)
 		switch {
@@ -170,7 +170,7 @@ func (r *Remote) fetch(ctx context.Context) error {
 			return err
 		}
 	}
-	body, err := fetch.Download(ctx, r.client, where, keySetDocument)
+	body, err := netpolicy.Download(ctx, r.client, where, keySetDocument)
 	if err != nil {
 		return err
 	}

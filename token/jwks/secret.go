@@ -10,7 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json/jsontext"
 
-	"rescind/token/internal/hmacsecret"
+	"rescind/internal/keys"
 )
 
 // minDistinctBytes tells "aaaa..." and "secretsecret..." from randomness: 32
@@ -30,8 +30,8 @@ func CheckSecret(secret []byte, allowed map[string]*Algorithm) error {
 		need = max(need, a.secret)
 	}
 	switch {
-	case hmacsecret.IsPublished(secret):
-		return hmacsecret.ErrPublished
+	case keys.IsPublished(secret):
+		return keys.ErrPublished
 	case len(secret) < need:
 		return fmt.Errorf("the HMAC secret has %d bytes; the allowed algorithms need at least %d random ones, "+
 			"or %d with allow-short-secret", len(secret), need, minShortSecret)
@@ -53,8 +53,8 @@ func checkShortSecret(secret []byte) error {
 		return CheckSecret(secret, nil)
 	}
 	switch {
-	case hmacsecret.IsPublished(secret):
-		return hmacsecret.ErrPublished
+	case keys.IsPublished(secret):
+		return keys.ErrPublished
 	case len(secret) < minShortSecret:
 		return fmt.Errorf("the HMAC secret has %d bytes; even allow-short-secret needs at least %d random ones",
 			len(secret), minShortSecret)

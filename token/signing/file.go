@@ -9,7 +9,6 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/atomicfile"
 	"rescind/internal/userfile"
 	"rescind/token/internal/strict"
 	"rescind/token/jwks"
@@ -114,7 +113,7 @@ func (s *KeySet) Save(path string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := atomicfile.Update(path, 0o600, bytes.NewReader(append(b, '\n'))); err != nil {
+	if _, err := userfile.UpdateAtomic(path, 0o600, bytes.NewReader(append(b, '\n'))); err != nil {
 		return fmt.Errorf("signing: saving keys: %w", err)
 	}
 	return nil

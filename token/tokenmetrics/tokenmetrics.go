@@ -6,19 +6,19 @@ package tokenmetrics
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"rescind/internal/series"
+	"rescind/internal/promtable"
 	"rescind/token"
 	"rescind/token/issuer"
 )
 
 // OfVerifier returns the metrics of v: its checks by result, its keys, status lists and cache.
 func OfVerifier(v *token.Verifier) prometheus.Collector {
-	return series.Of(func() *token.Verifier { return v }, ofVerifier)
+	return promtable.Of(func() *token.Verifier { return v }, ofVerifier)
 }
 
 // OfIssuer returns the metrics of an issuer by its method Stats. With nil they have no values.
 func OfIssuer(stats func() issuer.Stats) prometheus.Collector {
-	return series.Of(func() *issuer.Stats {
+	return promtable.Of(func() *issuer.Stats {
 		if stats == nil {
 			return nil
 		}
@@ -27,8 +27,8 @@ func OfIssuer(stats func() issuer.Stats) prometheus.Collector {
 }
 
 type (
-	metric[S any] series.Row[S]
-	put           = series.Put
+	metric[S any] promtable.Row[S]
+	put           = promtable.Put
 )
 
 var ofVerifier = []metric[*token.Verifier]{
@@ -43,13 +43,13 @@ var ofVerifier = []metric[*token.Verifier]{
 	{"jwks_age_seconds", "Age of the issuer's last successfully fetched key set; +Inf until there is one.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
-				put(series.Age(k.Age, k.Keys > 0), series.Label(k.Issuer))
+				put(promtable.Age(k.Age, k.Keys > 0), promtable.Label(k.Issuer))
 			}
 		}},
 	{"jwks_keys", "Usable keys of the issuer.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
-				put(k.Keys, series.Label(k.Issuer))
+				put(k.Keys, promtable.Label(k.Issuer))
 			}
 		}},
 	{
@@ -58,38 +58,38 @@ var ofVerifier = []metric[*token.Verifier]{
 		"issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
-				put(k.Skipped, series.Label(k.Issuer))
+				put(k.Skipped, promtable.Label(k.Issuer))
 			}
 		}},
 	{"jwks_failures_total", "Failed fetches of the issuer's key set.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, k := range s.KeySources() {
-				put(k.Failures, series.Label(k.Issuer))
+				put(k.Failures, promtable.Label(k.Issuer))
 			}
 		}},
 	{"status_list_age_seconds", "Age of the issuer's oldest cached status list.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
-				put(l.Age, series.Label(l.Issuer))
+				put(l.Age, promtable.Label(l.Issuer))
 			}
 		}},
 	{"status_lists", "Status lists of the issuer that tokens refer to.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
-				put(l.Lists, series.Label(l.Issuer))
+				put(l.Lists, promtable.Label(l.Issuer))
 			}
 		}},
 	{"status_lists_missing",
 		"Status lists of the issuer that tokens refer to but that have not been fetched.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
-				put(l.Missing, series.Label(l.Issuer))
+				put(l.Missing, promtable.Label(l.Issuer))
 			}
 		}},
 	{"status_list_failures_total", "Failed fetches of the issuer's status lists.", "issuer",
 		func(s *token.Verifier, put put) {
 			for _, l := range s.StatusSources() {
-				put(l.Failures, series.Label(l.Issuer))
+				put(l.Failures, promtable.Label(l.Issuer))
 			}
 		}},
 	{"token_cache_hits_total", "Tokens found in the cache of verified tokens, which skips the signature check.", "",

@@ -15,7 +15,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // settings of one run of bench compare.
@@ -80,7 +80,7 @@ func (c *comparison) run(ctx context.Context, dir string, stages ...func(context
 		c.f = f
 		for _, stage := range stages {
 			err := stage(ctx)
-			if missing, ok := errors.AsType[*process.Missing](err); ok {
+			if missing, ok := errors.AsType[*proc.Missing](err); ok {
 				c.r.Doubt("Left out: " + missing.What)
 			} else if err != nil {
 				return err

@@ -21,7 +21,7 @@ import (
 	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -85,7 +85,7 @@ events { worker_connections 1024; }
 http { access_log off; keepalive_requests 1000000000; server { listen %s reuseport; location / { return 200; } } }`
 
 func (b *frontBench) startNginx(ctx context.Context) error {
-	program, err := process.Find(ctx, "nginx", "nginx")
+	program, err := proc.Find(ctx, "nginx", "nginx")
 	if err != nil {
 		return err
 	}

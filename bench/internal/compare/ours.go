@@ -14,7 +14,7 @@ import (
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/remote"
 	"rescind/cluster"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -84,7 +84,7 @@ func (c *comparison) startCluster(ctx context.Context) (o oursCluster, err error
 	}
 	seeds := o.within[0].GossipAddr() + "," + o.within[1].GossipAddr()
 	for i := range o.sidecars {
-		bind, err := process.FreeAddr()
+		bind, err := proc.FreeAddr()
 		if err != nil {
 			return o, err
 		}

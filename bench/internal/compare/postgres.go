@@ -18,7 +18,7 @@ import (
 
 	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 const (
@@ -31,7 +31,7 @@ const (
 
 // newPostgres starts a PostgreSQL.
 func newPostgres(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error) {
-	initdb, err := process.Find(ctx, "initdb", "postgresql", "/usr/lib/postgresql/*/bin")
+	initdb, err := proc.Find(ctx, "initdb", "postgresql", "/usr/lib/postgresql/*/bin")
 	if err != nil {
 		return nil, err
 	}
@@ -48,12 +48,12 @@ func newPostgres(ctx context.Context, f *fixture.Fixture) (*fixture.Service, err
 		cmd := exec.Command(filepath.Join(filepath.Dir(initdb), program), append(args, "-D", "data")...)
 		cmd.Dir, cmd.Env = dir, []string{"LC_ALL=C", "PATH=" + os.Getenv("PATH")}
 		if uid >= 0 {
-			process.RunAs(cmd, uint32(uid), uint32(gid))
+			proc.RunAs(cmd, uint32(uid), uint32(gid))
 		}
 		return cmd
 	}
 	if out, err := command("initdb", "-U", "bench", "-A", "trust", "-E", "UTF8").CombinedOutput(); err != nil {
-		return nil, &process.Missing{What: fmt.Sprintf("initdb fails here: %v: %s", err, bytes.TrimSpace(out))}
+		return nil, &proc.Missing{What: fmt.Sprintf("initdb fails here: %v: %s", err, bytes.TrimSpace(out))}
 	}
 	return f.Service(ctx, fixture.Service{
 		Name:   "PostgreSQL",
@@ -77,7 +77,7 @@ func postgresOwner() (uid, gid int, err error) {
 	}
 	u, err := user.Lookup("postgres")
 	if err != nil {
-		return 0, 0, &process.Missing{What: "PostgreSQL does not run as root, and there is no user postgres"}
+		return 0, 0, &proc.Missing{What: "PostgreSQL does not run as root, and there is no user postgres"}
 	}
 	_, err = fmt.Sscan(u.Uid+" "+u.Gid, &uid, &gid)
 	return uid, gid, err

@@ -13,7 +13,7 @@ import (
 
 	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // redisConfig is what Redis's own page on persistence advises for data that must
@@ -23,7 +23,7 @@ var redisConfig = []string{"--appendonly", "yes", "--appendfsync", "everysec", "
 // newRedis starts a Redis.
 func newRedis(ctx context.Context, f *fixture.Fixture) (*fixture.Service, error) {
 	redis.SetLogger(silent{})
-	program, err := process.Find(ctx, "redis-server", "redis-server")
+	program, err := proc.Find(ctx, "redis-server", "redis-server")
 	if err != nil {
 		return nil, err
 	}

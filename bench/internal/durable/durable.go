@@ -15,7 +15,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // Run measures each subject with the same writers, in a fresh folder each round.
@@ -62,7 +62,7 @@ func (s subject) sample(ctx context.Context, f *fixture.Fixture, loop stats.Loop
 	if err != nil {
 		return err
 	}
-	records := make([]byte, int(batch*layout.RecordSize))
+	records := make([]byte, int(batch*recordfmt.Size))
 	bare, err := stats.Loop{Callers: 1, Duration: loop.Duration}.Run(ctx,
 		func(_, _ int) error { return commit(records) })
 	r.Sample(prefix+"batch", batch)
@@ -73,7 +73,7 @@ func (s subject) sample(ctx context.Context, f *fixture.Fixture, loop stats.Loop
 func show(r *report.Result, writers int) {
 	r.Title = "Durable acknowledgements"
 	rates := report.Grid{
-		Title: fmt.Sprintf("%d writers of %d bytes each", writers, layout.RecordSize), Prefix: "durable.*.",
+		Title: fmt.Sprintf("%d writers of %d bytes each", writers, recordfmt.Size), Prefix: "durable.*.",
 		Columns: append(stats.LoopColumns, report.Label{"writes a sync", "batch"}),
 		Bars:    report.Axis{Label: "Acknowledged", Unit: "1/s"},
 		Caption: "JetStream is one server in this process that syncs every message, for the shared log as well.",

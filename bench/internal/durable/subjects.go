@@ -20,7 +20,7 @@ import (
 	"rescind/bench/internal/ids"
 	"rescind/cluster"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // journal keeps records. It is safe for concurrent use.
@@ -44,7 +44,7 @@ var subjects = []subject{
 
 // record returns as many bytes as a revocation has, in as random an order.
 func record(i uint64) []byte {
-	b := make([]byte, layout.RecordSize)
+	b := make([]byte, recordfmt.Size)
 	binary.BigEndian.PutUint64(b, ids.Scramble(i))
 	return b
 }

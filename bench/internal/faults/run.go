@@ -12,7 +12,7 @@ import (
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/netns"
+	"rescind/internal/testing/netfault"
 )
 
 // Phases besides those of the faults.
@@ -61,8 +61,8 @@ func (r *faultRun) start(ctx context.Context, f *fixture.Fixture) error {
 	if err != nil {
 		return err
 	}
-	if r.uncut = netns.Missing(); r.uncut == "" {
-		if r.site.hosts, err = netns.New(faultNodes + 1); err != nil {
+	if r.uncut = netfault.Missing(); r.uncut == "" {
+		if r.site.hosts, err = netfault.NewNetwork(faultNodes + 1); err != nil {
 			return err
 		}
 		f.DeferErr(r.site.hosts.Close)

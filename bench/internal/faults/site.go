@@ -14,8 +14,8 @@ import (
 	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
 	"rescind/gossip/transport/embedded"
-	"rescind/internal/netns"
-	"rescind/internal/process"
+	"rescind/internal/testing/netfault"
+	"rescind/internal/testing/proc"
 )
 
 // The nodes of bench faults. What goes wrong happens to the first two, of which one
@@ -32,19 +32,19 @@ var nodeNames = [faultNodes]string{"n1", "n2", "n3", "n4"}
 // site is a cluster of processes, each on a host of its own where namespaces
 // can be made, else all on loopback.
 type site struct {
-	hosts   *netns.Network // nil on loopback
+	hosts   *netfault.Network // nil on loopback
 	nodes   [faultNodes]*fixture.Service
 	broker  *fixture.Service
 	remotes [faultNodes]*remote.Node
 }
 
 // start starts the processes, and waits only until they listen: the nodes become ready together.
-func (s *site) start(ctx context.Context, f *fixture.Fixture, files *process.NodeFiles, set settings) (err error) {
+func (s *site) start(ctx context.Context, f *fixture.Fixture, files *proc.NodeFiles, set settings) (err error) {
 	var addrs [faultNodes + 1]string // of memberlist on each node, and of NATS
 	for host := range addrs {
 		if s.hosts != nil {
 			addrs[host] = s.hosts.Address(host) + ":7946"
-		} else if addrs[host], err = process.FreeAddr(); err != nil {
+		} else if addrs[host], err = proc.FreeAddr(); err != nil {
 			return err
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/stats"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 )
 
 // join measures how long a new follower takes to be ready, in turn with the same bytes over TCP.
@@ -55,7 +55,7 @@ func download(addr string, records int) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.CopyN(io.Discard, conn, int64(records)*layout.RecordSize)
+	_, err = io.CopyN(io.Discard, conn, int64(records)*recordfmt.Size)
 	return errors.Join(err, conn.Close())
 }
 

@@ -23,8 +23,8 @@ import (
 	"rescind/follow"
 	"rescind/follow/stream"
 	"rescind/gossip"
-	"rescind/internal/clock"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
 )
 
 var keys = stream.DeriveKeys(fixture.Key, "rescind")
@@ -91,7 +91,7 @@ func call[T any](r *remote, method string, arg any) (reply T, err error) {
 func record(i int, now time.Time) rescind.Record {
 	random := ids.Scramble(uint64(i))
 	return rescind.Record{
-		Digest:       layout.MakeDigest(rescind.ScopeJTI, random, ids.Scramble(random)).OfIssuer(uint32(i)),
+		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, random, ids.Scramble(random)).OfIssuer(uint32(i)),
 		IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(now.Add(time.Hour)) + rescind.Millis(random%3_600_000),
 	}
 }
@@ -141,7 +141,7 @@ func (o *Other) Listen(kind string, addr *string) (err error) {
 	}
 	_, err = stream.Serve(l, stream.ServerConfig{
 		Feed: feed, Keys: keys, Limits: limits, Logger: fixture.Quiet,
-		Steady: clock.Steady, Wall: func() rescind.Millis { return rescind.MillisOf(time.Now()) },
+		Steady: replica.SteadyClock, Wall: func() rescind.Millis { return rescind.MillisOf(time.Now()) },
 	})
 	return err
 }
@@ -161,7 +161,7 @@ func broadcast(l net.Listener, records int) (send func(rescind.Record)) {
 			select {
 			case c := <-joined:
 				conns = append(conns, c)
-				for left := records*layout.RecordSize + 1; left > 0; left -= len(zeros) {
+				for left := records*recordfmt.Size + 1; left > 0; left -= len(zeros) {
 					_, _ = c.Write(zeros[:min(left, len(zeros))])
 				}
 			case r := <-news:

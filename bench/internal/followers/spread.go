@@ -20,9 +20,9 @@ import (
 	"rescind/follow"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/clock"
-	"rescind/internal/layout"
-	"rescind/internal/link"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
+	"rescind/internal/testing/netfault"
 )
 
 // audience is all that receive one round.
@@ -61,7 +61,7 @@ func (r *run) spread(kind string, delay time.Duration, add func(context.Context,
 		a := &audience{Fixture: f, last: make([]stats.Peak[int64], r.count())}
 		f.Defer(a.reading.Wait)
 		addr, err := call[string](parent, "Listen", kind)
-		var way *link.Link
+		var way *netfault.Link
 		if err == nil && delay > 0 {
 			way, addr, err = relay(ctx, f, addr, delay)
 		}
@@ -99,7 +99,7 @@ func (r *run) spread(kind string, delay time.Duration, add func(context.Context,
 	}
 }
 
-func bytesOver(way *link.Link) int64 {
+func bytesOver(way *netfault.Link) int64 {
 	if way == nil {
 		return 0
 	}
@@ -134,8 +134,8 @@ func open(ctx context.Context, parent, listen string) (*follower.Node, error) {
 }
 
 // relay starts one at the end of a long way, and returns its address.
-func relay(ctx context.Context, f *fixture.Fixture, parent string, delay time.Duration) (*link.Link, string, error) {
-	way, err := link.New(link.Config{To: parent, Delay: delay})
+func relay(ctx context.Context, f *fixture.Fixture, parent string, delay time.Duration) (*netfault.Link, string, error) {
+	way, err := netfault.NewLink(netfault.Config{To: parent, Delay: delay})
 	if err != nil {
 		return nil, "", err
 	}
@@ -163,7 +163,9 @@ func (r *run) follow(ctx context.Context, a *audience, addr string) error {
 	}
 	a.Defer(func() { _ = conn.Close() })
 	child := follow.NewChild(follow.ChildConfig{Instance: 2})
-	now := func() follow.Now { return follow.Now{Steady: clock.Steady(), Wall: rescind.MillisOf(time.Now())} }
+	now := func() follow.Now {
+		return follow.Now{Steady: replica.SteadyClock(), Wall: rescind.MillisOf(time.Now())}
+	}
 	step := func() error {
 		ready := child.Ready()
 		for _, record := range ready.Apply {
@@ -218,7 +220,7 @@ func readTCP(_ context.Context, a *audience, addr string) error {
 	in := bufio.NewReader(conn)
 	_, err = in.ReadByte()
 	a.reading.Go(func() {
-		for b := make([]byte, layout.RecordSize); ; a.arrived(layout.DigestOf(b)) {
+		for b := make([]byte, recordfmt.Size); ; a.arrived(recordfmt.DigestOf(b)) {
 			if _, err := io.ReadFull(in, b); err != nil {
 				return
 			}
@@ -234,7 +236,7 @@ func subscribe(_ context.Context, a *audience, url string) error {
 		return err
 	}
 	a.Defer(conn.Close)
-	if _, err := conn.Subscribe(subject, func(m *nats.Msg) { a.arrived(layout.DigestOf(m.Data)) }); err != nil {
+	if _, err := conn.Subscribe(subject, func(m *nats.Msg) { a.arrived(recordfmt.DigestOf(m.Data)) }); err != nil {
 		return err
 	}
 	return conn.Flush()

@@ -19,7 +19,7 @@ import (
 	"rescind/bench/internal/stats"
 	"rescind/cluster"
 	"rescind/filter"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // writeRate is how many revocations a second are made while checks are timed.
@@ -97,7 +97,7 @@ func setPhases(n int) []phase {
 		return nil
 	}
 	compare := func() error { // descends to one difference, as set reconciliation does
-		for within := (ranges.Range{To: ranges.End}); ; {
+		for within := (recordfmt.Range{To: recordfmt.End}); ; {
 			parts := set.Split(within, 16)
 			part := parts[rand.N(len(parts))]
 			if within = part.Range; part.Sum.Count <= 64 {

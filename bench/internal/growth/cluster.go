@@ -17,7 +17,7 @@ import (
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/remote"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // member is a node in a process of its own.
@@ -64,7 +64,7 @@ func (r *run) start(ctx context.Context, f *fixture.Fixture, transport string, n
 			flags = append(flags, "--nats.url", broker)
 		}
 		if transport != "nats" {
-			bind, err := process.FreeAddr()
+			bind, err := proc.FreeAddr()
 			if err != nil {
 				return nil, err
 			}
@@ -142,7 +142,7 @@ func (r *run) sample(ctx context.Context, members []member, rate int, prefix str
 
 func countWork(members []member, sign float64, used map[string]float64) error {
 	for _, m := range members {
-		cpu, wakeups, err := process.Usage(m.service.ID())
+		cpu, wakeups, err := proc.Usage(m.service.ID())
 		if err != nil {
 			return fmt.Errorf("%s: %w: %s", m.service.Name, err, m.service.Output())
 		}

@@ -13,7 +13,7 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/report"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // run is one run of bench growth.
@@ -91,7 +91,7 @@ func (r *run) clusters(ctx context.Context, f *fixture.Fixture, transports strin
 			})
 		}
 	}
-	if r.program, err = process.NodeProgram(ctx, r.program, f.Dir); err != nil {
+	if r.program, err = proc.NodeProgram(ctx, r.program, f.Dir); err != nil {
 		return err
 	}
 	r.Note("Each node is rescind serve in a process of its own, and takes its turn at accepting revocations by " +

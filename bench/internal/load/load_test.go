@@ -13,14 +13,14 @@ import (
 	"rescind/bench/internal/oracle"
 	"rescind/bench/internal/remote"
 	"rescind/bench/internal/report"
-	"rescind/internal/link"
-	"rescind/internal/parallel"
+	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/netfault"
 	"rescind/token/signing"
 )
 
 // TestMain lets all tests wait for their windows at once.
 func TestMain(m *testing.M) {
-	parallel.Tests(4)
+	fixtures.RunInParallel(4)
 	m.Run()
 }
 
@@ -96,7 +96,7 @@ func TestLoadSeesANodeThatIsCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := siteOf(t, localCluster{Cluster: lossy})
-	way.Back.Set(link.Drop)
+	way.Back.Set(netfault.Drop)
 	d := drive(t, s, testWindow)
 	if d.tally.Of(oracle.Accepted) == 0 {
 		t.Error("no revoked token got through, or none was seen to")

@@ -20,7 +20,7 @@ import (
 	"rescind/bench/internal/window"
 	"rescind/cluster"
 	"rescind/gossip"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 // twoClocks measures the same revocations by their acknowledgements and by their first refusals.
@@ -107,8 +107,8 @@ func (p *propagation) repaired(ctx context.Context) error {
 }
 
 // loseOne revokes a token while node 1 receives nothing, until all others refuse it. It returns when node 1 does.
-func loseOne(ctx context.Context, way *link.Link, nodes []*cluster.Node, id string) error {
-	way.Back.Set(link.Drop)
+func loseOne(ctx context.Context, way *netfault.Link, nodes []*cluster.Node, id string) error {
+	way.Back.Set(netfault.Drop)
 	err := apitoken.Revoke(ctx, nodes[0], id)
 	for _, n := range nodes[2:] {
 		if err == nil {

@@ -9,7 +9,7 @@ import (
 
 	"rescind/bench/internal/report"
 	"rescind/bench/internal/window"
-	"rescind/internal/stages"
+	"rescind/internal/telemetry"
 )
 
 // place says at which node a stretch ends.
@@ -25,22 +25,22 @@ const (
 var stretches = []struct {
 	what, key string
 	place     place
-	stage     stages.Stage
+	stage     telemetry.Stage
 }{
-	{"validate, hash and merge", "merge", atOrigin, stages.Merged},
-	{"hand over to the loop", "loop", atOrigin, stages.Taken},
-	{"number, encode and encrypt", "encrypt", atOrigin, stages.Encrypted},
-	{"hand over to the transport's sender", "publish", atOrigin, stages.Sending},
-	{"the wire to the first node", "first", atAnyOther, stages.Arrived},
-	{"the other nodes' turns", "turns", atLast, stages.Arrived},
-	{"decrypt and decode", "open", atLast, stages.Opened},
-	{"merge", "apply", atLast, stages.Applied},
+	{"validate, hash and merge", "merge", atOrigin, telemetry.Merged},
+	{"hand over to the loop", "loop", atOrigin, telemetry.Taken},
+	{"number, encode and encrypt", "encrypt", atOrigin, telemetry.Encrypted},
+	{"hand over to the transport's sender", "publish", atOrigin, telemetry.Sending},
+	{"the wire to the first node", "first", atAnyOther, telemetry.Arrived},
+	{"the other nodes' turns", "turns", atLast, telemetry.Arrived},
+	{"decrypt and decode", "open", atLast, telemetry.Opened},
+	{"merge", "apply", atLast, telemetry.Applied},
 	{what: "wake the bench's watch, which checks", key: "watch"},
 }
 
 type mark struct {
 	node  string
-	stage stages.Stage
+	stage telemetry.Stage
 	at    time.Time
 }
 
@@ -48,7 +48,7 @@ type mark struct {
 func (p *propagation) trace(ctx context.Context, transport string) error {
 	var mu sync.Mutex
 	var marks []mark // in the order of time
-	defer stages.Listen(func(node string, s stages.Stage) {
+	defer telemetry.ListenToStages(func(node string, s telemetry.Stage) {
 		mu.Lock()
 		defer mu.Unlock()
 		marks = append(marks, mark{node, s, time.Now()})
@@ -88,9 +88,9 @@ func split(trip window.Trip, marks []mark) []time.Duration {
 		}
 		at := [...]bool{atOrigin: m.node == origin, atAnyOther: m.node != origin, atLast: m.node == last}
 		switch {
-		case m.stage == stages.Merged && (len(ends) > 0 || !at[atOrigin]):
+		case m.stage == telemetry.Merged && (len(ends) > 0 || !at[atOrigin]):
 			return nil
-		case m.stage == stages.Arrived && at[atLast] && stretches[len(ends)].stage == stages.Opened:
+		case m.stage == telemetry.Arrived && at[atLast] && stretches[len(ends)].stage == telemetry.Opened:
 			ends[len(ends)-1] = since // the one before was no batch
 		}
 		for _, next := range stretches[len(ends) : len(stretches)-1] { // the first node may be the last as well

@@ -17,18 +17,18 @@ import (
 	"rescind/bench/internal/stats"
 	"rescind/bench/internal/window"
 	"rescind/cluster"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 // cut is a way for a link to fail.
 type cut struct {
 	name, figure string
-	begin        func(*link.Link)
+	begin        func(*netfault.Link)
 }
 
 var cuts = []cut{
-	{"nothing passes, and nobody is told", "silent", (*link.Link).Silence},
-	{"connections end, and new ones are refused", "broken", (*link.Link).Break},
+	{"nothing passes, and nobody is told", "silent", (*netfault.Link).Silence},
+	{"connections end, and new ones are refused", "broken", (*netfault.Link).Break},
 }
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"rescind/bench/internal/fixture"
 	"rescind/cluster"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 // regions is a cluster over several regions in this process. In each region
@@ -19,8 +19,8 @@ import (
 // a link of its own. Real nodes, real servers; only the distance is made.
 type regions struct {
 	geography
-	nodes []*cluster.Node // region by region
-	links []*link.Link    // to the hub, from region 1 on
+	nodes []*cluster.Node  // region by region
+	links []*netfault.Link // to the hub, from region 1 on
 }
 
 // geography says what to start.
@@ -65,7 +65,7 @@ func (r *regions) startServers(f *fixture.Fixture) (urls []string, err error) {
 			hub.Host, hub.Port = "127.0.0.1", server.RANDOM_PORT
 			hub.NoAdvertise = true // else leaf nodes learn the hub's own address, and come back around the link
 		} else {
-			way, err := link.New(link.Config{To: fmt.Sprint("127.0.0.1:", hub.Port), Delay: r.delay})
+			way, err := netfault.NewLink(netfault.Config{To: fmt.Sprint("127.0.0.1:", hub.Port), Delay: r.delay})
 			if err != nil {
 				return nil, err
 			}

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -153,7 +153,7 @@ func (n *Node) Do(ctx context.Context, method, path, bearer, body string, out an
 	} else if out != nil && resp.StatusCode < 300 {
 		err = json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(out)
 	}
-	return resp.StatusCode, errors.Join(err, process.Drain(resp))
+	return resp.StatusCode, errors.Join(err, proc.Drain(resp))
 }
 
 // Administer is Do with the admin token. Any status but a success is an error.

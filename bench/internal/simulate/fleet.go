@@ -11,8 +11,7 @@ import (
 	"rescind/follow"
 	"rescind/gossip"
 	"rescind/gossip/gossiptest"
-	"rescind/internal/layout"
-	"rescind/internal/ranges"
+	"rescind/internal/recordfmt"
 )
 
 // What fleet takes from measurements, and from the design.
@@ -156,7 +155,7 @@ func (f *fleet) station(instance uint64, tell func() follow.Told) *station {
 }
 
 // ShardSums is never asked for: these children keep no set.
-func (*fleet) ShardSums(ranges.Bucket) (none [256]uint64) { return none }
+func (*fleet) ShardSums(recordfmt.Bucket) (none [256]uint64) { return none }
 
 // Scan returns the whole set, which is the same everywhere: what is new comes by the feed.
 func (f *fleet) Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool) {
@@ -244,7 +243,7 @@ func (f *fleet) next(c *connection) {
 	size := frameOverhead
 	if r, ok := frame.(*follow.Records); ok {
 		cost += time.Duration(len(r.Records)) * recordCost
-		size += len(r.Records) * layout.RecordSize
+		size += len(r.Records) * recordfmt.Size
 	} else {
 		f.buffer = follow.Append(f.buffer[:0], frame)
 		size += len(f.buffer)

@@ -19,8 +19,8 @@ import (
 	"rescind/filter"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/layout"
-	"rescind/internal/tuning"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
 )
 
 // order tells a process how to come by its revocations. Without DataDir, Seed or Parent it only merges.
@@ -42,7 +42,7 @@ func RunNode(ctx context.Context, args []string, _ *report.Result) error {
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &o) != nil {
 		return errors.New("only bench start starts this command")
 	}
-	tuning.Starting() // as rescind serve does
+	replica.TuneForStart() // as rescind serve does
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return fixture.With(o.Temp, func(f *fixture.Fixture) error {
@@ -94,7 +94,7 @@ func (o order) open(ctx context.Context, f *fixture.Fixture) (held, setBytes int
 	set, now := filter.New(filter.Options{}), time.Now()
 	for i := range o.Records {
 		set.Merge(rescind.Record{
-			Digest:       layout.MakeDigest(rescind.ScopeJTI, ids.Scramble(uint64(i)), ids.Scramble(^uint64(i))),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, ids.Scramble(uint64(i)), ids.Scramble(^uint64(i))),
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    rescind.MillisOf(expiry(now, i, o.Records)),
 		})

@@ -9,7 +9,7 @@ import (
 
 	"rescind/bench/internal/pace"
 	"rescind/bench/internal/report"
-	"rescind/internal/process"
+	"rescind/internal/testing/proc"
 )
 
 // Longest is what a call counts as at the most.
@@ -101,7 +101,7 @@ var LoopColumns = []report.Label{
 // CPU returns the processor time of this process, without its children, and of others with theirs. It is 0 where
 // the system does not tell.
 func CPU(others ...int) time.Duration {
-	own, _ := process.Own()
-	theirs, _ := process.CPU(others...)
+	own, _ := proc.Own()
+	theirs, _ := proc.CPU(others...)
 	return own + theirs
 }

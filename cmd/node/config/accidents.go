@@ -13,7 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 	"rescind/internal/userfile"
 )
 
@@ -131,7 +131,7 @@ func (c *Config) warnings() []string {
 	}
 	for _, f := range [][2]string{{"nats.token-file", c.NATS.TokenFile}, {"nats.password-file", c.NATS.PasswordFile}} {
 		if isRegular(f[1]) {
-			used, _ := natslogin.Secret(f[1])
+			used, _ := natsconn.Secret(f[1])
 			secret(f[0], used)
 		}
 	}

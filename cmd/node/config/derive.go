@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 // derive resolves what follows from several settings together, and checks it.
@@ -110,7 +110,7 @@ func (r *reading) onlyLoopback(c *Config) {
 		{"follow.listen", []string{c.Follow.Listen}},
 	} {
 		for _, a := range s.addresses {
-			if a != "" && !loopback.Is(strings.TrimPrefix(a, "dns+")) {
+			if a != "" && !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
 				r.bad(s.key, r.values[s.key],
 					"a non-loopback address needs cluster.key-file; create the key with `rescind keys generate`")
 				break

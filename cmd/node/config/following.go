@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"rescind/follow/stream"
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 )
 
 // Follow says whom a node follows, and who may follow it.
@@ -110,7 +110,7 @@ func (r *reading) following(c *Config) {
 	}
 	if c.Follow.KeyFile == "" && c.Cluster.KeyFile == "" {
 		for _, a := range c.Follow.Parents {
-			if !loopback.Is(strings.TrimPrefix(a, "dns+")) {
+			if !netpolicy.IsLoopback(strings.TrimPrefix(a, "dns+")) {
 				bad(
 					"cluster.follow",
 					"a non-loopback address needs follow.key-file; print the key with `rescind keys follower`",

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"rescind/httpapi/forwardauth"
-	"rescind/internal/loopback"
+	"rescind/internal/netpolicy"
 	"rescind/token"
 )
 
@@ -354,5 +354,5 @@ func goodJWKSURL(s string) bool {
 	if err != nil || u.Hostname() == "" || u.User != nil {
 		return false
 	}
-	return u.Scheme == "https" || u.Scheme == "http" && loopback.Is(u.Host)
+	return u.Scheme == "https" || u.Scheme == "http" && netpolicy.IsLoopback(u.Host)
 }

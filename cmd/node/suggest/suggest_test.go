@@ -15,7 +15,7 @@ import (
 	"rescind/cmd/node/config"
 	"rescind/cmd/node/suggest"
 	"rescind/internal/preset"
-	"rescind/internal/preset/presettest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -24,8 +24,8 @@ var now = time.Date(2030, 1, 2, 3, 4, 5, 0, time.UTC)
 // These values identify the user, so no output may contain them.
 const user, session = "424242", "session-of-the-user"
 
-func mint(t *testing.T, s presettest.Sample, issuer string) string {
-	return s.Mint(t, s.Access, presettest.Login{Issuer: issuer, User: user, Session: session, At: now}, s.Lifetime)
+func mint(t *testing.T, s fixtures.PresetSample, issuer string) string {
+	return s.Mint(t, s.Access, fixtures.PresetLogin{Issuer: issuer, User: user, Session: session, At: now}, s.Lifetime)
 }
 
 func wantPrivate(t *testing.T, output, raw string) {
@@ -38,7 +38,7 @@ func wantPrivate(t *testing.T, output, raw string) {
 }
 
 // follow does what the entry's comments ask for, loads the entry as a node does, and verifies raw.
-func follow(t *testing.T, entry string, s presettest.Sample, raw string) *token.Verified {
+func follow(t *testing.T, entry string, s fixtures.PresetSample, raw string) *token.Verified {
 	t.Helper()
 	switch {
 	case s.Base64:
@@ -78,7 +78,7 @@ func follow(t *testing.T, entry string, s presettest.Sample, raw string) *token.
 func TestEntryAcceptsEveryPresetsSample(t *testing.T) {
 	for _, row := range preset.All() {
 		t.Run(row.Name, func(t *testing.T) {
-			sample := presettest.Samples[row.Name]
+			sample := fixtures.PresetSamples[row.Name]
 			raw := mint(t, sample, row.Issuer)
 			entry, err := suggest.Entry(t.Context(), raw, now.Add(2*time.Second))
 			if err != nil {
@@ -107,8 +107,8 @@ func TestEntryAcceptsEveryPresetsSample(t *testing.T) {
 	}
 }
 
-func odd(header, claims string, lifetime time.Duration) presettest.Sample {
-	return presettest.Sample{
+func odd(header, claims string, lifetime time.Duration) fixtures.PresetSample {
+	return fixtures.PresetSample{
 		Header: cmp.Or(header, `{"alg":"HS256"}`), Access: claims, Lifetime: cmp.Or(lifetime, time.Hour), SecretBytes: 64,
 	}
 }
@@ -182,7 +182,7 @@ func TestHintsAboutSub(t *testing.T) {
 }
 
 func TestPastedAndExpiredSamples(t *testing.T) {
-	raw := mint(t, presettest.Samples["simplejwt"], "")
+	raw := mint(t, fixtures.PresetSamples["simplejwt"], "")
 	want, err := suggest.Entry(t.Context(), raw, now)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"rescind/internal/seldom"
+	"rescind/internal/telemetry"
 
 	"go.opentelemetry.io/otel"
 	"go.opentelemetry.io/otel/attribute"
@@ -70,7 +70,7 @@ func newTracer(options ...sdk.TracerProviderOption) *Tracer {
 func tellFailures(log *slog.Logger) {
 	var so atomic.Uint64
 	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) {
-		if n := so.Add(1); seldom.Log(n) {
+		if n := so.Add(1); telemetry.ShouldLog(n) {
 			log.Warn("spans were not sent", "error", err, "so_far", n)
 		}
 	}))

@@ -11,7 +11,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/link"
+	"rescind/internal/testing/netfault"
 )
 
 const day = 24 * time.Hour
@@ -28,13 +28,13 @@ func single(t *testing.T, dir string, lifetime time.Duration) *cluster.Node {
 }
 
 // balancer returns an address that leads to another one, or nowhere.
-func balancer(t *testing.T, to string) *link.Link {
-	l := must(link.New(link.Config{To: to}))
+func balancer(t *testing.T, to string) *netfault.Link {
+	l := must(netfault.NewLink(netfault.Config{To: to}))
 	t.Cleanup(l.Close)
 	return l
 }
 
-func redirect(l *link.Link, to *cluster.Node) {
+func redirect(l *netfault.Link, to *cluster.Node) {
 	l.Break()
 	l.Lead(to.FollowAddr())
 	l.Mend()

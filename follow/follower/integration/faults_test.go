@@ -14,8 +14,8 @@ import (
 	"rescind"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/link"
-	"rescind/internal/process"
+	"rescind/internal/testing/netfault"
+	"rescind/internal/testing/proc"
 )
 
 // TestRelayProcess is the parent that TestParentHangsOrDies stops. It ends with its input.
@@ -53,18 +53,18 @@ func refusesTruthfully(t *testing.T, n *follower.Node, id string) {
 
 func TestParentHangsOrDies(t *testing.T) {
 	t.Parallel()
-	for name, fault := range map[string]func(*process.Process){
-		"SIGSTOP": func(p *process.Process) { p.Pause() }, "SIGKILL": (*process.Process).Kill,
+	for name, fault := range map[string]func(*proc.Process){
+		"SIGSTOP": func(p *proc.Process) { p.Pause() }, "SIGKILL": (*proc.Process).Kill,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			nodes, parents := members(t, 1)
-			addr, cmd := must(process.FreeAddr()), exec.Command(os.Args[0], "-test.run", "TestRelayProcess")
+			addr, cmd := must(proc.FreeAddr()), exec.Command(os.Args[0], "-test.run", "TestRelayProcess")
 			cmd.Env = append(os.Environ(), "RELAY_OF="+parents[0], "RELAY_AT="+addr)
 			defer must(cmd.StdinPipe()).Close()
-			relay := must(process.Start("relay", cmd))
+			relay := must(proc.Start("relay", cmd))
 			defer relay.Kill()
-			spare := must(link.New(link.Config{}))
+			spare := must(netfault.NewLink(netfault.Config{}))
 			defer spare.Close()
 
 			n := open(t, nil, addr, spare.Addr())
@@ -81,15 +81,15 @@ func TestParentHangsOrDies(t *testing.T) {
 func TestBalancerResets(t *testing.T) {
 	t.Parallel()
 	nodes, parents := members(t, 1)
-	balancer := must(link.New(link.Config{To: parents[0]}))
+	balancer := must(netfault.NewLink(netfault.Config{To: parents[0]}))
 	defer balancer.Close()
 	n := open(t, nil, balancer.Addr())
 	gone, cancel := context.WithCancel(t.Context())
 	cancel()
 	for i := range 4 {
 		down, up := fmt.Sprint("down", i), fmt.Sprint("up", i)
-		balancer.There.Set(link.Drop)
-		balancer.Back.Set(link.Drop)
+		balancer.There.Set(netfault.Drop)
+		balancer.Back.Set(netfault.Drop)
 		if _, err := n.Revoke(gone, revocation(up), rescind.AckLocal); err == nil {
 			t.Fatal("there is a receipt, and no member has answered")
 		}

@@ -14,8 +14,8 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/gossip/transport"
-	"rescind/internal/backup"
 	"rescind/internal/keys"
+	"rescind/internal/storage/backup"
 )
 
 var legacySecret = bytes.Repeat([]byte{7}, 32)

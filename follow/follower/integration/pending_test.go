@@ -15,9 +15,9 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/internal/backup"
 	"rescind/internal/keys"
-	"rescind/internal/link"
+	"rescind/internal/storage/backup"
+	"rescind/internal/testing/netfault"
 	"rescind/rescindtest"
 )
 
@@ -153,10 +153,10 @@ func TestRefusedWriteStaysPending(t *testing.T) {
 func TestCloseHandsOver(t *testing.T) {
 	t.Parallel()
 	member := loneMember(t, nil)
-	path := must(link.New(link.Config{To: member.FollowAddr()}))
+	path := must(netfault.NewLink(netfault.Config{To: member.FollowAddr()}))
 	defer path.Close()
 	n := open(t, nil, path.Addr())
-	path.There.Set(link.Drop)
+	path.There.Set(netfault.Drop)
 	if _, err := n.Revoke(impatient(t), revocation("t"), rescind.AckDefault); !errors.Is(err, rescind.ErrPending) {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/httpapi/ssf"
-	"rescind/internal/natstest"
+	"rescind/internal/testing/natstest"
 )
 
 // These tests open what each released commit has really written. .ci/record.go describes the recordings, and has

@@ -16,7 +16,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // Config says where an embedded NATS server listens.
@@ -79,7 +79,7 @@ func Start(cfg Config) (*Server, error) {
 		WriteDeadline: 2 * time.Second,
 	}
 	if cfg.StoreDir != "" {
-		opts.ServerName = natslogin.SyncingServer
+		opts.ServerName = natsconn.SyncingServer
 		opts.JetStream, opts.StoreDir, opts.SyncAlways = true, cfg.StoreDir, true
 	}
 	if cfg.Listen != "" {

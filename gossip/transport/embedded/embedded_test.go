@@ -6,13 +6,13 @@ import (
 
 	"github.com/nats-io/nats.go"
 
-	"rescind/internal/natslogin"
+	"rescind/internal/natsconn"
 )
 
 // An embedded server with JetStream syncs every write, says so by its name, and
 // is the only one of that name.
 func TestEmbeddedJetStreamSyncs(t *testing.T) {
-	for dir, name := range map[string]string{"": "rescind-embedded", t.TempDir(): natslogin.SyncingServer} {
+	for dir, name := range map[string]string{"": "rescind-embedded", t.TempDir(): natsconn.SyncingServer} {
 		e, err := Start(Config{Listen: "127.0.0.1:0", StoreDir: dir, Logger: slog.New(slog.DiscardHandler)})
 		if err != nil {
 			t.Fatal(err)

@@ -6,8 +6,8 @@ import (
 	"log/slog"
 	"time"
 
-	"rescind/internal/natslogin"
-	"rescind/internal/seldom"
+	"rescind/internal/natsconn"
+	"rescind/internal/telemetry"
 )
 
 // serverLog takes what the embedded NATS server logs. Its notices are debug
@@ -15,12 +15,12 @@ import (
 // can provoke them.
 type serverLog struct {
 	to    *slog.Logger
-	says  seldom.Limiter
+	says  telemetry.LogLimiter
 	fatal chan string // of capacity 1: the first reason not to start
 }
 
 func newServerLog(to *slog.Logger) *serverLog {
-	return &serverLog{to: to, says: seldom.Limiter{Period: 5 * time.Second}, fatal: make(chan string, 1)}
+	return &serverLog{to: to, says: telemetry.LogLimiter{Period: 5 * time.Second}, fatal: make(chan string, 1)}
 }
 
 func (l *serverLog) Noticef(format string, v ...any) { l.debug(format, v...) }
@@ -30,7 +30,7 @@ func (l *serverLog) Warnf(format string, v ...any)   { l.warn(format, v...) }
 func (l *serverLog) Errorf(format string, v ...any)  { l.warn(format, v...) }
 
 func (l *serverLog) Fatalf(format string, v ...any) {
-	text := natslogin.Redact(fmt.Sprintf(format, v...))
+	text := natsconn.Redact(fmt.Sprintf(format, v...))
 	select {
 	case l.fatal <- text:
 	default:
@@ -40,12 +40,12 @@ func (l *serverLog) Fatalf(format string, v ...any) {
 
 func (l *serverLog) debug(format string, v ...any) {
 	if l.to.Enabled(context.Background(), slog.LevelDebug) {
-		l.to.Debug("embedded NATS server: " + natslogin.Redact(fmt.Sprintf(format, v...)))
+		l.to.Debug("embedded NATS server: " + natsconn.Redact(fmt.Sprintf(format, v...)))
 	}
 }
 
 func (l *serverLog) warn(format string, v ...any) {
-	text := natslogin.Redact(fmt.Sprintf(format, v...)) // now: what v points to may change
+	text := natsconn.Redact(fmt.Sprintf(format, v...)) // now: what v points to may change
 	l.says.Say(time.Now(), format, func(muted int) { l.to.Warn("embedded NATS server", "problem", text, "muted", muted) })
 }
 

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"rescind"
-	"rescind/internal/legacy"
+	"rescind/internal/recordfmt"
 )
 
 // usedUnderFirstRelease reports whether the first release has consumed the refresh token v, longer ago than a retry may
@@ -14,6 +14,6 @@ func (i *Issuer) usedUnderFirstRelease(v *Verified) bool {
 	checker, ok := i.Config.Checker.(explainer)
 	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
 		used := f.Record.IssuedBefore
-		return f.Scope == rescind.ScopeJTI && f.Covers && legacy.Is(f.Record) && (used == rescind.Ever || !i.inGrace(used))
+		return f.Scope == rescind.ScopeJTI && f.Covers && recordfmt.IsLegacy(f.Record) && (used == rescind.Ever || !i.inGrace(used))
 	})
 }

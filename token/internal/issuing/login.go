@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout/records"
+	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
@@ -102,7 +102,7 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 	if err = i.claimDate(ctx, &s); err == nil {
 		err = i.endOthersOfLogin(ctx, s, key)
 	}
-	if !records.Stored(err) {
+	if !logout.Stored(err) {
 		return Pair{}, err
 	}
 	pair.Unconfirmed = err != nil
@@ -140,7 +140,7 @@ func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 		}
 	}
 	links := rescind.Revocation{Key: i.derivedKey(names.LinksID(subject)), IssuedBefore: ended.Time()}
-	if _, err := i.end(ctx, rescind.AckLocal, links); !records.Stored(err) {
+	if _, err := i.end(ctx, rescind.AckLocal, links); !logout.Stored(err) {
 		return err
 	}
 	return nil
@@ -194,7 +194,7 @@ func (i *Issuer) displace(
 	ctx context.Context, s session, key *signing.Key, ack rescind.Ack, others rescind.Key, first ...rescind.Revocation,
 ) (rescind.Receipt, error) {
 	receipt, err := i.end(ctx, ack, rescind.Revocation{Key: others, IssuedBefore: (s.valid() - 1).Time()}, first...)
-	if records.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
+	if logout.Stored(err) && i.coveredAt(i.covering(&s, key.ID()), s.valid()) {
 		err = i.tokens.Refuse(problem.ErrSuperseded, "revocation",
 			"a later login or logout has ended this session already")
 	}

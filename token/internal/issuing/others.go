@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"rescind"
-	"rescind/internal/logout/records"
+	"rescind/internal/logout"
 	"rescind/token/internal/names"
 	"rescind/token/signing"
 )
@@ -98,7 +98,7 @@ func (i *Issuer) keepOnly(
 	}
 	links := i.revocationBefore(&s, names.LinksID(s.subject))
 	receipt, err := i.displace(ctx, s, key, ack, subjectKey(i.Config.Issuer, s.subject), links)
-	if !records.Stored(err) {
+	if !logout.Stored(err) {
 		i.unfinished.add(v.Token.ID, s.dated)
 		return Pair{}, receipt, err
 	}

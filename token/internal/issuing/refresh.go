@@ -16,7 +16,7 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 
 	"rescind"
-	"rescind/internal/logout/records"
+	"rescind/internal/logout"
 	"rescind/internal/problem"
 	"rescind/token/internal/names"
 	"rescind/token/internal/strict"
@@ -286,7 +286,7 @@ func (i *Issuer) endIsUnconfirmed(v *Verified) bool {
 // lose its session over it.
 func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
 	_, err := i.Config.Revoker.Revoke(ctx, r, i.Config.Ack)
-	if records.Stored(err) {
+	if logout.Stored(err) {
 		return nil
 	}
 	return err

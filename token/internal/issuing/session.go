@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/logout/records"
+	"rescind/internal/logout"
 	"rescind/token/internal/names"
 )
 
@@ -25,7 +25,7 @@ func (i *Issuer) Logout(ctx context.Context, v *Verified, ack rescind.Ack) (resc
 func (i *Issuer) end(
 	ctx context.Context, ack rescind.Ack, r rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {
-	receipt, err := records.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
+	receipt, err := logout.Store(ctx, i.Config.Revoker, cmp.Or(ack, i.Config.Ack), r, before...)
 	if err != nil {
 		err = fmt.Errorf("issuer: revoking: %w", err)
 	}

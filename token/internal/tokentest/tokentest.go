@@ -17,7 +17,7 @@ import (
 	"github.com/go-json-experiment/json"
 
 	"rescind"
-	"rescind/internal/layout"
+	"rescind/internal/recordfmt"
 	"rescind/token/jwks"
 )
 
@@ -129,7 +129,7 @@ func (n *Node) Explain(t rescind.Token) (out []rescind.Finding) {
 			if scope == rescind.ScopeIss {
 				id = ""
 			}
-			f.Digest = layout.MakeDigest(scope, 1, 2)
+			f.Digest = recordfmt.MakeDigest(scope, 1, 2)
 			f.Record, f.Held = n.Records[rescind.Key{Scope: scope, Issuer: t.Issuer, ID: id}]
 			f.Covers = f.Held && f.Record.Covers(t.IssuedAt)
 		}

@@ -1,0 +1,186 @@
+// Package natslogin says who a node is to NATS servers and which servers it
+// believes, all by files, so that no secret stands among settings.
+//
+// The files are read at every connection. Follow tells when they have changed, so
+// that a connection can be made anew before the old secret lapses. What a server
+// answers to them is put into words that name the setting to change, and hold no
+// secret.
+package natsconn
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+
+	"rescind/internal/userfile"
+)
+
+// Login names the files. At most one of CredsFile, NKeyFile, TokenFile and User is
+// set; a client certificate goes with each of them, or alone. The zero Login is of
+// servers that ask nobody who he is.
+type Login struct {
+	CredsFile    string // a user's JWT and seed, as nsc writes them
+	NKeyFile     string // a user's seed, as nk writes it
+	TokenFile    string // a token
+	User         string // with PasswordFile
+	PasswordFile string
+
+	CAFile   string // the authorities of the servers' certificates, PEM; empty: the system's
+	CertFile string // this client's certificate and its chain, PEM; with KeyFile
+	KeyFile  string
+
+	TLS  *tls.Config // in place of these three
+	Like *nats.Conn  // in place of all: the connection whose login is repeated
+}
+
+// Check reads the files once and returns what can't be right, under the names of
+// the settings: else a missing file would look like a server that is down. urls are
+// the servers'.
+func (l Login) Check(urls string) error {
+	var ways []string
+	for _, w := range l.ways() {
+		if w.value != "" {
+			ways = append(ways, w.setting)
+		}
+	}
+	switch {
+	case l.Like != nil && l != Login{Like: l.Like}:
+		return errors.New("with Conn, leave out credentials and TLS settings: those of the connection are used")
+	case l.TLS != nil && l.CAFile+l.CertFile != "":
+		return errors.New("with TLS, leave out CAFile and CertFile")
+	case len(ways) > 1:
+		return fmt.Errorf("%s are both set; use only one NATS authentication method", strings.Join(ways, " and "))
+	case len(ways) == 1 && strings.Contains(urls, "@"):
+		return fmt.Errorf("%s is set and nats.url holds a user; use only one NATS authentication method", ways[0])
+	case (l.User == "") != (l.PasswordFile == ""):
+		return errors.New("set both nats.user and nats.password-file, or neither")
+	case (l.CertFile == "") != (l.KeyFile == ""):
+		return errors.New("set both nats.tls-cert-file and nats.tls-key-file, or neither")
+	}
+	return l.read()
+}
+
+type way struct{ setting, value string }
+
+// ways are those in which a node may log in, of which it uses one.
+func (l Login) ways() []way {
+	return []way{
+		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
+		{"nats.user", l.User},
+	}
+}
+
+// files are all that are in use, with the names of their settings.
+func (l Login) files() (used []way) {
+	for _, f := range []way{
+		{"nats.creds-file", l.CredsFile}, {"nats.nkey-file", l.NKeyFile}, {"nats.token-file", l.TokenFile},
+		{"nats.password-file", l.PasswordFile},
+		{"nats.tls-ca-file", l.CAFile}, {"nats.tls-cert-file", l.CertFile}, {"nats.tls-key-file", l.KeyFile},
+	} {
+		if f.value != "" {
+			used = append(used, f)
+		}
+	}
+	return used
+}
+
+// read uses each file as a connection would.
+func (l Login) read() error {
+	for _, f := range l.files() {
+		if _, err := readFile(f.value); err != nil {
+			return fmt.Errorf("%s: %w", f.setting, err)
+		}
+	}
+	if l.CredsFile != "" {
+		if err := checkCreds(l.CredsFile); err != nil {
+			return fmt.Errorf("nats.creds-file: the file must hold a user's JWT and seed, "+
+				"as `nsc generate creds` writes them: %w", err)
+		}
+	}
+	if l.NKeyFile != "" {
+		if _, err := userKey(l.NKeyFile); err != nil {
+			return fmt.Errorf("nats.nkey-file: the file must hold the seed of a user (SU...), "+
+				"as `nk -gen user` writes it: %w", err)
+		}
+	}
+	for _, f := range []way{{"nats.token-file", l.TokenFile}, {"nats.password-file", l.PasswordFile}} {
+		if f.value == "" {
+			continue
+		}
+		if _, err := Secret(f.value); err != nil {
+			return fmt.Errorf("%s: %w", f.setting, err)
+		}
+	}
+	if l.CAFile != "" {
+		if _, err := l.authorities(); err != nil {
+			return err
+		}
+	}
+	if l.CertFile != "" {
+		if _, err := l.certificate(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkCreds signs something with what the file holds.
+func checkCreds(file string) error {
+	var o nats.Options
+	if err := credsOption(file)(&o); err != nil {
+		return err
+	}
+	if _, err := o.UserJWT(); err != nil {
+		return err
+	}
+	_, err := o.SignatureCB([]byte("nonce"))
+	return err
+}
+
+func readFile(path string) ([]byte, error) { return userfile.Read(path, userfile.MaxBytes) }
+
+// Secret returns the one line that a file holds.
+func Secret(path string) (string, error) {
+	b, err := readFile(path)
+	if err != nil {
+		return "", err
+	}
+	// The server may have read the same file, so only UTF-16, which no server accepts, is converted.
+	if userfile.IsUTF16(b) {
+		if b, err = userfile.Text(b); err != nil {
+			return "", err
+		}
+	}
+	text := strings.TrimSpace(string(b))
+	if text == "" || strings.ContainsAny(text, "\r\n") {
+		return "", errors.New("the file must hold one line, the secret")
+	}
+	return text, nil
+}
+
+func (l Login) authorities() (*x509.CertPool, error) {
+	b, err := userfile.ReadPEM(l.CAFile, userfile.MaxBytes)
+	if err != nil {
+		return nil, fmt.Errorf("nats.tls-ca-file: %w", err)
+	}
+	pool := x509.NewCertPool()
+	if !pool.AppendCertsFromPEM(b) {
+		return nil, errors.New("nats.tls-ca-file: the file holds no certificate in PEM")
+	}
+	return pool, nil
+}
+
+func (l Login) certificate() (tls.Certificate, error) {
+	pair, err := userfile.KeyPair(l.CertFile, l.KeyFile)
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("nats.tls-cert-file and nats.tls-key-file: %w", err)
+	}
+	return pair, nil
+}
+
+// SyncingServer is the name of an embedded server with JetStream, which is believed to sync each write.
+const SyncingServer = "rescind-embedded-syncing"

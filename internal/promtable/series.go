@@ -1,0 +1,123 @@
+// Package series makes Prometheus metrics of tables: a metric is one row, with its name, what
+// it says, its labels, and where its value comes from.
+package promtable
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"rescind"
+)
+
+// Put adds a value to a metric, with its labels. It takes numbers, durations, which
+// become seconds, booleans and histograms.
+type Put func(value any, labels ...string)
+
+// Row is one row of a table: all that there is to say about it. Its kind follows from
+// its name and value: a counter ends in _total.
+type Row[S any] = struct {
+	Name, Help string
+	Labels     string // parted by blanks
+	Values     func(source S, put Put)
+}
+
+// table makes metrics of a source at the moment of a scrape, so that no number is kept
+// twice and none goes stale.
+type table[S any] struct {
+	rows  []Row[S]
+	descs []*prometheus.Desc
+	look  func() S
+}
+
+// Of returns the metrics that rows make of what look returns once a scrape. A package declares
+// its own type of Row, so that its tables need no field names.
+func Of[S any, R ~Row[S]](look func() S, rows []R) prometheus.Collector {
+	t := &table[S]{look: look}
+	for _, r := range rows {
+		m := Row[S](r)
+		t.rows = append(t.rows, m)
+		t.descs = append(t.descs, prometheus.NewDesc("rescind_"+m.Name, m.Help, strings.Fields(m.Labels), nil))
+	}
+	return t
+}
+
+// Describe implements prometheus.Collector.
+func (t *table[S]) Describe(ch chan<- *prometheus.Desc) {
+	for _, d := range t.descs {
+		ch <- d
+	}
+}
+
+// Collect implements prometheus.Collector.
+func (t *table[S]) Collect(ch chan<- prometheus.Metric) {
+	source := t.look()
+	for i, m := range t.rows {
+		kind := prometheus.GaugeValue
+		if strings.HasSuffix(m.Name, "_total") {
+			kind = prometheus.CounterValue
+		}
+		m.Values(source, func(value any, labels ...string) {
+			if h, ok := value.(rescind.Histogram); ok {
+				ch <- histogram(t.descs[i], h, labels)
+				return
+			}
+			ch <- prometheus.MustNewConstMetric(t.descs[i], kind, number(value), labels...)
+		})
+	}
+}
+
+func number(value any) float64 {
+	switch v := value.(type) {
+	case float64:
+		return v
+	case int:
+		return float64(v)
+	case int64:
+		return float64(v)
+	case uint64:
+		return float64(v)
+	case time.Duration:
+		return v.Seconds()
+	case bool:
+		if v {
+			return 1
+		}
+		return 0
+	}
+	panic(fmt.Sprintf("metrics: a value of type %T", value)) // a row is wrong
+}
+
+func histogram(d *prometheus.Desc, h rescind.Histogram, labels []string) prometheus.Metric {
+	var total uint64
+	buckets := make(map[float64]uint64, len(h.Bounds))
+	for i, n := range h.Counts {
+		total += n
+		if i < len(h.Bounds) {
+			buckets[h.Bounds[i].Seconds()] = total
+		}
+	}
+	return prometheus.MustNewConstHistogram(d, total, h.Sum.Seconds(), buckets, labels...)
+}
+
+// maxLabel bounds a label's value in bytes.
+const maxLabel = 64
+
+// Label makes a name that came from elsewhere fit for a label.
+func Label(s string) string {
+	if len(s) > maxLabel {
+		s = s[:maxLabel]
+	}
+	return strings.ToValidUTF8(s, "?")
+}
+
+// Age returns d in seconds, or +Inf where it is not known: 0 would look like good news.
+func Age(d time.Duration, known bool) float64 {
+	if !known {
+		return math.Inf(1)
+	}
+	return d.Seconds()
+}

@@ -1,0 +1,107 @@
+package replica
+
+import (
+	"context"
+	"iter"
+	"sync"
+	"sync/atomic"
+)
+
+// hubBuffer is how many events wait for a slow reader before some are lost.
+const hubBuffer = 1024
+
+// Hub gives events to whoever watches. Nobody waits for a reader that is slow: it loses
+// events, and is told how many. Its zero value is ready for use, and it is safe for
+// concurrent use.
+type Hub[E any] struct {
+	watched atomic.Int64 // len(readers), so that nobody pays while nobody watches
+
+	mu      sync.Mutex // guards readers
+	readers map[*hubReader[E]]bool
+}
+
+type hubReader[E any] struct {
+	events chan E
+	lost   atomic.Int64
+}
+
+// Watched reports whether anybody would be told of an event.
+func (h *Hub[E]) Watched() bool { return h.watched.Load() > 0 }
+
+// Publish gives e to all who watch.
+func (h *Hub[E]) Publish(e E) {
+	if !h.Watched() {
+		return
+	}
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for r := range h.readers {
+		select {
+		case r.events <- e:
+		default:
+			r.lost.Add(1)
+		}
+	}
+}
+
+// Watch returns the events from the moment of the call, until ctx ends or the loop over
+// them is left, or until alive ends, of which last then tells. Each event passes through
+// told, with how many before it were lost. ctx must end.
+func (h *Hub[E]) Watch(ctx, alive context.Context, told func(e E, lost int) E, last func() E) iter.Seq[E] {
+	r := &hubReader[E]{events: make(chan E, hubBuffer)}
+	h.enter(r)
+	release := context.AfterFunc(ctx, func() { h.leave(r) })
+	return func(yield func(E) bool) {
+		defer release()
+		defer h.leave(r)
+		for {
+			select {
+			case e := <-r.events:
+				if !yield(told(e, r.missed())) {
+					return
+				}
+			case <-ctx.Done():
+				return
+			case <-alive.Done():
+				if r.drain(func(e E) bool { return yield(told(e, r.missed())) }) {
+					yield(told(last(), r.missed()))
+				}
+				return
+			}
+		}
+	}
+}
+
+// missed returns how many events were lost since it was last asked.
+func (r *hubReader[E]) missed() int { return int(r.lost.Swap(0)) }
+
+// drain yields what waits already, and reports false if the reader wants no more.
+func (r *hubReader[E]) drain(yield func(E) bool) bool {
+	for {
+		select {
+		case e := <-r.events:
+			if !yield(e) {
+				return false
+			}
+		default:
+			return true
+		}
+	}
+}
+
+func (h *Hub[E]) enter(r *hubReader[E]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.readers == nil {
+		h.readers = map[*hubReader[E]]bool{}
+	}
+	h.readers[r] = true
+	h.watched.Store(int64(len(h.readers)))
+}
+
+func (h *Hub[E]) leave(r *hubReader[E]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	delete(h.readers, r)
+	h.watched.Store(int64(len(h.readers)))
+}

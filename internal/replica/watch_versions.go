@@ -1,0 +1,200 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+)
+
+const (
+	// maxVersions bounds the versions in one call of WaitFor.
+	maxVersions = 8
+
+	// MaxWaiting bounds the callers that wait at the same time. Versions that
+	// are held already do not count: whoever fills it with invented ones keeps
+	// nobody from a check, and a node that is not behind answers all others.
+	MaxWaiting = 1000
+
+	// maxWaitingEach bounds those of one caller, see rescind.ForCaller.
+	maxWaitingEach = 32
+)
+
+// waiters counts the callers that wait for versions.
+type waiters struct {
+	mu  sync.Mutex
+	all int
+	by  map[string]int // those that are known by name
+}
+
+// enter reports whether one more may wait; leave then tells of its end.
+func (w *waiters) enter(caller string) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.all >= MaxWaiting || caller != "" && w.by[caller] >= maxWaitingEach {
+		return false
+	}
+	w.all++
+	if caller != "" {
+		if w.by == nil {
+			w.by = make(map[string]int)
+		}
+		w.by[caller]++
+	}
+	return true
+}
+
+func (w *waiters) len() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.all
+}
+
+func (w *waiters) leave(caller string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.all--
+	if caller == "" {
+		return
+	}
+	if w.by[caller]--; w.by[caller] <= 0 {
+		delete(w.by, caller)
+	}
+}
+
+// Version is a revocation's place in its origin's stream.
+type Version struct {
+	Origin gossip.Origin
+	At     gossip.Position
+}
+
+func (v Version) String() string {
+	b := hex.AppendEncode(make([]byte, 0, 64), binary.BigEndian.AppendUint64(make([]byte, 0, 8), uint64(v.Origin)))
+	b = strconv.AppendUint(append(b, '.'), v.At.Epoch, 10)
+	return string(strconv.AppendUint(append(b, '.'), v.At.Seq, 10))
+}
+
+// parseVersion reads what String writes, in that one form only.
+func parseVersion(s string) (v Version, ok bool) {
+	origin, rest, _ := strings.Cut(s, ".")
+	epoch, seq, _ := strings.Cut(rest, ".")
+	o, err1 := strconv.ParseUint(origin, 16, 64)
+	e, err2 := strconv.ParseUint(epoch, 10, 64)
+	q, err3 := strconv.ParseUint(seq, 10, 64)
+	v = Version{gossip.Origin(o), gossip.Position{Epoch: e, Seq: q}}
+	return v, errors.Join(err1, err2, err3) == nil && v.String() == s
+}
+
+// parseVersions reads a list. The error repeats nothing of it.
+func parseVersions(list string) ([]Version, error) {
+	var versions []Version
+	for s := range strings.SplitSeq(list, ",") {
+		v, ok := parseVersion(strings.Trim(s, " \t"))
+		if !ok || len(versions) == maxVersions {
+			return nil, &rescind.InvalidError{
+				Field:   "version",
+				Problem: fmt.Sprintf("must be the version of a receipt, or up to %d separated by commas", maxVersions),
+			}
+		}
+		versions = append(versions, v)
+	}
+	return versions, nil
+}
+
+// reach is how far each origin's stream is held here.
+type reach struct {
+	held   []gossip.Held // by origin
+	passed chan struct{} // closed when there is a later reach
+}
+
+// Versions lets callers wait for versions. Its zero value holds nothing, not even the
+// answer that it does.
+type Versions struct {
+	reach   atomic.Pointer[reach]
+	waiting waiters
+
+	Waits, Timeouts, Refused atomic.Uint64 // calls that had to wait, of them those in vain, and those that found no room
+}
+
+// Publish says how far each origin's stream is held, by origin. It wakes who waits, if
+// anything has moved. It is for one goroutine.
+func (v *Versions) Publish(held []gossip.Held) {
+	last := v.reach.Load()
+	if last != nil && slices.Equal(last.held, held) {
+		return
+	}
+	v.reach.Store(&reach{held: held, passed: make(chan struct{})})
+	if last != nil {
+		close(last.passed)
+	}
+}
+
+// Waiting returns how many callers wait, of at most MaxWaiting.
+func (v *Versions) Waiting() int { return v.waiting.len() }
+
+func (r *reach) covers(versions []Version) bool {
+	for _, v := range versions {
+		i, known := slices.BinarySearchFunc(
+			r.held,
+			v.Origin,
+			func(h gossip.Held, o gossip.Origin) int { return cmp.Compare(h.Origin, o) },
+		)
+		if !known || !r.held[i].Covers(v.At) {
+			return false
+		}
+	}
+	return true
+}
+
+// WaitFor returns nil once all up to version is held, which may be several, separated by
+// commas. It waits until ctx ends, at most for most, or until alive ends. Errors:
+// *rescind.InvalidError, rescind.ErrBehind, ErrBusy beyond MaxWaiting calls or 32 of one
+// caller, ErrNotReady before the first Publish, and why alive has ended.
+func (v *Versions) WaitFor(ctx context.Context, version string, most time.Duration, alive context.Context) error {
+	versions, err := parseVersions(version)
+	if err != nil {
+		return err
+	}
+	r := v.reach.Load()
+	switch {
+	case r == nil:
+		return rescind.ErrNotReady
+	case r.covers(versions):
+		return nil
+	}
+	caller := rescind.CallerOf(ctx)
+	if !v.waiting.enter(caller) {
+		v.Refused.Add(1)
+		return rescind.ErrBusy
+	}
+	defer v.waiting.leave(caller)
+	v.Waits.Add(1)
+	ctx, cancel := context.WithTimeout(ctx, most)
+	defer cancel()
+	for ; !r.covers(versions); r = v.reach.Load() {
+		select {
+		case <-r.passed:
+		case <-alive.Done():
+			cause := context.Cause(alive)
+			if errors.Is(cause, rescind.ErrClosed) {
+				return cause
+			}
+			return fmt.Errorf("%w: %w", rescind.ErrUnavailable, cause)
+		case <-ctx.Done():
+			v.Timeouts.Add(1)
+			return rescind.ErrBehind
+		}
+	}
+	return nil
+}

@@ -1,0 +1,277 @@
+// Package backup is the form of a file with all revocations of a cluster.
+//
+// A file holds what a node keeps of each revocation, a keyed digest and two
+// times, and neither an identifier nor the cluster's secret. It is sealed: whoever
+// has no key of the cluster can neither read nor make one, and what was cut,
+// reordered, mixed with another file or changed does not open. It holds no
+// identity: to restore it is to merge its records, into any node of the cluster,
+// any number of times.
+//
+// Its form is
+//
+//	magic 8 | version 1 | key check 16 | name of the file 16 | frames
+//
+// Version 1 is a member's backup. Version 2 is a follower's, and differs only in its key and
+// cipher: anyone with the follower key can read or make one. Versions 3 and 4 are 1 and 2 with
+// legacy records (see package legacy). A file of the first release has version 1 and that
+// release's key check. The form of a frame is
+// length 4 | sealed, where what is sealed is
+//
+//	name of the file 16 | number of the frame, from 0 8 | kind 1 | content
+//
+// The content is records of 32 bytes, or in the last frame their number and the
+// time of the backup, 8 bytes each. Numbers are big-endian.
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"rescind"
+	"rescind/internal/recordfmt"
+)
+
+// Errors that callers can tell apart with errors.Is.
+var (
+	// ErrFormat: this is not a backup, or one of another version.
+	ErrFormat = errors.New("this is not a backup that this version can read")
+
+	// ErrVersion is the ErrFormat of a backup whose version this release does not know.
+	ErrVersion = fmt.Errorf("%w: a later release wrote it, so restore it with that release", ErrFormat)
+
+	// ErrOtherCluster: made under another cluster name or key, whose digests mean
+	// nothing here.
+	ErrOtherCluster = errors.New("the backup belongs to another cluster name or cluster key")
+
+	// ErrRetired is for a Sealer to return: the file opens with a key that others may have.
+	ErrRetired = errors.New("the backup was made with a retired cluster key; if you trust its source, restore it with " +
+		"--allow-retired-key")
+
+	// ErrTruncated: the file ends before its end.
+	ErrTruncated = errors.New("the backup is cut off")
+
+	// ErrForged: it is not what was written.
+	ErrForged = errors.New("the backup is damaged or forged, or was made with a later cluster key")
+)
+
+// Sealer encrypts and authenticates.
+type Sealer interface {
+	Seal(plain []byte) []byte
+	Open(sealed []byte) ([]byte, error)
+}
+
+const (
+	magic      = "rescind\n"
+	nameSize   = 16
+	headerSize = len(magic) + 1 + 16 + nameSize
+	frameHead  = nameSize + 8 + 1
+
+	memberVersion   = 1
+	followerVersion = 2
+
+	kindRecords = 1
+	kindEnd     = 2
+
+	// FrameRecords is how many records a frame holds at most.
+	FrameRecords = 8192
+
+	maxFrame = frameHead + FrameRecords*recordfmt.Size + 1024 // and what the seal adds
+)
+
+// Writer writes a backup.
+type Writer struct {
+	w      io.Writer
+	sealer Sealer
+	name   [nameSize]byte
+	frames uint64
+	count  uint64
+	legacy bool // the version allows legacy records
+}
+
+// NewWriter writes the header of a backup that only nodes with the same key check can restore.
+func NewWriter(w io.Writer, sealer Sealer, o Options) (*Writer, error) {
+	return newWriter(w, memberVersion, sealer, o)
+}
+
+func newWriter(w io.Writer, version byte, sealer Sealer, o Options) (*Writer, error) {
+	b := &Writer{w: w, sealer: sealer, legacy: o.Legacy}
+	if o.Legacy {
+		version += legacyStep
+	}
+	rand.Read(b.name[:]) // never fails
+	head := append([]byte(magic), version)
+	head = append(append(head, o.KeyCheck[:]...), b.name[:]...)
+	if _, err := w.Write(head); err != nil {
+		return nil, fmt.Errorf("write the backup: %w", err)
+	}
+	return b, nil
+}
+
+// Set is a list of records that can be read in parts, such as a *filter.Set.
+type Set interface {
+	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
+	LegacyUntil() rescind.Millis
+}
+
+// WriteSet writes all records of set, and then ends the file with the date at.
+func (b *Writer) WriteSet(ctx context.Context, set Set, at rescind.Millis) (records int, err error) {
+	for cursor, done := (rescind.Digest{}), false; !done; {
+		if err := context.Cause(ctx); err != nil {
+			return 0, fmt.Errorf("write the backup: %w", err)
+		}
+		var part []rescind.Record
+		part, cursor, done = set.Scan(cursor, FrameRecords)
+		if err := b.checkLegacy(set); err != nil {
+			return 0, err
+		}
+		for frame := range slices.Chunk(part, FrameRecords) { // Scan exceeds the limit where digests share a half
+			if err := b.Add(frame); err != nil {
+				return 0, err
+			}
+		}
+	}
+	count, err := b.End(at)
+	return int(count), err
+}
+
+// Add writes records, at most FrameRecords.
+func (b *Writer) Add(records []rescind.Record) error {
+	content := make([]byte, 0, len(records)*recordfmt.Size)
+	for _, r := range records {
+		content = r.Append(content)
+	}
+	b.count += uint64(len(records))
+	return b.frame(kindRecords, content)
+}
+
+// End writes the end, without which a file is not a backup.
+func (b *Writer) End(at rescind.Millis) (records uint64, err error) {
+	content := binary.BigEndian.AppendUint64(nil, b.count)
+	return b.count, b.frame(kindEnd, binary.BigEndian.AppendUint64(content, uint64(at)))
+}
+
+func (b *Writer) frame(kind byte, content []byte) error {
+	plain := append(make([]byte, 0, frameHead+len(content)), b.name[:]...)
+	plain = append(binary.BigEndian.AppendUint64(plain, b.frames), kind)
+	b.frames++
+	sealed := b.sealer.Seal(append(plain, content...))
+	frame := append(binary.BigEndian.AppendUint32(nil, uint32(len(sealed))), sealed...)
+	if _, err := b.w.Write(frame); err != nil {
+		return fmt.Errorf("write the backup: %w", err)
+	}
+	return nil
+}
+
+// KeyChecks identify a cluster's digest key, and the one that the first release derived.
+type KeyChecks struct{ Current, Legacy [16]byte }
+
+// Read hands the records of a backup to take, a frame at a time and each only
+// after it has proved authentic. It returns when the backup was made and how many
+// records it holds. After an error what was taken is authentic, and not all.
+func Read(r io.Reader, sealer Sealer, checks KeyChecks, take func([]rescind.Record) error) (
+	at rescind.Millis, records uint64, err error,
+) {
+	in := bufio.NewReaderSize(r, 64<<10)
+	head := make([]byte, headerSize)
+	if n, err := io.ReadFull(in, head); err != nil {
+		if n > 0 && bytes.HasPrefix([]byte(magic), head[:min(n, len(magic))]) {
+			return 0, 0, cut(err)
+		}
+		return 0, 0, ErrFormat
+	}
+	if string(head[:len(magic)]) != magic {
+		return 0, 0, ErrFormat
+	}
+	if v := head[len(magic)]; v < memberVersion || v > followerVersion+legacyStep {
+		return 0, 0, ErrVersion
+	}
+	switch [16]byte(head[len(magic)+1:]) {
+	case checks.Current:
+	case checks.Legacy:
+		take = converting(take)
+	default:
+		return 0, 0, ErrOtherCluster
+	}
+	name := head[headerSize-nameSize:]
+	for number := uint64(0); ; number++ {
+		kind, content, err := readFrame(in, sealer, name, number)
+		if err != nil {
+			return 0, records, err
+		}
+		if kind == kindEnd {
+			if len(content) != 16 || binary.BigEndian.Uint64(content) != records {
+				return 0, records, ErrForged
+			}
+			if _, err := in.ReadByte(); err != io.EOF {
+				return 0, records, ErrForged // something behind its end
+			}
+			return rescind.Millis(binary.BigEndian.Uint64(content[8:])), records, nil
+		}
+		batch, err := recordsOf(content)
+		if err != nil {
+			return 0, records, err
+		}
+		if err := take(batch); err != nil {
+			return 0, records, err
+		}
+		records += uint64(len(batch))
+	}
+}
+
+func readFrame(in io.Reader, sealer Sealer, name []byte, number uint64) (kind byte, content []byte, err error) {
+	var length [4]byte
+	if _, err := io.ReadFull(in, length[:]); err != nil {
+		return 0, nil, cut(err)
+	}
+	n := binary.BigEndian.Uint32(length[:])
+	if n > maxFrame {
+		return 0, nil, ErrForged
+	}
+	sealed := make([]byte, n)
+	if _, err := io.ReadFull(in, sealed); err != nil {
+		return 0, nil, cut(err)
+	}
+	plain, err := sealer.Open(sealed)
+	if errors.Is(err, ErrRetired) {
+		return 0, nil, err
+	}
+	if err != nil || len(plain) < frameHead || !bytes.Equal(plain[:nameSize], name) ||
+		binary.BigEndian.Uint64(plain[nameSize:]) != number {
+		return 0, nil, ErrForged
+	}
+	kind, content = plain[frameHead-1], plain[frameHead:]
+	if kind != kindRecords && kind != kindEnd {
+		return 0, nil, ErrFormat
+	}
+	return kind, content, nil
+}
+
+func recordsOf(content []byte) ([]rescind.Record, error) {
+	if len(content)%recordfmt.Size != 0 {
+		return nil, ErrForged
+	}
+	records := make([]rescind.Record, 0, len(content)/recordfmt.Size)
+	for ; len(content) > 0; content = content[recordfmt.Size:] {
+		r, err := recordfmt.Decode(content)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrForged, err)
+		}
+		records = append(records, r)
+	}
+	return records, nil
+}
+
+// cut tells an end from a reader that fails.
+func cut(err error) error {
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+		return ErrTruncated
+	}
+	return fmt.Errorf("read the backup: %w", err)
+}

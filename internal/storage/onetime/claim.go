@@ -1,0 +1,177 @@
+package onetime
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"rescind"
+	"rescind/internal/natsconn"
+	"rescind/internal/recordfmt"
+	"rescind/internal/retry"
+)
+
+const (
+	nonceSize = 16
+	claimSize = 8 + nonceSize
+
+	// attemptTimeout is how long one request may take before it is asked what
+	// became of it; retryPause is the pause before the next.
+	attemptTimeout = time.Second
+	retryPause     = 20 * time.Millisecond
+
+	// claimTimeout bounds a whole claim. It is far below the margin by which a
+	// key outlives its token, so that no claim arrives after that.
+	claimTimeout = 10 * time.Second
+)
+
+// Outcome is what became of a claim. Use is the one that counts: the caller's
+// own if it won.
+type Outcome struct {
+	Won bool
+	Use rescind.Use
+}
+
+// Claim claims the token called d, which expires at expires, for use. Without
+// an error it has either won or lost, for good. Any error means that it has not
+// won, or that nobody knows: it matches rescind.ErrUndecided and says why. The
+// token may be consumed then, unless the error also matches rescind.ErrNotConsumed.
+// ctx bounds it, and 10 s do.
+//
+// A lost answer is settled by asking again: the value holds a nonce of this
+// claim, so a key that is there already may be found to be our own.
+func (s *Store) Claim(ctx context.Context, d rescind.Digest, use rescind.Use, expires rescind.Millis) (Outcome, error) {
+	ctx, cancel := context.WithTimeout(ctx, claimTimeout)
+	defer cancel()
+	mine := newClaim(use)
+	before, err := s.Identity(ctx)
+	if err != nil {
+		return Outcome{}, fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err)
+	}
+	for failure := rescind.ErrNotConsumed; ; {
+		held, mayExist, err := s.attempt(ctx, d, mine, expires)
+		if mayExist {
+			failure = rescind.ErrUndecided
+		}
+		switch {
+		case err == nil && bytes.Equal(held, mine):
+			if s.lapsed(expires) {
+				return Outcome{}, fmt.Errorf("%w: the token expired during the request", rescind.ErrUndecided)
+			}
+			if after, err := s.Identity(ctx); err != nil || after != before {
+				return Outcome{}, fmt.Errorf("%w: the connection moved to a server with different buckets during the "+
+					"request", rescind.ErrUndecided)
+			}
+			return Outcome{Won: true, Use: use}, nil
+		case err == nil:
+			return Outcome{Use: useOf(held)}, nil
+		case NeedsOperator(err) || !retry.Pause(ctx, retryPause):
+			return Outcome{}, fmt.Errorf("%w: %w", failure, err)
+		}
+	}
+}
+
+// errFull means that a bucket has reached its MaxBytes.
+var errFull = errors.New("a bucket is full; raise its max_bytes (nats stream edit), or wait for tokens to expire")
+
+// cause returns why a request under the context of an Attempt failed, in words that name what to change.
+func (s *Store) cause(ctx context.Context, err error) error {
+	if full(err) {
+		return fmt.Errorf("%w (%v)", errFull, err)
+	}
+	return s.js.Load().Explain(ctx, err)
+}
+
+// full reports whether a bucket refused a write for its size. The same code also stands for failures of a disk.
+func full(err error) bool {
+	return natsconn.Code(err) == natsconn.CodeStoreFailed && strings.Contains(err.Error(), "maximum bytes exceeded")
+}
+
+// NeedsOperator reports whether err lasts until somebody changes something, so that trying again at once cannot help.
+func NeedsOperator(err error) bool {
+	lasting := []error{
+		natsconn.ErrDenied, natsconn.ErrRefused, natsconn.ErrTooOld, natsconn.ErrQuota, errFull, ErrMayNotSync,
+		ErrWrongBucket,
+	}
+	return slices.ContainsFunc(lasting, func(target error) bool { return errors.Is(err, target) })
+}
+
+// notWritten reports whether the failed write of key certainly stored nothing. A timeout does not show that.
+func notWritten(ctx context.Context, key string, err error) bool {
+	if denied, ok := errors.AsType[*natsconn.DeniedError](natsconn.Cause(ctx, err)); ok {
+		return strings.HasSuffix(denied.Subject, key) && !strings.Contains(denied.Subject, ".GET.")
+	}
+	return full(err) || natsconn.Code(err) == natsconn.CodeAccountResources ||
+		errors.Is(err, jetstream.ErrNoStreamResponse) || errors.Is(err, nats.ErrReconnectBufExceeded)
+}
+
+// request bounds one attempt, and ends it when the server denies what it asks for.
+func (s *Store) request(ctx context.Context) (context.Context, context.CancelFunc) {
+	return s.conn.Attempt(ctx, attemptTimeout, bucketPrefix+s.cfg.Cluster+"-")
+}
+
+// attempt stores the claim mine unless d already has a claim, and returns the claim that d has afterwards. mayExist is
+// false if this attempt certainly neither stored nor found a claim.
+func (s *Store) attempt(
+	ctx context.Context, d rescind.Digest, mine []byte, expires rescind.Millis,
+) (held []byte, mayExist bool, err error) {
+	ctx, cancel := s.request(ctx)
+	defer cancel()
+	defer func() { err = s.cause(ctx, err) }()
+	kv, err := s.bucket(ctx, d)
+	if err != nil {
+		return nil, false, err
+	}
+	_, err = kv.Create(ctx, d.String(), mine, jetstream.KeyTTL(s.keyTTL(expires)))
+	if err == nil {
+		return mine, true, nil
+	}
+	if !errors.Is(err, jetstream.ErrKeyExists) {
+		return nil, !notWritten(ctx, d.String(), err), err
+	}
+	entry, err := kv.Get(ctx, d.String())
+	if err != nil {
+		return nil, true, err // a replica that is behind may not have it yet
+	}
+	if len(entry.Value()) != claimSize {
+		return nil, true, errors.New("the claim in the bucket has an unknown format")
+	}
+	return entry.Value(), true, nil
+}
+
+// keyTTL is until no verifier accepts the token any more: Create succeeds again
+// afterwards. NATS counts in whole seconds.
+func (s *Store) keyTTL(expires rescind.Millis) time.Duration {
+	left := expires.Time().Add(rescind.RetentionMargin).Sub(s.cfg.Now())
+	return max(left, 0).Truncate(time.Second) + 2*time.Second
+}
+
+// lapsed reports whether the token can no longer be accepted anywhere, and its
+// key may be gone: whoever won then has won against nobody.
+func (s *Store) lapsed(expires rescind.Millis) bool {
+	return s.cfg.Now().After(expires.Time().Add(rescind.MaxLeeway))
+}
+
+func newClaim(use rescind.Use) []byte {
+	b := make([]byte, claimSize)
+	binary.BigEndian.PutUint64(b, uint64(use.IssuedBefore()))
+	rand.Read(b[8:]) // never fails
+	return b
+}
+
+func useOf(claim []byte) rescind.Use {
+	r := rescind.Record{
+		Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 0), IssuedBefore: rescind.Millis(binary.BigEndian.Uint64(claim)),
+	}
+	use, _ := r.Use() // the zero Use if somebody else wrote it
+	return use
+}

@@ -1,0 +1,289 @@
+// Package link is a TCP link between places that are far apart: what goes in at
+// one end comes out at the other a fixed time later, in order, and the link can
+// be cut. It does in user space what tc's netem does in kernels that have it.
+//
+// It delays what connections carry and not packets: a connection takes one delay
+// to be made instead of two, nothing is reordered, and after a silence
+// what waited goes on at once, where TCP waits for its next retransmission.
+package netfault
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// What is under way in one direction of a connection is bounded to maxParts
+	// reads of partSize bytes, 16 MiB. Beyond, the sender waits.
+	partSize = 4 << 10
+	maxParts = 4096
+
+	dialTimeout = 2 * time.Second
+)
+
+// Mode is what one direction of a link does with what it is given.
+type Mode int
+
+// The modes. Neither end is told of a change.
+const (
+	Pass Mode = iota
+	Hold      // nothing is read and nothing comes out, as with a cable that is cut or a reader that does not read
+	Drop      // what is read is lost
+)
+
+// Direction is one direction of all connections of a link. The zero value passes. It is safe for concurrent use.
+type Direction struct {
+	bytes atomic.Int64
+	nats  bool // it carries what a NATS server says
+
+	mu       sync.Mutex // guards the fields below
+	mode     Mode
+	released chan struct{} // closed when Hold ends
+}
+
+// Set changes the mode.
+func (d *Direction) Set(mode Mode) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.mode == Hold {
+		close(d.released)
+	}
+	d.mode, d.released = mode, make(chan struct{})
+}
+
+// Bytes returns how many bytes have come out: what TCP carried, without its own headers.
+func (d *Direction) Bytes() int64 { return d.bytes.Load() }
+
+// wait returns the mode as soon as it is not Hold. It returns Hold if ctx ends first.
+func (d *Direction) wait(ctx context.Context) Mode {
+	for ctx.Err() == nil {
+		d.mu.Lock()
+		mode, released := d.mode, d.released
+		d.mu.Unlock()
+		if mode != Hold {
+			return mode
+		}
+		select {
+		case <-released:
+		case <-ctx.Done():
+		}
+	}
+	return Hold
+}
+
+// Config says where a link leads.
+type Config struct {
+	To    string        // host:port; empty: connections are ended until Lead is called
+	Delay time.Duration // in each direction
+
+	// NATS says that the far end is a NATS server. Drop then loses only whole messages on the way back, and the
+	// rest of the protocol passes, so that neither end notices.
+	NATS bool
+}
+
+// Link carries connections from its own address to another one. Its methods are
+// safe for concurrent use. The caller must Close it.
+type Link struct {
+	There, Back Direction
+
+	delay    time.Duration
+	listener net.Listener
+	ctx      context.Context
+	stop     context.CancelFunc
+	running  sync.WaitGroup
+
+	mu     sync.Mutex // guards the fields below
+	to     string
+	broken bool
+	conns  map[net.Conn]func() // what ends each connection, by its near end
+}
+
+// NewLink returns a link whose near end is on loopback.
+func NewLink(cfg Config) (*Link, error) {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return nil, fmt.Errorf("listen for the link to %s: %w", cfg.To, err)
+	}
+	l := &Link{to: cfg.To, delay: cfg.Delay, listener: listener, conns: map[net.Conn]func(){}}
+	l.Back.nats = cfg.NATS
+	l.ctx, l.stop = context.WithCancel(context.Background())
+	l.running.Go(l.accept)
+	return l, nil
+}
+
+// Addr is the near end, host:port.
+func (l *Link) Addr() string { return l.listener.Addr().String() }
+
+// Lead makes new connections go to another host:port.
+func (l *Link) Lead(to string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.to = to
+}
+
+// Break ends every connection and refuses new ones, until Mend.
+func (l *Link) Break() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.broken = true
+	for _, end := range l.conns {
+		end()
+	}
+}
+
+// Silence holds both directions, until Mend.
+func (l *Link) Silence() {
+	l.There.Set(Hold)
+	l.Back.Set(Hold)
+}
+
+// Mend accepts connections again, and lets both directions pass.
+func (l *Link) Mend() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.broken = false
+	l.There.Set(Pass)
+	l.Back.Set(Pass)
+}
+
+// Close ends every connection and waits for what carried them. It is safe to
+// call it twice.
+func (l *Link) Close() {
+	l.stop()
+	l.listener.Close()
+	l.running.Wait()
+}
+
+func (l *Link) accept() {
+	for {
+		near, err := l.listener.Accept()
+		if err != nil {
+			return
+		}
+		l.running.Go(func() { l.connect(near) })
+	}
+}
+
+// connect makes the far half of a connection and carries both ways.
+func (l *Link) connect(near net.Conn) {
+	defer near.Close()
+	ctx, end := context.WithCancel(l.ctx)
+	defer end()
+	to, open := l.enter(near, end)
+	defer l.leave(near)
+	if !open || !sleep(ctx, l.delay) || l.There.wait(ctx) == Hold {
+		return
+	}
+	dialer := net.Dialer{Timeout: dialTimeout}
+	far, err := dialer.DialContext(ctx, "tcp", to)
+	if err != nil {
+		return
+	}
+	defer far.Close()
+	defer context.AfterFunc(ctx, func() { near.Close(); far.Close() })()
+	var ways sync.WaitGroup
+	ways.Go(func() { l.carry(ctx, far, near, &l.There); end() })
+	ways.Go(func() { l.carry(ctx, near, far, &l.Back); end() })
+	ways.Wait()
+}
+
+// enter notes a connection and returns where it leads, unless the link is broken.
+func (l *Link) enter(near net.Conn, end func()) (to string, open bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.conns[near] = end
+	return l.to, !l.broken
+}
+
+func (l *Link) leave(near net.Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	delete(l.conns, near)
+}
+
+// part is what one read returned, and when it comes out.
+type part struct {
+	due  time.Time
+	data []byte
+}
+
+// carry moves one direction until src ends and all of it has come out, dst
+// fails, or ctx ends.
+func (l *Link) carry(ctx context.Context, dst io.Writer, src io.ReadCloser, d *Direction) {
+	ctx, end := context.WithCancel(ctx)
+	parts := make(chan part, maxParts)
+	var reading sync.WaitGroup
+	reading.Go(func() { l.read(ctx, bufio.NewReader(src), d, parts) })
+	for p := range parts {
+		if !sleep(ctx, time.Until(p.due)) || d.wait(ctx) == Hold {
+			break
+		}
+		d.bytes.Add(int64(len(p.data))) // before, so that whoever has read it finds it counted
+		if _, err := dst.Write(p.data); err != nil {
+			break
+		}
+	}
+	end()
+	src.Close() // a read that waits ends
+	reading.Wait()
+}
+
+func (l *Link) read(ctx context.Context, src *bufio.Reader, d *Direction, parts chan<- part) {
+	defer close(parts)
+	for {
+		data, droppable, err := d.next(src)
+		if mode := d.wait(ctx); err != nil || mode == Hold {
+			return
+		} else if mode == Drop && droppable {
+			continue
+		}
+		select {
+		case parts <- part{time.Now().Add(l.delay), data}:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// next reads one part. A message of NATS is a line "MSG subject id size", its content and an end of line.
+func (d *Direction) next(src *bufio.Reader) (data []byte, droppable bool, err error) {
+	if !d.nats {
+		data = make([]byte, partSize)
+		n, err := src.Read(data)
+		return data[:n], true, err
+	}
+	line, err := src.ReadBytes('\n')
+	if err != nil || !bytes.HasPrefix(line, []byte("MSG ")) {
+		return line, false, err
+	}
+	size, err := strconv.Atoi(string(bytes.TrimSpace(line[bytes.LastIndexByte(line, ' '):])))
+	if err != nil {
+		return nil, false, err
+	}
+	content := make([]byte, size+len("\r\n"))
+	_, err = io.ReadFull(src, content)
+	return append(line, content...), true, err
+}
+
+// sleep returns false if ctx ended before d had passed.
+func sleep(ctx context.Context, d time.Duration) bool {
+	if d <= 0 {
+		return ctx.Err() == nil
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+		return false
+	}
+}

@@ -1,0 +1,25 @@
+//go:build !linux
+
+package proc
+
+import (
+	"errors"
+	"time"
+)
+
+// CPU is not known here.
+func CPU(...int) (time.Duration, error) {
+	return 0, errors.New("this system does not tell the processor time of other processes")
+}
+
+// Own is not known here.
+func Own() (time.Duration, error) { return CPU() }
+
+// children are not known here.
+func children(int) ([]int, error) { return nil, nil }
+
+// Usage is not known here.
+func Usage(int) (cpu time.Duration, wakeups int, err error) {
+	cpu, err = CPU()
+	return cpu, 0, err
+}

@@ -1,0 +1,11 @@
+//go:build !unix
+
+package userfile
+
+import (
+	"io/fs"
+	"os"
+)
+
+// chownLike does nothing: here, a new file inherits its access rights from the folder.
+func chownLike(*os.File, fs.FileInfo) error { return nil }
