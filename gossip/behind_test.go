@@ -18,7 +18,7 @@ func TestFolderBehindItsOwnEpoch(t *testing.T) {
 				exchange(t, now, a, b)
 			}
 			old := a.cfg
-			old.Epoch, old.Previous = 3, Position{2, 0}
+			old.Epoch, old.Previous = 3, pos(2, 0)
 			a = New(old, now, 1_790_000_000_000)
 			for ; !a.Superseded(); now += 50 * time.Millisecond {
 				if now > 20*time.Second {

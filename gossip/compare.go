@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -150,7 +151,7 @@ func (c *Core) compare(now time.Duration) {
 	u.began, u.resume = now, p.compared
 	u.whole = !c.synced && (stuck || u.fruitless < fruitlessFor)
 	c.compares = append(c.compares, Comparison{
-		with: p.origin, round: u.round, most: p.portion.answer(maxRecords), whole: u.whole, resume: p.compared,
+		with: p.origin, round: u.round, most: p.portion.answer(wire.MaxRecords), whole: u.whole, resume: p.compared,
 	})
 }
 
@@ -208,7 +209,7 @@ func (u *comparing) restart(p *peer) {
 func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 	p.portion.heed(b.Most)
 	step := Comparison{
-		with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts, most: p.portion.answer(maxRecords),
+		with: p.origin, round: b.Round, hop: b.Hop, cut: b.Cut, parts: b.Parts, most: p.portion.answer(wire.MaxRecords),
 	}
 	if step.hop%2 == 1 {
 		if p.origin != c.comparing.with || b.Round != c.comparing.round || b.Hop <= c.comparing.hop {
@@ -220,7 +221,7 @@ func (c *Core) stepCompare(now time.Duration, p *peer, b *Compare) {
 			p.compared = b.Parts[0].Range.From
 		}
 	} else {
-		at := Position{b.Round, b.Hop + 1}
+		at := Position{Epoch: b.Round, Seq: b.Hop + 1}
 		if !p.asked.Before(at) {
 			return // again, or replayed
 		}
@@ -342,9 +343,9 @@ func (c *Core) supplyMost(to Origin) int {
 // asks says how many records a member's answer is to hold.
 func (c *Core) asks(of Origin) uint64 {
 	if p := c.peers[of]; p != nil {
-		return uint64(p.portion.size(maxRecords))
+		return uint64(p.portion.size(wire.MaxRecords))
 	}
-	return maxRecords
+	return wire.MaxRecords
 }
 
 // distrust has what a transfer of the state has brought verified before it

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/identity"
 )
 
@@ -70,7 +71,7 @@ type Config struct {
 	// of their members. One without a note was present. That of this origin is
 	// kept where members are named.
 	Watermarks map[Origin]Position
-	Notes      map[Origin]Note
+	Notes      map[Origin]StoredPeer
 
 	// CompareEvery is how long after a comparison that found nothing the next
 	// one begins. 0 means 30 s.
@@ -184,7 +185,7 @@ type Core struct {
 	others    []string      // in an open cluster: the members that one which names them has told of
 	othersAt  time.Duration // when: it counts while that is said
 
-	scratch  []byte // see hashOf
+	hasher   wire.Hasher
 	apply    []rescind.Record
 	heal     []rescind.Record
 	send     []Outgoing
@@ -266,7 +267,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 		c.metOurselves(now, m)
 		return
 	}
-	if m.needsOlder() {
+	if wire.NeedsOlder(m) {
 		c.olderUntil = now + olderFor // also for a node that is turned away: it has to learn why
 	}
 	if c.named != nil && !c.named.takes(now, c.peers[m.From], m) {
@@ -276,7 +277,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 		c.remind(now, m)
 		return // it has ended; what it sent comes late
 	}
-	if !isSigned(m.Body) {
+	if !wire.IsSigned(m.Body) {
 		c.stepUnsigned(now, m)
 		c.progressOf(now, c.peers[m.From])
 		return
@@ -336,13 +337,13 @@ func (c *Core) stepUnsigned(now time.Duration, m Message) {
 		}
 		return
 	}
-	if b, is := m.Body.(tagged); is && !c.made(p, m, b) {
+	if b, is := m.Body.(wire.Tagged); is && !c.verifyMAC(p, m, b) {
 		return
 	}
 	current := m.Epoch == p.epoch
 	switch b := m.Body.(type) {
 	case *Batch:
-		c.stepRecords(p, m.Epoch, b.First, b.Head, b.Records, c.numbered(p, m, b))
+		c.stepRecords(p, m.Epoch, b.First, b.Head, b.Records, c.verifyBatchMAC(p, m, b))
 	case *Ack:
 		if current {
 			c.stepAck(p, b.At, b.Roll)
@@ -392,7 +393,7 @@ func (c *Core) metOurselves(now time.Duration, m Message) {
 	if fresh && !c.copied && c.reached.Before(said) {
 		c.copied = true
 		b := c.newHeartbeat(now)
-		b.Views = []View{{Origin: c.cfg.Origin, At: Position{Epoch: max(said.Epoch, c.cfg.Epoch+1)}}}
+		b.Views = []VectorEntry{{Origin: c.cfg.Origin, At: Position{Epoch: max(said.Epoch, c.cfg.Epoch+1)}}}
 		c.broadcast(b)
 	}
 	c.reached = later(c.reached, said)
@@ -403,7 +404,9 @@ func (c *Core) metOurselves(now time.Duration, m Message) {
 // the folder's key, so nobody else can say that.
 func tellsOfCopy(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
-	return ok && slices.ContainsFunc(b.Views, func(v View) bool { return v.Origin == m.From && v.At.Epoch > m.Epoch })
+	return ok && slices.ContainsFunc(b.Views, func(v VectorEntry) bool {
+		return v.Origin == m.From && v.At.Epoch > m.Epoch
+	})
 }
 
 // Copies counts the members that have said that another process runs from a copy of
@@ -420,8 +423,8 @@ func (c *Core) stepFull(now time.Duration, fresh bool) {
 // can't be ours: it is of a later epoch, or of this one and from further on. Ours may
 // come late. What is not signed shows nothing: anybody can say it.
 func (c *Core) isAnothers(m Message) bool {
-	if !isSigned(m.Body) || m.Epoch != c.cfg.Epoch {
-		return isSigned(m.Body) && m.Epoch > c.cfg.Epoch
+	if !wire.IsSigned(m.Body) || m.Epoch != c.cfg.Epoch {
+		return wire.IsSigned(m.Body) && m.Epoch > c.cfg.Epoch
 	}
 	b, ok := m.Body.(*Heartbeat)
 	return ok && (b.N > c.heartbeats || b.Head > c.own.head)
@@ -526,7 +529,7 @@ func (c *Core) Durable() uint64 { return c.durable }
 func (c *Core) broadcast(b Body) { c.sendTo(0, b) }
 
 func (c *Core) sendTo(to Origin, b Body) {
-	if b, is := b.(tagged); is && !c.enclose(to, b) {
+	if b, is := b.(wire.Tagged); is && !c.addMAC(to, b) {
 		return
 	}
 	c.send = append(c.send, Outgoing{to, Message{From: c.cfg.Origin, Epoch: c.cfg.Epoch, Body: b}})
@@ -579,12 +582,12 @@ func (c *Core) take(records []rescind.Record) {
 }
 
 // stepAck takes p's acknowledgement of our stream.
-func (c *Core) stepAck(p *peer, at Position, r *Roll) {
-	if c.named != nil && r.counts() && at.Epoch == c.cfg.Epoch && at.Seq <= c.own.received {
+func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
+	if c.named != nil && r.IsVoter() && at.Epoch == c.cfg.Epoch && at.Seq <= c.own.received {
 		p.count(r, at.Seq)
 		c.named.moved = true
 	}
-	if c.named != nil && !r.counts() {
+	if c.named != nil && !r.IsVoter() {
 		return // it counts for nothing yet (I3)
 	}
 	if at.Epoch != c.cfg.Epoch || at.Seq <= p.acked || at.Seq > c.own.received {

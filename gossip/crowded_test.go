@@ -3,15 +3,17 @@ package gossip
 import (
 	"testing"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
 // TestCrowdedOutIsCounted: what there is no room to remember of other members is counted, so that people are told.
 func TestCrowdedOutIsCounted(t *testing.T) {
 	now := time.Second
 	tellsOf := func(streams Origin) Message {
-		var views []View
+		var views []VectorEntry
 		for o := range streams {
-			views = append(views, View{Origin: 100 + o, At: Position{5, 1}})
+			views = append(views, VectorEntry{Origin: 100 + o, At: pos(5, 1)})
 		}
 		return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}}
 	}
@@ -30,7 +32,7 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	c = newCore(0)
 	for o := range Origin(maxDeparted + 7) {
-		c.keep(1000+o, aside{at: Position{5, 1}, heardAt: now, left: true, counts: true})
+		c.keep(1000+o, aside{at: pos(5, 1), heardAt: now, left: true, counts: true})
 	}
 	if c.tidy(now); c.Crowded().Untold != 7 {
 		t.Errorf("newcomers are not told of %d members that left, want 7", c.Crowded().Untold)
@@ -38,10 +40,10 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	c = newCore(0)
 	c.Step(now, tellsOf(maxIntroduced))
 	teller := c.peers[3]
-	for o := Origin(0); len(teller.views) < maxViews; o++ {
-		teller.views[5000+o] = View{}
+	for o := Origin(0); len(teller.views) < wire.MaxVectorEntries; o++ {
+		teller.views[5000+o] = VectorEntry{}
 	}
-	if teller.holdView(View{Origin: 1}) {
+	if teller.holdView(VectorEntry{Origin: 1}) {
 		t.Error("there is room for any number of views")
 	}
 	c = newCore(0)

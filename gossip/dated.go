@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -74,14 +75,14 @@ func (c *Core) sentIn(epoch, n uint64) (at time.Duration, ok bool) {
 	return c.sentAt[n%uint64(len(c.sentAt))], epoch == c.cfg.Epoch && recent
 }
 
-// aged returns v as of now, where it was said at an earlier time.
-func (v View) aged(by time.Duration) View {
+// agedBy returns v as of now, where it was said at an earlier time.
+func agedBy(v VectorEntry, by time.Duration) VectorEntry {
 	switch {
 	case by == 0:
-	case v.Age == ageUnknown:
+	case v.Age == wire.AgeUnknown:
 		v.Age = by // and longer: how long is not known
 	default:
-		v.Age = min(v.Age+by, ageUnknown-1)
+		v.Age = min(v.Age+by, wire.AgeUnknown-1)
 	}
 	return v
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -52,8 +53,8 @@ func TestReplayOfTheDead(t *testing.T) {
 	for name, b := range map[string]*Heartbeat{
 		"its own": {N: 7, Name: "dead", Head: 3, Synced: true},
 		"another's word": {N: 7, Name: "dead",
-			Views: []View{{Origin: 2, At: Position{4, 1}, Echo: 3, Age: 20 * time.Millisecond},
-				{Origin: 3, At: Position{4, 1}, Age: ageUnknown}}},
+			Views: []VectorEntry{{Origin: 2, At: pos(4, 1), Echo: 3, Age: 20 * time.Millisecond},
+				{Origin: 3, At: pos(4, 1), Age: wire.AgeUnknown}}},
 	} {
 		for _, ago := range []time.Duration{2 * time.Hour, 300 * 24 * time.Hour, -2 * time.Hour} {
 			r := newReplayRig(time.Hour)
@@ -84,8 +85,10 @@ func TestReplayOfTheDead(t *testing.T) {
 func TestReplayFillsNoTable(t *testing.T) {
 	r := newReplayRig(time.Hour)
 	for o := range Origin(3000) {
-		r.say(100+o, 3*time.Hour, &Heartbeat{N: 1, Views: []View{{Origin: 10_000 + o, At: Position{4, 1}, Age: time.Second}}})
-		r.say(100+o, 3*time.Hour, &Ack{At: Position{20, 0}})
+		r.say(100+o, 3*time.Hour, &Heartbeat{
+			N: 1, Views: []VectorEntry{{Origin: 10_000 + o, At: pos(4, 1), Age: time.Second}},
+		})
+		r.say(100+o, 3*time.Hour, &Ack{At: pos(20, 0)})
 	}
 	if n := len(r.peers); n > 2*maxForgotten {
 		t.Errorf("%d members are remembered", n)
@@ -128,7 +131,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 		&Heartbeat{
 			N:     2,
 			Clock: r.wall.Add(-wrong),
-			Views: []View{{Origin: 9, At: Position{20, 0}, Based: true, Echo: r.heartbeats}},
+			Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Based: true, Echo: r.heartbeats}},
 		},
 	)
 	for _, b := range requests {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/identity"
 )
 
@@ -48,8 +49,9 @@ type departed struct {
 	shown bool
 }
 
-func (d departed) view(now time.Duration) View {
-	return View{Origin: d.origin, At: d.at, Based: true, Left: true, Age: min(max(0, now-d.heardAt), ageUnknown-1)}
+func (d departed) view(now time.Duration) VectorEntry {
+	age := min(max(0, now-d.heardAt), wire.AgeUnknown-1)
+	return VectorEntry{Origin: d.origin, At: d.at, Based: true, Left: true, Age: age}
 }
 
 // maxAside bounds the entries that are kept aside, some 300 bytes each. Beyond it, and
@@ -59,7 +61,7 @@ const maxAside = 1 << 16
 // ended reports whether p has left and all that it had is stored here.
 func (c *Core) ended(p *peer) bool {
 	return c.named == nil && p.left && p.based && p.received >= p.head &&
-		(p.logged || !p.committed.Before(Position{p.epoch, p.head}))
+		(p.logged || !p.committed.Before(Position{Epoch: p.epoch, Seq: p.head}))
 }
 
 // release makes entries of members that have ended.
@@ -142,7 +144,7 @@ func (c *Core) recall(p *peer) {
 	p.committed, p.acknowledged = kept.at, kept.at
 	p.name, p.left, p.loaded, p.admitted, p.leave = kept.name, kept.left, true, kept.counts, kept.leave
 	if kept.left {
-		p.noted = Note{Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: stored(kept.leave)}
+		p.noted = StoredPeer{Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: stored(kept.leave)}
 	}
 }
 
@@ -231,7 +233,7 @@ func (c *Core) guideNewcomers(now time.Duration) {
 		}
 		b := c.newHeartbeat(now)
 		b.After, b.UpTo, b.Views = turnOf(all, p.guide.upTo, c.cfg.HeartbeatViews)
-		b.Views = append([]View{c.ownView()}, b.Views...)
+		b.Views = append([]VectorEntry{c.ownView()}, b.Views...)
 		p.guide.upTo = b.UpTo
 		p.guide.owed -= len(b.Views)
 		c.guided = p.origin
@@ -249,8 +251,8 @@ func (c *Core) leavesOut() bool {
 
 // streams returns the views of all others' streams by origin, also of those that have
 // ended.
-func (c *Core) streams(now time.Duration) []View {
-	views := make([]View, 0, len(c.list)+len(c.departed))
+func (c *Core) streams(now time.Duration) []VectorEntry {
+	views := make([]VectorEntry, 0, len(c.list)+len(c.departed))
 	for _, p := range c.tellsOf(now) {
 		views = append(views, c.view(now, p))
 	}
@@ -260,18 +262,18 @@ func (c *Core) streams(now time.Duration) []View {
 	for _, d := range c.departed {
 		views = append(views, d.view(now))
 	}
-	slices.SortFunc(views, func(v, w View) int { return cmp.Compare(v.Origin, w.Origin) })
+	slices.SortFunc(views, func(v, w VectorEntry) int { return cmp.Compare(v.Origin, w.Origin) })
 	return views
 }
 
 // turnOf returns some of the views, by origin, beginning after an origin, and which part
 // of the circle of origins they are all views of. It is the whole, 0 to 0, if there is
 // room for all.
-func turnOf(views []View, told Origin, most int) (after, upTo Origin, turn []View) {
+func turnOf(views []VectorEntry, told Origin, most int) (after, upTo Origin, turn []VectorEntry) {
 	if len(views) <= most {
 		return 0, 0, views
 	}
-	first, _ := slices.BinarySearchFunc(views, told+1, func(v View, o Origin) int {
+	first, _ := slices.BinarySearchFunc(views, told+1, func(v VectorEntry, o Origin) int {
 		return cmp.Compare(v.Origin, o)
 	})
 	for i := range most {
@@ -282,7 +284,7 @@ func turnOf(views []View, told Origin, most int) (after, upTo Origin, turn []Vie
 
 // contradict notes that a member takes a stream to go on that has ended, so that
 // the next heartbeats say so.
-func (c *Core) contradict(v View) {
+func (c *Core) contradict(v VectorEntry) {
 	if v.Left || c.named != nil || len(c.retell) >= maxRetold {
 		return
 	}
@@ -298,7 +300,7 @@ func (c *Core) contradict(v View) {
 }
 
 // retold returns up to most views of streams that a member takes to go on.
-func (c *Core) retold(now time.Duration, most int) (views []View) {
+func (c *Core) retold(now time.Duration, most int) (views []VectorEntry) {
 	for _, o := range slices.Sorted(maps.Keys(c.retell)) {
 		if len(views) == most {
 			break
@@ -313,23 +315,23 @@ func (c *Core) retold(now time.Duration, most int) (views []View) {
 	return views
 }
 
-// Fate is what became of a member, as far as its folder must remember.
-type Fate uint8
+// PeerStatus is what became of a member, as far as its folder must remember.
+type PeerStatus uint8
 
 // The fates of members. The numbers are stored.
 const (
-	Present   Fate = iota // it was heard when that was last stored
-	Silent                // it has not been heard for a while
-	Forgotten             // for longer than members are listed
-	Left                  // it left, and all that it had is stored
-	Removed               // by an administrator
+	Present   PeerStatus = iota // it was heard when that was last stored
+	Silent                      // it has not been heard for a while
+	Forgotten                   // for longer than members are listed
+	Left                        // it left, and all that it had is stored
+	Removed                     // by an administrator
 )
 
-// Note is what a folder keeps of a member beside its entry of the version vector, so
+// StoredPeer is what a folder keeps of a member beside its entry of the version vector, so
 // that a restart does not bring back who is gone, or without a name.
-type Note struct {
+type StoredPeer struct {
 	Name  string
-	Fate  Fate
+	Fate  PeerStatus
 	Epoch uint64         // in which it was last heard
 	Heard rescind.Millis // when it was last heard, by the wall clock here
 	Leave string         // its word that it left, as it signed it; others believe nobody else
@@ -340,8 +342,8 @@ type Note struct {
 const silentAfter = 10 * time.Second
 
 // noteOf returns what is to be kept of p.
-func (c *Core) noteOf(now time.Duration, p *peer) Note {
-	n := Note{Name: p.name, Epoch: p.epoch, Heard: c.wallAt(p.heardAt)}
+func (c *Core) noteOf(now time.Duration, p *peer) StoredPeer {
+	n := StoredPeer{Name: p.name, Epoch: p.epoch, Heard: c.wallAt(p.heardAt)}
 	switch {
 	case c.ended(p):
 		n.Fate = Left
@@ -359,12 +361,12 @@ func (c *Core) noteOf(now time.Duration, p *peer) Note {
 }
 
 // changedNotes returns the notes that differ from those stored, once in a while.
-func (c *Core) changedNotes(now time.Duration) map[Origin]Note {
+func (c *Core) changedNotes(now time.Duration) map[Origin]StoredPeer {
 	if now < c.notedAt+persistView && !slices.ContainsFunc(c.list, (*peer).returns) {
 		return nil
 	}
 	c.notedAt = now
-	notes := map[Origin]Note{}
+	notes := map[Origin]StoredPeer{}
 	for _, p := range c.list {
 		if p.logged || p.committed.Epoch == 0 {
 			continue
@@ -414,7 +416,7 @@ func stored(leave *Message) string {
 }
 
 // leave returns the word that a member left, or nil. It was verified before it was stored.
-func (n Note) leave() *Message {
+func (n StoredPeer) leave() *Message {
 	m, err := DecodeBy(
 		[]byte(n.Leave),
 		func([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool { return true },
@@ -426,7 +428,7 @@ func (n Note) leave() *Message {
 }
 
 // keptNotes notes that these are stored.
-func (c *Core) keptNotes(notes map[Origin]Note) {
+func (c *Core) keptNotes(notes map[Origin]StoredPeer) {
 	for o, n := range notes {
 		if p := c.peers[o]; p != nil {
 			waited := p.returns()
@@ -439,7 +441,7 @@ func (c *Core) keptNotes(notes map[Origin]Note) {
 
 // restore makes what New is told of a member of an earlier life: it goes on as far as
 // it counts, it is remembered, or it is kept aside.
-func (c *Core) restore(now time.Duration, o Origin, at Position, n Note) {
+func (c *Core) restore(now time.Duration, o Origin, at Position, n StoredPeer) {
 	// How long it has been silent is counted by the clock that is confirmed, which a clock
 	// that is wrong at the start can't move. It is behind by as long as this node was
 	// off, and then the member is listed for longer than need be. A clock that was wrong

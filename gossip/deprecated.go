@@ -12,6 +12,51 @@ type Beat = Heartbeat
 // Deprecated: Use [HeartbeatEvery].
 const BeatEvery = HeartbeatEvery
 
+// View is one entry of a version vector.
+//
+// Deprecated: Use [VectorEntry].
+type View = VectorEntry
+
+// Held is how much of one origin's streams a node holds.
+//
+// Deprecated: Use [StreamProgress].
+type Held = StreamProgress
+
+// Roll is the member configuration that a named member reports.
+//
+// Deprecated: Use [MemberConfig].
+type Roll = MemberConfig
+
+// RollState is the member configuration that a named member stores.
+//
+// Deprecated: Use [MemberConfigState].
+type RollState = MemberConfigState
+
+// Note is the stored information about a peer.
+//
+// Deprecated: Use [StoredPeer].
+type Note = StoredPeer
+
+// Fate is the stored status of a peer.
+//
+// Deprecated: Use [PeerStatus].
+type Fate = PeerStatus
+
+// Surroundings is the input of [Core.Standing].
+//
+// Deprecated: Use [ReadinessInput].
+type Surroundings = ReadinessInput
+
+// DecodeRollState decodes a stored member configuration.
+//
+// Deprecated: Use [DecodeMemberConfigState].
+func DecodeRollState(b []byte) (RollState, error) { return DecodeMemberConfigState(b) }
+
+// Found declares this node the first of its cluster.
+//
+// Deprecated: Use [Core.MarkFirstNode].
+func (c *Core) Found() { c.MarkFirstNode() }
+
 // withDeprecated fills each unset field of c from the deprecated field that it replaces.
 func (c Config) withDeprecated() Config {
 	c.HeartbeatViews = cmp.Or(c.HeartbeatViews, c.BeatViews)

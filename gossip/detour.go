@@ -68,14 +68,14 @@ func (c *Core) relay(now time.Duration, q *peer, b *Heartbeat) {
 }
 
 // leaveMissed reports whether p's leave is to be handed on to a member that says v of it.
-func (p *peer) leaveMissed(now time.Duration, v View) bool {
+func (p *peer) leaveMissed(now time.Duration, v VectorEntry) bool {
 	return p.leave != nil && p.left && v.At.Epoch <= p.epoch && !v.Left && now-p.leaveAt >= HeartbeatEvery
 }
 
 // offer gives a heartbeat to the detours that carry its author's.
 func (c *Core) offer(author *peer, b *Heartbeat) {
 	for _, q := range c.list {
-		if d := q.detours[author.origin]; d != nil && b.covers(q.origin) {
+		if d := q.detours[author.origin]; d != nil && vectorCovers(b, q.origin) {
 			d.next = author.said
 		}
 	}
@@ -85,10 +85,10 @@ func (c *Core) offer(author *peer, b *Heartbeat) {
 func (c *Core) advanceDetours(now time.Duration, q *peer, b *Heartbeat) (due []*peer) {
 	maps.DeleteFunc(q.detours, func(o Origin, _ *detour) bool { return c.peers[o] == nil })
 	for _, p := range c.list {
-		if p == q || !b.covers(p.origin) || p.said == nil || p.said.Epoch != p.epoch || !p.alive(now) {
+		if p == q || !vectorCovers(b, p.origin) || p.said == nil || p.said.Epoch != p.epoch || !p.alive(now) {
 			continue
 		}
-		d, echo := q.detours[p.origin], q.views[p.origin].echoed()
+		d, echo := q.detours[p.origin], echoOf(q.views[p.origin])
 		if !echo.Before(numberOf(p.said)) && !d.delivered(echo) {
 			delete(q.detours, p.origin)
 			continue
@@ -143,26 +143,26 @@ func (d *detour) observe(now, patience time.Duration, echo, latest Position) {
 // sent notes that the next heartbeat was handed on. A receiver that echoes none gets ever fewer.
 func (d *detour) sent(now time.Duration) {
 	d.brought, d.due = numberOf(d.next), now+min(time.Duration(d.lost/2)*HeartbeatEvery, retryMost)
-	d.awaited = Position{d.brought.Epoch, d.brought.Seq + 1}
+	d.awaited = Position{Epoch: d.brought.Epoch, Seq: d.brought.Seq + 1}
 	d.copies++
 	d.lost++
 }
 
 // numberOf returns the epoch and the number of a heartbeat.
 func numberOf(heartbeat *Message) Position {
-	return Position{heartbeat.Epoch, heartbeat.Body.(*Heartbeat).N}
+	return Position{Epoch: heartbeat.Epoch, Seq: heartbeat.Body.(*Heartbeat).N}
 }
 
-// echoed returns the epoch and the number of the heartbeat that v echoes, or zero.
-func (v View) echoed() Position {
+// echoOf returns the epoch and the number of the heartbeat that v echoes, or zero.
+func echoOf(v VectorEntry) Position {
 	if v.Echo == 0 {
 		return Position{}
 	}
-	return Position{v.At.Epoch, v.Echo}
+	return Position{Epoch: v.At.Epoch, Seq: v.Echo}
 }
 
-// covers reports whether it is the turn of a member's view in m.
-func (m *Heartbeat) covers(o Origin) bool {
+// vectorCovers reports whether it is the turn of a member's view in m.
+func vectorCovers(m *Heartbeat, o Origin) bool {
 	width := uint64(m.UpTo - m.After)
 	return width == 0 || uint64(o-m.After-1) < width
 }

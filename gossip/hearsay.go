@@ -3,6 +3,8 @@ package gossip
 import (
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
 // Who said it. A heartbeat and a leave are signed, so they are the word of their
@@ -24,7 +26,6 @@ const (
 	maxLead       = 1 << 20 // by how many records a stream may be ahead of its last heartbeat
 	maxIntroduced = 256     // streams that are known by one member's word only
 	forgetUnheard = 10 * time.Second
-	maxAnswers    = 8 // in one heartbeat, see answers
 
 	// maxEpochLead is by how much an epoch may be ahead of the wall clock, from which epochs
 	// are taken, in milliseconds: 139 years. A folder that is said to have been in a later
@@ -53,7 +54,7 @@ func (c *Core) speaks(now time.Duration, p *peer, m Message) bool {
 			return false
 		}
 		if sent, echoed := c.echoed(b); !echoed || sent <= p.enteredAt {
-			if word := (Position{m.Epoch, b.N}); p.denies.Before(word) {
+			if word := (Position{Epoch: m.Epoch, Seq: b.N}); p.denies.Before(word) {
 				p.denies = word
 			}
 			return false // it may be from before
@@ -111,8 +112,8 @@ func (c *Core) disown(p *peer, epoch uint64) {
 func (c *Core) answers() (said []Answer) {
 	said = c.succession()
 	for _, p := range c.list {
-		if p.denies.Epoch > 0 && len(said) < maxAnswers-1 { // appendBody may add one
-			said = append(said, Answer{p.origin, p.denies.Epoch, p.denies.Seq})
+		if p.denies.Epoch > 0 && len(said) < wire.MaxAnswers-1 { // appendBody may add one
+			said = append(said, Answer{Origin: p.origin, Epoch: p.denies.Epoch, N: p.denies.Seq})
 			p.denies = Position{}
 		}
 	}
@@ -148,7 +149,7 @@ func (c *Core) tells(now time.Duration, p *peer) bool {
 	}
 	v := p.view(now)
 	v.Echo = 0
-	return !v.empty()
+	return !isEmptyEntry(v)
 }
 
 // tellsOf returns the members of whom heartbeats tell, by origin.

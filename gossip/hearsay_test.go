@@ -64,7 +64,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	if m := a.Members(2 * time.Second); len(m) != 1 || !m[0].Counts {
 		t.Fatalf("members %+v", m)
 	}
-	forged := &Ack{At: Position{5, 3}}
+	forged := &Ack{At: pos(5, 3)}
 	a.Step(2*time.Second, Message{From: from, Epoch: 5, Body: forged})
 	exchange(t, 2*time.Second, a, b)
 	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers[from].acked != 0 {
@@ -94,14 +94,14 @@ func TestForgedAcknowledgements(t *testing.T) {
 // lower one, answers what this node sent since; also on the disk. A word of its that may be
 // from before is not an answer.
 func TestEpochByHearsay(t *testing.T) {
-	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{3: {1 << 62, 7}}}, 1, 0)
+	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{3: pos(1<<62, 7)}}, 1, 0)
 	says := func(now time.Duration, echo uint64) {
 		c.Step(
 			now,
 			Message{
 				From:  3,
 				Epoch: 5,
-				Body:  &Heartbeat{N: uint64(now), Head: 2, Views: []View{{Origin: 9, At: Position{20, 0}, Echo: echo}}},
+				Body:  &Heartbeat{N: uint64(now), Head: 2, Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Echo: echo}}},
 			},
 		)
 	}
@@ -112,7 +112,7 @@ func TestEpochByHearsay(t *testing.T) {
 	}
 	c.Tick(time.Second, 0) // the second heartbeat
 	says(time.Second+1, c.heartbeats)
-	if h := heldOf(t, c, 3); h.At.Epoch != 5 || h.Covers(Position{5, 1}) {
+	if h := heldOf(t, c, 3); h.At.Epoch != 5 || h.Covers(pos(5, 1)) {
 		t.Errorf("its own word: %+v", h)
 	}
 	if got := c.Refused().Epochs; got != 1 {
@@ -124,8 +124,8 @@ func TestEpochByHearsay(t *testing.T) {
 	}
 
 	// Of a member that has spoken, hearsay moves nothing.
-	c.Step(2*time.Second, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{
-		{Origin: 3, At: Position{1 << 62, 1 << 60}, Past: Position{1 << 61, 1}, Based: true, Left: true}}}})
+	c.Step(2*time.Second, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
+		{Origin: 3, At: pos(1<<62, 1<<60), Past: pos(1<<61, 1), Based: true, Left: true}}}})
 	if h := heldOf(t, c, 3); h.At.Epoch != 5 {
 		t.Errorf("after another's word: %+v", h)
 	}
@@ -138,9 +138,9 @@ func TestEpochByHearsay(t *testing.T) {
 
 // invention is the word of member 3, which tells of eight others that there are not.
 func invention() Message {
-	var views []View
+	var views []VectorEntry
 	for o := range Origin(8) {
-		views = append(views, View{Origin: 100 + o, At: Position{5, 1}})
+		views = append(views, VectorEntry{Origin: 100 + o, At: pos(5, 1)})
 	}
 	return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}}
 }

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
 // heartbeat sends a heartbeat to one member or, with to 0, to all.
@@ -30,7 +32,7 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		Synced:   c.Synced(),
 		Previous: c.previous,
 		Clock:    c.wallAt(now),
-		Newest:   version,
+		Newest:   wire.Version,
 
 		ReadsLegacy:         true,
 		EnforcesSuspensions: true,
@@ -45,25 +47,27 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 }
 
 // views states what this node holds of every stream, its own first.
-func (c *Core) views(now time.Duration) []View {
+func (c *Core) views(now time.Duration) []VectorEntry {
 	if c.named == nil {
-		return append([]View{c.ownView()}, c.streams(now)...)
+		return append([]VectorEntry{c.ownView()}, c.streams(now)...)
 	}
-	views := append(make([]View, 0, len(c.list)+1), c.ownView())
+	views := append(make([]VectorEntry, 0, len(c.list)+1), c.ownView())
 	for _, p := range c.list {
 		v := c.view(now, p)
 		if v.Echo > 0 && c.named.noting(p) {
 			v.Echo = 0
 		}
-		if !v.empty() { // it claims something
+		if !isEmptyEntry(v) { // it claims something
 			views = append(views, v)
 		}
 	}
 	return views
 }
 
-// empty reports whether v neither says that anything is held nor echoes anything.
-func (v View) empty() bool { return v.At.Seq == 0 && !v.Based && v.Past == Position{} && v.Echo == 0 }
+// isEmptyEntry reports whether v neither says that anything is held nor echoes anything.
+func isEmptyEntry(v VectorEntry) bool {
+	return v.At.Seq == 0 && !v.Based && v.Past == Position{} && v.Echo == 0
+}
 
 // tell gives a heartbeat to all its views: of this node's own stream and of those with
 // origins after one and up to another, of all if both are 0. In a large cluster they take
@@ -74,10 +78,10 @@ func (c *Core) tell(now time.Duration, b *Heartbeat) {
 	if b.Living = c.leavesOut(); !b.Living {
 		b.After, b.UpTo, b.Views = turnOf(c.streams(now), c.told, c.cfg.HeartbeatViews)
 		c.told = b.UpTo
-		b.Views = append(append([]View{c.ownView()}, b.Views...), c.retold(now, max(1, c.cfg.HeartbeatViews/4))...)
+		b.Views = append(append([]VectorEntry{c.ownView()}, b.Views...), c.retold(now, max(1, c.cfg.HeartbeatViews/4))...)
 		return
 	}
-	living := make([]View, 0, len(c.list))
+	living := make([]VectorEntry, 0, len(c.list))
 	for _, p := range c.list {
 		if !c.ended(p) && c.tells(now, p) {
 			living = append(living, c.view(now, p))
@@ -86,11 +90,11 @@ func (c *Core) tell(now time.Duration, b *Heartbeat) {
 	over := c.retold(now, max(1, c.cfg.HeartbeatViews/4))
 	b.After, b.UpTo, b.Views = turnOf(living, c.told, max(1, c.cfg.HeartbeatViews-len(over)))
 	c.told = b.UpTo
-	b.Views = append(append([]View{c.ownView()}, b.Views...), over...)
+	b.Views = append(append([]VectorEntry{c.ownView()}, b.Views...), over...)
 }
 
-func (c *Core) ownView() View {
-	v := View{Origin: c.cfg.Origin, At: Position{c.cfg.Epoch, c.durable}, Based: true}
+func (c *Core) ownView() VectorEntry {
+	v := VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.durable}, Based: true}
 	if c.named != nil && !c.named.counts() {
 		v.Based, v.Past = false, c.previous // see buildsOn
 		if stored := c.named.entry; stored.Before(v.Past) {
@@ -101,22 +105,22 @@ func (c *Core) ownView() View {
 }
 
 // view is what is said of p.
-func (c *Core) view(now time.Duration, p *peer) View {
+func (c *Core) view(now time.Duration, p *peer) VectorEntry {
 	v := p.view(now)
 	v.Counts = !p.left && c.listed(now, p) && c.counts(now, p)
 	return v
 }
 
-func (p *peer) view(now time.Duration) View {
+func (p *peer) view(now time.Duration) VectorEntry {
 	// That it left is told only together with all that it had: whoever hears it
 	// from us no longer counts it.
 	left := p.left && p.based && p.durable >= p.head
 	at, past, based := p.durableView()
-	v := View{
+	v := VectorEntry{
 		Origin: p.origin, At: at, Past: past, Based: based, Left: left, Echo: p.heartbeatN, Age: max(0, now-p.heardAt),
 	}
 	if p.fromDisk {
-		v.Age = ageUnknown
+		v.Age = wire.AgeUnknown
 	}
 	if p.returns() {
 		v.Echo = 0
@@ -151,7 +155,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 	p.heardAt, p.fromDisk = max(p.heardAt, at), p.fromDisk && at < p.heardAt
 	p.stated = max(p.stated, b.Head)
 	p.settleHead()
-	if c.named == nil || b.Roll.counts() {
+	if c.named == nil || b.Roll.IsVoter() {
 		p.buildsOn(b.Previous)
 	}
 	c.forgetViews(p, b)
@@ -169,10 +173,10 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 			continue // it contradicts itself; taken at its word, this heartbeat would be of an epoch that is over
 		}
 		over := v.Left && c.holds(v) // nothing is to be got of it, nor waited for
-		if (c.peers[v.Origin] != nil || !c.ignores(now, v.aged(now-at))) && !over {
+		if (c.peers[v.Origin] != nil || !c.ignores(now, agedBy(v, now-at))) && !over {
 			crowded = crowded || !p.holdView(v)
 		}
-		c.hearsay(now, p, v.aged(now-at))
+		c.hearsay(now, p, agedBy(v, now-at))
 		if at == now {
 			c.contradict(v)
 		}
@@ -190,7 +194,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 	case c.named != nil:
 		c.hear(now, p, b, sent, echoed)
 	case b.Roll != nil:
-		c.others, _ = b.Roll.lists()
+		c.others, _ = b.Roll.Lists()
 		c.othersAt = now
 	case echoed || at == now:
 		c.hearFounder(now, p, b.Founder)
@@ -213,14 +217,14 @@ func (p *peer) buildsOn(previous Position) {
 // got or waited for.
 func (c *Core) forgetViews(p *peer, b *Heartbeat) {
 	if p.views == nil {
-		p.views = map[Origin]View{}
+		p.views = map[Origin]VectorEntry{}
 	}
-	maps.DeleteFunc(p.views, func(o Origin, v View) bool { return b.covers(o) && (!b.Living || c.holds(v)) })
+	maps.DeleteFunc(p.views, func(o Origin, v VectorEntry) bool { return vectorCovers(b, o) && (!b.Living || c.holds(v)) })
 }
 
 // holdView notes what p says of a stream, if there is room.
-func (p *peer) holdView(v View) bool {
-	if _, known := p.views[v.Origin]; !known && len(p.views) >= maxViews {
+func (p *peer) holdView(v VectorEntry) bool {
+	if _, known := p.views[v.Origin]; !known && len(p.views) >= wire.MaxVectorEntries {
 		return false
 	}
 	p.views[v.Origin] = v
@@ -247,7 +251,7 @@ func (p *peer) countViews(b *Heartbeat) {
 
 // stepEcho takes what p says of this node: how many of our records it has
 // committed, and which of our heartbeats it had received when it sent its own.
-func (c *Core) stepEcho(now time.Duration, p *peer, v View, b *Heartbeat) {
+func (c *Core) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
 	p.ofUs = c.pastIn(v)
 	if c.named == nil && !c.synced && !c.wentBack && c.previous.Before(p.ofUs) {
 		// Members that are restarted no longer know where our last epoch ended, and would vouch for
@@ -278,7 +282,7 @@ func (c *Core) stepEcho(now time.Duration, p *peer, v View, b *Heartbeat) {
 }
 
 // pastIn returns up to where a view of this node's streams covers its earlier epochs.
-func (c *Core) pastIn(v View) (past Position) {
+func (c *Core) pastIn(v VectorEntry) (past Position) {
 	if v.Past.Epoch < c.cfg.Epoch {
 		past = v.Past
 	}
@@ -290,7 +294,7 @@ func (c *Core) pastIn(v View) (past Position) {
 
 // hearsay takes what a member says of a third one, so that a gap is noticed even if
 // its origin has fallen silent for good. See hearsay.go for what it can't do.
-func (c *Core) hearsay(now time.Duration, from *peer, v View) {
+func (c *Core) hearsay(now time.Duration, from *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
 	}
@@ -309,13 +313,13 @@ func (c *Core) hearsay(now time.Duration, from *peer, v View) {
 		}
 		p.by = from.origin
 		from.introduced++
-		p.heardAt, p.fromDisk = now-v.Age, v.Age == ageUnknown
+		p.heardAt, p.fromDisk = now-v.Age, v.Age == wire.AgeUnknown
 		if p.fromDisk {
 			p.heardAt = now
 		}
 	}
 	switch {
-	case v.Age == ageUnknown:
+	case v.Age == wire.AgeUnknown:
 	case p.fromDisk:
 		p.heardAt, p.fromDisk = now-v.Age, false
 	default:
@@ -344,8 +348,8 @@ func (p *peer) settleHead() { p.endAt(p.stated) }
 
 // ignores reports whether v tells of a member that is forgotten and that there
 // is no room to remember.
-func (c *Core) ignores(now time.Duration, v View) bool {
-	if v.Age == ageUnknown || v.Age <= c.cfg.ForgetAfter {
+func (c *Core) ignores(now time.Duration, v VectorEntry) bool {
+	if v.Age == wire.AgeUnknown || v.Age <= c.cfg.ForgetAfter {
 		return false
 	}
 	silent := 0
@@ -469,7 +473,7 @@ func (c *Core) holdsAllOf(p *peer) bool {
 
 // holds reports whether everything that v says of another's streams is held
 // here.
-func (c *Core) holds(v View) bool {
+func (c *Core) holds(v VectorEntry) bool {
 	p := c.peers[v.Origin]
 	kept := c.aside[v.Origin].at
 	switch {

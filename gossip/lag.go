@@ -1,5 +1,7 @@
 package gossip
 
+import "rescind/gossip/internal/wire"
+
 // Lag is how far one member is behind another, by what its heartbeats say that it holds. It is
 // for people: no promise of the protocol rests on it.
 type Lag struct {
@@ -38,8 +40,8 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 }
 
 // lagIn compares a view of p's stream, which is zero if there is none, with what is known here.
-func (p *peer) lagIn(v View) Lag {
-	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == ageUnknown || v.Age >= aliveWithin}
+func (p *peer) lagIn(v VectorEntry) Lag {
+	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
 	switch {
 	case v.At.Epoch < p.epoch:
 		lag.Records, lag.Earlier, lag.Unheard = p.head, true, true

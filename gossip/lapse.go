@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // believeAfter is how long a wall clock must go evenly before records lapse by
@@ -72,7 +73,7 @@ func (l *lapse) begin(now, wall time.Duration) {
 // sinceEpoch bounds a reading of a wall clock, so that no arithmetic on it can
 // overflow.
 func sinceEpoch(m rescind.Millis) time.Duration {
-	return time.Duration(min(max(m, 0), maxClock)) * time.Millisecond
+	return time.Duration(min(max(m, 0), wire.MaxClock)) * time.Millisecond
 }
 
 // Lapsing returns the time by which records lapse: the wall clock as far as it

@@ -6,41 +6,15 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/internal/recordfmt"
 )
-
-// A release that compares the whole first byte with its versions must refuse every message that
-// has a legacy record.
-func TestLegacyRecordsTravelUnderAnotherVersion(t *testing.T) {
-	records := freshRecords(1, 1)
-	recordfmt.AllToLegacy(records)
-	for _, body := range []Body{
-		&Batch{First: 1, Head: 1, Records: records},
-		&RangeReply{Origin: 1, Epoch: 1, From: 1, Records: records},
-		&StateReply{Done: true, Records: records},
-		&Supply{Records: records},
-		&Compare{Parts: []Part{{Listed: true, Records: records}}},
-	} {
-		wire := Message{From: 1, Epoch: 1, Body: body}.Append(nil)
-		if checkVersion(wire) == nil {
-			t.Errorf("%T has version %d", body, wire[0])
-		}
-		if _, compare := body.(*Compare); compare {
-			continue // its range is not valid
-		}
-		if got, err := Decode(wire); err != nil || !reflect.DeepEqual(got.Append(nil), wire) {
-			t.Errorf("%T: got %+v, %v", body, got, err)
-		}
-	}
-}
 
 func TestFormerOriginIsRetiredByItsSuccessor(t *testing.T) {
 	const self, ownFormer, successor, former, named = 9, 8, 1, 2, 3
 	r := &replayRig{now: time.Hour, wall: rescind.Millis(1_790_000_000_000)}
 	r.Core = New(Config{
 		Origin: self, Former: ownFormer, Epoch: 20, ForgetAfter: time.Hour,
-		Watermarks: map[Origin]Position{ownFormer: {1, 1}, former: {1, 1}, named: {1, 1}},
-		Notes:      map[Origin]Note{named: {Name: "named"}},
+		Watermarks: map[Origin]Position{ownFormer: pos(1, 1), former: pos(1, 1), named: pos(1, 1)},
+		Notes:      map[Origin]StoredPeer{named: {Name: "named"}},
 	}, r.now, r.wall)
 	r.pass(time.Second)
 	if got := r.answers(); !reflect.DeepEqual(got, []Answer{{Origin: ownFormer}}) {
@@ -51,7 +25,7 @@ func TestFormerOriginIsRetiredByItsSuccessor(t *testing.T) {
 	if _, listed := r.listedNow(former); !listed {
 		t.Error("the former origin is retired before its successor counts")
 	}
-	beat.N, beat.Views = 2, []View{{Origin: self, At: Position{Epoch: 20}, Echo: r.heartbeats}}
+	beat.N, beat.Views = 2, []VectorEntry{{Origin: self, At: Position{Epoch: 20}, Echo: r.heartbeats}}
 	r.say(successor, 0, beat)
 	for origin, want := range map[Origin]bool{ownFormer: false, former: false, named: true} {
 		if _, listed := r.listedNow(origin); listed != want {

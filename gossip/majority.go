@@ -5,6 +5,8 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/quorum"
 )
 
 // What follows from what the members of the list have stated: what this node holds, the
@@ -40,9 +42,9 @@ func (c *Core) progressNamed(now time.Duration) {
 // epoch until then, see buildsOn.
 func (c *Core) becomeSure(now time.Duration) {
 	n := c.named
-	checked := n.quorum.set(slices.Collect(maps.Keys(n.checkedBy))...)
+	checked := n.quorum.SetOf(slices.Collect(maps.Keys(n.checkedBy))...)
 	onlyVoter := slices.Equal(n.want.Before, []string{n.self}) && c.growsFromOne(now) // no peer could check this node
-	if n.want.Whole && !n.sure && (onlyVoter || n.quorum.enough(n.quorum.set(n.self)|checked)) {
+	if n.want.Whole && !n.sure && (onlyVoter || n.quorum.IsMajority(n.quorum.SetOf(n.self)|checked)) {
 		n.sure = true
 		n.decided()
 	}
@@ -68,7 +70,7 @@ func (c *Core) proveVector(p *peer) {
 	p.named.echoes = kept
 }
 
-func (c *Core) holdsAll(views []View) bool {
+func (c *Core) holdsAll(views []VectorEntry) bool {
 	for _, v := range views {
 		if v.Origin == c.cfg.Origin {
 			if c.previous.Before(v.Past) || v.Based && v.At.Epoch < c.cfg.Epoch && c.previous.Before(v.At) {
@@ -87,16 +89,16 @@ func (c *Core) holdsAll(views []View) bool {
 }
 
 // voiceOf returns p as a voice in a set that counts, by what it said in r.
-func (c *Core) voiceOf(p *peer, r *Roll, knows func(string) Incarnation, upTo uint64) (v voice, ok bool) {
-	if !r.counts() || !c.named.is(p) || p.name == c.named.self || p.named.list > c.named.want.List+1 ||
+func (c *Core) voiceOf(p *peer, r *MemberConfig, knows func(string) Incarnation, upTo uint64) (v quorum.Vote, ok bool) {
+	if !r.IsVoter() || !c.named.is(p) || p.name == c.named.self || p.named.list > c.named.want.List+1 ||
 		c.named.disagrees(r) {
 		return v, false // of lists that differ by more than one name, majorities need not meet
 	}
-	return voice{p.name, Incarnation{r.Number, p.origin}, knows, upTo}, true
+	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: knows, UpTo: upTo}, true
 }
 
-func (n *named) voice() voice {
-	return voice{name: n.self, is: n.own(), knows: func(name string) Incarnation { return n.want.Known[name] }}
+func (n *named) voice() quorum.Vote {
+	return quorum.Vote{Name: n.self, Is: n.own(), Knows: func(name string) Incarnation { return n.want.Known[name] }}
 }
 
 // bound returns as of when this node holds all that a majority acknowledged: the
@@ -107,17 +109,17 @@ func (c *Core) bound(now time.Duration) (asOf time.Duration, ok bool) {
 	if !n.counts() {
 		return 0, false
 	}
-	var voices []voice
+	var voices []quorum.Vote
 	for _, p := range c.list {
 		if p.named.proof == nil {
 			continue
 		}
 		r := p.named.proof.roll
-		if v, ok := c.voiceOf(p, r, r.known, uint64(p.named.proof.asOf)); ok {
+		if v, ok := c.voiceOf(p, r, r.Known, uint64(p.named.proof.asOf)); ok {
 			voices = append(voices, v)
 		}
 	}
-	upTo, ok := n.quorum.best(n.voice(), voices, n.quorum.enough)
+	upTo, ok := n.quorum.Best(n.voice(), voices, n.quorum.IsMajority)
 	if upTo > math.MaxInt64 {
 		return now, ok // alone
 	}
@@ -134,7 +136,7 @@ func (c *Core) confirmedUpTo() (majority, everywhere uint64) {
 	if !n.counts() {
 		return 0, 0
 	}
-	var voices []voice
+	var voices []quorum.Vote
 	for _, p := range c.list {
 		p := p
 		if p.named.knew == nil || p.named.counted == 0 {
@@ -145,8 +147,8 @@ func (c *Core) confirmedUpTo() (majority, everywhere uint64) {
 			voices = append(voices, v)
 		}
 	}
-	majority, _ = n.quorum.best(n.voice(), voices, n.quorum.enough)
-	everywhere, _ = n.quorum.best(n.voice(), voices, n.quorum.all)
+	majority, _ = n.quorum.Best(n.voice(), voices, n.quorum.IsMajority)
+	everywhere, _ = n.quorum.Best(n.voice(), voices, n.quorum.IsAll)
 	return majority, everywhere
 }
 
@@ -156,13 +158,13 @@ func (n *named) outdatedBy(c *Core) bool {
 	if n.want.Number == 0 {
 		return false
 	}
-	var say members
+	var say quorum.Set
 	for _, p := range c.list {
 		if n.successor(p) != 0 {
-			say |= n.quorum.set(p.name)
+			say |= n.quorum.SetOf(p.name)
 		}
 	}
-	return say != 0 && n.quorum.enough(say)
+	return say != 0 && n.quorum.IsMajority(say)
 }
 
 // changeList ends a change of the list: it is in force when a majority of its members
@@ -171,29 +173,29 @@ func (n *named) outdatedBy(c *Core) bool {
 func (c *Core) changeList(now time.Duration) {
 	n := c.named
 	if !n.want.Caught && n.have.List == n.want.List && n.counts() {
-		told := n.quorum.set(n.self)
+		told := n.quorum.SetOf(n.self)
 		for _, p := range c.list {
-			if p.named.proof != nil && p.named.proof.roll.counts() && p.named.proof.roll.List == n.want.List {
-				told |= n.quorum.set(p.name)
+			if p.named.proof != nil && p.named.proof.roll.IsVoter() && p.named.proof.roll.List == n.want.List {
+				told |= n.quorum.SetOf(p.name)
 			}
 		}
-		before := majorities{names: n.quorum.names, lists: n.quorum.lists[1:]}
-		if before.enough(told) {
+		before := n.quorum.Outgoing()
+		if before.IsMajority(told) {
 			n.want.Caught = true // stored with all that was taken until now
 			n.decided()
 		}
 	}
-	var caught members
+	var caught quorum.Set
 	if n.have.Caught && n.have.List == n.want.List {
-		caught |= n.quorum.set(n.self)
+		caught |= n.quorum.SetOf(n.self)
 	}
 	for _, p := range c.list {
-		if r := p.named.roll; r.counts() && r.List == n.want.List && r.Caught {
-			caught |= n.quorum.set(p.name)
+		if r := p.named.roll; r.IsVoter() && r.List == n.want.List && r.Caught {
+			caught |= n.quorum.SetOf(p.name)
 		}
 	}
-	after := majorities{names: n.quorum.names, lists: n.quorum.lists[:1]}
-	if after.enough(caught) {
+	after := n.quorum.Incoming()
+	if after.IsMajority(caught) {
 		c.setList(now, n.want.List, n.want.Names, nil)
 	}
 }

@@ -122,14 +122,14 @@ func (p *peer) member(now time.Duration) Member {
 
 // namedMembers lists the other names of the list, met or not.
 func (c *Core) namedMembers(now time.Duration) (members []Member) {
-	for _, name := range c.named.quorum.names {
+	for _, name := range c.named.quorum.Names() {
 		if name == c.named.self {
 			continue
 		}
 		m := Member{Name: name}
 		if p := c.memberNamed(name); p != nil {
 			m = p.member(now)
-			m.Counts = p.named.roll.counts() && p.incarnation() == c.named.want.Known[name]
+			m.Counts = p.named.roll.IsVoter() && p.incarnation() == c.named.want.Known[name]
 			m.Known = p.named.proof != nil
 			if m.Known {
 				m.Staleness = now - p.named.proof.asOf
@@ -158,7 +158,7 @@ func (c *Core) namedMembers(now time.Duration) (members []Member) {
 // here, whoever has fallen silent.
 func (c *Core) Staleness(now time.Duration) (asOf time.Duration, known bool) {
 	if c.named != nil {
-		if c.named.quorum.enough(c.named.quorum.set(c.named.self)) && c.named.bounded {
+		if c.named.quorum.IsMajority(c.named.quorum.SetOf(c.named.self)) && c.named.bounded {
 			return now, true // alone
 		}
 		return c.named.bound, c.named.bounded

@@ -10,9 +10,9 @@ import (
 // TestNoMemberIsNameless: of a member that is known from the disk and has not said its
 // name, people are told the origin; of one that is known by hearsay only, nothing.
 func TestNoMemberIsNameless(t *testing.T) {
-	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{2: {5, 3}}}, 0, 0)
+	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{2: pos(5, 3)}}, 0, 0)
 	c.Step(0, Message{
-		From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []View{{Origin: 4, At: Position{7, 1}, Based: true}}},
+		From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{{Origin: 4, At: pos(7, 1), Based: true}}},
 	})
 	names := map[Origin]string{}
 	for _, m := range c.Members(0) {
@@ -31,7 +31,7 @@ func TestRemovedMember(t *testing.T) {
 	const wall = rescind.Millis(1_790_000_000_000)
 	cfg := Config{
 		Origin: 1, Epoch: 9, ForgetAfter: time.Hour,
-		Watermarks: map[Origin]Position{2: {5, 3}}, Notes: map[Origin]Note{2: {Name: "n2", Epoch: 5}},
+		Watermarks: map[Origin]Position{2: pos(5, 3)}, Notes: map[Origin]StoredPeer{2: {Name: "n2", Epoch: 5}},
 	}
 	c, now := New(cfg, 0, wall), time.Minute
 	beat := func(n uint64, sent time.Duration) Message {
@@ -45,17 +45,17 @@ func TestRemovedMember(t *testing.T) {
 	if err := c.Remove(now, "n2"); err != nil {
 		t.Fatal(err)
 	}
-	if v := c.views(now)[1]; v.Age != now || v.Left || v.At != (Position{5, 3}) {
+	if v := c.views(now)[1]; v.Age != now || v.Left || v.At != (pos(5, 3)) {
 		t.Errorf("others are told %+v", v)
 	}
-	c.Found()
+	c.MarkFirstNode()
 	if asOf, known := c.Staleness(now); !known || asOf != now || !c.Counted() {
 		t.Errorf("the last node is complete as of %v (known: %t); it acknowledges: %t", asOf, known, c.Counted())
 	}
 	cfg.Notes = c.Ready(now).Commit.Notes
 	for _, life := range []string{"the same life", "the next life"} {
-		hearsay := View{Origin: 2, At: Position{5, 3}, Based: true, Counts: true, Age: 2 * time.Second}
-		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []View{hearsay}}})
+		hearsay := VectorEntry{Origin: 2, At: pos(5, 3), Based: true, Counts: true, Age: 2 * time.Second}
+		c.Step(now, Message{From: 3, Epoch: 4, Body: &Heartbeat{N: 1, Name: "n3", Views: []VectorEntry{hearsay}}})
 		if c.Step(now, beat(2, time.Second)); listed() {
 			t.Errorf("in %s, hearsay or a replay lists it again", life)
 		}

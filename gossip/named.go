@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/quorum"
 )
 
 // A cluster may name its members. Acknowledgements and the staleness bound then go
@@ -18,7 +20,7 @@ type Membership struct {
 	Bootstrap bool     // this node may found the cluster with a majority, where the others can't be had
 
 	// State is that of the folder's last commit; the zero value: it has none.
-	State RollState
+	State MemberConfigState
 
 	// Holds says that the folder, which has no State, holds something from before
 	// its members were named.
@@ -38,12 +40,12 @@ type named struct {
 	origin    Origin
 	bootstrap bool
 	fresh     ClusterID
-	want      RollState
-	have      RollState
+	want      MemberConfigState
+	have      MemberConfigState
 	dirty     bool          // want is to be stored at once
 	stated    bool          // want.Stated has moved, which may wait
 	statedAt  time.Duration // when it was last stored
-	quorum    majorities    // of want
+	quorum    quorum.Config // of want
 
 	epoch     uint64          // of this life
 	sure      bool            // this folder has come to count in this life, see becomeSure
@@ -77,31 +79,31 @@ type named struct {
 
 // witness is a whole member that has noted the incarnation of this folder.
 type witness struct {
-	voice
-	views     []View // what it held durably by then
-	held      bool   // all of it is held here
-	confirmed bool   // in the second round
+	quorum.Vote
+	views     []VectorEntry // what it held durably by then
+	held      bool          // all of it is held here
+	confirmed bool          // in the second round
 }
 
 // proof is what the last echo of a member showed whose vector is held here: all that
 // it had stored when it sent that is here.
 type proof struct {
 	asOf time.Duration // when the heartbeat that it echoes was sent
-	roll *Roll
+	roll *MemberConfig
 }
 
 // vectorEcho waits until all that its views say is held.
 type vectorEcho struct {
 	sent  time.Duration
-	views []View
-	roll  *Roll
+	views []VectorEntry
+	roll  *MemberConfig
 }
 
 // namedPeer is what a peer is to the named members.
 type namedPeer struct {
-	roll   *Roll        // of its last heartbeat; nil: it names no members
-	proof  *proof       // nil: nothing is proven yet
-	echoes []vectorEcho // that wait, the oldest first
+	roll   *MemberConfig // of its last heartbeat; nil: it names no members
+	proof  *proof        // nil: nothing is proven yet
+	echoes []vectorEcho  // that wait, the oldest first
 
 	// counted is up to where it acknowledged our stream while it was whole, and
 	// knew what it knew of the others by then, or since.
@@ -141,11 +143,11 @@ func newNamed(cfg Config) *named {
 // decided notes that want has changed and is to be stored.
 func (n *named) decided() {
 	n.dirty, n.moved = true, true
-	n.quorum = majoritiesOf(&n.want)
+	n.quorum = quorum.New(n.want.Names, n.want.Before)
 }
 
 // own returns the incarnation of this folder.
-func (n *named) own() Incarnation { return Incarnation{n.want.Number, n.origin} }
+func (n *named) own() Incarnation { return Incarnation{Number: n.want.Number, Origin: n.origin} }
 
 // whole reports whether this folder counts: durably, and not replaced by another.
 func (n *named) whole() bool { return n.have.Whole && n.want.Whole && !n.outdated() }
@@ -165,10 +167,10 @@ func (n *named) unfounded() bool { return n.want.List == 0 }
 // mayFound reports whether this node was told that a majority suffices to found the cluster.
 func (n *named) mayFound() bool { return n.bootstrap || n.accepted }
 
-func (n *named) isMember(name string) bool { return slices.Contains(n.quorum.names, name) }
+func (n *named) isMember(name string) bool { return slices.Contains(n.quorum.Names(), name) }
 
 // roll is what this node tells of the members.
-func (c *Core) roll() *Roll {
+func (c *Core) roll() *MemberConfig {
 	r := c.named.roll()
 	for i := range r.Entries {
 		p := c.memberNamed(r.Entries[i].Name)
@@ -177,13 +179,13 @@ func (c *Core) roll() *Roll {
 	return r
 }
 
-func (n *named) roll() *Roll {
-	r := &Roll{
+func (n *named) roll() *MemberConfig {
+	r := &MemberConfig{
 		Cluster: n.have.Cluster, List: n.have.List, Caught: n.have.Caught,
 		Whole: n.have.Whole && n.want.Whole, Sure: n.entry.Epoch == n.epoch, Before: n.have.Opened,
 		Bootstrap: n.mayFound(), Number: n.have.Number, Vote: n.have.Vote,
 	}
-	names := append(slices.Clone(n.have.Names), without(n.have.Before, n.have.Names)...)
+	names := append(slices.Clone(n.have.Names), quorum.Without(n.have.Before, n.have.Names)...)
 	slices.Sort(names)
 	for _, name := range names {
 		r.Entries = append(r.Entries, Entry{
@@ -239,7 +241,7 @@ func (n *named) settled(now time.Duration) bool {
 }
 
 // write returns what the next commit stores, or nil if nothing has changed.
-func (n *named) write(now time.Duration) *RollState {
+func (n *named) write(now time.Duration) *MemberConfigState {
 	if n == nil || !n.dirty && !n.stated {
 		return nil
 	}
@@ -249,7 +251,7 @@ func (n *named) write(now time.Duration) *RollState {
 }
 
 // stored notes that s is in the folder.
-func (n *named) stored(s *RollState) {
+func (n *named) stored(s *MemberConfigState) {
 	if n != nil && s != nil {
 		n.have, n.moved = *s, true
 	}
@@ -290,13 +292,13 @@ func (n *named) refuse(name, why string) {
 
 // disagrees reports whether another list has the number of ours: two administrators
 // changed it at once; or whether the next one differs by more than one name.
-func (n *named) disagrees(r *Roll) bool {
-	names, _ := r.lists()
+func (n *named) disagrees(r *MemberConfig) bool {
+	names, _ := r.Lists()
 	return r.List == n.want.List && !slices.Equal(names, n.want.Names) ||
-		r.List == n.want.List+1 && checkChange(n.want.Names, names) != nil
+		r.List == n.want.List+1 && quorum.CheckChange(n.want.Names, names) != nil
 }
 
-func (n *named) foreign(r *Roll) bool {
+func (n *named) foreign(r *MemberConfig) bool {
 	return r.Cluster != ClusterID{} && n.want.Cluster != ClusterID{} && r.Cluster != n.want.Cluster
 }
 
@@ -330,10 +332,10 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 	if echoed { // else it may be older than what was stated before this node's start
 		c.compareStated(p, b)
 	}
-	if echoed && r.Whole && r.checked(n.self) {
+	if echoed && r.Whole && r.HasChecked(n.self) {
 		n.checkedBy[p.name] = true
 	}
-	if r.counts() {
+	if r.IsVoter() {
 		p.count(r, 0)
 		if echoed && sent >= n.listAt {
 			p.queueEcho(vectorEcho{sent, b.Views, r})
@@ -348,12 +350,12 @@ func (c *Core) hear(now time.Duration, p *peer, b *Heartbeat, sent time.Duration
 // learnList takes a later list, or that the one before no longer counts. A single member may be
 // in a stranger's hands. So a later list is the one that this node's own setting asks for, or
 // that a majority of the members has; until then those that have the next one go on counting.
-func (c *Core) learnList(now time.Duration, r *Roll) {
+func (c *Core) learnList(now time.Duration, r *MemberConfig) {
 	n := c.named
 	if r == nil || !r.Whole || n.foreign(r) {
 		return
 	}
-	names, before := r.lists()
+	names, before := r.Lists()
 	valid := CheckMembers(names) == nil && len(before) <= MaxMembers && reachable(n.want.List, r.List)
 	switch {
 	case r.List > n.want.List && valid && (n.asksFor(names) || c.haveList(r.List, names)):
@@ -367,20 +369,20 @@ func (c *Core) learnList(now time.Duration, r *Roll) {
 // A node with a new directory knows only its setting, which may hold more names than the list that adds the node. For
 // such a node, a majority of that shorter list is enough.
 func (c *Core) haveList(number uint64, names []string) bool {
-	n, say := c.named, members(0)
+	n, say := c.named, quorum.Set(0)
 	for _, p := range c.list {
 		r := p.named.roll
 		if r == nil || !r.Whole || r.List != number || n.foreign(r) || n.whole() && !n.is(p) {
 			continue
 		}
-		if its, _ := r.lists(); slices.Equal(its, names) {
-			say |= n.quorum.set(p.name)
+		if its, _ := r.Lists(); slices.Equal(its, names) {
+			say |= n.quorum.SetOf(p.name)
 		}
 	}
-	if n.unfounded() && slices.Contains(names, n.self) && len(without(names, n.want.Names)) == 0 {
-		return majorities{n.quorum.names, []members{n.quorum.set(names...)}}.enough(say) || n.accepted && say != 0
+	if n.unfounded() && slices.Contains(names, n.self) && len(quorum.Without(names, n.want.Names)) == 0 {
+		return n.quorum.Only(names).IsMajority(say) || n.accepted && say != 0
 	}
-	return n.quorum.enough(say) || n.accepted && say != 0
+	return n.quorum.IsMajority(say) || n.accepted && say != 0
 }
 
 // reachable reports whether a number of which another tells can follow the one that is known. Nobody can make
@@ -390,7 +392,7 @@ func reachable(known, said uint64) bool {
 }
 
 // adoptIdentity takes the identity that the cluster got from its founder.
-func (n *named) adoptIdentity(r *Roll) {
+func (n *named) adoptIdentity(r *MemberConfig) {
 	if n.want.Cluster == (ClusterID{}) && r.Whole && r.Cluster != (ClusterID{}) && !n.unfounded() {
 		n.want.Cluster = r.Cluster
 		n.decided()
@@ -405,7 +407,7 @@ func (n *named) is(p *peer) bool { return n != nil && n.want.Known[p.name].Origi
 // it is not, since a process does not go back: it costs a round of witnesses, of whom none would
 // be left if one member could say so of all. That another folder took the name must be said by a majority.
 func (n *named) learnOwn(p *peer) {
-	known := p.named.roll.known(n.self)
+	known := p.named.roll.Known(n.self)
 	if !p.named.roll.Whole || !n.own().Before(known) || n.want.Number == 0 || n.checkedBy[p.name] ||
 		!reachable(n.want.Number, known.Number) {
 		return
@@ -426,7 +428,8 @@ func (c *Core) compareStated(p *peer, b *Heartbeat) {
 		return
 	}
 	before, now := n.want.Stated[p.name], make(map[Origin]Position, len(b.Views))
-	back := len(before) > 0 && (is.Before(known) || !p.named.roll.Whole || b.Previous.before(before[p.origin], p.epoch))
+	back := len(before) > 0 &&
+		(is.Before(known) || !p.named.roll.Whole || baseLacks(b.Previous, before[p.origin], p.epoch))
 	same := len(before) == len(b.Views)
 	for _, v := range b.Views {
 		at := v.At
@@ -441,8 +444,8 @@ func (c *Core) compareStated(p *peer, b *Heartbeat) {
 		now[v.Origin] = at
 	}
 	for o, at := range before {
-		i := slices.IndexFunc(b.Views, func(v View) bool { return v.Origin == o })
-		back = back || at != Position{} && (i < 0 || !b.Views[i].states(at))
+		i := slices.IndexFunc(b.Views, func(v VectorEntry) bool { return v.Origin == o })
+		back = back || at != Position{} && (i < 0 || !entryStates(b.Views[i], at))
 	}
 	switch {
 	case back:
@@ -459,7 +462,7 @@ func (c *Core) compareStated(p *peer, b *Heartbeat) {
 
 // asOpened lowers views to what the folder held when it was opened, until others have checked it. One that went
 // back might else catch up with all that its checker remembers, and so hide that it lacks more.
-func (c *Core) asOpened(views []View) {
+func (c *Core) asOpened(views []VectorEntry) {
 	if c.named == nil || !c.named.want.Whole || c.named.sure {
 		return
 	}
@@ -474,12 +477,12 @@ func (c *Core) asOpened(views []View) {
 	}
 }
 
-// before reports whether an epoch that builds on p lacks what was held at at.
-func (p Position) before(at Position, epoch uint64) bool { return at.Epoch < epoch && p.Before(at) }
+// baseLacks reports whether an epoch that builds on p lacks what was held at at.
+func baseLacks(p, at Position, epoch uint64) bool { return at.Epoch < epoch && p.Before(at) }
 
-// states reports whether v says that all up to at is held. A base that was thought
+// entryStates reports whether v says that all up to at is held. A base that was thought
 // complete and is not takes nothing back of what is held.
-func (v View) states(at Position) bool {
+func entryStates(v VectorEntry, at Position) bool {
 	switch {
 	case at == Position{} || !v.Past.Before(at):
 		return true
@@ -494,7 +497,7 @@ func (p *peer) incarnation() Incarnation {
 	if p.named.roll == nil {
 		return Incarnation{}
 	}
-	return Incarnation{p.named.roll.Number, p.origin}
+	return Incarnation{Number: p.named.roll.Number, Origin: p.origin}
 }
 
 // queueEcho keeps the oldest echoes that wait, or a busy cluster would never prove
@@ -507,7 +510,7 @@ func (p *peer) queueEcho(e vectorEcho) {
 }
 
 // count takes p's acknowledgement of our stream up to seq, sent while it was whole.
-func (p *peer) count(r *Roll, seq uint64) {
+func (p *peer) count(r *MemberConfig, seq uint64) {
 	if p.named.knew == nil {
 		p.named.knew = map[string]Incarnation{}
 	}

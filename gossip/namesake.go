@@ -61,7 +61,7 @@ func (n *named) successor(p *peer) Origin {
 	if r == nil || !r.Whole || p.name == n.self || !n.is(p) {
 		return 0
 	}
-	if known := r.known(n.self); known.Origin != n.origin && n.own().Before(known) {
+	if known := r.Known(n.self); known.Origin != n.origin && n.own().Before(known) {
 		return known.Origin
 	}
 	return 0

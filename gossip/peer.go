@@ -2,11 +2,11 @@ package gossip
 
 import (
 	"cmp"
-	"crypto/cipher"
 	"slices"
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/identity"
 	"rescind/internal/recordfmt"
 )
@@ -33,15 +33,15 @@ type peer struct {
 	acknowledged Position // up to where its origin has been told, in this epoch
 	owes         uint64   // the epoch in which its base turned out to be too little, until a transfer mends that; 0: none
 
-	heartbeatN uint64          // number of its last heartbeat
-	met        bool            // a heartbeat of its has come since this node started, in whichever epoch
-	heardAt    time.Duration   // when that heartbeat came, here or at who tells of it
-	left       bool            // in this epoch
-	removed    bool            // by an administrator of this node, see Remove
-	copiedAt   time.Duration   // when it last said that another process has its folder; 0: never
-	greet      bool            // owed a heartbeat, so that each proves itself to the other in one round trip
-	acked      uint64          // our records that it has committed
-	views      map[Origin]View // what it holds of others, as far as it has told
+	heartbeatN uint64                 // number of its last heartbeat
+	met        bool                   // a heartbeat of its has come since this node started, in whichever epoch
+	heardAt    time.Duration          // when that heartbeat came, here or at who tells of it
+	left       bool                   // in this epoch
+	removed    bool                   // by an administrator of this node, see Remove
+	copiedAt   time.Duration          // when it last said that another process has its folder; 0: never
+	greet      bool                   // owed a heartbeat, so that each proves itself to the other in one round trip
+	acked      uint64                 // our records that it has committed
+	views      map[Origin]VectorEntry // what it holds of others, as far as it has told
 
 	// told is how much of the circle of origins its latest heartbeats have spoken of
 	// without a gap, up to toldUpTo; toldAll, whether it was once the whole.
@@ -57,8 +57,8 @@ type peer struct {
 
 	endedAt time.Duration // since when all that it had is here, and it has left; 0: it has not ended
 	guide   guide
-	noted   Note // what is stored of it
-	loaded  bool // its entry is of an earlier life
+	noted   StoredPeer // what is stored of it
+	loaded  bool       // its entry is of an earlier life
 
 	fromDisk bool // known from an earlier life only: nobody has said when it was heard
 	logged   bool // in this epoch it writes its records into the shared log, see Vouch
@@ -81,7 +81,7 @@ type peer struct {
 	said       *Message                  // its last heartbeat, to be handed on
 	leave      *Message                  // likewise, its word that it left
 	public     [identity.PublicSize]byte // the key that origin is the hash of; zero: not known
-	codes      cipher.Block              // makes the codes of messages between it and this node; nil: none has been needed
+	codes      *wire.MACKey              // makes the codes of messages between it and this node; nil: none has been needed
 	leaveAt    time.Duration             // when that was last handed on
 	detours    map[Origin]*detour        // of the members whose latest heartbeat it lacks, or has from this node
 	by         Origin                    // who has told of it, before it spoke
@@ -113,7 +113,7 @@ type echo struct {
 	sent time.Duration
 }
 
-func (p *peer) at() Position { return Position{p.epoch, p.received} }
+func (p *peer) at() Position { return Position{Epoch: p.epoch, Seq: p.received} }
 
 func (p *peer) alive(now time.Duration) bool { return !p.left && now-p.heardAt < aliveWithin }
 
@@ -173,7 +173,7 @@ func (p *peer) settle() {
 }
 
 // learn notes that what v says of p's streams is held here as well.
-func (c *Core) learn(now time.Duration, p *peer, v View) {
+func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
 	if p.speaking(now) && v.At.Epoch > p.epoch {
 		return // only its own word begins an epoch
 	}

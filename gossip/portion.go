@@ -3,6 +3,7 @@ package gossip
 import (
 	"cmp"
 
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -12,7 +13,7 @@ const (
 	// datagram, which every path carries.
 	minPortion = 16
 	// statePortion is asked for at first: 512 KiB. Each part costs a round trip, and over memberlist a connection.
-	statePortion = maxRecords
+	statePortion = wire.MaxRecords
 	// largePart is from how many records on a part is taken for one of a large transfer.
 	largePart = 1024
 )
@@ -68,7 +69,7 @@ func (p *portion) part() int {
 // heed notes how many records the member asked for: the path back may be as narrow.
 func (p *portion) heed(most uint64) {
 	if most > 0 {
-		p.told = int(min(most, maxRecords))
+		p.told = int(min(most, wire.MaxRecords))
 	}
 }
 
@@ -89,7 +90,7 @@ func (p *portion) shrink(asked int) {
 func (p *portion) grow(asked int) {
 	p.failures, p.proved = 0, max(p.proved, asked)
 	p.answers++
-	if p.records > 0 && p.records < maxRecords && p.answers >= p.patience {
+	if p.records > 0 && p.records < wire.MaxRecords && p.answers >= p.patience {
 		p.records, p.answers = 2*p.records, 0
 	}
 }
@@ -110,7 +111,7 @@ func (c *Core) SetLimit(to Origin, records int) {
 // batchMost is how many records a batch to everybody holds at the most.
 func (c *Core) batchMost() int {
 	if c.limit > 0 {
-		codes := min(len(c.list), maxCodes) * codeSize
+		codes := min(len(c.list), wire.MaxBatchMACs) * wire.BatchMACSize
 		return max(1, min(maxBatch, c.limit-(codes+recordfmt.Size-1)/recordfmt.Size))
 	}
 	return maxBatch

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Held is how far the streams of one origin are held here, in memory: what
+// StreamProgress is how far the streams of one origin are held here, in memory: what
 // checks know, durable or not.
-type Held struct {
+type StreamProgress struct {
 	Origin Origin
 	At     Position // its epoch as far as known, and the watermark in it
 	Based  bool     // what it held before that epoch is held, too
@@ -16,7 +16,7 @@ type Held struct {
 }
 
 // Covers reports whether all of the origin's streams up to p is held.
-func (h Held) Covers(p Position) bool {
+func (h StreamProgress) Covers(p Position) bool {
 	switch {
 	case p.Epoch > h.At.Epoch:
 		return false
@@ -29,28 +29,30 @@ func (h Held) Covers(p Position) bool {
 
 // Says reports whether the version vector has p: all up to p was held, by what the
 // origin had said then. Unlike Covers it never goes back, see W2.
-func (h Held) Says(p Position) bool { return !h.Entry.Before(p) }
+func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
 
 // Held lists what is held of every origin, this node included, by origin. It
 // counts what Step has taken, so the caller first does what Ready orders.
-func (c *Core) Held() []Held {
-	held := make([]Held, 0, len(c.list)+1)
+func (c *Core) Held() []StreamProgress {
+	held := make([]StreamProgress, 0, len(c.list)+1)
 	for _, p := range c.list {
-		held = append(held, Held{
+		held = append(held, StreamProgress{
 			Origin: p.origin, At: p.at(), Based: p.based, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
 		})
 	}
 	for _, d := range c.departed {
-		held = append(held, Held{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
+		held = append(held, StreamProgress{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
 	}
 	if len(c.departed) > 0 {
-		slices.SortFunc(held, func(h, g Held) int { return cmp.Compare(h.Origin, g.Origin) })
+		slices.SortFunc(held, func(h, g StreamProgress) int { return cmp.Compare(h.Origin, g.Origin) })
 	}
-	own := Held{
-		Origin: c.cfg.Origin, At: Position{c.cfg.Epoch, c.own.received}, Based: true, Past: c.previous,
-		Entry: Position{c.cfg.Epoch, c.own.received},
+	own := StreamProgress{
+		Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.own.received}, Based: true, Past: c.previous,
+		Entry: Position{Epoch: c.cfg.Epoch, Seq: c.own.received},
 	}
-	at, _ := slices.BinarySearchFunc(held, own.Origin, func(h Held, o Origin) int { return cmp.Compare(h.Origin, o) })
+	at, _ := slices.BinarySearchFunc(held, own.Origin, func(h StreamProgress, o Origin) int {
+		return cmp.Compare(h.Origin, o)
+	})
 	return slices.Insert(held, at, own)
 }
 

@@ -36,11 +36,11 @@ func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) {
 	if n.counts() {
 		q.Reached++
 	}
-	for _, name := range n.quorum.names {
+	for _, name := range n.quorum.Names() {
 		if name == n.self {
 			continue
 		}
-		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.counts() && !n.estranged(p) {
+		if p := c.memberNamed(name); p != nil && p.alive(now) && p.named.heard && p.named.roll.IsVoter() && !n.estranged(p) {
 			q.Reached++
 		} else {
 			q.Missing = append(q.Missing, name)
@@ -56,7 +56,7 @@ func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) {
 func (c *Core) changeNote(now time.Duration) string {
 	n := c.named
 	var absent []string
-	for _, name := range n.quorum.names {
+	for _, name := range n.quorum.Names() {
 		if p := c.memberNamed(name); name != n.self && (p == nil || !p.alive(now)) {
 			absent = append(absent, name)
 		}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // Ready is what the caller has to do, in the order that the package comment
@@ -35,14 +36,14 @@ type Commit struct {
 	Records    []rescind.Record
 	Own        uint64 // the highest of our numbers contained in this and earlier commits
 	Watermarks map[Origin]Position
-	Notes      map[Origin]Note // to replace the stored ones
-	Forget     []Origin        // their watermarks and notes are dropped
+	Notes      map[Origin]StoredPeer // to replace the stored ones
+	Forget     []Origin              // their watermarks and notes are dropped
 
 	// Complete says that with this commit the folder holds all that there was when
 	// this node became ready: see Config.Complete.
 	Complete bool
-	Roll     *RollState // to replace the stored one; nil: it stays
-	Founder  Origin     // likewise, the identity of the cluster; 0: it stays
+	Roll     *MemberConfigState // to replace the stored one; nil: it stays
+	Founder  Origin             // likewise, the identity of the cluster; 0: it stays
 
 	// Deprecated: Use Watermarks, which is the same map.
 	Frontiers map[Origin]Position
@@ -61,7 +62,7 @@ type Scan struct {
 	Most   int // about how many records the answer is to hold
 
 	to    Origin
-	views []View // taken before the scan, see StateReply
+	views []VectorEntry // taken before the scan, see StateReply
 }
 
 // Ready returns what there is to do and forgets all but the commit, of which
@@ -76,7 +77,7 @@ func (c *Core) Ready(now time.Duration) Ready {
 			continue // another's, handed on
 		}
 		m.Clock, m.Older = max(c.wallAt(now), 1), c.writesOlder(now, c.send[i].To)
-		if isSigned(m.Body) && !c.cfg.Key.IsZero() {
+		if wire.IsSigned(m.Body) && !c.cfg.Key.IsZero() {
 			m.Sign(c.cfg.Key)
 		}
 	}

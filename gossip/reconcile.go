@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -11,7 +12,6 @@ import (
 const (
 	fanOut    = 16   // parts that a range is divided into
 	leafSize  = 32   // records that are listed rather than divided
-	maxParts  = 256  // in a step
 	maxListed = 2048 // records in a step
 )
 
@@ -41,13 +41,13 @@ type Outcome struct {
 
 // Against takes the step: it holds what the member said against the set. The
 // first step of a round tells the sum of all that no node sweeps within
-// CompareSpan, from a bucket on that ranges.FirstUnswept yields, or from where the pass has come to. It reads the
+// CompareSpan, from a bucket on that recordfmt.FirstUnswept yields, or from where the pass has come to. It reads the
 // set and nothing else, so it may run on any goroutine while the core goes on.
 //
 // Parts are answered in order. Those for which the answer has no room become one range with one sum, which
 // the next step divides again. So no difference is dropped, and all before the first part of a step is done.
 func (c Comparison) Against(set RangeSet, from recordfmt.Bucket) Outcome {
-	o := Outcome{most: cmp.Or(c.most, maxRecords), fetches: c.fetches}
+	o := Outcome{most: cmp.Or(c.most, wire.MaxRecords), fetches: c.fetches}
 	if c.parts == nil {
 		if c.whole {
 			from-- // it holds records that are needed, beside those that may be gone
@@ -78,7 +78,7 @@ func summed(set RangeSet, g recordfmt.Range) Part {
 }
 
 // room is how many parts the reply may hold: at least two halves and the rest.
-func (o *Outcome) room() int { return max(3, min(maxParts, o.most)) }
+func (o *Outcome) room() int { return max(3, min(wire.MaxParts, o.most)) }
 
 // add appends the answer to one part, and reports whether it had room. Unless that part is the last, a place
 // stays free for the rest.

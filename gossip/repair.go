@@ -3,6 +3,8 @@ package gossip
 import (
 	"cmp"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
 // slowAttempts requests for a range take 1.5 s. Until then the answer may just be slow, and a smaller
@@ -31,7 +33,7 @@ func (c *Core) repair(now time.Duration) {
 		}
 		r.last = c.holder(now, p, from, r.attempts)
 		if holder := c.peers[r.last]; holder != nil {
-			n := holder.portion.size(int(min(to-from+1, maxRecords)))
+			n := holder.portion.size(int(min(to-from+1, wire.MaxRecords)))
 			if r.attempts > 0 {
 				n = int(min(uint64(n), p.unseen(from))) // the path may carry no more than the first hole
 			}
@@ -105,7 +107,7 @@ func (c *Core) stepRangeRequest(now time.Duration, p *peer, req *RangeRequest) {
 	if s.epoch != req.Epoch || req.From > s.received {
 		return
 	}
-	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.portion.answer(maxRecords))-1))
+	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.portion.answer(wire.MaxRecords))-1))
 	c.answer(p.origin, &RangeReply{
 		Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: !ok, Records: records,
 	}, len(records))

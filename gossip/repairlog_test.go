@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 	"rescind/internal/recordfmt"
 )
 
@@ -35,7 +36,7 @@ func TestRepairLogModel(t *testing.T) {
 			}
 			if len(want) > 0 {
 				i := rng.IntN(len(want))
-				n := 1 + rng.IntN(min(len(want)-i, maxRecords))
+				n := 1 + rng.IntN(min(len(want)-i, wire.MaxRecords))
 				if !slices.Equal(l.from(i, n), want[i:i+n]) {
 					t.Fatalf("seed %d: other records from %d", seed, i)
 				}

@@ -24,7 +24,7 @@ func TestReplayOfAnEarlierEpoch(t *testing.T) {
 	c.Ready(time.Second)
 	c.Ready(2 * time.Second)
 	c.Advance()
-	c.Step(2, Message{From: 2, Epoch: 6, Body: &Heartbeat{N: 1, Previous: Position{5, 4096}}})
+	c.Step(2, Message{From: 2, Epoch: 6, Body: &Heartbeat{N: 1, Previous: pos(5, 4096)}})
 	c.Ready(3 * time.Second)
 	c.Advance()
 	for range 40 {
@@ -39,8 +39,8 @@ func TestReplayOfAnEarlierEpoch(t *testing.T) {
 // epoch is of no use, and harms nobody. It ended the process once.
 func TestHeartbeatThatContradictsItself(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
-	c.Step(1, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1, Views: []View{
-		{Origin: 2, At: Position{9, 3}, Based: true}, {Origin: 3, At: Position{1, 1}, Based: true},
+	c.Step(1, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
+		{Origin: 2, At: pos(9, 3), Based: true}, {Origin: 3, At: pos(1, 1), Based: true},
 	}}})
 	if p := c.peers[2]; p.epoch != 5 || len(p.views) != 1 {
 		t.Errorf("the sender is in epoch %d, and tells of %d members", p.epoch, len(p.views))

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"rescind/gossip/internal/quorum"
 )
 
 // The setting cluster.members is a goal. Members move the list towards it one name at a time, and each step takes
@@ -47,7 +49,7 @@ func (n *named) configure(names []string) {
 // is removed. They are added in ascending and removed in descending order, which is how a StatefulSet numbers its
 // pods. No list has two names, so a single member can only grow to exactly three, and no list shrinks to one.
 func nextList(from, goal []string) []string {
-	added, removed := without(goal, from), without(from, goal)
+	added, removed := quorum.Without(goal, from), quorum.Without(from, goal)
 	switch {
 	case len(goal) == 1, len(added)+len(removed) == 0:
 		return nil
@@ -59,7 +61,7 @@ func nextList(from, goal []string) []string {
 	case len(added) > 0 && len(from) < MaxMembers:
 		return slices.Sorted(slices.Values(append(slices.Clone(from), added[0])))
 	}
-	return without(from, removed[len(removed)-1:])
+	return quorum.Without(from, removed[len(removed)-1:])
 }
 
 // asksFor reports whether names is this node's setting, or a step on the way there.
@@ -96,7 +98,7 @@ func (c *Core) canGrowTo(now time.Duration, next []string) bool {
 		return true
 	}
 	if len(n.want.Names) == 1 {
-		return !slices.ContainsFunc(without(next, n.want.Names), func(name string) bool {
+		return !slices.ContainsFunc(quorum.Without(next, n.want.Names), func(name string) bool {
 			at, heard := n.candidates[name]
 			return !heard || now-at >= aliveWithin
 		})
@@ -136,7 +138,7 @@ func (c *Core) growsFromOne(now time.Duration) bool {
 	if len(n.want.Before) != 1 {
 		return false
 	}
-	for _, name := range without(n.want.Names, []string{n.want.Before[0], n.self}) {
+	for _, name := range quorum.Without(n.want.Names, []string{n.want.Before[0], n.self}) {
 		p := c.memberNamed(name)
 		if p == nil || !p.alive(now) || !p.named.heard || p.named.roll.Whole {
 			return false
@@ -149,11 +151,11 @@ func (c *Core) growsFromOne(now time.Duration) bool {
 // the only witness that this node needs (I4). In a list of three, no directory becomes a voter without the first member
 // as a witness. If the first member knows no earlier directory under this node's name, then no such directory has
 // acknowledged a record.
-func (c *Core) firstSuffices(now time.Duration, set members) bool {
+func (c *Core) firstSuffices(now time.Duration, set quorum.Set) bool {
 	n := c.named
 	known := n.want.Known[n.self]
-	isFirstDirectory := known == Incarnation{} || known == Incarnation{1, n.origin}
-	return isFirstDirectory && c.growsFromOne(now) && set&n.quorum.set(n.want.Before...) != 0
+	isFirstDirectory := known == Incarnation{} || known == Incarnation{Number: 1, Origin: n.origin}
+	return isFirstDirectory && c.growsFromOne(now) && set&n.quorum.SetOf(n.want.Before...) != 0
 }
 
 // learnOutgrown makes a single member stop counting if p, which its setting names, has a later list of the same

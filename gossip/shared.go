@@ -37,7 +37,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 			}
 		}
 		at := positions[o]
-		c.learn(now, p, View{Origin: o, At: at, Based: true})
+		c.learn(now, p, VectorEntry{Origin: o, At: at, Based: true})
 		if p.epoch != at.Epoch {
 			continue // an origin of a data folder that has been opened again
 		}

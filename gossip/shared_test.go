@@ -12,8 +12,8 @@ import (
 // as ever.
 func TestVouch(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
-	c.Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: {5, 3}, 2: {20, 9}})
-	if h := heldOf(t, c, 1); !h.Covers(Position{5, 3}) || h.Covers(Position{5, 4}) {
+	c.Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
+	if h := heldOf(t, c, 1); !h.Covers(pos(5, 3)) || h.Covers(pos(5, 4)) {
 		t.Errorf("held after the log was read: %+v", h)
 	}
 	if len(c.Members(time.Second)) != 0 {
@@ -35,13 +35,13 @@ func TestVouch(t *testing.T) {
 			acked = a.At
 		}
 	}
-	if acked != (Position{5, 5}) {
+	if acked != (pos(5, 5)) {
 		t.Errorf("acknowledged up to %v", acked)
 	}
 	if asOf, known := c.Staleness(now); !known || asOf != 900*time.Millisecond {
 		t.Errorf("staleness as of %v, %v; the log was read as of 900ms", asOf, known)
 	}
-	c.Vouch(now, now-time.Second, map[Origin]Position{1: {5, 5}})
+	c.Vouch(now, now-time.Second, map[Origin]Position{1: pos(5, 5)})
 	if asOf, known := c.Staleness(now); !known || asOf != now-time.Second {
 		t.Errorf("staleness as of %v, %v; the log was read a second ago", asOf, known)
 	}
@@ -53,7 +53,7 @@ func TestVouch(t *testing.T) {
 		t.Errorf("commit %+v before others were gathered", r.Commit)
 	}
 	r = c.Ready(now + 2*gather)
-	if r.Commit == nil || len(r.Commit.Records) != 1 || r.Commit.Watermarks[3] != (Position{7, 1}) ||
+	if r.Commit == nil || len(r.Commit.Records) != 1 || r.Commit.Watermarks[3] != (pos(7, 1)) ||
 		len(r.Commit.Watermarks) != 1 {
 		t.Errorf("a record of a member with a disk: commit %+v", r.Commit)
 	}
@@ -62,7 +62,7 @@ func TestVouch(t *testing.T) {
 	// In a later epoch, of a data folder, it is a member like any other.
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1}})
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
-	c.Vouch(now, now, map[Origin]Position{1: {5, 9}})
+	c.Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
 	c.Ready(now)
 	if r := c.Ready(now + gather); r.Commit == nil || len(r.Commit.Records) != 1 {
 		t.Errorf("a record of a later epoch: commit %+v", r.Commit)
@@ -77,7 +77,7 @@ func TestVouchFillsGaps(t *testing.T) {
 	if m := c.Members(0); len(m) != 1 || m[0].Behind != 9 {
 		t.Fatalf("members %+v", m)
 	}
-	c.Vouch(0, 0, map[Origin]Position{1: {5, 7}})
+	c.Vouch(0, 0, map[Origin]Position{1: pos(5, 7)})
 	if m := c.Members(0); m[0].Behind != 0 {
 		t.Errorf("members %+v", m)
 	}
@@ -89,7 +89,7 @@ func TestVouchForMany(t *testing.T) {
 	c := New(Config{Origin: 2000, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	dead := map[Origin]Position{}
 	for o := range Origin(300) {
-		dead[o+1] = Position{uint64(o) + 1, 1}
+		dead[o+1] = pos(uint64(o)+1, 1)
 	}
 	forgotten := 0
 	for now := time.Duration(0); now < time.Minute; now += time.Second {

@@ -26,8 +26,8 @@ const (
 // Ready reports whether a node in that state answers checks.
 func (s State) Ready() bool { return s >= StateOwnDisk }
 
-// Surroundings is what the caller of Standing knows and messages don't tell.
-type Surroundings struct {
+// ReadinessInput is what the caller of Standing knows and messages don't tell.
+type ReadinessInput struct {
 	Waited    bool // the time to look for members is over
 	Nobody    bool // every transport works, and can say that nobody else is there
 	Foreign   bool // somebody is there whose key does not fit: that is not nobody
@@ -39,7 +39,7 @@ type Surroundings struct {
 // in this life, or a transfer begun, no time-out makes it ready; nor does one where
 // somebody is there with another key. A node whose folder was never complete, and
 // so may lack anything, is ready without a member only where it is the first.
-func (c *Core) Standing(now time.Duration, s Surroundings) State {
+func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 	switch {
 	case c.Synced():
 		return StateSynced
@@ -75,9 +75,9 @@ func (c *Core) hasMet(now time.Duration) bool {
 // Met reports whether this node has heard another member since it was started.
 func (c *Core) Met() bool { return c.met }
 
-// Found says that this node is the first: what it holds is all that there is, and
+// MarkFirstNode says that this node is the first: what it holds is all that there is, and
 // who comes may catch up with it. The next commit notes that in the folder.
-func (c *Core) Found() { c.founded, c.complete = true, true }
+func (c *Core) MarkFirstNode() { c.founded, c.complete = true, true }
 
 // isFull reports whether a member has lately said that it has no room for us.
 func (c *Core) isFull(now time.Duration) bool { return c.fullAt != 0 && now-c.fullAt < fullFor }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // pull is a transfer of the state that is under way. A cursor means the same to
@@ -13,7 +14,7 @@ import (
 type pull struct {
 	donor    Origin
 	cursor   rescind.Digest
-	views    map[Origin]View
+	views    map[Origin]VectorEntry
 	deadline time.Duration
 	tries    int  // how often this part has been asked for
 	paused   bool // until the disk has caught up
@@ -148,8 +149,9 @@ func (c *Core) donor(now time.Duration, except map[Origin]bool) Origin {
 func (d *peer) wouldHelp(p *peer) bool {
 	v, ok := d.views[p.origin]
 	if d == p {
-		based := d.named.roll == nil || d.named.roll.counts()
-		v, ok = View{At: Position{p.epoch, p.head}, Based: based}, true // nobody knows more of its own streams
+		based := d.named.roll == nil || d.named.roll.IsVoter()
+		// Nobody knows more about its own streams than the source.
+		v, ok = VectorEntry{At: Position{Epoch: p.epoch, Seq: p.head}, Based: based}, true
 	}
 	switch {
 	case !ok:
@@ -213,8 +215,8 @@ func (c *Core) makeRoomAhead() {
 
 // lower takes the minimum of the watermarks noted so far and those of another
 // part; a stream that either does not know drops out.
-func (u *pull) lower(views []View) {
-	next := make(map[Origin]View, len(views))
+func (u *pull) lower(views []VectorEntry) {
+	next := make(map[Origin]VectorEntry, len(views))
 	for _, v := range views {
 		if u.views != nil {
 			before, ok := u.views[v.Origin]
@@ -229,7 +231,7 @@ func (u *pull) lower(views []View) {
 }
 
 // lesser returns what both views vouch for.
-func lesser(a, b View) View {
+func lesser(a, b VectorEntry) VectorEntry {
 	if b.At.Before(a.At) {
 		a, b = b, a
 	}
@@ -259,7 +261,7 @@ func earlier(p, q Position) Position {
 // Scanned answers s with the records found and where to go on.
 func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, done bool) {
 	// more would need digests that nobody's hash makes; a comparison brings the rest
-	records = records[:min(len(records), maxRecords)]
+	records = records[:min(len(records), wire.MaxRecords)]
 	if p := c.peers[s.to]; p != nil {
 		p.gavePart = len(records)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"rescind"
+	"rescind/gossip/internal/wire"
 )
 
 // Bounds of what a node remembers of one stream.
@@ -184,7 +185,7 @@ func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 	if from < first || from > to {
 		return nil, false
 	}
-	to = min(to, s.received, from+maxRecords-1)
+	to = min(to, s.received, from+wire.MaxRecords-1)
 	if from > to {
 		return nil, true
 	}

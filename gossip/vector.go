@@ -38,7 +38,8 @@ func (c *Core) moved() (entries map[Origin]Position, awaited bool) {
 		// A whole folder without it passes for an older version's, and is believed about its last epoch.
 		entries[c.cfg.Origin] = n.entry
 	}
-	if own := (Position{c.cfg.Epoch, c.own.received}); c.named != nil && c.named.sure && c.named.entry.Before(own) {
+	own := Position{Epoch: c.cfg.Epoch, Seq: c.own.received}
+	if c.named != nil && c.named.sure && c.named.entry.Before(own) {
 		entries[c.cfg.Origin] = own
 	}
 	return entries, awaited
@@ -86,13 +87,13 @@ func (c *Core) stored(entries map[Origin]Position) {
 func (p *peer) durableView() (at, past Position, based bool) {
 	switch {
 	case p.logged:
-		return Position{p.epoch, p.durable}, p.past, p.based
+		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, p.based
 	case p.based && p.committed.Epoch == p.epoch:
 		return p.committed, p.past, true
 	case p.committed.Epoch < p.epoch:
-		return Position{p.epoch, p.durable}, p.committed, false
+		return Position{Epoch: p.epoch, Seq: p.durable}, p.committed, false
 	default: // its base was too little, see stepHeartbeat
-		return Position{p.epoch, p.durable}, p.past, false
+		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, false
 	}
 }
 

@@ -36,7 +36,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	rec := []rescind.Record{
 		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 	}
-	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: Position{4, 9}}})
+	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: pos(4, 9)}})
 	c.peers[1].admitted = true // as if it had echoed us
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: rec}})
 	commit, after := committed(c, time.Second)
@@ -47,16 +47,16 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 		t.Errorf("acknowledged %v of an epoch without a base", at)
 	}
 	for _, v := range c.views(time.Second) {
-		if v.Origin == 1 && (v.Based || v.At != Position{5, 1}) {
+		if v.Origin == 1 && (v.Based || v.At != pos(5, 1)) {
 			t.Errorf("tells %+v", v)
 		}
 	}
-	c.learn(time.Second, c.peers[1], View{Origin: 1, At: Position{4, 9}, Based: true})
+	c.learn(time.Second, c.peers[1], VectorEntry{Origin: 1, At: pos(4, 9), Based: true})
 	commit, after = committed(c, time.Second)
-	if commit == nil || commit.Watermarks[1] != (Position{5, 1}) {
+	if commit == nil || commit.Watermarks[1] != (pos(5, 1)) {
 		t.Fatalf("with the base: commit %+v", commit)
 	}
-	if at := acksIn(after, 1); at != (Position{5, 1}) {
+	if at := acksIn(after, 1); at != (pos(5, 1)) {
 		t.Errorf("with the base: acknowledged %v", at)
 	}
 }
@@ -71,21 +71,21 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		c.peers[1].admitted = true
 		c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 3, Records: make([]rescind.Record, 3)}})
 		_, after := committed(c, time.Second)
-		if at := acksIn(after, 1); at != (Position{5, 3}) {
+		if at := acksIn(after, 1); at != (pos(5, 3)) {
 			t.Fatalf("acknowledged %v", at)
 		}
 		// it was rolled back, and has its past again
-		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: Position{4, 7}}})
+		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: pos(4, 7)}})
 		if restart {
-			cfg.Epoch, cfg.Watermarks = 21, map[Origin]Position{1: {5, 3}}
+			cfg.Epoch, cfg.Watermarks = 21, map[Origin]Position{1: pos(5, 3)}
 			c = New(cfg, time.Second, 0)
 		}
-		c.Step(time.Second, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1, Previous: Position{5, 3}}})
-		if h := heldOf(t, c, 1); !h.Says(Position{5, 3}) {
+		c.Step(time.Second, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1, Previous: pos(5, 3)}})
+		if h := heldOf(t, c, 1); !h.Says(pos(5, 3)) {
 			t.Errorf("restart %v: says %+v", restart, h)
 		}
 		commit, _ := committed(c, 5*time.Second)
-		if commit != nil && commit.Watermarks[1] != (Position{}) && commit.Watermarks[1].Before(Position{5, 3}) {
+		if commit != nil && commit.Watermarks[1] != (Position{}) && commit.Watermarks[1].Before(pos(5, 3)) {
 			t.Errorf("restart %v: stores %v", restart, commit.Watermarks[1])
 		}
 	}

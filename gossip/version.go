@@ -1,69 +1,19 @@
 package gossip
 
 import (
-	"errors"
-	"fmt"
-	"math"
-	"slices"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
-
-// A node speaks two versions of the protocol, so that a cluster can be upgraded and
-// downgraded one node at a time. Each heartbeat states the newest version of its sender. A node
-// writes its own newest version, except to a member that has stated the one before, and to
-// all while it hears such a member. So the newer node always gives way, and does so with the
-// first heartbeat of the older one.
-//
-// To change the form of a message, raise version, branch on Message.version where the
-// two forms differ, and remove the branches of the version that is no longer spoken.
-
-// version is the newest version of the protocol, and the first byte of its messages.
-const version = 9
 
 // olderFor is how long messages to all stay in the older version after the last heartbeat
 // of a node that needs it.
 const olderFor = 5 * time.Second
 
-var (
-	// ErrVersion is returned for a message of a protocol version that this node does not speak.
-	ErrVersion = errors.New("message of an unknown protocol version")
-
-	// ErrNextVersion is the ErrVersion of a sender that also speaks this node's version, and
-	// changes to it when it hears this node.
-	ErrNextVersion = fmt.Errorf("%w: the next one", ErrVersion)
-)
-
-func (m Message) version() byte {
-	if m.Older {
-		return version - 1
-	}
-	return version
-}
-
-// checkVersion returns nil if b begins with a version that this node speaks.
-func checkVersion(b []byte) error {
-	switch {
-	case len(b) == 0:
-		return ErrVersion
-	case b[0] == version, b[0] == version-1:
-		return nil
-	case b[0] == version+1:
-		return ErrNextVersion
-	}
-	return fmt.Errorf("%w: %d, and this node speaks %d and %d", ErrVersion, b[0], version-1, version)
-}
-
-// needsOlder reports whether m is the heartbeat of a node that can't read the newest version.
-// The form alone does not tell: two upgraded nodes would keep each other in the older one.
-func (m Message) needsOlder() bool {
-	b, ok := m.Body.(*Heartbeat)
-	return ok && m.Older && b.Newest < version
-}
-
 // writesOlder reports whether a message to a node, or with 0 to all, is in the older version.
 func (c *Core) writesOlder(now time.Duration, to Origin) bool {
 	if p := c.peers[to]; p != nil && p.said != nil {
-		return p.said.needsOlder()
+		return wire.NeedsOlder(*p.said)
 	}
 	return now < c.olderUntil
 }
@@ -73,38 +23,18 @@ func (p *peer) protocol() int {
 	if p.said == nil {
 		return 0
 	}
-	return int(Message{Older: p.said.needsOlder()}.version())
+	return int(wire.VersionOf(Message{Older: wire.NeedsOlder(*p.said)}))
 }
 
-// appendBody appends the body in the form of m's version.
-func (m Message) appendBody(b []byte) []byte {
-	beat, ok := m.Body.(*Heartbeat)
-	switch {
-	case !ok:
-		return m.Body.append(b)
-	case m.version() > 8:
-		return append(beat.append(b), beat.Newest)
-	case beat.Newest == 0:
-		return beat.append(b)
-	}
-	// Version 8 has no field for it. Its nodes ignore an answer to nobody, and relay it unchanged.
-	stated := *beat
-	stated.Answers = append(slices.Clip(beat.Answers), Answer{Epoch: uint64(beat.Newest)})
-	return stated.append(b)
-}
+// noHeartbeat stands for the heartbeat of a peer that has sent none. It is never changed.
+var noHeartbeat Heartbeat
 
-// readBody reads what appendBody wrote into m.Body.
-func (m Message) readBody(r *reader) {
-	m.Body.read(r)
-	beat, ok := m.Body.(*Heartbeat)
-	switch {
-	case !ok:
-	case m.version() > 8:
-		beat.Newest = r.byte()
-	case len(beat.Answers) > 0:
-		last := len(beat.Answers) - 1
-		if a := beat.Answers[last]; a.Origin == 0 && a.N == 0 && 0 < a.Epoch && a.Epoch <= math.MaxUint8 {
-			beat.Newest, beat.Answers = byte(a.Epoch), beat.Answers[:last]
+// latestHeartbeat returns p's latest heartbeat, or an empty one. The caller must not change it.
+func (p *peer) latestHeartbeat() *Heartbeat {
+	if p.said != nil {
+		if beat, ok := p.said.Body.(*Heartbeat); ok {
+			return beat
 		}
 	}
+	return &noHeartbeat
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"rescind/gossip/internal/quorum"
 )
 
 // A folder is whole if it has not forgotten what it acknowledged. One that was wiped
@@ -56,7 +58,7 @@ func (c *Core) number(now time.Duration) {
 			heard = append(heard, p.name)
 		}
 	}
-	if !n.unfounded() && c.enoughOthers(now, n.quorum.set(heard...)) {
+	if !n.unfounded() && c.enoughOthers(now, n.quorum.SetOf(heard...)) {
 		n.renumber()
 	}
 }
@@ -64,7 +66,7 @@ func (c *Core) number(now time.Duration) {
 // reads reports whether a folder that does not count yet may build on what the sender of
 // r holds. Where a loss is accepted, that one may have been started again, and then so
 // few whole members are left that nobody can check its folder.
-func (n *named) reads(r *Roll) bool { return r.counts() || n.accepted && r != nil && r.Whole }
+func (n *named) reads(r *MemberConfig) bool { return r.IsVoter() || n.accepted && r != nil && r.Whole }
 
 // renumber makes this folder a later incarnation than any that is known.
 func (n *named) renumber() {
@@ -75,7 +77,7 @@ func (n *named) renumber() {
 }
 
 // adoptKnown takes over which incarnations another knows.
-func (n *named) adoptKnown(r *Roll) {
+func (n *named) adoptKnown(r *MemberConfig) {
 	for _, e := range r.Entries {
 		if known := n.want.Known[e.Name]; known.Before(e.Known) && reachable(known.Number, e.Known.Number) {
 			n.want.Known[e.Name] = e.Known
@@ -93,16 +95,16 @@ func (c *Core) witness(p *peer, b *Heartbeat, sent time.Duration) {
 		return // as in voiceOf
 	}
 	n.adoptKnown(r)
-	if n.outdated() || n.have.Number != n.want.Number || r.known(n.self) != n.own() {
+	if n.outdated() || n.have.Number != n.want.Number || r.Known(n.self) != n.own() {
 		return
 	}
 	if n.witnesses == nil {
 		n.witnesses = map[string]*witness{} // of a folder that was opened again
 	}
 	w := n.witnesses[p.name]
-	if w == nil || w.is != p.incarnation() {
+	if w == nil || w.Is != p.incarnation() {
 		n.witnesses[p.name] = &witness{
-			voice: voice{name: p.name, is: p.incarnation(), knows: r.known},
+			Vote:  quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known},
 			views: b.Views,
 		}
 		n.second = false
@@ -110,7 +112,7 @@ func (c *Core) witness(p *peer, b *Heartbeat, sent time.Duration) {
 			w.confirmed = false
 		}
 	} else {
-		w.knows = r.known
+		w.Knows = r.Known
 		w.confirmed = w.confirmed || n.second && sent >= n.secondAt
 	}
 }
@@ -122,10 +124,10 @@ func (c *Core) holdWitnessed() {
 	}
 }
 
-func (n *named) voicesOf(which func(*witness) bool) (voices []voice) {
+func (n *named) voicesOf(which func(*witness) bool) (voices []quorum.Vote) {
 	for _, name := range slices.Sorted(maps.Keys(n.witnesses)) {
 		if w := n.witnesses[name]; which(w) {
-			voices = append(voices, w.voice)
+			voices = append(voices, w.Vote)
 		}
 	}
 	return voices
@@ -133,16 +135,16 @@ func (n *named) voicesOf(which func(*witness) bool) (voices []voice) {
 
 // sufficient reports whether a majority not counting this folder is among the
 // witnesses, of whom nobody knows that another has been replaced.
-func (c *Core) sufficient(now time.Duration, witnesses []voice) bool {
+func (c *Core) sufficient(now time.Duration, witnesses []quorum.Vote) bool {
 	n := c.named
-	self := n.quorum.set(n.self)
-	_, ok := n.quorum.best(n.voice(), witnesses, func(s members) bool { return c.enoughOthers(now, s&^self) })
+	self := n.quorum.SetOf(n.self)
+	_, ok := n.quorum.Best(n.voice(), witnesses, func(s quorum.Set) bool { return c.enoughOthers(now, s&^self) })
 	return ok
 }
 
 // enoughOthers reports whether a new directory may build on what this set of other members holds.
-func (c *Core) enoughOthers(now time.Duration, set members) bool {
-	return c.named.quorum.enough(set) || c.named.accepted && set != 0 || c.firstSuffices(now, set)
+func (c *Core) enoughOthers(now time.Duration, set quorum.Set) bool {
+	return c.named.quorum.IsMajority(set) || c.named.accepted && set != 0 || c.firstSuffices(now, set)
 }
 
 // join makes this folder whole. It is stored together with all that was taken until
@@ -160,7 +162,8 @@ func (c *Core) found(now time.Duration) bool {
 	others, met := c.unfoundedOthers(now)
 	for _, p := range met {
 		r := p.named.roll
-		if names, _ := r.lists(); r.known(n.self) == (Incarnation{1, n.origin}) && slices.Contains(names, n.self) {
+		names, _ := r.Lists()
+		if r.Known(n.self) == (Incarnation{Number: 1, Origin: n.origin}) && slices.Contains(names, n.self) {
 			n.want.Cluster, n.want.List, n.want.Names, n.want.Number = r.Cluster, r.List, names, 1
 			n.adoptKnown(r)
 			n.join()
@@ -180,16 +183,16 @@ func (c *Core) found(now time.Duration) bool {
 	if n.have.Vote != n.origin {
 		return false
 	}
-	known := map[string]Incarnation{n.self: {1, n.origin}}
-	voted, opened := n.quorum.set(n.self), n.have.Opened
+	known := map[string]Incarnation{n.self: {Number: 1, Origin: n.origin}}
+	voted, opened := n.quorum.SetOf(n.self), n.have.Opened
 	for _, p := range others {
 		if p.named.roll.Vote == n.origin {
-			known[p.name] = Incarnation{1, p.origin}
-			voted |= n.quorum.set(p.name)
+			known[p.name] = Incarnation{Number: 1, Origin: p.origin}
+			voted |= n.quorum.SetOf(p.name)
 			opened = opened && p.named.roll.Before
 		}
 	}
-	if !n.quorum.all(voted) && !((n.mayFound() || opened) && n.quorum.enough(voted)) {
+	if !n.quorum.IsAll(voted) && !((n.mayFound() || opened) && n.quorum.IsMajority(voted)) {
 		return false
 	}
 	n.want.Cluster, n.want.List, n.want.Known, n.want.Number = n.fresh, 1, known, 1
@@ -217,17 +220,17 @@ func (c *Core) established(now time.Duration) *peer {
 // part of a cluster and are told the same names, and those that are whole.
 func (c *Core) unfoundedOthers(now time.Duration) (others []*peer, whole []*peer) {
 	n := c.named
-	for _, name := range n.quorum.names {
+	for _, name := range n.quorum.Names() {
 		p := c.memberNamed(name)
 		if name == n.self || p == nil || !p.alive(now) || !p.named.heard || n.foreign(p.named.roll) {
 			continue
 		}
-		names, _ := p.named.roll.lists()
+		names, _ := p.named.roll.Lists()
 		switch {
 		case p.named.roll.Whole:
 			whole = append(whole, p)
 		case c.lacksLegacy(p):
-		case p.named.roll.unfounded() && slices.Equal(names, n.want.Names):
+		case p.named.roll.List == 0 && slices.Equal(names, n.want.Names):
 			others = append(others, p)
 		}
 	}
@@ -244,14 +247,14 @@ const foundAlone = 5 * time.Second
 // cluster which gets a list can be restarted one node at a time. Each folder votes
 // once, so two can't found.
 func (n *named) founder(others []*peer, late bool) Origin {
-	met, first, opened := n.quorum.set(n.self), n.self, n.have.Opened
+	met, first, opened := n.quorum.SetOf(n.self), n.self, n.have.Opened
 	var told string // the first name with cluster.bootstrap
 	if n.mayFound() {
 		told = n.self
 	}
 	origins := map[string]Origin{n.self: n.origin}
 	for _, p := range others {
-		met |= n.quorum.set(p.name)
+		met |= n.quorum.SetOf(p.name)
 		origins[p.name] = p.origin
 		first, opened = min(first, p.name), opened && p.named.roll.Before
 		if p.named.roll.Bootstrap && (told == "" || p.name < told) {
@@ -259,9 +262,9 @@ func (n *named) founder(others []*peer, late bool) Origin {
 		}
 	}
 	switch {
-	case told != "" && n.quorum.enough(met):
+	case told != "" && n.quorum.IsMajority(met):
 		return origins[told]
-	case n.quorum.all(met), late && opened && n.quorum.enough(met):
+	case n.quorum.IsAll(met), late && opened && n.quorum.IsMajority(met):
 		return origins[first]
 	}
 	return 0
@@ -292,7 +295,7 @@ func (c *Core) foundingReason(now time.Duration) string {
 		if p.named.roll == nil {
 			return p.name + " is running without cluster.members: restart it with the same list as this node"
 		}
-		if names, _ := p.named.roll.lists(); !slices.Equal(names, n.want.Names) {
+		if names, _ := p.named.roll.Lists(); !slices.Equal(names, n.want.Names) {
 			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
 				"list is %s: set the same list on all members, and wait until they have loaded it",
 				strings.Join(n.want.Names, ","), p.name, strings.Join(names, ","))
@@ -324,7 +327,7 @@ func (c *Core) foundingReason(now time.Duration) string {
 // waitingFor says which members have not echoed this node, or don't count.
 func (c *Core) waitingFor(now time.Duration) string {
 	var words []string
-	for _, name := range c.named.quorum.names {
+	for _, name := range c.named.quorum.Names() {
 		if name == c.named.self {
 			continue
 		}
@@ -334,7 +337,7 @@ func (c *Core) waitingFor(now time.Duration) string {
 			words = append(words, name+" is unreachable")
 		case !p.named.heard:
 			words = append(words, name+" does not receive this node's messages")
-		case !p.named.roll.counts():
+		case !p.named.roll.IsVoter():
 			words = append(words, name+" does not count yet")
 		case c.named.estranged(p):
 			words = append(words, c.namesakeNote(now, p))

@@ -118,8 +118,8 @@ func (d *drill) refuses(logouts []drillLogout) {
 // nextRelease builds the program with the versions of both protocols raised by one.
 func nextRelease(t *testing.T) string {
 	dir, replace := t.TempDir(), map[string]string{}
-	number := regexp.MustCompile(`(?m)^(const version|\tVersion) += \d+$`)
-	for _, path := range []string{"../../gossip/version.go", "../../follow/frame.go"} {
+	number := regexp.MustCompile(`(?m)^(const Version|\tVersion) += \d+$`)
+	for _, path := range []string{"../../gossip/internal/wire/version.go", "../../follow/frame.go"} {
 		source, err := os.ReadFile(path)
 		if err != nil || !number.Match(source) {
 			t.Fatalf("there is no version in %s: %v", path, err)

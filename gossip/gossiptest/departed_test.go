@@ -26,7 +26,7 @@ func (p *passers) pass(except func(i int) bool) {
 	batch := p.proposed(key, record)
 	for to, n := range p.nodes {
 		for i, body := range []gossip.Body{
-			&gossip.Heartbeat{N: 1, Name: "passer", Synced: true, Head: 1, Views: []gossip.View{
+			&gossip.Heartbeat{N: 1, Name: "passer", Synced: true, Head: 1, Views: []gossip.VectorEntry{
 				{Origin: n.origin, At: gossip.Position{Epoch: n.disk.epoch}, Echo: n.heartbeatN}}},
 			batch,
 			&gossip.Leave{Head: 1},

@@ -62,9 +62,9 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 		return disk{}, err
 	}
 	for _, m := range notes {
-		found.notes[gossip.Origin(m.Origin)] = gossip.Note{
+		found.notes[gossip.Origin(m.Origin)] = gossip.StoredPeer{
 			Name:  m.Name,
-			Fate:  gossip.Fate(m.Fate),
+			Fate:  gossip.PeerStatus(m.Fate),
 			Epoch: m.Epoch,
 			Heard: m.Heard,
 			Leave: m.Leave,

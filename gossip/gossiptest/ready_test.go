@@ -15,7 +15,7 @@ const joinTimeout = time.Second
 func (s scenario) isReady(i int, since time.Duration) bool {
 	n := s.nodes[i]
 	return n.core != nil &&
-		n.core.Standing(s.now, gossip.Surroundings{Waited: s.now-since >= joinTimeout, OwnDisk: true}).Ready()
+		n.core.Standing(s.now, gossip.ReadinessInput{Waited: s.now-since >= joinTimeout, OwnDisk: true}).Ready()
 }
 
 // TestReadyHoldsAll: two empty newcomers, which get only a fifth of the time, take the state

@@ -30,18 +30,24 @@ var lies = []lie{
 	}},
 	{"a view of another in an epoch that nobody reaches", func(s *Sim, n *node) []gossip.Message {
 		return s.rogue(
-			gossip.View{Origin: n.origin, At: gossip.Position{Epoch: huge, Seq: huge}, Based: true, Left: true, Counts: true},
+			gossip.VectorEntry{
+				Origin: n.origin, At: gossip.Position{Epoch: huge, Seq: huge}, Based: true, Left: true, Counts: true,
+			},
 		)
 	}},
 	{"a view that says another has left", func(s *Sim, n *node) []gossip.Message {
-		return s.rogue(gossip.View{Origin: n.origin, At: gossip.Position{Epoch: n.disk.epoch, Seq: 1 << 60}, Left: true})
+		return s.rogue(gossip.VectorEntry{
+			Origin: n.origin, At: gossip.Position{Epoch: n.disk.epoch, Seq: 1 << 60}, Left: true,
+		})
 	}},
 	{"a thousand invented origins", func(s *Sim, n *node) []gossip.Message {
-		var views []gossip.View
+		var views []gossip.VectorEntry
 		for i := range 1000 {
 			views = append(
 				views,
-				gossip.View{Origin: gossip.Origin(1<<40 + i), At: gossip.Position{Epoch: huge, Seq: 9}, Counts: true, Echo: 1},
+				gossip.VectorEntry{
+					Origin: gossip.Origin(1<<40 + i), At: gossip.Position{Epoch: huge, Seq: 9}, Counts: true, Echo: 1,
+				},
 			)
 		}
 		return s.rogue(views...)
@@ -78,10 +84,10 @@ var lies = []lie{
 		return said
 	}},
 	{"the end of a transfer of the state", func(s *Sim, n *node) (said []gossip.Message) {
-		var views []gossip.View
+		var views []gossip.VectorEntry
 		for _, of := range s.nodes {
 			at := gossip.Position{Epoch: of.disk.epoch, Seq: uint64(len(of.own)) + 3}
-			views = append(views, gossip.View{Origin: of.origin, At: at, Based: true})
+			views = append(views, gossip.VectorEntry{Origin: of.origin, At: at, Based: true})
 		}
 		for _, by := range s.nodes {
 			said = append(said, s.forged(by, by.disk.epoch, &gossip.StateReply{Done: true, Views: views}))
@@ -140,7 +146,7 @@ func (s *Sim) forged(n *node, epoch uint64, b gossip.Body) gossip.Message {
 }
 
 // rogue says something of others in the rogue's own name.
-func (s *Sim) rogue(views ...gossip.View) []gossip.Message {
+func (s *Sim) rogue(views ...gossip.VectorEntry) []gossip.Message {
 	return []gossip.Message{
 		s.signed(
 			rogueKey,

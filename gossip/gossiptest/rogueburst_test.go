@@ -18,8 +18,8 @@ func (s scenario) tell(said ...gossip.Message) {
 	}
 }
 
-func rollOf(list uint64, known gossip.Incarnation, names ...string) *gossip.Roll {
-	r := &gossip.Roll{List: list, Whole: true, Sure: true, Number: 1}
+func rollOf(list uint64, known gossip.Incarnation, names ...string) *gossip.MemberConfig {
+	r := &gossip.MemberConfig{List: list, Whole: true, Sure: true, Number: 1}
 	for _, name := range names {
 		r.Entries = append(r.Entries, gossip.Entry{Name: name, InList: true, Known: known})
 	}
@@ -117,9 +117,9 @@ func TestRogueSaysGone(t *testing.T) {
 
 // TestRogueAmongNamed: one message changes neither the list of the members nor who counts.
 func TestRogueAmongNamed(t *testing.T) {
-	for name, say := range map[string]func(s scenario) *gossip.Roll{
-		"a later list": func(s scenario) *gossip.Roll { return rollOf(huge, gossip.Incarnation{}, "rogue") },
-		"a later self": func(s scenario) *gossip.Roll {
+	for name, say := range map[string]func(s scenario) *gossip.MemberConfig{
+		"a later list": func(s scenario) *gossip.MemberConfig { return rollOf(huge, gossip.Incarnation{}, "rogue") },
+		"a later self": func(s scenario) *gossip.MemberConfig {
 			return rollOf(1, gossip.Incarnation{Number: 1 << 40}, "n0", "n1", "n2")
 		},
 	} {
@@ -212,7 +212,7 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 // folder, stops none of the others, and changes no list. It is replaced by an empty folder afterwards.
 func TestCompromisedMemberOnce(t *testing.T) {
 	names := []string{"n0", "n1", "n2"}
-	for name, roll := range map[string]*gossip.Roll{
+	for name, roll := range map[string]*gossip.MemberConfig{
 		"a later list":              rollOf(huge, gossip.Incarnation{}, "n1"),
 		"the next list":             rollOf(2, gossip.Incarnation{}, "n1"),
 		"all went back":             rollOf(1, gossip.Incarnation{Number: 2}, names...),
@@ -223,10 +223,10 @@ func TestCompromisedMemberOnce(t *testing.T) {
 			s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 			s.run(3 * time.Second)
 			n := s.nodes[1]
-			views := []gossip.View{}
+			views := []gossip.VectorEntry{}
 			for _, of := range s.nodes {
 				at := gossip.Position{Epoch: of.disk.epoch}
-				views = append(views, gossip.View{Origin: of.origin, At: at, Based: true, Echo: 11})
+				views = append(views, gossip.VectorEntry{Origin: of.origin, At: at, Based: true, Echo: 11})
 			}
 			m := gossip.Message{From: n.origin, Epoch: n.disk.epoch, Clock: s.trueTime(),
 				Body: &gossip.Heartbeat{N: 1 << 20, Name: "n1", Clock: s.trueTime(), Roll: roll, Views: views}}

@@ -118,18 +118,18 @@ type disk struct {
 	epoch      uint64
 	own        uint64
 	watermarks map[gossip.Origin]gossip.Position
-	notes      map[gossip.Origin]gossip.Note
+	notes      map[gossip.Origin]gossip.StoredPeer
 	complete   bool
 	founder    gossip.Origin // of the cluster
 	// the furthest position of each origin that was acknowledged from this disk
 	promised map[gossip.Origin]gossip.Position
-	roll     gossip.RollState // of a named member
+	roll     gossip.MemberConfigState // of a named member
 }
 
 func emptyDisk() disk {
 	return disk{
 		records: map[rescind.Digest]rescind.Record{}, watermarks: map[gossip.Origin]gossip.Position{},
-		notes: map[gossip.Origin]gossip.Note{}, promised: map[gossip.Origin]gossip.Position{},
+		notes: map[gossip.Origin]gossip.StoredPeer{}, promised: map[gossip.Origin]gossip.Position{},
 	}
 }
 

@@ -92,8 +92,8 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 	}
 	hear := func(n uint64) {
 		c.Step(now, Message{From: 3, Epoch: 5, Body: &Heartbeat{N: n, Head: 2}})
-		claims := View{Origin: 3, At: Position{5, 7}, Based: true}
-		c.Step(now, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: n, Views: []View{claims}}})
+		claims := VectorEntry{Origin: 3, At: pos(5, 7), Based: true}
+		c.Step(now, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: n, Views: []VectorEntry{claims}}})
 	}
 	hear(1)
 	p := c.peers[3]

@@ -1,4 +1,4 @@
-package gossip
+package wire
 
 import (
 	"encoding/binary"
@@ -31,7 +31,7 @@ func (m *Compare) append(b []byte) []byte {
 
 func (m *Compare) read(r *reader) {
 	m.Round, m.Hop, m.Cut, m.Most = r.uvarint(), r.uvarint(), r.bool(), r.uvarint()
-	n := r.count(maxParts, 3)
+	n := r.count(MaxParts, 3)
 	var at recordfmt.Bound
 	for range n {
 		p := r.part(at)
@@ -103,7 +103,7 @@ func appendBound(b []byte, at recordfmt.Bound) []byte {
 	return append(append(b, byte(len(digest))), digest...)
 }
 
-// maxBucket is the last bucket that any time lies in. Only ranges.End is beyond.
+// maxBucket is the last bucket that any time lies in. Only recordfmt.End is beyond.
 var maxBucket = uint64(recordfmt.BucketOf(math.MaxInt64))
 
 func (r *reader) bound() recordfmt.Bound {

@@ -1,4 +1,4 @@
-package gossip
+package wire
 
 // A heartbeat states its sender's features in the upper bits of its newest version. Earlier releases only ask
 // whether that number is less than their own, so they take the sender for a node of a later version.
@@ -45,17 +45,4 @@ func unpackFeatures(b Body) {
 			beat.Newest &^= f.bit
 		}
 	}
-}
-
-// noHeartbeat stands for the heartbeat of a peer that has sent none. It is never changed.
-var noHeartbeat Heartbeat
-
-// latestHeartbeat returns p's latest heartbeat, or an empty one. The caller must not change it.
-func (p *peer) latestHeartbeat() *Heartbeat {
-	if p.said != nil {
-		if beat, ok := p.said.Body.(*Heartbeat); ok {
-			return beat
-		}
-	}
-	return &noHeartbeat
 }

@@ -1,12 +1,8 @@
-package gossip
+package wire
 
 import (
 	"bytes"
 	"errors"
-	"math/rand/v2"
-	"reflect"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -21,7 +17,7 @@ func examples() []Message {
 		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 2<<8), IssuedBefore: rescind.Ever, ExpiresAt: 3},
 		{Digest: recordfmt.MakeDigest(rescind.ScopeSub, 4, 5<<8), IssuedBefore: 6, ExpiresAt: 7},
 	}
-	views := []View{
+	views := []VectorEntry{
 		{Origin: 1, At: Position{2, 3}, Past: Position{1, 9}, Based: true, Echo: 4, Age: 5 * time.Millisecond},
 		{Origin: 6, Left: true},
 	}
@@ -73,7 +69,7 @@ func examples() []Message {
 // signedBy makes those of the messages that are signed the word of a key's owner.
 func signedBy(key identity.Key, messages ...Message) []Message {
 	for i := range messages {
-		if m := &messages[i]; isSigned(m.Body) {
+		if m := &messages[i]; IsSigned(m.Body) {
 			m.From = Origin(key.Origin())
 			m.Sign(key)
 		}
@@ -139,70 +135,4 @@ func FuzzDecode(f *testing.F) {
 			t.Errorf("%x is accepted and written as %x", b, m.Append(nil))
 		}
 	})
-}
-
-// TestStreamModel compares stream with a plain set: whatever arrives in
-// whatever order, each record is handed out once, the watermark never passes a
-// hole, and everything up to it is remembered.
-func TestStreamModel(t *testing.T) {
-	for seed := range uint64(300) {
-		rng := rand.New(rand.NewPCG(seed, 0))
-		all := make([]rescind.Record, 200)
-		for i := range all {
-			all[i].Digest = recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i)+1, 0)
-		}
-		var s stream
-		seen := map[uint64]bool{}
-		for range 150 {
-			first := 1 + rng.Uint64N(uint64(len(all)))
-			n := min(1+rng.Uint64N(20), uint64(len(all))-first+1)
-			fresh := s.add(first, all[first-1:first-1+n])
-			for i := first; i < first+n; i++ {
-				if !seen[i] {
-					if len(fresh) == 0 || fresh[0] != all[i-1] {
-						t.Fatalf("seed %d: record %d is not handed out", seed, i)
-					}
-					fresh = fresh[1:]
-				}
-				seen[i] = true
-			}
-			if len(fresh) != 0 {
-				t.Fatalf("seed %d: %d records are handed out twice", seed, len(fresh))
-			}
-			watermark := uint64(0)
-			for seen[watermark+1] {
-				watermark++
-			}
-			if s.received != watermark {
-				t.Fatalf("seed %d: watermark %d, want %d", seed, s.received, watermark)
-			}
-			if from, _, missing := s.gap(s.received); missing && seen[from] {
-				t.Fatalf("seed %d: record %d is said to be missing", seed, from)
-			}
-			if watermark > 0 {
-				got, ok := s.slice(1, watermark)
-				if !ok || !reflect.DeepEqual(got, all[:watermark]) {
-					t.Fatalf("seed %d: the log does not hold 1 to %d", seed, watermark)
-				}
-			}
-		}
-	}
-}
-
-// A heartbeat that outgrows a datagram costs a TCP connection to each member, four times a second.
-func TestHeartbeatOfAnOldClusterFitsADatagram(t *testing.T) {
-	const (
-		datagram = 1200 - 42 // transport.MaxDatagram less transport.Overhead
-		date     = 1_800_000_000_000
-		many     = 250_000_000 // revocations of each member, and heartbeats: those of two years
-	)
-	at := Position{date, many}
-	view := View{Origin: 1, At: at, Past: at, Echo: many, Age: 30 * time.Minute}
-	m := Message{From: 1, Epoch: date, Clock: date, Body: &Heartbeat{
-		N: many, Name: strings.Repeat("n", 63), Head: many, Previous: at, Clock: date,
-		Views: slices.Repeat([]View{view}, 1+heartbeatViews),
-	}}
-	if size := len(m.Append(nil)); size > datagram {
-		t.Errorf("it has %d bytes, and %d fit", size, datagram)
-	}
 }

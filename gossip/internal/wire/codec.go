@@ -1,4 +1,4 @@
-package gossip
+package wire
 
 import (
 	"encoding/binary"
@@ -14,9 +14,11 @@ import (
 
 // Bounds of what one message may hold.
 const (
-	maxRecords = 16384 // 512 KiB of records
-	maxViews   = 2048  // 1,000 members, as many that left, and a few that were forgotten
-	maxName    = 255
+	MaxRecords       = 16384 // 512 KiB of records
+	MaxVectorEntries = 2048  // 1,000 members, as many that left, and a few that were forgotten
+	maxName          = 255
+	MaxAnswers       = 8
+	MaxParts         = 256
 )
 
 // ErrUnsigned is returned for a message that is not signed by whom it says it is
@@ -74,7 +76,7 @@ func newBody(kind byte) Body {
 // signature over all of that.
 func (m Message) Append(b []byte) []byte {
 	b = m.appendSaid(b)
-	if !isSigned(m.Body) {
+	if !IsSigned(m.Body) {
 		return b
 	}
 	var p Proof // of a message that was put together by hand; nobody decodes it
@@ -84,9 +86,9 @@ func (m Message) Append(b []byte) []byte {
 	return append(append(b, p.Public[:]...), p.Sig[:]...)
 }
 
-// isSigned reports whether messages of this kind are signed: what an origin says of
+// IsSigned reports whether messages of this kind are signed: what an origin says of
 // itself. What shows who has sent the others is in proof.go.
-func isSigned(b Body) bool {
+func IsSigned(b Body) bool {
 	switch b.(type) {
 	case *Heartbeat, *Leave:
 		return true
@@ -125,7 +127,7 @@ func (r *reader) proof(b []byte, from Origin, verify Verifier) *Proof {
 }
 
 func (m Message) appendSaid(b []byte) []byte {
-	b = append(b, m.version()|legacyFlag(m.Body), m.Body.kind())
+	b = append(b, VersionOf(m)|legacyFlag(m.Body), m.Body.kind())
 	b = binary.BigEndian.AppendUint64(b, uint64(m.From))
 	b = binary.AppendUvarint(b, m.Epoch)
 	b = binary.AppendUvarint(b, uint64(m.Clock))
@@ -154,10 +156,10 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 		return Message{}, fmt.Errorf("%w: unknown kind", errMalformed)
 	}
 	m := Message{From: r.origin(), Epoch: r.uvarint(), Clock: rescind.Millis(r.uvarint()), Body: body}
-	m.Older = number < version
+	m.Older = number < Version
 	m.readBody(r)
 	unpackFeatures(body)
-	if isSigned(body) && !r.failed {
+	if IsSigned(body) && !r.failed {
 		m.Proof = r.proof(b, m.From, verify)
 	}
 	switch {
@@ -169,9 +171,9 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 		return Message{}, fmt.Errorf("%w: its version does not fit its records", errMalformed)
 	case m.From == 0 || m.Epoch == 0:
 		return Message{}, fmt.Errorf("%w: no sender", errMalformed)
-	case m.Clock < 0 || m.Clock > maxClock:
+	case m.Clock < 0 || m.Clock > MaxClock:
 		return Message{}, fmt.Errorf("%w: a date out of bounds", errMalformed)
-	case isSigned(body) && m.Proof == nil:
+	case IsSigned(body) && m.Proof == nil:
 		return Message{}, ErrUnsigned
 	}
 	return m, nil
@@ -247,7 +249,7 @@ func (r *reader) digest() rescind.Digest {
 }
 
 func (r *reader) records() []rescind.Record {
-	records := make([]rescind.Record, r.count(maxRecords, recordfmt.Size))
+	records := make([]rescind.Record, r.count(MaxRecords, recordfmt.Size))
 	p := r.take(len(records) * recordfmt.Size)
 	for i := range len(p) / recordfmt.Size {
 		var err error
@@ -257,30 +259,30 @@ func (r *reader) records() []rescind.Record {
 	return records
 }
 
-func (r *reader) views() []View {
-	views := make([]View, r.count(maxViews, 15))
+func (r *reader) views() []VectorEntry {
+	views := make([]VectorEntry, r.count(MaxVectorEntries, 15))
 	for i := range views {
-		views[i] = View{Origin: r.origin(), At: r.position(), Past: r.position()}
+		views[i] = VectorEntry{Origin: r.origin(), At: r.position(), Past: r.position()}
 		flags := r.byte()
 		r.failed = r.failed || flags > 7
 		views[i].Based, views[i].Left, views[i].Counts = flags&1 != 0, flags&2 != 0, flags&4 != 0
 		views[i].Echo = r.uvarint()
 		age := r.uvarint()
-		r.failed = r.failed || age > uint64(maxAge/time.Millisecond) || views[i].Origin == 0
+		r.failed = r.failed || age > uint64(MaxAge/time.Millisecond) || views[i].Origin == 0
 		views[i].Age = time.Duration(age) * time.Millisecond
 	}
 	return views
 }
 
-// maxAge bounds View.Age, so that no arithmetic on it can overflow; it also
+// MaxAge bounds VectorEntry.Age, so that no arithmetic on it can overflow; it also
 // stands for an age that nobody knows.
 const (
-	maxAge     = 100 * 365 * 24 * time.Hour
-	ageUnknown = maxAge
+	MaxAge     = 100 * 365 * 24 * time.Hour
+	AgeUnknown = MaxAge
 )
 
-// maxClock bounds Heartbeat.Clock, so that no arithmetic on it can overflow.
-const maxClock = rescind.Millis(maxAge / time.Millisecond)
+// MaxClock bounds Heartbeat.Clock, so that no arithmetic on it can overflow.
+const MaxClock = rescind.Millis(MaxAge / time.Millisecond)
 
 func appendPosition(b []byte, p Position) []byte {
 	return binary.AppendUvarint(binary.AppendUvarint(b, p.Epoch), p.Seq)
@@ -295,14 +297,14 @@ func appendBool(b []byte, v bool) []byte {
 
 func appendRecords(b []byte, records []rescind.Record) []byte {
 	b = binary.AppendUvarint(b, uint64(len(records)))
-	b = slices.Grow(b, len(records)*recordfmt.Size+tagSize)
+	b = slices.Grow(b, len(records)*recordfmt.Size+MACSize)
 	for _, r := range records {
 		b = r.Append(b)
 	}
 	return b
 }
 
-func appendViews(b []byte, views []View) []byte {
+func appendViews(b []byte, views []VectorEntry) []byte {
 	b = binary.AppendUvarint(b, uint64(len(views)))
 	for _, v := range views {
 		b = binary.BigEndian.AppendUint64(b, uint64(v.Origin))
@@ -321,13 +323,13 @@ func appendViews(b []byte, views []View) []byte {
 
 func (*Batch) kind() byte { return kindBatch }
 
-func (m *Batch) said(b []byte) []byte {
+func (m *Batch) appendMACInput(b []byte) []byte {
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.First), m.Head)
 	return appendRecords(b, m.Records)
 }
 
 func (m *Batch) append(b []byte) []byte {
-	b = binary.AppendUvarint(m.said(b), uint64(len(m.Codes)))
+	b = binary.AppendUvarint(m.appendMACInput(b), uint64(len(m.Codes)))
 	for _, code := range m.Codes {
 		b = binary.BigEndian.AppendUint64(b, code)
 	}
@@ -336,7 +338,7 @@ func (m *Batch) append(b []byte) []byte {
 
 func (m *Batch) read(r *reader) {
 	m.First, m.Head, m.Records = r.uvarint(), r.uvarint(), r.records()
-	for range r.count(maxCodes, codeSize) {
+	for range r.count(MaxBatchMACs, BatchMACSize) {
 		m.Codes = append(m.Codes, r.uint64())
 	}
 }
@@ -364,9 +366,9 @@ func (m *Heartbeat) read(r *reader) {
 	m.Name = string(r.take(int(r.byte())))
 	m.Head, m.Synced, m.Previous = r.uvarint(), r.bool(), r.position()
 	m.Clock = rescind.Millis(r.uvarint())
-	r.failed = r.failed || m.Clock < 0 || m.Clock > maxClock
+	r.failed = r.failed || m.Clock < 0 || m.Clock > MaxClock
 	m.After, m.UpTo, m.Living, m.Views = Origin(r.uint64()), Origin(r.uint64()), r.bool(), r.views()
-	for range r.count(maxAnswers, 10) {
+	for range r.count(MaxAnswers, 10) {
 		a, at := r.origin(), r.position()
 		m.Answers = append(m.Answers, Answer{a, at.Epoch, at.Seq})
 	}
@@ -375,11 +377,11 @@ func (m *Heartbeat) read(r *reader) {
 
 func (*Ack) kind() byte { return kindAck }
 
-func (m *Ack) said(b []byte) []byte { return appendRoll(appendPosition(b, m.At), m.Roll) }
+func (m *Ack) appendMACInput(b []byte) []byte { return appendRoll(appendPosition(b, m.At), m.Roll) }
 
-func (m *Ack) tag() *[tagSize]byte { return &m.Tag }
+func (m *Ack) tag() *[MACSize]byte { return &m.Tag }
 
-func (m *Ack) append(b []byte) []byte { return append(m.said(b), m.Tag[:]...) }
+func (m *Ack) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
 
 func (m *Ack) read(r *reader) {
 	m.At, m.Roll = r.position(), r.roll()
@@ -400,11 +402,11 @@ func (m *RangeRequest) read(r *reader) {
 
 func (*RangeReply) kind() byte { return kindRangeReply }
 
-func (m *RangeReply) tag() *[tagSize]byte { return &m.Tag }
+func (m *RangeReply) tag() *[MACSize]byte { return &m.Tag }
 
-func (m *RangeReply) append(b []byte) []byte { return append(m.said(b), m.Tag[:]...) }
+func (m *RangeReply) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
 
-func (m *RangeReply) said(b []byte) []byte {
+func (m *RangeReply) appendMACInput(b []byte) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(m.Origin))
 	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Epoch), m.From)
 	return appendRecords(appendBool(b, m.Gone), m.Records)
@@ -425,11 +427,11 @@ func (m *StateRequest) read(r *reader) { m.Cursor, m.Most = r.digest(), r.uvarin
 
 func (*StateReply) kind() byte { return kindStateReply }
 
-func (m *StateReply) tag() *[tagSize]byte { return &m.Tag }
+func (m *StateReply) tag() *[MACSize]byte { return &m.Tag }
 
-func (m *StateReply) append(b []byte) []byte { return append(m.said(b), m.Tag[:]...) }
+func (m *StateReply) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
 
-func (m *StateReply) said(b []byte) []byte {
+func (m *StateReply) appendMACInput(b []byte) []byte {
 	b = appendBool(m.Next.Append(m.Cursor.Append(b)), m.Done)
 	return appendRecords(appendViews(b, m.Views), m.Records)
 }

@@ -1,0 +1,140 @@
+// Package quorum decides which sets of named members form a majority.
+//
+// It guarantees that any two majorities of one [Config] share a member. During a reconfiguration a set must be
+// a majority of both the old and the new list (joint consensus), so it also intersects every majority of
+// either list alone. [Config.Best] never combines two votes if one voter knows that the other's data
+// directory has been replaced, because a replaced directory may have lost what it acknowledged.
+//
+// The package is pure arithmetic: it keeps no state and does no I/O. The rules are W3 and R2 of
+// docs/protocol.md.
+package quorum
+
+import (
+	"fmt"
+	"math"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"rescind/gossip/internal/wire"
+)
+
+// Set is a set of the members of one Config. Bit i stands for the i-th element of Config.Names.
+type Set uint32
+
+// Config holds the list of members and, during a reconfiguration, the previous list. It is immutable.
+type Config struct {
+	names []string // the members of both lists, sorted
+	lists []Set    // the current list, then the previous list if there is one
+}
+
+// New returns the Config for the current list and the previous one, which is empty outside a reconfiguration.
+func New(current, previous []string) Config {
+	c := Config{names: append(slices.Clone(current), Without(previous, current)...)}
+	slices.Sort(c.names)
+	for _, list := range [][]string{current, previous} {
+		if len(list) > 0 {
+			c.lists = append(c.lists, c.SetOf(list...))
+		}
+	}
+	return c
+}
+
+// Names returns the members of both lists in sorted order. The caller must not modify the result.
+func (c Config) Names() []string { return c.names }
+
+// Incoming returns a Config that requires a majority of the current list only. Sets of c are valid in it.
+func (c Config) Incoming() Config { return Config{c.names, c.lists[:1]} }
+
+// Outgoing returns a Config that requires a majority of the previous list only. Sets of c are valid in it.
+func (c Config) Outgoing() Config { return Config{c.names, c.lists[1:]} }
+
+// Only returns a Config that requires a majority of the given members only. Sets of c are valid in it.
+func (c Config) Only(names []string) Config { return Config{c.names, []Set{c.SetOf(names...)}} }
+
+// SetOf returns the set of the given names. It ignores names that are not members.
+func (c Config) SetOf(names ...string) (s Set) {
+	for _, name := range names {
+		if i, ok := slices.BinarySearch(c.names, name); ok {
+			s |= 1 << i
+		}
+	}
+	return s
+}
+
+// IsMajority reports whether s contains more than half of each list.
+func (c Config) IsMajority(s Set) bool {
+	for _, list := range c.lists {
+		if bits.OnesCount32(uint32(s&list)) <= bits.OnesCount32(uint32(list))/2 {
+			return false
+		}
+	}
+	return true
+}
+
+// IsAll reports whether s contains every member of both lists.
+func (c Config) IsAll(s Set) bool { return s == 1<<len(c.names)-1 }
+
+// Vote is one member's confirmation of a value, such as a sequence number or a time, and of all lower values.
+type Vote struct {
+	Name string           // the voter's name
+	Is   wire.Incarnation // the voter's own incarnation
+
+	// Knows returns the latest incarnation of a member that the voter knew when it voted.
+	Knows func(name string) wire.Incarnation
+
+	UpTo uint64 // the highest value that the voter confirms
+}
+
+// conflicts reports whether either voter knows that the other has been replaced.
+func (v Vote) conflicts(w Vote) bool {
+	return w.Is.Before(v.Knows(w.Name)) || v.Is.Before(w.Knows(v.Name))
+}
+
+// Best returns the highest value that a sufficient set of voters confirms. The set includes self, and no two of
+// its votes conflict. Best ignores self.UpTo, and returns math.MaxUint64 if self alone suffices. If no set
+// suffices, ok is false. There are at most nine votes, so Best tries every subset.
+func (c Config) Best(self Vote, votes []Vote, suffices func(Set) bool) (upTo uint64, ok bool) {
+	votes = slices.DeleteFunc(slices.Clone(votes), self.conflicts)
+	conflicts := make([]uint32, len(votes)) // Bit j of conflicts[i] is set if votes i and j conflict.
+	for i, v := range votes {
+		for j, w := range votes {
+			if i != j && v.conflicts(w) {
+				conflicts[i] |= 1 << j
+			}
+		}
+	}
+	for chosen := range uint32(1) << len(votes) {
+		set := c.SetOf(self.Name)
+		lowest := uint64(math.MaxUint64)
+		compatible := true
+		for i, v := range votes {
+			if chosen&(1<<i) == 0 {
+				continue
+			}
+			compatible = compatible && chosen&conflicts[i] == 0
+			set |= c.SetOf(v.Name)
+			lowest = min(lowest, v.UpTo)
+		}
+		if compatible && suffices(set) {
+			upTo, ok = max(upTo, lowest), true
+		}
+	}
+	return upTo, ok
+}
+
+// CheckChange returns an error unless exactly one name is added or removed. This restriction makes every
+// majority of one list intersect every majority of the next.
+func CheckChange(from, to []string) error {
+	added, removed := Without(to, from), Without(from, to)
+	if len(added)+len(removed) == 1 {
+		return nil
+	}
+	return fmt.Errorf("the list goes from %s to %s; add or remove one name at a time",
+		strings.Join(from, ","), strings.Join(to, ","))
+}
+
+// Without returns the names of a that are not in b.
+func Without(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
+}

@@ -1,0 +1,65 @@
+package wire
+
+import (
+	"errors"
+	"reflect"
+	"testing"
+
+	"rescind/internal/identity"
+	"rescind/internal/testing/fixtures"
+)
+
+// everyMessage returns the examples in one of the two versions, and messages with the
+// fields that those leave empty.
+func everyMessage(older bool) []Message {
+	roll := &MemberConfig{
+		Cluster: ClusterID{1, 2}, List: 3, Caught: true, Sure: true, Bootstrap: true, Number: 4, Vote: 5,
+		Entries: []Entry{
+			{Name: "a", InList: true, Known: Incarnation{6, 7}},
+			{Name: "b", InList: true, InBefore: true},
+			{Name: "c", InList: true, Checked: true},
+		},
+	}
+	own, other := identity.Of([32]byte{1}), identity.Of([32]byte{2})
+	ack := &Ack{At: Position{3, 4}, Roll: roll}
+	NewMACKey(own, other.Public()).Add(new(Hasher).Sum(1, 2, ack), ack)
+	all := append(examples(),
+		Message{From: 1, Epoch: 2, Body: ack},
+		Message{From: 1, Epoch: 2, Body: &Batch{Records: examples()[0].Body.(*Batch).Records, Codes: []uint64{8, 9}}},
+		Message{Epoch: 2, Body: &Heartbeat{
+			N: 1, Name: "a", Newest: 9, After: 2, UpTo: 3, Living: true,
+			Views: []VectorEntry{{Origin: 3, Counts: true}}, Answers: []Answer{{4, 5, 6}}, Roll: roll,
+		}})
+	for i := range all {
+		all[i].Older = older
+	}
+	return signedBy(own, all...)
+}
+
+func TestGoldenMessages(t *testing.T) {
+	for _, older := range []bool{false, true} {
+		var wire [][]byte
+		kinds := map[byte]bool{}
+		for _, m := range everyMessage(older) {
+			b := m.Append(nil)
+			if got, err := Decode(b); err != nil || !reflect.DeepEqual(got, m) {
+				t.Errorf("version %d: %T %+v is read as %+v, %v", b[0], m.Body, m.Body, got.Body, err)
+			}
+			wire, kinds[m.Body.kind()] = append(wire, b), true
+		}
+		if next := newBody(byte(len(kinds) + 1)); next != nil {
+			t.Errorf("there are examples of %d kinds, and more kinds, such as %T", len(kinds), next)
+		}
+		fixtures.GoldenWire(t, int(wire[0][0]), wire)
+	}
+}
+
+func TestOtherVersionsAreRefused(t *testing.T) {
+	for v, next := range map[byte]bool{Version - 2: false, Version + 1: true, Version + 2: false} {
+		b := examples()[0].Append(nil)
+		b[0] = v
+		if _, err := Decode(b); !errors.Is(err, ErrVersion) || errors.Is(err, ErrNextVersion) != next {
+			t.Errorf("version %d: %v", v, err)
+		}
+	}
+}
