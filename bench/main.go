@@ -30,20 +30,14 @@ import (
 	"os/signal"
 	"strings"
 
+	"rescind/bench/internal/check"
 	"rescind/bench/internal/compare"
-	"rescind/bench/internal/consume"
-	"rescind/bench/internal/durable"
 	"rescind/bench/internal/faults"
-	"rescind/bench/internal/followers"
-	"rescind/bench/internal/growth"
-	"rescind/bench/internal/load"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/node"
 	"rescind/bench/internal/propagation"
-	"rescind/bench/internal/regions"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/sets"
 	"rescind/bench/internal/simulate"
-	"rescind/bench/internal/start"
-	"rescind/bench/internal/verify"
 )
 
 // command measures something. It fills the result, also when it returns an
@@ -67,29 +61,29 @@ const (
 // commands are in the order of the page: what matters most comes first.
 func commands() []command {
 	return []command{
-		{"propagation", propagation.Run, always, "the window from Revoke called on one node to refused on every other"},
-		{"regions", regions.Run, inFull, "the window between regions, what the link carries, and what a cut does"},
+		{"propagation", propagation.RunPropagation, always, "the window from Revoke called on one node to refused on every other"},
+		{"regions", propagation.RunRegions, inFull, "the window between regions, what the link carries, and what a cut does"},
 		{"compare", compare.Run, always, "ways to refuse logged-out tokens: Redis, PostgreSQL, introspection, ours"},
-		{"load", load.Run, always, "an API under load, every answer held against what must be true"},
-		{"faults", faults.Run, always, "what nodes claim of their staleness over what is true, while things go wrong"},
-		{"check", sets.Check, always, "the cost of one check, beside what one would use instead"},
-		{"memory", sets.Memory, always, "what a set takes, and gives back"},
-		{"verify", verify.Run, always, "the cost of verifying a token, beside golang-jwt alone and empty handlers"},
+		{"load", faults.RunLoad, always, "an API under load, every answer held against what must be true"},
+		{"faults", faults.RunFaults, always, "what nodes claim of their staleness over what is true, while things go wrong"},
+		{"check", check.RunCheck, always, "the cost of one check, beside what one would use instead"},
+		{"memory", check.RunMemory, always, "what a set takes, and gives back"},
+		{"verify", check.RunVerify, always, "the cost of verifying a token, beside golang-jwt alone and empty handlers"},
 		{"simulate", simulate.Run, always, "the promises on bad days, and up to 10,000 nodes, in virtual time"},
-		{"consume", consume.Run, inFull, "one-time tokens: how often one is used twice, and the price of never"},
-		{"follow", followers.Run, inFull, "how soon followers know what is revoked, and are ready, beside bare TCP"},
-		{"start", start.Run, inFull, "how soon a node with millions of revocations is ready, from its disk or a peer"},
-		{"durable", durable.Run, inFull, "durable acknowledgements, beside raw group commit, Pebble and JetStream"},
-		{"growth", growth.Run, inFull, "what a member costs among 3 to 40, and checks beside 20,000 revocations/s"},
+		{"consume", node.RunConsume, inFull, "one-time tokens: how often one is used twice, and the price of never"},
+		{"follow", propagation.RunFollow, inFull, "how soon followers know what is revoked, and are ready, beside bare TCP"},
+		{"start", node.RunStart, inFull, "how soon a node with millions of revocations is ready, from its disk or a peer"},
+		{"durable", node.RunDurable, inFull, "durable acknowledgements, beside raw group commit, Pebble and JetStream"},
+		{"growth", node.RunGrowth, inFull, "what a member costs among 3 to 40, and checks beside 20,000 revocations/s"},
 		{"sessions", compare.Sessions, inFull, "logins, refreshes and logouts, beside the same on PostgreSQL and Redis"},
 		{"front", compare.Front, never, "/v1/check by HTTP, beside nginx alone and golang-jwt with Redis"},
 		{"all", runAll, never, "one page of everything; --quick takes less than five minutes"},
 		{"page", runPage, never, "one page from the --json files of several runs"},
 		{"diff", runDiff, never, "what got better or worse between two --json files, beyond the noise"},
-		{"followers", followers.Run, never, "another name of follow"},
-		{"follow-other", followers.RunOther, never, ""},
-		{"start-node", start.RunNode, never, ""},
-		{"faults-nats", faults.RunNATS, never, ""},
+		{"followers", propagation.RunFollow, never, "another name of follow"},
+		{"follow-other", propagation.RunFollowHelper, never, ""},
+		{"start-node", node.RunStartNode, never, ""},
+		{"faults-nats", fixture.RunNATS, never, ""},
 		{"front-ours", compare.ServeFront, never, ""},
 		{"front-rival", compare.ServeFront, never, ""},
 	}

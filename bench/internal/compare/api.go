@@ -5,8 +5,8 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/bench/internal/apitoken"
-	"rescind/bench/internal/sets"
+	"rescind/bench/internal/check"
+	"rescind/bench/internal/fixture"
 )
 
 // api is one process of an API, as far as it judges tokens. Its functions are safe
@@ -24,7 +24,7 @@ type api struct {
 }
 
 // question reports whether a token is refused as revoked. An error means that the API can't know.
-type question func(ctx context.Context, t *apitoken.Token) (refused bool, err error)
+type question func(ctx context.Context, t *fixture.Token) (refused bool, err error)
 
 // denylist is where a rival keeps the revoked identifiers.
 type denylist interface {
@@ -33,19 +33,19 @@ type denylist interface {
 }
 
 // withGolangJWT is the API that most teams have: golang-jwt, then a denylist.
-func withGolangJWT(p *apitoken.Pool, list denylist) api {
+func withGolangJWT(p *fixture.Signer, list denylist) api {
 	key := p.Key
 	parser := jwt.NewParser(jwt.WithValidMethods([]string{p.Alg}), jwt.WithExpirationRequired(),
-		jwt.WithIssuer(apitoken.Issuer), jwt.WithAudience(apitoken.Audience))
+		jwt.WithIssuer(fixture.Issuer), jwt.WithAudience(fixture.Audience))
 	return api{
-		check: func(ctx context.Context, t *apitoken.Token) (bool, error) {
+		check: func(ctx context.Context, t *fixture.Token) (bool, error) {
 			var claims jwt.RegisteredClaims
 			if _, err := parser.ParseWithClaims(t.Raw, &claims, key); err != nil {
 				return false, err
 			}
 			return list.revoked(ctx, claims.ID)
 		},
-		revoked: func(ctx context.Context, t *apitoken.Token) (bool, error) { return list.revoked(ctx, t.ID()) },
+		revoked: func(ctx context.Context, t *fixture.Token) (bool, error) { return list.revoked(ctx, t.ID()) },
 		revoke:  list.revoke,
 	}
 }
@@ -71,11 +71,11 @@ func (r rivalDenylist) revoke(_ context.Context, id string) error {
 }
 
 func newBloomMapDenylist(n int) rivalDenylist {
-	m := sets.NewBloomMap(n)
+	m := check.NewBloomMap(n)
 	return rivalDenylist{m.Add, m.Revoked}
 }
 
 func newSyncMapDenylist(int) rivalDenylist {
-	m := new(sets.SyncMap)
+	m := new(check.SyncMap)
 	return rivalDenylist{m.Add, func(id string) bool { _, ok := m.Load(id); return ok }}
 }

@@ -1,5 +1,3 @@
-// Package compare sets Rescind beside what one would use instead, each set up as its own documentation recommends,
-// in one run: bench compare, bench sessions and bench front.
 package compare
 
 import (
@@ -11,10 +9,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 	"rescind/internal/testing/proc"
 )
 
@@ -58,7 +55,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use --alg ES256 or RS256")
 	}
 	c := &comparison{settings: s, r: r}
-	return c.run(ctx, "", c.startOurs, c.startLocal, c.startRedis, c.startPostgres,
+	return c.run(ctx, "", c.startRescind, c.startLocal, c.startRedis, c.startPostgres,
 		c.measure, c.measureLeaks, c.measureOutages, c.show)
 }
 
@@ -67,13 +64,13 @@ type comparison struct {
 	settings
 	r        *report.Result
 	f        *fixture.Fixture
-	pool     *apitoken.Pool
+	pool     *fixture.Signer
 	subjects []*contender
 }
 
 // run takes the stages with one fixture below dir. A rival whose program is missing is left out and named.
 func (c *comparison) run(ctx context.Context, dir string, stages ...func(context.Context) error) (err error) {
-	if c.pool, err = apitoken.NewPool(cmp.Or(c.alg, "ES256")); err != nil {
+	if c.pool, err = fixture.NewSigner(cmp.Or(c.alg, "ES256")); err != nil {
 		return err
 	}
 	return fixture.With(dir, func(f *fixture.Fixture) error {
@@ -91,8 +88,8 @@ func (c *comparison) run(ctx context.Context, dir string, stages ...func(context
 }
 
 // loop is that of all callers, for whom the services work besides this process.
-func (c *comparison) loop(services ...*fixture.Service) stats.Loop {
-	l := stats.Loop{Callers: c.callers, Duration: c.slice}
+func (c *comparison) loop(services ...*fixture.Service) measure.ClosedLoop {
+	l := measure.ClosedLoop{Callers: c.callers, Duration: c.slice}
 	for _, s := range services {
 		l.Helpers = append(l.Helpers, s.ID())
 	}
@@ -125,15 +122,15 @@ func (c *comparison) startLocal(context.Context) error {
 	})
 	add := func(key, name, setup string, newList func(int) rivalDenylist) {
 		s := &contender{key: key, name: "golang-jwt + " + name, setup: setup, inBytes: "heap", volatile: true}
-		before := stats.Heap()
+		before := measure.LiveHeap()
 		for k := range s.apis {
 			list := newList(c.revoked)
 			for i := range c.revoked {
-				list.add(apitoken.ID(uint64(i)))
+				list.add(fixture.TokenID(uint64(i)))
 			}
 			s.apis[k] = withGolangJWT(c.pool, list)
 		}
-		s.bytes = float64(stats.Heap()-before) / 2
+		s.bytes = float64(measure.LiveHeap()-before) / 2
 		c.subjects = append(c.subjects, s)
 	}
 	const setup = "each process knows its own logouts"

@@ -12,15 +12,14 @@ import (
 	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/redis/go-redis/v9"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/ids"
+	"rescind/bench/internal/measure"
 )
 
 func TestTokenIDsAreTextAndDiffer(t *testing.T) {
 	seen := map[string]bool{}
 	for i := range uint64(10_000) {
-		id := apitoken.ID(i)
+		id := fixture.TokenID(i)
 		if len(id) != 36 || !utf8.ValidString(id) || seen[id] {
 			t.Fatalf("identifier %d is %q", i, id)
 		}
@@ -28,9 +27,9 @@ func TestTokenIDsAreTextAndDiffer(t *testing.T) {
 	}
 }
 
-func poolOf(t *testing.T) *apitoken.Pool {
+func poolOf(t *testing.T) *fixture.Signer {
 	t.Helper()
-	p, err := apitoken.NewPool("ES256")
+	p, err := fixture.NewSigner("ES256")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +154,7 @@ func checkStore(t *testing.T, s *fixture.Service, b store) {
 	}
 	missing := func() (ids []string) {
 		for i := range uint64(n) {
-			ids = append(ids, apitoken.ID(i))
+			ids = append(ids, fixture.TokenID(i))
 		}
 		return slices.DeleteFunc(append(ids, "one more"), func(id string) bool {
 			found, err := b.revoked(t.Context(), id)
@@ -167,7 +166,7 @@ func checkStore(t *testing.T, s *fixture.Service, b store) {
 	}
 	wrong := 0
 	for i := range uint64(n) {
-		if found, err := b.revoked(t.Context(), apitoken.ID(ids.AbsentFrom+i)); err != nil || found {
+		if found, err := b.revoked(t.Context(), fixture.TokenID(measure.FirstUnrevokedID+i)); err != nil || found {
 			wrong++
 		}
 	}

@@ -16,11 +16,9 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/remote"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 	"rescind/internal/testing/proc"
 	"rescind/token"
 )
@@ -49,7 +47,7 @@ func Front(ctx context.Context, args []string, r *report.Result) error {
 
 type frontBench struct {
 	comparison
-	live  []*apitoken.Token
+	live  []*fixture.Token
 	steps report.Steps
 	rows  []report.Label
 }
@@ -59,9 +57,9 @@ func (b *frontBench) add(ctx context.Context, key string, s fixture.Service, hel
 	server, err := b.f.Service(ctx, s)
 	b.rows = append(b.rows, report.Label{s.Name, key})
 	b.steps.Add(s.Name, func() (err error) {
-		conns := make([]*remote.Conn, b.callers)
+		conns := make([]*fixture.CheckConn, b.callers)
 		for i := range conns {
-			if conns[i], err = remote.Dial(server.Addr, b.slice+time.Minute); err != nil {
+			if conns[i], err = fixture.DialCheck(server.Addr, b.slice+time.Minute); err != nil {
 				return err
 			}
 			defer conns[i].Close()
@@ -120,7 +118,7 @@ func (b *frontBench) measureFronts(ctx context.Context) (err error) {
 		Title: fmt.Sprintf("%d keep-alive connections, 1,000 tokens (ES256)", b.callers),
 		Caption: "Load and servers share the processors. Each connection sends its next request when it has the " +
 			"answer (closed loop), so this is throughput, not the latency at a given rate.",
-		Prefix: "front.*.", Rows: b.rows, Columns: stats.LoopColumns, Bars: report.Axis{
+		Prefix: "front.*.", Rows: b.rows, Columns: measure.ThroughputColumns, Bars: report.Axis{
 			Label: "Requests", Unit: "1/s",
 		},
 	}
@@ -162,25 +160,25 @@ func ServeFront(ctx context.Context, args []string, _ *report.Result) error {
 
 // frontOurs is a node that is alone.
 func frontOurs(ctx context.Context, f *fixture.Fixture, jwks []byte) (http.Handler, error) {
-	node, err := f.Node(ctx, nil)
+	node, err := f.OpenNode(ctx, nil)
 	if err != nil {
 		return nil, err
 	}
 	api, _, err := f.API(node, token.TrustedIssuer{
-		Issuer: apitoken.Issuer, Audience: []string{apitoken.Audience}, Algorithms: []string{"ES256"}, JWKS: jwks,
+		Issuer: fixture.Issuer, Audience: []string{fixture.Audience}, Algorithms: []string{"ES256"}, JWKS: jwks,
 	}, nil)
 	if err != nil {
 		return nil, err
 	}
-	return api.Handler(), apitoken.Fill(ctx, node, frontRevoked)
+	return api.Handler(), fixture.RevokeMany(ctx, node, frontRevoked)
 }
 
 // frontRival verifies with golang-jwt, and then asks Redis whether the jti is on the denylist.
 func frontRival(ctx context.Context, list redisKeys, key any) (http.Handler, error) {
 	_, err := list.fill(ctx, frontRevoked)
-	rival := withGolangJWT(&apitoken.Pool{Alg: "ES256", Public: key}, list)
+	rival := withGolangJWT(&fixture.Signer{Alg: "ES256", Public: key}, list)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		t := &apitoken.Token{Raw: strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")}
+		t := &fixture.Token{Raw: strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")}
 		if refused, err := rival.check(r.Context(), t); refused || err != nil {
 			w.WriteHeader(http.StatusUnauthorized)
 		}

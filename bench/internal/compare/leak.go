@@ -9,9 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/bench/internal/apitoken"
-	"rescind/bench/internal/oracle"
-	"rescind/bench/internal/pace"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
 )
 
 const (
@@ -31,7 +30,7 @@ type leakResult struct {
 // measureLeaks logs tokens out at both APIs of every subject and checks at both,
 // all subjects at once: that is about answers and not about speed.
 func (c *comparison) measureLeaks(ctx context.Context) error {
-	return pace.Each(ctx, len(c.subjects), len(c.subjects), func(i int) error {
+	return measure.Parallel(ctx, len(c.subjects), len(c.subjects), func(i int) error {
 		s := c.subjects[i]
 		t, err := newLeakTrial(s, c.pool, c.window, int(leakRate*c.leak.Seconds()))
 		if err != nil {
@@ -47,7 +46,7 @@ func (c *comparison) measureLeaks(ctx context.Context) error {
 type leakTrial struct {
 	subject *contender
 	window  time.Duration
-	clock   oracle.Clock
+	clock   measure.Clock
 	all     []*watchedToken // those to be logged out come first
 	logouts int
 	ended   atomic.Int64 // how many have been logged out
@@ -55,21 +54,21 @@ type leakTrial struct {
 
 // watchedToken is a token, what the oracle knows of it, and what went wrong.
 type watchedToken struct {
-	*apitoken.Token
-	end    oracle.End
-	truth  oracle.Token
+	*fixture.Token
+	end    measure.Logout
+	truth  measure.TokenHistory
 	wrongs [5]atomic.Bool // by oracle.Verdict
 }
 
-func newLeakTrial(s *contender, p *apitoken.Pool, window time.Duration, logouts int) (*leakTrial, error) {
+func newLeakTrial(s *contender, p *fixture.Signer, window time.Duration, logouts int) (*leakTrial, error) {
 	tokens, err := p.Fresh(logouts + logouts/4)
 	if err != nil {
 		return nil, err
 	}
-	t := &leakTrial{subject: s, window: window, clock: oracle.NewClock(), logouts: logouts}
+	t := &leakTrial{subject: s, window: window, clock: measure.NewClock(), logouts: logouts}
 	for _, raw := range tokens {
 		w := &watchedToken{Token: raw}
-		w.truth.Ends = []*oracle.End{&w.end}
+		w.truth.Ends = []*measure.Logout{&w.end}
 		t.all = append(t.all, w)
 	}
 	return t, nil
@@ -77,14 +76,14 @@ func newLeakTrial(s *contender, p *apitoken.Pool, window time.Duration, logouts 
 
 func (t *leakTrial) run(ctx context.Context) error {
 	for i := range t.subject.apis {
-		defer pace.Every(leakEvery, func() { t.check(ctx, i, t.pick()) })()
+		defer measure.Every(leakEvery, func() { t.check(ctx, i, t.pick()) })()
 	}
 	errs := make([]error, t.logouts)
-	_, err := pace.Calls(ctx, leakRate, t.logouts, func(i int, _ time.Time) { errs[i] = t.logOut(ctx, i) })
+	_, err := measure.OpenLoop(ctx, leakRate, t.logouts, func(i int, _ time.Time) { errs[i] = t.logOut(ctx, i) })
 	if err := errors.Join(append(errs, err)...); err != nil {
 		return err
 	}
-	pace.Pause(ctx, t.window+10*time.Millisecond) // the last logout is to be older than the window as well
+	measure.Sleep(ctx, t.window+10*time.Millisecond) // the last logout is to be older than the window as well
 	for i := range t.subject.apis {
 		for _, w := range t.all {
 			t.check(ctx, i, w)
@@ -114,7 +113,7 @@ func (t *leakTrial) pick() *watchedToken {
 }
 
 func (t *leakTrial) check(ctx context.Context, node int, w *watchedToken) {
-	a := oracle.Answer{Node: node, Asked: t.clock.Now()}
+	a := measure.Response{Node: node, Asked: t.clock.Now()}
 	refused, err := t.subject.apis[node].check(ctx, w.Token)
 	a.Answered = t.clock.Now()
 	if refused {
@@ -128,13 +127,13 @@ func (t *leakTrial) check(ctx context.Context, node int, w *watchedToken) {
 func (t *leakTrial) result() leakResult {
 	r := leakResult{tokens: t.logouts, live: len(t.all) - t.logouts}
 	for _, w := range t.all {
-		if w.wrongs[oracle.Accepted].Load() || w.wrongs[oracle.Returned].Load() {
+		if w.wrongs[measure.WronglyAccepted].Load() || w.wrongs[measure.AcceptedAgain].Load() {
 			r.leaked++
 		}
-		if w.wrongs[oracle.Refused].Load() {
+		if w.wrongs[measure.WronglyRefused].Load() {
 			r.refused++
 		}
-		if w.wrongs[oracle.Withheld].Load() {
+		if w.wrongs[measure.Unanswered].Load() {
 			r.withheld++
 		}
 	}

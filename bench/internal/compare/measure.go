@@ -8,9 +8,9 @@ import (
 	"runtime"
 	"time"
 
-	"rescind/bench/internal/apitoken"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 )
 
 // oneIn is of how many timed tokens one is revoked.
@@ -20,7 +20,7 @@ const oneIn = 100
 func (c *comparison) measure(ctx context.Context) error {
 	tokens, err := c.pool.Fresh(c.tokens)
 	for i := 0; i < len(tokens) && err == nil; i += oneIn {
-		tokens[i], err = c.pool.Sign(apitoken.ID(uint64(i % c.revoked)))
+		tokens[i], err = c.pool.Sign(fixture.TokenID(uint64(i % c.revoked)))
 	}
 	if err != nil {
 		return err
@@ -49,7 +49,7 @@ const (
 )
 
 // sample enters one round of one question. Its time is a median, which other work on the machine moves least.
-func (c *comparison) sample(ctx context.Context, s *contender, part string, ask question, all []*apitoken.Token) error {
+func (c *comparison) sample(ctx context.Context, s *contender, part string, ask question, all []*fixture.Token) error {
 	runtime.GC() // no subject pays for another's garbage
 	size := 1
 	call := func(caller, n int) error {
@@ -63,7 +63,7 @@ func (c *comparison) sample(ctx context.Context, s *contender, part string, ask 
 		}
 		return nil
 	}
-	alone := stats.Loop{Callers: 1, Duration: c.slice}
+	alone := measure.ClosedLoop{Callers: 1, Duration: c.slice}
 	single, err1 := alone.Run(ctx, call)
 	if single.NS(50) < float64(quickCall) {
 		size = batch

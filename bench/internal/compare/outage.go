@@ -7,11 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/pace"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 )
 
 // outageTokens is how many revoked tokens, and as many live ones, are checked
@@ -64,7 +62,7 @@ func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) err
 			trials = append(trials, t)
 		}
 	}
-	pace.Pause(ctx, c.window)
+	measure.Sleep(ctx, c.window)
 	ask := func(into func(*outageTrial) *outageAnswers) {
 		var asking sync.WaitGroup
 		for _, t := range trials {
@@ -95,7 +93,7 @@ func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) err
 // outageTrial asks one of a subject's APIs.
 type outageTrial struct {
 	subject       *contender
-	revoked, live []*apitoken.Token
+	revoked, live []*fixture.Token
 	late          sync.WaitGroup
 }
 
@@ -143,7 +141,7 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 				a.late++
 			case got.err != nil || got.refused:
 				a.unsure++
-				a.times = append(a.times, stats.Millis(got.took))
+				a.times = append(a.times, measure.Millis(got.took))
 			}
 		case <-enough:
 			a.late += 2*outageTokens - n
@@ -159,7 +157,7 @@ func (t *outageTrial) again(ctx context.Context) error {
 		_, err := t.subject.apis[1].check(ctx, t.live[0])
 		return err == nil
 	}
-	if err := pace.Until(ctx, live); err != nil {
+	if err := measure.WaitUntil(ctx, live); err != nil {
 		return err
 	}
 	for _, token := range t.revoked {

@@ -16,7 +16,6 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
 	"rescind/internal/testing/proc"
 )
@@ -120,7 +119,7 @@ func (p postgresTable) revoked(ctx context.Context, id string) (found bool, err 
 
 func (p postgresTable) revoke(ctx context.Context, id string) error {
 	_, err := p.pool.Exec(ctx, "INSERT INTO revoked_tokens VALUES ($1, $2) ON CONFLICT DO NOTHING", id,
-		time.Now().Add(apitoken.Lifetime))
+		time.Now().Add(fixture.TokenLifetime))
 	return err
 }
 
@@ -130,8 +129,8 @@ func (p postgresTable) fill(ctx context.Context, n int) (float64, error) {
 	if _, err := p.pool.Exec(ctx, postgresSchema); err != nil {
 		return 0, fmt.Errorf("make the table: %w", err)
 	}
-	expires := time.Now().Add(apitoken.Lifetime)
-	rows := pgx.CopyFromSlice(n, func(i int) ([]any, error) { return []any{apitoken.ID(uint64(i)), expires}, nil })
+	expires := time.Now().Add(fixture.TokenLifetime)
+	rows := pgx.CopyFromSlice(n, func(i int) ([]any, error) { return []any{fixture.TokenID(uint64(i)), expires}, nil })
 	_, err := p.pool.CopyFrom(ctx, pgx.Identifier{"revoked_tokens"}, []string{"jti", "expires_at"}, rows)
 	if err != nil {
 		return 0, fmt.Errorf("fill the table: %w", err)

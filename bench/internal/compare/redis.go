@@ -11,7 +11,6 @@ import (
 	"github.com/bits-and-blooms/bloom/v3"
 	"github.com/redis/go-redis/v9"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
 	"rescind/internal/testing/proc"
 )
@@ -73,7 +72,7 @@ func fillRedis(ctx context.Context, client redis.Cmdable, n int, on func(redis.C
 	for first := 0; first < n && err == nil; first += 1000 {
 		pipe := client.Pipeline()
 		for i := first; i < min(first+1000, n); i++ {
-			_ = on(pipe).revoke(ctx, apitoken.ID(uint64(i))) // Exec returns the error
+			_ = on(pipe).revoke(ctx, fixture.TokenID(uint64(i))) // Exec returns the error
 		}
 		_, err = pipe.Exec(ctx)
 	}
@@ -96,7 +95,7 @@ func (r redisKeys) revoked(ctx context.Context, id string) (bool, error) {
 }
 
 func (r redisKeys) revoke(ctx context.Context, id string) error {
-	return r.client.Set(ctx, redisKey(id), "1", apitoken.Lifetime).Err()
+	return r.client.Set(ctx, redisKey(id), "1", fixture.TokenLifetime).Err()
 }
 
 // fill is part of store.

@@ -13,10 +13,9 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 )
 
 // sessionStore logs people in, refreshes and logs out, with refresh tokens that work once. Its
@@ -80,7 +79,7 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 	}
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
 	g.Bars = report.Axis{Label: "Operations a second"}
-	g.Columns = append(stats.LoopColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
+	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
 	for _, rival := range b.rivals {
 		bytes := b.r.Set("sessions."+rival.key+".bytes_per_session", rival.perSession)
 		b.r.Notef("%s: %s. A live session takes %.0f bytes.", rival.name, rival.setup, bytes)
@@ -116,14 +115,14 @@ func (b *sessionBench) round(ctx context.Context, r *sessionRival) error {
 	}
 	return loop.Sample(ctx, b.r, prefix+".logout.", func(caller, i int) error {
 		if i == len(open[caller]) {
-			return stats.ErrDone
+			return measure.ErrDone
 		}
 		return r.store.logout(ctx, open[caller][i])
 	})
 }
 
 // signatures is the floor: it signs and verifies, and remembers nothing.
-type signatures struct{ pool *apitoken.Pool }
+type signatures struct{ pool *fixture.Signer }
 
 func (f signatures) login(_ context.Context, user string) (*userSession, error) {
 	access, err := f.pool.Sign(user)

@@ -13,7 +13,6 @@ import (
 	"github.com/redis/go-redis/v9"
 
 	"rescind"
-	"rescind/bench/internal/apitoken"
 	"rescind/bench/internal/fixture"
 	"rescind/cluster"
 	"rescind/token"
@@ -37,11 +36,12 @@ func (b *sessionBench) startIssuers(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, c := range []fixture.Cluster{{Nodes: 1}, {Nodes: 3, Transports: "gossip"}} {
-		own := new(issuers)
-		if own.nodes, err = b.f.Cluster(ctx, c); err != nil {
+	for _, c := range []fixture.ClusterConfig{{Nodes: 1}, {Nodes: 3, Transports: "gossip"}} {
+		started, err := b.f.StartCluster(ctx, c)
+		if err != nil {
 			return err
 		}
+		own := &issuers{nodes: started.Nodes}
 		for _, node := range own.nodes {
 			sessions, err := issuer.New(issuer.Config{
 				Issuer: "https://auth.example", Keys: keys, Checker: node, Revoker: node, Logger: fixture.Quiet,
@@ -99,7 +99,7 @@ func (o *issuers) bytes(context.Context) (float64, error) {
 // is one statement. The access token is a JWT here, too.
 type sessionTable struct {
 	pool *pgxpool.Pool
-	sign *apitoken.Pool
+	sign *fixture.Signer
 }
 
 const sessionSchema = `CREATE TABLE sessions (id text PRIMARY KEY, sub text NOT NULL, expires_at timestamptz NOT NULL);
@@ -187,7 +187,7 @@ func (p sessionTable) bytes(ctx context.Context) (bytes float64, err error) {
 // sessionKeys is a key for each refresh token and session in Redis, changed by one script.
 type sessionKeys struct {
 	redisKeys
-	sign *apitoken.Pool
+	sign *fixture.Signer
 }
 
 func (b *sessionBench) startSessionKeys(ctx context.Context) error {

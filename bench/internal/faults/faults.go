@@ -1,5 +1,3 @@
-// Package faults is bench faults: what nodes claim of their staleness over what is
-// true, and what checks answer, while processes and networks fail.
 package faults
 
 import (
@@ -11,12 +9,12 @@ import (
 	"time"
 
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/pace"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
-// settings of one run of bench faults.
-type settings struct {
+// faultSettings of one run of bench faults.
+type faultSettings struct {
 	hold    time.Duration // how long each fault lasts
 	calm    time.Duration // before the first
 	every   time.Duration // how often each node is looked at
@@ -26,11 +24,11 @@ type settings struct {
 	program string        // rescind
 }
 
-// Run draws what nodes claim of their staleness over what is true, while
+// RunFaults draws what nodes claim of their staleness over what is true, while
 // things go wrong.
-func Run(ctx context.Context, args []string, r *report.Result) error {
+func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("faults", flag.ContinueOnError)
-	s := settings{calm: 5 * time.Second, recover: 30 * time.Second}
+	s := faultSettings{calm: 5 * time.Second, recover: 30 * time.Second}
 	fs.DurationVar(&s.hold, "hold", 12*time.Second, "how long each fault lasts")
 	fs.DurationVar(&s.every, "every", 50*time.Millisecond, "how often each node is asked what it claims and refuses")
 	fs.IntVar(&s.probes, "probes", 20, "tokens a second that are revoked at each node")
@@ -44,8 +42,8 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use faults of at least 1 s, a time between samples, 1 probe a second and a staleness")
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {
-		run := &faultRun{settings: s, site: new(site), phase: phaseCalm}
-		if err := run.start(ctx, f); err != nil {
+		run := &faultRun{faultSettings: s, phase: phaseCalm}
+		if err := run.startCluster(ctx, f); err != nil {
 			return err
 		}
 		if err := run.all(ctx); err != nil {
@@ -58,34 +56,34 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 // fault is one thing that goes wrong for a while.
 type fault struct {
 	key, name string
-	begin     func(*site) error
-	end       func(context.Context, *site) error
+	begin     func(*faultCluster) error
+	end       func(context.Context, *faultCluster) error
 	links     bool // it needs a network of namespaces
 }
 
-var script = []fault{
-	{"killed", "n1 and n2 killed", func(s *site) error {
-		s.nodes[serving].Kill()
-		s.nodes[rejecting].Kill()
+var faultScript = []fault{
+	{"killed", "n1 and n2 killed", func(s *faultCluster) error {
+		s.process(serving).Kill()
+		s.process(rejecting).Kill()
 		return nil
-	}, func(ctx context.Context, s *site) error {
-		return pace.Each(ctx, 2, 2, func(i int) error { return s.nodes[i].Start(ctx) })
+	}, func(ctx context.Context, s *faultCluster) error {
+		return measure.Parallel(ctx, 2, 2, func(i int) error { return s.process(i).Start(ctx) })
 	}, false},
-	{"paused", "n1 and n2 paused (SIGSTOP)", func(s *site) error {
-		return errors.Join(s.nodes[serving].Pause(), s.nodes[rejecting].Pause())
-	}, func(_ context.Context, s *site) error {
-		return errors.Join(s.nodes[serving].Continue(), s.nodes[rejecting].Continue())
+	{"paused", "n1 and n2 paused (SIGSTOP)", func(s *faultCluster) error {
+		return errors.Join(s.process(serving).Pause(), s.process(rejecting).Pause())
+	}, func(_ context.Context, s *faultCluster) error {
+		return errors.Join(s.process(serving).Continue(), s.process(rejecting).Continue())
 	}, false},
-	{"parted", "n1 and n2 cut off, each by itself", func(s *site) error {
-		return s.part(serving, rejecting)
-	}, func(_ context.Context, s *site) error {
-		return s.hosts.Heal()
+	{"parted", "n1 and n2 cut off, each by itself", func(s *faultCluster) error {
+		return s.isolate(serving, rejecting)
+	}, func(_ context.Context, s *faultCluster) error {
+		return s.network.Heal()
 	}, true},
-	{"nats", "NATS killed", func(s *site) error {
-		s.broker.Kill()
+	{"nats", "NATS killed", func(s *faultCluster) error {
+		s.NATS.Kill()
 		return nil
-	}, func(ctx context.Context, s *site) error {
-		return s.broker.Start(ctx)
+	}, func(ctx context.Context, s *faultCluster) error {
+		return s.NATS.Start(ctx)
 	}, false},
 }
 
@@ -93,13 +91,13 @@ var script = []fault{
 func (r *faultRun) suffer(ctx context.Context, f fault) error {
 	r.enter(f.key)
 	p := period{fault: f, from: r.watch.clock.Now()}
-	if err := f.begin(r.site); err != nil {
+	if err := f.begin(r.cluster); err != nil {
 		return err
 	}
-	pace.Pause(ctx, r.hold)
+	measure.Sleep(ctx, r.hold)
 	p.to = r.watch.clock.Now()
 	r.enter(phaseAfter)
-	if err := f.end(ctx, r.site); err != nil {
+	if err := f.end(ctx, r.cluster); err != nil {
 		return fmt.Errorf("put it right: %w", err)
 	}
 	if err := r.recovered(ctx, &p); err != nil {
@@ -107,7 +105,7 @@ func (r *faultRun) suffer(ctx context.Context, f fault) error {
 	}
 	r.periods = append(r.periods, p)
 	r.enter(phaseCalm)
-	pace.Pause(ctx, r.calm/2)
+	measure.Sleep(ctx, r.calm/2)
 	return nil
 }
 
@@ -124,7 +122,7 @@ func (r *faultRun) recovered(ctx context.Context, p *period) error {
 		if p.said == 0 && len(r.stale(p.to)) == 0 {
 			p.said = now
 		}
-		if pace.Pause(ctx, 10*time.Millisecond); ctx.Err() != nil {
+		if measure.Sleep(ctx, 10*time.Millisecond); ctx.Err() != nil {
 			why := append(r.watch.missing(p.to), r.stale(p.to)...)
 			return fmt.Errorf("the nodes are not equal again after %v: %s", r.recover, strings.Join(why, "; "))
 		}

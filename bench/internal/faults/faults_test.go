@@ -9,29 +9,29 @@ import (
 	"testing/synctest"
 	"time"
 
-	"rescind/bench/internal/lag"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 )
 
-// toldNode is a node that knows what it was told and claims what it likes.
-type toldNode struct {
+// fakeNode is a node that knows what it was told and claims what it likes.
+type fakeNode struct {
 	mu     sync.Mutex
 	known  map[string]bool
-	claim  lag.Claim
+	claim  measure.Claim
 	deaf   int // the status of what it does not know: 200, or 503 if it rejects
 	silent bool
 }
 
-func (n *toldNode) claims(context.Context) (map[string]lag.Claim, lag.Claim, error) {
+func (n *fakeNode) claims(context.Context) (map[string]measure.Claim, measure.Claim, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.silent {
-		return nil, lag.Claim{}, errors.New("no answer")
+		return nil, measure.Claim{}, errors.New("no answer")
 	}
-	return map[string]lag.Claim{"n1": n.claim, "n2": n.claim}, n.claim, nil
+	return map[string]measure.Claim{"n1": n.claim, "n2": n.claim}, n.claim, nil
 }
 
-func (n *toldNode) check(_ context.Context, token string) int {
+func (n *fakeNode) check(_ context.Context, token string) int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	switch {
@@ -51,29 +51,29 @@ func TestFaultsSeeAClaimBelowTheTruth(t *testing.T) { synctest.Test(t, seeAClaim
 func seeAClaimBelowTheTruth(t *testing.T) {
 	const behind = 50 * time.Millisecond
 	for name, c := range map[string]struct {
-		node    *toldNode
+		node    *fakeNode
 		wrongs  bool
 		moments bool
 	}{
 		"serves and says too little": {
-			&toldNode{deaf: 200, claim: lag.Claim{Known: true, Bound: behind / 2}}, true, true,
+			&fakeNode{deaf: 200, claim: measure.Claim{Known: true, Bound: behind / 2}}, true, true,
 		},
 		"rejects and says too little": {
-			&toldNode{deaf: 503, claim: lag.Claim{Known: true, Bound: behind / 2}}, true, true,
+			&fakeNode{deaf: 503, claim: measure.Claim{Known: true, Bound: behind / 2}}, true, true,
 		},
 		"says enough": {
-			&toldNode{deaf: 200, claim: lag.Claim{Known: true, Bound: time.Hour}}, false, true,
+			&fakeNode{deaf: 200, claim: measure.Claim{Known: true, Bound: time.Hour}}, false, true,
 		},
-		"does not know": {&toldNode{deaf: 200}, false, false},
+		"does not know": {&fakeNode{deaf: 200}, false, false},
 		"knows everything": {
-			&toldNode{deaf: 200, known: map[string]bool{"probe": true}, claim: lag.Claim{Known: true}}, false, true,
+			&fakeNode{deaf: 200, known: map[string]bool{"probe": true}, claim: measure.Claim{Known: true}}, false, true,
 		},
-		"does not answer": {&toldNode{silent: true}, false, false},
+		"does not answer": {&fakeNode{silent: true}, false, false},
 	} {
 		r := &faultRun{phase: "parted"}
-		nodes := []observed{&toldNode{deaf: 200}, c.node}
+		nodes := []observedNode{&fakeNode{deaf: 200}, c.node}
 		r.watch = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, r.take)
-		r.watch.streams[0].Add(lag.Probe{Token: "probe", Called: r.watch.clock.Now()}, r.watch.clock.Now)
+		r.watch.streams[0].Add(measure.Probe{Token: "probe", Called: r.watch.clock.Now()}, r.watch.clock.Now)
 		time.Sleep(behind) // in virtual time
 		r.watch.look(t.Context(), 1)
 		if r.wrongs > 0 != c.wrongs || r.moments > 0 != c.moments {
@@ -96,10 +96,10 @@ func seeAClaimBelowTheTruth(t *testing.T) {
 // What users get is counted by phase, node and token.
 func TestFaultsCountAnswers(t *testing.T) {
 	r := &faultRun{phase: "parted"}
-	nodes := []observed{&toldNode{known: map[string]bool{"probe": true}, deaf: 200}, &toldNode{deaf: 503}}
-	r.watch = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, func(sampled) {})
+	nodes := []observedNode{&fakeNode{known: map[string]bool{"probe": true}, deaf: 200}, &fakeNode{deaf: 503}}
+	r.watch = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, func(observation) {})
 	for k := range nodes {
-		r.watch.streams[k].Add(lag.Probe{Token: "probe"}, r.watch.clock.Now)
+		r.watch.streams[k].Add(measure.Probe{Token: "probe"}, r.watch.clock.Now)
 	}
 	for i := range nodes {
 		r.watch.userChecks(t.Context(), i, "parted")

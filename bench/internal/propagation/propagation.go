@@ -1,6 +1,3 @@
-// Package propagation is bench propagation: the window from Revoke called on one node
-// to refused on every other, of clusters in this process (package window) and of one
-// that runs (package remote).
 package propagation
 
 import (
@@ -15,10 +12,8 @@ import (
 	"time"
 
 	"rescind/bench/internal/fixture"
-	"rescind/bench/internal/remote"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
-	"rescind/bench/internal/window"
 )
 
 // The cluster without a broker that the goals speak of.
@@ -28,12 +23,12 @@ const (
 	// plainRate is what the rival gets: at 1,000 a second its queues only grow.
 	plainRate = 20
 	// plainGiveUp is shorter than ours: what it loses it never repairs.
-	plainGiveUp = 3 * time.Second
+	plainTimeout = 3 * time.Second
 )
 
-// propagation is one run of bench propagation in this process.
-type propagation struct {
-	window.Load
+// localBench is one run of bench propagation in this process.
+type localBench struct {
+	Workload
 	nodes        int
 	transports   []string
 	rivals       bool
@@ -43,13 +38,13 @@ type propagation struct {
 	r            *report.Result
 }
 
-// Run measures the window: of clusters that it starts in this
+// RunPropagation measures the window: of clusters that it starts in this
 // process, or with a URL in --nodes of one that runs.
-func Run(ctx context.Context, args []string, r *report.Result) (err error) {
+func RunPropagation(ctx context.Context, args []string, r *report.Result) (err error) {
 	fs := flag.NewFlagSet("propagation", flag.ContinueOnError)
-	p := &propagation{r: r, burst: 10 * time.Second, drops: 40}
+	p := &localBench{r: r, burst: 10 * time.Second, drops: 40}
 	p.sizes, p.rates = []int{2, 5, 10, 20, 40}, []int{50, 200, 1000, 5000}
-	var access remote.Access
+	var access fixture.RemoteAccess
 	access.Flags(fs)
 	p.Flags(fs)
 	nodes := fs.String("nodes", "5", "how many nodes in this process, or the URLs of a cluster, separated by commas")
@@ -65,7 +60,7 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 		return err
 	}
 	r.Title, p.transports = "The window", strings.Split(*transports, ",")
-	p.Scopes, err = window.ParseMix(*scopes)
+	p.Scopes, err = ParseScopeMix(*scopes)
 	if err := cmp.Or(err, p.Validate()); err != nil {
 		return err
 	}
@@ -74,7 +69,7 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 		return errors.New("use --id-bytes up to 500, and not with URLs, where the issuer makes the identifiers")
 	}
 	if running {
-		err = measureRemote(ctx, access, *nodes, p.Load, r)
+		err = measureRemote(ctx, access, *nodes, p.Workload, r)
 	} else if p.nodes, err = strconv.Atoi(*nodes); err != nil || p.nodes < 2 || p.nodes > 200 {
 		return fmt.Errorf("nodes: %q is neither a number from 2 to 200 nor a list of URLs", *nodes)
 	} else {
@@ -92,10 +87,10 @@ func Run(ctx context.Context, args []string, r *report.Result) (err error) {
 
 // subject is one thing whose window is measured in each round.
 type subject struct {
-	window.Series
+	Series
 	key   string // a transport of ours, or a rival
 	nodes int
-	load  window.Load
+	load  Workload
 }
 
 // kinds are the subjects by key.
@@ -113,7 +108,7 @@ var kinds = map[string]struct {
 	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
 }
 
-func newSubject(key string, nodes int, l window.Load) *subject {
+func newSubject(key string, nodes int, l Workload) *subject {
 	s := &subject{key: key, nodes: nodes, load: l}
 	s.Name, s.Prefix = fmt.Sprintf("%s, %d nodes", kinds[key].name, nodes), fmt.Sprintf("window.%s.n%d.", key, nodes)
 	if kinds[key].rival != nil {
@@ -124,29 +119,29 @@ func newSubject(key string, nodes int, l window.Load) *subject {
 
 // measure adds a round.
 func (s *subject) measure(ctx context.Context) (err error) {
-	var c *window.Curve
+	var c *Round
 	if rival := kinds[s.key].rival; rival != nil {
 		c, err = rival.measure(ctx, s.nodes, s.load)
 	} else {
-		c, err = s.load.Measure(ctx, fixture.Cluster{Transports: s.key, Nodes: s.nodes})
+		c, err = s.load.Measure(ctx, fixture.ClusterConfig{Transports: s.key, Nodes: s.nodes})
 	}
 	s.Rounds = append(s.Rounds, c)
 	return err
 }
 
 // all measures the rounds, and then what is measured once.
-func (p *propagation) all(ctx context.Context) error {
+func (p *localBench) all(ctx context.Context) error {
 	fixture.ShareRuntime(p.nodes)
 	var small, large []*subject
 	for _, transport := range p.transports {
-		small = append(small, newSubject(transport, p.nodes, p.Load))
+		small = append(small, newSubject(transport, p.nodes, p.Workload))
 	}
 	main := small[len(small)-1]
 	if p.rivals {
-		fast, plain := p.Load, p.Load
+		fast, plain := p.Workload, p.Workload
 		fast.Rate = largeRate
-		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainGiveUp)
-		small = append(small, newSubject("raw_nats", p.nodes, p.Load), newSubject("synced_nats", p.nodes, p.Load))
+		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainTimeout)
+		small = append(small, newSubject("raw_nats", p.nodes, p.Workload), newSubject("synced_nats", p.nodes, p.Workload))
 		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain),
 			newSubject("bare_udp", largeNodes, fast), newSubject("synced_udp", largeNodes, fast))
 	}
@@ -172,8 +167,8 @@ func (p *propagation) all(ctx context.Context) error {
 }
 
 // show enters what the rounds found.
-func (p *propagation) show(main *subject, small, large []*subject) {
-	var ours []*window.Curve
+func (p *localBench) show(main *subject, small, large []*subject) {
+	var ours []*Round
 	for _, s := range slices.Concat(small, large) {
 		if kinds[s.key].rival != nil {
 			p.r.Set(s.Prefix+"lost", float64(s.Lost()))
@@ -181,9 +176,9 @@ func (p *propagation) show(main *subject, small, large []*subject) {
 			ours = append(ours, s.Rounds...)
 		}
 	}
-	showMethod(p.r, p.Load, main.Series, ours)
+	showMethod(p.r, p.Workload, main.Series, ours)
 	for _, group := range [][]*subject{small, large} {
-		var all []window.Series
+		var all []Series
 		for _, s := range group {
 			all = append(all, s.Series)
 		}
@@ -219,21 +214,21 @@ func (p *propagation) show(main *subject, small, large []*subject) {
 
 // ratios compares within each round, the way the goals are put: ours divided by the rival where lower is better,
 // and else the rival divided by ours.
-func (p *propagation) ratios(ours, rival *subject, better report.Better) {
+func (p *localBench) ratios(ours, rival *subject, better report.Better) {
 	a, b := ours, rival
 	if better == report.Higher {
 		a, b = b, a
 	}
 	g := report.Grid{Title: a.Name + ", divided by " + b.Name, Prefix: "*"}
-	for _, q := range goals {
+	for _, q := range comparedPercentiles {
 		g.Columns = append(g.Columns, report.Label{q.Name, "ratio_" + q.Name + "." + rival.key})
 	}
-	for _, to := range []window.To{window.Each, window.Last} {
+	for _, to := range []To{ToEach, ToLast} {
 		g.Row(string(to), ours.Figure(to, ""))
 		above, below := a.ByRound(to), b.ByRound(to)
-		for i, q := range goals {
+		for i, q := range comparedPercentiles {
 			figure := ours.Figure(to, g.Columns[i][1])
-			p.r.Rounds(figure, stats.Ratios(q.Of(above...), q.Of(below...)))
+			p.r.Rounds(figure, measure.Ratios(q.Of(above...), q.Of(below...)))
 			p.r.Better[figure] = better
 		}
 	}

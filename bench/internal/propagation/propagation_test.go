@@ -4,19 +4,18 @@ import (
 	"testing"
 	"time"
 
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
-	"rescind/bench/internal/window"
 )
 
 // TestABenchThatIsLateSaysSo: the times begin with the call, so a call that comes
 // late must be reported.
 func TestABenchThatIsLateSaysSo(t *testing.T) {
 	for late, doubts := range map[time.Duration]int{time.Millisecond: 0, 60 * time.Millisecond: 1} {
-		r, rounds := report.New("propagation"), []*window.Curve{window.NewCurve(1, 1, 2, time.Second)}
+		r, rounds := report.New("propagation"), []*Round{NewRound(1, 1, 2, time.Second)}
 		rounds[0].Trips[0].Called = rounds[0].Trips[0].Due.Add(late)
-		showMethod(r, window.Load{}, window.Series{Rounds: rounds}, rounds)
-		if len(r.Noise) != doubts || r.Figures["window.called_late_p99_ms"] != stats.Millis(late) {
+		showMethod(r, Workload{}, Series{Rounds: rounds}, rounds)
+		if len(r.Noise) != doubts || r.Figures["window.called_late_p99_ms"] != measure.Millis(late) {
 			t.Errorf("%v late: %v, %v", late, r.Noise, r.Figures)
 		}
 	}
@@ -24,13 +23,13 @@ func TestABenchThatIsLateSaysSo(t *testing.T) {
 
 // TestRivalsDeliver: each message of the floors reaches every other node, and the warm-up does not count.
 func TestRivalsDeliver(t *testing.T) {
-	l := window.Load{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, GiveUp: 30 * time.Second}
+	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, GiveUp: 30 * time.Second}
 	for _, key := range []string{"raw_nats", "bare_udp"} {
 		s := newSubject(key, 3, l)
 		if err := s.measure(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		if d := s.Distribution(window.Each); d.Total() != 5*2 || d.Lost != 0 {
+		if d := s.Distribution(ToEach); d.Total() != 5*2 || d.Lost != 0 {
 			t.Errorf("%s: %d of %d arrivals are lost", key, d.Lost, d.Total())
 		}
 	}

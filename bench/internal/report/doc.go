@@ -1,20 +1,17 @@
-// Package report is what a measurement leaves behind: a file of figures for
-// machines and a page for people.
+// Package report collects the results of a benchmark and writes them as text, JSON and HTML.
 //
-// A command fills one [Result]: figures, and blocks (headings, notes, tables,
-// plots) in the order in which they are to be read. It prints nothing itself.
-// Its caller prints [Result.Text] and calls [Output.Write], which honours the
-// flags --json and --out.
+// A command fills one [Result] with figures, which are named numbers, and with blocks: headings, notes, tables and
+// plots in reading order. The command prints only its [Progress]. Its caller prints [Result.Text] and calls
+// [Output.Write], which honours the flags --json and --out.
 //
-// Most commands list [Steps] that enter each round by [Result.Sample], run them by
-// [Result.Interleave], divide by [Result.Ratio] and show a [Grid].
+// Most commands list [Steps] that record each round with [Result.Sample], run the steps with [Result.Interleave],
+// compare them with [Result.Ratio] and show a [Grid].
 //
-// The JSON holds the blocks as well, data of plots included, so that a page can
-// be made from it later, and one page from several files ([Read], [WriteHTML]).
+// The JSON includes the blocks and the data of the plots, so [Read] and [WriteHTML] can render a page later, from one
+// file or from several. [Diff] compares two results.
 //
-// What a sample of time never saw (a revocation that did not arrive before the
-// time-out) is never left out: it counts with the time-out and the plots mark
-// it as "this long or longer" ([Distribution.Lost]).
+// A sample that timed out is never dropped. It counts with the value of the timeout, and plots mark it as a lower
+// bound ([Distribution.Lost]).
 //
-// Nothing here is safe for concurrent use.
+// Only Progress is safe for concurrent use.
 package report

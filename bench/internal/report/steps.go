@@ -5,8 +5,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-
-	"rescind/bench/internal/progress"
 )
 
 // Steps are the parts of a measurement, in order. The zero value has none.
@@ -32,7 +30,7 @@ func (s Steps) Rounds(n int) (all Steps) {
 
 // Run takes the steps until one fails or ctx ends, and shows the progress on stderr.
 func (s Steps) Run(ctx context.Context) error {
-	bar := progress.New(os.Stderr, float64(len(s)))
+	bar := NewProgress(os.Stderr, float64(len(s)))
 	defer bar.Close()
 	for _, one := range s {
 		bar.Step(1, "%s", one.name)

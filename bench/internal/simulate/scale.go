@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/stats"
 	"rescind/gossip"
 	"rescind/gossip/gossiptest"
 )
@@ -70,7 +70,7 @@ var spreadTransports = []struct {
 }{{"memberlist", true, false}, {"nats", false, true}, {"both", true, true}}
 
 func msAt(values []time.Duration, q float64) float64 {
-	return stats.Millis(report.Quantile(values, q).Truncate(time.Microsecond))
+	return measure.Millis(report.Quantile(values, q).Truncate(time.Microsecond))
 }
 
 // What modelSpread takes from the core: lengths in bytes, and how long a gap

@@ -1,5 +1,3 @@
-// Package simulate is bench simulate: the promises on bad days, and the window of up
-// to 10,000 nodes, in virtual time.
 package simulate
 
 import (
@@ -11,8 +9,7 @@ import (
 	"runtime"
 	"sync/atomic"
 
-	"rescind/bench/internal/pace"
-	"rescind/bench/internal/progress"
+	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/gossip/gossiptest"
 )
@@ -65,10 +62,10 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 // days runs the days on all processors and returns on how many of them a
 // promise was broken.
 func days(ctx context.Context, first, seeds uint64) (violations int, err error) {
-	bar, part := progress.New(os.Stderr, float64(seeds)), max(1, int(seeds)/10)
+	bar, part := report.NewProgress(os.Stderr, float64(seeds)), max(1, int(seeds)/10)
 	defer bar.Close()
 	var broken atomic.Int64
-	err = pace.Each(ctx, runtime.GOMAXPROCS(0), int(seeds), func(i int) error {
+	err = measure.Parallel(ctx, runtime.GOMAXPROCS(0), int(seeds), func(i int) error {
 		if i%part == 0 {
 			bar.Step(float64(part), "%d of %d days", i, seeds)
 		}

@@ -1,0 +1,8 @@
+// Package compare measures Rescind beside its alternatives in the same run. Each alternative is configured as its own
+// documentation recommends.
+//
+//   - bench compare ([Run]) compares ways to refuse logged-out tokens: speed, correctness, and behaviour while the
+//     store is down.
+//   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.
+//   - bench front ([Front]) compares /v1/check over HTTP with nginx, and with golang-jwt and Redis.
+package compare

@@ -1,0 +1,7 @@
+// Package faults checks that nodes keep their guarantees under stress. Its commands fail if a guarantee is broken.
+//
+//   - bench faults ([RunFaults]) kills, pauses and isolates nodes, and checks that no node reports less staleness than
+//     it really has.
+//   - bench load ([RunLoad]) sends a mix of checks, logins, refreshes and logouts, and checks every response against
+//     the logouts so far.
+package faults

@@ -1,0 +1,124 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/cluster"
+	"rescind/gossip/transport/embedded"
+)
+
+// oneTimeToken returns a token that lives long enough for a measurement.
+func oneTimeToken(id string) rescind.Token {
+	now := time.Now()
+	return rescind.Token{
+		Issuer: fixture.Issuer, ID: id, Subject: "ada",
+		IssuedAt: rescind.MillisOf(now), ExpiresAt: rescind.MillisOf(now.Add(time.Hour)),
+	}
+}
+
+// measure uses more tokens with the gap of r, and waits until the nodes have
+// found out every double use.
+func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs int) error {
+	before, doubles := detectedDoubles(nodes), 0
+	for i := range pairs {
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		twice, apart, err := usePair(ctx, nodes[i%2], nodes[1-i%2], fmt.Sprint(r.gap, " ", r.pairs+i), r.gap)
+		if err != nil {
+			return err
+		}
+		if twice {
+			doubles++
+		}
+		r.measured = append(r.measured, measure.Millis(apart))
+	}
+	err := measure.WaitUntil(ctx, func() bool { return detectedDoubles(nodes)-before >= doubles })
+	detected := detectedDoubles(nodes) - before
+	r.pairs, r.doubles, r.detected = r.pairs+pairs, r.doubles+doubles, r.detected+detected
+	if err != nil {
+		return fmt.Errorf("%d double uses, of which only %d were found out: %w", doubles, detected, err)
+	}
+	return nil
+}
+
+// detectedDoubles counts the double uses that the nodes have found out.
+func detectedDoubles(nodes []*cluster.Node) (count int) {
+	for _, n := range nodes {
+		count += int(n.Status().Counters.DoubleUses)
+	}
+	return count
+}
+
+// spin is how long before the second use no timer is trusted any more.
+const spin = 300 * time.Microsecond
+
+// usePair uses one token on both nodes, the second time a gap after the first has
+// begun. It spins at the end, because a timer is not that exact, and yields,
+// because the nodes need the processors.
+func usePair(
+	ctx context.Context, first, second *cluster.Node, id string, gap time.Duration,
+) (twice bool, apart time.Duration, err error) {
+	token := oneTimeToken(id)
+	var began atomic.Int64
+	start := time.Now()
+	var errs [2]error
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		began.Store(int64(time.Since(start)))
+		errs[0] = first.Consume(ctx, token, rescind.Available)
+	})
+	if gap > 2*spin {
+		time.Sleep(gap - spin)
+	}
+	for began.Load() == 0 || time.Since(start) < time.Duration(began.Load())+gap {
+		runtime.Gosched()
+	}
+	apart = time.Since(start) - time.Duration(began.Load())
+	errs[1] = second.Consume(ctx, token, rescind.Available)
+	wg.Wait()
+	won := 0
+	for _, e := range errs {
+		switch {
+		case e == nil:
+			won++
+		case !errors.Is(e, rescind.ErrConsumed):
+			return false, 0, e
+		}
+	}
+	if won == 0 {
+		return false, 0, errors.New("both uses were refused")
+	}
+	return won == 2, apart, nil
+}
+
+// rate measures one round on a fresh node; 0 buckets mean mode available.
+func (s consumeBench) rate(ctx context.Context, f *fixture.Fixture, r *report.Result, prefix string, buckets int) error {
+	mode := rescind.Available
+	n, err := f.OpenNode(ctx, func(cfg *cluster.Config) {
+		if buckets > 0 {
+			mode, cfg.JoinTimeout = rescind.Strict, time.Millisecond
+			cfg.NATS, cfg.OneTime = &cluster.NATS{Embed: embedded.At("127.0.0.1:0")}, &cluster.OneTime{Buckets: buckets}
+		}
+	})
+	if err != nil {
+		return err
+	}
+	use := func(caller, i int) error { return n.Consume(ctx, oneTimeToken(fmt.Sprint(caller, " ", i)), mode) }
+	for i := range 4 * buckets { // makes the buckets
+		if err := use(-1, i); err != nil {
+			return err
+		}
+	}
+	return s.Sample(ctx, r, prefix, use)
+}

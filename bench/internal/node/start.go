@@ -1,0 +1,177 @@
+package node
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"flag"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"strconv"
+	"sync"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/cluster"
+)
+
+// startBench is one run of bench start.
+type startBench struct {
+	*report.Result
+	rounds   int
+	rate     int
+	profiles string
+}
+
+// RunStart measures each start in a process of its own, so that the peak of memory is that of the start.
+func RunStart(ctx context.Context, args []string, result *report.Result) error {
+	fs := flag.NewFlagSet("start", flag.ContinueOnError)
+	r, sizes := &startBench{Result: result}, report.Numbers{1_000_000, 10_000_000}
+	fs.Var(&sizes, "records", "`numbers` of live revocations, separated by commas")
+	fs.IntVar(&r.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
+	fs.IntVar(&r.rate, "rate", 0, "revocations a second that the peer accepts meanwhile")
+	fs.StringVar(&r.profiles, "profiles", "", "write a CPU profile of each kind of start into this `folder`")
+	dir := fs.String("dir", os.TempDir(), "folder on the disk to measure")
+	r.Quick(fs, "five rounds, at full size", func() { r.rounds = 5 })
+	if err := r.Parse(fs, args); err != nil {
+		return err
+	}
+	if r.rounds < 1 || r.rate < 0 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
+		return errors.New("use at least 1 round, a rate of 0 or more, and 1 to 1,000,000,000 records")
+	}
+	r.Title = "Start and join"
+	r.Note("The time is from opening a node until it is ready and holds everything. Its files are in the page " +
+		"cache, and its peer shares the processors. Merging alone puts as many records into an empty set, in one " +
+		"goroutine. The peak is how far the resident memory of the process rose meanwhile.")
+	if r.rate > 0 {
+		r.Note(fmt.Sprintf("The peer accepts %d revocations a second, so its set grows from round to round.", r.rate))
+	}
+	for _, n := range sizes {
+		if err := fixture.With(*dir, func(f *fixture.Fixture) error { return r.measure(ctx, f, n) }); err != nil {
+			return fmt.Errorf("%d records: %w", n, err)
+		}
+	}
+	return nil
+}
+
+func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) error {
+	own := filepath.Join(f.Dir, "own")
+	peer, err := prepareSource(ctx, f, own, n)
+	if err != nil {
+		return err
+	}
+	size := strconv.Itoa(n)
+	if n%1_000_000 == 0 {
+		size = fmt.Sprint(n/1_000_000, "M")
+	}
+	g := report.Grid{Title: report.Number(float64(n)) + " live revocations", Prefix: "*."}
+	g.Bars = report.Axis{Label: "Until ready", Unit: "s"}
+	g.Columns = []report.Label{
+		{"s", "s"}, {"times merging", "ratio.merge"}, {"CPU s", "cpu_s"},
+		{"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}, {"times the set", "peak.ratio.set"},
+	}
+	var steps report.Steps
+	add := func(name, figure string, o startSpec) {
+		o.Records, o.Temp = n, f.Dir
+		g.Row(name, figure+size)
+		steps.Add(name, func() error { return r.sample(ctx, figure+size, o) })
+	}
+	add("Rescind, from its disk", "start.disk.", startSpec{DataDir: own})
+	add("Rescind, a new member", "join.", startSpec{Seed: peer.GossipAddr()})
+	add("Rescind, a new follower", "join.follower.", startSpec{Parent: peer.FollowAddr()})
+	add("merging alone", "start.merge.", startSpec{})
+	err = r.whileBusy(ctx, peer, steps.Rounds(r.rounds).Run)
+	for _, row := range g.Rows {
+		r.Ratio(row[1]+".ratio.merge", row[1]+".s", "start.merge."+size+".s", report.Lower)
+		r.Ratio(row[1]+".peak.ratio.set", row[1]+".peak_mb", row[1]+".set_mb", report.Lower)
+	}
+	r.Grid(g)
+	return err
+}
+
+// whileBusy calls f while peer accepts revocations at the rate of the run. A refused one ends it.
+func (r *startBench) whileBusy(ctx context.Context, peer *cluster.Node, f func(context.Context) error) error {
+	if r.rate == 0 {
+		return f(ctx)
+	}
+	ctx, stop := context.WithCancelCause(ctx)
+	var writing sync.WaitGroup
+	defer writing.Wait()
+	defer stop(nil)
+	writing.Go(func() {
+		_, err := measure.OpenLoop(ctx, r.rate, math.MaxInt32, func(i int, _ time.Time) {
+			if err := fixture.Revoke(ctx, peer, fmt.Sprint("busy-", i)); err != nil {
+				stop(fmt.Errorf("revoke at the peer: %w", err))
+			}
+		})
+		stop(err)
+	})
+	err := f(ctx)
+	return cmp.Or(context.Cause(ctx), err)
+}
+
+// prepareSource leaves n revocations in dir, and returns a peer that has started from a copy.
+func prepareSource(ctx context.Context, f *fixture.Fixture, dir string, n int) (*cluster.Node, error) {
+	fmt.Fprintf(os.Stderr, "revoking %d tokens\n", n)
+	err := fixture.With(f.Dir, func(f *fixture.Fixture) error {
+		node, err := f.OpenNode(ctx, startSpec{Records: n, DataDir: dir}.configure)
+		if err != nil {
+			return err
+		}
+		now := time.Now()
+		return measure.Parallel(ctx, 1024, n, func(i int) error {
+			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: fixture.Issuer, ID: strconv.Itoa(i)}
+			_, err := node.Revoke(ctx, rescind.Revocation{Key: key, ExpiresAt: spreadExpiry(now, i, n)}, rescind.AckLocal)
+			return err
+		})
+	})
+	if err != nil {
+		return nil, err
+	}
+	if err := os.CopyFS(dir+"-copy", os.DirFS(dir)); err != nil {
+		return nil, err
+	}
+	return f.OpenNode(ctx, func(cfg *cluster.Config) {
+		cfg.DataDir, cfg.MaxRevocations, cfg.JoinTimeout = dir+"-copy", math.MaxInt32, time.Millisecond
+		cfg.Gossip, cfg.Followers = &cluster.Gossip{Bind: "127.0.0.1:0"}, &cluster.Followers{Listen: "127.0.0.1:0"}
+	})
+}
+
+// spreadExpiry spreads n revocations over a day, as if they had been made over one.
+func spreadExpiry(now time.Time, i, n int) time.Time {
+	return now.Add(fixture.TokenLifetime + 24*time.Hour/time.Duration(n)*time.Duration(i))
+}
+
+// sample has a process carry out the order, and enters its figures as one round.
+func (r *startBench) sample(ctx context.Context, name string, o startSpec) error {
+	if r.profiles != "" {
+		o.Profile = filepath.Join(r.profiles, name+".pprof")
+	}
+	text, err := json.Marshal(o)
+	if err != nil {
+		return err
+	}
+	var out bytes.Buffer
+	cmd := fixture.Self("start-node", string(text))
+	cmd.Stdout, cmd.Stderr = &out, os.Stderr
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	defer context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })() // it may have ended
+	if err := cmd.Wait(); err != nil {
+		return err
+	}
+	var figures map[string]float64
+	err = json.Unmarshal(out.Bytes(), &figures)
+	for figure, value := range figures {
+		r.Sample(name+"."+figure, value)
+	}
+	return err
+}

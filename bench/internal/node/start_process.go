@@ -1,0 +1,110 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"runtime/pprof"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/cluster"
+	"rescind/filter"
+	"rescind/follow/follower"
+	"rescind/follow/stream"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
+)
+
+// startSpec tells a process how to come by its revocations. Without DataDir, Seed or Parent it only merges.
+type startSpec struct {
+	Records int
+	DataDir string // that holds them
+	Seed    string // a member to join
+	Parent  string // a member to follow
+	Temp    string // a folder
+	Profile string // a file for a CPU profile; empty: none
+}
+
+// startTimeout is how long a start may take.
+const startTimeout = 30 * time.Minute
+
+// RunStartNode carries out an order of bench start, and prints its figures as JSON.
+func RunStartNode(ctx context.Context, args []string, _ *report.Result) error {
+	var o startSpec
+	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &o) != nil {
+		return errors.New("only bench start starts this command")
+	}
+	replica.TuneForStart() // as rescind serve does
+	ctx, cancel := context.WithTimeout(ctx, startTimeout)
+	defer cancel()
+	return fixture.With(o.Temp, func(f *fixture.Fixture) error {
+		if o.Profile != "" {
+			file, err := os.Create(o.Profile)
+			if err != nil {
+				return err
+			}
+			f.DeferErr(file.Close)
+			if err := pprof.StartCPUProfile(file); err != nil {
+				return err
+			}
+			defer pprof.StopCPUProfile()
+		}
+		resident, worked, began := report.ProcBytes("self/status", "VmRSS"), measure.CPUTime(), time.Now()
+		held, setBytes, err := o.open(ctx, f)
+		if err != nil || held < o.Records {
+			return cmp.Or(err, fmt.Errorf("the node is ready with %d of %d revocations", held, o.Records))
+		}
+		return json.NewEncoder(os.Stdout).Encode(map[string]float64{
+			"s":       time.Since(began).Seconds(),
+			"cpu_s":   (measure.CPUTime() - worked).Seconds(),
+			"set_mb":  float64(setBytes) / 1e6,
+			"peak_mb": (report.ProcBytes("self/status", "VmHWM") - resident) / 1e6,
+		})
+	})
+}
+
+// open returns when the node is ready.
+func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held, setBytes int, err error) {
+	switch {
+	case o.Parent != "":
+		key := stream.DeriveKeys(fixture.ClusterKey, "rescind").FollowerText()
+		node, err := follower.Open(ctx, follower.Config{Parents: []string{o.Parent}, Key: key, Logger: fixture.Quiet})
+		if err != nil {
+			return 0, 0, err
+		}
+		f.DeferErr(node.Close)
+		s := node.Status()
+		return s.Revocations[rescind.ScopeJTI], s.Filter.Bytes, nil
+	case o.DataDir != "" || o.Seed != "":
+		node, err := f.OpenNode(ctx, o.configure)
+		if err != nil {
+			return 0, 0, err
+		}
+		s := node.Status()
+		return s.Total, s.Filter.Bytes, nil
+	}
+	set, now := filter.New(filter.Options{}), time.Now()
+	for i := range o.Records {
+		set.Merge(rescind.Record{
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, measure.Scramble(uint64(i)), measure.Scramble(^uint64(i))),
+			IssuedBefore: rescind.Ever,
+			ExpiresAt:    rescind.MillisOf(spreadExpiry(now, i, o.Records)),
+		})
+	}
+	return set.Len(), set.Stats().Bytes, nil
+}
+
+func (o startSpec) configure(cfg *cluster.Config) {
+	cfg.DataDir, cfg.MaxRevocations = cmp.Or(o.DataDir, cfg.DataDir), 2*o.Records
+	if o.Seed != "" {
+		cfg.Name, cfg.JoinTimeout = fmt.Sprint("new-", os.Getpid()), startTimeout
+		cfg.Gossip = &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{o.Seed}}
+	}
+}

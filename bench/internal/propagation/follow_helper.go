@@ -1,0 +1,222 @@
+package propagation
+
+import (
+	"context"
+	"errors"
+	"net"
+	"net/rpc"
+	"os/exec"
+	"runtime/debug"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/filter"
+	"rescind/follow"
+	"rescind/follow/stream"
+	"rescind/gossip"
+	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
+)
+
+var followKeys = stream.DeriveKeys(fixture.ClusterKey, "rescind")
+
+const natsSubject = "revocations"
+
+// Helper is what the other process does, by net/rpc, one call at a time. It ends by being killed.
+type Helper struct {
+	fixture *fixture.Fixture
+	set     *filter.Set
+	send    func(rescind.Record)
+}
+
+// RunFollowHelper serves an Other at the address in args, with files in the folder that follows it.
+func RunFollowHelper(_ context.Context, args []string, _ *report.Result) error {
+	l, err := net.Listen("tcp", args[0])
+	if err != nil {
+		return err
+	}
+	return fixture.With(args[1], func(f *fixture.Fixture) error {
+		defer rpc.Accept(l)
+		return rpc.Register(&Helper{fixture: f, set: filter.New(filter.Options{Key: followKeys.Digests})})
+	})
+}
+
+// helperClient is the near end of an Other.
+type helperClient struct{ *rpc.Client }
+
+func startHelper(ctx context.Context, f *fixture.Fixture) (*helperClient, error) {
+	s, err := f.Service(ctx, fixture.Service{
+		Name: "the parent", Command: func(addr string) *exec.Cmd { return fixture.Self("follow-other", addr, f.Dir) },
+	})
+	if err != nil {
+		return nil, err
+	}
+	client, err := rpc.Dial("tcp", s.Addr)
+	if err != nil {
+		return nil, err
+	}
+	f.DeferErr(client.Close)
+	return &helperClient{client}, nil
+}
+
+// withParent calls use with another process that holds so many records.
+func withParent(ctx context.Context, records int, use followStep) error {
+	return fixture.With("", func(f *fixture.Fixture) error {
+		parent, err := startHelper(ctx, f)
+		if err == nil {
+			_, err = callHelper[bool](parent, "Fill", records)
+		}
+		if err != nil {
+			return err
+		}
+		return use(ctx, f, parent)
+	})
+}
+
+func callHelper[T any](r *helperClient, method string, arg any) (reply T, err error) {
+	err = r.Call("Helper."+method, arg, &reply)
+	return reply, err
+}
+
+// numberedRecord returns the revocation with number i; numberOf undoes that. They expire in one to two hours.
+func numberedRecord(i int, now time.Time) rescind.Record {
+	random := measure.Scramble(uint64(i))
+	return rescind.Record{
+		Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, random, measure.Scramble(random)).OfIssuer(uint32(i)),
+		IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(now.Add(time.Hour)) + rescind.Millis(random%3_600_000),
+	}
+}
+
+func numberOf(d rescind.Digest) int { return int(d.Issuer()) }
+
+// Fill puts records into the set.
+func (o *Helper) Fill(records int, _ *bool) error {
+	loader, now := o.set.NewLoader(func(rescind.Record) {}), time.Now()
+	for i := range records {
+		loader.Add(numberedRecord(i, now))
+	}
+	loader.Flush()
+	debug.FreeOSMemory()
+	return nil
+}
+
+// Listen starts a sender: tcp, nats, or else a feed.
+func (o *Helper) Listen(kind string, addr *string) (err error) {
+	if kind == "nats" {
+		if *addr, err = o.fixture.NATS(&server.Options{}); err != nil {
+			return err
+		}
+		conn, err := nats.Connect(*addr)
+		o.send = func(r rescind.Record) { _ = conn.Publish(natsSubject, r.Append(nil)) } // a loss is counted
+		return err
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	if *addr = l.Addr().String(); kind == "tcp" {
+		o.send = broadcast(l, o.set.Len())
+		return nil
+	}
+	limits, _ := stream.Limits{Max: 1 << 20}.Resolved()
+	feed := follow.NewFeed(follow.FeedConfig{
+		Set: o.set, Snapshots: limits.Snapshots, Tell: func() follow.Told { return follow.Told{Known: true} },
+	})
+	held := []gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
+	feed.Publish(held, true)
+	o.send = func(r rescind.Record) {
+		o.set.Merge(r)
+		feed.Append(r)
+		held[0].At.Seq++
+		feed.Publish(held, true)
+	}
+	_, err = stream.Serve(l, stream.ServerConfig{
+		Feed: feed, Keys: followKeys, Limits: limits, Logger: fixture.Quiet,
+		Steady: replica.SteadyClock, Wall: func() rescind.Millis { return rescind.MillisOf(time.Now()) },
+	})
+	return err
+}
+
+// broadcast sends each connection the bytes of so many records and one more byte, and then, in
+// turn, all that has been passed to send since its last turn. Readers notice a failed write.
+func broadcast(l net.Listener, records int) (send func(rescind.Record)) {
+	joined, news := make(chan net.Conn), make(chan rescind.Record, 1<<16)
+	go func() {
+		for c, err := l.Accept(); err == nil; c, err = l.Accept() {
+			joined <- c
+		}
+	}()
+	go func() {
+		var conns []net.Conn
+		for zeros := make([]byte, 1<<19); ; {
+			select {
+			case c := <-joined:
+				conns = append(conns, c)
+				for left := records*recordfmt.Size + 1; left > 0; left -= len(zeros) {
+					_, _ = c.Write(zeros[:min(left, len(zeros))])
+				}
+			case r := <-news:
+				b := r.Append(nil)
+				for range len(news) {
+					b = (<-news).Append(b)
+				}
+				for _, c := range conns {
+					_, _ = c.Write(b)
+				}
+			}
+		}
+	}()
+	return func(r rescind.Record) { news <- r }
+}
+
+// RevokeArgs is how many revocations are made, and how many of them in a second.
+type RevokeArgs struct{ Count, Rate int }
+
+// SendTimes is when a revocation was begun and when it had been handed over.
+type SendTimes struct{ Begun, Done time.Time }
+
+// Revoke sends revocations in the order of their numbers.
+func (o *Helper) Revoke(l RevokeArgs, made *[]SendTimes) error {
+	var order sync.Mutex
+	_, err := measure.OpenLoop(context.Background(), l.Rate, l.Count, func(int, time.Time) {
+		order.Lock()
+		defer order.Unlock()
+		begun := time.Now()
+		o.send(numberedRecord(len(*made), begun))
+		*made = append(*made, SendTimes{begun, time.Now()})
+	})
+	return err
+}
+
+// Usage is what a process has taken so far.
+type Usage struct {
+	CPU      time.Duration
+	Switches int64   // times that one of its threads went to sleep
+	Resident float64 // bytes
+}
+
+// Usage tells that of the process.
+func (*Helper) Usage(_ bool, u *Usage) error {
+	var used syscall.Rusage
+	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
+	*u = Usage{
+		time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw), report.ProcBytes("self/status", "VmRSS"),
+	}
+	return err
+}
+
+// during returns what the other process takes while f runs.
+func (r *helperClient) during(f func() error) (Usage, error) {
+	before, early := callHelper[Usage](r, "Usage", true)
+	err := f()
+	after, late := callHelper[Usage](r, "Usage", true)
+	return Usage{CPU: after.CPU - before.CPU, Switches: after.Switches - before.Switches}, errors.Join(early, err, late)
+}

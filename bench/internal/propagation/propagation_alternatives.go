@@ -1,0 +1,212 @@
+package propagation
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go"
+	"golang.org/x/sync/errgroup"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+)
+
+// rivalMessage is the size of what rivals send: that of a revocation before it is encrypted.
+const rivalMessage = 64
+
+// rival connects nodes without Rescind. What is sent at one, each other passes to receive.
+type rival func(ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte)) (sender, error)
+
+type sender func(from int, msg []byte) error
+
+// measure measures from the sending of each message to its receipt by every other node.
+func (connect rival) measure(ctx context.Context, nodes int, l Workload) (*Round, error) {
+	warmUp := l.Count(l.WarmUp)
+	c := NewRound(warmUp+l.Count(l.Duration), nodes, nodes, l.GiveUp)
+	err := fixture.With("", func(f *fixture.Fixture) error {
+		send, err := connect(ctx, f, nodes, func(to int, msg []byte) {
+			if len(msg) == rivalMessage && binary.BigEndian.Uint64(msg) < uint64(len(c.Trips)) {
+				c.Arrive(int(binary.BigEndian.Uint64(msg)), to)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		return c.Run(ctx, l.Rate, func(i, from int) error {
+			msg := make([]byte, rivalMessage)
+			binary.BigEndian.PutUint64(msg, uint64(i))
+			c.Call(i)
+			return send(from, msg)
+		})
+	})
+	return &Round{GiveUp: c.GiveUp, Trips: c.Trips[warmUp:]}, err
+}
+
+// synced adds the least that durability takes: the sender appends each message to a file and syncs it
+// after sending, and each receiver does so for what has come within a millisecond. No arrival waits for
+// that, but it takes the same processors.
+func (connect rival) synced(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (
+	sender, error,
+) {
+	ctx, stop := context.WithCancel(ctx)
+	var writing errgroup.Group
+	f.DeferErr(writing.Wait)
+	f.Defer(stop)
+	pending := make([]chan time.Duration, nodes) // how long the next write may wait
+	for i := range pending {
+		pending[i] = make(chan time.Duration, 1)
+		writing.Go(func() error { return keepSyncing(ctx, f.Dir, pending[i]) })
+	}
+	write := func(node int, within time.Duration) {
+		select {
+		case pending[node] <- within:
+		default: // it shares the next sync
+		}
+	}
+	send, err := connect(ctx, f, nodes, func(to int, msg []byte) {
+		receive(to, msg)
+		write(to, time.Millisecond)
+	})
+	return func(from int, msg []byte) error {
+		defer write(from, 0)
+		return send(from, msg)
+	}, err
+}
+
+func keepSyncing(ctx context.Context, dir string, pending chan time.Duration) error {
+	file, err := os.CreateTemp(dir, "log")
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case within := <-pending:
+			time.Sleep(within)
+		}
+		if len(pending) > 0 {
+			<-pending // it has come meanwhile
+		}
+		_, err := file.Write(make([]byte, rivalMessage))
+		if err := cmp.Or(err, file.Sync()); err != nil {
+			return err
+		}
+	}
+}
+
+// rawNATS gives each node a TCP connection to a server in this process. Like a node, it does not hear itself.
+func rawNATS(_ context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
+	url, err := f.NATS(&server.Options{})
+	if err != nil {
+		return nil, err
+	}
+	conns := make([]*nats.Conn, nodes)
+	for i := range conns {
+		if conns[i], err = nats.Connect(url, nats.NoEcho()); err != nil {
+			return nil, err
+		}
+		f.Defer(conns[i].Close)
+		_, err := conns[i].Subscribe("measured", func(m *nats.Msg) { receive(i, m.Data) })
+		if err := errors.Join(err, conns[i].Flush()); err != nil {
+			return nil, err
+		}
+	}
+	return func(from int, msg []byte) error { return conns[from].Publish("measured", msg) }, nil
+}
+
+// bareUDP sends a datagram to each other node, one after the other.
+func bareUDP(_ context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (_ sender, err error) {
+	var reading sync.WaitGroup
+	f.Defer(reading.Wait)
+	conns := make([]*net.UDPConn, nodes)
+	for i := range conns {
+		if conns[i], err = net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}); err != nil {
+			return nil, err
+		}
+		f.DeferErr(conns[i].Close)
+		_ = conns[i].SetReadBuffer(2 << 20) // as much as memberlist asks for; what overflows counts as lost
+		reading.Go(func() {
+			msg := make([]byte, rivalMessage)
+			for n, err := conns[i].Read(msg); err == nil; n, err = conns[i].Read(msg) {
+				receive(i, msg[:n])
+			}
+		})
+	}
+	return func(from int, msg []byte) (err error) {
+		for to, conn := range conns {
+			if to != from && err == nil {
+				_, err = conns[from].WriteTo(msg, conn.LocalAddr())
+			}
+		}
+		return err
+	}, nil
+}
+
+// plainMemberlist broadcasts by memberlist's own queue, at its default LAN settings.
+func plainMemberlist(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
+	var members []*plainMember
+	var lists []*memberlist.Memberlist
+	var addrs []string
+	for i := range nodes {
+		cfg, m := memberlist.DefaultLANConfig(), &plainMember{receive: func(msg []byte) { receive(i, msg) }}
+		m.RetransmitMult, m.NumNodes = cfg.RetransmitMult, func() int { return nodes }
+		cfg.Name, cfg.Delegate, cfg.LogOutput = fmt.Sprint("plain-", i), m, io.Discard
+		cfg.BindAddr, cfg.BindPort, cfg.AdvertisePort = "127.0.0.1", 0, 0
+		list, err := memberlist.Create(cfg)
+		if err != nil {
+			return nil, err
+		}
+		f.DeferErr(list.Shutdown)
+		members, lists, addrs = append(members, m), append(lists, list), append(addrs, list.LocalNode().Address())
+		if _, err := list.Join(addrs); err != nil {
+			return nil, err
+		}
+	}
+	incomplete := func(l *memberlist.Memberlist) bool { return l.NumMembers() < nodes }
+	err := measure.WaitUntil(ctx, func() bool { return !slices.ContainsFunc(lists, incomplete) })
+	return func(from int, msg []byte) error {
+		members[from].NotifyMsg(msg)
+		return nil
+	}, err
+}
+
+// plainMember passes on what is new to it, as users of memberlist's queue do.
+type plainMember struct {
+	memberlist.TransmitLimitedQueue
+	receive func([]byte)
+	seen    sync.Map
+}
+
+// NotifyMsg is part of memberlist.Delegate, as are those below.
+func (m *plainMember) NotifyMsg(msg []byte) {
+	if _, known := m.seen.LoadOrStore(string(msg), true); !known {
+		m.receive(msg)
+		m.QueueBroadcast(plainMessage(bytes.Clone(msg)))
+	}
+}
+
+func (*plainMember) NodeMeta(int) []byte           { return nil }
+func (*plainMember) LocalState(bool) []byte        { return nil }
+func (*plainMember) MergeRemoteState([]byte, bool) {}
+
+// plainMessage is a message that replaces no other.
+type plainMessage []byte
+
+func (m plainMessage) Message() []byte                     { return m }
+func (plainMessage) Invalidates(memberlist.Broadcast) bool { return false }
+func (plainMessage) UniqueBroadcast()                      {}
+func (plainMessage) Finished()                             {}

@@ -1,0 +1,132 @@
+package propagation
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/report"
+	"rescind/token/signing"
+)
+
+// serveCluster starts three nodes and returns their URLs, a file with their admin token, and one with the keys of
+// the issuer that they trust.
+func serveCluster(t *testing.T, f *fixture.Fixture) (urls []string, adminFile, keyFile string) {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	admin := []byte("an-admin-token-for-this-test")
+	adminFile, keyFile = filepath.Join(f.Dir, "admin"), filepath.Join(f.Dir, "issuer.jwks")
+	keys, err := signing.Generate()
+	must(err)
+	must(keys.Save(keyFile))
+	must(os.WriteFile(adminFile, admin, 0o600))
+	access := fixture.RemoteAccess{KeyFile: keyFile, Issuer: "https://demo.rescind.invalid", Audience: "demo"}
+	signer, err := access.NewIssuer(new(fixture.RemoteNode), time.Hour)
+	must(err)
+	c, err := f.StartCluster(t.Context(), fixture.ClusterConfig{Nodes: 3, Transports: "both"})
+	must(err)
+	for _, n := range c.Nodes {
+		api, _, err := f.API(n, signer.Trust(), admin)
+		must(err)
+		addr, err := f.Serve("127.0.0.1:0", api.Handler())
+		must(err)
+		urls = append(urls, "http://"+addr)
+	}
+	return urls, adminFile, keyFile
+}
+
+// TestPropagationOfARunningCluster measures a cluster of three by HTTP, by
+// acknowledgement and by the first refusal of a token that it accepted.
+func TestPropagationOfARunningCluster(t *testing.T) {
+	urls, admin, keys := serveCluster(t, fixture.ForTest(t))
+	args := []string{
+		"--nodes", strings.Join(urls, ","), "--admin-token-file", admin, "--rate", "50", "--duration", "500ms",
+		"--warm-up", "100ms", "--rounds", "2", "--time-out", "20s",
+	}
+	withKeys := append(args, "--signing-key-file", keys, "--issuer", "https://demo.rescind.invalid", "--audience",
+		"demo", "--scopes", "jti=2,sid=1,sub=1")
+
+	t.Run("real tokens", func(t *testing.T) {
+		r := report.New("propagation")
+		if err := RunPropagation(t.Context(), withKeys, r); err != nil {
+			t.Fatal(err)
+		}
+		for _, zero := range []string{"window.lost", "window.remote.failed"} {
+			if v, there := r.Figures[zero]; !there || v != 0 {
+				t.Errorf("%s is %v", zero, v)
+			}
+		}
+		for _, name := range []string{
+			"acknowledged.p50_ms", "acknowledged.each.p99_ms", "refused.p50_ms", "refused.each.max_ms", "check_p50_ms",
+		} {
+			if v := r.Figures["window.remote."+name]; v <= 0 || v > 20_000 {
+				t.Errorf("%s is %v", name, v)
+			}
+		}
+		if n := len(r.Samples["window.remote.refused.p50_ms"]); n != 2 {
+			t.Errorf("%d rounds", n)
+		}
+		var maps, shares int
+		for _, b := range r.Blocks {
+			if b.HeatMap != nil && len(b.HeatMap.Rows) == 3 && len(b.HeatMap.Columns) == 3 {
+				maps++
+			}
+			if b.Shares != nil {
+				shares++
+			}
+		}
+		if maps != 1 || shares != 1 {
+			t.Errorf("%d maps of pairs, %d plots of transports", maps, shares)
+		}
+	})
+	t.Run("acknowledgements alone, of a node without URL too", func(t *testing.T) {
+		r := report.New("propagation")
+		two := append([]string{"--nodes", strings.Join(urls[:2], ",")}, args[2:]...)
+		if err := RunPropagation(t.Context(), two, r); err != nil {
+			t.Fatal(err)
+		}
+		if r.Figures["window.lost"] != 0 || r.Figures["window.remote.acknowledged.p50_ms"] <= 0 {
+			t.Errorf("%v", r.Figures)
+		}
+		if _, there := r.Figures["window.remote.refused.p50_ms"]; there {
+			t.Error("refusals were measured without tokens")
+		}
+		for _, b := range r.Blocks {
+			if b.HeatMap != nil && (len(b.HeatMap.Rows) != 2 || len(b.HeatMap.Columns) != 3) {
+				t.Errorf("the map is %d by %d", len(b.HeatMap.Rows), len(b.HeatMap.Columns))
+			}
+		}
+	})
+	t.Run("tokens that nobody trusts", func(t *testing.T) {
+		r := report.New("propagation")
+		foreign := append(withKeys, "--issuer", "https://other.example", "--time-out", "300ms", "--rounds", "1")
+		err := RunPropagation(t.Context(), foreign, r)
+		if err == nil || !strings.Contains(err.Error(), "--issuer") {
+			t.Errorf("error: %v", err)
+		}
+	})
+	t.Run("a wrong admin token", func(t *testing.T) {
+		wrong := filepath.Join(t.TempDir(), "wrong")
+		if err := os.WriteFile(wrong, []byte("something-else"), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		err := RunPropagation(t.Context(), append(args, "--admin-token-file", wrong), report.New("propagation"))
+		if err == nil || strings.Contains(err.Error(), "something-else") {
+			t.Errorf("error: %v", err)
+		}
+	})
+	t.Run("the same node twice", func(t *testing.T) {
+		err := RunPropagation(t.Context(), append(args, "--nodes", urls[0]+","+urls[0]), report.New("propagation"))
+		if err == nil || !strings.Contains(err.Error(), "load balancer") {
+			t.Errorf("error: %v", err)
+		}
+	})
+}

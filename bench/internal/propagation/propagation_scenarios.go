@@ -1,0 +1,180 @@
+package propagation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime/metrics"
+	"slices"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/bench/internal/fixture"
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+	"rescind/cluster"
+	"rescind/gossip"
+	"rescind/internal/testing/netfault"
+)
+
+// twoClocks measures the same revocations by their acknowledgements and by their first refusals.
+func (p *localBench) twoClocks(ctx context.Context, transport string) error {
+	s := newSubject(transport, p.nodes, p.Workload)
+	s.load.AckAll = true
+	if err := s.measure(ctx); err != nil {
+		return err
+	}
+	showClocks(p.r, s.Rounds...)
+	return nil
+}
+
+// scaling measures how the window grows with the nodes and with the rate.
+func (p *localBench) scaling(ctx context.Context, main *subject) error {
+	p.r.Heading("How the window grows")
+	p.r.Note("Each is measured once. All nodes share the processors of this machine, so what grows here is also the " +
+		"work of the others. bench simulate shows the network's part up to 10,000 nodes.")
+	err := p.scale(ctx, main, "nodes", append(p.sizes, p.nodes), func(s *subject, n int) { s.nodes = n })
+	if err != nil {
+		return err
+	}
+	return p.scale(ctx, main, "rate", append(p.rates, p.Rate), func(s *subject, n int) { s.load.Rate = n })
+}
+
+// scale measures the window against one quantity, which set changes.
+func (p *localBench) scale(ctx context.Context, main *subject, by string, at []int, set func(*subject, int)) error {
+	plot := report.Lines{
+		Title: fmt.Sprintf("Window by %s, starting from %s, %d/s", by, main.Name, p.Rate),
+		X:     report.Axis{Label: by, Log: true},
+		Y:     report.Axis{Label: "Window", Unit: "ms", Log: true},
+	}
+	t := report.Table{Title: plot.Title, Columns: []string{by, "p50 to the last node, ms", "p99"}}
+	for _, n := range slices.Compact(slices.Sorted(slices.Values(at))) {
+		s, row := newSubject(main.key, p.nodes, p.Workload), []any{n}
+		if set(s, n); s.nodes == p.nodes && s.load.Rate == p.Rate {
+			s.Rounds = main.Rounds[:1]
+		} else if err := s.measure(ctx); err != nil {
+			return fmt.Errorf("%s %d: %w", by, n, err)
+		}
+		for _, q := range []Percentile{P50, P99} {
+			ms := q.Of(s.Distribution(ToEach), s.Distribution(ToLast))
+			plot.Add(q.Name+" to each", float64(n), ms[0]).Dashed = true
+			plot.Add(q.Name+" to last", float64(n), ms[1])
+			row = append(row, p.r.Set(fmt.Sprintf("window.scale.%c%d.%s_ms", by[0], n, q.Name), ms[1]))
+		}
+		t.Row(row...)
+	}
+	p.r.Lines(plot)
+	p.r.Table(t)
+	return nil
+}
+
+// repaired loses messages on their way from the NATS server to one node, on
+// purpose, and measures from the call of Revoke to the refusal there. It
+// should take two heartbeats and a round trip at the most.
+func (p *localBench) repaired(ctx context.Context) error {
+	cfg := fixture.ClusterConfig{Transports: "nats", Nodes: p.nodes, Lossy: true}
+	return fixture.WithCluster(ctx, cfg, func(c *fixture.Cluster) error {
+		took := make([]float64, p.drops)
+		for i := range took {
+			called := time.Now()
+			if err := loseOne(ctx, c.Link, c.Nodes, fmt.Sprint("dropped-", i)); err != nil {
+				return err
+			}
+			took[i] = measure.Millis(time.Since(called))
+		}
+		p.r.Heading("Repairs and bursts")
+		title := fmt.Sprintf("%d messages lost on purpose (two heartbeats are %v)", p.drops, 2*gossip.HeartbeatEvery)
+		add := p.r.List(title, fmt.Sprintf("repair.nats.n%d.", p.nodes))
+		add("until the refusal, p50, ms", "p50_ms", report.Median(took))
+		add("at most, ms", "max_ms", slices.Max(took))
+		all := report.FromValues("repaired by the next heartbeat that tells of the gap", took, 0, 0)
+		p.r.CDF(report.CDF{Title: title, Unit: "ms", Distributions: []report.Distribution{all}})
+		return nil
+	})
+}
+
+// loseOne revokes a token while node 1 receives nothing, until all others refuse it. It returns when node 1 does.
+func loseOne(ctx context.Context, way *netfault.Link, nodes []*cluster.Node, id string) error {
+	way.Back.Set(netfault.Drop)
+	err := fixture.Revoke(ctx, nodes[0], id)
+	for _, n := range nodes[2:] {
+		if err == nil {
+			err = measure.WaitUntil(ctx, func() bool { return refuses(n, id) })
+		}
+	}
+	measure.Sleep(ctx, 2*time.Millisecond) // the server wrote to all at the same time
+	if err != nil || refuses(nodes[1], id) {
+		return cmp.Or(err, errors.New("a message that was to be lost has arrived"))
+	}
+	way.Mend()
+	return measure.WaitUntil(ctx, func() bool { return refuses(nodes[1], id) })
+}
+
+func refuses(n *cluster.Node, id string) bool {
+	return n.Check(rescind.Token{Issuer: fixture.Issuer, ID: id}) == rescind.Revoked
+}
+
+const burstRate = 20_000
+
+// sustained revokes 20,000 a second over one transport, looks at the memory
+// meanwhile, and asks every node about every token afterwards.
+func (p *localBench) sustained(ctx context.Context, transport string) error {
+	cfg := fixture.ClusterConfig{Transports: transport, Nodes: p.nodes}
+	return fixture.WithCluster(ctx, cfg, func(c *fixture.Cluster) error {
+		nodes := c.Nodes
+		ctx, fail := context.WithCancelCause(ctx)
+		defer fail(nil)
+		n, before := int(burstRate*p.burst.Seconds()), measure.LiveHeap()
+		var calls, done atomic.Int64
+		var mostCalls measure.Peak[int64]
+		var mostHeap [2]measure.Peak[int64] // while the first half of the calls returned, and the second
+		heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
+		defer measure.Every(20*time.Millisecond, func() {
+			metrics.Read(heap)
+			mostHeap[2*done.Load()/int64(n+1)].See(int64(heap[0].Value.Uint64()))
+		})()
+		began := time.Now()
+		_, err := measure.OpenLoop(ctx, burstRate, n, func(i int, _ time.Time) {
+			mostCalls.See(calls.Add(1))
+			if err := fixture.Revoke(context.Background(), nodes[i%len(nodes)], strconv.Itoa(i)); err != nil {
+				fail(err)
+			}
+			calls.Add(-1)
+			done.Add(1)
+		})
+		if err := cmp.Or(context.Cause(ctx), err); err != nil {
+			return err
+		}
+		took, lost, after := time.Since(began), p.missing(ctx, nodes, n), measure.LiveHeap()
+		p.r.Figures["window.lost"] += lost
+		title := fmt.Sprintf("A burst over %s: %d revocations, %d a second", kinds[transport].name, n, burstRate)
+		add := p.r.List(title, fmt.Sprintf("burst.%s.n%d.", transport, p.nodes))
+		add("acknowledged a second", "rate", float64(n)/took.Seconds())
+		add("lost", "lost", lost)
+		add("most calls at a time", "calls_max", float64(mostCalls.Get()))
+		add("heap before, MB", "heap_before_mb", float64(before)/1e6)
+		add("at most in the first half, MB", "heap_first_half_mb", float64(mostHeap[0].Get())/1e6)
+		add("at most in the second half, MB", "heap_second_half_mb", float64(mostHeap[1].Get())/1e6)
+		add("afterwards, MB", "heap_after_mb", float64(after)/1e6)
+		add("bytes for each revocation and node", "bytes_per_entry", float64(after-before)/float64(n*p.nodes))
+		return nil
+	})
+}
+
+// missing counts, over all nodes, the tokens of a burst that are not refused in time.
+func (p *localBench) missing(ctx context.Context, nodes []*cluster.Node, tokens int) (lost float64) {
+	ctx, cancel := context.WithTimeout(ctx, p.GiveUp)
+	defer cancel()
+	for _, n := range nodes {
+		for i := range tokens {
+			refused := func() bool { return refuses(n, strconv.Itoa(i)) }
+			if !refused() && measure.WaitUntil(ctx, refused) != nil {
+				lost++
+			}
+		}
+	}
+	return lost
+}

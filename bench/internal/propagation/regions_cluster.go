@@ -1,0 +1,115 @@
+package propagation
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"time"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind/bench/internal/fixture"
+	"rescind/cluster"
+	"rescind/internal/testing/netfault"
+)
+
+// regionCluster is a cluster over several regions in this process. In each region
+// nodes gossip among themselves and use the region's NATS server. The server of
+// the first region is the hub: those of the others are its leaf nodes, each over
+// a link of its own. Real nodes, real servers; only the distance is made.
+type regionCluster struct {
+	geography
+	nodes []*cluster.Node  // region by region
+	links []*netfault.Link // to the hub, from region 1 on
+}
+
+// geography says what to start.
+type geography struct {
+	regions, each int           // nodes in each
+	delay         time.Duration // of each link, one way
+
+	ping   time.Duration // how often servers ask whether the other end is there; three in vain are the end
+	redial time.Duration // how long a leaf node waits between two tries
+}
+
+// withRegions runs f with a fresh cluster that has formed.
+func withRegions(ctx context.Context, g geography, use func(*regionCluster) error) error {
+	return fixture.With("", func(f *fixture.Fixture) error {
+		r := &regionCluster{geography: g}
+		urls, err := r.startServers(f)
+		if err != nil {
+			return err
+		}
+		place := func(i int, cfg *cluster.Config) {
+			cfg.Gossip.Join = cfg.Gossip.Join[i-i%g.each:] // its own region only
+			cfg.NATS = &cluster.NATS{URL: urls[i/g.each]}
+		}
+		cfg := fixture.ClusterConfig{Nodes: g.regions * g.each, Transports: "gossip", Configure: place}
+		c, err := f.StartCluster(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		r.nodes = c.Nodes
+		return use(r)
+	})
+}
+
+// startServers starts the NATS server of each region, and the links to the hub.
+func (r *regionCluster) startServers(f *fixture.Fixture) (urls []string, err error) {
+	urls = make([]string, r.regions)
+	off := server.CompressionOpts{Mode: server.CompressionOff} // what is encrypted does not compress
+	var hub *server.LeafNodeOpts
+	for region := range urls {
+		o := &server.Options{ServerName: "region-" + regionName(region), PingInterval: r.ping, MaxPingsOut: 2}
+		o.LeafNode.Compression, o.LeafNode.ReconnectInterval = off, r.redial
+		if region == 0 {
+			hub = &o.LeafNode
+			hub.Host, hub.Port = "127.0.0.1", server.RANDOM_PORT
+			hub.NoAdvertise = true // else leaf nodes learn the hub's own address, and come back around the link
+		} else {
+			way, err := netfault.NewLink(netfault.Config{To: fmt.Sprint("127.0.0.1:", hub.Port), Delay: r.delay})
+			if err != nil {
+				return nil, err
+			}
+			f.Defer(way.Close)
+			r.links = append(r.links, way)
+			remote := &server.RemoteLeafOpts{URLs: []*url.URL{{Scheme: "nats", Host: way.Addr()}}, Compression: off}
+			o.LeafNode.Remotes = []*server.RemoteLeafOpts{remote}
+		}
+		if urls[region], err = f.NATS(o); err != nil {
+			return nil, err
+		}
+	}
+	return urls, nil
+}
+
+// hops returns how many links lie between two nodes.
+func (g geography) hops(from, to int) int {
+	switch a, b := from/g.each, to/g.each; {
+	case a == b:
+		return 0
+	case a == 0 || b == 0:
+		return 1
+	default:
+		return 2
+	}
+}
+
+func regionName(i int) string { return string(rune('a' + i)) }
+
+// traffic returns the bytes so far, by what figures call them: carried by all links both ways, sent by all nodes
+// for comparisons before encryption, and handed by all nodes to memberlist and NATS.
+func (r *regionCluster) traffic() map[string]float64 {
+	bytes := map[string]float64{}
+	for _, l := range r.links {
+		bytes["link"] += float64(l.There.Bytes() + l.Back.Bytes())
+	}
+	for _, node := range r.nodes {
+		s := node.Status()
+		bytes["compare"] += float64(s.Counters.CompareBytes)
+		for _, t := range s.Transports {
+			bytes["sent"] += float64(t.SentBytes)
+		}
+	}
+	return bytes
+}

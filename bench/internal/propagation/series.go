@@ -1,0 +1,179 @@
+package propagation
+
+import (
+	"math"
+	"math/bits"
+	"slices"
+	"time"
+
+	"rescind/bench/internal/measure"
+	"rescind/bench/internal/report"
+)
+
+// Series is the rounds of one subject.
+type Series struct {
+	Name   string // for people
+	Prefix string // of its figures: "window.nats.n5."
+	Rounds []*Round
+	Only   func(from, to int) bool // which pairs of nodes count; nil: all
+}
+
+// To says which arrivals of a message count.
+type To string
+
+// ToEach is every other node. Last is the slowest of them, the security answer.
+const ToEach, ToLast To = "each", "last"
+
+// Distribution returns the delays of all rounds in ms. What never arrived counts with the time that it was given,
+// and is never left out.
+func (s Series) Distribution(which To) report.Distribution {
+	var values []float64
+	lost, limit := int64(0), measure.Millis(s.Rounds[0].GiveUp)
+	for _, c := range s.Rounds {
+		for _, t := range c.Trips {
+			delays := s.delays(t)
+			if which == ToLast && len(delays) > 0 {
+				delays = []float64{slices.Max(delays)}
+			}
+			for _, ms := range delays {
+				if math.IsInf(ms, 1) {
+					lost++
+				}
+				values = append(values, min(ms, limit))
+			}
+		}
+	}
+	return report.FromValues(s.Name, values, lost, limit)
+}
+
+// delays returns the ms to each node that counts, infinite where the message never arrived. They are rounded up to
+// eleven bits, a thousandth, which bounds the size of a plot.
+func (s Series) delays(t Trip) (ms []float64) {
+	for to, took := range t.Took {
+		switch {
+		case to == t.From || s.Only != nil && !s.Only(t.From, to):
+		case took == 0:
+			ms = append(ms, math.Inf(1))
+		default:
+			ms = append(ms, measure.Millis(took|(1<<bits.Len64(uint64(took)>>11)-1)))
+		}
+	}
+	return ms
+}
+
+// Between returns the messages from one node to one other.
+func (s Series) Between(from, to int) Series {
+	pair := &Round{GiveUp: s.Rounds[0].GiveUp}
+	for _, c := range s.Rounds {
+		for _, t := range c.Trips {
+			if t.From == from {
+				pair.Trips = append(pair.Trips, Trip{Took: []time.Duration{0, t.Took[to]}})
+			}
+		}
+	}
+	return Series{Rounds: []*Round{pair}}
+}
+
+// Lost counts the arrivals that never came.
+func (s Series) Lost() int { return int(s.Distribution(ToEach).Lost) }
+
+// ByRound returns the distribution of each round.
+func (s Series) ByRound(which To) (all []report.Distribution) {
+	for _, c := range s.Rounds {
+		all = append(all, Series{Rounds: []*Round{c}, Only: s.Only}.Distribution(which))
+	}
+	return all
+}
+
+// Spread returns the line of how fast the other nodes hear.
+func (s Series) Spread() report.Line {
+	var arrivals [][]float64
+	for _, c := range s.Rounds {
+		for _, t := range c.Trips {
+			arrivals = append(arrivals, s.delays(t))
+		}
+	}
+	return report.Spread(s.Name, arrivals)
+}
+
+// Percentile is a share, 0 to 1, and what figures call it.
+type Percentile struct {
+	Name  string
+	Share float64
+}
+
+// The percentiles of every window.
+var (
+	P50, P99, Max = Percentile{"p50", 0.5}, Percentile{"p99", 0.99}, Percentile{"max", 1}
+	Percentiles   = []Percentile{P50, {"p90", 0.9}, P99, {"p999", 0.999}, {"p9999", 0.9999}, Max}
+)
+
+// Meaningful reports whether q is the maximum, or at least one sample lies above it.
+func (q Percentile) Meaningful(d report.Distribution) bool {
+	return q.Share == 1 || float64(d.Total())*(1-q.Share) > 1-1e-9
+}
+
+// Of returns the percentile of each distribution.
+func (q Percentile) Of(all ...report.Distribution) (values []float64) {
+	for _, d := range all {
+		v, _ := d.At(q.Share)
+		values = append(values, v)
+	}
+	return values
+}
+
+// Figure returns the name of a figure. Without "each" it is that of the slowest node.
+func (s Series) Figure(which To, name string) string {
+	if which == ToEach {
+		return s.Prefix + "each." + name
+	}
+	return s.Prefix + name
+}
+
+// Enter enters the percentiles as figures: by round where a round has enough samples, of all rounds together where
+// only these have and for the maximum, and otherwise not at all.
+func (s Series) Enter(r *report.Result) {
+	for _, which := range []To{ToEach, ToLast} {
+		all, rounds := s.Distribution(which), s.ByRound(which)
+		for _, q := range Percentiles {
+			if figure := s.Figure(which, q.Name+"_ms"); q.Share < 1 && q.Meaningful(rounds[0]) {
+				r.Rounds(figure, q.Of(rounds...))
+			} else if q.Meaningful(all) {
+				r.Set(figure, q.Of(all)[0])
+			}
+		}
+	}
+}
+
+// delayTable lists the percentiles of subjects.
+func delayTable(title string, subjects []Series, which ...To) report.Table {
+	t := report.Table{
+		Title:   title,
+		Columns: []string{"", "to", "p50", "p90", "p99", "p99.9", "p99.99", "max", "samples", "lost"},
+		Caption: "All rounds together. “Each” counts every other node, “last” the slowest of them: until then the " +
+			"token still worked somewhere. A dash means too few samples. After ≥ the sample never arrived, and " +
+			"counts with the time that it was given.",
+	}
+	for _, s := range subjects {
+		for _, to := range which {
+			d, row := s.Distribution(to), []any{s.Name, to}
+			for _, q := range Percentiles {
+				row = append(row, q.Text(d))
+			}
+			t.Row(append(row, d.Total(), d.Lost)...)
+		}
+	}
+	return t
+}
+
+// Text returns the percentile as Table shows it.
+func (q Percentile) Text(d report.Distribution) string {
+	switch v, lost := d.At(q.Share); {
+	case lost:
+		return "≥ " + report.Number(v)
+	case d.Total() == 0 || !q.Meaningful(d):
+		return "-"
+	default:
+		return report.Number(v)
+	}
+}

@@ -1,0 +1,136 @@
+package report
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Progress is the progress of one measurement. It is safe for concurrent use.
+type Progress struct {
+	w        io.Writer
+	now      func() time.Time
+	terminal bool
+	began    time.Time
+	stop     func() // ends the redrawing
+
+	mu      sync.Mutex // guards the fields below and writing to w
+	total   float64    // weight of all steps
+	done    float64    // weight of the steps that have ended
+	current float64    // weight of the one under way
+	since   time.Time  // when it began
+	what    string     // its name
+}
+
+// NewProgress starts a bar of steps whose weights sum up to total, for example their
+// seconds. Close it.
+func NewProgress(f *os.File, total float64) *Progress {
+	b := newProgress(f, isTerminal(f) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb", total, time.Now)
+	if b.terminal {
+		ctx, cancel := context.WithCancel(context.Background())
+		var redrawing sync.WaitGroup
+		redrawing.Go(func() { b.redraw(ctx) })
+		b.stop = func() {
+			cancel()
+			redrawing.Wait()
+		}
+	}
+	return b
+}
+
+// redraw draws the bar until ctx ends: only once a second, so that it does not disturb the measurement.
+func (b *Progress) redraw(ctx context.Context) {
+	for tick := time.Tick(time.Second); ; {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick:
+			b.mu.Lock()
+			b.drawLocked()
+			b.mu.Unlock()
+		}
+	}
+}
+
+func newProgress(w io.Writer, terminal bool, total float64, now func() time.Time) *Progress {
+	return &Progress{w: w, terminal: terminal, total: total, now: now, began: now(), since: now(), stop: func() {}}
+}
+
+// Step says that what was under way has ended and that something of a weight
+// begins.
+func (b *Progress) Step(weight float64, format string, args ...any) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.done = min(b.total, b.done+b.current)
+	b.current, b.what, b.since = weight, fmt.Sprintf(format, args...), b.now()
+	if b.terminal {
+		b.drawLocked()
+	} else {
+		fmt.Fprintf(b.w, "%s%s\n", b.what, b.leftLocked(" (", " left)"))
+	}
+}
+
+// Close removes the bar. It may be called twice, but not during Step.
+func (b *Progress) Close() {
+	b.stop()
+	if b.terminal {
+		fmt.Fprint(b.w, "\r\x1b[K")
+	}
+}
+
+// progressWidth of the bar in columns, without the text behind it.
+const progressWidth = 24
+
+func (b *Progress) drawLocked() {
+	full := int(b.shareLocked()*progressWidth + 0.5)
+	what := []rune(b.what)
+	if len(what) > 34 {
+		what = append(what[:33], '…')
+	}
+	fmt.Fprintf(b.w, "\r\x1b[K%s%s %3.0f %%  %s%s",
+		strings.Repeat("█", full), strings.Repeat("░", progressWidth-full), 100*b.shareLocked(), string(what),
+		b.leftLocked(", ", " left"))
+}
+
+// shareLocked is what is done, 0 to 1. The step under way counts by the pace of
+// those before, but never as ended.
+func (b *Progress) shareLocked() float64 {
+	done := b.done
+	if pace := b.paceLocked(); pace > 0 {
+		done += min(0.95*b.current, b.now().Sub(b.since).Seconds()/pace)
+	}
+	return min(1, done/b.total)
+}
+
+// paceLocked is the time that one weight has taken so far, in seconds; 0 if
+// nothing has ended.
+func (b *Progress) paceLocked() float64 {
+	if b.done == 0 {
+		return 0
+	}
+	return b.since.Sub(b.began).Seconds() / b.done
+}
+
+func (b *Progress) leftLocked(before, after string) string {
+	pace := b.paceLocked()
+	if pace == 0 {
+		return ""
+	}
+	left := time.Duration((1 - b.shareLocked()) * b.total * pace * float64(time.Second)).Round(time.Second)
+	return before + left.String() + after
+}
+
+// isTerminal reports whether f is a character device other than the one that
+// swallows everything.
+func isTerminal(f *os.File) bool {
+	info, err := f.Stat()
+	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
+		return false
+	}
+	null, err := os.Stat(os.DevNull)
+	return err != nil || !os.SameFile(info, null)
+}
