@@ -6,22 +6,21 @@ import (
 	"time"
 )
 
-// Ack says on how many nodes a revocation must be durable before Revoke
-// returns. The accepting node itself always is one of them. A positive Ack is
-// a number of other nodes.
+// Ack specifies how many nodes must store a revocation durably before Revoke returns. The accepting node is always
+// one of them. A positive Ack is the number of other nodes.
 type Ack int
 
 const (
-	AckDefault  Ack = 0  // as the node is configured
+	AckDefault  Ack = 0  // the node's configured default
 	AckLocal    Ack = -1 // this node only
 	AckMajority Ack = -2 // more than half of the listed members, this node included
 	AckAll      Ack = -3 // every listed member
 )
 
-// MaxAckNodes bounds a numeric Ack.
+// MaxAckNodes is the largest numeric Ack.
 const MaxAckNodes = 10_000
 
-// Validate returns an *InvalidError for a number that no Ack has.
+// Validate returns an [*InvalidError] unless a is a declared constant or a number from 1 to [MaxAckNodes].
 func (a Ack) Validate() error {
 	if a < AckAll || a > MaxAckNodes {
 		return &InvalidError{
@@ -31,8 +30,8 @@ func (a Ack) Validate() error {
 	return nil
 }
 
-// ParseAck reads "local", "majority", "all" or a number of other nodes. An
-// empty string is AckDefault.
+// ParseAck parses "local", "majority", "all" or a number of other nodes. An empty string is AckDefault, and "0" is
+// AckLocal.
 func ParseAck(s string) (Ack, error) {
 	switch s {
 	case "":
@@ -54,7 +53,7 @@ func ParseAck(s string) (Ack, error) {
 	return Ack(n), nil
 }
 
-// String returns what ParseAck reads.
+// String returns a in the form that [ParseAck] accepts.
 func (a Ack) String() string {
 	switch a {
 	case AckDefault:
@@ -70,36 +69,33 @@ func (a Ack) String() string {
 	}
 }
 
-// Receipt says what is known of a revocation when Revoke returns.
+// Receipt describes the state of a revocation at the moment when Revoke returns.
 type Receipt struct {
-	// Digest names the revoked key without telling it.
+	// Digest identifies the revoked key without revealing it.
 	Digest Digest
 
-	// IssuedBefore and ExpiresAt are the times in force, after defaults and
-	// after merging with what the node already knew. A zero IssuedBefore covers
-	// tokens whenever they were issued.
+	// IssuedBefore and ExpiresAt are the effective times, after the node has applied defaults and merged the
+	// revocation with any existing record. A zero IssuedBefore covers tokens regardless of their issue time.
 	IssuedBefore, ExpiresAt time.Time
 
-	// Version is opaque and names this revocation's place in the accepting
-	// node's stream. A check elsewhere that presents it waits until that node
-	// holds the revocation.
+	// Version is an opaque string that identifies the revocation's position in the accepting node's stream. Pass it
+	// with a check on another node to make that check wait until the revocation has arrived there.
 	Version string
 
-	// Acknowledged lists the other nodes that hold the revocation durably, in
-	// the order in which this node learned of it.
+	// Acknowledged lists the other nodes that have stored the revocation durably, in the order in which this node
+	// learned of their acknowledgements.
 	Acknowledged []NodeAck
 
-	// Missing names the listed members that have not acknowledged yet.
-	// Missing one is not a failure: the revocation stands and goes on
-	// spreading.
+	// Missing lists the members that have not acknowledged yet. A missing member is not a failure: the revocation
+	// is in effect and continues to replicate.
 	Missing []string
 
-	// Reason says why too few have acknowledged, where that is known and it is not
-	// that somebody in Missing takes long. Else it is empty.
+	// Reason explains why too few nodes have acknowledged. It is empty if the cause is unknown, or is only that a
+	// member in Missing is slow.
 	Reason string
 
-	// Warnings are sentences that say why the revocation may end nothing, or more than the
-	// caller meant. The node stores the revocation despite them.
+	// Warnings are sentences that explain why the revocation may match no token, or more tokens than the caller
+	// intended. The node stores the revocation despite them.
 	Warnings []string
 }
 
@@ -107,14 +103,12 @@ type Receipt struct {
 type NodeAck struct {
 	Node string
 
-	// After is the time from the call of Revoke to the arrival of this
-	// acknowledgement, on the accepting node's clock alone: an upper bound of
-	// the time until that node refused the token.
+	// After is the time from the call of Revoke to the arrival of this acknowledgement, measured on the accepting
+	// node's clock. It is an upper bound on how long Node took to start rejecting the token.
 	After time.Duration
 }
 
-// Window is the time until the slowest acknowledgement in the receipt, or 0 if
-// there is none.
+// Window returns the delay of the slowest acknowledgement in the receipt, or 0 if there is none.
 func (r Receipt) Window() time.Duration {
 	var w time.Duration
 	for _, a := range r.Acknowledged {

@@ -4,24 +4,22 @@ import "context"
 
 type administratorKey struct{}
 
-// AsAdministrator returns a context whose revocations are made by an administrator:
-// a node that is full for everybody else still takes them, up to a reserve. Use it
-// for those who have authenticated as such, and never for what the holder of a
-// token asks for.
+// AsAdministrator returns a context that marks revocations as made by an administrator. A node that has reached its
+// revocation limit still accepts such revocations, up to a reserve. Use it only for authenticated administrators,
+// never for a request from the holder of a token.
 func AsAdministrator(ctx context.Context) context.Context {
 	return context.WithValue(ctx, administratorKey{}, true)
 }
 
 type callerKey struct{}
 
-// ForCaller returns a context for what a node does on behalf of one caller, e.g. the
-// subject of a token. Of what many share, such as the places to wait for a version
-// in, one caller gets a part.
+// ForCaller returns a context that attributes a node's work to one caller, such as the subject of a token. The node
+// uses it to limit each caller's share of common resources, such as the slots for requests that wait for a version.
 func ForCaller(ctx context.Context, caller string) context.Context {
 	return context.WithValue(ctx, callerKey{}, caller)
 }
 
-// CallerOf returns the caller of a context of ForCaller, or "".
+// CallerOf returns the caller that [ForCaller] stored in ctx, or "" if there is none.
 func CallerOf(ctx context.Context) string {
 	caller, _ := ctx.Value(callerKey{}).(string)
 	return caller

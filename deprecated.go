@@ -22,15 +22,15 @@ const NumScopes = numScopes
 // Deprecated: Only nodes need it.
 const RecordSize = 32
 
-// MakeDigest marks 128 pseudo-random bits with their scope. Hi is never 0, which tables use to mean "no entry"; two
-// keys collide for that reason with a probability of 2^-64.
+// MakeDigest builds a digest from 128 pseudo-random bits and a scope. Hi is never 0, because tables use 0 to mean
+// "no entry". That adjustment makes two keys collide with a probability of 2^-64.
 //
 // Deprecated: Only nodes need it.
 func MakeDigest(scope Scope, hi, lo uint64) Digest {
 	return Digest{Hi: max(hi, 1), Lo: lo&^scopeMask | uint64(scope)}
 }
 
-// DigestOf reads a digest from the first 16 bytes of b, which must be there.
+// DigestOf decodes a digest from the first 16 bytes of b. It panics if b is shorter.
 //
 // Deprecated: Only nodes need it.
 func DigestOf(b []byte) Digest {
@@ -39,8 +39,8 @@ func DigestOf(b []byte) Digest {
 
 var errBadRecord = errors.New("the record has no digest, an unknown scope, or a time before 1970")
 
-// RecordOf reads a record from the first RecordSize bytes of b, which must be there. It refuses an empty digest, an
-// invalid scope and negative times.
+// RecordOf decodes a record from the first RecordSize bytes of b. It panics if b is shorter. It returns an error
+// for an empty digest, an invalid scope or a negative time.
 //
 // Deprecated: Only nodes need it.
 func RecordOf(b []byte) (Record, error) {
@@ -55,8 +55,8 @@ func RecordOf(b []byte) (Record, error) {
 	return r, nil
 }
 
-// NodeOf returns the part of a node's origin that a Use keeps. Of 100 nodes, two share it with a probability of 1 in
-// 400.
+// NodeOf returns the bits of a node's origin that a [Use] stores. In a cluster of 100 nodes, two nodes have the
+// same value with a probability of 1 in 400.
 //
 // Deprecated: Only nodes need it.
 func NodeOf(origin uint64) uint32 { return uint32(origin % (1 << 21)) }
@@ -66,7 +66,7 @@ func NodeOf(origin uint64) uint32 { return uint32(origin % (1 << 21)) }
 // Deprecated: Only nodes need it.
 const BucketWidth = 10 * time.Minute
 
-// Bucket numbers a span of BucketWidth, counted from the Unix epoch.
+// Bucket is the index of an interval of length BucketWidth, counted from the Unix epoch.
 //
 // Deprecated: Only nodes need it.
 type Bucket int64
@@ -76,18 +76,18 @@ type Bucket int64
 // Deprecated: Only nodes need it.
 func BucketOf(t Millis) Bucket { return Bucket(t) / Bucket(BucketWidth.Milliseconds()) }
 
-// FirstUnswept returns the first bucket of which no node sweeps a record before
-// the given time from now has passed, if the clocks of nodes differ by at most
-// MaxClockSkew. Sets that hold the same agree on the range from there to End.
+// FirstUnswept returns the first bucket from which no node deletes an expired record before now plus within,
+// provided that clocks differ by at most MaxClockSkew. Nodes that are in sync therefore agree on the range from
+// that bucket to End.
 //
 // Deprecated: Only nodes need it.
 func FirstUnswept(now Millis, within time.Duration) Bucket {
-	lapsing := now.Add(MaxClockSkew + within - RetentionMargin) // what expires before may be gone
+	lapsing := now.Add(MaxClockSkew + within - RetentionMargin) // records that expire earlier may have been deleted
 	return BucketOf(lapsing) + 1
 }
 
-// Bound is a place in the order of expiry buckets and, within one, of digests:
-// right before the records of Bucket with digests from Digest on.
+// Bound is a position in the order of records, which sorts by expiry bucket and then by digest. It lies immediately
+// before the first record in Bucket whose digest is at least Digest.
 //
 // Deprecated: Only nodes need it.
 type Bound struct {
@@ -100,12 +100,12 @@ type Bound struct {
 // Deprecated: Only nodes need it.
 func PlaceOf(r Record) Bound { return Bound{BucketOf(r.ExpiresAt), r.Digest} }
 
-// End is the Bound behind every record.
+// End is the Bound after every record.
 //
 // Deprecated: Only nodes need it.
 var End = Bound{Bucket: math.MaxInt64}
 
-// Compare returns -1, 0 or 1 as b lies before, at or behind o.
+// Compare returns -1 if b is before o, 0 if they are equal, and 1 if b is after o.
 func (b Bound) Compare(o Bound) int {
 	return cmp.Or(cmp.Compare(b.Bucket, o.Bucket), cmp.Compare(b.Digest.Hi, o.Digest.Hi),
 		cmp.Compare(b.Digest.Lo, o.Digest.Lo))
@@ -114,8 +114,7 @@ func (b Bound) Compare(o Bound) int {
 // Less reports whether b lies before o.
 func (b Bound) Less(o Bound) bool { return b.Compare(o) < 0 }
 
-// Range is what lies from From on and before To. It is empty unless From is
-// less than To.
+// Range is the half-open interval from From to To. It is empty unless From is less than To.
 //
 // Deprecated: Only nodes need it.
 type Range struct{ From, To Bound }
@@ -126,17 +125,15 @@ func (g Range) Holds(r Record) bool {
 	return !at.Less(g.From) && at.Less(g.To)
 }
 
-// Sum is a digest of a set of records: the sum modulo 2^128 of a keyed
-// pseudo-random function of each (AdHash; Bellare and Micciancio, "A New
-// Paradigm for Collision-Free Hashing", 1997). It depends on what the records
-// are and not on the order in which they came. Equal sets have equal sums;
-// different ones do with a probability of 2^-128, unless somebody who holds the
-// cluster's key has chosen them.
+// Sum is a digest of a set of records: the sum modulo 2^128 of a keyed pseudo-random function of each record
+// (AdHash; Bellare and Micciancio, "A New Paradigm for Collision-Free Hashing", 1997). It does not depend on the
+// order of the records. Equal sets have equal sums. Different sets collide with a probability of 2^-128, unless
+// someone who has the cluster key chose the records.
 //
 // Deprecated: Only nodes need it.
 type Sum struct {
 	Hi, Lo uint64
-	Count  uint64 // how many records
+	Count  uint64 // the number of records
 }
 
 // Plus returns the sum of two disjoint sets.
@@ -146,14 +143,14 @@ func (s Sum) Plus(t Sum) Sum {
 	return Sum{hi, lo, s.Count + t.Count}
 }
 
-// Minus returns the sum of s without t, a part of it.
+// Minus returns the sum of the set s without its subset t.
 func (s Sum) Minus(t Sum) Sum {
 	lo, borrow := bits.Sub64(s.Lo, t.Lo, 0)
 	hi, _ := bits.Sub64(s.Hi, t.Hi, borrow)
 	return Sum{hi, lo, s.Count - t.Count}
 }
 
-// Part is a range and the sum of what a set holds of it.
+// Part is a range together with the sum of a set's records in that range.
 //
 // Deprecated: Only nodes need it.
 type Part struct {

@@ -7,74 +7,72 @@ import (
 
 // Errors that callers can tell apart with errors.Is.
 var (
-	// ErrFull: the node holds its configured maximum of live revocations. It
-	// never evicts one to make room.
+	// ErrFull means that the node holds its configured maximum of unexpired revocations. A node never evicts a
+	// revocation to accept another.
 	ErrFull = errors.New("revocation limit reached")
 
-	// ErrStoreFull: the store that the cluster shares has no room. It comes with an
+	// ErrStoreFull means that the cluster's shared store is out of capacity. An error that matches it also matches
 	// ErrFull.
 	ErrStoreFull = errors.New("revocation store is full")
 
-	// ErrTooManyWithdrawals: the fixed number of issuers that can be withdrawn at a time is reached. It comes
-	// with an ErrFull. The issuer can still be revoked without Revocation.Withdraw.
+	// ErrTooManyWithdrawals means that the fixed limit on withdrawn issuers has been reached. An error that matches
+	// it also matches ErrFull. The issuer can still be revoked without Revocation.Withdraw.
 	ErrTooManyWithdrawals = errors.New("too many issuers are withdrawn")
 
-	// ErrNotReady: the node has not loaded and synchronised yet.
+	// ErrNotReady means that the node has not finished loading and synchronising.
 	ErrNotReady = errors.New("node not ready")
 
-	// ErrUnavailable: the store of revocations does not answer, or has failed, so
-	// that nothing can be made durable. Trying again is harmless.
+	// ErrUnavailable means that the revocation store is unreachable or has failed, so nothing can be stored
+	// durably. It is safe to retry.
 	ErrUnavailable = errors.New("revocation store unavailable")
 
-	// ErrPending is the ErrUnavailable of a follower that reaches no member: the revocation
-	// is applied there, and is sent on later unless the process ends first.
+	// ErrPending means that a follower could not reach any member. The revocation is in effect on that follower,
+	// which forwards it later unless the process exits first. ErrPending wraps ErrUnavailable.
 	ErrPending = fmt.Errorf("%w: no member has answered", ErrUnavailable)
 
-	// ErrClosed: the node is leaving or closed and takes no new revocations.
+	// ErrClosed means that the node is leaving the cluster or is closed, and accepts no new revocations.
 	ErrClosed = errors.New("node closed")
 
-	// ErrIsolated: the node has heard from no peer for longer than allowed and
-	// is configured to refuse revocations then.
+	// ErrIsolated means that the node has had no contact with any peer for longer than allowed, and is configured
+	// to reject revocations in that state.
 	ErrIsolated = errors.New("node isolated from its peers")
 
-	// ErrUnconfirmed: the revocation is durable on the accepting node and goes
-	// on spreading, but fewer nodes than asked for acknowledged it in time.
+	// ErrUnconfirmed means that fewer nodes than requested acknowledged the revocation in time. The revocation is
+	// durable on the accepting node and continues to replicate.
 	ErrUnconfirmed = errors.New("fewer nodes than requested acknowledged in time")
 
-	// ErrBehind: the node did not come to hold a version in time. It says
-	// nothing about any token.
+	// ErrBehind means that the node did not reach the requested version in time. It implies nothing about the
+	// validity of any token.
 	ErrBehind = errors.New("this node has not reached that version yet")
 
-	// ErrConsumed: the one-time token has been used before.
+	// ErrConsumed means that the one-time token has already been used.
 	ErrConsumed = errors.New("token used before")
 
-	// ErrRevoked: the token has been revoked, or its session, subject, client,
-	// key or issuer.
+	// ErrRevoked means that the token, or its session, subject, client, signing key or issuer, has been revoked.
 	ErrRevoked = errors.New("token revoked")
 
-	// ErrStale: the node may be further behind than its policy allows.
+	// ErrStale means that the node may lag further behind the cluster than its policy allows.
 	ErrStale = errors.New("revocations may be out of date")
 
-	// ErrUndecided: the store that decides about strict one-time tokens did not
-	// say in time whether this use is the first. The token may have been consumed,
-	// with no winner, unless the error also matches ErrNotConsumed.
+	// ErrUndecided means that the store for strict one-time tokens did not report in time whether this use is the
+	// first. Unless the error also matches ErrNotConsumed, the token may have been consumed even though no request
+	// succeeded.
 	ErrUndecided = errors.New("could not determine in time whether the token has been used")
 
-	// ErrNotConsumed is the ErrUndecided of a request that certainly did not consume the token, because no claim
-	// reached the store. The token can be presented again.
+	// ErrNotConsumed means that the request certainly did not consume the token, because its claim never reached
+	// the store. The token can be presented again. ErrNotConsumed wraps ErrUndecided.
 	ErrNotConsumed = fmt.Errorf("%w: this request did not consume the token", ErrUndecided)
 
-	// ErrStrictOff: the node is not configured for strict one-time tokens.
+	// ErrStrictOff means that the node is not configured for strict one-time tokens.
 	ErrStrictOff = errors.New("strict one-time tokens are not configured")
 
-	// ErrBusy: as many callers as are allowed wait for versions already.
+	// ErrBusy means that the maximum number of callers are already waiting for versions.
 	ErrBusy = errors.New("too many callers are waiting for versions")
 )
 
-// InvalidError says which field of a request is wrong and how. It never
-// repeats a secret or a token.
+// InvalidError reports which field of a request is invalid, and why. It never contains a secret or a token.
 type InvalidError struct {
-	Field   string // as in the HTTP contract, e.g. "expires_at"
+	Field   string // the field's name in the HTTP API, e.g. "expires_at"
 	Problem string // completes the sentence "<field> ..."
 }
 

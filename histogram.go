@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// Histogram holds durations that were counted in fixed buckets.
+// Histogram counts durations in fixed buckets.
 type Histogram struct {
 	Bounds []time.Duration // upper bounds, ascending; must not be changed
-	Counts []uint64        // one per bound, not cumulative, and a last one above all bounds
-	Sum    time.Duration   // of all that was counted
+	Counts []uint64        // one count per bound (not cumulative), then the count above the last bound
+	Sum    time.Duration   // the total of all counted durations
 }
 
 // Count returns how many durations were counted.
@@ -20,8 +20,7 @@ func (s Histogram) Count() (n uint64) {
 	return n
 }
 
-// Plus returns the sum of two histograms with the same bounds; one without any
-// adds nothing.
+// Plus returns the sum of two histograms that have the same bounds. Either may be the zero Histogram.
 func (s Histogram) Plus(t Histogram) Histogram {
 	if len(s.Counts) == 0 {
 		return t

@@ -5,11 +5,10 @@ import (
 	"encoding/hex"
 )
 
-// Digest stands for a [Key]: 93 bits of a keyed pseudo-random function of
-// (scope, issuer, id), 32 bits that all keys of an issuer share, and the scope in
-// the three lowest bits of Lo, so that a record's scope is known wherever it
-// travels, and which records are of one issuer. Its numeric order, Hi before Lo,
-// equals the order of its bytes.
+// Digest is the keyed hash that nodes store in place of a [Key]. It consists of 93 bits of a keyed pseudo-random
+// function of (scope, issuer, id), 32 bits that all keys of one issuer share, and the scope in the three lowest
+// bits of Lo. Any node can therefore read a record's scope and group records by issuer. The numeric order of
+// digests, Hi before Lo, equals the order of their bytes.
 type Digest struct{ Hi, Lo uint64 }
 
 const (
@@ -18,21 +17,20 @@ const (
 	issuerMask  = (1<<32 - 1) << issuerShift
 )
 
-// Scope returns the scope that d was made for; of a digest that came from
-// elsewhere it may be invalid.
+// Scope returns the scope that is encoded in d. The result may be invalid if d was not computed by a node.
 func (d Digest) Scope() Scope { return Scope(d.Lo & scopeMask) }
 
-// Issuer returns what the digests of one issuer share, and those of another do by
-// chance, of 2^-32. It is pseudo-random, too, and tells nobody who that is.
+// Issuer returns the 32 bits that all digests of one issuer share. Two issuers have the same bits with a
+// probability of 2^-32. The bits are pseudo-random and do not reveal the issuer.
 func (d Digest) Issuer() uint32 { return uint32(d.Lo >> issuerShift) }
 
-// OfIssuer returns d as a digest of another issuer.
+// OfIssuer returns a copy of d with its issuer bits replaced.
 func (d Digest) OfIssuer(issuer uint32) Digest {
 	d.Lo = d.Lo&^issuerMask | uint64(issuer)<<issuerShift
 	return d
 }
 
-// Less orders digests.
+// Less reports whether d sorts before e.
 func (d Digest) Less(e Digest) bool {
 	return d.Hi < e.Hi || d.Hi == e.Hi && d.Lo < e.Lo
 }
@@ -49,23 +47,23 @@ func (d Digest) Append(b []byte) []byte {
 	return binary.BigEndian.AppendUint64(b, d.Lo)
 }
 
-// Record is a revocation as nodes keep and exchange it.
+// Record is a revocation in the form that nodes store and exchange.
 type Record struct {
 	Digest       Digest
 	IssuedBefore Millis
 	ExpiresAt    Millis
 }
 
-// Join merges two records of one digest: the maximum of each time. It is
-// commutative, associative and idempotent.
+// Join merges two records with the same digest by taking the maximum of each time. It is commutative, associative
+// and idempotent.
 func (r Record) Join(s Record) Record {
 	r.IssuedBefore = max(r.IssuedBefore, s.IssuedBefore)
 	r.ExpiresAt = max(r.ExpiresAt, s.ExpiresAt)
 	return r
 }
 
-// Covers reports whether r revokes a token that matches its key and was issued
-// at issuedAt: a token that can't be proven newer is revoked.
+// Covers reports whether r revokes a token that matches its key and was issued at issuedAt. A token issued exactly
+// at IssuedBefore is revoked, because it cannot be proven newer.
 func (r Record) Covers(issuedAt Millis) bool { return issuedAt <= r.IssuedBefore }
 
 // Withdraws reports whether r withdraws an issuer: see [Revocation.Withdraw].
@@ -73,15 +71,15 @@ func (r Record) Withdraws() bool {
 	return r.Digest.Scope() == ScopeIss && r.IssuedBefore == Ever
 }
 
-// Replaces reports whether s need not be kept by whoever holds r: r withdraws the
-// issuer of s and lasts as long, so that it refuses all that s does. Another
-// withdrawal stays, in case that two issuers share their bits by chance.
+// Replaces reports whether r makes s redundant: r withdraws the issuer of s and expires no earlier, so r rejects
+// every token that s rejects. A record with ScopeIss is never replaced, in case two issuers have the same issuer
+// bits by chance.
 func (r Record) Replaces(s Record) bool {
 	return r.Withdraws() && s.Digest.Scope() != ScopeIss && r.Digest.Issuer() == s.Digest.Issuer() &&
 		s.ExpiresAt <= r.ExpiresAt
 }
 
-// Lapsed reports whether r may be forgotten at now.
+// Lapsed reports whether r expired more than [RetentionMargin] before now, and so may be deleted.
 func (r Record) Lapsed(now Millis) bool {
 	return r.ExpiresAt < now.Add(-RetentionMargin)
 }

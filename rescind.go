@@ -1,20 +1,18 @@
-// Package rescind is the vocabulary of Rescind, which logs JWTs out: what a
-// revocation is, how two of them merge, what a check answers, and which errors
-// callers can tell apart. It does nothing by itself; package cluster runs a
-// node, package token verifies tokens, and package token/issuer issues them.
+// Package rescind defines the types and errors that all packages of Rescind share. Rescind revokes JSON Web Tokens
+// (JWTs) before they expire. This package does nothing by itself: package cluster runs a node, package token
+// verifies tokens, and package token/issuer issues them.
 //
-// A [Revocation] says: until ExpiresAt, reject every token of Issuer whose
-// claim named by Scope equals ID and that was issued at or before
-// IssuedBefore. A node keeps a revocation as a [Record], in which a keyed
-// [Digest] stands for (scope, issuer, id), so that raw identifiers never leave
-// the node that accepted them.
+// A [Revocation] is an order to reject, until ExpiresAt, every token from Issuer whose claim named by Scope equals
+// ID and that was issued at or before IssuedBefore. A node stores a revocation as a [Record], in which a keyed
+// [Digest] replaces (scope, issuer, id), so raw identifiers never leave the node that accepted them. Checking a
+// [Token] against the records yields a [Verdict].
 //
-// Records form a join semilattice (a state-based CRDT; Shapiro et al., 2011):
-// [Record.Join] takes the maximum of both times. Hence records may arrive in
-// any order, any number of times, from anyone, and every node ends with the
-// same set. There is no un-revoke: logging in again mints a newer token.
+// Records form a join semilattice (a state-based CRDT; Shapiro et al., 2011): [Record.Join] takes the maximum of
+// each time. Records may therefore arrive in any order, any number of times and from any peer, and all nodes
+// converge on the same set. A revocation cannot be undone. The user logs in again and gets a newer token.
 //
-// A [Suspension] also refuses the tokens that a subject gets later, until it ends or a [Reinstatement] lifts it.
+// A [Suspension] also rejects the tokens that are issued to a subject later, until it ends or a [Reinstatement]
+// lifts it.
 package rescind
 
 import (
@@ -22,15 +20,14 @@ import (
 )
 
 const (
-	// MaxIDLen bounds an identifier and an issuer, in bytes.
+	// MaxIDLen is the maximum length of an identifier or an issuer, in bytes.
 	MaxIDLen = 1024
 
 	// MaxLeeway is the largest clock leeway that a verifier may be configured
 	// with.
 	MaxLeeway = 60 * time.Second
 
-	// MaxClockSkew is the assumed bound on the difference of two nodes' wall
-	// clocks.
+	// MaxClockSkew is the largest difference between two nodes' wall clocks that Rescind assumes.
 	MaxClockSkew = 30 * time.Second
 
 	// RetentionMargin is how long a record is kept after its ExpiresAt. It is
@@ -39,9 +36,8 @@ const (
 	// revocation on the node with the largest leeway.
 	RetentionMargin = MaxLeeway + MaxClockSkew
 
-	// MaxLifetimeLimit bounds every configured maximum token lifetime, so that
-	// no arithmetic on instants can overflow and no record pins memory for
-	// ever.
+	// MaxLifetimeLimit is the largest value that can be configured as the maximum token lifetime. It keeps time
+	// arithmetic from overflowing, and records from occupying memory forever.
 	MaxLifetimeLimit = 5 * 366 * 24 * time.Hour
 )
 
@@ -53,14 +49,14 @@ type Millis int64
 // Ever is the IssuedBefore that covers every token, whenever it was issued.
 const Ever = Millis(1<<63 - 1)
 
-// MillisOf returns t rounded down to a millisecond. Rounding down is the safe
-// side for a token's issue time: it can then only look older than it is.
+// MillisOf returns t rounded down to a millisecond. Rounding down is safe for a token's issue time, because the
+// token can then only appear older than it is.
 func MillisOf(t time.Time) Millis {
 	return Millis(t.UnixMilli())
 }
 
-// Time returns m as a UTC time. Ever becomes the zero time, "not limited", and
-// so does the IssuedBefore of a used token.
+// Time returns m as a UTC time. It returns the zero time, which means "no limit", for [Ever] and for the
+// IssuedBefore of a consumed one-time token.
 func (m Millis) Time() time.Time {
 	if m == Ever || m.isUse() {
 		return time.Time{}
@@ -73,15 +69,14 @@ func (m Millis) Add(d time.Duration) Millis {
 	return m + Millis(d.Milliseconds())
 }
 
-// Verdict is the answer of a check. The zero value is Unknown and never
-// Valid, so that a forgotten answer fails closed.
+// Verdict is the result of a check. The zero value is Unknown rather than Valid, so an unset verdict fails closed.
 type Verdict uint8
 
 const (
-	Unknown Verdict = iota // this node cannot know yet: it is still loading or synchronising
-	Valid                  // no revocation known here covers the token
+	Unknown Verdict = iota // the node is still loading or synchronising
+	Valid                  // no revocation on this node covers the token
 	Revoked                // a revocation covers the token
-	Stale                  // none known, but this node may be further behind than the policy allows
+	Stale                  // no revocation was found, but the node may lag more than its policy allows
 )
 
 // String returns the verdict in lower case, as metrics and JSON show it.
@@ -98,18 +93,18 @@ func (v Verdict) String() string {
 	}
 }
 
-// Token is what a check needs to know of a token whose signature and times
-// have been verified. An empty string means that the token lacks the claim.
+// Token holds the claims that a revocation check needs. The token's signature and times must already have been
+// verified. An empty string means that the token lacks the claim.
 type Token struct {
 	Issuer   string // iss
-	ID       string // jti; where the token has none, a name derived from its signing input
+	ID       string // jti, or an ID derived from the signing input if the token has no jti
 	Session  string // sid
 	Subject  string // sub
 	ClientID string // client_id, else azp
 	KeyID    string // kid of the JOSE header
 
-	// IssuedAt is iat rounded down, or 0 where the token has none: such a
-	// token can't be proven newer than any IssuedBefore.
+	// IssuedAt is iat rounded down, or 0 if the token has no iat. Such a token counts as older than every
+	// IssuedBefore.
 	IssuedAt Millis
 
 	// ExpiresAt is exp rounded down.

@@ -7,17 +7,15 @@ import (
 	"unicode/utf8"
 )
 
-// Key names what a revocation is about. Identifiers are compared as bytes and
-// never normalised. They are scoped by issuer, since two issuers may mint the
-// same jti or sub.
+// Key identifies the target of a revocation. Identifiers are compared byte for byte and never normalised. They are
+// scoped by issuer, because two issuers may use the same jti or sub.
 type Key struct {
 	Scope  Scope
 	Issuer string
-	ID     string // for ScopeIss empty, or the issuer again
+	ID     string // the claim's value; for ScopeIss, empty or equal to Issuer
 }
 
-// Validate reports, as an *[InvalidError], the first thing that is wrong with
-// k.
+// Validate returns an [*InvalidError] for the first invalid field of k, or nil.
 func (k Key) Validate() error {
 	if !k.Scope.Valid() {
 		return &InvalidError{Field: "scope", Problem: "must be jti, sid, sub, client_id, kid or iss"}
@@ -50,37 +48,34 @@ func validIdentifier(field, s string) error {
 	return nil
 }
 
-// DerivedIDPrefix starts the ID of a token that has no jti and is named by a
-// digest of its signing input. No jti can collide with such a name because a
-// NUL is refused in claims.
+// DerivedIDPrefix starts the ID of a token that has no jti. The rest of the ID is a digest of the token's signing
+// input. A real jti cannot collide with such an ID, because claims that contain NUL are rejected.
 const DerivedIDPrefix = "\x00sha256:"
 
-// Revocation says: until ExpiresAt, reject every token that Key matches and
-// that was issued at or before IssuedBefore. A reason is for the audit log; it
-// does not merge, so it is not part of a Revocation.
+// Revocation is an order to reject, until ExpiresAt, every token that matches Key and was issued at or before
+// IssuedBefore. It has no field for a reason, because reasons cannot be merged; they belong in the audit log.
 type Revocation struct {
 	Key
 
-	// IssuedBefore is inclusive. Zero means now for ScopeSub and ScopeIss
-	// ("log out everywhere, then log in again") and [Ever] for the others.
+	// IssuedBefore is the latest issue time that the revocation covers, inclusive. The zero value means now for
+	// ScopeSub and ScopeIss, so that users can log in again, and [Ever] for the other scopes.
 	IssuedBefore time.Time
 
 	// ExpiresAt is when the last covered token will have expired. Zero means
 	// now plus the maximum token lifetime.
 	ExpiresAt time.Time
 
-	// Withdraw, for ScopeIss alone and with neither time, ends an issuer: every token
-	// of it is refused, whenever it was issued, for the maximum token lifetime, and
-	// the records of its tokens, sessions, subjects, clients and keys, which then
-	// refuse nothing more, are dropped on every node. It can't be taken back: the
-	// issuer is of no use until then.
+	// Withdraw disables an issuer for the maximum token lifetime. Every token from the issuer is rejected,
+	// regardless of its issue time. All nodes drop the issuer's records for tokens, sessions, subjects, clients and
+	// keys, which are then redundant. A withdrawal cannot be undone, so the issuer is unusable until it expires.
+	//
+	// Withdraw requires ScopeIss, and IssuedBefore and ExpiresAt must be zero.
 	Withdraw bool
 }
 
-// Times resolves the defaults of r and checks both times against now: a
-// revocation may not outlive maxLifetime, must not have lapsed already, and
-// can't cover tokens that have not been issued yet. Errors are of type
-// *[InvalidError].
+// Times applies the defaults to IssuedBefore and ExpiresAt and returns both. It returns an [*InvalidError] if the
+// revocation would last longer than maxLifetime, has already expired, or covers tokens issued in the future. The
+// checks allow [MaxLeeway] for ExpiresAt and [MaxClockSkew] for IssuedBefore.
 func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefore, expiresAt Millis, err error) {
 	if r.Withdraw {
 		return r.withdrawal(now, maxLifetime)
@@ -96,7 +91,7 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 	case !r.ExpiresAt.Add(MaxLeeway).After(now):
 		return 0, 0, &InvalidError{Field: "expires_at", Problem: "is in the past; an expired token needs no revocation"}
 	default:
-		expiresAt = MillisOf(r.ExpiresAt.Add(time.Millisecond - 1)) // up: never shorter than asked
+		expiresAt = MillisOf(r.ExpiresAt.Add(time.Millisecond - 1)) // round up, so that it never expires early
 	}
 	switch {
 	case r.IssuedBefore.IsZero() && r.Scope.coversEver():
@@ -115,8 +110,8 @@ func (r Revocation) Times(now time.Time, maxLifetime time.Duration) (issuedBefor
 	return issuedBefore, expiresAt, nil
 }
 
-// withdrawal is Times for an issuer that is withdrawn. No record that is accepted at
-// the same maximum lifetime lasts longer.
+// withdrawal implements Times for a revocation with Withdraw set. The withdrawal outlasts every record that was
+// accepted earlier under the same maximum lifetime.
 func (r Revocation) withdrawal(now time.Time, maxLifetime time.Duration) (issuedBefore, expiresAt Millis, err error) {
 	switch {
 	case r.Scope != ScopeIss:

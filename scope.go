@@ -7,12 +7,12 @@ import "fmt"
 type Scope uint8
 
 const (
-	ScopeJTI      Scope = 1 // jti: this token
-	ScopeSID      Scope = 2 // sid: this session, i.e. one device and its refresh family
-	ScopeSub      Scope = 3 // sub: everything of this subject issued before
-	ScopeClientID Scope = 4 // client_id, else azp: an application
-	ScopeKID      Scope = 5 // kid of the JOSE header: a signing key
-	ScopeIss      Scope = 6 // iss: everything of this issuer issued before
+	ScopeJTI      Scope = 1 // jti: one token
+	ScopeSID      Scope = 2 // sid: one session, that is, one login and its refresh tokens
+	ScopeSub      Scope = 3 // sub: all tokens of a subject
+	ScopeClientID Scope = 4 // client_id, else azp: all tokens of an application
+	ScopeKID      Scope = 5 // kid of the JOSE header: all tokens signed with a key
+	ScopeIss      Scope = 6 // iss: all tokens of an issuer
 )
 
 // numScopes is one more than the largest Scope: the length of an array that
@@ -21,13 +21,12 @@ const numScopes = 7
 
 var scopeNames = [numScopes]string{"", "jti", "sid", "sub", "client_id", "kid", "iss"}
 
-// Scopes lists every scope in the order in which a check looks them up: the
-// most often revoked first.
+// Scopes returns every scope in the order in which a check looks them up, with the most often revoked first.
 func Scopes() [6]Scope {
 	return [...]Scope{ScopeJTI, ScopeSID, ScopeSub, ScopeClientID, ScopeKID, ScopeIss}
 }
 
-// ParseScope returns the scope called name, exactly as in the claim.
+// ParseScope returns the scope for a claim name, such as "jti". The name must match exactly.
 func ParseScope(name string) (Scope, error) {
 	for s, n := range scopeNames {
 		if s > 0 && n == name {
@@ -50,8 +49,6 @@ func (s Scope) String() string {
 	return scopeNames[s]
 }
 
-// coversEver reports whether a revocation of this scope that states no
-// IssuedBefore covers tokens whenever they were issued. A subject and an
-// issuer go on minting tokens after "log out everywhere"; a revoked token,
-// session, application or key does not come back.
+// coversEver reports whether IssuedBefore defaults to Ever for this scope. Subjects and issuers get new, valid
+// tokens after "log out everywhere". A revoked token, session, application or key is never used again.
 func (s Scope) coversEver() bool { return s != ScopeSub && s != ScopeIss }

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// MaxSuspension is how long a suspension lasts if it has no end and nobody lifts it: a little over five years.
+// MaxSuspension is the duration of a suspension that has no end time and is never lifted: a little over five years.
 const MaxSuspension = 5 * 366 * 24 * time.Hour
 
 var (
-	// ErrSuspended is the ErrRevoked of a token whose subject is suspended right now.
+	// ErrSuspended means that the token's subject is currently suspended. It wraps ErrRevoked.
 	ErrSuspended = fmt.Errorf("%w: its subject is suspended", ErrRevoked)
 
 	// ErrMemberTooOld means that a suspension was refused because a member runs a release that would not enforce it.
 	ErrMemberTooOld = errors.New("a member is too old to enforce suspensions")
 )
 
-// Suspension refuses all tokens of a subject, also those that are issued later, until it ends. It ends like a
-// "log out everywhere" at that moment: the tokens that were issued up to then stay refused.
+// Suspension rejects all tokens of a subject, including tokens issued later, until the suspension ends. Tokens
+// issued before the end stay revoked afterwards, as if the subject had logged out everywhere at that moment.
 //
-// Of two suspensions or reinstatements of one subject, the later one wins on every node, in whatever order they
-// arrive. So a second suspension can shorten the first.
+// If a subject has several suspensions or reinstatements, the latest wins on every node, regardless of the order of
+// arrival. A second suspension can therefore shorten the first.
 type Suspension struct {
 	Issuer, Subject string
 
@@ -33,20 +33,21 @@ type Suspension struct {
 // Key returns the key of the suspended subject.
 func (s Suspension) Key() Key { return Key{Scope: ScopeSub, Issuer: s.Issuer, ID: s.Subject} }
 
-// Reinstatement lifts the suspension of a subject. Tokens that were issued up to then stay refused. If the subject
-// is not suspended, a reinstatement ends no token.
+// Reinstatement lifts the suspension of a subject. Tokens issued before the reinstatement stay revoked. If the
+// subject is not suspended, a reinstatement revokes nothing.
 type Reinstatement struct {
 	Issuer, Subject string
 
-	// IssuedBefore is the time of issue up to which tokens stay refused. Set it if the issuer's clock is ahead. It
-	// may lie up to MaxClockSkew ahead. The zero value and any time in the past mean now.
+	// IssuedBefore is the latest issue time for which tokens stay revoked. Set it if the issuer's clock is ahead.
+	// It may be up to MaxClockSkew in the future. The zero value and any time in the past mean now.
 	IssuedBefore time.Time
 }
 
 // Key returns the key of the reinstated subject.
 func (r Reinstatement) Key() Key { return Key{Scope: ScopeSub, Issuer: r.Issuer, ID: r.Subject} }
 
-// Decision describes a suspension or a reinstatement to the watchers of a node. The zero value is no decision.
+// Decision describes a suspension or a reinstatement to the watchers of a node. The zero value means that there is
+// neither.
 type Decision struct {
 	Subject   Digest // the digest of the subject's key
 	Suspended bool   // false for a reinstatement

@@ -7,8 +7,8 @@ import (
 	"unicode"
 )
 
-// Warnings returns the reasons to suspect that no token has the issuer or the identifier of
-// k, judging by their text alone. The sentences never repeat the identifier.
+// Warnings returns sentences that explain why k may match no token, such as an invisible character in the issuer or
+// the identifier. It examines only the text of k. The sentences never contain the identifier.
 func (k Key) Warnings() []string {
 	var warnings []string
 	if flaw := invisibleFlaw(k.Issuer); flaw != "" {
