@@ -13,22 +13,24 @@ import (
 	"rescind/internal/storage/sharedlog"
 )
 
-// Restored says what became of a backup.
+// Restored summarises the result of restoring a backup.
 type Restored struct {
-	Taken   time.Time // when it was made
-	Records int       // that it holds
-	Lapsed  int       // of them, whose tokens have all expired meanwhile; they are left out
+	Taken   time.Time // when the backup was made
+	Records int       // the number of records in the backup
+	Lapsed  int       // the number of records that were skipped because they had expired
 
 	// FromFollower is true for a follower's backup, which anyone with the follower key can make.
 	FromFollower bool
 }
 
-// Backup writes all revocations that this node holds to w: those acknowledged
-// anywhere that had arrived here when it was called, and some of those that come
-// meanwhile. It may take as long as w does and keeps nobody waiting. The file holds
-// digests and not identifiers, is encrypted with the cluster's key and without its
-// end useless. A closed node hears of nothing any more, so the error is then
-// rescind.ErrClosed; one whose disk has failed still writes what it holds.
+// Backup writes all revocations on this node to w. The backup includes every revocation that had arrived before the
+// call, and may include some that arrive during it. A slow w does not block other operations.
+//
+// The file contains digests rather than identifiers, and is encrypted with the cluster key. Restore reports a
+// truncated file as an error.
+//
+// Backup returns rescind.ErrClosed if the node is closed, because its set may be out of date. A node whose disk has
+// failed can still write a backup from memory.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
 	if n.closing.Load() {
 		return 0, rescind.ErrClosed
@@ -51,15 +53,15 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 // a merge never undoes a revocation. Restore returns once all records are as durable as Config.Ack requires. They
 // replicate like any revocation. A backup holds only revocations, so the node keeps its identity.
 //
-// An error of package backup says that the file is of another cluster or a retired key,
-// cut off or forged; what came before, and was authentic, has been merged. Other errors
-// are those of Revoke.
+// An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or
+// is forged. The authentic records before the error have been merged. Any other error is one that Revoke can
+// return.
 func (n *Node) Restore(ctx context.Context, r io.Reader) (Restored, error) {
 	return n.restore(ctx, r, false)
 }
 
-// RestoreRetired is Restore that also takes a backup from before a change of the cluster's
-// key. Whoever has a retired key can make such a file, so the caller must know where it is from.
+// RestoreRetired is like Restore, but also accepts a backup that was made before a rotation of the cluster key.
+// Anyone who has a retired key can forge such a file, so the caller must trust its source.
 func (n *Node) RestoreRetired(ctx context.Context, r io.Reader) (Restored, error) {
 	return n.restore(ctx, r, true)
 }
@@ -102,9 +104,9 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
 }
 
-// confirmStream waits until as many nodes as the policy's ack requires hold this node's whole stream. It appends
-// record, which is already in the set, to the stream once more. Nodes hold a stream without gaps, so a node that
-// acknowledges this record has all earlier records too.
+// confirmStream waits until this node's entire stream is stored on as many nodes as the default ack level requires.
+// To do so, it appends record, which is already in the set, to the stream again. Acknowledgements are cumulative,
+// so a node that acknowledges this record also has all earlier records.
 func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
 	ack := n.replica.Ack(rescind.AckDefault)
 	if ack == rescind.AckLocal {
@@ -114,8 +116,8 @@ func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
 	return err
 }
 
-// readmit puts records into the set and this node's stream, and waits until all
-// are durable.
+// readmit adds restored records to the set and to this node's stream, and waits until they are durable on this
+// node.
 func (n *Node) readmit(ctx context.Context, records []rescind.Record) error {
 	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
@@ -137,9 +139,9 @@ func (n *Node) readmit(ctx context.Context, records []rescind.Record) error {
 	return nil
 }
 
-// readmitOne joins a record into the set, within the limit. A use of a one-time
-// token is compared with those of this node, as if another had sent it, and so
-// is not refused for want of room: to forget a use is worse.
+// readmitOne merges a restored record into the set, subject to the size limit. A consumed one-time token is exempt
+// from the limit, because forgetting it would allow a second use. It is checked for a double use as if a peer had
+// sent it.
 func (n *Node) readmitOne(rec rescind.Record) (rescind.Record, error) {
 	if _, used := rec.Use(); used {
 		joined, _ := n.merge(rec)
@@ -148,8 +150,8 @@ func (n *Node) readmitOne(rec rescind.Record) (rescind.Record, error) {
 	return n.accept(rec)
 }
 
-// backupSeal returns the keys of backups, which open those of retired keys only if asked to,
-// and the key check.
+// backupSeal returns the keys for backups and the key check value that identifies this cluster. The keys decrypt
+// backups made with a retired key only if retired is true.
 func (n *Node) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 	sealers, err := n.cfg.sealers("backup")
 	ring := n.cfg.ring()
@@ -160,8 +162,8 @@ func (n *Node) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 	return k, keyCheckOf(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), err
 }
 
-// followerSealers returns the sealer of followers' backups under each key that the cluster has
-// had, oldest first.
+// followerSealers returns the ciphers for backups made by followers, one for each key that the cluster has had,
+// oldest first.
 func (n *Node) followerSealers() (all []sharedlog.Sealer, err error) {
 	for _, secret := range n.cfg.ring().Secrets {
 		s, err := backup.FollowerSealer(stream.DeriveKeys(secret, n.cfg.Cluster).BackupKey())
@@ -173,7 +175,8 @@ func (n *Node) followerSealers() (all []sharedlog.Sealer, err error) {
 	return all, nil
 }
 
-// backupKeys seals with the current key, and opens with all but the first refused ones.
+// backupKeys encrypts with sealers[current] and decrypts with sealers[refused:]. The earlier entries belong to
+// retired keys.
 type backupKeys struct {
 	sealers          []sharedlog.Sealer
 	current, refused int

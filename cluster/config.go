@@ -20,155 +20,145 @@ import (
 	"rescind/internal/storage/onetime"
 )
 
-// Config says what a node is part of. Only DataDir is required, or SharedLog and
-// NATS. No number and no duration may be negative: none of them has a "never" or a
-// "no limit" that is not said.
+// Config configures a node. Only DataDir is required, or SharedLog together with NATS. Numbers and durations must
+// not be negative. No value means "never" or "no limit" unless the field's comment says so.
 type Config struct {
-	// Cluster is the name that every member shares; messages of other
-	// clusters are ignored. Empty means "rescind".
+	// Cluster is the name that all members share. The node ignores messages from other clusters. Empty means
+	// "rescind".
 	Cluster string
 
-	// Name is shown to people and must be unique in the cluster. Empty means
-	// the host's name.
+	// Name identifies the node in logs and status output, and must be unique in the cluster. Empty means the host
+	// name.
 	Name string
 
-	// Key is the cluster's secret: what LoadKey returns, or 32 random bytes. Stored revocations
-	// depend on it, so only 'rescind keys cluster' can change it; after that it is the whole content
-	// of the key file. Empty means a key that everybody knows, and then only loopback addresses
-	// are allowed.
+	// Key is the cluster's secret: the result of [LoadKey], or 32 random bytes. Stored revocations depend on it, so
+	// change it only with 'rescind keys cluster'. After such a rotation, Key is the entire content of the key file.
+	// Empty means a publicly known key, which restricts the node to loopback addresses.
 	Key []byte
 
-	// TransportKeys seal gossip and NATS, 32 bytes each: the first seals, all
-	// open. They can be changed at any time, see Node.SetTransportKeys. Empty
-	// means Key.
+	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key
+	// and decrypts with any of them. [Node.SetTransportKeys] changes them at run time. Empty means Key.
 	TransportKeys [][]byte
 
-	// DataDir is the node's own folder; it is made if it does not exist.
+	// DataDir is the node's data directory. It is created if it does not exist.
 	DataDir string
 
 	// Gossip configures memberlist; nil turns it off.
 	Gossip *Gossip
 
-	// NATS configures the NATS transport; nil turns it off. With neither transport
-	// the node is alone by configuration.
+	// NATS configures the NATS transport; nil turns it off. If both transports are off, the node runs standalone.
 	NATS *NATS
 
-	// SharedLog keeps the revocations in a JetStream stream of the cluster's and
-	// not on this node's disk; nil keeps them in DataDir.
+	// SharedLog stores the revocations in a JetStream stream that all members share, instead of on this node's
+	// disk. If it is nil, they are stored in DataDir.
 	SharedLog *SharedLog
 
-	// Members names the nodes that keep revocations, Name among them: 3 to 9 of
-	// them, or 1 that is alone, the same on every node. Acknowledgements and the
-	// staleness bound then go by majorities of this list. Empty: the cluster is
-	// open, and its members are whoever is heard. It does not go with SharedLog,
-	// whose majority is JetStream's, nor with RefuseIsolated.
+	// Members lists the names of all nodes that store revocations, including Name. It must have 3 to 9 entries, or
+	// 1 for a standalone node, and be the same on every node. Acknowledgements and the staleness bound then use
+	// majorities of this list. If Members is empty, the cluster is open: any node that has the key can join.
+	//
+	// Members cannot be combined with RefuseIsolated, or with SharedLog, which uses JetStream's own majority.
 	Members []string
 
-	// MaxMembers is the most members that an open cluster accepts, because each one costs
-	// every other. A further node is told that the cluster is full and does not become
-	// ready; a node that only checks tokens can follow the members instead, see Followers.
-	// 0 means 64. It has no effect with Members.
+	// MaxMembers limits the size of an open cluster, because each member adds load on every other. A node that
+	// joins a full cluster is rejected and does not become ready. A node that only checks tokens can run as a
+	// follower instead; see Followers. 0 means 64. MaxMembers has no effect if Members is set.
 	MaxMembers int
 
-	// JoinTimeout is how long a starting node looks for a peer before it knows
-	// that it knows only its own disk. A node that has met one, or whose folder was
-	// never complete, does not become ready by it: the latter only if the transports
-	// can say that nobody else is there, or by Bootstrap. 0 means 10 s; at most one
-	// hour.
+	// JoinTimeout is how long a starting node looks for a peer before it falls back to the revocations on its own
+	// disk. The timeout does not make a node ready if the node has reached a peer and is still synchronising. Nor
+	// does it if the data directory is empty or was never fully synchronised. Such a node becomes ready without a
+	// peer only if the transports confirm that no other node exists, or if Bootstrap is set. 0 means 10 s; the
+	// maximum is one hour.
 	JoinTimeout time.Duration
 
-	// Bootstrap is the operator's word that a node whose folder was never complete
-	// is the first of its cluster, although its seeds don't answer. It changes
-	// nothing once a peer has been met, or where a key does not fit.
+	// Bootstrap declares that this node is the first of its cluster, so it may become ready with an empty or
+	// incomplete data directory even though its seeds do not answer. Bootstrap has no effect once the node has
+	// reached a peer, or has detected a node with a different key.
 	//
-	// With Members it lets this node found the cluster with a majority of them,
-	// where the others can't be had. It is for the first start only.
+	// If Members is set, Bootstrap lets a majority of the members create the cluster while the others are
+	// unavailable. Use it for the first start only.
 	Bootstrap bool
 
-	// ForgetAfter is how long an unreachable peer counts in the staleness
-	// bound and in "all" and "majority" before it is no longer listed. 0 means
-	// one hour; at most rescind.MaxLifetimeLimit, after which no record matters that
-	// it might have.
+	// ForgetAfter is how long a peer may be unreachable before the node removes it from the member list. Until
+	// then, the peer counts towards the staleness bound and the ack levels "all" and "majority". 0 means one hour.
+	// The maximum is rescind.MaxLifetimeLimit, after which all of the peer's records would have expired.
 	ForgetAfter time.Duration
 
-	// MaxLifetime is the longest lifetime of any token: how long a revocation
-	// without an expiry lives. 0 means 30 days; at most rescind.MaxLifetimeLimit. An
-	// Issuer or Verifier whose tokens live longer is refused, see Node.MaxLifetime.
+	// MaxLifetime is the longest lifetime of any token, and therefore the lifetime of a revocation that has no
+	// explicit expiry. 0 means 30 days; the maximum is rescind.MaxLifetimeLimit. An Issuer or Verifier that allows
+	// longer-lived tokens is rejected; see [Node.MaxLifetime].
 	MaxLifetime time.Duration
 
-	// MaxRevocations bounds the live revocations that this node accepts; at
-	// the limit Revoke fails with rescind.ErrFull. Those of a context of
-	// rescind.AsAdministrator, and those of a key, an issuer or a client, have a
-	// reserve of 1/64, at least 1,024, beyond it. 0 means ten million.
+	// MaxRevocations limits the number of unexpired revocations on this node. At the limit, Revoke fails with
+	// rescind.ErrFull. Revocations by an administrator (see rescind.AsAdministrator) and revocations of a key, an
+	// issuer or a client may exceed the limit by a reserve of 1/64 of it, or 1,024 if that is more. 0 means ten
+	// million.
 	MaxRevocations int
 
-	// IssuerShare is how many percent of MaxRevocations this node accepts on behalf
-	// of one issuer, save from administrators: set it where several issuers are
-	// trusted, or one of them can keep the others' users from logging out. 0 means
-	// that there is no such bound.
+	// IssuerShare is the percentage of MaxRevocations that this node accepts for any one issuer. Administrators are
+	// exempt. Set it if you trust several issuers, or one issuer can fill the node and prevent the users of the
+	// others from logging out. 0 means no quota.
 	IssuerShare int
 
-	// MaxBytes bounds the memory of the live revocations, tables and Bloom filter
-	// together, in bytes, beside MaxRevocations and like it. 0 means no bound.
+	// MaxBytes limits the memory that unexpired revocations use, including the tables and the Bloom filter. It
+	// applies in addition to MaxRevocations, and is enforced in the same way. 0 means no limit.
 	MaxBytes int
 
 	// Ack is the write concern of revocations that ask for rescind.AckDefault.
 	// 0 means rescind.AckMajority with Members, else rescind.AckLocal.
 	Ack rescind.Ack
 
-	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once no peer
-	// has been heard for ForgetAfter, which makes the staleness bound absolute
-	// at the price of logouts during a long partition.
+	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for
+	// ForgetAfter. The staleness bound then also covers removed members, but logouts fail during a long partition.
 	RefuseIsolated bool
 
-	// RejectStale makes Check answer rescind.Stale once the staleness bound
-	// exceeds MaxStaleness or is unknown. Otherwise it answers from what is
-	// known here.
+	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
+	// Otherwise Check always answers from the revocations that this node has.
 	RejectStale bool
 
-	// MaxStaleness is the bound for RejectStale. 0 means 10 s.
+	// MaxStaleness is the largest staleness bound that RejectStale tolerates. 0 means 10 s.
 	MaxStaleness time.Duration
 
-	// VersionWait is how long WaitFor waits at the most. 0 means 1 s, and it is
-	// at most one minute.
+	// VersionWait is the longest time that WaitFor waits. 0 means 1 s; the maximum is one minute.
 	VersionWait time.Duration
 
-	// OneTime configures strict one-time tokens; nil turns them off, and
-	// Consume then knows rescind.Available only.
+	// OneTime configures strict one-time tokens. If it is nil, Consume supports only rescind.Available.
 	OneTime *OneTime
 
-	// RevokeDoubleUsed ends the session of a one-time token, or whatever its
-	// sid names, once it turns out that two nodes have accepted it.
+	// RevokeDoubleUsed revokes the session (sid) of a one-time token when it turns out that two nodes have both
+	// accepted the token.
 	RevokeDoubleUsed bool
 
-	// OnDoubleUse, if not nil, is told of every such token of which this node
-	// accepted a use. It is called by one goroutine at a time and must not
-	// block.
+	// OnDoubleUse, if not nil, is called for each one-time token that both this node and another node accepted. It
+	// is called by one goroutine at a time and must not block.
 	OnDoubleUse func(DoubleUse)
 
-	// Followers lets nodes that only check tokens follow this one; nil lets none.
+	// Followers lets nodes that only check tokens replicate from this node. If it is nil, followers are not
+	// accepted.
 	Followers *Followers
 
-	// Logger receives what an operator should know. nil means slog.Default().
+	// Logger receives the node's log messages. nil means slog.Default().
 	Logger *slog.Logger
 
-	// Now is the wall clock; nil means time.Now. Time-outs and the staleness bound do not go
-	// by it. The node distrusts it like any clock: after a jump of more than
-	// rescind.MaxClockSkew it accepts no revocation for up to a second. Tests that
-	// move time are simpler with package rescindtest or testing/synctest.
+	// Now is the wall clock; nil means time.Now. Timeouts and the staleness bound do not use it. If it jumps by
+	// more than rescind.MaxClockSkew, the node accepts no revocations for up to a second. For tests that move time,
+	// package rescindtest or testing/synctest is simpler.
 	Now func() time.Time
 }
 
-// OneTime configures strict one-time tokens, which the NATS servers of
-// Config.NATS decide about. They need JetStream, and the same servers and
-// number of buckets on every node. With NATS.Embed the embedded server has it.
+// OneTime configures strict one-time tokens. The NATS servers of Config.NATS decide which use of a token is the
+// first, and must have JetStream enabled. The server that NATS.Embed starts has it. Every node must use the same
+// servers and the same number of buckets.
 type OneTime struct {
-	Buckets  int // over which the tokens are spread; 0 means 4, at most 64
-	Replicas int // servers that hold each bucket: 1, 3 or 5; 0 means 1
+	// Buckets is the number of key-value buckets that the tokens are spread over. 0 means 4; the maximum is 64.
+	Buckets int
+	// Replicas is the number of servers that store each bucket: 1, 3 or 5. 0 means 1.
+	Replicas int
 
-	// DangerouslyAssumeSync accepts servers that are not a node's embedded one.
-	// Each must have sync_interval: always in its configuration, which NATS
-	// does not tell: without it a power failure can give a token a second use.
+	// DangerouslyAssumeSync allows NATS servers that are not embedded in a node. Each server must be configured
+	// with sync_interval: always, which the node cannot verify. Without that setting, a token can be used a second
+	// time after a power failure.
 	DangerouslyAssumeSync bool
 
 	// Domain is the JetStream domain of the buckets. Empty means SharedLog.Domain, or else the servers' own domain.
@@ -179,15 +169,15 @@ type OneTime struct {
 // Gossip configures the memberlist transport.
 type Gossip struct {
 	Bind      string   // host:port to listen on, UDP and TCP; port 0 picks one
-	Advertise string   // host:port that others reach this node at; empty: derived from Bind
-	Join      []string // seeds, host:port, dns+name:port or dnssrv+name; tried again for ever
+	Advertise string   // host:port at which peers reach this node; empty derives it from Bind
+	Join      []string // seeds, as host:port, dns+name:port or dnssrv+name; retried indefinitely
 
-	// Regional says that NATS alone reaches members of other regions, so that
-	// gossip not reaching them is not a problem.
+	// Regional declares that members in other regions are reachable only through NATS, so the node does not report
+	// it as a problem when gossip cannot reach them.
 	Regional bool
 
-	// MaxStreamBytes bounds the memory that the connections of others take at one time
-	// before they have shown the key. 0 means 64 MiB.
+	// MaxStreamBytes limits the total memory that incoming connections may use before they have proved that they
+	// have the key. 0 means 64 MiB.
 	MaxStreamBytes int64
 }
 
@@ -195,44 +185,42 @@ type Gossip struct {
 type NATS struct {
 	URL string // one or more nats:// or tls:// URLs, separated by commas
 
-	// How this node logs in: in one of these ways, or none. The files are read at
-	// every connection; where they change the connection is made anew.
+	// The following fields are the NATS credentials. Use at most one method. The node reads the files each time it
+	// connects, and reconnects when they change.
 	CredsFile    string // a user's JWT and seed, as nsc writes them
 	NKeyFile     string // a user's seed, as nk writes it
-	TokenFile    string // a token
-	User         string // with PasswordFile
+	TokenFile    string // a file that contains an authentication token
+	User         string // a user name; requires PasswordFile
 	PasswordFile string
 
-	// TLS, PEM files that are read like those above. With a CAFile or a CertFile no
-	// connection without TLS is used.
-	CAFile   string // the authorities of the servers' certificates; empty: the system's
+	// The following PEM files configure TLS, and are reloaded like the credentials. If CAFile or CertFile is set,
+	// the node refuses connections without TLS.
+	CAFile   string // the CAs that sign the servers' certificates; empty means the system's CAs
 	CertFile string // this node's certificate and its chain; needs KeyFile
 	KeyFile  string
 
-	// TLS is used in place of the three files. nil means that they decide.
+	// TLS, if not nil, is used instead of CAFile, CertFile and KeyFile.
 	TLS *tls.Config
 
-	// Conn is a connection that the program has already, in place of all of the above. The
-	// node connects to the same servers with the same credentials, TLS settings and dialer.
-	// It sends nothing over Conn and does not close it, since it needs other buffers,
-	// pings and handlers than a program's connection has.
+	// Conn is an existing connection whose settings replace all of the fields above. The node opens its own
+	// connection to the same servers, with the same credentials, TLS settings and dialer, because it needs
+	// different buffers, pings and handlers. It never sends over Conn and does not close it.
 	Conn *nats.Conn
 
-	// Embed is a NATS server that this node runs itself, such as embedded.At("127.0.0.1:4222")
-	// of package gossip/transport/embedded. nil: none. With an empty URL the node uses that
-	// server.
+	// Embed, if not nil, is a NATS server that runs inside this node, such as embedded.At("127.0.0.1:4222") from
+	// package gossip/transport/embedded. If URL is empty, the node connects to that server.
 	Embed NATSServer
 
-	maxPending int // of transport.NATSConfig, for tests
+	maxPending int // sets transport.NATSConfig.MaxPending, for tests
 }
 
-// NATSServer is a server that runs for as long as its node.
+// NATSServer is an embedded NATS server that starts and stops with its node.
 type NATSServer interface {
-	// Addr returns the host:port that it will listen at.
+	// Addr returns the host:port on which the server will listen.
 	Addr() string
 
-	// Start returns when clients can connect at url. With a storeDir it has JetStream and
-	// syncs each write. Without allowRemote it refuses to listen elsewhere than on loopback.
+	// Start starts the server and returns once clients can connect at url. If storeDir is set, the server enables
+	// JetStream and syncs every write. Unless allowRemote is true, it refuses to listen on a non-loopback address.
 	Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error)
 }
 
@@ -243,7 +231,7 @@ func (n *NATS) login() natsconn.Login {
 	}
 }
 
-// Validate says what is wrong with c, as Start does before it touches disk and network.
+// Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
 func (c Config) Validate() error {
 	c, err := c.withDefaults()
 	if err != nil {
@@ -258,7 +246,7 @@ func (c Config) Validate() error {
 	return nil
 }
 
-// withDefaults returns c with its zero values resolved, or what is wrong.
+// withDefaults returns c with defaults in place of zero values, or an error if c is invalid.
 func (c Config) withDefaults() (Config, error) {
 	if c.NATS != nil && c.NATS.Conn != nil && c.NATS.URL == "" {
 		own := *c.NATS
@@ -326,7 +314,7 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// checkNumbers refuses numbers and durations that mean nothing. A row for each.
+// checkNumbers returns an error if a number or a duration in c is negative or above its maximum.
 func (c Config) checkNumbers() error {
 	type bound struct {
 		field       string

@@ -5,7 +5,7 @@ package cluster
 // Deprecated: Use [MemberUnreachable].
 const MemberSilent = MemberUnreachable
 
-// MemberForgotten is a member that is not listed any more.
+// MemberForgotten is a member that has been removed from the member list.
 //
 // Deprecated: Use [MemberRemoved].
 const MemberForgotten = MemberRemoved

@@ -11,8 +11,8 @@ import (
 	"rescind/internal/userfile"
 )
 
-// LoadKey reads Config.Key from a file such as the cluster.key that 'rescind keys generate'
-// writes. Its errors never repeat what the file holds.
+// LoadKey reads the value for Config.Key from a file, such as the cluster.key that 'rescind keys generate' writes.
+// Its errors never include the file's contents.
 func LoadKey(path string) ([]byte, error) {
 	text, err := userfile.ReadText(path, userfile.MaxBytes)
 	if err != nil {
@@ -25,10 +25,11 @@ func LoadKey(path string) ([]byte, error) {
 	return key, nil
 }
 
-// ring returns the configured keys, or one that everybody knows.
+// ring returns the configured cluster keys, or the publicly known default key if none is configured.
 func (c Config) ring() keys.Ring { return keys.RingOf(c.Key) }
 
-// sealers returns one for a purpose under each key that the cluster has had, oldest first.
+// sealers returns one cipher for each key that the cluster has had, oldest first. Each cipher's key is derived for
+// the given purpose.
 func (c Config) sealers(purpose string) (all []sharedlog.Sealer, err error) {
 	for _, secret := range c.ring().Secrets {
 		s, err := transport.NewSealer(keys.Derive(secret, purpose), c.Cluster)
@@ -45,7 +46,7 @@ func (c Config) keyStatus() KeyStatus {
 	return KeyStatus{Change: len(r.Secrets) - 1, Step: r.Taken()}
 }
 
-// logKey says which step of a change of the key this node has taken.
+// logKey logs this node's progress in rotating the cluster key.
 func (n *Node) logKey() {
 	if r := n.cfg.ring(); len(r.Accepted()) > 1 {
 		n.log.Warn("a cluster key rotation is in progress; two keys are accepted", "next_step", r.Due())
@@ -54,11 +55,13 @@ func (n *Node) logKey() {
 	}
 }
 
-// SetTransportKeys replaces Config.TransportKeys while the node runs: the first
-// key seals, all open. Rotate in three steps, each on every node before the
-// next: put the new key behind the old one, put it first, leave the old one
-// out. Nothing is lost on the way. After an error the node may accept more keys
-// than before, and refuses none that it accepted.
+// SetTransportKeys replaces Config.TransportKeys while the node is running. The node encrypts with the first key
+// and decrypts with any of them.
+//
+// To rotate keys without losing messages, complete each of three steps on every node before you start the next:
+// append the new key, move it to the front, and remove the old key.
+//
+// After an error, the node may accept some of the new keys, and still accepts all of the previous keys.
 func (n *Node) SetTransportKeys(keys [][]byte) error {
 	if len(n.cfg.Key) == 0 {
 		return errors.New("cluster: the node has no cluster key, so it has no transport keys to rotate")
@@ -82,7 +85,8 @@ func (n *Node) SetTransportKeys(keys [][]byte) error {
 	return nil
 }
 
-// CheckTransportKeys returns what is wrong with keys beside clusterKey, which is Config.Key, or nil.
+// CheckTransportKeys returns an error if keys are not valid transport keys for a cluster whose Config.Key is
+// clusterKey.
 func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
 	if slices.ContainsFunc(keys, Config{Key: clusterKey}.ring().IsRetired) {
 		return errors.New("cluster: a transport key is a retired key of the cluster; rotate the transport keys first")
@@ -103,7 +107,7 @@ func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
 	return nil
 }
 
-// transportKeys returns the keys to start with.
+// transportKeys returns the transport keys that the node uses at startup.
 func (c Config) transportKeys() [][]byte {
 	if len(c.TransportKeys) > 0 {
 		return c.TransportKeys

@@ -10,10 +10,10 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// This file holds what a member does about legacy records (see package legacy) beyond storing and
-// replicating them.
+// This file handles legacy records, which the first release stored under a different digest.
+// Members store and replicate them like other records, but not every release can look them up.
 
-// legacyKeyCheck returns the key check that the first release stored for this cluster.
+// legacyKeyCheck returns the value that the first release stored to detect a wrong cluster key.
 func (c Config) legacyKeyCheck() [16]byte { return keys.Check(keys.OfLegacyDigests(c.Key, c.Cluster)) }
 
 // legacyBlindMembers returns the names of the members whose release cannot look up legacy records.
@@ -29,7 +29,8 @@ func (n *Node) legacyBlindMembers() (names []string) {
 	return names
 }
 
-// checkRestorable refuses legacy records while a running member would go on accepting their tokens.
+// checkRestorable returns an error if records include legacy records and some member cannot look them up. That
+// member would keep accepting the revoked tokens.
 func (n *Node) checkRestorable(records []rescind.Record) error {
 	if !recordfmt.AnyLegacy(records) {
 		return nil
@@ -48,7 +49,7 @@ type legacyReport struct {
 	blind []string
 }
 
-// reportLegacy logs how the node's state differs from the report last, and then updates that report.
+// reportLegacy logs any change in the state of legacy records since last, and then updates last.
 func (n *Node) reportLegacy(last *legacyReport) {
 	until := n.set.LegacyUntil()
 	now := legacyReport{held: until != 0}

@@ -7,8 +7,8 @@ import (
 	"rescind/internal/replica"
 )
 
-// Policy is what of Config can change while a node runs. The fields mean what they
-// mean there, zero values included.
+// Policy holds the settings that can be changed while a node is running. Each field, including its zero value, has
+// the same meaning as in [Config].
 type Policy struct {
 	MaxRevocations int
 	MaxBytes       int
@@ -21,7 +21,7 @@ type Policy struct {
 	VersionWait    time.Duration
 }
 
-// With returns c with p in the place of its own.
+// With returns a copy of c whose policy fields are taken from p.
 func (c Config) With(p Policy) Config {
 	c.MaxRevocations, c.MaxBytes, c.IssuerShare, c.Ack = p.MaxRevocations, p.MaxBytes, p.IssuerShare, p.Ack
 	c.ForgetAfter, c.RefuseIsolated, c.RejectStale = p.ForgetAfter, p.RefuseIsolated, p.RejectStale
@@ -44,17 +44,17 @@ func (p Policy) replicaPolicy() replica.Policy {
 	}
 }
 
-// Validate returns what is wrong with p, or nil.
+// Validate returns an error if p is invalid.
 func (p Policy) Validate() error {
 	_, err := Config{DataDir: ".", Name: "x"}.With(p).withDefaults()
 	return err
 }
 
-// SetPolicy puts p in force, for calls that begin afterwards. A limit that is below
-// what the node holds drops nothing: it refuses new revocations until enough have
-// expired. A member that has been silent for longer than ForgetAfter is forgotten
-// within milliseconds, which is how an operator removes one that is gone for good. On
-// an error nothing has changed.
+// SetPolicy applies p to all calls that start afterwards. If it returns an error, nothing has changed.
+//
+// Lowering a limit below the current usage drops nothing: the node rejects new revocations until enough have
+// expired. A member that has been unreachable for longer than the new ForgetAfter is removed within milliseconds,
+// so an operator can lower ForgetAfter to remove a member that will not return.
 func (n *Node) SetPolicy(p Policy) error {
 	c, err := n.cfg.With(p).withDefaults()
 	if err != nil {

@@ -2,44 +2,43 @@ package cluster
 
 import "fmt"
 
-// Reason is something that an operator should know of a node: why it is not
-// ready, or what else is not as it should be.
+// Reason describes a condition that an operator should know about, such as why the node is not ready.
 type Reason struct {
 	Kind ReasonKind
-	Text string // in words, for people
+	Text string // a human-readable description
 }
 
-// ReasonKind is for programs and never changes; the words of a Reason may.
+// ReasonKind identifies a condition for programs. Kinds are stable, whereas the text of a Reason may change.
 type ReasonKind string
 
-// The kinds of reasons. Kinds of the same sort begin alike.
+// These are the kinds of Reason. The values of related kinds share a prefix.
 const (
-	ReasonFailed        ReasonKind = "failed"        // the node has failed and must be started again
+	ReasonFailed        ReasonKind = "failed"        // the node has failed and must be restarted
 	ReasonClosed        ReasonKind = "closed"        // the node has been closed
-	ReasonLoading       ReasonKind = "loading"       // what is durable is still being read
-	ReasonLooking       ReasonKind = "looking"       // for a peer
-	ReasonSynchronising ReasonKind = "synchronising" // with a peer
-	ReasonNoPeer        ReasonKind = "no-peer"       // was reached within Config.JoinTimeout
-	ReasonEmpty         ReasonKind = "no-peer-empty" // likewise, and the folder was never complete
-	ReasonNoRoom        ReasonKind = "no-room"       // for this node, says a member
-	ReasonForeignKey    ReasonKind = "foreign-key"   // somebody is there whose key does not fit
-	ReasonNoMajority    ReasonKind = "no-majority"   // of the named members is reached, or this one does not count
-	ReasonMembers       ReasonKind = "members"       // the list of members and what is there differ
+	ReasonLoading       ReasonKind = "loading"       // the node is still loading stored revocations
+	ReasonLooking       ReasonKind = "looking"       // the node is looking for a peer
+	ReasonSynchronising ReasonKind = "synchronising" // the node is catching up with a peer
+	ReasonNoPeer        ReasonKind = "no-peer"       // no peer was reached within Config.JoinTimeout
+	ReasonEmpty         ReasonKind = "no-peer-empty" // no peer was reached, and the local data is incomplete
+	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster is full
+	ReasonForeignKey    ReasonKind = "foreign-key"   // another node is using a different key
+	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node is not a voter
+	ReasonMembers       ReasonKind = "members"       // the configured and the actual members differ
 	ReasonNotNamed      ReasonKind = "not-named"     // this node is not one of the named members
-	ReasonClockOff      ReasonKind = "clock-off"     // this machine's clock contradicts most others'
-	ReasonOtherVersion  ReasonKind = "other-version" // a node that speaks another version of the protocol is heard
-	ReasonStoreAway     ReasonKind = "store-away"    // the shared log does not answer
-	ReasonStoreFull     ReasonKind = "store-full"    // the shared log has no room
-	ReasonStoreLost     ReasonKind = "store-lost"    // the shared log lacks what it had acknowledged
-	// the shared log can't be used as it is set up: permissions, version, settings
+	ReasonClockOff      ReasonKind = "clock-off"     // the local clock disagrees with most peers' clocks
+	ReasonOtherVersion  ReasonKind = "other-version" // another node uses an unsupported protocol version
+	ReasonStoreAway     ReasonKind = "store-away"    // the shared log is unreachable
+	ReasonStoreFull     ReasonKind = "store-full"    // the shared log is full
+	ReasonStoreLost     ReasonKind = "store-lost"    // the shared log has lost acknowledged records
+	// ReasonStoreUnfit means that the shared log is unusable because of its permissions, version or settings.
 	ReasonStoreUnfit  ReasonKind = "store-unfit"
-	ReasonNarrow      ReasonKind = "path-narrow"     // small messages get through and the transfer of the state does not
-	ReasonUnreachable ReasonKind = "path-address"    // nobody reaches this node at the address that it advertises
-	ReasonStoreRollup ReasonKind = "store-rollup"    // the shared log lets one message remove others
-	ReasonStrangers   ReasonKind = "store-strangers" // somebody else writes into the shared log
-	ReasonMerged      ReasonKind = "merged"          // this cluster and one that was founded apart have become one
-	ReasonNoTransport ReasonKind = "no-transport"    // is connected
-	ReasonNoParent    ReasonKind = "no-parent"       // a node that follows reaches none of its parents
+	ReasonNarrow      ReasonKind = "path-narrow"     // small messages arrive, but snapshot chunks do not
+	ReasonUnreachable ReasonKind = "path-address"    // no peer can reach this node's advertised address
+	ReasonStoreRollup ReasonKind = "store-rollup"    // the shared log lets one message delete others
+	ReasonStrangers   ReasonKind = "store-strangers" // a non-member is writing to the shared log
+	ReasonMerged      ReasonKind = "merged"          // two separately bootstrapped clusters have merged
+	ReasonNoTransport ReasonKind = "no-transport"    // no transport is connected
+	ReasonNoParent    ReasonKind = "no-parent"       // a follower cannot reach any of its parents
 
 	ReasonOtherCluster ReasonKind = "other-cluster" // a follower reaches only parents of another cluster
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
@@ -55,7 +54,7 @@ const (
 	ReasonStrictUnusable ReasonKind = "strict-unusable"
 )
 
-// ReasonKinds returns all kinds, for whoever must have something to say of each.
+// ReasonKinds returns every ReasonKind, for callers that must handle each of them.
 func ReasonKinds() []ReasonKind {
 	return []ReasonKind{
 		ReasonFailed, ReasonClosed, ReasonLoading, ReasonLooking, ReasonSynchronising, ReasonNoPeer, ReasonEmpty,
@@ -66,12 +65,12 @@ func ReasonKinds() []ReasonKind {
 	}
 }
 
-// because makes a Reason.
+// because returns a Reason of the given kind with a formatted text.
 func because(kind ReasonKind, format string, args ...any) Reason {
 	return Reason{kind, fmt.Sprintf(format, args...)}
 }
 
-// Words returns the texts of reasons.
+// Words returns the Text of each reason.
 func Words(reasons []Reason) []string {
 	words := make([]string, 0, len(reasons))
 	for _, r := range reasons {
@@ -80,7 +79,7 @@ func Words(reasons []Reason) []string {
 	return words
 }
 
-// Has reports whether one of the reasons is of that kind.
+// Has reports whether any of the reasons has the given kind.
 func Has(reasons []Reason, kind ReasonKind) bool {
 	for _, r := range reasons {
 		if r.Kind == kind {

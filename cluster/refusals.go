@@ -8,21 +8,21 @@ import (
 	"rescind"
 )
 
-// reason says why a revocation or a use of a one-time token was refused.
+// reason classifies why a revocation or a use of a one-time token was rejected.
 type reason uint8
 
 const (
 	reasonInvalid   reason = iota
-	reasonUsed             // a one-time token that was used before
-	reasonRevoked          // a one-time token that is revoked
-	reasonUndecided        // nobody could say whether a use is the first
-	reasonFull             // at Config.MaxRevocations
-	reasonNotReady         // not loaded yet, or this machine's clock is off
-	reasonIsolated         // no peer was heard for Config.ForgetAfter
-	reasonStale            // by Config.RejectStale
+	reasonUsed             // the one-time token was already used
+	reasonRevoked          // the one-time token is revoked
+	reasonUndecided        // the store could not decide whether this use is the first
+	reasonFull             // the node has reached a limit such as Config.MaxRevocations
+	reasonNotReady         // the node is still loading, or its clock is wrong
+	reasonIsolated         // no peer has been reachable for Config.ForgetAfter
+	reasonStale            // the node is stale and Config.RejectStale is set
 	reasonClosed
-	reasonTimeout // the caller gave up before this node's disk had answered
-	reasonFailed  // the disk, or whatever else
+	reasonTimeout // the caller's context ended before the write was durable
+	reasonFailed  // a storage failure or any other error
 	numReasons
 )
 
@@ -30,8 +30,8 @@ var reasonNames = [numReasons]string{
 	"invalid", "used", "revoked", "undecided", "full", "not_ready", "isolated", "stale", "closed", "timeout", "failed",
 }
 
-// reasonOf says why err refused. ErrUnconfirmed is not a refusal: the revocation
-// stands.
+// reasonOf classifies the error of a rejected request. Do not pass ErrUnconfirmed, which is not a rejection because
+// the revocation is in effect.
 func reasonOf(err error) reason {
 	_, invalid := errors.AsType[*rescind.InvalidError](err)
 	switch {
@@ -60,13 +60,12 @@ func reasonOf(err error) reason {
 	}
 }
 
-// refusals counts by reason. It is safe for concurrent use.
+// refusals counts rejected requests by reason. It is safe for concurrent use.
 type refusals [numReasons]atomic.Uint64
 
 func (r *refusals) count(err error) { r[reasonOf(err)].Add(1) }
 
-// snapshot returns the counts by the names of the reasons from first on, also
-// those that are 0.
+// snapshot returns the counts for the given reasons, keyed by name. It includes counts of 0.
 func (r *refusals) snapshot(which ...reason) map[string]uint64 {
 	counts := make(map[string]uint64, len(which))
 	for _, one := range which {

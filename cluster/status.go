@@ -10,15 +10,15 @@ import (
 	"rescind/gossip/transport"
 )
 
-// Status is a node's view of itself and its cluster at one moment.
+// Status is a snapshot of a node's state and of its view of the cluster.
 type Status struct {
 	Cluster string
 	Name    string
-	Origin  string // 16 hexadecimal digits, fixed for the life of the data folder
-	Epoch   uint64 // raised at every start
+	Origin  string // the ID of the data directory, as 16 hexadecimal digits
+	Epoch   uint64 // increases each time the node starts
 
-	// Identity is that of the cluster, made when it was founded: two that share a name
-	// and a key differ in it. Empty: not known yet.
+	// Identity is the cluster's ID, which is generated when the cluster is bootstrapped. It distinguishes two
+	// clusters that have the same name and key. It is empty until the node has learned it.
 	Identity string
 
 	Uptime time.Duration
@@ -26,110 +26,114 @@ type Status struct {
 	Key KeyStatus // zero on a follower, and until the cluster key is first changed
 
 	Ready   bool
-	Reasons []Reason // why not ready, or what else an operator should know
+	Reasons []Reason // why the node is not ready, and any other conditions that need attention
 
 	Staleness Staleness
-	Bound     BoundKind // what Staleness is about
-	Quorum    *Quorum   // of the named members; nil in an open cluster
+	Bound     BoundKind // which revocations the Staleness bound covers
+	Quorum    *Quorum   // the quorum state of the named members; nil in an open cluster
 	Members   []Member  // the other nodes
-	Room      int       // how many other nodes there is room for
+	Room      int       // the maximum number of other members
 
-	Revocations map[rescind.Scope]int // live revocations
-	Total       int                   // their sum
-	Max         int                   // the configured limit
-	MaxBytes    int                   // that of Filter.Bytes; 0: none
-	// by scope, the revocations that came into force here since the start, accepted here or elsewhere
+	Revocations map[rescind.Scope]int // the number of unexpired revocations, by scope
+	Total       int                   // the sum of Revocations
+	Max         int                   // the configured limit on Total
+	MaxBytes    int                   // the configured limit on Filter.Bytes; 0 means none
+	// InForce counts, by scope, the revocations that have taken effect on this node since it started, regardless of
+	// which node accepted them.
 	InForce [rescind.ScopeIss + 1]uint64
-	Filter  FilterStats // memory, and what the Bloom filter measures of itself
+	Filter  FilterStats // memory use and Bloom filter statistics
 
-	Comparisons CompareStats // rounds of anti-entropy that this node has begun
+	Comparisons CompareStats // the anti-entropy rounds that this node has started
 
 	Transports []TransportStatus
 	Counters   Counters
-	Window     Histogram // propagation delay of revocations accepted here, one sample per node and revocation
+	// Window is the propagation delay of the revocations that this node accepted. It has one sample for each
+	// revocation and peer.
+	Window Histogram
 
 	Accepted map[rescind.Scope]uint64 // Counters.Revoked by scope
 	Refused  Refused
 
-	StalenessSeen Histogram // of the bound, looked at every 100 ms; while it is unknown nothing is counted
-	Gaps          Histogram // how long gaps in the streams of members lasted
+	// StalenessSeen samples the staleness bound every 100 ms, except while the bound is unknown.
+	StalenessSeen Histogram
+	Gaps          Histogram // how long gaps in the members' replication streams lasted
 	Queues        []Queue
-	InboxBytes    int64 // of the messages that wait in the queue inbox
+	InboxBytes    int64 // the size of the messages that are waiting in the queue named "inbox"
 
 	Store StoreStats
 
-	Followers *FollowStats // that follow this node; nil: none may
+	Followers *FollowStats // the followers of this node; nil if it does not accept followers
 	Follows   *Following   // set on a follower; nil on a member
 
-	// NotEnforcing is nil unless a subject is suspended and some node is too old to enforce that.
+	// NotEnforcing is nil unless a subject is suspended and some node is too old to enforce suspensions.
 	NotEnforcing *NotEnforcing
 
 	// Deprecated: Use Transports, which is the same slice.
 	Carriers []TransportStatus `json:"-"`
 }
 
-// KeyStatus says how far a member has got with changing the cluster key.
+// KeyStatus reports a member's progress in rotating the cluster key.
 type KeyStatus struct {
-	Change int    // counts the changes, from 1
-	Step   string // the last one taken in that change: "add", "use" or "retire"
+	Change int    // the number of the rotation, starting at 1
+	Step   string // the last step taken in that rotation: "add", "use" or "retire"
 }
 
-// FilterStats is the memory of the set, and what its Bloom filter measures of itself.
+// FilterStats reports the memory use of the revocation set and the statistics of its Bloom filter.
 type FilterStats = filter.Stats
 
-// CompareStats counts the rounds of anti-entropy by their result.
+// CompareStats counts anti-entropy rounds by result.
 type CompareStats = gossip.CompareStats
 
-// TransportStatus is the condition of memberlist or of NATS.
+// TransportStatus is the state of one transport, either memberlist or NATS.
 type TransportStatus = transport.Status
 
-// FollowStats is the state of a node's feed at one moment.
+// FollowStats is a snapshot of the feed that a node serves to its followers.
 type FollowStats = stream.Stats
 
-// Following says whom a node follows that keeps no revocations itself.
+// Following describes a follower's connection to its parent.
 type Following struct {
-	Parent  string   // a member, or a relay
+	Parent  string   // the member or relay that this node follows
 	State   string   // seeking, greeted, loading or following
-	Relays  int      // between this node and a member
-	Members []string // of the cluster, as the parent says
+	Relays  int      // the number of relays between this node and a member
+	Members []string // the cluster's members, as reported by the parent
 
 	Pending int // revocations that are in effect only here, because no member has stored them
 }
 
-// Refused counts what was refused since the node was opened, by reason: invalid,
-// full, not_ready, isolated, closed, timeout, failed, and for uses also used,
-// revoked, undecided and stale. Every reason is there.
+// Refused counts the requests that the node has rejected since it started, by reason. Both maps have the keys
+// invalid, full, not_ready, isolated, closed, timeout and failed. Uses also has used, revoked, undecided and stale.
+// A key is present even if its count is 0.
 type Refused struct {
 	Revocations map[string]uint64
-	Uses        map[string]uint64 // of one-time tokens
+	Uses        map[string]uint64 // rejected uses of one-time tokens
 }
 
-// StoreStats is what a node's disk shows.
+// StoreStats reports on a node's storage: its disk, or the shared log.
 type StoreStats struct {
-	DiskBytes uint64    // of all files in the folder
-	LogBytes  uint64    // of the part of the log that is not in tables yet
-	FreeBytes uint64    // that were left on the folder's file system, about a minute ago
-	Capacity  uint64    // of that, in bytes; 0: neither is known
-	Syncs     Histogram // the time of each sync of the log
+	DiskBytes uint64    // the size of all files in the data directory
+	LogBytes  uint64    // the size of the write-ahead log that has not been flushed to tables
+	FreeBytes uint64    // free space on the data directory's file system, measured about once a minute
+	Capacity  uint64    // the size of that file system in bytes; 0 if it and FreeBytes are unknown
+	Syncs     Histogram // the duration of each sync of the write-ahead log
 
-	SharedBytes uint64 // that the shared log takes
-	SharedLimit uint64 // at which it is full; 0: none, or there is no such log
-	Losses      uint64 // times that it was found to lack what it had acknowledged
-	Rewritten   uint64 // records that this node has written back into it
-	Strangers   uint64 // messages there that nobody of this cluster has written
+	SharedBytes uint64 // the size of the shared log
+	SharedLimit uint64 // the size limit of the shared log; 0 if there is no limit or no shared log
+	Losses      uint64 // how often the shared log was found to have lost acknowledged records
+	Rewritten   uint64 // records that this node has written back to the shared log after a loss
+	Strangers   uint64 // messages in the shared log that no member of this cluster wrote
 
-	SlowOperations   uint64 // those on the disk that took longer than five seconds
+	SlowOperations   uint64 // disk operations that took longer than five seconds
 	BackgroundErrors uint64 // failures to write or merge tables
-	Crowded          uint64 // times that a file could not be opened, because the process had too many open
+	Crowded          uint64 // how often opening a file failed because the process was out of descriptors
 }
 
-// MemberState is what this node believes of another.
+// MemberState is the state of another member, as this node sees it.
 type MemberState string
 
 const (
-	MemberAlive       MemberState = "alive"  // heard within a few heartbeats
-	MemberUnreachable MemberState = "silent" // not heard for a while; it still counts
-	MemberLeft        MemberState = "left"   // left gracefully; it no longer counts
+	MemberAlive       MemberState = "alive"  // a heartbeat from the member has arrived recently
+	MemberUnreachable MemberState = "silent" // its heartbeats have stopped, but it is still a member
+	MemberLeft        MemberState = "left"   // it left gracefully and does not count as a member
 )
 
 // Member is another node as this one sees it.
@@ -139,102 +143,111 @@ type Member struct {
 	Epoch  uint64
 	State  MemberState
 
-	// Protocol is the version of the protocol that this node speaks with it: the newest that
-	// both know. It is 0 before its first heartbeat.
+	// Protocol is the newest protocol version that both this node and the member support. It is 0 until the
+	// member's first heartbeat arrives.
 	Protocol int
 
-	// Staleness bounds how long ago a revocation may have been acknowledged by
-	// this member without being known here. Known is false until it has been
-	// measured once.
+	// Staleness is the maximum age of a revocation that the member has acknowledged and this node may still lack.
+	// Known is false until Staleness has been measured once.
 	Staleness time.Duration
 	Known     bool
 
-	// ClockSkew is by how much its wall clock is ahead of this node's, give or
-	// take ClockSkewError; both are 0 until they are measured.
+	// ClockSkew is how far the member's wall clock is ahead of this node's, plus or minus ClockSkewError. Both are
+	// 0 until they have been measured.
 	ClockSkew, ClockSkewError time.Duration
 
-	// Copied says that within the last quarter of an hour two processes have run from copies
-	// of its data folder.
+	// Copied reports that, within the last 15 minutes, two processes have run from copies of the member's data
+	// directory.
 	Copied bool
 
-	LastHeard time.Duration // since its last heartbeat
-	Behind    uint64        // revocations of its stream announced but not yet known here
-	Unacked   uint64        // revocations of our stream that it has not acknowledged yet
+	LastHeard time.Duration // the time since the member's last heartbeat arrived
+	Behind    uint64        // revocations that the member has announced and this node has not received
+	Unacked   uint64        // revocations from this node that the member has not acknowledged
 
-	// Lags says which of the other members it is behind, by their Origin. It is as old as its
-	// last heartbeat, and up to a second more. See MaxLagged.
+	// Lags reports how far the member is behind each of the other members, keyed by their Origin. The figures come
+	// from the member's last heartbeat and are refreshed at most once a second. See [MaxLagged].
 	Lags map[string]Lag
 
-	// Window is its part of Status.Window. It is empty for members beyond the
-	// first 256 that acknowledged something.
+	// Window holds the samples of Status.Window that belong to this member. It is recorded for at most 256 members,
+	// and is empty for the rest.
 	Window Histogram
 }
 
-// Staleness bounds how far a node may be behind the members it lists: every
-// revocation that any of them acknowledged longer than Bound ago is known here.
-// It is measured by echo on this node's clock alone.
+// Staleness bounds how far a node may be behind the members on its list. The node has every revocation that any of
+// them acknowledged more than Bound ago. The bound is measured from echoed heartbeats, using only this node's
+// clock.
 type Staleness struct {
-	Known bool          // false: no bound can be stated
-	Bound time.Duration // 0 when alone
+	Known bool          // false if the node cannot give a bound
+	Bound time.Duration // 0 if the node has no peers
 }
 
-// Counters count since the node was opened.
+// Counters counts events since the node started.
 type Counters = Counts[uint64]
 
-// Counts is the table of a node's counters. A row is all that Status and /v1/cluster need of one.
+// Counts lists a node's counters, each of type T. A field that is added here appears in both Status and
+// /v1/cluster.
 type Counts[T any] struct {
-	Revoked       T `json:"revoked"`        // revocations accepted here
-	Applied       T `json:"applied"`        // records received from others that changed the local set
-	Repairs       T `json:"repairs"`        // ranges asked for because of a gap
-	StateRequests T `json:"state_requests"` // chunks of full state asked for
-	Swept         T `json:"swept"`          // records forgotten after their expiry
-	// messages that were not encrypted with our key, or of another cluster or version
-	Refused  T `json:"refused"`
-	Unsigned T `json:"unsigned"` // sealed messages that were not signed by whom they said they were from
-	// acknowledgements and answers in the name of a member that has not made them
+	Revoked       T `json:"revoked"`        // revocations that this node accepted
+	Applied       T `json:"applied"`        // records from other nodes that changed the local set
+	Repairs       T `json:"repairs"`        // ranges requested to fill a gap in a stream
+	StateRequests T `json:"state_requests"` // snapshot chunks requested from peers
+	Swept         T `json:"swept"`          // expired records that were deleted
+	// Refused counts messages with the wrong key, cluster name or protocol version.
+	Refused T `json:"refused"`
+	// Unsigned counts messages that decrypted correctly but were not signed by their claimed sender.
+	Unsigned T `json:"unsigned"`
+	// ForgedAcks counts acknowledgements and echoes that did not come from the member that they name.
 	ForgedAcks T `json:"forged_acks"`
-	Epochs     T `json:"epochs"` // epochs that a member told of another, which contradicted it
-	// numbers that a member has not given to records, or that its stream can't have reached
-	Numbers      T `json:"numbers"`
-	Newcomers    T `json:"newcomers"`           // members that one told of beyond those that it may
-	Malformed    T `json:"malformed"`           // sealed messages that could not be understood
-	Dropped      T `json:"dropped"`             // messages that came faster than they could be taken
-	Commits      T `json:"commits"`             // synced writes to the store
-	Waits        T `json:"waits"`               // calls of WaitFor that had to wait
-	WaitTimeouts T `json:"wait_timeouts"`       // those of them that ended before the version was there
-	WaitsRefused T `json:"waits_refused"`       // calls of WaitFor that were refused because too many waited
-	TooStale     T `json:"too_stale"`           // bounds on the staleness, of a route or a request, that could not be met
-	Healed       T `json:"healed"`              // records that were missing here and that only a comparison found
-	Unsound      T `json:"unsound"`             // parts of the set in memory that were found corrupted
-	OtherVersion T `json:"other_version"`       // messages of nodes that speak another version
-	TurnedAway   T `json:"turned_away"`         // messages of nodes for which there was no room
-	Crowded      T `json:"streams_crowded_out"` // streams of members that there was no room to remember
-	// times that a member said that another process runs from a copy of its data folder
-	Copies       T `json:"copies"`
-	ReadsDropped T `json:"reads_dropped"` // requests of others to read the set that found no room
-	CompareBytes T `json:"compare_bytes"` // sent for comparisons, before the seal
-	// of Applied, those that memberlist brought in a batch before anything else did
+	// Epochs counts reported epochs that were rejected, because they were implausible or because the member
+	// concerned contradicted them.
+	Epochs T `json:"epochs"`
+	// Numbers counts rejected sequence numbers, which the originating member did not assign or cannot have reached.
+	Numbers T `json:"numbers"`
+	// Newcomers counts unknown members that were ignored because the peer that reported them had reached its limit
+	// on introductions.
+	Newcomers    T `json:"newcomers"`
+	Malformed    T `json:"malformed"`     // messages that decrypted but could not be parsed
+	Dropped      T `json:"dropped"`       // messages dropped because the node could not keep up
+	Commits      T `json:"commits"`       // synced writes to the store
+	Waits        T `json:"waits"`         // calls of WaitFor that had to wait
+	WaitTimeouts T `json:"wait_timeouts"` // calls of WaitFor that ended before the version arrived
+	WaitsRefused T `json:"waits_refused"` // calls of WaitFor rejected because too many were waiting
+	// TooStale counts checks for which the node could not meet the staleness limit of the route or the request.
+	TooStale     T `json:"too_stale"`
+	Healed       T `json:"healed"`        // missing records that only anti-entropy found
+	Unsound      T `json:"unsound"`       // corrupted parts found in the in-memory set
+	OtherVersion T `json:"other_version"` // messages with an unsupported protocol version
+	TurnedAway   T `json:"turned_away"`   // messages ignored because the cluster was full
+	// Crowded counts replication streams that were not tracked because there were too many.
+	Crowded T `json:"streams_crowded_out"`
+	// Copies counts reports from members that another process is running from a copy of their data directory.
+	Copies T `json:"copies"`
+	// ReadsDropped counts requests from peers to read the set that were dropped because the queue was full.
+	ReadsDropped T `json:"reads_dropped"`
+	CompareBytes T `json:"compare_bytes"` // bytes sent for anti-entropy, before encryption
+	// FirstByGossip counts the Applied records that arrived first in a batch over memberlist.
 	FirstByGossip T `json:"first_by_gossip"`
-	FirstByNATS   T `json:"first_by_nats"` // of Applied, those that NATS did
-	Duplicates    T `json:"duplicates"`    // messages that a second transport brought, too
-	Replayed      T `json:"replayed"`      // messages that came before by the same transport, or too late to tell
-	// requests that were not answered because they may have been recorded long ago
-	Undated  T `json:"undated"`
-	Deferred T `json:"deferred"` // requests of members that had made this node send as much as they may
+	FirstByNATS   T `json:"first_by_nats"` // Applied records that arrived first over NATS
+	Duplicates    T `json:"duplicates"`    // messages that also arrived over a second transport
+	// Replayed counts messages that had already arrived over the same transport, or were too old to check for that.
+	Replayed T `json:"replayed"`
+	// Undated counts requests that were not answered because they may be replays of old messages.
+	Undated T `json:"undated"`
+	// Deferred counts requests that were not answered because the requesting member had exhausted its send budget.
+	Deferred T `json:"deferred"`
 
-	Consumed         T `json:"consumed"`          // one-time tokens used here
-	ConsumeRefused   T `json:"consume_refused"`   // uses refused here because the token was used or revoked
-	ConsumeUndecided T `json:"consume_undecided"` // strict uses of which nobody could say whether they are the first
-	// tokens used here although another node had used them earlier; see DoubleUse
+	Consumed         T `json:"consumed"`          // one-time tokens consumed on this node
+	ConsumeRefused   T `json:"consume_refused"`   // uses rejected because the token was used or revoked
+	ConsumeUndecided T `json:"consume_undecided"` // strict uses that the store could not decide
+	// DoubleUses counts tokens that this node accepted although another node had consumed them earlier. See
+	// [DoubleUse].
 	DoubleUses T `json:"double_uses"`
 }
 
-// FirstBy returns how many revocations the transport called name brought first.
+// FirstBy returns the number of revocations that arrived first over the named transport, "gossip" or "nats".
 func (c Counts[T]) FirstBy(name string) T {
 	return map[string]T{"gossip": c.FirstByGossip, "nats": c.FirstByNATS}[name]
 }
 
-// Histogram is a snapshot of durations in fixed buckets: upper bounds, ascending;
-// counts, one per bound, not cumulative, and a last one above all bounds; and the
-// sum.
+// Histogram counts durations in fixed buckets. See [rescind.Histogram].
 type Histogram = rescind.Histogram

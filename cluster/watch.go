@@ -13,51 +13,50 @@ import (
 	"rescind/internal/replica"
 )
 
-// EventKind says what an Event is about.
+// EventKind identifies the type of an Event.
 type EventKind string
 
 const (
-	EventRevoked EventKind = "revoked" // a revocation came into force here, or now covers more
-	EventMember  EventKind = "member"  // another node is in another state
-	EventEnded   EventKind = "ended"   // the node was closed or has failed; the last event
+	EventRevoked EventKind = "revoked" // a revocation took effect on this node, or was extended
+	EventMember  EventKind = "member"  // the state of another member changed
+	EventEnded   EventKind = "ended"   // the node was closed or has failed; always the last event
 
 	// EventDecided means that a suspension or a reinstatement has arrived.
 	EventDecided EventKind = "decided"
 )
 
-// Event is something that happened, as this node saw it.
+// Event is a change that this node observed.
 type Event struct {
 	Kind EventKind
 	At   time.Time
 
-	// Record is what is revoked, of EventRevoked. Identifiers are not known
-	// where they were not accepted, only their digests. Here says that it was
-	// accepted by this node.
+	// Record is the revocation of an EventRevoked. It has only a digest, because raw identifiers never leave the
+	// node that accepted them. Here reports whether this node accepted the revocation.
 	Record rescind.Record
 	Here   bool
 
 	// Decision is set for EventDecided. Record is then opaque.
 	Decision rescind.Decision
 
-	// Member and State are of EventMember. A member that is no longer listed is
-	// MemberRemoved.
+	// Member and State are set for EventMember. State is MemberRemoved if the member was removed from the list.
 	Member string
 	State  MemberState
 
-	// Cause is of EventEnded: rescind.ErrClosed, or why the node failed.
+	// Cause is set for EventEnded. It is rescind.ErrClosed, or the error with which the node failed.
 	Cause error
 
-	// Lost is how many events before this one the reader was too slow for.
+	// Lost is the number of events that were dropped before this one because the reader was too slow.
 	Lost int
 }
 
-// MemberRemoved is a member that is no longer listed: see Config.ForgetAfter.
+// MemberRemoved is the state of a member that has been removed from the member list. See Config.ForgetAfter.
 const MemberRemoved MemberState = "forgotten"
 
-// Watch returns the events from the moment of the call, until ctx ends or the loop
-// over them is left, or the node is closed or fails, which the last event says. It
-// must be given a context that ends. A reader that is slow loses events, and is told how many; nobody
-// waits for it.
+// Watch returns the events that occur after the call. The sequence ends when ctx ends, when the caller breaks out
+// of the loop, or when the node is closed or fails. In the last case, the final event is EventEnded. The caller
+// must eventually cancel ctx to release the watch.
+//
+// The node never waits for a slow reader. It drops events instead, and reports their number in Event.Lost.
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	return n.events.Watch(ctx, n.alive, func(e Event, lost int) Event {
 		e.Lost = lost
@@ -65,13 +64,13 @@ func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	}, func() Event { return Event{Kind: EventEnded, At: time.Now(), Cause: context.Cause(n.alive)} })
 }
 
-// hub gives events to whoever watches. Its zero value is ready for use.
+// hub delivers events to watchers. Its zero value is ready for use.
 type hub struct {
-	inForce [recordfmt.NumScopes]atomic.Uint64 // revocations that came into force here, by scope
+	inForce [recordfmt.NumScopes]atomic.Uint64 // counts the revocations that took effect here, by scope
 	replica.Hub[Event]
 }
 
-// publish gives e to all and says when.
+// publish timestamps e and delivers it to all watchers.
 func (h *hub) publish(e Event) {
 	if h.Watched() {
 		e.At = time.Now()
@@ -91,10 +90,10 @@ func (h *hub) recordChanged(r rescind.Record, here bool) {
 	h.publish(Event{Kind: EventRevoked, Record: r, Here: here})
 }
 
-// states are the members as they were last told to whoever watches.
+// states holds the state of each member that was last reported to watchers.
 type states map[gossip.Origin]Member
 
-// tell publishes what differs from before.
+// tell publishes an event for each member whose state has changed or that has been removed, and updates s.
 func (s states) tell(h *hub, members []gossip.Member) {
 	for _, m := range members {
 		if state := stateOf(m); s[m.Origin].State != state {
@@ -102,7 +101,8 @@ func (s states) tell(h *hub, members []gossip.Member) {
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
 	}
-	// Named members that have not been met share the origin 0, so then the lengths say nothing.
+	// Equal lengths normally mean that no member was removed. That shortcut is invalid if s has origin 0, which all
+	// named members share until this node has had contact with them.
 	if _, unmet := s[0]; !unmet && len(s) == len(members) {
 		return
 	}
@@ -114,31 +114,33 @@ func (s states) tell(h *hub, members []gossip.Member) {
 	}
 }
 
-// WatchToken calls revoked, once, as soon as this node knows a revocation that
-// covers t, by whatever scope, and at once if it knows one already. It is for
-// connections that outlive a check: a WebSocket, an event stream. revoked is
-// called by a goroutine of the node that all watches share, so it must be quick;
-// cancelling a context is. stop ends the watch and must be called when the
-// connection ends; revoked may be running then, or be about to.
+// WatchToken calls revoked once, as soon as this node has a revocation of any scope that covers t. If the node
+// already has one, the call is immediate. Use WatchToken for connections that outlive a check, such as a WebSocket
+// or an event stream.
 //
-// Of a node that is closed or has failed nothing more is learned: whoever watches
-// must watch Alive as well, as token.UntilRevoked does.
+// All watches share the goroutine that calls revoked, so revoked must return quickly; cancelling a context is fine.
+// Call stop when the connection ends. A call of revoked may still be running, or about to start, when stop returns.
 //
-// A watch costs a check nothing and takes some 600 bytes.
+// A node that is closed or has failed receives no more revocations, so the caller must also watch [Node.Alive], as
+// token.UntilRevoked does.
+//
+// A watch uses about 600 bytes and does not slow down checks.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.replica.WatchToken(t, revoked)
 }
 
-// WaitFor returns nil once this node holds every revocation up to version, the
-// Receipt.Version of any node, so that a Check afterwards answers with what its
-// caller knows already. Up to 8 versions may be given, separated by commas. It
-// does not wait for what is held; otherwise until ctx ends, at most
-// Config.VersionWait, and a few milliseconds longer than the revocation takes
-// to arrive. An invented version costs that wait and nothing else.
+// WaitFor returns nil once this node has every revocation up to version, so that a later Check reflects them. The
+// version is the Receipt.Version from any node, or up to 8 such versions separated by commas.
 //
-// Errors: *rescind.InvalidError, rescind.ErrBehind, rescind.ErrBusy beyond 1,000
-// waiting calls, or 32 of one caller (rescind.ForCaller), rescind.ErrNotReady while
-// the disk is being loaded.
+// WaitFor returns immediately if the node already has the version, and otherwise within a few milliseconds of its
+// arrival. It gives up when ctx ends or after Config.VersionWait. A forged version costs that wait and has no other
+// effect.
+//
+// The possible errors are:
+//   - *rescind.InvalidError if version is malformed;
+//   - rescind.ErrBehind if the version did not arrive in time;
+//   - rescind.ErrBusy if 1,000 calls are already waiting, or 32 from the same caller (see rescind.ForCaller);
+//   - rescind.ErrNotReady while the node is loading its stored revocations.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
 	return n.replica.WaitFor(ctx, version)
 }
