@@ -10,18 +10,16 @@ import (
 	"rescind/token/jwks"
 )
 
-// authentic is a token whose form and signature are good and will be for as
-// long as the key set stays: what may be remembered. Whether it may be used is
-// judged every time.
+// authentic is a token with a valid format and signature. It can be cached for as long as the issuer's key set is
+// unchanged. Its times, type and audience must still be validated on every use.
 type authentic struct {
 	Verified
-	set    *jwks.Set // that vouched for the signature
-	key    *jwks.Key // by which
+	set    *jwks.Set // the key set that contained key
+	key    *jwks.Key // the key that verified the signature
 	claims claims
 }
 
-// current reports whether the issuer and the key set that vouched for a are
-// still in force.
+// current reports whether the issuer configuration and the key set that verified a are still in effect.
 func (a *authentic) current() bool { return !a.issuer.replaced.Load() && a.issuer.keys() == a.set }
 
 // authenticate decrypts raw if need be, takes it apart and checks its signature.
@@ -164,8 +162,8 @@ const newKeyWithin = 10 * time.Minute
 // errKeyEnded refuses what only a thief can have signed.
 var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
 
-// judge decides what depends on the moment, on the issuer's rules and on the
-// caller's exceptions, but not on revocations.
+// judge validates the claims against the current time, the issuer's settings and the caller's options. It does not
+// check revocations.
 func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 	if err := a.checkType(r); err != nil {
 		return err

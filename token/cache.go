@@ -41,16 +41,16 @@ type shard struct {
 	_ [56]byte // two cache lines each
 }
 
-// CacheStats counts the look-ups of a Verifier's cache.
+// CacheStats describes a Verifier's cache of verified tokens.
 type CacheStats struct {
-	Hits   uint64 // tokens that had been verified before: no signature check
-	Misses uint64 // tokens that had not, or whose issuer's keys have changed, or that are not tokens at all
-	Tokens int    // that are remembered now
-	Bytes  int    // of memory for them, about
+	Hits   uint64 // lookups that found the token, which saves the signature check
+	Misses uint64 // lookups of a new or invalid token, or one whose issuer's keys have changed
+	Tokens int    // the number of cached tokens
+	Bytes  int    // the approximate memory that they use
 }
 
-// CacheStats returns the counts so far; all are 0 where the cache is off. Safe
-// for concurrent use.
+// CacheStats returns the current cache statistics, which are all 0 if the cache is disabled. It is safe for
+// concurrent use.
 func (v *Verifier) CacheStats() (st CacheStats) {
 	if v.cache == nil {
 		return st

@@ -7,22 +7,21 @@ import (
 	"rescind"
 )
 
-// ClockChecker is a Checker that can tell whether this machine's wall clock may be
-// taken for the time. *cluster.Node is one: its peers may contradict the clock. Of any
-// other Checker the clock is doubted while it answers rescind.Unknown.
+// ClockChecker is a Checker that knows whether this machine's wall clock can be trusted. *cluster.Node implements
+// it by comparing the clock with those of its peers. With any other Checker, the clock is distrusted for as long as
+// Check returns rescind.Unknown.
 type ClockChecker interface {
 	Checker
 
-	// KnowsTime reports whether what the wall clock shows now may be relied upon.
-	// It must not block.
+	// KnowsTime reports whether the wall clock can currently be trusted. It must not block.
 	KnowsTime() bool
 }
 
-// errClock is what a refusal becomes that rests on the time, where nobody here
-// knows the time. 401 would make the client throw away a token that may be good.
+// errClock replaces a rejection that depends on the time while the clock is not trusted. A 401 would make the
+// client discard a token that may be valid.
 var errClock = refuse(ErrNotReady, "time", "this node cannot confirm right now that its clock is correct")
 
-// restsOnTime reports whether another clock might have come to another answer.
+// restsOnTime reports whether the rejection err depends on the current time.
 func restsOnTime(err error) bool {
 	if err == errKeyEnded {
 		return true
@@ -35,7 +34,7 @@ func restsOnTime(err error) bool {
 	return false
 }
 
-// KnowsTime reports whether c relies on this machine's clock.
+// KnowsTime reports whether c trusts this machine's clock; see [ClockChecker]. It returns true if c is nil.
 func KnowsTime(c Checker) bool {
 	switch c := c.(type) {
 	case nil:
@@ -43,21 +42,21 @@ func KnowsTime(c Checker) bool {
 	case ClockChecker:
 		return c.KnowsTime()
 	default:
-		return c.Check(rescind.Token{}) != rescind.Unknown // of nobody's token it tells only whether it can know
+		return c.Check(rescind.Token{}) != rescind.Unknown // an empty token reveals only whether c is ready
 	}
 }
 
-// PeersChecker is a Checker that has measured the clocks of the other nodes that issue tokens
-// for the same issuer. *cluster.Node is one.
+// PeersChecker is a Checker that measures the clocks of the other nodes that issue tokens for the same issuer.
+// *cluster.Node implements it.
 type PeersChecker interface {
 	Checker
 
-	// ClocksAhead returns by how much the clock that is furthest ahead of this machine's is
-	// ahead of it: from 0, where none is, to rescind.MaxClockSkew. It must not block.
+	// ClocksAhead returns how far the fastest of the other nodes' clocks is ahead of this machine's. The result is
+	// between 0 and rescind.MaxClockSkew. It must not block.
 	ClocksAhead() time.Duration
 }
 
-// ClocksAhead returns by how much the clocks of other nodes are ahead, as far as c says so.
+// ClocksAhead returns c.ClocksAhead() if c is a [PeersChecker], and 0 otherwise.
 func ClocksAhead(c Checker) time.Duration {
 	if p, ok := c.(PeersChecker); ok {
 		return p.ClocksAhead()
@@ -65,9 +64,9 @@ func ClocksAhead(c Checker) time.Duration {
 	return 0
 }
 
-// refuseByTime is asked about a token that the clock refused. The refusal stands only
-// where the clock is relied upon before and after it is read once more: it may
-// have jumped. What is known against the token stands in any case.
+// refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
+// holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
+// case.
 func (v *Verifier) refuseByTime(a *authentic, r rules) (now time.Time, err error) {
 	relied := KnowsTime(v.config.Checker)
 	now = v.config.Now()

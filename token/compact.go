@@ -55,8 +55,8 @@ func (c compact) derivedID() string {
 	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
 }
 
-// Readable returns nil where a Verifier with default limits would read the form and the
-// claims of raw, whoever signed it.
+// Readable returns an error if a Verifier with the default limits could not parse raw and its claims. It does not
+// check the signature.
 func Readable(raw string) error {
 	c, err := splitCompact(raw, DefaultMaxTokenBytes)
 	if err != nil {

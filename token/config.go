@@ -11,18 +11,17 @@ import (
 	"rescind/token/jwks"
 )
 
-// Defaults of VerifierConfig.
+// These are the defaults for the fields of [VerifierConfig].
 const (
 	DefaultLeeway        = 5 * time.Second
-	DefaultMaxLifetime   = 30 * 24 * time.Hour // as cluster.Config.MaxLifetime
+	DefaultMaxLifetime   = 30 * 24 * time.Hour // the same as the default of cluster.Config.MaxLifetime
 	DefaultMaxTokenBytes = 8 << 10
 	DefaultMaxDepth      = 16
 	DefaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20
 )
 
-// The token types of the JOSE header's typ, in the form in which Verified.Type
-// holds them.
+// These are values of the JOSE header's typ, normalised as in Verified.Type.
 const (
 	TypeJWT     = names.JWT
 	TypeAccess  = names.Access  // RFC 9068
@@ -31,24 +30,27 @@ const (
 	TypeLogout  = names.Logout  // OpenID Connect Back-Channel Logout 1.0
 	TypeEvent   = names.Event   // security events, RFC 8417
 
-	// TypeGlobalRevocation is what a provider authenticates with that logs a user out everywhere.
+	// TypeGlobalRevocation is the type of the token with which an identity provider authenticates a request to log
+	// a user out everywhere.
 	TypeGlobalRevocation = names.GlobalRevocation
 
-	// typeID is what an ID token that has typ JWT, or none, is taken for. No
-	// Types can name it, so it is never an access token.
+	// typeID is the type assigned to an ID token whose typ is JWT or absent. TrustedIssuer.Types cannot include it,
+	// so an ID token is never accepted as an access token.
 	typeID = "id token"
 
 	// typeIncomplete is the type of a token that would be an access token if it had its issuer's RequireClaims.
 	typeIncomplete = "token without a required claim"
 )
 
-// TrustedIssuer says whose tokens are trusted, for what and by which keys.
-// At most one source of keys is set: JWKSURL, JWKSFile, JWKS, PublicKeys, Keys,
-// HS256Secret or HS256SecretFile. Without one the keys are those that the metadata of
-// the issuer name, whose name must then be its URL (OpenID Connect Discovery 1.0, RFC 8414).
+// TrustedIssuer configures an issuer whose tokens a Verifier accepts: its name, its keys and the claims that its
+// tokens must have.
+//
+// Set at most one source of keys: JWKSURL, JWKSFile, JWKS, PublicKeys, Keys, HS256Secret or HS256SecretFile. If
+// none is set, Issuer must be a URL, and the verifier discovers the keys from the issuer's metadata (OpenID Connect
+// Discovery 1.0, RFC 8414).
 type TrustedIssuer struct {
-	// Issuer is compared with iss byte for byte. Required, and different from
-	// that of every other issuer.
+	// Issuer is compared with the iss claim byte for byte. It is required, and must be unique among the trusted
+	// issuers.
 	Issuer string `json:"issuer" yaml:"issuer"`
 
 	// Preset names the library or provider that mints the tokens, such as "laravel" or "cognito". It fills in
@@ -66,51 +68,55 @@ type TrustedIssuer struct {
 	// an iss that is Issuer or equals an alias. See also Verifier.Resolve.
 	IssuerAliases []string `json:"issuer-aliases" yaml:"issuer-aliases"`
 
-	// Audience: aud must contain one of these. Empty accepts any aud or none.
+	// Audience lists the accepted audiences: the aud claim must contain at least one of them. If it is empty, aud
+	// is not checked.
 	Audience []string `json:"audience" yaml:"audience"`
 
-	// Algorithms that the issuer signs with: RS, PS, ES or HS with 256, 384 or
-	// 512, or EdDSA. Required, but see AllowUnsignedJWE. HS goes with a secret, and only with one.
+	// Algorithms lists the algorithms that the issuer signs with: RS, PS, ES or HS with 256, 384 or 512, or EdDSA.
+	// It is required, except as described at AllowUnsignedJWE. The HS algorithms require a secret, and a secret
+	// allows no other algorithms.
 	Algorithms []string `json:"algorithms" yaml:"algorithms"`
 
-	// JWKSURL is where the issuer publishes its keys: https, or http on
-	// loopback. It is read in the background every 10 minutes and when a token
-	// names an unknown kid, or has a signature by a new key under an old one, then at
-	// most every 10 s. Keys that are weak, malformed or for other purposes are skipped,
-	// see Verifier.KeySources; a set with a private or symmetric key is refused whole. The
-	// last good set is kept for as long as no new one can be had.
+	// JWKSURL is the URL of the issuer's JWK Set. It must use https, or http on a loopback address. The verifier
+	// fetches the set in the background every 10 minutes. It also fetches it, at most every 10 s, when a token has
+	// an unknown kid or a signature that does not match, because some issuers reuse a kid for a new key.
+	//
+	// Keys that are weak, malformed or meant for other purposes are skipped; see [Verifier.KeySources]. A set that
+	// contains a private or symmetric key is rejected entirely. While fetching fails, the last valid set stays in
+	// use.
 	JWKSURL string `json:"jwks-url" yaml:"jwks-url"`
 
-	// JWKSFile is a file with a JWK Set, or with public keys or certificates in PEM, read
-	// once by NewVerifier. A key that can't verify signatures is an error. PEM has no kid:
-	// that of a token is then ignored.
+	// JWKSFile is the path of a file that contains a JWK Set, or public keys or certificates in PEM format.
+	// NewVerifier and SetIssuers read it. A key that cannot verify signatures is an error. PEM keys have no kid, so
+	// a token's kid is ignored for them.
 	JWKSFile string `json:"jwks-file" yaml:"jwks-file"`
 
 	// JWKS is a JWK Set, treated like the content of JWKSFile.
 	JWKS []byte `json:"-" yaml:"-"`
 
-	// PublicKeys are of type *rsa.PublicKey, *ecdsa.PublicKey or ed25519.PublicKey. They
-	// have no kid: that of a token is ignored.
+	// PublicKeys are of type *rsa.PublicKey, *ecdsa.PublicKey or ed25519.PublicKey. They have no kid, so a token's
+	// kid is ignored.
 	PublicKeys []crypto.PublicKey `json:"-" yaml:"-"`
 
-	// Keys are the keys of an issuer in this process, a *signing.KeySet; see
-	// Issuer.Trust of package issuer.
+	// Keys holds the keys of an issuer that runs in this process, usually a *signing.KeySet. See Issuer.Trust in
+	// package issuer.
 	Keys PublicKeySet `json:"-" yaml:"-"`
 
-	// Clock is where the verifier notes tokens that are dated ahead. Issuer.Trust sets it, so that the issuer's
-	// logouts cover every token that the verifier has accepted. If it is nil, the verifier creates an IssuerClock.
+	// Clock records the tokens that the verifier sees dated in the future. Issuer.Trust sets it, so that the
+	// issuer's logouts cover every token that the verifier has accepted. If it is nil, the verifier creates an
+	// IssuerClock.
 	Clock *IssuerClock `json:"-" yaml:"-"`
 
-	// HS256Secret is the secret for HS256, HS384 and HS512. It must be random
-	// and have at least 32, 48 or 64 bytes. It has no kid: that of a token is ignored.
+	// HS256Secret is the secret for HS256, HS384 and HS512. It must be random and have at least 32, 48 or 64 bytes
+	// respectively. A token's kid is ignored.
 	HS256Secret []byte `json:"-" yaml:"-"`
 
-	// HS256SecretFile is a file with that secret. A line break at the end of a
-	// text is not part of it.
+	// HS256SecretFile is the path of a file that contains the secret. If the file is text, a trailing line break is
+	// ignored.
 	HS256SecretFile string `json:"hs256-secret-file" yaml:"hs256-secret-file"`
 
-	// HS256MoreSecrets and HS256MoreSecretFiles are further secrets, for the time in which
-	// the issuer replaces one: the former until its last tokens have expired, or the next.
+	// HS256MoreSecrets and HS256MoreSecretFiles are additional secrets to accept during a rotation: the previous
+	// secret until its last tokens have expired, or the next secret.
 	HS256MoreSecrets     [][]byte `json:"-" yaml:"-"`
 	HS256MoreSecretFiles []string `json:"hs256-more-secret-files" yaml:"hs256-more-secret-files"`
 
@@ -122,10 +128,9 @@ type TrustedIssuer struct {
 	// guess the secret offline, so published and trivial secrets stay refused.
 	AllowShortSecret bool `json:"allow-short-secret" yaml:"allow-short-secret"`
 
-	// SessionClaim, SubjectClaim and ClientClaim name the claims that hold what others
-	// call sid, sub and client_id: session_id at Supabase, for example. Dots lead into
-	// nested objects. A token without such a claim has what the standard's says, and one
-	// with both is revoked under either name.
+	// SessionClaim, SubjectClaim and ClientClaim name the claims that the issuer uses instead of sid, sub and
+	// client_id, such as session_id at Supabase. Dots select members of nested objects. If a token lacks the named
+	// claim, the standard claim is used. If it has both, a revocation of either value covers it.
 	SessionClaim string `json:"session-claim" yaml:"session-claim"`
 	SubjectClaim string `json:"subject-claim" yaml:"subject-claim"`
 	ClientClaim  string `json:"client-claim" yaml:"client-claim"`
@@ -163,17 +168,15 @@ type TrustedIssuer struct {
 	// the maximum lifetime.
 	RefreshWindow time.Duration `json:"refresh-window" yaml:"refresh-window"`
 
-	// IssuedAtPrecision is the unit in which the issuer writes iat, if that is coarser than
-	// the moments that a revocation tells apart. 0 refuses every token that may be older
-	// than the revocation: after "log out everywhere", a new token of the same second, too.
-	// 1s accepts those of the same second, the new one and also those that were issued
-	// earlier in that second, before the logout. At most 1 s.
+	// IssuedAtPrecision is the unit to which the issuer rounds iat down, at most 1 s. It decides what happens to
+	// tokens issued in the same second as a "log out everywhere". With 0, the verifier rejects all of them,
+	// including a token from a new login. With 1 s, it accepts all of them, including those issued just before the
+	// logout.
 	IssuedAtPrecision time.Duration `json:"issued-at-precision" yaml:"issued-at-precision"`
 
-	// DecryptionKeys let tokens of this issuer be encrypted: a signed token as
-	// above, nested in a JWE. Empty refuses all encrypted tokens. Tokens that
-	// are only signed are accepted all the same: encryption hides claims, it
-	// proves nothing about who made them.
+	// DecryptionKeys decrypt this issuer's encrypted tokens, which are signed tokens nested in a JWE. If it is
+	// empty, encrypted tokens are rejected. Unencrypted tokens are accepted either way, because encryption only
+	// hides the claims and does not prove who made them.
 	DecryptionKeys []jwe.Key `json:"-" yaml:"-"`
 
 	// AllowUnsignedJWE also accepts claims that are not signed, if they are encrypted with one of the DecryptionKeys
@@ -181,135 +184,122 @@ type TrustedIssuer struct {
 	// Issuer, and the KeyID of that key. An issuer that signs nothing leaves out Algorithms and the source of keys.
 	AllowUnsignedJWE bool `json:"allow-unsigned-jwe" yaml:"allow-unsigned-jwe"`
 
-	// Types are the typ values of the access tokens, in any case and with or
-	// without "application/"; "" stands for no typ. Empty means "", JWT and
-	// at+jwt. Refresh, logout and ID tokens are never access tokens, also where
-	// only a claim marks them, as "token_type": "refresh" does.
+	// Types lists the typ values of the issuer's access tokens. Case and the prefix "application/" are ignored, and
+	// "" matches a token without typ. The default is "", JWT and at+jwt. Refresh, logout and ID tokens are never
+	// accepted as access tokens, even if only a claim such as "token_type": "refresh" identifies them.
 	Types []string `json:"types" yaml:"types"`
 
-	// EventsOnly accepts nothing of this issuer but security events: for a
-	// transmitter that issues no access tokens.
+	// EventsOnly accepts only security events from this issuer. Use it for a transmitter that issues no access
+	// tokens.
 	EventsOnly bool `json:"events-only" yaml:"events-only"`
 
-	// AllowNoExp accepts tokens without exp, which otherwise are refused. They
-	// expire MaxLifetime after iat, and are refused if they have none either:
-	// else they would outlive their revocation.
+	// AllowNoExp accepts tokens without exp, and treats them as expiring MaxLifetime after iat. A token that has
+	// neither claim is still rejected, because it would outlive its revocation.
 	AllowNoExp bool `json:"allow-no-exp" yaml:"allow-no-exp"`
 
-	// SenderConstrained says what is done with tokens that are bound to a key of their holder:
-	// BoundRefuse, BoundCheck or BoundIgnore. Empty means BoundRefuse.
+	// SenderConstrained selects how to treat tokens that are bound to a key of their holder: BoundRefuse,
+	// BoundCheck or BoundIgnore. Empty means BoundRefuse.
 	SenderConstrained string `json:"sender-constrained" yaml:"sender-constrained"`
 
-	// DPoPNonce makes proofs carry a nonce of this cluster (RFC 9449 section 9), so that none
-	// can be signed long before. It costs each client a refused request every ten minutes, and
-	// needs BoundCheck and a Checker that is a Digester.
+	// DPoPNonce requires DPoP proofs to carry a nonce from this cluster (RFC 9449 section 9), so that proofs cannot
+	// be signed far in advance. Each client then has one request rejected about every ten minutes, to get a new
+	// nonce. DPoPNonce requires BoundCheck and a Checker that implements [Digester].
 	DPoPNonce bool `json:"dpop-nonce" yaml:"dpop-nonce"`
 
-	// StatusLists are where the issuer's Token Status Lists are
-	// (draft-ietf-oauth-status-list): https URLs without a query, or http on
-	// loopback. One that ends in / stands for every list below it, any other is
-	// one list, which is fetched at the start. Of a token that refers to a list,
-	// the status is then checked; one that refers to a list elsewhere is refused.
-	// Empty: such references are not looked at.
+	// StatusLists are the URLs of the issuer's Token Status Lists (draft-ietf-oauth-status-list). Each must use
+	// https, or http on a loopback address, and have no query. A URL that ends in / allows every list below it. Any
+	// other URL names one list, which is fetched at startup.
+	//
+	// The verifier checks the status of a token that refers to one of these lists, and rejects a token that refers
+	// to any other list. If StatusLists is empty, references to status lists are ignored.
 	StatusLists []string `json:"status-lists" yaml:"status-lists"`
 
-	// StatusKeysURL is where the keys that sign the lists are published, if they
-	// are not those of the issuer: another party states the status. As JWKSURL.
+	// StatusKeysURL is the URL of the keys that sign the status lists, if a party other than the issuer signs them.
+	// It is fetched like JWKSURL.
 	StatusKeysURL string `json:"status-jwks-url" yaml:"status-jwks-url"`
 
-	// AcceptUnknownStatus accepts a token while its list can't be had. False
-	// refuses it with ErrNotReady. A list that was had, but has expired, still
-	// tells what was revoked.
+	// AcceptUnknownStatus accepts a token while its status list is unavailable. Otherwise the token is rejected
+	// with ErrNotReady. A token that an expired copy of the list marks as revoked is rejected either way.
 	AcceptUnknownStatus bool `json:"accept-unknown-status" yaml:"accept-unknown-status"`
 
-	// PublishedLists are the URIs of the status lists that the Checker's cluster
-	// publishes for tokens of this issuer; see package httpapi. A token that
-	// refers to one can also be revoked by that reference; see
-	// StatusReference.Key.
+	// PublishedLists are the URIs of the status lists that the Checker's cluster publishes for this issuer's
+	// tokens; see package httpapi. A token that refers to such a list can also be revoked by its list entry; see
+	// [StatusReference.Key].
 	PublishedLists []string `json:"-" yaml:"-"`
 
-	// AuthTime makes revocations compare with auth_time, where a token has it
-	// and it is earlier than iat. Then a session that was refreshed on a node
-	// that had not yet heard of "log out everywhere" is still logged out. Set
-	// it only if users sign in afresh after a logout. False compares with iat
-	// alone.
+	// AuthTime compares revocations with a token's auth_time instead of its iat, if auth_time is present and
+	// earlier. "Log out everywhere" then also ends a session that was refreshed on a node that had not received the
+	// logout yet. Set it only if the issuer makes users authenticate again after a logout.
 	AuthTime bool `json:"auth-time" yaml:"auth-time"`
 }
 
-// PublicKeySet is a set of keys that changes by itself, such as a *signing.KeySet.
+// PublicKeySet is a set of public keys that can change at run time, such as a *signing.KeySet.
 type PublicKeySet interface {
-	// Public returns the current keys, or nil if there are none. It must not block, and
-	// must return the same pointer for as long as the keys are the same: what was
-	// verified by them is remembered until they change.
+	// Public returns the current keys, or nil if there are none. It must not block. It must return the same pointer
+	// for as long as the keys are unchanged, because a new pointer invalidates the cache of verified tokens.
 	Public() *jwks.Set
 }
 
-// VerifierConfig configures a Verifier. Checker is required. Without Issuers
-// every token is refused.
+// VerifierConfig configures a Verifier. Checker is required. If Issuers is empty, every token is rejected.
 type VerifierConfig struct {
 	Issuers []TrustedIssuer
 
-	// Checker knows the revocations.
+	// Checker decides whether a token is revoked. It is usually a *cluster.Node or a *follower.Node.
 	Checker Checker
 
 	// DangerouslyIgnoreRevocations allows Checker to be nil. Revoked tokens
 	// are then accepted.
 	DangerouslyIgnoreRevocations bool
 
-	// Leeway is the allowed clock difference to the issuers, for exp, nbf and
-	// iat. 0 means DefaultLeeway; negative means none. At most
-	// rescind.MaxLeeway, the time for which revocations outlive their tokens. An iat may
-	// be rescind.MaxClockSkew ahead in any case, and so may an nbf that is no later.
+	// Leeway is the clock difference to tolerate when checking exp, nbf and iat. 0 means DefaultLeeway, and a
+	// negative value means none. The maximum is rescind.MaxLeeway, the time by which revocations outlive their
+	// tokens. Regardless of Leeway, iat may be up to rescind.MaxClockSkew in the future, and so may an nbf that is
+	// not after iat.
 	Leeway time.Duration
 
-	// MaxLifetime refuses tokens with exp more than this after iat, or after
-	// now if they have no iat. 0 means DefaultMaxLifetime, or the Checker's if that
-	// is less. It must not exceed the cluster's maximum lifetime, which is checked
-	// where the Checker is a LifetimeChecker: a revocation of a session or a subject
-	// lives that long, and no token may live longer. An issuer whose tokens
-	// have no iat must not make longer-lived ones at all, since their age
-	// can't be told.
+	// MaxLifetime is the longest accepted time from iat to exp, or from now to exp if the token has no iat. 0 means
+	// DefaultMaxLifetime, or the Checker's maximum lifetime if that is shorter.
+	//
+	// MaxLifetime must not exceed the cluster's maximum lifetime, or a token could outlive the revocation of its
+	// session or subject. NewVerifier enforces this if the Checker is a [LifetimeChecker]. An issuer whose tokens
+	// have no iat must never issue longer-lived tokens, because the verifier cannot determine their age.
 	//
 	// With a FollowingChecker, each check uses the Checker's current lifetime if MaxLifetime is 0 or longer than
 	// that lifetime.
 	MaxLifetime time.Duration
 
-	// MaxTokenBytes refuses longer tokens. 0 means DefaultMaxTokenBytes; negative is
-	// refused.
+	// MaxTokenBytes is the maximum length of a token. 0 means DefaultMaxTokenBytes. It must not be negative.
 	MaxTokenBytes int
 
-	// MaxDepth refuses JSON that nests deeper. 0 means DefaultMaxDepth; negative is
-	// refused.
+	// MaxDepth is the maximum nesting depth of a token's JSON. 0 means DefaultMaxDepth. It must not be negative.
 	MaxDepth int
 
-	// CacheTokens is how many verified tokens are remembered, so that a token
-	// that comes again costs a look-up instead of a signature check. Times and
-	// revocations are checked every time; a changed key set forgets all, and
-	// expired tokens are forgotten as new ones come. 0 means
-	// DefaultCacheTokens; negative means none.
+	// CacheTokens is the number of verified tokens to cache, so that a repeated token costs a lookup instead of a
+	// signature check. Times and revocations are still checked on every call. A change of an issuer's keys
+	// invalidates its entries, and expired entries are evicted as new ones are added. 0 means DefaultCacheTokens,
+	// and a negative value disables the cache.
 	CacheTokens int
 
-	// CacheBytes bounds the memory that they occupy, to within some ten per
-	// cent. 0 means DefaultCacheBytes; negative means that none is remembered.
+	// CacheBytes limits the cache's memory, to within about ten per cent. 0 means DefaultCacheBytes, and a negative
+	// value disables the cache.
 	CacheBytes int
 
 	// Now is the clock. nil means time.Now.
 	Now func() time.Time
 
-	// HTTPClient fetches key sets. nil means one with a time-out of 10 s. A
-	// client without a time-out gets that one; redirects are followed only to
-	// https.
+	// HTTPClient fetches key sets and status lists. nil means a default client. A client without a timeout gets a
+	// timeout of 10 s. Redirects are followed only to https URLs.
 	HTTPClient *http.Client
 
-	// Logger is told when a key set can't be fetched and when it can again.
-	// nil means slog.Default().
+	// Logger receives warnings, for example when fetching a key set fails, and a message when it recovers. nil
+	// means slog.Default().
 	Logger *slog.Logger
 
-	// Trace is told of the check of each request; see Observe. nil means that nobody is.
+	// Trace, if not nil, is called for each request that is checked; see [Verifier.Observe].
 	Trace Trace
 }
 
-// remote says how the verifier fetches key sets.
+// remote returns the settings for fetching key sets.
 func (c *VerifierConfig) remote() jwks.RemoteConfig {
 	return jwks.RemoteConfig{Client: c.HTTPClient, Leeway: c.Leeway, Now: c.Now, Logger: c.Logger}
 }

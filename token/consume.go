@@ -7,18 +7,18 @@ import (
 	"rescind"
 )
 
-// Consumer uses up one-time tokens. *cluster.Node is one. Consume returns nil for
-// the first use only; see there for what that means in each mode.
+// Consumer records the use of one-time tokens. *cluster.Node implements it. Consume returns nil only for the first
+// use of a token; [rescind.Mode] describes the guarantee of each mode.
 type Consumer interface {
 	Consume(context.Context, rescind.Token, rescind.Mode) error
 }
 
-// Consume verifies raw like Verify, and uses it up at c: for links and tokens
-// that work exactly once, those of Issuer.OneTime or any access token. Only where
-// it returns nil may the caller do what the token is for. A token that was used before is ErrConsumed rather than
-// ErrRevoked, as long as it has not expired. The error matches ErrUndecided or
-// ErrStrictOff where mode is rescind.Strict and nobody can tell; Status makes it
-// a 503, and a used token a 409. Safe for concurrent use.
+// Consume verifies raw like Verify, and then consumes it at c, so that it works only once. It accepts tokens from
+// Issuer.OneTime and any access token. The caller may act on the token only if the error is nil.
+//
+// An unexpired token that was already used fails with ErrConsumed, for which [Status] returns 409. In mode
+// rescind.Strict, the error matches ErrUndecided if the store could not decide, or ErrStrictOff if it is not
+// configured. Consume is safe for concurrent use.
 func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode rescind.Mode) (*Verified, error) {
 	verified, err := v.VerifyOneTime(raw)
 	if err != nil {
@@ -31,7 +31,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 		if _, ended := verified.endedAsOther(v.config.Checker); ended {
 			return nil, errRevoked
 		}
-		for name := range verified.aliases { // which only we know
+		for name := range verified.aliases { // the Consumer does not know these names
 			if v.config.Checker.Check(name) == rescind.Revoked {
 				return nil, verdictError(rescind.Revoked, false)
 			}
@@ -43,20 +43,21 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 	return verified, nil
 }
 
-// VerifyOneTime verifies raw as Consume does before it asks whether the token was used
-// or revoked: what fails here can't be used. It uses nothing up.
+// VerifyOneTime runs the checks of Consume, except whether the token has been used or revoked. It does not consume
+// the token. A token that fails here would also fail Consume.
 func (v *Verifier) VerifyOneTime(raw string) (*Verified, error) {
 	return v.verify(raw, rules{ignoreRevocation: true, checkStatus: true, types: []string{TypeOneTime}})
 }
 
-// Why a one-time token could not be used, for errors.Is.
+// These errors report why a one-time token could not be consumed. Test for them with errors.Is.
 var (
 	ErrConsumed  = rescind.ErrConsumed
 	ErrUndecided = rescind.ErrUndecided
 	ErrStrictOff = rescind.ErrStrictOff
 )
 
-// ConsumeError returns what a Consumer's error means for whoever shows the token.
+// ConsumeError converts an error from a [Consumer] into an [*Error] that can be shown to the token's holder. It
+// returns an error that it does not recognise unchanged.
 func ConsumeError(err error) error {
 	switch {
 	case errors.Is(err, rescind.ErrConsumed):

@@ -17,12 +17,12 @@ import (
 	"rescind/token/jwe"
 )
 
-// Diagnosis says which part of a token caused its refusal. It is for operators: unlike an Error, it quotes the token's
-// claims and the verifier's settings.
+// Diagnosis identifies the part of a token that caused its rejection. It is meant for operators only: unlike an
+// [Error], it quotes the token's claims and the verifier's settings.
 type Diagnosis struct {
 	Claim  string // the claim or header parameter; "" if the token's form or the node is at fault
-	Found  string // its value in JSON, shortened, or "missing"; nothing proves it unless the signature is good
-	Advice string // what would be right, and the setting that accepts such tokens if there is one
+	Found  string // its value as shortened JSON, or "missing"; untrusted unless the signature is valid
+	Advice string // the expected value, and the setting that would accept the token, if any
 }
 
 // refusedToken is as much of a refused token as can be read.

@@ -1,43 +1,35 @@
-// Package token answers "may this JWT be used right now?" in one call: signature, claims
-// and revocation. It also wraps net/http handlers. To issue tokens, see the subpackage
-// issuer. The subpackage signing holds the signing keys.
+// Package token verifies JWTs. One call checks a token's signature, its claims and whether it has been revoked.
+// Create a [Verifier] with [NewVerifier], then call [Verifier.Verify] or wrap a net/http handler with [Middleware].
+// To issue tokens, see the subpackage issuer. The subpackage signing holds the signing keys.
 //
 // # What it guarantees
 //
-//   - One token has one identity. Before any library sees a token, a strict
-//     pre-parse refuses whatever two readers could read differently: duplicate
-//     or case-variant names, invalid UTF-8, base64 with spare bits, trailing
-//     data, null, numbers out of range. A token without jti is named by a digest
-//     of its signing input, never of its signature, because signatures are
-//     malleable.
-//   - The key decides the algorithm. A token is verified only with an algorithm
-//     that its issuer's allow-list, the key's type, its curve and its alg agree
-//     on. "none" is not an algorithm. Keys named inside a token (jwk, jku, x5u, x5c)
-//     are neither used nor fetched.
-//   - [Verifier.Verify] always asks the [Checker]. There is no way to leave the
-//     revocation check out by accident.
-//   - Verifying does no I/O and waits for nothing: keys come from a snapshot that a
-//     background loop renews. A caller waits only if it presents the version of a
-//     revocation. It then waits, for a bounded time, until the node has that revocation
+//   - Each token has one identity. Before any library sees a token, a strict parser rejects everything that two
+//     parsers could interpret differently: duplicate names or names that differ only in case, invalid UTF-8, base64
+//     with spare bits, trailing data, null, and numbers out of range. A token without jti is identified by a digest
+//     of its signing input. The signature is excluded because signatures are malleable.
+//   - The key determines the algorithm. The algorithm must be on the issuer's allow-list and match the key's type,
+//     curve and alg. "none" is never accepted. Keys that a token names or embeds (jwk, jku, x5u, x5c) are neither
+//     used nor fetched.
+//   - [Verifier.Verify] always consults the [Checker], so the revocation check cannot be omitted by accident.
+//   - Verification does no I/O and does not block. Keys come from a snapshot that is refreshed in the background. A
+//     caller waits only if it presents the version of a revocation, and then only for a bounded time
 //     ([Verifier.VerifyFresh]).
-//   - If an issuer has status lists (draft-ietf-oauth-status-list), they are checked on
-//     every use, even for a cached token. They are fetched by background loops, within
-//     bounds, from the issuer's own URLs.
-//   - "Cannot know" is not "invalid". [ErrStale] and [ErrNotReady] become 503,
-//     everything else 401, since clients throw their refresh token away on 401.
-//   - A one-time token works once ([Verifier.Consume]), within the guarantees of the mode
-//     that the caller chooses.
-//   - Encrypting a token gives it no second identity. It is off unless an issuer
-//     has [TrustedIssuer].DecryptionKeys; passwords (PBES2) and compression are
-//     never accepted.
-//   - No error and no log line holds a token, a secret or the value of a claim.
+//   - If an issuer has status lists (draft-ietf-oauth-status-list), they are checked on every use, even for a
+//     cached token. They are fetched in the background from the configured URLs, with limits on their number and
+//     size.
+//   - A node that cannot decide does not call the token invalid. [ErrStale] and [ErrNotReady] map to 503 rather
+//     than 401, because clients discard their refresh token on 401.
+//   - A one-time token works once ([Verifier.Consume]), within the guarantees of the mode that the caller chooses.
+//   - Encrypting a token does not change its identity. Encrypted tokens are rejected unless an issuer has
+//     [TrustedIssuer].DecryptionKeys. Password-based encryption (PBES2) and compression are never accepted.
+//   - Errors and log lines never contain a token, a secret or the value of a claim.
 //
 // # What it costs
 //
-// On top of the signature check, a token of 400 bytes costs less than five microseconds
-// and 2 kB of garbage, a third of what golang-jwt spends; one that was seen before costs
-// a quarter of a microsecond in all (BenchmarkVerify, AMD EPYC, Go 1.26). Before the
-// signature is verified, at most [VerifierConfig].MaxTokenBytes are decoded. They are
+// In addition to the signature check, verifying a 400-byte token takes less than five microseconds and allocates 2
+// kB, a third of what golang-jwt needs. A cached token takes a quarter of a microsecond in total (BenchmarkVerify,
+// AMD EPYC, Go 1.26). At most [VerifierConfig].MaxTokenBytes are decoded before the signature is verified. They are
 // decoded once, without building maps.
 //
 // # Sources
@@ -57,16 +49,15 @@ import (
 	"rescind"
 )
 
-// Checker answers whether a token is revoked. *cluster.Node is one. Check must
-// not block and must be safe for concurrent use; it is called on every
-// verification.
+// Checker reports whether a token is revoked. *cluster.Node implements it. Check is called on every verification,
+// so it must not block and must be safe for concurrent use.
 type Checker interface {
 	Check(rescind.Token) rescind.Verdict
 }
 
-// LifetimeChecker is a Checker that says for how long a revocation is remembered
-// that names no expiry; *cluster.Node is one. A token that lives longer would be good
-// again when its session's revocation has gone: constructors refuse such lifetimes.
+// LifetimeChecker is a Checker that reports how long it keeps a revocation that has no explicit expiry.
+// *cluster.Node implements it. Constructors reject longer token lifetimes, because such a token would become valid
+// again when the revocation of its session expired.
 type LifetimeChecker interface {
 	Checker
 
@@ -75,7 +66,8 @@ type LifetimeChecker interface {
 	MaxLifetime() time.Duration
 }
 
-// Remembers returns for how long c remembers, as far as it says so.
+// Remembers returns how long c keeps a revocation that has no explicit expiry. It returns rescind.MaxLifetimeLimit
+// if c is not a [LifetimeChecker].
 func Remembers(c Checker) time.Duration {
 	if l, ok := c.(LifetimeChecker); ok {
 		return l.MaxLifetime()
@@ -83,9 +75,8 @@ func Remembers(c Checker) time.Duration {
 	return rescind.MaxLifetimeLimit
 }
 
-// Revoker makes a revocation durable and spreads it. *cluster.Node is one. Once
-// Revoke returns without an error, or with [rescind.ErrUnconfirmed], the
-// revocation is on the accepting node's disk and its own Check knows it.
+// Revoker stores a revocation durably and replicates it. *cluster.Node implements it. When Revoke returns nil or
+// [rescind.ErrUnconfirmed], the revocation is on the accepting node's disk, and that node's Check enforces it.
 type Revoker interface {
 	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
 }

@@ -8,8 +8,8 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Why a token was refused, for errors.Is. [Status] maps them to HTTP. They are
-// declared beside the table that says so, which all interfaces share.
+// These errors report why a token was rejected. Test for them with errors.Is. [Status] maps them to HTTP status
+// codes.
 var (
 	ErrNoToken   = problem.ErrNoToken
 	ErrRequest   = problem.ErrRequest
@@ -29,11 +29,11 @@ var (
 	ErrNotYetValid    = problem.ErrNotYetValid
 	ErrIssuedInFuture = problem.ErrIssuedInFuture
 	ErrLifetime       = problem.ErrLifetime
-	ErrIssuer         = problem.ErrIssuer // good, and not of the issuer that the route requires
+	ErrIssuer         = problem.ErrIssuer // the token is valid, but the route requires another issuer
 	ErrScope          = problem.ErrScope
-	ErrHolder         = problem.ErrHolder        // bound to a key of its holder, which is not checked here
-	ErrProof          = problem.ErrProof         // bound to a key, and not shown with a good proof of having it
-	ErrRequiredClaim  = problem.ErrRequiredClaim // good, and without a claim that the route requires
+	ErrHolder         = problem.ErrHolder        // the token is bound to a key, and bindings are not checked here
+	ErrProof          = problem.ErrProof         // the token is bound to a key, and the proof is missing or invalid
+	ErrRequiredClaim  = problem.ErrRequiredClaim // the token is valid, but lacks a claim that the route requires
 
 	ErrRevoked = rescind.ErrRevoked
 
@@ -41,54 +41,53 @@ var (
 	// one. It matches ErrRevoked too.
 	ErrSignedInElsewhere = problem.ErrSignedInElsewhere
 
-	// ErrSuspended means that the token's subject is suspended, and the error then also matches ErrRevoked. It is
-	// also what a status list of the issuer may say. ErrStatus means that such a list says nothing about the token.
+	// ErrSuspended means that the token's subject is suspended, in which case the error also matches ErrRevoked, or
+	// that the issuer's status list marks the token as suspended. ErrStatus means that the status list has no
+	// usable status for the token. ErrReused means that a refresh token was used a second time.
 	ErrSuspended = problem.ErrSuspended
 	ErrStatus    = problem.ErrStatus
 
 	ErrReused = problem.ErrReused
 
-	// ErrStale: this node may be further behind than the policy allows.
+	// ErrStale means that this node may lag further behind than the policy allows.
 	ErrStale = rescind.ErrStale
 
-	// ErrNotReady: this node has not loaded its revocations, or not yet the
-	// issuer's keys or status list. An error about keys is then ErrUnknownKey as
-	// well, one about a list ErrStatus. It matches rescind.ErrNotReady, too.
+	// ErrNotReady means that this node has not loaded its revocations, the issuer's keys or the issuer's status
+	// list yet. If keys are missing, the error also matches ErrUnknownKey; if a list is missing, ErrStatus.
+	// ErrNotReady also matches rescind.ErrNotReady.
 	ErrNotReady = problem.ErrNotReady
 
-	// ErrTarget: a session is not for the audience that a refresh asks for.
+	// ErrTarget means that a refresh asked for an audience that the session does not have.
 	ErrTarget = problem.ErrTarget
 
-	// ErrOtherClient: a refresh token was issued to another client.
+	// ErrOtherClient means that a refresh token was issued to another client.
 	ErrOtherClient = problem.ErrOtherClient
 
-	// ErrTooSoon: a revocation of the subject reaches further ahead than an
-	// issuer may date a token. Some clock is wrong, or about to be overtaken.
+	// ErrTooSoon means that a revocation of the subject extends further into the future than an issuer may date a
+	// new token. Either a clock is wrong, or a retry will succeed shortly.
 	ErrTooSoon = problem.ErrTooSoon
 
-	// ErrSuperseded: a login began before its subject was logged out everywhere, or
-	// changed the password.
+	// ErrSuperseded means that a login began before its subject logged out everywhere or changed the password.
 	ErrSuperseded = problem.ErrSuperseded
 )
 
-// NonceError is an ErrProof that tells the client which nonce to put into its next proof. An
-// ErrorHandler sends it in the header DPoP-Nonce.
+// NonceError is an ErrProof that carries the nonce for the client's next DPoP proof. A custom [ErrorHandler] must
+// send that nonce in the DPoP-Nonce header.
 type NonceError = problem.NonceError
 
-// errKeysPending is what an unknown key means while the issuer's keys are being
-// fetched: the token may well be good.
+// errKeysPending is the error for an unknown key while the issuer's keys are being fetched. The token may be valid.
 var errKeysPending = fmt.Errorf("%w: %w", ErrNotReady, ErrUnknownKey)
 
-// errStatusPending is what it means that the issuer's status list is not at hand.
+// errStatusPending is the error for a token whose status list is unavailable.
 var errStatusPending = fmt.Errorf("%w: %w", ErrNotReady, ErrStatus)
 
-// Error says which check refused a token. It never holds the token or the value
-// of a claim, so it may be logged and shown to the client.
+// Error reports which check rejected a token. It never contains the token or the value of a claim, so it is safe to
+// log and to show to the client.
 type Error struct {
-	Check  string // what was checked: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...
-	Reason string // printable ASCII without quotes, as RFC 6750 section 3 wants it
-	Err    error  // one of the sentinels above
-	Scope  string // with ErrScope: the scopes that are required, parted by blanks
+	Check  string // the failed check: "size", "form", "header", "key", "signature", "claims", "time", "revocation" ...
+	Reason string // printable ASCII without quotes, as RFC 6750 section 3 requires
+	Err    error  // one of this package's sentinel errors
+	Scope  string // for ErrScope, the required scopes, separated by spaces
 
 	// Claim names the claim or header parameter at fault, unless Check implies it. Advice says what would be right,
 	// or which setting accepts such tokens. Both may be empty. They are for logs; clients get only Reason.
@@ -106,7 +105,7 @@ func (e *Error) Error() string {
 	return text + " (" + e.Claim + ": " + e.Advice + ")"
 }
 
-// ProblemDetail returns the words for the token's holder: Reason and Scope.
+// ProblemDetail returns the fields that may be shown to the token's holder: Reason and Scope.
 func (e *Error) ProblemDetail() (reason, scope string) { return e.Reason, e.Scope }
 
 // Unwrap returns the sentinel.

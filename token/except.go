@@ -8,17 +8,18 @@ import (
 	"rescind/token/internal/names"
 )
 
-// exception is the look-up that says whether all but one session of v's subject have been ended.
+// exception returns the lookup that finds a "log out all other sessions" for v's subject.
 func (v *Verified) exception() rescind.Token {
 	return rescind.Token{Issuer: v.Token.Issuer, ID: v.except, IssuedAt: v.loginAt}
 }
 
-// halves are the names under which v is revoked unless it is of that session.
+// halves returns the 32 subset-cover keys of v's session. "Log out all other sessions" revokes at least one of them
+// for every session but the surviving one.
 func (v *Verified) halves() []rescind.Token {
 	return names.Halves(v.exception(), v.Token.Session, false)
 }
 
-// endedAsOther returns the name under which c knows v to be one of the others, if there is one.
+// endedAsOther reports whether "log out all other sessions" has ended v's session, and returns the revoked key.
 func (v *Verified) endedAsOther(c Checker) (half rescind.Token, ended bool) {
 	if v.except == "" || c.Check(v.exception()) != rescind.Revoked {
 		return half, false
@@ -31,12 +32,12 @@ func (v *Verified) endedAsOther(c Checker) (half rescind.Token, ended bool) {
 	return half, false
 }
 
-// watchAsOther calls end once v is ended as one of the others. Its halves are watched only from
-// when any are revoked.
+// watchAsOther calls end when "log out all other sessions" ends v's session. To save memory, it watches the
+// subset-cover keys only after the first such logout of the subject.
 func (v *Verified) watchAsOther(w Watcher, end func()) (stop func()) {
 	excepted, begin := context.WithCancel(context.Background())
 	watching := make(chan []func(), 1)
-	notBegun := context.AfterFunc(excepted, func() { // apart from the Watcher, which may hold a lock
+	notBegun := context.AfterFunc(excepted, func() { // runs on its own goroutine; the Watcher may hold a lock
 		var stops []func()
 		for _, half := range v.halves() {
 			stops = append(stops, w.WatchToken(half, end))

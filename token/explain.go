@@ -9,27 +9,26 @@ import (
 	"rescind"
 )
 
-// Explainer is a Checker that can say why; *cluster.Node is one.
+// Explainer is a Checker that can explain its verdicts. *cluster.Node implements it.
 type Explainer interface {
-	// Explain returns what is held against each claim of a verified token.
+	// Explain returns the result of looking up each claim of a verified token.
 	Explain(rescind.Token) []rescind.Finding
 }
 
-// Explanation says what Verify makes of a token, and why. It holds claims of the
-// token, but not the token.
+// Explanation describes why Verify accepts or rejects a token. It contains claims of the token, but not the token
+// itself.
 type Explanation struct {
-	Err   error  // what Verify returns; nil: the token may be used right now
-	Steps []Step // in the order in which Verify takes them
+	Err   error  // the error from Verify; nil if the token is currently valid
+	Steps []Step // the checks, in the order in which Verify runs them
 
 	// Diagnosis is the zero value unless Err is set.
 	Diagnosis Diagnosis
 
-	// Verified is nil unless the signature is good: what an unsigned token says
-	// proves nothing about anybody.
+	// Verified is nil unless the signature is valid, because the claims cannot be trusted otherwise.
 	Verified *Verified
 
-	// Findings are by claim, and nil without Verified or where the Checker is no
-	// Explainer. They may be there for a token that has expired, too.
+	// Findings has the result of each revocation lookup, even for an expired token. It is nil if Verified is nil or
+	// the Checker is not an [Explainer].
 	Findings []Finding
 }
 
@@ -39,10 +38,10 @@ type Finding struct {
 
 	// Name is the claim, or ClientSession, Login or StatusEntry.
 	Name  string
-	Value string // "" where the token lacks the claim, or has no value that means something elsewhere
+	Value string // the claim's value; "" if the token lacks it or the value is internal to Rescind
 
-	// SameSecond: the token tells only the second in which it was issued, and that is the one
-	// up to which tokens are revoked. It may be newer; see IssuerConfig.IssuedAtPrecision.
+	// SameSecond reports that the token's iat is in whole seconds and falls in the same second as the revocation's
+	// cutoff. The token may really be newer than the revocation; see TrustedIssuer.IssuedAtPrecision.
 	SameSecond bool
 
 	// SuspendedUntil is when the subject's suspension ends, if that suspension refuses the token. Otherwise it is zero.
@@ -54,18 +53,18 @@ type Finding struct {
 	backdated bool // the token would be newer than the revocation if its issuer had backdated it
 }
 
-// What a look-up of one claim gives.
+// These are the possible outcomes of looking up one claim.
 const (
 	Absent      FindingOutcome = "absent"      // the token lacks the claim
-	NotRevoked  FindingOutcome = "not-revoked" // no record is held
-	IssuedLater FindingOutcome = "newer"       // a record is held, but covers only tokens that were issued earlier
+	NotRevoked  FindingOutcome = "not-revoked" // the node has no record for the value
+	IssuedLater FindingOutcome = "newer"       // a record exists, but covers only tokens that were issued earlier
 	CoveredBy   FindingOutcome = "revoked"     // a record covers the token
 )
 
-// FindingOutcome is one of the above.
+// FindingOutcome summarises the lookup of one claim.
 type FindingOutcome string
 
-// Outcome says in one word what was found.
+// Outcome summarises the finding in one word.
 func (f Finding) Outcome() FindingOutcome {
 	switch {
 	case f.Digest == rescind.Digest{}:
@@ -79,7 +78,7 @@ func (f Finding) Outcome() FindingOutcome {
 	}
 }
 
-// Why says the same in a sentence for people.
+// Why describes the finding in a human-readable sentence.
 func (f Finding) Why() string {
 	switch f.Outcome() {
 	case Absent:
@@ -110,27 +109,26 @@ func (f Finding) Why() string {
 	}
 }
 
-// ClientSession is the Name of the second name under which a token is revoked
-// that Issuer.Login with OnePerClient minted: that of its subject's sessions at
-// its client.
+// ClientSession is the Finding.Name of the additional lookup for a token from Issuer.Login with OnePerClient. That
+// lookup covers all sessions of the token's subject at its client.
 const ClientSession = "client_session"
 
-// Login is the Name of the second name under which a token is revoked whose session
-// Issuer.LogoutOthers kept: that of its subject's logins, by auth_time.
+// Login is the Finding.Name of the additional lookups that compare a revocation with the session's login time
+// (auth_time), as for a session that Issuer.LogoutOthers kept.
 const Login = "login"
 
-// StatusEntry is the Name of the second name under which a token is revoked that
-// refers to a status list of TrustedIssuer.PublishedLists.
+// StatusEntry is the Finding.Name of the additional lookup for a token that refers to one of
+// TrustedIssuer.PublishedLists.
 const StatusEntry = "status_list"
 
 // Step is one check of a token.
 type Step struct {
 	Check   string // as in Error.Check
-	Asks    string // the question, in words
+	Asks    string // the question that the check answers, in plain words
 	Outcome Outcome
 }
 
-// Outcome is what became of a Step.
+// Outcome is the result of a Step.
 type Outcome string
 
 const (
@@ -158,8 +156,8 @@ var steps = []Step{
 	{Check: "status", Asks: "Does the status list that it refers to call it valid?"},
 }
 
-// Explain judges raw as Verify does and says how it came to that. It is for
-// people who ask: it allocates, and waits for writers of the set of revocations.
+// Explain verifies raw as Verify does, and reports each step. It is meant for diagnosis rather than for the request
+// path: it allocates, and may wait for writers of the revocation set.
 func (v *Verifier) Explain(raw string) Explanation {
 	var e Explanation
 	_, e.Err = v.verify(raw, rules{held: true})

@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// Extractor finds the token in a request. Its error is ErrNoToken where there is
-// none, and anything else where the request is malformed. [Bearer] is one.
+// Extractor finds the token in a request. It returns ErrNoToken if there is none, and any other error if the
+// request is malformed. [Bearer] is an Extractor.
 type Extractor func(*http.Request) (string, error)
 
 // FromAuthorization takes the token from an Authorization header that has one of these [Schemes]. Pass it to
@@ -53,7 +53,7 @@ func (s Schemes) accepts(scheme string) bool {
 	return len(s) == 0 && is("Bearer") || slices.ContainsFunc(s, is) || is("DPoP")
 }
 
-// FromHeader takes the token from a header that holds it and nothing else.
+// FromHeader takes the token from the named header, whose entire value is the token.
 func FromHeader(name string) Extractor {
 	name = strings.Clone(name)
 	return func(r *http.Request) (string, error) { return only(r.Header.Values(name)) }
@@ -73,15 +73,14 @@ func FromCookie(name string) Extractor {
 	}
 }
 
-// FromQuery takes the token from a parameter of the URL, for the WebSocket and
-// EventSource of browsers, which can't send headers. URLs end up in logs: use
-// tokens of short life.
+// FromQuery takes the token from a query parameter. Use it for a browser's WebSocket and EventSource, which cannot
+// send headers. URLs end up in logs, so use short-lived tokens.
 func FromQuery(name string) Extractor {
 	name = strings.Clone(name)
 	return func(r *http.Request) (string, error) { return only(r.URL.Query()[name]) }
 }
 
-// only returns the one value. Of two, who knows which one counts elsewhere?
+// only returns the single value in values. It rejects several values, because a backend might use a different one.
 func only(values []string) (string, error) {
 	switch {
 	case len(values) > 1:

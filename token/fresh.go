@@ -12,21 +12,20 @@ import (
 	"rescind"
 )
 
-// The headers by which a request asks more of a check than the node and the
-// route do; in lower case, the metadata keys of gRPC.
+// A request can use these headers to ask for a fresher check than the node and the route require. In lower case,
+// they are also the gRPC metadata keys.
 const (
-	// VersionHeader holds what the receipt of a revocation called its version,
-	// or several, separated by commas: judge me with these revocations.
+	// VersionHeader holds the Version from a revocation's receipt, or several separated by commas. The check waits
+	// until the node has those revocations.
 	VersionHeader = "Rescind-Version"
 
-	// MaxStalenessHeader holds a duration such as 500ms, or a number of
-	// seconds: judge me only if you are known to be at most this far behind.
+	// MaxStalenessHeader holds a duration such as 500ms, or a number of seconds. The check fails unless the node is
+	// known to lag by at most that much.
 	MaxStalenessHeader = "Rescind-Max-Staleness"
 )
 
-// FreshChecker is a Checker that knows how far it has got. *cluster.Node is
-// one. It is needed only where freshness is asked for: any other Checker then
-// can't know. Both methods must be safe for concurrent use.
+// FreshChecker is a Checker that knows how up to date it is. *cluster.Node implements it. With any other Checker, a
+// check that sets Freshness.MaxStaleness or Freshness.Version fails. Both methods must be safe for concurrent use.
 type FreshChecker interface {
 	Checker
 
@@ -34,39 +33,36 @@ type FreshChecker interface {
 	// behind. It must not block.
 	FreshWithin(max time.Duration) bool
 
-	// WaitFor returns nil once Check knows all revocations up to version. It
-	// must bound how long it waits, and how many callers may wait. It returns
-	// a *rescind.InvalidError for what is not a version.
+	// WaitFor returns nil once Check reflects all revocations up to version. It must limit both the waiting time
+	// and the number of waiting callers. It returns a *rescind.InvalidError if version is malformed.
 	WaitFor(ctx context.Context, version string) error
 }
 
-// Freshness says what a check must know to be worth something. The zero value
-// leaves that to the node's policy.
+// Freshness specifies how up to date the node must be for a check. The zero value uses the node's policy.
 type Freshness struct {
-	// MaxStaleness refuses with ErrStale where the node may be further behind
-	// than this, or can't tell. 0 means no bound besides the node's policy.
+	// MaxStaleness fails the check with ErrStale if the node may lag by more than this, or its lag is unknown. 0
+	// means that only the node's policy applies.
 	MaxStaleness time.Duration
 
-	// AcceptStale is what the option of that name says. MaxStaleness and
-	// Version hold all the same.
+	// AcceptStale overrides the node's policy, like the option [AcceptStale]. MaxStaleness and Version still apply.
 	AcceptStale bool
 
-	// Version waits until the node holds this version of a receipt, and
-	// refuses with rescind.ErrBehind or rescind.ErrBusy where it does not come
-	// to. Empty waits for nothing.
+	// Version, if not empty, is the Version from a receipt. The check waits until the node has that version. It
+	// fails with rescind.ErrBehind if the version does not arrive in time, or with rescind.ErrBusy if too many
+	// checks are waiting.
 	Version string
 
-	bad error // what Tighten could not read
+	bad error // set if Tighten could not parse a header
 }
 
-// FreshnessOf returns what a request asks for by its headers.
+// FreshnessOf returns the freshness that a request's headers ask for.
 func FreshnessOf(h http.Header) Freshness {
 	return Freshness{}.Tighten(h[VersionHeader], h[MaxStalenessHeader])
 }
 
-// Tighten returns f with what a request asks for by the values of its headers
-// VersionHeader and MaxStalenessHeader. It never loosens f. What it can't read
-// is an error of VerifyFresh, which judges the token first.
+// Tighten returns f with the additional requirements from the values of a request's [VersionHeader] and
+// [MaxStalenessHeader]. It never loosens f. If a value is malformed, VerifyFresh reports the error after it has
+// verified the token.
 func (f Freshness) Tighten(versions, staleness []string) Freshness {
 	if len(staleness) > 0 {
 		f = f.within(staleness)
@@ -113,9 +109,9 @@ func parseStaleness(values []string) (time.Duration, bool) {
 	return d, err == nil && d > 0 && len(values) == 1
 }
 
-// VerifyFresh is Verify for a check that must be as fresh as f says. It waits
-// only for f.Version, until ctx ends at the latest, and only for a token that
-// is good otherwise: one that is known to be revoked is refused at once.
+// VerifyFresh is like Verify, but also enforces f. It blocks only to wait for f.Version, until ctx ends at the
+// latest. It waits only if the token is otherwise valid, so a token that is already revoked is rejected
+// immediately.
 func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*Verified, error) {
 	return v.verifyFresh(ctx, raw, f, rules{})
 }
@@ -130,7 +126,7 @@ func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r r
 		return nil, f.bad
 	}
 	late := v.waitFor(rescind.ForCaller(ctx, callerOf(verified)), f.Version)
-	if verified, err = v.verify(raw, r); err != nil { // what was waited for may have revoked it
+	if verified, err = v.verify(raw, r); err != nil { // the awaited revocation may cover the token
 		return nil, err
 	}
 	if late != nil {
@@ -139,9 +135,8 @@ func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r r
 	return verified, nil
 }
 
-// callerOf names whose token it is: of the places to wait in, one subject gets a
-// part, however many tokens it has. The name is a copy: it may be kept while others
-// wait.
+// callerOf identifies the token's owner, so that one subject gets a limited share of the waiting slots however many
+// tokens it has. The result is a copy, so it may be retained during the wait.
 func callerOf(v *Verified) string {
 	t := &v.Token
 	return t.Issuer + "\x00" + cmp.Or(t.Subject, t.ClientID, t.ID)
@@ -172,8 +167,8 @@ func (v *Verifier) waitFor(ctx context.Context, version string) error {
 	}
 }
 
-// freshWithin asks the Checker before the look-up, so that what is looked up is
-// at least as complete.
+// freshWithin reports whether the Checker lags by at most max. Call it before the lookup, so that the lookup sees a
+// set that is at least as fresh.
 func (v *Verifier) freshWithin(max time.Duration) bool {
 	if max == 0 {
 		return true

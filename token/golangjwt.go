@@ -11,13 +11,13 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// ParseWithClaims is Verify for programs that are written for
-// github.com/golang-jwt/jwt/v5: it takes the place of jwt.ParseWithClaims, fills
-// claims, which must be a pointer or a jwt.MapClaims, and calls its Validate if it
-// has one (jwt.ClaimsValidator). Everything that Verify refuses is refused; the
-// error matches the sentinel of this package and the nearest one of that. Claims
-// are decoded as encoding/json does, except that their names are case-sensitive unless the issuer
-// has LenientClaims. Safe for concurrent use.
+// ParseWithClaims replaces jwt.ParseWithClaims in programs written for github.com/golang-jwt/jwt/v5. It calls
+// Verify and decodes the token's claims into claims, which must be a pointer or a jwt.MapClaims. If claims
+// implements jwt.ClaimsValidator, it also calls Validate.
+//
+// An error from Verify matches both this package's sentinel and the closest golang-jwt sentinel. Claims are decoded
+// as by encoding/json, except that names are case-sensitive unless the issuer has LenientClaims. ParseWithClaims is
+// safe for concurrent use.
 func (v *Verifier) ParseWithClaims(raw string, claims jwt.Claims) (*jwt.Token, error) {
 	verified, err := v.Verify(raw)
 	if err != nil {

@@ -15,43 +15,44 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// What is done with tokens that are bound to a key of their holder, by the claim cnf (RFC 7800).
+// These are the values of TrustedIssuer.SenderConstrained. They select how to treat tokens that the cnf claim (RFC
+// 7800) binds to a key of their holder.
 const (
-	// BoundRefuse refuses them: whoever stole one could use it otherwise.
+	// BoundRefuse rejects bound tokens, because a stolen token would work if its binding were not checked.
 	BoundRefuse = "refuse"
 
-	// BoundCheck accepts them with what they are bound to: a DPoP proof (RFC 9449) or a
-	// client certificate (RFC 8705). See VerifyHeld.
+	// BoundCheck accepts a bound token together with a matching DPoP proof (RFC 9449) or client certificate (RFC
+	// 8705). See [Verifier.VerifyHeld].
 	BoundCheck = "check"
 
-	// BoundIgnore accepts them as if they were not bound: somebody else checks, or nobody.
+	// BoundIgnore accepts bound tokens without checking the binding. Use it if another component checks it.
 	BoundIgnore = "ignore"
 )
 
-// Holder is what a request shows of who sends it, beside the token. The zero value shows nothing.
+// Holder is the evidence, apart from the token, that a request gives of its sender. The zero value has none.
 type Holder struct {
-	// Scheme is that of the Authorization header: Bearer or DPoP, in any case, or "" where the
-	// token came by another way.
+	// Scheme is the scheme of the Authorization header: Bearer or DPoP, in any letter case. It is "" if the token
+	// came from elsewhere.
 	Scheme string
 
 	// Proofs are the values of the header DPoP.
 	Proofs []string
 
-	// Method and URL are those of the request as the client sent it: what a proof is for.
-	// Query and fragment of URL don't count. Without a scheme it stands for http and https.
+	// Method and URL describe the request as the client sent it, and must match the proof. The query and fragment
+	// of URL are ignored. A URL without a scheme matches both http and https.
 	Method string
 	URL    *url.URL
 
-	// Certificate is what the client has shown in its TLS handshake, in DER, or nil.
+	// Certificate is the client's TLS certificate in DER form, or nil.
 	Certificate []byte
 
-	// Elsewhere leaves the check to who asks, as introspection does: resource servers have
-	// the proof, and the node has not.
+	// Elsewhere skips the check of the binding because another party does it. In token introspection, for example,
+	// the resource server has the proof and the node does not.
 	Elsewhere bool
 }
 
-// HolderOf returns what r shows of who sends it. Behind a proxy that ends TLS or changes the
-// path, proofs are for another URL than r's, and the certificate is the proxy's.
+// HolderOf returns the Holder for r. Do not use it behind a proxy that terminates TLS or rewrites the path: r's URL
+// then differs from the one in the proof, and the certificate is the proxy's.
 func HolderOf(r *http.Request) Holder {
 	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	return Holder{
@@ -98,10 +99,10 @@ func readConfirmation(dec *jsontext.Decoder) (*confirmation, error) {
 // needsProof reports whether the token is bound to a key.
 func (c *confirmation) needsProof() bool { return c != nil && c.Key != "" }
 
-// NeedsProof reports whether the token is bound to a key that only a DPoP proof can show.
+// NeedsProof reports whether the token is bound to a key and so requires a DPoP proof.
 func (v *Verified) NeedsProof() bool { return v.confirmation.needsProof() }
 
-// BoundKey returns the thumbprint (RFC 7638) of that key, or "".
+// BoundKey returns the thumbprint (RFC 7638) of the key to which the token is bound, or "".
 func (v *Verified) BoundKey() string {
 	if v.confirmation == nil {
 		return ""
@@ -109,11 +110,12 @@ func (v *Verified) BoundKey() string {
 	return v.confirmation.Key
 }
 
-// VerifyHeld is VerifyFresh for a token that may be bound to a key of its holder, by the
-// settings of its issuer: TrustedIssuer.SenderConstrained. A DPoP proof counts once in the
-// whole cluster, which costs a write: two nodes accept it only while neither has heard of the
-// other's use. The error is ErrHolder where bindings aren't checked, and ErrProof where the
-// holder has not proven to be who the token was issued to.
+// VerifyHeld is like VerifyFresh, but also checks a token's binding to its holder, according to
+// TrustedIssuer.SenderConstrained. The error is ErrHolder if the token is bound and its issuer's bindings are not
+// checked, and ErrProof if h does not prove possession of the key.
+//
+// Each DPoP proof is valid once in the whole cluster, which costs one write. Two nodes can both accept a proof only
+// before either has learned of the other's use.
 func (v *Verifier) VerifyHeld(ctx context.Context, raw string, f Freshness, h Holder) (*Verified, error) {
 	return v.verifyHeld(ctx, raw, f, h, rules{})
 }

@@ -50,7 +50,7 @@ func (c *IssuerClock) recentOffset(now rescind.Millis) rescind.Millis {
 	return rescind.Millis(c.offset.Load())
 }
 
-// Ahead returns how far after now the tokens that the issuer has issued so far may be dated.
+// Ahead returns how far after now the issuer's existing tokens may be dated.
 func (c *IssuerClock) Ahead(now time.Time) time.Duration {
 	at := rescind.MillisOf(now)
 	return time.Duration(max(rescind.Millis(c.latest.Load())-at, c.recentOffset(at))) * time.Millisecond

@@ -109,9 +109,10 @@ func validateAlias(alias string, remoteKeys bool) error {
 	return nil
 }
 
-// Resolve returns r, a revocation that a person or an import has named, as it must be stored. It replaces an alias by
-// the name of its issuer. It takes r.ExpiresAt for the exp of a token, and adds the issuer's RefreshWindow. The
-// revocations that a Verified returns are resolved already. Resolve is safe for concurrent use.
+// Resolve converts a revocation that comes from a person or an import into the form in which it must be stored. It
+// replaces an issuer alias with the issuer's name. It treats r.ExpiresAt as a token's exp, and extends it by the
+// issuer's RefreshWindow. The revocations that a Verified returns are already resolved. Resolve is safe for
+// concurrent use.
 func (v *Verifier) Resolve(r rescind.Revocation) rescind.Revocation {
 	r, t := v.resolveAlias(r)
 	if t == nil || t.RefreshWindow == 0 || r.ExpiresAt.IsZero() {

@@ -9,18 +9,17 @@ import (
 	"rescind"
 )
 
-// IssuerStatus says what is known of an issuer that a Verifier trusts, for people who look
-// for what is wrong.
+// IssuerStatus holds diagnostic information about an issuer that a Verifier trusts.
 type IssuerStatus struct {
 	Issuer string
 
-	// AnyAudience: no audience is expected, so that tokens that were issued for any other
-	// service are accepted here. It is false where no access tokens are accepted.
+	// AnyAudience reports that no audience is configured, so tokens issued for any other service are accepted. It
+	// is false if EventsOnly is true.
 	AnyAudience bool
 
-	// Seen reports whether an access token of the issuer with a good signature has been
-	// seen by this Verifier, WithSession whether one of them named a session, and
-	// WithSubject a subject. A logout of what no token names ends nothing.
+	// Seen reports whether the Verifier has seen a validly signed access token from the issuer. WithSession and
+	// WithSubject report whether any such token had a session or a subject. Revoking by a claim that no token has
+	// revokes nothing.
 	Seen, WithSession, WithSubject bool
 
 	// Undated reports that the issuer's tokens have no time of issue, so that "log out everywhere" also refuses
@@ -31,7 +30,7 @@ type IssuerStatus struct {
 	// issued in the future. A logout may miss such tokens. It is "" if there was none.
 	Misdated string
 
-	// EventsOnly: no access tokens are accepted of it.
+	// EventsOnly reports that only security events are accepted from the issuer.
 	EventsOnly bool
 
 	// Ahead is how far in the future the issuer's existing tokens may be dated, judging by the tokens verified in
@@ -41,11 +40,11 @@ type IssuerStatus struct {
 	// IssuedAtPrecision is as configured.
 	IssuedAtPrecision time.Duration
 
-	// Keys says where its keys come from; its URL is "" if they are at hand.
+	// Keys describes the source of the issuer's keys. Keys.URL is "" if the keys are local.
 	Keys KeySource
 }
 
-// Issuers describes whom the Verifier trusts, by name. Safe for concurrent use.
+// Issuers returns the status of each trusted issuer, sorted by name. It is safe for concurrent use.
 func (v *Verifier) Issuers() []IssuerStatus {
 	var all []IssuerStatus
 	for _, t := range v.trust.Load().issuers {
@@ -55,7 +54,7 @@ func (v *Verifier) Issuers() []IssuerStatus {
 	return all
 }
 
-// Issuer describes one of them, or returns false. name may also equal one of its aliases.
+// Issuer returns the status of the trusted issuer with the given name or alias, or false if there is none.
 func (v *Verifier) Issuer(name string) (IssuerStatus, bool) {
 	t := v.trust.Load().names.exact[name]
 	if t == nil {
@@ -83,8 +82,8 @@ func (v *Verifier) statusOf(t *trusted) IssuerStatus {
 	return status
 }
 
-// ClaimedIssuer returns which of the trusted issuers raw says that it is of, or "". Nothing
-// proves that: it is for logs and counters about what was refused.
+// ClaimedIssuer returns the trusted issuer that raw's iss claim names, or "". It does not verify the token, so use
+// the result only in logs and metrics about rejected tokens.
 func (v *Verifier) ClaimedIssuer(raw string) string {
 	c, err := splitCompact(raw, v.config.MaxTokenBytes)
 	if err != nil {

@@ -11,26 +11,25 @@ import (
 // KeySource describes the keys of one issuer that come from a URL, for metrics.
 type KeySource struct {
 	Issuer string
-	URL    string // without what may be secret in it
+	URL    string // with any secrets redacted
 
-	// Keys is how many keys are at hand; 0: none have been had yet.
+	// Keys is the number of usable keys. It is 0 until the first successful fetch.
 	Keys int
 
-	// Age is how long ago the fetch of the last good set began, which a source
-	// that is down does not take away. It means nothing while Keys is 0.
+	// Age is the time since the last successful fetch began. The keys stay in use while the source is down. Age is
+	// meaningless while Keys is 0.
 	Age time.Duration
 
-	Failures uint64 // fetches that failed or brought no good set, in all
+	Failures uint64 // the total number of fetches that failed or returned an invalid set
 
-	// Skipped is how many keys the issuer publishes that can't be used: weak, malformed,
-	// or under the kid of another. Tokens that they signed are refused. Reason says what
-	// is wrong with the first of them.
+	// Skipped is the number of published keys that are unusable because they are weak or malformed, or have a
+	// duplicate kid. Tokens signed with them are rejected. Reason describes the problem with the first such key.
 	Skipped int
 	Reason  string
 }
 
-// KeySources describes where keys are fetched from, by issuer. Safe for
-// concurrent use.
+// KeySources describes each issuer whose keys are fetched from a URL, sorted by issuer. It is safe for concurrent
+// use.
 func (v *Verifier) KeySources() []KeySource {
 	var all []KeySource
 	for _, t := range v.trust.Load().issuers {

@@ -6,13 +6,13 @@ import (
 	"rescind"
 )
 
-// FollowingChecker is a LifetimeChecker that takes its lifetimes from another node, so that
-// they can change while it runs. *follower.Node is one. A Verifier follows these changes.
+// FollowingChecker is a LifetimeChecker that gets its lifetimes from another node, so they can change at run time.
+// *follower.Node implements it. A Verifier always uses the current values.
 type FollowingChecker interface {
 	LifetimeChecker
 
-	// ClusterLifetime returns how long the cluster keeps a revocation that names no expiry. It
-	// is at least MaxLifetime. It must not block.
+	// ClusterLifetime returns how long the cluster keeps a revocation that has no explicit expiry. It is at least
+	// MaxLifetime. It must not block.
 	ClusterLifetime() time.Duration
 }
 

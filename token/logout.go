@@ -31,10 +31,10 @@ func (v *Verifier) VerifyToEndSession(raw string) (*Verified, error) {
 	return verified, err
 }
 
-// VerifyToEndSubject is VerifyToEndSession for "log out everywhere". Revoke [Verified.Subject]
-// afterwards, as Complete returns it. VerifyToEndSubject refuses expired tokens, except within the issuer's
-// RefreshWindow. Where the logout is repeated, Subject keeps the first attempt's IssuedBefore, so that later logins
-// are not affected.
+// VerifyToEndSubject is like VerifyToEndSession, but for "log out everywhere". Afterwards, pass [Verified.Subject]
+// to [Verifier.Complete] and revoke the results. VerifyToEndSubject rejects expired tokens, except within the
+// issuer's RefreshWindow. If the logout is a retry, Subject keeps the first attempt's IssuedBefore, so that later
+// logins are not affected.
 func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 	verified, repeated, err := v.verifyToLogOut(raw, (*Verified).Subject)
 	switch {
@@ -106,12 +106,13 @@ type UnconfirmedError struct{ Revocation rescind.Revocation }
 
 func (*UnconfirmedError) Error() string { return "token refused by a revocation that is not confirmed" }
 
-// Unwrap returns an error that says nothing about the token, only about the node.
+// Unwrap returns an error that blames the node rather than the token.
 func (*UnconfirmedError) Unwrap() error { return problem.ErrNotConfirmed }
 
 // Revocation returns the revocation to make when a caller submits this token to be revoked. For a refresh token,
-// used or not, and for an expired access token, that is Session, because newer tokens may have replaced this one.
-// For other tokens it is This. ok is false if the token has expired and leaves nothing to end.
+// used or not, and for an expired access token, the result is [Verified.Session], because newer tokens may have
+// replaced this one. For other tokens it is [Verified.This]. ok is false if the token expired so long ago that
+// nothing is left to revoke.
 func (v *Verified) Revocation() (r rescind.Revocation, ok bool) {
 	r = v.This()
 	expired := !r.ExpiresAt.Add(-v.refreshableFor).After(v.at)
@@ -140,8 +141,8 @@ func (v *Verified) lastExpiry() time.Time {
 	return v.lifetimeFrom.Add(v.verifier.clusterLifetime()).Time()
 }
 
-// Complete returns r so that it ends all that it names, and what is to be revoked before it.
-// Safe for concurrent use.
+// Complete expands r into the revocations that together cover all tokens that r is meant to cover: a main
+// revocation, whole, and others that must be stored before it. It is safe for concurrent use.
 //
 // A revocation of a subject or an issuer that has no IssuedBefore gets one that covers every
 // token accepted here so far, also if the issuer's clock is ahead. If the issuer has AuthTime, as those of package

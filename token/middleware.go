@@ -9,89 +9,86 @@ import (
 	"time"
 )
 
-// Option changes what Middleware does.
+// Option configures [Middleware].
 type Option func(*middleware)
 
-// Realm names the protected area in challenges. The default is "rescind".
+// Realm sets the realm in WWW-Authenticate challenges. The default is "rescind".
 func Realm(realm string) Option {
 	realm = strings.Clone(realm)
 	return func(m *middleware) { m.realm = realm }
 }
 
-// AcceptStale lets tokens pass that no known revocation covers even where the
-// node's policy is to reject while it may be behind: for routes where being
-// available matters more. A token known to be revoked is refused all the same,
-// and so is everything until the node is ready.
+// AcceptStale accepts tokens that are not known to be revoked, even if the node is stale and its policy is to
+// reject them. Use it on routes where availability matters most. Revoked tokens are still rejected, and so are all
+// tokens until the node is ready.
 func AcceptStale() Option {
 	return func(m *middleware) { m.fresh.AcceptStale = true }
 }
 
-// MaxStaleness refuses tokens with ErrStale, a 503, where the node may be
-// further behind than max or can't tell, whatever the node's policy: for routes
-// where a missed logout costs most. A token known to be revoked is refused as
-// such. It is usually below 500 ms; a bound below that refuses nearly all. 0
-// means no bound.
+// MaxStaleness rejects tokens with ErrStale (503) if the node may lag by more than max or its lag is unknown,
+// regardless of the node's policy. Use it on routes where a missed logout is most costly. A revoked token still
+// fails with ErrRevoked. A healthy node's staleness is usually below 500 ms, so a lower limit rejects many
+// requests. 0 means no limit.
 func MaxStaleness(max time.Duration) Option {
 	return func(m *middleware) { m.fresh.MaxStaleness = max }
 }
 
-// ErrorHandler answers requests that are refused, instead of WriteError.
+// ErrorHandler sets the function that responds to rejected requests. The default calls [WriteError].
 func ErrorHandler(h func(http.ResponseWriter, *http.Request, error)) Option {
 	return func(m *middleware) { m.onError = h }
 }
 
-// TokenFrom says where tokens may be, in the order in which they are looked for.
-// The default is [Bearer] alone. For other schemes of the Authorization header, see [FromAuthorization].
+// TokenFrom sets where to look for the token. The extractors are tried in order. The default is [Bearer] alone. For
+// other schemes of the Authorization header, see [FromAuthorization].
 func TokenFrom(extractors ...Extractor) Option {
 	return func(m *middleware) { m.extract = firstOf(extractors) }
 }
 
-// Optional lets requests without a token pass; FromContext then reports false. A request with a
-// token is judged like any other, so a client whose session has ended learns of that.
-// What is required of tokens, such as by RequireScope, does not keep out who shows none: the
-// handler must ask FromContext.
+// Optional lets requests without a token through, and [FromContext] then returns false. A request that has a token
+// is verified as usual, so a client learns that its session has ended. Options such as RequireScope do not block
+// requests without a token, so the handler must check FromContext.
 func Optional() Option {
 	return func(m *middleware) { m.optional = true }
 }
 
-// Require refuses tokens that do not meet q. The options below each ask for one part of it.
+// Require rejects tokens that do not meet q. [RequireIssuer], [RequireAudience], [RequireScope] and [RequireClaim]
+// are shorthands for it.
 func Require(q Requirement) Option {
 	q = q.And(Requirement{}) // a copy
 	return func(m *middleware) { m.require = m.require.And(q) }
 }
 
-// RequireIssuer refuses tokens of any other issuer, with ErrIssuer, a 403: for
-// routes of a service that trusts several.
+// RequireIssuer rejects tokens from any other issuer with ErrIssuer (403). Use it if the service trusts several
+// issuers.
 func RequireIssuer(issuer string) Option {
 	return Require(Requirement{Issuer: []string{issuer}})
 }
 
-// RequireAudience refuses tokens whose aud lacks one of these, with ErrAudience,
-// a 401.
+// RequireAudience rejects a token with ErrAudience (401) unless its aud contains all of the given audiences.
 func RequireAudience(audience ...string) Option {
 	return Require(Requirement{Audience: audience})
 }
 
-// RequireScope refuses tokens that lack one of these scopes, with ErrScope, a
-// 403.
+// RequireScope rejects a token with ErrScope (403) unless it has all of the given scopes.
 func RequireScope(scope ...string) Option {
 	return Require(Requirement{Scope: scope})
 }
 
-// RequireClaim refuses tokens whose claim at path is not value, or does not hold it,
-// with ErrRequiredClaim, a 403; see ClaimValue.
+// RequireClaim rejects a token with ErrRequiredClaim (403) unless the claim at path equals value or is a list that
+// contains value. See [ClaimValue].
 func RequireClaim(path, value string) Option {
 	return Require(Requirement{Claim: []ClaimValue{{strings.Clone(path), strings.Clone(value)}}})
 }
 
-// Public names paths that need no token, exactly as in "/healthz". It is DangerouslySkip for them.
+// Public lets requests for the given paths, such as "/healthz", through without a token. A path must match exactly.
+// Such requests are treated as described at [DangerouslySkip].
 func Public(paths ...string) Option {
 	paths = owned(paths)
 	return DangerouslySkip(func(r *http.Request) bool { return slices.Contains(paths, r.URL.EscapedPath()) })
 }
 
-// DangerouslySkip lets the requests that open reports pass without a token. Such
-// a request has no token in its context, also where it sent one.
+// DangerouslySkip lets a request through without any check if open returns true for it. The request's context has
+// no token, even if the request carried one.
 func DangerouslySkip(open func(*http.Request) bool) Option {
 	return func(m *middleware) { m.open = append(m.open, open) }
 }
@@ -105,16 +102,18 @@ type middleware struct {
 	rules    rules
 	optional bool
 	open     []func(*http.Request) bool
-	watcher  Watcher // nil: a request outlives its token
+	watcher  Watcher // nil unless EndWithToken is set
 	onError  func(http.ResponseWriter, *http.Request, error)
 }
 
-// Middleware lets a request through to the handler only with a token
-// that v accepts, which the handler finds with FromContext. Other requests get
-// the answer of WriteError: 401 without a good token, 403 without a required
-// scope, 503 while this node can't know. A request may ask for more than the route does with VersionHeader and
-// MaxStalenessHeader, and is then held up for as long as the Checker's WaitFor
-// does. It panics if v is nil, so that the mistake shows at the start and not at the first request.
+// Middleware passes a request to the handler only if it has a token that v accepts. The handler gets the token from
+// [FromContext]. Other requests are answered by [WriteError]: 401 if the token is missing or invalid, 403 if it
+// lacks a required scope, and 503 while this node cannot decide.
+//
+// A request can ask for a fresher check with [VersionHeader] and [MaxStalenessHeader]. A version delays the request
+// for as long as the Checker's WaitFor blocks.
+//
+// Middleware panics if v is nil, so that the mistake shows at startup rather than at the first request.
 func Middleware(v *Verifier, opts ...Option) func(http.Handler) http.Handler {
 	if v == nil {
 		panic("token: Middleware needs a Verifier, and got nil")
@@ -152,7 +151,7 @@ func (m *middleware) serve(w http.ResponseWriter, r *http.Request, next http.Han
 	next.ServeHTTP(w, r.WithContext(NewContext(r.Context(), verified)))
 }
 
-// admit judges the token of r and what the route requires of it.
+// admit verifies the token of r and checks the route's requirements.
 func (m *middleware) admit(r *http.Request) (*Verified, error) {
 	raw, err := m.extract(r)
 	if m.optional && errors.Is(err, ErrNoToken) {
@@ -169,37 +168,33 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 	return verified, m.require.Check(verified)
 }
 
-// Bearer returns the token of the Authorization header (RFC 6750 section 2.1), also where its
-// scheme is DPoP (RFC 9449 section 7.1).
-// The error is ErrNoToken if there is none or it is of another scheme, and
-// ErrRequest if there are several: servers disagree on which one counts. Tokens
-// in the query or the body are not looked at.
+// Bearer returns the token in the Authorization header, whose scheme must be Bearer (RFC 6750 section 2.1) or DPoP
+// (RFC 9449 section 7.1). It returns ErrNoToken if the header is missing or has another scheme. It returns
+// ErrRequest if there are several headers, because servers disagree on which one to use. It ignores tokens in the
+// query and the body.
 func Bearer(r *http.Request) (string, error) {
 	return BearerOf(r.Header.Values("Authorization"))
 }
 
-// BearerOf is Bearer for the values of an Authorization header that came by
-// another way, such as the metadata of gRPC.
+// BearerOf is like Bearer, but takes the values of the Authorization header, for example from gRPC metadata.
 func BearerOf(values []string) (string, error) { return Schemes(nil).TokenOf(values) }
 
 type contextKey struct{}
 
-// NewContext returns a context in which FromContext and ClaimsFrom find v. It is
-// for adapters that do what Middleware does for other protocols; v must come
-// from Verify, VerifyFresh or VerifyHeld.
+// NewContext returns a context from which FromContext and ClaimsFrom retrieve v. Use it to write middleware for
+// other protocols. v must come from Verify, VerifyFresh or VerifyHeld.
 func NewContext(ctx context.Context, v *Verified) context.Context {
 	return context.WithValue(ctx, contextKey{}, v)
 }
 
-// FromContext returns the token with which Middleware let a request through.
+// FromContext returns the verified token that Middleware stored in a request's context, if there is one.
 func FromContext(ctx context.Context) (*Verified, bool) {
 	v, ok := ctx.Value(contextKey{}).(*Verified)
 	return v, ok
 }
 
-// ClaimsFrom decodes the claims of the token with which Middleware let a
-// request through. The error is ErrNoToken if ctx does not come from there, and
-// else that of Verified.Decode.
+// ClaimsFrom decodes the claims of the token that Middleware stored in ctx. It returns ErrNoToken if ctx has no
+// token, and otherwise any error from [Verified.Decode].
 func ClaimsFrom[T any](ctx context.Context) (claims T, err error) {
 	v, ok := FromContext(ctx)
 	if !ok {

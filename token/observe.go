@@ -10,22 +10,22 @@ import (
 	"rescind"
 )
 
-// Result is the outcome of one check as it is counted.
+// Result classifies the outcome of a check for metrics and traces.
 type Result uint8
 
-// What can become of a check, and how it is answered.
+// These are the possible results, with their HTTP status codes.
 const (
 	ResultValid     Result = iota
 	ResultRevoked          // 401
 	ResultExpired          // 401
-	ResultInvalid          // 401: forged, malformed, of another issuer or audience
-	ResultScope            // 403: it lacks a scope or claim, or is not of the issuer, that the route requires
+	ResultInvalid          // 401: forged, malformed, or for another issuer or audience
+	ResultScope            // 403: lacks the scope, claim or issuer that the route requires
 	ResultMissing          // 401: no bearer token, or more than one
-	ResultStale            // 503 by the operator's policy, or the request's own bound
-	ResultBehind           // 503: the version that the request presents is not here
-	ResultMalformed        // 400: a Rescind header or a parameter of the request can't be read
-	ResultUnknown          // 503: the node or its keys are not there yet
-	ResultAnonymous        // 200 without a token, where the route does without
+	ResultStale            // 503: too stale for the node's policy or the request's limit
+	ResultBehind           // 503: the requested version has not arrived
+	ResultMalformed        // 400: a Rescind header or a request parameter is malformed
+	ResultUnknown          // 503: the node is not ready, or the keys are not loaded
+	ResultAnonymous        // 200: no token, on a route where it is optional
 	numResults
 )
 
@@ -36,7 +36,7 @@ var resultNames = [numResults]string{
 // String returns the label of the result in metrics.
 func (r Result) String() string { return resultNames[r] }
 
-// ResultOf says as what an error of a check counts, or nil.
+// ResultOf classifies the error of a check. A nil error is ResultValid.
 func ResultOf(err error) Result {
 	_, malformed := errors.AsType[*rescind.InvalidError](err)
 	switch {
@@ -63,23 +63,23 @@ func ResultOf(err error) Result {
 	}
 }
 
-// Trace is told when the check of a request begins, and returns what is called at its end: the
-// place to start and end a span. Both run on the request's goroutine, and must be quick.
+// Trace is called when the check of a request begins, and returns a function that is called when the check ends.
+// Use it to start and end a span. Both functions run on the request's goroutine and must return quickly.
 type Trace func(context.Context) (end func(Result))
 
 // checkBounds are the buckets of the time of a check: from a token that comes again to one that
 // waits for a version.
 var checkBounds = []time.Duration{1e3, 2.5e3, 5e3, 1e4, 2.5e4, 5e4, 1e5, 2.5e5, 5e5, 1e6, 2.5e6, 1e7, 1e8, time.Second}
 
-// Observe runs check, which judges one request, counts its result for CheckStats and tells
-// VerifierConfig.Trace. A nil token without an error is ResultAnonymous. Middleware, the gRPC
-// interceptors and /v1/check do that. A middleware of your own wraps its call of Verify in it.
+// Observe runs check, which verifies one request. It counts the result in CheckStats and reports it to
+// VerifierConfig.Trace. A nil token with a nil error counts as ResultAnonymous. Middleware, the gRPC interceptors
+// and /v1/check call Observe. If you write your own middleware, wrap its call of Verify in Observe.
 func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error)) (*Verified, error) {
 	var end func(Result)
 	if v.config.Trace != nil {
 		end = v.config.Trace(ctx)
 	}
-	if rand.Uint32()%1024 == 0 { // the others pay for neither clock nor histogram
+	if rand.Uint32()%1024 == 0 { // sampling spares most checks the cost of timing
 		defer func(start time.Time) { v.times.Observe(time.Since(start)) }(time.Now())
 	}
 	verified, err := check()
@@ -94,10 +94,10 @@ func (v *Verifier) Observe(ctx context.Context, check func() (*Verified, error))
 	return verified, err
 }
 
-// CheckStats is what Observe has counted.
+// CheckStats holds the statistics that [Verifier.Observe] collects.
 type CheckStats struct {
-	Results map[Result]uint64 // every Result is there
-	Times   rescind.Histogram // of one check in 1,024
+	Results map[Result]uint64 // has an entry for every Result
+	Times   rescind.Histogram // durations, sampled from one check in 1,024
 }
 
 // CheckStats returns the counts so far. Safe for concurrent use.

@@ -7,25 +7,28 @@ import (
 	"rescind/internal/problem"
 )
 
-// Status returns the HTTP status for an error of this package, or of a node: 401
-// for a token that may not be used, 403 for one that is not enough for the route,
-// 409 for a one-time token that was used before, 503 where this node can't know or
-// can't promise, 400 for a malformed request, 500 for what is not one of these. It is
-// 202 for rescind.ErrUnconfirmed, because the revocation stands, and 200 for nil.
+// Status returns the HTTP status code for an error from this package or from a node:
+//   - 200 for nil;
+//   - 202 for rescind.ErrUnconfirmed, because the revocation is in effect;
+//   - 400 for a malformed request;
+//   - 401 for an invalid or revoked token;
+//   - 403 for a valid token that does not meet the route's requirements;
+//   - 409 for a one-time token that was already used;
+//   - 503 if this node cannot decide, or cannot store a revocation;
+//   - 500 for an unrecognised error.
 func Status(err error) int { return problem.Of(err).Status }
 
-// Challenge returns the WWW-Authenticate header for err (RFC 6750 section 3),
-// or "" if its Status calls for none. An empty realm is left out; quotes,
-// backslashes and what is not printable ASCII are dropped from it.
+// Challenge returns the value of the WWW-Authenticate header for err (RFC 6750 section 3), or "" if the status
+// needs none. It omits an empty realm, and strips quotes, backslashes and anything but printable ASCII from the
+// realm.
 func Challenge(err error, realm string) string { return problem.Challenge(err, realm) }
 
-// WriteError answers a request with err: its Status, its Challenge and a
-// problem+json body, and Retry-After where trying again may help. err must not
-// be nil. Only an *Error or a *rescind.InvalidError is described to the client by
-// its own words.
+// WriteError writes the response for err, which must not be nil: its [Status], its [Challenge], a problem+json
+// body, and Retry-After if a retry may succeed. The body includes the error's own description only for an [*Error]
+// or a *rescind.InvalidError.
 func WriteError(w http.ResponseWriter, err error, realm string) { problem.Write(w, err, realm) }
 
-// Reason says why a token was refused, without any part of it.
+// Reason returns a short explanation of why a token was rejected. The text contains no part of the token.
 func Reason(err error) string {
 	if e, ok := errors.AsType[*Error](err); ok {
 		return e.Reason

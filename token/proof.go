@@ -33,16 +33,16 @@ const (
 	maxProofBytes = 4 << 10
 )
 
-// TokenRequest is what a request to a token endpoint shows of the client's key (RFC 9449
-// section 5). The zero value shows nothing.
+// TokenRequest holds the DPoP evidence from a request to a token endpoint (RFC 9449 section 5). The zero value has
+// none.
 type TokenRequest struct {
 	Proofs []string // the values of the header DPoP
-	URLs   []string // under which clients know the endpoint; the proof must be for a POST to one
+	URLs   []string // the endpoint's public URLs; the proof must be for a POST to one of them
 }
 
-// VerifyProof checks the DPoP proof of a request for tokens of issuer, lets it count once in the
-// cluster, and returns the thumbprint of its key. That must be key, unless key is "". The error
-// is ErrProof, or why the node can't record the use. Safe for concurrent use.
+// VerifyProof verifies the DPoP proof of a request for tokens from issuer, marks the proof as used in the cluster,
+// and returns the thumbprint of its key. If key is not empty, the thumbprint must equal it. The error is ErrProof,
+// or the reason why the node could not record the use. VerifyProof is safe for concurrent use.
 func (v *Verifier) VerifyProof(ctx context.Context, issuer, key string, r TokenRequest) (string, error) {
 	want := expectedProof{issuer: issuer, key: key, method: http.MethodPost}
 	if t := v.trust.Load().issuers[issuer]; t != nil {
@@ -184,8 +184,8 @@ func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
 	return err
 }
 
-// Digester is a Checker that tells the keyed digest of a name, which every node of a cluster
-// computes alike and nobody else can; *cluster.Node is one.
+// Digester is a Checker that computes the keyed digest of a Key. All nodes of a cluster compute the same digest,
+// and outsiders cannot compute it. *cluster.Node implements it.
 type Digester interface {
 	Digest(rescind.Key) rescind.Digest
 }

@@ -10,7 +10,7 @@ import (
 // after their exp. All other checks are those of the Verifier. It is safe for concurrent use.
 type RefreshVerifier struct{ verifier *Verifier }
 
-// ForRefresh returns the verifier for a refresh route. It is the twin of require_type=refresh at /v1/check.
+// ForRefresh returns the verifier for a refresh route. It is the equivalent of require_type=refresh at /v1/check.
 func (v *Verifier) ForRefresh() RefreshVerifier { return RefreshVerifier{v} }
 
 var refreshRules = rules{refresh: true, inWindow: true}

@@ -8,25 +8,23 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Requirement is what a route asks of a token that is acceptable otherwise.
-// The zero value asks for nothing.
+// Requirement lists what a route requires of an otherwise valid token. The zero value requires nothing.
 type Requirement struct {
-	// Issuer must each be the token's iss. Where several issuers are trusted, the
-	// same sub is another person at each, and any of them may grant any audience
-	// and scope: a route that belongs to one of them says so.
+	// Issuer restricts the route to one issuer: every entry must equal the token's issuer. Set it if several
+	// issuers are trusted, because the same sub means a different person at each, and any of them can grant any
+	// audience and scope.
 	Issuer   []string
-	Audience []string // aud must hold every one
-	Scope    []string // the scopes granted must hold every one
+	Audience []string // aud must contain all of these
+	Scope    []string // the token must grant all of these scopes
 	Claim    []ClaimValue
 }
 
-// ClaimValue is a claim that a token must have: the text, number or truth value at
-// Path, as Verified.Claim finds it, or one element of the list there. Numbers are
-// compared as they are written.
+// ClaimValue is a claim that a token must have. The string, number or boolean at Path (see [Verified.Claim]) must
+// equal Value. If the claim is a list, one element must equal Value. Numbers are compared as text.
 type ClaimValue struct{ Path, Value string }
 
-// And returns what both ask for. So whoever adds a requirement only tightens. It
-// shares no memory with either.
+// And returns a Requirement that combines q and other, and so is at least as strict as each. It shares no memory
+// with either.
 func (q Requirement) And(other Requirement) Requirement {
 	return Requirement{
 		Issuer:   owned(slices.Concat(q.Issuer, other.Issuer)),
@@ -36,10 +34,9 @@ func (q Requirement) And(other Requirement) Requirement {
 	}
 }
 
-// Check returns nil if v meets q, and else an *Error: ErrIssuer, a 403, since no
-// other token of that issuer would do; ErrAudience, a 401, since the token is meant
-// for somebody else; ErrRequiredClaim and ErrScope, a 403, since another log-in would
-// not help.
+// Check returns nil if v meets q, and otherwise an [*Error]. ErrAudience maps to 401, because the token is meant
+// for another service. ErrIssuer, ErrRequiredClaim and ErrScope map to 403, because logging in again would not
+// help.
 func (q Requirement) Check(v *Verified) error {
 	for _, iss := range q.Issuer {
 		if v.Token.Issuer != iss {
@@ -67,9 +64,8 @@ func (q Requirement) Check(v *Verified) error {
 	return nil
 }
 
-// Scopes returns what the token grants: scope, words parted by blanks (RFC 9068
-// section 2.2.3), or else scp, a list or such words, as some issuers call it. It must
-// not be changed.
+// Scopes returns the scopes that the token grants. They come from the scope claim (RFC 9068 section 2.2.3), or else
+// from scp. Either claim may be a space-separated string or a list. The caller must not modify the result.
 func (v *Verified) Scopes() []string { return v.scopes }
 
 // meets reports whether a claim is the value, or a list that holds it.

@@ -16,9 +16,8 @@ type StatusReference struct {
 	Index uint64 // in the list
 }
 
-// Key returns the name under which the entry is revoked at a node that publishes
-// the list: in scope jti, with the list as the issuer and the index as the ID.
-// No token of that issuer exists, so the name is not a token's.
+// Key returns the key that revokes this entry at a node that publishes the list. It has scope jti, the list's URI
+// as its issuer, and the index as its ID. No token has that issuer, so the key cannot collide with a token's key.
 func (r StatusReference) Key() rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: r.URI, ID: strconv.FormatUint(r.Index, 10)}
 }

@@ -12,19 +12,18 @@ import (
 type StatusSource struct {
 	Issuer string
 
-	Lists   int // that tokens have referred to of late, or that are configured
-	Missing int // of these have not been fetched yet, or are no longer relied upon
-	Bytes   int // that the others occupy
+	Lists   int // the number of lists that are configured or that recent tokens referred to
+	Missing int // how many of the lists have not been fetched yet, or have expired
+	Bytes   int // the memory that the other lists use
 
-	// Age is how long ago the fetch of the oldest list at hand began; 0: there
-	// is none.
+	// Age is the time since the fetch of the oldest usable list began, or 0 if there is none.
 	Age time.Duration
 
-	Failures uint64 // fetches that failed or brought no good list, in all
+	Failures uint64 // the total number of fetches that failed or returned an invalid list
 }
 
-// StatusSources describes the lists of the issuers that have StatusLists, by
-// issuer. Safe for concurrent use.
+// StatusSources describes the status lists of each issuer that has StatusLists, sorted by issuer. It is safe for
+// concurrent use.
 func (v *Verifier) StatusSources() []StatusSource {
 	var all []StatusSource
 	for name, t := range v.trust.Load().issuers {

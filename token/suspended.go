@@ -8,9 +8,9 @@ import (
 	"rescind/token/internal/names"
 )
 
-// SuspensionChecker is a Checker that can distinguish a suspension from a revocation; *cluster.Node and
-// *follower.Node are. With such a Checker, the error for a token of a suspended subject matches ErrSuspended and
-// rescind.ErrSuspended as well as ErrRevoked.
+// SuspensionChecker is a Checker that can distinguish a suspension from a revocation. *cluster.Node and
+// *follower.Node implement it. With such a Checker, the error for a token of a suspended subject matches
+// ErrSuspended and rescind.ErrSuspended as well as ErrRevoked.
 type SuspensionChecker interface {
 	// SuspendedUntil returns when the suspension of a subject ends. ok is false if the subject is not suspended.
 	SuspendedUntil(issuer, subject string) (until time.Time, ok bool)

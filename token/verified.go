@@ -12,18 +12,18 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Verified is what a verified token says.
+// Verified holds the claims of a token that has passed verification.
 type Verified struct {
-	// Token is what revocations match. IssuedAt is auth_time where that is
-	// earlier and the issuer's AuthTime is set, or for a session that
-	// Issuer.LogoutOthers kept the time of that. KeyID is the kid of the key
-	// that verified the signature, or the header's where that key has none. A one-time
-	// token that has survived a login under issuer.OnePerSubject counts as issued after it.
+	// Token holds the values that revocations are matched against. KeyID is the kid of the key that verified the
+	// signature, or the header's kid if that key has none.
+	//
+	// IssuedAt is normally iat. If the issuer has AuthTime, it is auth_time when that is earlier, or the time of
+	// Issuer.LogoutOthers for the session that the call kept. A one-time token that has survived a login under
+	// issuer.OnePerSubject counts as issued after that login.
 	Token rescind.Token
 
-	// Type is the header's typ in lower case and without "application/", ""
-	// if it has none. Where typ is absent or JWT but the claims betray a logout
-	// token or a refresh token, it is TypeLogout or TypeRefresh.
+	// Type is the header's typ in lower case and without "application/", or "" if there is none. If typ is absent
+	// or JWT but the claims identify a logout token or a refresh token, Type is TypeLogout or TypeRefresh.
 	Type string
 
 	Algorithm string   // alg
@@ -69,14 +69,14 @@ type Verified struct {
 	published rescind.Key     // the zero Key, or another name: its entry in a list that we publish
 }
 
-// StatusReference returns the entry of a status list that the token refers to.
+// StatusReference returns the status list entry that the token refers to. ok is false if there is none.
 func (v *Verified) StatusReference() (r StatusReference, ok bool) {
 	return v.status, v.status.URI != ""
 }
 
-// Published returns r for the token's entry in a list of the issuer's
-// PublishedLists, so that the list tells of r as well, or false where the token
-// has none. Revoke it before r: whoever knows r then knows both.
+// Published returns the revocation that marks the token as revoked in one of the issuer's PublishedLists, with the
+// same expiry as r. It returns false if the token refers to no such list. Revoke the result before r, so that any
+// node that has r has both.
 func (v *Verified) Published(r rescind.Revocation) (rescind.Revocation, bool) {
 	return rescind.Revocation{Key: v.published, ExpiresAt: r.ExpiresAt}, v.published.ID != ""
 }
@@ -100,8 +100,8 @@ func (v *Verified) aliases(yield func(rescind.Token) bool) {
 	}
 }
 
-// Claim returns the claim of that name as JSON, or nil. Where there is none, dots in path lead
-// into nested objects: realm_access.roles. It must not be changed.
+// Claim returns the JSON value of the claim named path, or nil. If no claim has exactly that name, dots in path
+// select members of nested objects, as in realm_access.roles. The caller must not modify the result.
 func (v *Verified) Claim(path string) []byte { return strict.FindClaim(v.claims, path) }
 
 // Claims returns the claims as JSON, which must not be changed.
@@ -126,7 +126,7 @@ func (v *Verified) decode(dst any, options ...json.Options) error {
 }
 
 // This returns the revocation of this one token. It lasts until the token expires, plus the issuer's RefreshWindow.
-// Revoke refuses it as invalid once that time is more than rescind.MaxLeeway ago.
+// Revoke rejects it as invalid once that time is more than rescind.MaxLeeway in the past.
 func (v *Verified) This() rescind.Revocation {
 	return rescind.Revocation{
 		Key:       rescind.Key{Scope: rescind.ScopeJTI, Issuer: v.Token.Issuer, ID: v.Token.ID},
@@ -134,9 +134,9 @@ func (v *Verified) This() rescind.Revocation {
 	}
 }
 
-// Session returns the revocation of the token's session, "log out this device",
-// or of this token alone if it has no sid. A session's lives for the node's
-// maximum lifetime, since its tokens expire at different times.
+// Session returns the revocation of the token's session ("log out this device"), or of this token alone if it has
+// no sid. A session revocation lasts for the node's maximum token lifetime, because the session's tokens expire at
+// different times.
 func (v *Verified) Session() rescind.Revocation {
 	if v.Token.Session == "" {
 		return v.This()
@@ -144,10 +144,9 @@ func (v *Verified) Session() rescind.Revocation {
 	return rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSID, Issuer: v.Token.Issuer, ID: v.Token.Session}}
 }
 
-// Subject returns the revocation of everything that the token's subject has
-// been issued by now, "log out everywhere". It covers this token and all others that the
-// verifier has accepted, even if the issuer's clock is ahead. A token without sub gives a revocation that Revoke
-// refuses as invalid.
+// Subject returns the revocation of all tokens issued to the token's subject so far ("log out everywhere"). It
+// covers this token and all others that the verifier has accepted, even if the issuer's clock is ahead. If the
+// token has no sub, Revoke rejects the result as invalid.
 func (v *Verified) Subject() rescind.Revocation {
 	r := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeSub, Issuer: v.Token.Issuer, ID: v.Token.Subject}}
 	if v.firstCutoff != 0 {

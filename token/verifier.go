@@ -13,7 +13,7 @@ import (
 	"rescind/token/jwe"
 )
 
-// Verifier judges tokens. It is safe for concurrent use.
+// Verifier checks the signature, claims and revocation status of tokens. It is safe for concurrent use.
 type Verifier struct {
 	config    VerifierConfig
 	following FollowingChecker // config.Checker if it is one, or nil
@@ -29,17 +29,18 @@ type Verifier struct {
 	results [numResults]atomic.Uint64
 }
 
-// trust is whom a Verifier trusts; it is replaced as a whole.
+// trust is the set of issuers that a Verifier trusts. It is immutable and replaced atomically.
 type trust struct {
 	issuers    map[string]*trusted
 	names      issuerNames // of the same issuers, with their aliases
 	decryption jwe.Keys    // of all issuers; usually none
 }
 
-// NewVerifier returns a Verifier, or says what is wrong with c: every key that
-// is at hand is loaded and checked. Keys at a URL are fetched in the background,
-// and until they arrive tokens are refused with ErrNotReady; so an issuer that
-// is down does not keep a service from starting. ctx governs construction only.
+// NewVerifier returns a Verifier, or an error if c is invalid. It loads and validates all local keys. Remote keys
+// are fetched in the background, so an issuer that is down does not prevent a service from starting. Until its keys
+// arrive, that issuer's tokens are rejected with ErrNotReady.
+//
+// ctx governs construction only. Call [Verifier.Close] to stop the background work.
 func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("token: making a verifier: %w", err)
@@ -59,10 +60,9 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	return v, nil
 }
 
-// SetIssuers replaces the issuers, and reads their files again, without a
-// restart: tokens are judged by the old ones until the new ones are all good. On
-// an error the old ones stay. Keys that come from the same URL as before are
-// kept; those of a new one are being fetched when it returns.
+// SetIssuers atomically replaces the trusted issuers, and reads their key files again. If it returns an error, the
+// previous issuers stay in effect. Keys already fetched from an unchanged URL are kept. Keys from a new URL are
+// fetched in the background, and may not have arrived when SetIssuers returns.
 func (v *Verifier) SetIssuers(issuers []TrustedIssuer) error {
 	commit, err := v.PrepareIssuers(issuers)
 	if err == nil {
@@ -71,9 +71,9 @@ func (v *Verifier) SetIssuers(issuers []TrustedIssuer) error {
 	return err
 }
 
-// PrepareIssuers is the part of SetIssuers that can fail. What it returns does the
-// rest, for who changes other things with the issuers or none. Only the latest
-// one that was prepared may be called.
+// PrepareIssuers does the part of SetIssuers that can fail, and returns a function that applies the change. Use it
+// to change the issuers together with other settings, all or nothing. Only the most recently returned commit may be
+// called.
 func (v *Verifier) PrepareIssuers(issuers []TrustedIssuer) (commit func(), err error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -126,7 +126,7 @@ func newTrust(issuers []TrustedIssuer, c *VerifierConfig, old *trust) (*trust, e
 	return next, nil
 }
 
-// follow starts the loops that are new and stops those of what is gone.
+// follow starts the background loops that are new in next, and stops those that only old uses.
 func (v *Verifier) follow(old, next *trust) {
 	kept := make(map[loop]bool)
 	for _, t := range next.issuers {
@@ -148,8 +148,8 @@ func (v *Verifier) follow(old, next *trust) {
 	}
 }
 
-// Close stops the background loops and waits for them. It may be called more
-// than once. Verifying goes on working with the keys at hand.
+// Close stops the background loops and waits for them to end. It may be called more than once. The Verifier
+// continues to work afterwards, with the keys that it already has.
 func (v *Verifier) Close() {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -162,38 +162,36 @@ func (v *Verifier) Close() {
 	v.running.Wait()
 }
 
-// Verify returns what raw, an access token, says if it may be used right now:
-// form, signature, issuer, type, audience, times and revocation are in order.
-// Otherwise the error is an *Error and matches one of the sentinels. It does no
-// I/O, and does not keep raw, which may lie in a buffer that is used again. For a token that it
-// has seen before it allocates only the result, and nothing if the caller does not keep that.
+// Verify returns the claims of the access token raw if the token is currently valid. It checks the format,
+// signature, issuer, type, audience, times and revocation status. If a check fails, the error is an [*Error] that
+// matches one of this package's sentinel errors.
+//
+// Verify does no I/O and does not retain raw, so raw may point into a reused buffer. For a cached token it
+// allocates only the result, and nothing if the result does not escape.
 func (v *Verifier) Verify(raw string) (*Verified, error) {
 	return v.verifyInto(new(Verified), raw, rules{}) // inlined, so that it can be on the caller's stack
 }
 
-// Inspection says what VerifyIgnoringRevocation lets pass.
+// Inspection lists the checks that VerifyIgnoringRevocation and VerifyToRevoke relax.
 type Inspection struct {
 	// AllowExpired accepts a token after its exp.
 	AllowExpired bool
 
-	// WithoutExp accepts a token without exp until this long after its iat, whatever its
-	// issuer's settings, and at most for MaxLifetime. 0 leaves that to the settings.
+	// WithoutExp accepts a token without exp until this long after its iat, but for no longer than MaxLifetime,
+	// regardless of the issuer's settings. 0 means that the issuer's settings apply.
 	WithoutExp time.Duration
 
-	// Early accepts a token whose iat or nbf is as much further ahead than the
-	// verifier's leeway.
+	// Early is how far iat and nbf may be in the future, in addition to the verifier's leeway.
 	Early time.Duration
 
-	// Types are accepted besides the access tokens', e.g. TypeRefresh; see
-	// Verified.Type.
+	// Types lists the token types to accept in addition to access tokens, such as TypeRefresh. See Verified.Type.
 	Types []string
 
-	// Audience is expected instead of the issuer's: aud must contain one of
-	// these. Empty means the issuer's.
+	// Audience, if not empty, replaces the issuer's Audience: aud must contain one of these values.
 	Audience []string
 
-	// AnyAudience accepts tokens that are meant for others, whatever Audience
-	// says: to revoke one, it need not be meant for this verifier.
+	// AnyAudience skips the audience check and overrides Audience. Use it to revoke a token that is meant for
+	// another service.
 	AnyAudience bool
 
 	// AllowNoExp accepts a token without exp for MaxLifetime after its iat.
@@ -202,13 +200,13 @@ type Inspection struct {
 	AllowNoExp bool
 }
 
-// Inspected is what a token says that may have been revoked long ago. It is a type of its
-// own so that nothing which admits a *Verified takes it.
+// Inspected holds the claims of a token that may be revoked. It is a distinct type so that it cannot be passed by
+// mistake to code that grants access to a *Verified.
 type Inspected Verified
 
-// VerifyIgnoringRevocation is Verify without the question whether the token is
-// revoked, and with the exceptions of i. It serves end points that describe a
-// token. To revoke by one, see VerifyToRevoke.
+// VerifyIgnoringRevocation is like Verify, but skips the revocation check and relaxes the checks that i lists. It
+// is for endpoints that describe a token. To verify a token that authorises a revocation, use
+// [Verifier.VerifyToRevoke].
 func (v *Verifier) VerifyIgnoringRevocation(raw string, i Inspection) (*Inspected, error) {
 	verified, err := v.verify(raw, i.rules())
 	return (*Inspected)(verified), err
@@ -221,12 +219,10 @@ func (i Inspection) rules() rules {
 	}
 }
 
-// VerifyToRevoke is VerifyIgnoringRevocation for a token that is shown in order to
-// revoke with it: to log out, to report it stolen, or because it is a message that
-// ends sessions. That the token itself has been revoked, its session or its
-// subject, is not a reason against that. That its key has been, or its issuer for
-// ever, is: whoever stole the key would log out anybody with it. The error is then
-// ErrRevoked, and ErrNotReady where this node can't know yet.
+// VerifyToRevoke is like VerifyIgnoringRevocation, but for a token that authorises a revocation: a logout, a report
+// of theft, or a message that ends sessions. A revoked token, session or subject is accepted. A revoked signing key
+// or a withdrawn issuer is not, because a stolen key could log anyone out. The error is then ErrRevoked, or
+// ErrNotReady if this node cannot decide yet.
 //
 // It also accepts a token that lives longer than this verifier allows, if a revocation can
 // outlast it. For a user's own logout, see VerifyToEndSession.
@@ -251,9 +247,9 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 	t := verified.Token
 	signer := rescind.Token{Issuer: t.Issuer, KeyID: t.KeyID, IssuedAt: rescind.Ever, ExpiresAt: t.ExpiresAt}
 	switch v.config.Checker.Check(signer) {
-	case rescind.Valid, rescind.Stale: // that a node is behind keeps nobody from logging out
+	case rescind.Valid, rescind.Stale: // a stale node must not block logouts
 		if !KnowsTime(v.config.Checker) {
-			return errClock // what only seems to have expired would not be revoked
+			return errClock // a wrong clock could make a live token look expired
 		}
 		return nil
 	case rescind.Revoked:
@@ -335,8 +331,8 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 	return verified, nil
 }
 
-// checkStanding asks the Checker and the issuer's status list. What one of them
-// knows against the token counts before what the other can't know.
+// checkStanding consults the Checker and the issuer's status list. A definite rejection by either takes precedence
+// over the other being unable to decide.
 func (v *Verifier) checkStanding(a *authentic, r rules, now rescind.Millis) (err error) {
 	if !r.ignoreRevocation {
 		err = v.checkRevocation(&a.Verified, r)
@@ -351,11 +347,10 @@ func (v *Verifier) checkStanding(a *authentic, r rules, now rescind.Millis) (err
 	return err
 }
 
-// cannotKnow reports whether err says nothing about the token.
+// cannotKnow reports whether err means that the node cannot decide, rather than that the token is invalid.
 func cannotKnow(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrNotReady) }
 
-// checkRevocation asks the Checker. Only Valid passes: an answer that a later
-// version might add is not a permission.
+// checkRevocation consults the Checker. It fails closed: a verdict that a later version might add is rejected.
 func (v *Verifier) checkRevocation(t *Verified, r rules) error {
 	if v.config.Checker == nil {
 		return nil
@@ -397,8 +392,8 @@ func check(c Checker, v *Verified) rescind.Verdict {
 	return verdict
 }
 
-// VerdictError returns what a Checker's answer about a token means for whoever shows it:
-// nil for rescind.Valid alone.
+// VerdictError converts a Checker's verdict into an error that can be shown to the token's holder. It returns nil
+// only for rescind.Valid.
 func VerdictError(verdict rescind.Verdict) error { return verdictError(verdict, false) }
 
 func verdictError(verdict rescind.Verdict, acceptStale bool) error {

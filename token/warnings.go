@@ -10,10 +10,9 @@ import (
 	"rescind/internal/problem"
 )
 
-// Warnings returns the reasons to suspect that a revocation of this issuer and scope ends
-// nothing, or more than its caller means. They rest on the trusted issuers and on the tokens seen
-// here so far, so a verifier without issuers has none. [rescind.Key.Warnings] judges the
-// identifier. Safe for concurrent use.
+// Warnings returns sentences that explain why a revocation with this issuer and scope may match no token, or more
+// tokens than intended. They are based on the trusted issuers and on the tokens seen so far, so a verifier without
+// issuers returns none. [rescind.Key.Warnings] checks the identifier. Warnings is safe for concurrent use.
 func (v *Verifier) Warnings(issuer string, scope rescind.Scope) []string {
 	trust := v.trust.Load()
 	t := trust.names.find(issuer)

@@ -8,30 +8,29 @@ import (
 	"rescind"
 )
 
-// Watcher tells when a token is revoked; *cluster.Node is one.
+// Watcher notifies callers when a token is revoked. *cluster.Node implements it.
 type Watcher interface {
-	// WatchToken calls revoked, once, when a revocation that covers the token
-	// becomes known, at once if one is known already. stop ends the watch. It
-	// must not wait for revoked.
+	// WatchToken calls revoked once, as soon as a revocation covers the token, or immediately if one already does.
+	// stop ends the watch, and must not wait for revoked to return.
 	WatchToken(t rescind.Token, revoked func()) (stop func())
 }
 
-// AliveWatcher is a Watcher that may cease to know; *cluster.Node is one.
+// AliveWatcher is a Watcher that can stop receiving revocations, for example because it is closed. *cluster.Node
+// implements it.
 type AliveWatcher interface {
 	Watcher
 
-	// Alive returns a context that ends when the Watcher learns of no more
-	// revocations.
+	// Alive returns a context that ends when the Watcher stops receiving revocations.
 	Alive() context.Context
 }
 
-// EndWithToken cancels a request's context as soon as its token is revoked or
-// expires: for connections that outlive the check at their beginning, such as
-// WebSockets and event streams. The context's cause is then an *Error that
-// matches ErrRevoked or ErrExpired, or ErrNotReady where w is an AliveWatcher that
-// was closed or has failed. Handlers must heed the context; one that has
-// taken over the connection must close it. w is usually the Checker. It panics if w
-// is nil, with which connections would outlive their logout unnoticed.
+// EndWithToken cancels a request's context as soon as its token is revoked or expires. Use it for long-lived
+// connections, such as WebSockets and event streams. The context's cause is an [*Error] that matches ErrRevoked or
+// ErrExpired, or ErrNotReady if w is an [AliveWatcher] that was closed or has failed. Handlers must watch the
+// context, and a handler that has hijacked the connection must close it.
+//
+// w is usually the Checker. EndWithToken panics if w is nil, because connections would then silently outlive a
+// logout.
 func EndWithToken(w Watcher) Option {
 	if w == nil {
 		panic("token: EndWithToken needs a Watcher, and got nil")
@@ -42,12 +41,13 @@ func EndWithToken(w Watcher) Option {
 	return func(m *middleware) { m.watcher = w }
 }
 
-// UntilRevoked returns a context that ends with ctx, or as soon as w knows that v
-// is revoked, or when v expires, the verifier's leeway included; [context.Cause] tells which, as an *Error that
-// matches ErrRevoked or ErrExpired, or ErrNotReady where w is a ClockChecker that doubts the clock by then,
-// or an AliveWatcher that no longer knows. stop releases what it holds, some 1 KiB, and
-// must be called. Use it where EndWithToken does not fit: for a token that arrives
-// within a connection.
+// UntilRevoked returns a context that ends when ctx ends, when w reports that v is revoked, or when v expires,
+// allowing for the verifier's leeway. Use it where [EndWithToken] does not fit, such as for a token that arrives
+// over an open connection. The caller must call stop, which releases about 1 KiB.
+//
+// Unless ctx ended first, [context.Cause] returns an [*Error] that matches ErrRevoked or ErrExpired. It matches
+// ErrNotReady instead if w is a [ClockChecker] that distrusts the clock when the token expires, or an
+// [AliveWatcher] that has stopped receiving revocations.
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	end := func() { cancel(v.revokedError(w)) }
@@ -73,7 +73,8 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 	}
 }
 
-// expiredBy is why a token's time is over, unless w finds that nobody knows the time.
+// expiredBy returns the error for a token whose expiry timer has fired: errExpired, or errClock if w distrusts the
+// clock.
 func expiredBy(w Watcher) error {
 	if c, ok := w.(Checker); ok && !KnowsTime(c) {
 		return errClock
@@ -87,7 +88,7 @@ var (
 	errExpired = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
 
-// serveUntilRevoked serves r until its token is.
+// serveUntilRevoked serves r with a context that ends when its token is revoked or expires.
 func (m *middleware) serveUntilRevoked(w http.ResponseWriter, r *http.Request, v *Verified, next http.Handler) {
 	ctx, stop := UntilRevoked(NewContext(r.Context(), v), m.watcher, v)
 	defer stop()
