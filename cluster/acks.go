@@ -1,8 +1,3 @@
-// Package acks matches what becomes durable here and on other nodes with the calls that wait
-// for it.
-//
-// It guarantees that a call is told of other nodes only once the revocation is on this node's
-// disk, and that memory for members which come and go is bounded.
 package cluster
 
 import (
@@ -16,25 +11,25 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// ackWaiter is one call of Revoke that waits.
+// ackWaiter tracks one call of Revoke until its record is durable on enough nodes.
 type ackWaiter struct {
 	start time.Time
 	Need  func(*ackWaiter) bool
 
 	Stored    chan struct{} // closed when the record is on this node's disk
-	Confirmed chan struct{} // closed when enough others have it; read it only once Stored is closed
+	Confirmed chan struct{} // closed when enough peers have the record; read it only once Stored is closed
 
 	Mu      sync.Mutex
 	Seq     uint64
-	done    bool // confirmed is closed
+	done    bool // Confirmed is closed, or the caller has given up
 	By      []rescind.NodeAck
-	Origins []gossip.Origin // of by
+	Origins []gossip.Origin // the origin of each entry in By
 	Missing map[gossip.Origin]string
-	Named   bool // missing are named members, met or not
+	Named   bool // Missing lists named members, whose origins may still be unknown
 }
 
-// newAckWaiter returns a call that began at start and waits as ack says. listed are the members
-// that count.
+// newAckWaiter returns a waiter for a call that began at start and requires ack. listed maps the other current
+// members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
 	w := &ackWaiter{start: start, Stored: make(chan struct{}), Missing: listed}
 	others := len(listed)
@@ -42,8 +37,7 @@ func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]str
 	case rescind.AckAll:
 		w.Need = func(w *ackWaiter) bool { return len(w.Missing) == 0 }
 	case rescind.AckMajority:
-		// Only the members of which it must be more than half count, and not
-		// one that has joined since.
+		// Only members that were listed when the call began count towards the majority.
 		w.Need = func(w *ackWaiter) bool { return others-len(w.Missing) >= (others+1)/2 }
 	case rescind.AckLocal:
 		w.Need = func(*ackWaiter) bool { return true }
@@ -53,7 +47,7 @@ func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]str
 	return w
 }
 
-// settle closes confirmed once enough have acknowledged. The caller holds mu.
+// settle closes Confirmed once enough peers have acknowledged. The caller holds w.Mu.
 func (w *ackWaiter) settle() {
 	if !w.done && w.Need(w) {
 		w.done = true
@@ -61,15 +55,14 @@ func (w *ackWaiter) settle() {
 	}
 }
 
-// Number returns the number of the record in this node's stream, or 0 if it has
-// none yet.
+// Number returns the record's sequence number in this node's stream, or 0 if it has none yet.
 func (w *ackWaiter) Number() uint64 {
 	w.Mu.Lock()
 	defer w.Mu.Unlock()
 	return w.Seq
 }
 
-// Receipt says who has acknowledged so far, and who has not.
+// Receipt lists the peers that have acknowledged so far, and those that have not.
 func (w *ackWaiter) Receipt() rescind.Receipt {
 	w.Mu.Lock()
 	defer w.Mu.Unlock()
@@ -81,24 +74,27 @@ func (w *ackWaiter) Receipt() rescind.Receipt {
 	return r
 }
 
-// ackTracker matches what becomes durable here and elsewhere with the calls
-// that wait for it, and measures the propagation delay on this node's clock.
+// ackTracker wakes the callers of Revoke as their records become durable on this node and on peers. It also
+// measures the propagation delay, using only this node's clock.
+//
+// A waiter is never confirmed before its record is on this node's disk. Measurements of removed members are
+// dropped, so memory stays bounded as members come and go.
 type ackTracker struct {
 	mu      sync.Mutex
-	unsaved []*ackWaiter // in the order of their numbers
+	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
 	waiting map[*ackWaiter]bool
 
-	// started holds when Revoke was called for the last of our numbers, at the
-	// number modulo its length; measured is up to which number each peer's
-	// acknowledgements have been counted.
+	// started is a ring buffer, indexed by sequence number, of the times at which recent calls of Revoke began.
+	// last is the latest sequence number. measured holds, for each peer, the highest sequence number whose delay
+	// has been recorded.
 	started  [1 << 14]time.Time
 	last     uint64
 	measured map[gossip.Origin]uint64
-	windows  map[gossip.Origin]*telemetry.Histogram // of each of measured, at most maxWindows
+	windows  map[gossip.Origin]*telemetry.Histogram // each peer's delays; at most maxAckWindows entries
 }
 
-// ackWindowBounds are the buckets of the propagation delay: from well below a
-// LAN's round trip to where something is broken.
+// ackWindowBounds are the histogram buckets for the propagation delay. They range from well below a LAN round trip
+// to delays that indicate a fault.
 var ackWindowBounds = []time.Duration{
 	100 * time.Microsecond, 250 * time.Microsecond, 500 * time.Microsecond,
 	time.Millisecond, 2500 * time.Microsecond, 5 * time.Millisecond,
@@ -107,10 +103,10 @@ var ackWindowBounds = []time.Duration{
 	time.Second, 2500 * time.Millisecond, 10 * time.Second,
 }
 
-// maxAckWindows bounds the memory of the windows by peer: 200 bytes each.
+// maxAckWindows limits the number of per-peer histograms, which take 200 bytes each.
 const maxAckWindows = 256
 
-// Enter registers a waiter under its number.
+// Enter registers a waiter for the record with sequence number seq.
 func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -122,7 +118,7 @@ func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
 	t.last = seq
 }
 
-// Durable tells that numbers up to seq are on this node's disk.
+// Durable records that all sequence numbers up to seq are on this node's disk, and wakes their waiters.
 func (t *ackTracker) Durable(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -144,7 +140,7 @@ func (t *ackTracker) Durable(seq uint64) {
 	t.unsaved = slices.Delete(t.unsaved, 0, i)
 }
 
-// Again looks whether calls that wait have what they need, because that has changed.
+// Again re-evaluates all waiters. Call it when the set of acknowledgements that they need may have changed.
 func (t *ackTracker) Again() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -157,13 +153,13 @@ func (t *ackTracker) Again() {
 	}
 }
 
-// Acked tells that a peer has committed numbers up to a.Seq.
+// Acked records that a peer has committed all sequence numbers up to a.Seq, and adds their delays to window.
 func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
 	for _, w := range t.unsaved {
-		w.acked(a, now) // faster than our own disk
+		w.acked(a, now) // the peer was faster than this node's disk
 	}
 	for w := range t.waiting {
 		if w.acked(a, now) {
@@ -173,8 +169,8 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.measure(a, now, window)
 }
 
-// Meet begins to measure members that are new: what was revoked before a
-// member was there is a backlog and not a window.
+// Meet starts measuring the propagation delay of new members. It skips records from before a member joined, because
+// their delay would measure catch-up rather than propagation.
 func (t *ackTracker) Meet(members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -184,7 +180,7 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 	for _, m := range members {
 		if _, met := t.measured[m.Origin]; !met {
 			t.measured[m.Origin] = t.last
-			t.windowOf(m.Origin) // so that it shows from the start
+			t.windowOf(m.Origin) // create the histogram now, so that status shows it
 		}
 	}
 	if max(len(t.windows), len(t.measured)) > len(members) {
@@ -192,8 +188,8 @@ func (t *ackTracker) Meet(members []gossip.Member) {
 	}
 }
 
-// forget drops what is measured of members that are no longer listed: in a cluster
-// whose pods come and go they would become many. The caller holds mu.
+// forget drops the measurements of removed members, which would otherwise accumulate as pods come and go. The
+// caller holds t.mu.
 func (t *ackTracker) forget(members []gossip.Member) {
 	listed := make(map[gossip.Origin]bool, len(members))
 	for _, m := range members {
@@ -204,11 +200,11 @@ func (t *ackTracker) forget(members []gossip.Member) {
 	maps.DeleteFunc(t.measured, func(o gossip.Origin, _ uint64) bool { return gone(o) })
 }
 
-// measure counts a peer's window for each of our revocations.
+// measure records one delay sample for each revocation that the peer has newly acknowledged.
 func (t *ackTracker) measure(a gossip.PeerAck, now time.Time, window *telemetry.Histogram) {
 	from, met := t.measured[a.Origin]
 	if !met {
-		return // it is not listed, or not yet: what it acknowledges is a backlog
+		return // the peer is not a listed member, so its delay is not measured
 	}
 	t.measured[a.Origin] = max(from, a.Seq)
 	if oldest := t.last - min(t.last, uint64(len(t.started))); from < oldest {
@@ -227,8 +223,8 @@ func (t *ackTracker) measure(a gossip.PeerAck, now time.Time, window *telemetry.
 	}
 }
 
-// windowOf returns where a peer's window is counted, or nil if there are too
-// many. The caller holds mu.
+// windowOf returns the histogram for a peer, creating it if necessary. It returns nil if the limit on histograms
+// has been reached. The caller holds t.mu.
 func (t *ackTracker) windowOf(o gossip.Origin) *telemetry.Histogram {
 	if h := t.windows[o]; h != nil || len(t.windows) >= maxAckWindows {
 		return h
@@ -241,7 +237,7 @@ func (t *ackTracker) windowOf(o gossip.Origin) *telemetry.Histogram {
 	return h
 }
 
-// WindowsOf returns the window of each peer.
+// WindowsOf returns a snapshot of each peer's propagation delays.
 func (t *ackTracker) WindowsOf() map[gossip.Origin]rescind.Histogram {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -267,17 +263,17 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 	select {
 	case <-w.Stored:
 		w.settle()
-	default: // confirmed is closed after stored, by durable
+	default: // the record is not on this node's disk yet; Durable will confirm it
 	}
 	return w.done
 }
 
-// Leave removes a waiter that has given up.
+// Leave removes a waiter whose caller has given up.
 func (t *ackTracker) Leave(w *ackWaiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.waiting, w)
 	w.Mu.Lock()
 	defer w.Mu.Unlock()
-	w.done = true // durable must not let it wait
+	w.done = true // prevents Durable from adding it to t.waiting
 }
