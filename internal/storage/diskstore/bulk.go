@@ -117,8 +117,8 @@ func roughOrder(records []rescind.Record, memory []uint64) []uint64 {
 func (s *Store) ingest(records []rescind.Record) error {
 	// Pebble removes a file of such a name when it opens the folder, if a crash has left it.
 	path := s.fs.PathJoin(s.dir, fmt.Sprintf("temporary.%06d.dbtmp", s.compactions.tables.Add(1)))
-	return s.fenced("commit a table", func() error {
-		file, err := s.fence.Create(path, vfs.WriteCategoryUnspecified)
+	return s.guardedWrite("commit a table", func() error {
+		file, err := s.failStop.Create(path, vfs.WriteCategoryUnspecified)
 		if err != nil {
 			return err
 		}
@@ -135,7 +135,7 @@ func (s *Store) ingest(records []rescind.Record) error {
 				break
 			}
 		}
-		if err := cmp.Or(err, table.Close(), s.fence.err()); err != nil { // Close syncs
+		if err := cmp.Or(err, table.Close(), s.failStop.err()); err != nil { // Close syncs
 			return err
 		}
 		return s.db.Ingest(context.Background(), []string{path})

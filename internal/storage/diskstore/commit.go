@@ -192,7 +192,7 @@ func (s *Store) shared(f func() error) error {
 
 // write commits what fill puts into a batch.
 func (s *Store) write(what string, fill func(*pebble.Batch) error, sync *pebble.WriteOptions) error {
-	return s.fenced(what, func() error {
+	return s.guardedWrite(what, func() error {
 		batch := s.db.NewBatch()
 		if err := fill(batch); err != nil {
 			return errors.Join(err, batch.Close())
@@ -201,17 +201,17 @@ func (s *Store) write(what string, fill func(*pebble.Batch) error, sync *pebble.
 	})
 }
 
-// fenced runs a write. The fence is asked before, so that nothing is tried after a failure, and after,
-// because Pebble does not know of failures: the fence learns of one before any commit that it may
+// guardedWrite runs a write. The failStopFS is asked before, so that nothing is tried after a failure, and after,
+// because Pebble does not know of failures: the failStopFS learns of one before any commit that it may
 // concern returns.
-func (s *Store) fenced(what string, write func() error) error {
-	err := s.fence.err()
+func (s *Store) guardedWrite(what string, write func() error) error {
+	err := s.failStop.err()
 	if err == nil {
 		err = guard(write)
 		if err != nil {
-			s.fence.trip(err)
+			s.failStop.trip(err)
 		}
-		err = s.fence.err()
+		err = s.failStop.err()
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w: %w", what, ErrFailed, err)

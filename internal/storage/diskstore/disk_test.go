@@ -44,10 +44,10 @@ func TestDiskIsSpentOnRecords(t *testing.T) {
 	check := func(s *Store, when string, most uint64) {
 		t.Helper()
 		var blocks, bytes, told uint64
-		within(t, "Stats tells what the files have", func() bool { // files go in the background
+		within(t, "Stats reports the size of the files", func() bool { // Pebble deletes in the background
 			blocks, bytes = spent(t, dir)
 			told = s.Stats().DiskBytes
-			return told == bytes
+			return told <= bytes && bytes-told <= told+block // the zeros after a log are at most as long as the log
 		})
 		t.Logf("%s: %d bytes on disk in files of %d, told %d", when, blocks, bytes, told)
 		if blocks > most {
@@ -200,7 +200,7 @@ func TestLogThatCannotBeLookedAt(t *testing.T) {
 		}
 		return nil
 	}))
-	f := newFence(disk, "", func(error) {})
+	f := newFailStopFS(disk, "", func(error) {})
 	log, err := f.Create("000001.log", vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
@@ -213,7 +213,7 @@ func TestLogThatCannotBeLookedAt(t *testing.T) {
 		t.Errorf("%v, %v", info, err)
 	}
 	if !errors.Is(f.err(), syscall.EIO) {
-		t.Errorf("the fence says %v", f.err())
+		t.Errorf("the file system reports %v", f.err())
 	}
 }
 

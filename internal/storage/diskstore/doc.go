@@ -1,4 +1,4 @@
-// Package store is the durable state of one node: its identity, its
+// Package diskstore is the durable state of one node: its identity, its
 // revocations and how far it has followed the other nodes.
 //
 // # Guarantees

@@ -180,7 +180,7 @@ func TestNoCommitIsAcknowledgedOnceASyncFailed(t *testing.T) {
 			})
 		}
 		done.Wait()
-		if n := syncs.Load(); s.fence.err() != nil && n != after+1 {
+		if n := syncs.Load(); s.failStop.err() != nil && n != after+1 {
 			t.Errorf("%d syncs after the one that failed", n-after-1)
 		}
 		crashed := open(t, disk.mem.CrashClone(vfs.CrashCloneCfg{}))

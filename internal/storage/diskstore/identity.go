@@ -169,7 +169,7 @@ func (s *Store) begin(opt Options) error {
 	}
 	// Pebble writes the first log of a new folder in an older form, in which
 	// damage passes for a torn end more easily. Nothing else is in it yet.
-	return errors.Join(s.flush(), s.fence.err())
+	return errors.Join(s.flush(), s.failStop.err())
 }
 
 // BeginAbove has the folder's next epoch be above one that others have heard it in: it is an older copy, and the

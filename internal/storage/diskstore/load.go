@@ -85,8 +85,8 @@ func (s *Store) readRecords(now rescind.Millis, readers int, take func([]rescind
 	if err != nil || buckets == 0 {
 		return err
 	}
-	sections := 1
-	for sections < maxSections && int64(2*sections*buckets)*minStretch <= s.fence.usage.total.Load() {
+	sections, size := 1, int64(diskBytes(s.db.Metrics()))
+	for sections < maxSections && int64(2*sections*buckets)*minStretch <= size {
 		sections *= 2
 	}
 	var begun atomic.Int64 // sections

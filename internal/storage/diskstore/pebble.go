@@ -38,11 +38,11 @@ const (
 func (s *Store) openPebble(memTable uint64) (db *pebble.DB, err error) {
 	err = guard(func() error {
 		opts := &pebble.Options{
-			FS:                 s.fence,
+			FS:                 s.failStop,
 			Lock:               s.lock,
 			FormatMajorVersion: tableFormat,
 			Merger:             joins,
-			Logger:             logger{s.log, s.fence},
+			Logger:             logger{s.log, s.failStop},
 			EventListener:      s.events(),
 			CacheSize:          cacheSize,
 			MaxOpenFiles:       openFiles,
@@ -119,7 +119,7 @@ func (s *Store) events() *pebble.EventListener {
 				s.log.Warn("store: background work failed", "error", err.Error(), "times", n)
 			}
 		},
-		DataCorruption: func(i pebble.DataCorruptionInfo) { s.fence.trip(fmt.Errorf("%w: %s", ErrCorrupt, i)) },
+		DataCorruption: func(i pebble.DataCorruptionInfo) { s.failStop.trip(fmt.Errorf("%w: %s", ErrCorrupt, i)) },
 		DiskSlow:       s.diskSlow,
 		FlushEnd:       func(pebble.FlushInfo) { s.compactions.tables.Add(1) },
 	}
@@ -132,8 +132,8 @@ func (s *Store) diskSlow(i vfs.DiskSlowInfo) {
 
 // logger passes Pebble's words on. Its chatter is for debugging only.
 type logger struct {
-	log   *slog.Logger
-	fence *fence
+	log      *slog.Logger
+	failStop *failStopFS
 }
 
 func (l logger) Infof(f string, args ...any) {
@@ -147,10 +147,10 @@ func (l logger) Errorf(f string, args ...any) { l.log.Warn("store: " + fmt.Sprin
 // Fatalf must not return and must not end the embedding process by os.Exit,
 // which skips its deferred calls. On a caller's goroutine the panic becomes that
 // call's error; on one of Pebble's own it ends the process. Failing disks don't
-// lead here, because the fence hides them.
+// lead here, because the failStopFS hides them.
 func (l logger) Fatalf(f string, args ...any) {
 	err := fatalError{fmt.Sprintf(f, args...)}
-	l.fence.trip(err)
+	l.failStop.trip(err)
 	panic(err)
 }
 

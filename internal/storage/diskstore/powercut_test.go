@@ -38,7 +38,7 @@ func TestPowerCutAtEveryStep(t *testing.T) {
 		mu.Lock()
 		defer mu.Unlock()
 		// Where names change, all of them: what is lost there is the folder.
-		names := namesOthers(op.Path) || filepath.Base(op.Path) == "data"
+		names := refersToFiles(op.Path) || filepath.Base(op.Path) == "data"
 		if steps++; steps%every != 0 && !names {
 			return nil
 		}

@@ -3,12 +3,14 @@ package diskstore
 import (
 	"time"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"rescind"
 )
 
 // Stats is what a node shows of its store. The counters start at Open.
 type Stats struct {
-	DiskBytes uint64 // of all files in the folder
+	DiskBytes uint64 // the size of the data directory's files, without up to 256 KiB of zeros after each log
 	LogBytes  uint64 // of the part of the log that is not in tables yet
 	FreeBytes uint64 // that were left on the folder's file system, about a minute ago
 	Capacity  uint64 // of that, in bytes; 0: neither is known
@@ -37,15 +39,16 @@ type Stats struct {
 func (s *Store) Stats() Stats {
 	st := Stats{
 		Commits:          s.counters.commits.Load(),
-		Crowded:          s.fence.crowded.Load(),
-		Syncs:            s.fence.syncs.Snapshot(),
+		Crowded:          s.failStop.descriptorWaits.Load(),
+		Syncs:            s.failStop.syncs.Snapshot(),
 		SlowOperations:   s.counters.slow.Load(),
 		BackgroundErrors: s.counters.background.Load(),
-		Failed:           s.fence.err(),
+		Failed:           s.failStop.err(),
 	}
 	s.shared(func() error {
 		m := s.db.Metrics()
-		st.DiskBytes, st.LogBytes = uint64(max(s.fence.usage.total.Load(), 0)), m.WAL.Size
+		st.DiskBytes = diskBytes(m)
+		st.LogBytes = m.WAL.Size
 		return nil
 	})
 	if space := s.space.Load(); space != nil {
@@ -54,7 +57,13 @@ func (s *Store) Stats() Stats {
 	return st
 }
 
-// measureSpace asks the file system how full it is. Not every one tells.
+// diskBytes returns the size of Pebble's files. Pebble's physical size of the logs omits the one that it is writing,
+// while their logical size includes it.
+func diskBytes(m *pebble.Metrics) uint64 {
+	return m.DiskSpaceUsage() - m.WAL.PhysicalSize + max(m.WAL.PhysicalSize, m.WAL.Size)
+}
+
+// measureSpace asks the file system how full it is. Some file systems do not answer.
 func (s *Store) measureSpace() {
 	if space, err := s.fs.GetDiskUsage(s.dir); err == nil {
 		s.space.Store(&space)

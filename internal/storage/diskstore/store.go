@@ -12,7 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"rescind/internal/admission"
+	"rescind/internal/telemetry"
 )
 
 // Errors that callers can tell apart with errors.Is.
@@ -85,7 +85,7 @@ type Store struct {
 	log      *slog.Logger
 	identity Identity
 	meta     storedMeta
-	fence    *fence
+	failStop *failStopFS
 	counters counters
 	space    atomic.Pointer[vfs.DiskUsage] // nil: not known
 
@@ -98,7 +98,7 @@ type Store struct {
 	lock   *pebble.Lock
 	health io.Closer // of the watch for slow operations
 
-	crowds admission.Seldom // what the log says of files that can't be opened
+	descriptorLog telemetry.LogLimiter // limits the warnings about too many open files
 
 	// unwell is closed when a table could not be written, after which waiting
 	// for one may take for ever.
@@ -106,7 +106,7 @@ type Store struct {
 	unwellOnce sync.Once
 }
 
-// counters are those that Stats shows and the fence doesn't know.
+// counters are those that Stats shows and the failStopFS doesn't know.
 type counters struct{ commits, slow, background atomic.Uint64 }
 
 // Open opens the folder dir, making it for this user alone if it does not exist,
@@ -120,7 +120,7 @@ func Open(dir string, opt Options) (_ *Store, err error) {
 			err = fmt.Errorf("open the data directory %s: %w", dir, err)
 		}
 	}()
-	s := &Store{log: opt.Logger, unwell: make(chan struct{}), crowds: admission.Seldom{Period: time.Second}}
+	s := &Store{log: opt.Logger, unwell: make(chan struct{}), descriptorLog: telemetry.LogLimiter{Period: time.Second}}
 	fs := opt.FS
 	if fs == nil {
 		fs, s.health = vfs.WithDiskHealthChecks(vfs.Default, slowAfter, nil, s.diskSlow)
@@ -146,24 +146,21 @@ func (s *Store) open(fs vfs.FS, opt Options) (err error) {
 	if err := inspect(fs, s.dir); err != nil {
 		return err
 	}
-	s.fence = newFence(fs, s.dir, func(cause error) {
+	s.failStop = newFailStopFS(fs, s.dir, func(cause error) {
 		// the text: Pebble's errors print stacks
 		s.log.Error("store: a write failed; no more revocations are accepted until a restart", "error", cause.Error())
 	})
-	s.fence.onCrowd = func(cause error) {
-		if muted, ok := s.crowds.Allow(time.Now()); ok {
+	s.failStop.onDescriptorWait = func(cause error) {
+		s.descriptorLog.Do(time.Now(), "", func(muted int) {
 			s.log.Warn("store: the process has too many files open; the store waits for some to be closed",
 				"error", cause.Error(), "muted", muted)
-		}
-	}
-	if err := s.fence.usage.begin(fs, s.dir); err != nil {
-		return fmt.Errorf("list the data directory: %w", err)
+		})
 	}
 	if s.db, err = s.openPebble(opt.MemTable); err != nil {
 		return err
 	}
-	s.fence.opened.Store(true)
-	if err := s.fence.err(); err != nil {
+	s.failStop.opened.Store(true)
+	if err := s.failStop.err(); err != nil {
 		return err // hidden from Pebble, which carried on in memory
 	}
 	return s.begin(opt)
@@ -176,7 +173,7 @@ func (s *Store) Identity() Identity { return s.identity }
 // and releases the folder. What was committed is safe without it. It returns
 // nil when called again.
 func (s *Store) Close() error {
-	s.fence.closing() // before the lock: a commit may hold it while it waits for a descriptor
+	s.failStop.closing() // before the lock: a commit may hold it while it waits for a descriptor
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.db == nil {
@@ -185,7 +182,7 @@ func (s *Store) Close() error {
 	// Every block of a table has a checksum and is read by Load; the end of a
 	// log has less to tell a flipped bit from a torn write.
 	flushed := s.flush()
-	return errors.Join(s.fence.err(), flushed, s.release())
+	return errors.Join(s.failStop.err(), flushed, s.release())
 }
 
 // flush writes what is only in the log into tables, if that is possible.
@@ -207,9 +204,9 @@ func (s *Store) flush() error {
 func (s *Store) release() error {
 	var errs []error
 	if s.db != nil {
-		s.fence.release()
+		s.failStop.release()
 		closed := guard(s.db.Close)
-		if s.fence.err() == nil { // else Pebble misses what the fence held back
+		if s.failStop.err() == nil { // else Pebble misses what the failStopFS held back
 			errs = append(errs, closed)
 		}
 		s.db = nil
