@@ -29,7 +29,7 @@ func TestEveryBoundIsSaid(t *testing.T) {
 	}
 	folders := map[string]string{
 		"gossip": "gossip", "transport": "gossip/transport",
-		"watch": "internal/replica", "dashboard": "httpapi/dashboard",
+		"replica": "internal/replica", "dashboard": "httpapi/dashboard",
 	}
 	for _, row := range rows {
 		what, says, folder, name := row[1], strings.ReplaceAll(row[2], ",", ""), folders[row[3]], row[4]

@@ -189,7 +189,7 @@ func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 		n.counters.fail(err)
 	}
 	up, server := n.link.up.Load(), conn.ConnectedAddr()
-	n.says.Say(time.Now(), "connection", func(muted int) {
+	n.says.Do(time.Now(), "connection", func(muted int) {
 		if up {
 			n.log.Info("nats: connected", "server", server, "muted", muted)
 		} else {
@@ -222,7 +222,7 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	}
 	err = n.explain(err)
 	n.counters.fail(err)
-	n.says.Say(time.Now(), kindOf(err), func(muted int) {
+	n.says.Do(time.Now(), kindOf(err), func(muted int) {
 		n.log.Warn("nats: connection error", "error", natsconn.Redact(err.Error()), "muted", muted)
 	})
 }

@@ -1,11 +1,8 @@
-// Package identity is who a data folder is: an Ed25519 key that is made with the
-// folder and never leaves it, and the origin that follows from it. What a node says of
-// itself is signed with this key.
+// Package identity identifies a data directory by an Ed25519 key. The key is created with the directory and never
+// leaves it. A node signs its statements about itself with this key.
 //
-// An origin is the first 64 bits of a hash of the public key. Whoever wants a key for one of
-// n known origins must try some 2^64/n keys.
-//
-// What a signature costs: go test ./internal/identity -bench .
+// The node's origin is the first 64 bits of a hash of the public key. Finding a key for one of n known origins takes
+// about 2^64/n attempts.
 package identity
 
 import (

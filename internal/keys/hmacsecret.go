@@ -1,4 +1,3 @@
-// Package hmacsecret reads HMAC secrets as applications store them.
 package keys
 
 import (

@@ -1,5 +1,5 @@
-// Package keys derives keys from a cluster's secret, one for each purpose, so that no
-// two uses share a key and none tells the secret.
+// Package keys derives one key for each purpose from a cluster's secret, so that no two uses share a key and no key
+// reveals the secret. It also decodes secrets in the forms in which operators and applications store them.
 package keys
 
 import (

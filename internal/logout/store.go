@@ -1,5 +1,3 @@
-// Package records stores the revocations that make up one logout. It is separate from package logout because every
-// program that verifies tokens imports this package.
 package logout
 
 import (
@@ -15,13 +13,13 @@ type Revoker interface {
 	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
 }
 
-// Store makes the revocations in before, and then the revocation main with ack. It returns the receipt of main, and
-// an error unless all records are stored.
+// Store stores the revocations of one logout: first those in before, then main with ack. It returns the receipt of
+// main, and an error unless all records are stored.
 //
-// The records of before need no acknowledgement of their own. A node's revocations are numbered
-// and held without a gap, so a node that acknowledges main has them too. Store attempts main even if a record of
-// before fails, unless that record is invalid. A follower keeps a failed record and delivers it later. Without
-// main, that record would refuse the token that has to retry the logout.
+// The records of before need no acknowledgement of their own. A node's revocations are numbered and held without a
+// gap, so a node that acknowledges main has them too. Store attempts main even if a record of before fails, unless that
+// record is invalid. A follower keeps a failed record and delivers it later. Without main, that record would refuse the
+// token that has to retry the logout.
 func Store(
 	ctx context.Context, n Revoker, ack rescind.Ack, main rescind.Revocation, before ...rescind.Revocation,
 ) (rescind.Receipt, error) {

@@ -1,5 +1,3 @@
-// Package loopback says which addresses stay on this machine. Whether a cluster needs a
-// key and a URL needs TLS depends on it, so that there is one answer and not several.
 package netpolicy
 
 import (

@@ -1,14 +1,3 @@
-// Package decision stores suspensions and reinstatements in ordinary records.
-//
-// A decision has a stamp, which orders it, and an end. It refuses the subject's tokens that were issued up to its end,
-// so a check needs no clock, and a suspension ends like a logout. A later decision can move the end either way.
-//
-// A decision's record has the scope sub. Its IssuedBefore holds the stamp in the upper 42 bits and the end in the
-// lower 21. Records merge by maximum, so the greater stamp wins and brings its own end. Releases that know nothing
-// of decisions store, compare and relay such a record like any other, and never look its digest up.
-//
-// The record's digest differs from the subject's in one of the issuer bits, which the Bloom filter does not read.
-// So the one Bloom lookup for a token's subject also reveals the subject's decisions.
 package recordfmt
 
 import (

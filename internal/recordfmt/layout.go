@@ -1,5 +1,3 @@
-// Package layout is how digests and records are laid out in bits and bytes, for the parts of a
-// node that make, store and send them. Users of package rescind need none of it.
 package recordfmt
 
 //lint:file-ignore SA1019 Package rescind defines these names, and deprecates them only for programs outside the module.

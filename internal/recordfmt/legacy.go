@@ -1,18 +1,3 @@
-// Package legacy defines legacy records: the records that the first release stored, under digests
-// that it derived with another key (label 3 instead of 4) and that have no issuer bits.
-//
-// A digest cannot be turned into the current digest of its identifier. So a node looks tokens up
-// under both digests for as long as it holds a legacy record.
-//
-// Code that reads data of the first release passes each record through [Convert], which puts one
-// reserved value into the issuer bits. From then on a legacy record identifies itself, in a data
-// directory, a message, a backup or the feed, and replicates and expires like any other record.
-// No withdrawal matches it by chance. Every holder knows the latest expiry from the records
-// themselves, so no separate flag can be lost, or arrive later than the records.
-//
-// Software that knows only the current digest would accept the tokens that these records revoke.
-// So no format or protocol lets such software load them: see the files named legacy.go, and
-// "Legacy records" in docs/protocol.md.
 package recordfmt
 
 import (

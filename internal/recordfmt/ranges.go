@@ -1,6 +1,3 @@
-// Package ranges orders records by expiry and digest, and sums stretches of that order. Two
-// nodes find where their sets differ by comparing the sums of ever smaller ranges (Meyer,
-// "Range-Based Set Reconciliation", 2023).
 package recordfmt
 
 //lint:file-ignore SA1019 Package rescind defines these names, and deprecates them only for programs outside the module.

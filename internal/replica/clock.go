@@ -1,4 +1,3 @@
-// Package clock reads a clock by which durations are true.
 package replica
 
 import "time"

@@ -5,6 +5,10 @@
 //
 // A [Replica] does no I/O and starts no goroutine. The node that owns it fills the set,
 // replicates records, and states how far behind the set may be.
+//
+// Members and followers also share the waiting for a revoked token ([Tokens]) or for a receipt's
+// version ([Versions]), the clock that measures staleness ([SteadyClock]), and the runtime settings
+// of a process that only runs a node ([TuneForStart]).
 package replica
 
 import (

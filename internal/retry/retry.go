@@ -1,7 +1,7 @@
-// Package retry paces the attempts of whatever must be tried until it works.
+// Package retry paces operations that are retried until they succeed.
 //
-// The state machines of packages gossip and follow don't use it: their simulators must be able
-// to repeat every random choice.
+// The state machines in packages gossip and follow do not use it, because their simulators must be able to repeat
+// every random choice.
 package retry
 
 import (

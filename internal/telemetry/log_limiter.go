@@ -5,80 +5,81 @@ import (
 	"time"
 )
 
-// LogLimiter bounds what a log is told, kind by kind, so that a flapping connection
-// can't fill it and a frequent message does not hide a rare one. Of those that were
-// held back the last is told when the period is over, so that the log ends with
-// what is true.
+// LogLimiter logs each kind of message at most once per period. So a flapping connection cannot fill the log, and a
+// frequent message does not hide a rare one. The last suppressed message is logged when the period ends, so the log
+// ends with the current state.
 type LogLimiter struct {
-	Period time.Duration // in which each kind is told once
+	Period time.Duration
 
-	mu    sync.Mutex // guards the kinds
-	kinds map[string]*saying
+	mu    sync.Mutex // guards kinds
+	kinds map[string]*logPeriod
 }
 
-type saying struct {
-	next  time.Time
-	muted int
-	last  func(muted int) // of those that were held back
+// logPeriod is the current period of one kind of message.
+type logPeriod struct {
+	end   time.Time
+	muted int             // suppressed messages, apart from last
+	last  func(muted int) // the latest suppressed message, or nil
 }
 
-// maxSayings bounds the kinds; what comes beyond shares one.
-const maxSayings = 64
+// maxLogKinds bounds the number of kinds. All further kinds share one period.
+const maxLogKinds = 64
 
-// Say calls tell, now or later, with how many of its kind were not told since the
-// last one; or never, if another of the kind takes its place.
-func (s *LogLimiter) Say(now time.Time, kind string, tell func(muted int)) {
-	s.mu.Lock()
-	if s.kinds == nil {
-		s.kinds = map[string]*saying{}
-	}
-	one := s.kinds[kind]
-	if one == nil && len(s.kinds) >= maxSayings {
-		kind = "" // the rest
-		one = s.kinds[kind]
-	}
-	if one == nil {
-		one = &saying{}
-		s.kinds[kind] = one
-	}
-	if now.Before(one.next) {
-		if one.last != nil {
-			one.muted++
+// Do calls log now, or from a later Flush, with the number of messages of this kind that were dropped since the
+// previous one. If a newer message of the kind arrives first, log is never called.
+func (l *LogLimiter) Do(now time.Time, kind string, log func(muted int)) {
+	l.mu.Lock()
+	p := l.periodLocked(kind)
+	if now.Before(p.end) {
+		if p.last != nil {
+			p.muted++
 		}
-		one.last = tell
-		s.mu.Unlock()
+		p.last = log
+		l.mu.Unlock()
 		return
 	}
-	muted := one.end(now, s.Period)
-	s.mu.Unlock()
-	tell(muted)
+	muted := p.restart(now.Add(l.Period))
+	l.mu.Unlock()
+	log(muted)
 }
 
-// end begins another period, and returns how many were not told in the one before.
-func (o *saying) end(now time.Time, period time.Duration) (muted int) {
-	muted = o.muted
-	if o.last != nil {
+func (l *LogLimiter) periodLocked(kind string) *logPeriod {
+	if l.kinds == nil {
+		l.kinds = map[string]*logPeriod{}
+	}
+	if l.kinds[kind] == nil && len(l.kinds) >= maxLogKinds {
+		kind = ""
+	}
+	if l.kinds[kind] == nil {
+		l.kinds[kind] = &logPeriod{}
+	}
+	return l.kinds[kind]
+}
+
+// restart begins a new period and returns the number of messages that the previous one suppressed.
+func (p *logPeriod) restart(end time.Time) (muted int) {
+	muted = p.muted
+	if p.last != nil {
 		muted++
 	}
-	o.muted, o.last, o.next = 0, nil, now.Add(period)
+	*p = logPeriod{end: end}
 	return muted
 }
 
-// Flush tells what was held back last of each kind whose period is over. It is
-// to be called now and then.
-func (s *LogLimiter) Flush(now time.Time) {
-	s.mu.Lock()
+// Flush logs the last suppressed message of each kind whose period has ended. The owner calls it regularly.
+func (l *LogLimiter) Flush(now time.Time) {
+	l.mu.Lock()
 	var due []func()
-	for _, one := range s.kinds {
-		if one.last == nil || now.Before(one.next) {
+	for _, p := range l.kinds {
+		if p.last == nil || now.Before(p.end) {
 			continue
 		}
-		tell := one.last
-		muted := one.end(now, s.Period) - 1 // the one that is told
-		due = append(due, func() { tell(muted) })
+		log := p.last
+		muted := p.restart(now.Add(l.Period)) - 1 // the last message is logged after all
+		due = append(due, func() { log(muted) })
 	}
-	s.mu.Unlock()
-	for _, tell := range due {
-		tell()
+	l.mu.Unlock()
+	for _, log := range due {
+		log()
 	}
 }

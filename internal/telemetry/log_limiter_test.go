@@ -13,7 +13,7 @@ func TestLastWords(t *testing.T) {
 	s, now := LogLimiter{Period: time.Second}, time.Unix(1000, 0)
 	var log []string
 	say := func(at time.Duration, kind, text string) {
-		s.Say(now.Add(at), kind, func(muted int) { log = append(log, fmt.Sprint(text, " ", muted)) })
+		s.Do(now.Add(at), kind, func(muted int) { log = append(log, fmt.Sprint(text, " ", muted)) })
 	}
 	for i := range 5 {
 		say(0, "trouble", fmt.Sprint("t", i))
@@ -33,7 +33,7 @@ func TestLastWords(t *testing.T) {
 	for i := range 1000 {
 		say(time.Hour, fmt.Sprint(i), "x")
 	}
-	if len(s.kinds) > maxSayings+1 {
+	if len(s.kinds) > maxLogKinds+1 {
 		t.Errorf("%d kinds are remembered", len(s.kinds))
 	}
 }

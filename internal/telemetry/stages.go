@@ -1,21 +1,20 @@
-// Package stages marks the way of a revocation from one node to the others, so that bench propagation
-// can say where the microseconds go. While nobody listens, a mark costs one atomic load.
 package telemetry
 
 import "sync/atomic"
 
-// Stage is a point on the way.
+// Stage is a point on a revocation's path from one node to the others. bench propagation uses the stages to show
+// where the time goes. Without a listener, marking a stage costs one atomic load.
 type Stage int
 
 // The stages in their order. The origin passes those up to Sending, and every other node the rest.
 const (
-	Merged    Stage = iota // it is in force at its origin
-	Taken                  // the origin's loop has it
-	Encrypted              // it is numbered, encoded and encrypted, and goes to the transports
+	Merged    Stage = iota // the revocation is in effect at its origin
+	Taken                  // the origin's loop has the record
+	Encrypted              // the record is numbered, encoded and encrypted
 	Sending                // a transport's sender has a message, perhaps of another kind
 	Arrived                // a transport has brought a message, perhaps of another kind
 	Opened                 // a batch is decrypted and decoded
-	Applied                // it is in force there
+	Applied                // the revocation is in effect at the receiver
 )
 
 var listener atomic.Pointer[func(node string, s Stage)]
@@ -27,8 +26,8 @@ func MarkStage(node string, s Stage) {
 	}
 }
 
-// ListenToStages has every Mark in this process call f, which must be quick and safe for concurrent use,
-// until stop is called. It replaces the listener before.
+// ListenToStages makes every MarkStage in this process call f until stop is called. f must be quick and safe for
+// concurrent use. It replaces any earlier listener.
 func ListenToStages(f func(node string, s Stage)) (stop func()) {
 	listener.Store(&f)
 	return func() { listener.Store(nil) }

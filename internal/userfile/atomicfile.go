@@ -1,7 +1,3 @@
-// Package atomicfile replaces files as a whole.
-//
-// It guarantees that a file is there under its name durably and complete, or is left as it
-// was: also after a loss of power, and where the content breaks off.
 package userfile
 
 import (

@@ -2,6 +2,8 @@
 // byte-order marks, write UTF-16, wrap lines and add quotes; this package gives the result of the
 // clean input.
 //
+// It also replaces such files atomically, with [WriteAtomic] and [UpdateAtomic].
+//
 // Never use it on a token that a check or a verifier judges: the backend would see other bytes
 // than the ones that were verified.
 package userfile

@@ -46,7 +46,7 @@ func (l *serverLog) debug(format string, v ...any) {
 
 func (l *serverLog) warn(format string, v ...any) {
 	text := natsconn.Redact(fmt.Sprintf(format, v...)) // now: what v points to may change
-	l.says.Say(time.Now(), format, func(muted int) { l.to.Warn("embedded NATS server", "problem", text, "muted", muted) })
+	l.says.Do(time.Now(), format, func(muted int) { l.to.Warn("embedded NATS server", "problem", text, "muted", muted) })
 }
 
 // run tells the last words of what was said too often, until ctx ends.

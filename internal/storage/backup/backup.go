@@ -13,7 +13,7 @@
 //
 // Version 1 is a member's backup. Version 2 is a follower's, and differs only in its key and
 // cipher: anyone with the follower key can read or make one. Versions 3 and 4 are 1 and 2 with
-// legacy records (see package legacy). A file of the first release has version 1 and that
+// legacy records (see package recordfmt). A file of the first release has version 1 and that
 // release's key check. The form of a frame is
 // length 4 | sealed, where what is sealed is
 //

@@ -46,7 +46,7 @@
 //	a message does not open             it is skipped and counted: anybody who may publish there could
 //	                                    keep every node from starting otherwise, and what a node of ours
 //	                                    acknowledged does open. A wrong key shows in the stream's metadata
-//	the stream was made for another     Load returns store.ErrOtherCluster
+//	the stream was made for another     Load returns diskstore.ErrOtherCluster
 //	key or cluster name
 //	the server comes back older, or     Trouble wraps ErrLost; Follow reads again from the beginning, and one
 //	somebody removes messages           of the nodes that run writes back what is missing

@@ -1,5 +1,4 @@
-// Package natstest runs clusters of NATS servers for tests, in this process, with
-// wires between them that can be cut.
+// Package natstest runs clusters of real NATS servers inside a test process. The test can cut the links between them.
 package natstest
 
 import (

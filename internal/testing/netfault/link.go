@@ -1,10 +1,3 @@
-// Package link is a TCP link between places that are far apart: what goes in at
-// one end comes out at the other a fixed time later, in order, and the link can
-// be cut. It does in user space what tc's netem does in kernels that have it.
-//
-// It delays what connections carry and not packets: a connection takes one delay
-// to be made instead of two, nothing is reordered, and after a silence
-// what waited goes on at once, where TCP waits for its next retransmission.
 package netfault
 
 import (

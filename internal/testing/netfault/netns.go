@@ -1,7 +1,3 @@
-// Package netns makes a network of hosts on one machine: network namespaces on one
-// bridge, whose links can be cut one way, thinned and slowed. Processes run inside
-// a host, and connections can be made as if from inside. It needs root on Linux,
-// iproute2 and iptables.
 package netfault
 
 import (

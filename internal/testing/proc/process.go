@@ -1,5 +1,4 @@
-// Package process starts the servers that a measurement needs, and ends them: by
-// their process ids, whatever happens, and never by name.
+// Package proc starts the servers that a test or benchmark needs, and always ends them by their process IDs.
 package proc
 
 import (

@@ -1,5 +1,5 @@
-// Package storetest holds what any durable store of a node must do, as tests
-// that run on the disk and on the shared log alike.
+// Package storetest is the conformance suite for a node's durable storage. The data directory and the shared log both
+// run it.
 package storetest
 
 import (

@@ -1,8 +1,3 @@
-// Package claimvalue reads the values of claims, and says what is wrong with those that it cannot read.
-//
-// Some libraries write values in forms that RFC 7519 does not allow but whose meaning is certain, such as a number
-// for a user's ID. The functions here read those too, and mark the flaw as tolerable. The caller decides whether the
-// token's issuer may use such forms.
 package strict
 
 import (

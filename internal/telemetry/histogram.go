@@ -1,6 +1,3 @@
-// Package timing counts durations in fixed buckets, as Prometheus reads them.
-// To observe one takes two atomic additions and a search among at most some
-// twenty bounds; it allocates nothing and waits for nobody.
 package telemetry
 
 import (
@@ -11,7 +8,8 @@ import (
 	"rescind"
 )
 
-// Histogram counts durations. It is safe for concurrent use; New makes one.
+// Histogram counts durations in fixed buckets, as Prometheus reads them. It is safe for concurrent use, and Observe
+// neither allocates nor blocks.
 type Histogram struct {
 	bounds []time.Duration
 	counts []atomic.Uint64 // one per bound, and one above all
@@ -31,8 +29,7 @@ func (h *Histogram) Observe(d time.Duration) {
 	h.sum.Add(int64(d))
 }
 
-// Snapshot returns what has been counted. Beside an Observe that is under way it
-// may hold that one's count and not yet its duration.
+// Snapshot returns the counts. They may include a concurrent Observe whose duration is not in the sum yet.
 func (h *Histogram) Snapshot() rescind.Histogram {
 	s := rescind.Histogram{Bounds: h.bounds, Counts: make([]uint64, len(h.counts)), Sum: time.Duration(h.sum.Load())}
 	for i := range h.counts {

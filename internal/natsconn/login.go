@@ -1,10 +1,3 @@
-// Package natslogin says who a node is to NATS servers and which servers it
-// believes, all by files, so that no secret stands among settings.
-//
-// The files are read at every connection. Follow tells when they have changed, so
-// that a connection can be made anew before the old secret lapses. What a server
-// answers to them is put into words that name the setting to change, and hold no
-// secret.
 package natsconn
 
 import (

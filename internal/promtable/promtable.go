@@ -1,5 +1,5 @@
-// Package series makes Prometheus metrics of tables: a metric is one row, with its name, what
-// it says, its labels, and where its value comes from.
+// Package promtable builds Prometheus collectors from tables. Each row is one metric, with its name, help text and
+// labels, and a function that reads its value.
 package promtable
 
 import (

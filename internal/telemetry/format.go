@@ -1,5 +1,3 @@
-// Package readable writes durations for people, so that the dashboard, the findings and the
-// commands all write them in one way.
 package telemetry
 
 import (

@@ -1,8 +1,3 @@
-// Package natslink is a connection to NATS servers for requests that must be
-// answered: JetStream's. It dials for ever, and never keeps a request for
-// later, since that would arrive long after its caller was told that nobody
-// knows. The shared log and the one-time buckets both use JetStream through it,
-// so they treat domains, account limits and permissions alike.
 package natsconn
 
 import (
