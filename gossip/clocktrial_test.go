@@ -69,7 +69,7 @@ func TestClockTrialsAccumulate(t *testing.T) {
 func TestContradictionEndsResumedTrials(t *testing.T) {
 	r := restarter{wall: trialStart.Add(24 * time.Hour), confirmed: trialStart}
 	r.run(t, 50*time.Minute, nil)
-	r.run(t, time.Minute, func(c *Core, now time.Duration) { c.lapse.read(now, c.wall, true) })
+	r.run(t, time.Minute, func(c *Core, now time.Duration) { c.expiry.observe(now, c.wall.offset, true) })
 	r.run(t, 50*time.Minute, nil)
 	if want := trialStart.Add(101 * time.Minute); r.confirmed != want {
 		t.Errorf("the confirmed clock shows %v, want %v", r.confirmed.Time(), want.Time())

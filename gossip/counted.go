@@ -12,7 +12,7 @@ func (c *Core) Counted() bool {
 	if c.wasEchoed {
 		return !slices.ContainsFunc(c.unaware, c.stays)
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if (p.spoken || p.admitted) && !p.logged && !p.left && !p.removed {
 			return false
 		}
@@ -27,12 +27,12 @@ func (c *Core) loseWitness(p *peer) {
 	if c.named != nil || !p.witness {
 		return
 	}
-	stay := slices.DeleteFunc(slices.Clone(c.list), func(q *peer) bool { return !c.stays(q) })
+	stay := slices.DeleteFunc(slices.Clone(c.peers.all()), func(q *peer) bool { return !c.stays(q) })
 	if !slices.ContainsFunc(stay, func(q *peer) bool { return q.witness }) {
 		c.unaware = stay
 	}
 }
 
 func (c *Core) stays(p *peer) bool {
-	return (p.spoken || p.admitted) && !p.logged && !p.left && c.peers[p.origin] == p && c.listed(c.tickedAt, p)
+	return (p.spoken || p.admitted) && !p.logged && !p.left && c.peers.get(p.origin) == p && c.listed(c.tickedAt, p)
 }

@@ -39,7 +39,7 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	c = newCore(0)
 	c.Step(now, tellsOf(maxIntroduced))
-	teller := c.peers[3]
+	teller := c.peers.get(3)
 	for o := Origin(0); len(teller.views) < wire.MaxVectorEntries; o++ {
 		teller.views[5000+o] = VectorEntry{}
 	}
@@ -51,11 +51,11 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	for o := range Origin(maxAside) {
 		c.aside[1000+o] = aside{}
 	}
-	gone := c.peers[100]
+	gone := c.peers.get(100)
 	gone.loaded = true
-	if c.dismiss(now, gone); c.Crowded().Aside != 1 || len(c.forget) != 1 {
+	if c.dismiss(now, gone); c.Crowded().Aside != 1 || len(c.commits.forgotten) != 1 {
 		t.Errorf("%d entries that are dropped are counted, and %d are taken from the disk; want 1",
-			c.Crowded().Aside, len(c.forget))
+			c.Crowded().Aside, len(c.commits.forgotten))
 	}
 }
 

@@ -90,7 +90,7 @@ func TestReplayFillsNoTable(t *testing.T) {
 		})
 		r.say(100+o, 3*time.Hour, &Ack{At: pos(20, 0)})
 	}
-	if n := len(r.peers); n > 2*maxForgotten {
+	if n := len(r.peers.byOrigin); n > 2*maxForgotten {
 		t.Errorf("%d members are remembered", n)
 	}
 	r.say(7, 0, &Heartbeat{N: 1, Name: "new"})

@@ -67,7 +67,7 @@ func (c *Core) ended(p *peer) bool {
 // release makes entries of members that have ended.
 func (c *Core) release(now time.Duration) {
 	var lingering []*peer
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if !c.ended(p) {
 			p.endedAt = 0
 			continue
@@ -93,8 +93,8 @@ func (c *Core) release(now time.Duration) {
 
 // dismiss takes p from the peers.
 func (c *Core) dismiss(now time.Duration, p *peer) {
-	delete(c.peers, p.origin)
-	c.list = slices.DeleteFunc(c.list, func(q *peer) bool { return q == p })
+	delete(c.peers.byOrigin, p.origin)
+	c.peers.list = slices.DeleteFunc(c.peers.all(), func(q *peer) bool { return q == p })
 	c.setAside(now, p)
 }
 
@@ -103,12 +103,12 @@ func (c *Core) setAside(now time.Duration, p *peer) {
 	at, left := later(p.entry(), p.committed), c.ended(p)
 	covers := left || at.Seq > 0 || p.past.Epoch > 0 || p.previous.Epoch > 0 || p.loaded
 	if p.logged || !covers || now-p.heardAt > max(rememberFor, c.cfg.ForgetAfter) {
-		c.forget = append(c.forget, p.origin)
+		c.commits.forget(p.origin)
 		return
 	}
 	if len(c.aside) >= maxAside {
 		c.crowded.Aside++
-		c.forget = append(c.forget, p.origin)
+		c.commits.forget(p.origin)
 		return
 	}
 	c.keep(
@@ -171,7 +171,7 @@ func (c *Core) tidy(now time.Duration) {
 		a := c.aside[o]
 		if now-a.heardAt > max(rememberFor, c.cfg.ForgetAfter) {
 			delete(c.aside, o)
-			c.forget = append(c.forget, o)
+			c.commits.forget(o)
 		} else if a.left {
 			c.departed = append(c.departed, departed{origin: o, aside: a})
 		}
@@ -192,7 +192,7 @@ func (c *Core) tidy(now time.Duration) {
 // hasRoom reports whether one more member, or one more that left, finds room.
 func (c *Core) hasRoom(left bool) bool {
 	n := 0
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.left == left {
 			n++
 		}
@@ -211,7 +211,7 @@ type guide struct {
 
 // owesAll notes that p has come back from a silence, so that a member may have come, and
 // have left, of which it has not heard.
-func (c *Core) owesAll(p *peer) { p.guide.owed = len(c.list) + len(c.departed) }
+func (c *Core) owesAll(p *peer) { p.guide.owed = len(c.peers.all()) + len(c.departed) }
 
 // guideNewcomers sends heartbeats that tell of all streams, those that have ended
 // among them, to members that need them, unless the one to all does.
@@ -220,11 +220,11 @@ func (c *Core) guideNewcomers(now time.Duration) {
 		return
 	}
 	all, told := c.streams(now), 0
-	first, _ := slices.BinarySearchFunc(c.list, c.guided+1, func(p *peer, o Origin) int {
+	first, _ := slices.BinarySearchFunc(c.peers.all(), c.guided+1, func(p *peer, o Origin) int {
 		return cmp.Compare(p.origin, o)
 	})
-	for i := range len(c.list) {
-		p := c.list[(first+i)%len(c.list)]
+	for i := range len(c.peers.all()) {
+		p := c.peers.all()[(first+i)%len(c.peers.all())]
 		if !p.alive(now) || p.synced && p.guide.owed <= 0 {
 			continue
 		}
@@ -237,22 +237,22 @@ func (c *Core) guideNewcomers(now time.Duration) {
 		p.guide.upTo = b.UpTo
 		p.guide.owed -= len(b.Views)
 		c.guided = p.origin
-		c.sendTo(p.origin, b)
+		c.out.sendTo(p.origin, b)
 	}
 }
 
 // leavesOut reports whether the heartbeats to all leave out streams that have ended.
 func (c *Core) leavesOut() bool {
-	if len(c.list)+len(c.departed) <= c.cfg.HeartbeatViews {
+	if len(c.peers.all())+len(c.departed) <= c.cfg.HeartbeatViews {
 		return false
 	}
-	return len(c.departed) > 0 || slices.ContainsFunc(c.list, c.ended)
+	return len(c.departed) > 0 || slices.ContainsFunc(c.peers.all(), c.ended)
 }
 
 // streams returns the views of all others' streams by origin, also of those that have
 // ended.
 func (c *Core) streams(now time.Duration) []VectorEntry {
-	views := make([]VectorEntry, 0, len(c.list)+len(c.departed))
+	views := make([]VectorEntry, 0, len(c.peers.all())+len(c.departed))
 	for _, p := range c.tellsOf(now) {
 		views = append(views, c.view(now, p))
 	}
@@ -288,7 +288,7 @@ func (c *Core) contradict(v VectorEntry) {
 	if v.Left || c.named != nil || len(c.retell) >= maxRetold {
 		return
 	}
-	p := c.peers[v.Origin]
+	p := c.peers.get(v.Origin)
 	over := p != nil && p.epoch >= v.At.Epoch && c.ended(p) && c.leavesOut()
 	if c.isOver(v.Origin, v.At) {
 		_, told := c.departedAt(v.Origin)
@@ -306,7 +306,7 @@ func (c *Core) retold(now time.Duration, most int) (views []VectorEntry) {
 			break
 		}
 		delete(c.retell, o)
-		if p := c.peers[o]; p != nil && c.ended(p) {
+		if p := c.peers.get(o); p != nil && c.ended(p) {
 			views = append(views, p.view(now))
 		} else if kept, ok := c.aside[o]; ok && kept.left {
 			views = append(views, departed{origin: o, aside: kept}.view(now))
@@ -343,7 +343,7 @@ const silentAfter = 10 * time.Second
 
 // noteOf returns what is to be kept of p.
 func (c *Core) noteOf(now time.Duration, p *peer) StoredPeer {
-	n := StoredPeer{Name: p.name, Epoch: p.epoch, Heard: c.wallAt(p.heardAt)}
+	n := StoredPeer{Name: p.name, Epoch: p.epoch, Heard: c.wall.at(p.heardAt)}
 	switch {
 	case c.ended(p):
 		n.Fate = Left
@@ -362,12 +362,12 @@ func (c *Core) noteOf(now time.Duration, p *peer) StoredPeer {
 
 // changedNotes returns the notes that differ from those stored, once in a while.
 func (c *Core) changedNotes(now time.Duration) map[Origin]StoredPeer {
-	if now < c.notedAt+persistView && !slices.ContainsFunc(c.list, (*peer).returns) {
+	if now < c.notedAt+persistView && !slices.ContainsFunc(c.peers.all(), (*peer).returns) {
 		return nil
 	}
 	c.notedAt = now
 	notes := map[Origin]StoredPeer{}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.logged || p.committed.Epoch == 0 {
 			continue
 		}
@@ -430,7 +430,7 @@ func (n StoredPeer) leave() *Message {
 // keptNotes notes that these are stored.
 func (c *Core) keptNotes(notes map[Origin]StoredPeer) {
 	for o, n := range notes {
-		if p := c.peers[o]; p != nil {
+		if p := c.peers.get(o); p != nil {
 			waited := p.returns()
 			if p.noted = n; waited && !p.returns() {
 				c.nextAt = 0 // it is echoed at once

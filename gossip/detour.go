@@ -50,13 +50,13 @@ func (c *Core) relay(now time.Duration, q *peer, b *Heartbeat) {
 			return false
 		}
 		room--
-		c.send = append(c.send, Outgoing{q.origin, *m})
+		c.out.forward(q.origin, *m)
 		return true
 	}
 	for _, v := range b.Views {
 		if kept := c.aside[v.Origin]; kept.left && kept.leave != nil && !v.Left {
 			handOn(kept.leave)
-		} else if p := c.peers[v.Origin]; p != nil && p != q && p.leaveMissed(now, v) && handOn(p.leave) {
+		} else if p := c.peers.get(v.Origin); p != nil && p != q && p.leaveMissed(now, v) && handOn(p.leave) {
 			p.leaveAt = now
 		}
 	}
@@ -74,7 +74,7 @@ func (p *peer) leaveMissed(now time.Duration, v VectorEntry) bool {
 
 // offer gives a heartbeat to the detours that carry its author's.
 func (c *Core) offer(author *peer, b *Heartbeat) {
-	for _, q := range c.list {
+	for _, q := range c.peers.all() {
 		if d := q.detours[author.origin]; d != nil && vectorCovers(b, q.origin) {
 			d.next = author.said
 		}
@@ -83,8 +83,8 @@ func (c *Core) offer(author *peer, b *Heartbeat) {
 
 // advanceDetours takes q's echoes, and returns the members of which q is due a copy, the most overdue first.
 func (c *Core) advanceDetours(now time.Duration, q *peer, b *Heartbeat) (due []*peer) {
-	maps.DeleteFunc(q.detours, func(o Origin, _ *detour) bool { return c.peers[o] == nil })
-	for _, p := range c.list {
+	maps.DeleteFunc(q.detours, func(o Origin, _ *detour) bool { return c.peers.get(o) == nil })
+	for _, p := range c.peers.all() {
 		if p == q || !vectorCovers(b, p.origin) || p.said == nil || p.said.Epoch != p.epoch || !p.alive(now) {
 			continue
 		}
@@ -116,9 +116,9 @@ func (c *Core) advanceDetours(now time.Duration, q *peer, b *Heartbeat) (due []*
 // origins after p's, first one, then two, four and so on, so that a few lost heartbeats do not call all of them.
 func (c *Core) patience(p, q *peer) time.Duration {
 	place := func(o Origin) int {
-		return sort.Search(len(c.list), func(i int) bool { return c.list[i].origin >= o })
+		return sort.Search(len(c.peers.all()), func(i int) bool { return c.peers.all()[i].origin >= o })
 	}
-	between := (place(c.cfg.Origin) - place(p.origin) - 1 + len(c.list)) % len(c.list)
+	between := (place(c.cfg.Origin) - place(p.origin) - 1 + len(c.peers.all())) % len(c.peers.all())
 	if q.origin-p.origin < c.cfg.Origin-p.origin {
 		between--
 	}

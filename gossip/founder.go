@@ -101,7 +101,7 @@ func (c *Core) settleFounder(now time.Duration) {
 
 // isFirst reports whether no member that is there has a smaller origin: one of them founds.
 func (c *Core) isFirst(now time.Duration) bool {
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.alive(now) {
 			return c.cfg.Origin < p.origin
 		}

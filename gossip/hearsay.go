@@ -72,7 +72,7 @@ func (c *Core) speaks(now time.Duration, p *peer, m Message) bool {
 // its folder is an older copy, and the clock behind. Nobody listens to it before it has begun above that.
 func (c *Core) remind(now time.Duration, m Message) {
 	word := c.aside[m.From].leave
-	if p := c.peers[m.From]; p != nil {
+	if p := c.peers.get(m.From); p != nil {
 		if word = p.said; word == nil {
 			word = p.leave
 		}
@@ -82,7 +82,7 @@ func (c *Core) remind(now time.Duration, m Message) {
 		return
 	}
 	c.remindedAt = now
-	c.send = append(c.send, Outgoing{m.From, *word})
+	c.out.forward(m.From, *word)
 }
 
 // disown gives up what was said of p by others: its origin, which had heard of us
@@ -92,14 +92,14 @@ func (c *Core) disown(p *peer, epoch uint64) {
 	kept, past := p.committed, p.past
 	if kept.Epoch > epoch {
 		kept = Position{}
-		c.forget = append(c.forget, p.origin)
+		c.commits.forget(p.origin)
 	}
 	if past.Epoch >= epoch {
 		past = Position{}
 	}
 	p.stream, p.past, p.committed, p.acknowledged, p.denies = stream{}, past, kept, Position{}, Position{}
 	p.based, p.known, p.lost, p.durable, p.owes, p.previous = false, false, false, 0, 0, Position{}
-	p.repairing = repairing{}
+	c.repair.cancel(p)
 	if kept.Epoch == epoch {
 		p.stream = stream{epoch: epoch, received: kept.Seq, head: kept.Seq}
 		p.based, p.durable = true, kept.Seq
@@ -111,7 +111,7 @@ func (c *Core) disown(p *peer, epoch uint64) {
 // are told would wait for each other's echo. Who is left out says it again.
 func (c *Core) answers() (said []Answer) {
 	said = c.succession()
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.denies.Epoch > 0 && len(said) < wire.MaxAnswers-1 { // appendBody may add one
 			said = append(said, Answer{Origin: p.origin, Epoch: p.denies.Epoch, N: p.denies.Seq})
 			p.denies = Position{}
@@ -155,13 +155,13 @@ func (c *Core) tells(now time.Duration, p *peer) bool {
 // tellsOf returns the members of whom heartbeats tell, by origin.
 func (c *Core) tellsOf(now time.Duration) []*peer {
 	all := true
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		all = all && c.tells(now, p)
 	}
 	if all {
-		return c.list
+		return c.peers.all()
 	}
-	return slices.DeleteFunc(slices.Clone(c.list), func(p *peer) bool { return !c.tells(now, p) })
+	return slices.DeleteFunc(slices.Clone(c.peers.all()), func(p *peer) bool { return !c.tells(now, p) })
 }
 
 // unheardOf reports whether nothing speaks for p being there any more. Of named members the
@@ -173,16 +173,16 @@ func (c *Core) unheardOf(now time.Duration, p *peer) bool {
 
 // drop forgets p altogether.
 func (c *Core) drop(p *peer) {
-	if by := c.peers[p.by]; by != nil && by.introduced > 0 {
+	if by := c.peers.get(p.by); by != nil && by.introduced > 0 {
 		by.introduced--
 	}
-	delete(c.peers, p.origin)
-	c.list = slices.DeleteFunc(c.list, func(q *peer) bool { return q == p })
+	delete(c.peers.byOrigin, p.origin)
+	c.peers.list = slices.DeleteFunc(c.peers.all(), func(q *peer) bool { return q == p })
 }
 
 // displace makes room for a member that speaks itself, at the cost of one that does not.
 func (c *Core) displace(now time.Duration) {
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if !p.admitted && !p.logged && p.committed == (Position{}) && !(p.speaking(now)) {
 			c.drop(p)
 			return

@@ -67,7 +67,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	forged := &Ack{At: pos(5, 3)}
 	a.Step(2*time.Second, Message{From: from, Epoch: 5, Body: forged})
 	exchange(t, 2*time.Second, a, b)
-	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers[from].acked != 0 {
+	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers.get(from).acked != 0 {
 		t.Errorf("a forged acknowledgement counts: %v", acks)
 	}
 	if got := a.Refused().Acks; got != 1 {
@@ -78,14 +78,14 @@ func TestForgedAcknowledgements(t *testing.T) {
 		b.Tick(now, 1_790_000_000_000)
 		real = append(real, exchange(t, now, b, a)...)
 	}
-	if len(real) == 0 || a.peers[from].acked != 3 || a.Refused().Acks != 1 {
-		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused", len(real), a.peers[from].acked, a.Refused().Acks)
+	if len(real) == 0 || a.peers.get(from).acked != 3 || a.Refused().Acks != 1 {
+		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused", len(real), a.peers.get(from).acked, a.Refused().Acks)
 	}
 	changed := *real[0]
 	changed.At.Seq++
 	a.own.extend(make([]rescind.Record, 1))
 	a.Step(3*time.Second, Message{From: from, Epoch: 5, Body: &changed})
-	if a.peers[from].acked != 3 {
+	if a.peers.get(from).acked != 3 {
 		t.Error("an acknowledgement of another position counts")
 	}
 }
@@ -150,16 +150,16 @@ func TestMembersDisplaceTheInvented(t *testing.T) {
 	now := time.Second
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, MaxPeers: 4}, now, 0)
 	c.Step(now, invention())
-	if len(c.peers) != 4 {
-		t.Fatalf("%d are remembered, want 4", len(c.peers))
+	if len(c.peers.byOrigin) != 4 {
+		t.Fatalf("%d are remembered, want 4", len(c.peers.byOrigin))
 	}
 	for o := range Origin(3) {
 		c.Step(now, Message{From: 4 + o, Epoch: 5, Body: &Heartbeat{N: 1}})
-		if c.peers[4+o] == nil {
+		if c.peers.get(4+o) == nil {
 			t.Errorf("there is no room for member %v", 4+o)
 		}
 	}
-	if c.Step(now, Message{From: 8, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers[8] != nil || c.TurnedAway() != 1 {
+	if c.Step(now, Message{From: 8, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(8) != nil || c.TurnedAway() != 1 {
 		t.Error("a member that speaks is displaced")
 	}
 }
@@ -170,11 +170,11 @@ func TestTheInventedTakeNoPlace(t *testing.T) {
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, MaxMembers: 4}, now, 0)
 	c.Step(now, invention())
 	for o := range Origin(2) {
-		if c.Step(now, Message{From: 4 + o, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers[4+o] == nil {
+		if c.Step(now, Message{From: 4 + o, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(4+o) == nil {
 			t.Errorf("there is no room for member %v", 4+o)
 		}
 	}
-	if c.Step(now, Message{From: 6, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers[6] != nil || c.TurnedAway() != 1 {
+	if c.Step(now, Message{From: 6, Epoch: 5, Body: &Heartbeat{N: 1}}); c.peers.get(6) != nil || c.TurnedAway() != 1 {
 		t.Error("a fifth member is let in")
 	}
 }

@@ -18,7 +18,7 @@ func (c *Core) heartbeat(now time.Duration, to Origin) {
 	}
 	c.asOpened(b.Views)
 	b.Answers = c.answers()
-	c.sendTo(to, b)
+	c.out.sendTo(to, b)
 }
 
 // newHeartbeat returns the next heartbeat, without views.
@@ -31,7 +31,7 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		Head:     c.own.head,
 		Synced:   c.Synced(),
 		Previous: c.previous,
-		Clock:    c.wallAt(now),
+		Clock:    c.wall.at(now),
 		Newest:   wire.Version,
 
 		ReadsLegacy:         true,
@@ -51,8 +51,8 @@ func (c *Core) views(now time.Duration) []VectorEntry {
 	if c.named == nil {
 		return append([]VectorEntry{c.ownView()}, c.streams(now)...)
 	}
-	views := append(make([]VectorEntry, 0, len(c.list)+1), c.ownView())
-	for _, p := range c.list {
+	views := append(make([]VectorEntry, 0, len(c.peers.all())+1), c.ownView())
+	for _, p := range c.peers.all() {
 		v := c.view(now, p)
 		if v.Echo > 0 && c.named.noting(p) {
 			v.Echo = 0
@@ -81,8 +81,8 @@ func (c *Core) tell(now time.Duration, b *Heartbeat) {
 		b.Views = append(append([]VectorEntry{c.ownView()}, b.Views...), c.retold(now, max(1, c.cfg.HeartbeatViews/4))...)
 		return
 	}
-	living := make([]VectorEntry, 0, len(c.list))
-	for _, p := range c.list {
+	living := make([]VectorEntry, 0, len(c.peers.all()))
+	for _, p := range c.peers.all() {
 		if !c.ended(p) && c.tells(now, p) {
 			living = append(living, c.view(now, p))
 		}
@@ -94,7 +94,7 @@ func (c *Core) tell(now time.Duration, b *Heartbeat) {
 }
 
 func (c *Core) ownView() VectorEntry {
-	v := VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.durable}, Based: true}
+	v := VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.commits.durable()}, Based: true}
 	if c.named != nil && !c.named.counts() {
 		v.Based, v.Past = false, c.previous // see buildsOn
 		if stored := c.named.entry; stored.Before(v.Past) {
@@ -146,10 +146,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 		p.opened = max(p.opened, b.Head) // until it was certainly sent after our start
 	}
 	if b.Synced && !p.synced {
-		if c.comparing.with == p.origin {
-			c.putLast(now, p) // or it could break off every round before that times out
-		}
-		c.comparing.restart(p)
+		c.antiEntropy.peerCaughtUp(now, p)
 	}
 	p.heartbeatN, p.name, p.synced = b.N, b.Name, b.Synced
 	p.heardAt, p.fromDisk = max(p.heardAt, at), p.fromDisk && at < p.heardAt
@@ -173,7 +170,7 @@ func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
 			continue // it contradicts itself; taken at its word, this heartbeat would be of an epoch that is over
 		}
 		over := v.Left && c.holds(v) // nothing is to be got of it, nor waited for
-		if (c.peers[v.Origin] != nil || !c.ignores(now, agedBy(v, now-at))) && !over {
+		if (c.peers.get(v.Origin) != nil || !c.ignores(now, agedBy(v, now-at))) && !over {
 			crowded = crowded || !p.holdView(v)
 		}
 		c.hearsay(now, p, agedBy(v, now-at))
@@ -257,7 +254,7 @@ func (c *Core) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat)
 		// Members that are restarted no longer know where our last epoch ended, and would vouch for
 		// this node without the rest. They still hold it, so a comparison finds it.
 		c.wentBack = true
-		c.distrust(now)
+		c.antiEntropy.requireVerification(now)
 	}
 	if v.At.Epoch != c.cfg.Epoch || v.Echo == 0 || v.Echo > c.heartbeats || v.Echo+uint64(len(c.sentAt)) <= c.heartbeats {
 		return
@@ -274,7 +271,7 @@ func (c *Core) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat)
 	}
 	e := echo{head: b.Head, sent: c.sentAt[v.Echo%uint64(len(c.sentAt))]}
 	p.echoedAt = e.sent
-	c.measureSkew(now, p, e.sent, b.Clock)
+	c.wall.measureSkew(now, p, e.sent, b.Clock)
 	if len(p.pending) == maxPending {
 		p.pending = p.pending[:maxPending-1] // keep the oldest, or a busy stream would never prove anything
 	}
@@ -298,7 +295,7 @@ func (c *Core) hearsay(now time.Duration, from *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
 	}
-	p := c.peers[v.Origin]
+	p := c.peers.get(v.Origin)
 	if p == nil {
 		if c.isOver(v.Origin, v.At) || c.ignores(now, v) {
 			return
@@ -353,7 +350,7 @@ func (c *Core) ignores(now time.Duration, v VectorEntry) bool {
 		return false
 	}
 	silent := 0
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if !c.listed(now, p) {
 			silent++
 		}
@@ -374,7 +371,7 @@ func (c *Core) progressOf(now time.Duration, p *peer) {
 
 // progress draws the conclusions from watermarks that have moved.
 func (c *Core) progress(now time.Duration) {
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.based {
 			p.prove()
 		}
@@ -382,22 +379,24 @@ func (c *Core) progress(now time.Duration) {
 	if c.named != nil {
 		c.progressNamed(now)
 		_, off := c.ClockOff(now)
-		c.synced = c.synced || c.named.counts() && c.named.bounded && !off && !c.comparing.verify
+		c.synced = c.synced || c.named.counts() && c.named.bounded && !off && !c.antiEntropy.isVerifying()
 	} else {
 		c.synced = c.synced || c.others == nil && c.caughtUp(now)
 	}
-	c.complete = c.complete || c.synced
+	if c.synced {
+		c.commits.markComplete()
+	}
 }
 
 // caughtUp reports whether this node holds all that a member says it holds
 // that has itself caught up; or, where no member has, as after a cold start,
 // all that any member says that is being heard.
 func (c *Core) caughtUp(now time.Duration) bool {
-	if _, off := c.ClockOff(now); off || c.comparing.verify || c.awaits(now) {
+	if _, off := c.ClockOff(now); off || c.antiEntropy.isVerifying() || c.awaits(now) {
 		return false
 	}
 	heard, all := 0, true
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.left || !p.alive(now) || p.epoch == 0 {
 			continue
 		}
@@ -413,7 +412,7 @@ func (c *Core) caughtUp(now time.Duration) bool {
 	}
 	// A folder that was never complete, and that knows of a stream without its base, lacks
 	// something that somebody had. Others that know no more can't make up for that.
-	lacking := !c.complete && len(c.forgotten()) > 0
+	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
 	return all && heard > 0 && now-c.started >= coldStart && !lacking
 }
 
@@ -422,7 +421,7 @@ func (c *Core) caughtUp(now time.Duration) bool {
 // from it. What it has accepted since is a matter of the bound, or we would never be
 // ready; and who does not hear us, or speaks of what nobody has, holds us up for a while only.
 func (c *Core) awaits(now time.Duration) bool {
-	return now-c.started < knownByOthers && slices.ContainsFunc(c.list, func(p *peer) bool {
+	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
 		lacks := !p.based || p.received < p.opened
 		if p.left || p.heartbeatN == 0 {
 			return p.met && lacks // to leave or to restart takes back nothing that it has said
@@ -474,7 +473,7 @@ func (c *Core) holdsAllOf(p *peer) bool {
 // holds reports whether everything that v says of another's streams is held
 // here.
 func (c *Core) holds(v VectorEntry) bool {
-	p := c.peers[v.Origin]
+	p := c.peers.get(v.Origin)
 	kept := c.aside[v.Origin].at
 	switch {
 	case v.At.Epoch == 0 || v.At.Seq == 0 && !v.Based && v.Past == Position{}:
@@ -490,4 +489,39 @@ func (c *Core) holds(v VectorEntry) bool {
 	default:
 		return p.based || !p.past.Before(v.Past)
 	}
+}
+
+// echoed returns when this node sent the heartbeat that b echoes, if it is one of
+// the latest of this life.
+func (c *Core) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
+	for _, v := range b.Views {
+		if v.Origin == c.cfg.Origin {
+			sent, ok = c.sentIn(v.At.Epoch, v.Echo)
+			break
+		}
+	}
+	for _, a := range b.Answers {
+		if a.Origin == c.cfg.Origin && !ok {
+			return c.sentIn(a.Epoch, a.N)
+		}
+	}
+	return sent, ok
+}
+
+// sentIn returns when heartbeat n was sent, if it is one of the latest of this life.
+func (c *Core) sentIn(epoch, n uint64) (at time.Duration, ok bool) {
+	recent := n != 0 && n <= c.heartbeats && n+uint64(len(c.sentAt)) > c.heartbeats
+	return c.sentAt[n%uint64(len(c.sentAt))], epoch == c.cfg.Epoch && recent
+}
+
+// agedBy returns v as of now, where it was said at an earlier time.
+func agedBy(v VectorEntry, by time.Duration) VectorEntry {
+	switch {
+	case by == 0:
+	case v.Age == wire.AgeUnknown:
+		v.Age = by // and longer: how long is not known
+	default:
+		v.Age = min(v.Age+by, wire.AgeUnknown-1)
+	}
+	return v
 }

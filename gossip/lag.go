@@ -24,7 +24,7 @@ const (
 func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	var peers []*peer
 	for _, m := range members[:min(len(members), MaxLagged)] {
-		if p := c.peers[m.Origin]; p != nil && !p.left {
+		if p := c.peers.get(m.Origin); p != nil && !p.left {
 			peers = append(peers, p)
 		}
 	}

@@ -33,7 +33,7 @@ func (c *Core) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 		return
 	}
 	for _, a := range slices.Concat(b.Answers, c.succession()) {
-		if q := c.peers[a.Origin]; a.Epoch == 0 && q != nil && q.name == "" && !q.spoken && !q.removed {
+		if q := c.peers.get(a.Origin); a.Epoch == 0 && q != nil && q.name == "" && !q.spoken && !q.removed {
 			q.removed, c.notedAt = true, now-persistView
 		}
 	}

@@ -4,17 +4,46 @@ import (
 	"slices"
 
 	"rescind/gossip/internal/wire"
+	"rescind/internal/identity"
 )
 
-// pinned notes which key speaks for p, and reports whether it is the one that has
-// until now: somebody may have found another with the same hash.
-func (c *Core) pinned(p *peer, m Message) bool {
+// authenticator proves the sender of the messages that are too frequent to sign. It guarantees that no node can
+// acknowledge records, answer a request or assign sequence numbers in the name of another node.
+//
+// Each pair of nodes derives a shared MAC key from their key pairs. A peer's public key is pinned by its first signed
+// message. A message to one peer carries one MAC, and a batch, which goes to all peers, carries one MAC for each.
+// If this node has no key, the authenticator adds no MACs and accepts every message.
+type authenticator struct {
+	peers *peerTable
+
+	// key, self and epoch identify this process.
+	key   identity.Key
+	self  Origin
+	epoch uint64
+
+	hasher  wire.Hasher
+	refused *Refused
+}
+
+// peerKeys is the authenticator's state for one peer.
+type peerKeys struct {
+	// public is the key of which the peer's origin is the hash. It is zero until it is pinned, and then never changes.
+	public [identity.PublicSize]byte
+
+	// mac is derived from public when it is first needed.
+	mac *wire.MACKey
+}
+
+func (k *peerKeys) isPinned() bool { return k.public != [identity.PublicSize]byte{} }
+
+// pin records the key that signed m, and reports whether it is the key that p has used so far. An origin has only
+// 64 bits, so an attacker could find a second key with the same hash.
+func (c *authenticator) pin(p *peer, m Message) bool {
 	switch {
-	case m.Proof == nil: // put together by hand
-		return true
-	case p.public == [len(p.public)]byte{}:
-		p.public = m.Proof.Public
-	case p.public != m.Proof.Public:
+	case m.Proof == nil: // The message was built in this process, not decoded.
+	case !p.keys.isPinned():
+		p.keys.public = m.Proof.Public
+	case p.keys.public != m.Proof.Public:
 		c.refused.Acks++
 		return false
 	}
@@ -22,33 +51,40 @@ func (c *Core) pinned(p *peer, m Message) bool {
 }
 
 // macKey returns the key that this node shares with p, or nil if p is nil or its public key is unknown.
-func (c *Core) macKey(p *peer) *wire.MACKey {
+func (c *authenticator) macKey(p *peer) *wire.MACKey {
 	if p == nil {
 		return nil
 	}
-	if p.codes == nil && p.public != [len(p.public)]byte{} {
-		p.codes = wire.NewMACKey(c.cfg.Key, p.public)
+	if p.keys.mac == nil && p.keys.isPinned() {
+		p.keys.mac = wire.NewMACKey(c.key, p.keys.public)
 	}
-	return p.codes
+	return p.keys.mac
 }
 
-// addMAC adds the MAC to a message for one member. It returns false if that member's public key is
-// unknown, and the message must then not be sent. A Core without a key adds no MACs.
-func (c *Core) addMAC(to Origin, b wire.Tagged) (known bool) {
-	if c.cfg.Key.IsZero() {
+// sign signs m if it is a heartbeat or a leave message. m must not change afterwards.
+func (c *authenticator) sign(m *Message) {
+	if wire.IsSigned(m.Body) && !c.key.IsZero() {
+		m.Sign(c.key)
+	}
+}
+
+// addMAC adds the MAC to a message for one peer. It returns false if that peer's public key is unknown, and the
+// message must then not be sent.
+func (c *authenticator) addMAC(to Origin, b wire.Tagged) (known bool) {
+	if c.key.IsZero() {
 		return true
 	}
-	key := c.macKey(c.peers[to])
+	key := c.macKey(c.peers.get(to))
 	if key == nil {
 		return false
 	}
-	key.Add(c.hasher.Sum(c.cfg.Origin, c.cfg.Epoch, b), b)
+	key.Add(c.hasher.Sum(c.self, c.epoch, b), b)
 	return true
 }
 
 // verifyMAC reports whether p computed the MAC of m, whose body is b.
-func (c *Core) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
-	if c.cfg.Key.IsZero() {
+func (c *authenticator) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
+	if c.key.IsZero() {
 		return true
 	}
 	key := c.macKey(p)
@@ -62,33 +98,24 @@ func (c *Core) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
 	return true
 }
 
-// spread broadcasts a batch with one MAC for each admitted member. If the MACs do not fit in one
-// message, it broadcasts several copies of the batch.
-func (c *Core) spread(b *Batch) {
-	var macs []uint64
-	if !c.cfg.Key.IsZero() {
-		hash := c.hasher.Sum(c.cfg.Origin, c.cfg.Epoch, b)
-		for _, p := range c.list {
-			if p.admitted && !p.left && c.macKey(p) != nil {
-				macs = append(macs, p.codes.BatchMAC(hash))
-			}
+// batchMACs returns one MAC of b for each admitted peer whose public key is known.
+func (c *authenticator) batchMACs(b *Batch) (macs []uint64) {
+	if c.key.IsZero() {
+		return nil
+	}
+	hash := c.hasher.Sum(c.self, c.epoch, b)
+	for _, p := range c.peers.all() {
+		if p.admitted && !p.left && c.macKey(p) != nil {
+			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}
-	// The last copy overlaps the previous one so that it is full too: a receiver assumes that a
-	// batch with fewer MACs has those of all members.
-	for ; len(macs) > wire.MaxBatchMACs; macs = macs[min(wire.MaxBatchMACs, len(macs)-wire.MaxBatchMACs):] {
-		again := *b
-		again.Codes = macs[:wire.MaxBatchMACs]
-		c.broadcast(&again)
-	}
-	b.Codes = macs
-	c.broadcast(b)
+	return macs
 }
 
-// verifyBatchMAC reports whether p gave the records of b their sequence numbers. Verification also fails
-// while either node lacks the other's public key. The records are then fetched by a range request.
-func (c *Core) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
-	if c.cfg.Key.IsZero() {
+// verifyBatchMAC reports whether p gave the records of b their sequence numbers. Verification also fails while either
+// node lacks the other's public key. Repair then fetches the records.
+func (c *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
+	if c.key.IsZero() {
 		return true
 	}
 	key := c.macKey(p)

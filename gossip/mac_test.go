@@ -31,7 +31,7 @@ func TestBatchesToMany(t *testing.T) {
 	for i := range 150 {
 		public := identity.Of([identity.SeedSize]byte{9, byte(i)}).Public()
 		p := a.peer(Origin(identity.OriginOf(public)), 2*time.Second, false)
-		p.public, p.admitted = public, true
+		p.keys.public, p.admitted = public, true
 	}
 	a.Ready(2 * time.Second)
 	a.Propose(freshRecords(0, 3))
@@ -46,7 +46,7 @@ func TestBatchesToMany(t *testing.T) {
 		}
 		b.Step(2*time.Second, m)
 	}
-	if p := b.peers[a.cfg.Origin]; p.received != 3 || b.refused.Numbers != 0 {
+	if p := b.peers.get(a.cfg.Origin); p.received != 3 || b.refused.Numbers != 0 {
 		t.Errorf("%d of 3 have their numbers, %d are taken for forged", p.received, b.refused.Numbers)
 	}
 }
@@ -55,7 +55,7 @@ func TestBatchesToMany(t *testing.T) {
 // whoever sends them otherwise, and that is noticed.
 func TestForgedBatch(t *testing.T) {
 	a, b := twoWithKeys(t)
-	p := b.peers[a.cfg.Origin]
+	p := b.peers.get(a.cfg.Origin)
 	a.Ready(2 * time.Second)
 	a.Propose(freshRecords(0, 1))
 	sent := a.Ready(2 * time.Second).Send[0].Message
@@ -96,11 +96,11 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 		c.Step(now, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: n, Views: []VectorEntry{claims}}})
 	}
 	hear(1)
-	p := c.peers[3]
+	p := c.peers.get(3)
 	if answer(1, 2); p.received != 0 {
 		t.Error("an answer that nobody has asked for is believed")
 	}
-	for n := uint64(2); p.repairing.last != 4; n++ {
+	for n := uint64(2); p.repair.gap.awaited != 4; n++ {
 		if now += 20 * time.Millisecond; now > 3*time.Second {
 			t.Fatal("the third member is never asked")
 		}
@@ -145,13 +145,13 @@ func TestToldByAThirdMember(t *testing.T) {
 	}{"it is there": {0, 3}, "it is silent": {time.Minute, 5}} {
 		now := time.Hour
 		core := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour}, now, 0)
-		core.synced, core.comparing.nextAt, core.comparing.last = true, 2*now, 3 // 4 is next in turn
+		core.synced, core.antiEntropy.nextAt, core.antiEntropy.round.with = true, 2*now, 3 // 4 is next in turn
 		for _, o := range []Origin{3, 4, 5} {
 			p := core.peer(o, now, false)
 			p.stream, p.based, p.echoes, p.spoken, p.admitted = stream{epoch: 5}, true, true, true, true
 		}
-		p := core.peers[3]
-		p.heardAt, p.head, p.stated, p.repairing.asked = now-c.silence, 2, 2, map[Origin]int{4: 2}
+		p := core.peers.get(3)
+		p.heardAt, p.head, p.stated, p.repair.gap.asked = now-c.silence, 2, 2, map[Origin]int{4: 2}
 		reply := &RangeReply{Origin: 3, Epoch: 5, From: 1, Records: freshRecords(1, 2)}
 		core.Step(now, Message{From: 4, Epoch: 5, Body: reply})
 		core.Tick(now, 0)

@@ -15,7 +15,7 @@ import (
 // progressNamed draws the conclusions from what is held by now.
 func (c *Core) progressNamed(now time.Duration) {
 	n := c.named
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		c.proveVector(p)
 	}
 	if !n.want.Whole {
@@ -110,7 +110,7 @@ func (c *Core) bound(now time.Duration) (asOf time.Duration, ok bool) {
 		return 0, false
 	}
 	var voices []quorum.Vote
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.named.proof == nil {
 			continue
 		}
@@ -137,7 +137,7 @@ func (c *Core) confirmedUpTo() (majority, everywhere uint64) {
 		return 0, 0
 	}
 	var voices []quorum.Vote
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		p := p
 		if p.named.knew == nil || p.named.counted == 0 {
 			continue
@@ -159,7 +159,7 @@ func (n *named) outdatedBy(c *Core) bool {
 		return false
 	}
 	var say quorum.Set
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if n.successor(p) != 0 {
 			say |= n.quorum.SetOf(p.name)
 		}
@@ -174,7 +174,7 @@ func (c *Core) changeList(now time.Duration) {
 	n := c.named
 	if !n.want.Caught && n.have.List == n.want.List && n.counts() {
 		told := n.quorum.SetOf(n.self)
-		for _, p := range c.list {
+		for _, p := range c.peers.all() {
 			if p.named.proof != nil && p.named.proof.roll.IsVoter() && p.named.proof.roll.List == n.want.List {
 				told |= n.quorum.SetOf(p.name)
 			}
@@ -189,7 +189,7 @@ func (c *Core) changeList(now time.Duration) {
 	if n.have.Caught && n.have.List == n.want.List {
 		caught |= n.quorum.SetOf(n.self)
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if r := p.named.roll; r.IsVoter() && r.List == n.want.List && r.Caught {
 			caught |= n.quorum.SetOf(p.name)
 		}

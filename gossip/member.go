@@ -53,8 +53,8 @@ func (c *Core) Members(now time.Duration) []Member {
 	if c.named != nil {
 		return c.namedMembers(now)
 	}
-	members := make([]Member, 0, len(c.peers))
-	for _, p := range c.list {
+	members := make([]Member, 0, len(c.peers.byOrigin))
+	for _, p := range c.peers.all() {
 		counts := c.counts(now, p)
 		if !c.listed(now, p) || !counts && !(p.speaking(now)) {
 			continue
@@ -84,7 +84,7 @@ func (c *Core) Remove(now time.Duration, name string) error {
 		return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")
 	}
 	err := fmt.Errorf("%.80q is not an unreachable member of this node; 'rescind members' lists them", name)
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		switch {
 		case p.shown() != name && p.origin.String() != name:
 		case p.fromDisk || !p.alive(now):
@@ -95,8 +95,6 @@ func (c *Core) Remove(now time.Duration, name string) error {
 	}
 	return err
 }
-
-const copiedFor = 15 * time.Minute
 
 // shown is what people are told of p: its name, or before a heartbeat of its has said
 // that, its origin.
@@ -114,8 +112,8 @@ func (p *peer) member(now time.Duration) Member {
 		EnforcesSuspensions: p.latestHeartbeat().EnforcesSuspensions, FeedsOutdated: p.latestHeartbeat().FeedsOutdated,
 		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
 		Staleness: now - p.asOf, Known: p.proven,
-		Skew: p.skew.middle(), SkewError: p.skew.doubt(),
-		Copied: p.copiedAt != 0 && now-p.copiedAt < copiedFor,
+		Skew: p.skew.estimate(), SkewError: p.skew.uncertainty(),
+		Copied: p.clone.isRecent(now),
 		Behind: p.head - min(p.head, p.received), Acked: p.acked,
 	}
 }
@@ -166,7 +164,7 @@ func (c *Core) Staleness(now time.Duration) (asOf time.Duration, known bool) {
 	asOf, known = now, true
 	counting, lost := 0, false // lost: of them, or of who is heard and has not echoed us, nothing is known
 	gone := len(c.aside) > 0
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		switch {
 		case !c.counts(now, p):
 			lost = lost || p.speaking(now)

@@ -263,7 +263,7 @@ func (c *Core) acknowledge(p *peer, at Position) {
 	if c.named != nil {
 		a.Roll = c.roll()
 	}
-	c.sendTo(p.origin, a)
+	c.out.sendTo(p.origin, a)
 }
 
 // Majority returns up to which number of our stream a majority of the named members,
@@ -272,7 +272,7 @@ func (c *Core) Majority() (majority, everywhere uint64) {
 	if c.named == nil {
 		return 0, 0
 	}
-	return min(c.named.majority, c.durable), min(c.named.everywhere, c.durable)
+	return min(c.named.majority, c.commits.durable()), min(c.named.everywhere, c.commits.durable())
 }
 
 // Replaced reports whether a majority of the named members counts another folder
@@ -370,7 +370,7 @@ func (c *Core) learnList(now time.Duration, r *MemberConfig) {
 // such a node, a majority of that shorter list is enough.
 func (c *Core) haveList(number uint64, names []string) bool {
 	n, say := c.named, quorum.Set(0)
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		r := p.named.roll
 		if r == nil || !r.Whole || r.List != number || n.foreign(r) || n.whole() && !n.is(p) {
 			continue

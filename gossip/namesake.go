@@ -30,7 +30,7 @@ func (c *Core) note(now time.Duration, p *peer) {
 // rival returns a live process that keeps p from getting its name, or nil. If p is whole, a majority has
 // given it the name, perhaps while this node was away, and only the folder that is noted counts as a rival.
 func (c *Core) rival(now time.Duration, p *peer) *peer {
-	for _, q := range c.list {
+	for _, q := range c.peers.all() {
 		if q != p && q.name == p.name && q.alive(now) && q.named.roll != nil && (c.named.is(q) || !p.named.roll.Whole) {
 			return q
 		}
@@ -40,7 +40,7 @@ func (c *Core) rival(now time.Duration, p *peer) *peer {
 
 // incumbent returns another live process that has this node's name and a whole folder, or nil.
 func (c *Core) incumbent(now time.Duration) *peer {
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.name == c.named.self && p.alive(now) && p.named.roll != nil && p.named.roll.Whole {
 			return p
 		}

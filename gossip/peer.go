@@ -4,11 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"time"
-
-	"rescind"
-	"rescind/gossip/internal/wire"
-	"rescind/internal/identity"
-	"rescind/internal/recordfmt"
 )
 
 // peer is another node and the current epoch of its stream.
@@ -38,7 +33,6 @@ type peer struct {
 	heardAt    time.Duration          // when that heartbeat came, here or at who tells of it
 	left       bool                   // in this epoch
 	removed    bool                   // by an administrator of this node, see Remove
-	copiedAt   time.Duration          // when it last said that another process has its folder; 0: never
 	greet      bool                   // owed a heartbeat, so that each proves itself to the other in one round trip
 	acked      uint64                 // our records that it has committed
 	views      map[Origin]VectorEntry // what it holds of others, as far as it has told
@@ -76,36 +70,39 @@ type peer struct {
 	enteredAt time.Duration // when its epoch was first heard of
 	// its latest word of an earlier epoch, and the number of that heartbeat, while only others speak of epoch
 	denies     Position
-	stated     uint64                    // the length of its stream, by its own word
-	opened     uint64                    // likewise, when it first echoed us
-	said       *Message                  // its last heartbeat, to be handed on
-	leave      *Message                  // likewise, its word that it left
-	public     [identity.PublicSize]byte // the key that origin is the hash of; zero: not known
-	codes      *wire.MACKey              // makes the codes of messages between it and this node; nil: none has been needed
-	leaveAt    time.Duration             // when that was last handed on
-	detours    map[Origin]*detour        // of the members whose latest heartbeat it lacks, or has from this node
-	by         Origin                    // who has told of it, before it spoke
-	toldFor    bool                      // another has given what it revoked, and it has not been compared with since
-	introduced int                       // how many that have not spoken are known by its word
+	stated     uint64             // the length of its stream, by its own word
+	opened     uint64             // likewise, when it first echoed us
+	said       *Message           // its last heartbeat, to be handed on
+	leave      *Message           // likewise, its word that it left
+	leaveAt    time.Duration      // when that was last handed on
+	detours    map[Origin]*detour // of the members whose latest heartbeat it lacks, or has from this node
+	by         Origin             // who has told of it, before it spoke
+	introduced int                // how many that have not spoken are known by its word
 
-	skew skew // of its wall clock
+	named namedPeer // where members are named
 
-	portion portion   // of what is asked of it and sent to it
-	named   namedPeer // where members are named
-
-	allowance allowance // of what it makes this node send
-
-	asked     Position        // round and step of the last comparison of its that was taken
-	compared  recordfmt.Bound // how far this node's pass with it has come; zero: none is unfinished
-	lastUntil time.Duration   // see putLast
-	scanned   rescind.Digest  // the cursor of its last request for the state
-	scannedAt time.Duration
-	gavePart  int          // records in the last part of the state that it was sent
-	ranged    RangeRequest // its last request for a range
-	rangedAt  time.Duration
-
-	repairing repairing
+	// Each of these fields belongs to one state machine.
+	keys        peerKeys
+	clone       cloneReport
+	skew        skew
+	budget      sendBudget
+	batchSize   adaptiveBatchSize
+	repair      peerRepair
+	snapshot    peerSnapshot
+	antiEntropy peerAntiEntropy
 }
+
+// peerTable holds the peers, by origin and in the order of their origins.
+type peerTable struct {
+	byOrigin map[Origin]*peer
+	list     []*peer // The order of a map would make simulations differ between runs.
+}
+
+// get returns the peer with the given origin, or nil.
+func (t *peerTable) get(o Origin) *peer { return t.byOrigin[o] }
+
+// all returns the peers in the order of their origins. The caller must not modify the slice.
+func (t *peerTable) all() []*peer { return t.list }
 
 // echo says: once the watermark reaches head, asOf may become sent.
 type echo struct {
@@ -120,13 +117,13 @@ func (p *peer) alive(now time.Duration) bool { return !p.left && now-p.heardAt <
 // peer returns the entry for o, making one if there is room. left: it is known only as
 // one that left.
 func (c *Core) peer(o Origin, now time.Duration, left bool) *peer {
-	p := c.peers[o]
+	p := c.peers.get(o)
 	if p == nil && c.hasRoom(left) {
 		p = &peer{origin: o, heardAt: now, enteredAt: now, detours: map[Origin]*detour{}}
 		c.recall(p)
-		c.peers[o] = p
-		at, _ := slices.BinarySearchFunc(c.list, o, func(q *peer, o Origin) int { return cmp.Compare(q.origin, o) })
-		c.list = slices.Insert(c.list, at, p)
+		c.peers.byOrigin[o] = p
+		at, _ := slices.BinarySearchFunc(c.peers.all(), o, func(q *peer, o Origin) int { return cmp.Compare(q.origin, o) })
+		c.peers.list = slices.Insert(c.peers.all(), at, p)
 	}
 	return p
 }
@@ -158,10 +155,10 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	p.synced = false
 	p.told, p.toldUpTo, p.toldAll, p.logged = 0, 0, false, false
 	p.endedAt, p.guide = 0, guide{}
-	p.asked, p.scannedAt, p.rangedAt = Position{}, 0, 0
-	c.comparing.restart(p)
+	c.snapshot.peerRestarted(p)
+	c.antiEntropy.peerRestarted(p)
 	p.named = namedPeer{proof: p.named.proof} // what it proved stays true
-	p.repairing = repairing{}
+	p.repair = peerRepair{}
 	return true
 }
 
@@ -208,7 +205,7 @@ func (c *Core) listed(now time.Duration, p *peer) bool {
 // have been silent for longest.
 func (c *Core) forgetSilent(now time.Duration) {
 	var silent []*peer
-	for _, p := range slices.Clone(c.list) {
+	for _, p := range slices.Clone(c.peers.all()) {
 		switch {
 		case c.unheardOf(now, p):
 			c.drop(p)
@@ -228,4 +225,46 @@ func (c *Core) forgetSilent(now time.Duration) {
 			c.dismiss(now, p)
 		}
 	}
+}
+
+// sender returns the entry of the sender of a message that counts as of at, or nil
+// if there is no room. Of one that was recorded long ago, by whoever sends it again,
+// a node remembers as little as of any other member that is no longer listed.
+func (c *Core) sender(now, at time.Duration, o Origin) *peer {
+	p := c.peers.get(o)
+	switch {
+	case p != nil:
+		return p
+	case now-at > c.cfg.ForgetAfter:
+		p = c.unheard(now, o)
+	case c.isComplete(now, o):
+		return nil
+	default:
+		if p = c.peer(o, now, false); p == nil && c.named == nil {
+			c.displace(now)
+			p = c.peer(o, now, false)
+		}
+	}
+	if p != nil {
+		p.heardAt = at
+	}
+	return p
+}
+
+// unheard returns a new peer that is not listed, or nil if there is no room.
+func (c *Core) unheard(now time.Duration, o Origin) *peer {
+	silent := 0
+	for _, p := range c.peers.all() {
+		if !c.listed(now, p) {
+			silent++
+		}
+	}
+	if silent >= maxForgotten {
+		return nil
+	}
+	p := c.peer(o, now, false)
+	if p != nil {
+		p.heardAt = now - c.cfg.ForgetAfter - 1
+	}
+	return p
 }

@@ -77,7 +77,7 @@ func (c *Core) changeNote(now time.Duration) string {
 // count yet where the one that is known has not been heard: a live one, and of those the latest.
 func (c *Core) memberNamed(name string) *peer {
 	var best *peer
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		switch alive := p.alive(c.tickedAt); {
 		case p.name != name || p.named.roll == nil:
 		case c.named.is(p):
@@ -134,7 +134,7 @@ func (c *Core) notes(now time.Duration) (notes []string) {
 		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the setting, or "+
 			"a member that loses its data directory could bootstrap a second cluster")
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if note := c.namesakeNote(now, p); note != "" && len(notes) < 2*MaxMembers {
 			notes = append(notes, note)
 		}

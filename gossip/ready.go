@@ -5,150 +5,126 @@ import (
 	"time"
 
 	"rescind"
-	"rescind/gossip/internal/wire"
 )
 
-// Ready is what the caller has to do, in the order that the package comment
-// states.
+// Ready is the work that the caller must do, in the order that the package documentation gives.
 type Ready struct {
-	Apply    []rescind.Record // must not be changed
-	Heal     []rescind.Record // to merge as well: what comparisons have found to be missing
-	Send     []Outgoing
-	Commit   *Commit
-	Scans    []Scan
-	Compares []Comparison
-	Acks     []PeerAck
+	Apply    []rescind.Record // records to merge into the set; the caller must not modify them
+	Heal     []rescind.Record // records that anti-entropy found missing; the caller merges those that are live
+	Send     []Outgoing       // messages to send
+	Commit   *Commit          // state to make durable, or nil
+	Scans    []Scan           // snapshot parts to read and pass to Core.Scanned
+	Compares []Comparison     // anti-entropy steps to run and pass to Core.Compared
+	Acks     []PeerAck        // new acknowledgements of this node's records
 
-	// Due, if not 0, is when there will be a Commit: Ready is then to be called
-	// again, whatever else happens.
+	// Due is the time at which a delayed Commit will be available, or 0. The caller must call Ready again at that
+	// time, even if there has been no other input.
 	Due time.Duration
 }
 
-// Outgoing is a message and its addressee; To 0 is everybody.
+// Outgoing is a message and its addressee. If To is 0, the message goes to all members.
 type Outgoing struct {
 	To      Origin
 	Message Message
 }
 
-// Commit is what must become durable: the records no later than the rest, and that atomically.
-// Records of the same digest may occur more than once. The caller must not keep them beyond Advance.
+// Commit is the state that the caller must make durable before it calls [Core.Advance]. The fields other than Records
+// must be stored atomically, and no earlier than the records.
 type Commit struct {
-	Records    []rescind.Record
-	Own        uint64 // the highest of our numbers contained in this and earlier commits
-	Watermarks map[Origin]Position
-	Notes      map[Origin]StoredPeer // to replace the stored ones
-	Forget     []Origin              // their watermarks and notes are dropped
+	// Records may contain the same digest more than once. The caller must not use the slice after Advance.
+	Records []rescind.Record
 
-	// Complete says that with this commit the folder holds all that there was when
-	// this node became ready: see Config.Complete.
+	// Own is the highest sequence number of this node's stream in this commit and all earlier ones.
+	Own uint64
+
+	// Watermarks and Notes replace the stored entries of the same origins. Entries of other origins stay.
+	Watermarks map[Origin]Position
+	Notes      map[Origin]StoredPeer
+
+	// Forget lists the origins whose stored watermarks and notes must be deleted.
+	Forget []Origin
+
+	// Complete states that, with this commit, the data directory holds everything that existed when this node caught
+	// up. The caller passes it to all later process runs as Config.Complete.
 	Complete bool
-	Roll     *MemberConfigState // to replace the stored one; nil: it stays
-	Founder  Origin             // likewise, the identity of the cluster; 0: it stays
+
+	// Roll replaces the stored member configuration, unless it is nil.
+	Roll *MemberConfigState
+
+	// Founder replaces the stored identity of the cluster, unless it is 0.
+	Founder Origin
 
 	// Deprecated: Use Watermarks, which is the same map.
 	Frontiers map[Origin]Position
 }
 
-// PeerAck says that a member has committed our records up to Seq.
+// PeerAck reports that a member has committed this node's records up to the sequence number Seq.
 type PeerAck struct {
 	Origin Origin
 	Name   string
 	Seq    uint64
 }
 
-// Scan is a member's request for a part of the state.
-type Scan struct {
-	Cursor rescind.Digest
-	Most   int // about how many records the answer is to hold
-
-	to    Origin
-	views []VectorEntry // taken before the scan, see StateReply
-}
-
-// Ready returns what there is to do and forgets all but the commit, of which
-// it yields no second one before Advance.
+// Ready returns the pending work, and returns each item only once. After it has returned a Commit, it returns no
+// further Commit until the caller has called Advance.
 func (c *Core) Ready(now time.Duration) Ready {
-	c.keepLogged()
-	commit := c.commit(now)
-	c.resumePull(now)
-	for i := range c.send {
-		m := &c.send[i].Message
+	c.acknowledgeSharedLog()
+	commit := c.nextCommit(now)
+	c.snapshot.resume(now)
+	r := c.out.drain()
+	r.Commit, r.Due = commit, c.commits.due()
+	for i := range r.Send {
+		m := &r.Send[i].Message
 		if m.Proof != nil {
-			continue // another's, handed on
+			continue // A relayed message keeps its sender's timestamp and signature.
 		}
-		m.Clock, m.Older = max(c.wallAt(now), 1), c.writesOlder(now, c.send[i].To)
-		if wire.IsSigned(m.Body) && !c.cfg.Key.IsZero() {
-			m.Sign(c.cfg.Key)
-		}
+		m.Clock = max(c.wall.at(now), 1)
+		m.Older = c.writesOlder(now, r.Send[i].To)
+		c.auth.sign(m)
 	}
-	r := Ready{
-		Apply: c.apply, Heal: c.heal, Send: c.send, Commit: commit,
-		Scans: c.scans, Compares: c.compares, Acks: c.acks, Due: c.gatherUntil,
-	}
-	c.apply, c.heal, c.send, c.scans, c.compares, c.acks = nil, nil, nil, nil, nil, nil
 	return r
 }
 
-func (c *Core) commit(now time.Duration) *Commit {
-	if c.committing != nil {
+// nextCommit collects the unstored state of all machines and starts a commit. It returns nil if none is due.
+func (c *Core) nextCommit(now time.Duration) *Commit {
+	if c.commits.isBusy() {
 		return nil
 	}
-	moved, awaited := c.moved()
-	bare := len(c.uncommitted) == 0
-	completes, founder := c.complete && !c.noted, c.founder.unstored()
+	watermarks, awaited := c.advancedWatermarks()
+	founder := c.founder.unstored()
 	notes := c.changedNotes(now)
-	if bare && c.named.settled(now) && len(notes) == 0 &&
-		(len(moved)+len(c.forget) == 0 && !completes && founder == 0 || !awaited && now < c.committedAt+persistView) {
+	urgent := len(notes) > 0 || !c.named.settled(now)
+	if !urgent && !c.commits.hasWork(now, len(watermarks) > 0 || founder != 0, awaited) {
 		return nil
 	}
-	if c.gathering(now, bare) {
-		c.notedAt = 0 // with what is gathered
+	if c.commits.delay(now, c.own.received, c.snapshot.isActive() && !c.synced) {
+		c.notedAt = 0 // The delayed commit must collect the notes again.
 		return nil
 	}
-	c.committing = &Commit{
-		Records: c.uncommitted, Own: c.own.received, Watermarks: moved, Notes: notes, Forget: c.forget,
-		Complete: completes, Founder: founder, Frontiers: moved,
-	}
-	for _, p := range c.list {
+	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes, Founder: founder}
+	for _, p := range c.peers.all() {
 		p.committing = p.at()
 	}
-	c.committing.Roll = c.named.write(now)
-	c.uncommitted, c.forget, c.committedAt, c.handed = nil, nil, now, c.own.received
-	return c.committing
+	commit.Roll = c.named.write(now)
+	c.commits.start(now, commit)
+	return commit
 }
 
-// gathering reports whether what waits for the disk goes on waiting, and since
-// when it may not. Records of our own, for which a caller waits, never do.
-func (c *Core) gathering(now time.Duration, bare bool) bool {
-	if bare || c.own.received > c.handed || len(c.uncommitted) >= transferCommit {
-		c.gatherUntil = 0
-		return false
-	}
-	if c.gatherUntil == 0 {
-		c.gatherUntil = now + gather
-		if c.pull != nil && !c.synced && len(c.uncommitted) >= largePart {
-			c.gatherUntil = now + transferGather
-		}
-	}
-	if now >= c.gatherUntil {
-		c.gatherUntil = 0
-	}
-	return c.gatherUntil != 0
-}
-
-// Advance says that the last commit is durable.
+// Advance tells the Core that the last Commit is durable.
 func (c *Core) Advance() {
-	done := c.committing
+	done := c.commits.finish(c.snapshot.isActive())
 	if done == nil {
 		return
 	}
-	c.committing, c.spare = nil, nil
-	if c.pull != nil {
-		c.spare = done.Records[:0] // new memory would cost a page fault for every 128 records
-	}
-	c.durable, c.noted = done.Own, c.noted || done.Complete
 	c.founder.noted = cmp.Or(done.Founder, c.founder.noted)
 	c.named.stored(done.Roll)
-	c.stored(done.Watermarks)
+	c.watermarksStored(done.Watermarks)
 	c.keptNotes(done.Notes)
 }
+
+// Durable returns the sequence number of this node's last committed record.
+func (c *Core) Durable() uint64 { return c.commits.durable() }
+
+// Full reports whether the maximum number of records is waiting for the disk. The caller must then stop proposing
+// records until it has called Advance.
+func (c *Core) Full() bool { return c.commits.isFull() }

@@ -8,49 +8,77 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Bounds of one step of a comparison.
+// These constants bound one step of an anti-entropy round.
 const (
-	fanOut    = 16   // parts that a range is divided into
-	leafSize  = 32   // records that are listed rather than divided
-	maxListed = 2048 // records in a step
+	fanOut    = 16   // the number of parts into which a range is split
+	leafSize  = 32   // a range with at most this many records is listed instead of split
+	maxListed = 2048 // the limit on records listed in one step
 )
 
-// RangeSet is what a comparison needs of a set of records; *filter.Set has it.
+// RangeSet is the view of a record set that anti-entropy needs. *filter.Set implements it.
 type RangeSet interface {
-	// SumRange returns the sum of the records in a range.
+	// SumRange returns the checksum and the number of the records in a range.
 	SumRange(recordfmt.Range) recordfmt.Sum
 
-	// Split divides a range into at most n parts that follow each other
-	// without a gap. If it holds two records or more, no part holds all.
+	// Split divides a range into at most n adjacent parts that cover it. If the range holds two or more records, no
+	// single part holds all of them.
 	Split(g recordfmt.Range, n int) []recordfmt.Part
 
-	// RecordsIn returns the records in a range in order, or false if there are
-	// more than limit.
+	// RecordsIn returns the records in a range in order, or false if there are more than limit.
 	RecordsIn(g recordfmt.Range, limit int) ([]rescind.Record, bool)
 }
 
-// Outcome is what a step of a comparison has found. It belongs to Core.Compared.
-type Outcome struct {
-	reply            []Part
-	lacking, surplus []rescind.Record
-	listed           int
-	most             int    // records and parts in reply; the answer to the first part finds room in any case
-	short            uint64 // how many records the other has more, at least
-	fetches          bool   // see Comparison
+// Comparison is one step of an anti-entropy round. The caller runs it with [Comparison.Against] and passes the result
+// to [Core.Compared].
+type Comparison struct {
+	with  Origin
+	round uint64
+	hop   uint64 // the hop of the step that this one answers
+	cut   bool   // an earlier step has left differences to a later round
+	parts []Part // the ranges that the peer sent; nil for the first step of a round
+	most  int    // the limit on records and parts in the reply
+
+	// includesExpiring and resume determine where a first step starts. They have the same meaning as in round.
+	includesExpiring bool
+	resume           recordfmt.Bound
+
+	// fetches makes the peer list its records, instead of this node listing its own. This node then has its missing
+	// records when the pass ends, and need not wait for a Supply.
+	fetches bool
 }
 
-// Against takes the step: it holds what the member said against the set. The
-// first step of a round tells the sum of all that no node sweeps within
-// CompareSpan, from a bucket on that recordfmt.FirstUnswept yields, or from where the pass has come to. It reads the
-// set and nothing else, so it may run on any goroutine while the core goes on.
+// isInitiator reports whether this node started the round. The initiator sends the even hops.
+func (c Comparison) isInitiator() bool { return c.parts == nil || c.hop%2 == 1 }
+
+// Outcome is the result of [Comparison.Against]. The caller passes it to [Core.Compared].
+type Outcome struct {
+	reply  []Part
+	listed int // the number of records listed in reply
+	most   int // the limit on records and parts in reply; the answer to the first part may exceed it
+
+	// lacking holds the records that only the peer has, and surplus those that only this node has.
+	lacking, surplus []rescind.Record
+
+	// short is a lower bound on the number of records that this node lacks.
+	short uint64
+
+	fetches bool // copied from the Comparison
+}
+
+// Against runs the step: it compares the ranges that the peer sent with set, and prepares the reply. It only reads
+// set, so it may run on any goroutine while the Core continues.
 //
-// Parts are answered in order. Those for which the answer has no room become one range with one sum, which
-// the next step divides again. So no difference is dropped, and all before the first part of a step is done.
+// from is the first bucket that no node deletes as expired within [CompareSpan]. The first step of a round sends one
+// checksum of the records from that bucket on, or from where the previous round left off.
+//
+// Later steps answer the peer's ranges in order. The ranges that do not fit in the reply are merged into one range
+// with one checksum, which the next step splits again. So no difference is dropped, and everything before the first
+// range of a step has been compared.
 func (c Comparison) Against(set RangeSet, from recordfmt.Bucket) Outcome {
 	o := Outcome{most: cmp.Or(c.most, wire.MaxRecords), fetches: c.fetches}
 	if c.parts == nil {
-		if c.whole {
-			from-- // it holds records that are needed, beside those that may be gone
+		if c.includesExpiring {
+			from-- // The expiring bucket still holds live records, which a starting node needs.
 		}
 		g := recordfmt.Range{From: recordfmt.Bound{Bucket: from}, To: recordfmt.End}
 		if g.From.Less(c.resume) && c.resume.Less(g.To) {
@@ -77,11 +105,11 @@ func summed(set RangeSet, g recordfmt.Range) Part {
 	return Part{Part: recordfmt.Part{Range: g, Sum: set.SumRange(g)}}
 }
 
-// room is how many parts the reply may hold: at least two halves and the rest.
-func (o *Outcome) room() int { return max(3, min(wire.MaxParts, o.most)) }
+// maxReplyParts returns how many parts the reply may hold. The minimum allows two halves and the remainder.
+func (o *Outcome) maxReplyParts() int { return max(3, min(wire.MaxParts, o.most)) }
 
-// add appends the answer to one part, and reports whether it had room. Unless that part is the last, a place
-// stays free for the rest.
+// add appends the answer to one of the peer's parts, and reports whether it fit. Unless that part is the last, add
+// keeps one place free for the remainder.
 func (o *Outcome) add(answer []Part, last bool) bool {
 	parts, listed := len(o.reply)+len(answer), o.listed
 	if !last {
@@ -90,14 +118,16 @@ func (o *Outcome) add(answer []Part, last bool) bool {
 	for _, p := range answer {
 		listed += len(p.Records)
 	}
-	if len(o.reply) > 0 && len(answer) > 0 && (parts > o.room() || listed > maxListed || parts+listed > o.most) {
+	tooLarge := parts > o.maxReplyParts() || listed > maxListed || parts+listed > o.most
+	if tooLarge && len(o.reply) > 0 && len(answer) > 0 {
 		return false
 	}
 	o.reply, o.listed = append(o.reply, answer...), listed
 	return true
 }
 
-// narrow answers the sum of a range.
+// narrow answers the peer's checksum of a range. If the checksums differ, it splits the range, lists its records, or
+// leaves both to the peer.
 func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	mine := summed(set, theirs.Range)
 	if mine.Sum == theirs.Sum {
@@ -106,27 +136,27 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	here, there := mine.Sum.Count, theirs.Sum.Count
 	o.short += there - min(here, there)
 	switch {
-	case here > uint64(min(leafSize, o.room()-2)): // a list leaves room for itself and for the rest
+	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // The list's own part and the remainder also count.
 		return o.divide(set, theirs.Range)
 	case there > leafSize || here == 0 || o.fetches && there > 0:
-		return []Part{mine} // it is theirs to divide, or to list
+		return []Part{mine} // The peer splits or lists the range.
 	}
 	records, ok := set.RecordsIn(theirs.Range, leafSize)
-	if !ok { // some came since they were counted
+	if !ok { // Records have arrived since the range was counted.
 		return o.divide(set, theirs.Range)
 	}
 	return []Part{{Part: recordfmt.Part{Range: theirs.Range}, Listed: true, Records: records}}
 }
 
 func (o *Outcome) divide(set RangeSet, g recordfmt.Range) (parts []Part) {
-	for _, p := range set.Split(g, min(fanOut, o.room()-1)) {
+	for _, p := range set.Split(g, min(fanOut, o.maxReplyParts()-1)) {
 		parts = append(parts, Part{Part: p})
 	}
 	return parts
 }
 
-// differences holds all that a member has of a small range against the set. That needs no answer, unless
-// the range is not small here.
+// differences compares the peer's list of the records in a small range with set. It returns an answer only if the
+// range is too large on this node and must be split.
 func (o *Outcome) differences(set RangeSet, theirs Part) []Part {
 	mine, ok := set.RecordsIn(theirs.Range, 4*leafSize)
 	if !ok {

@@ -2,83 +2,145 @@ package gossip
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"rescind/gossip/internal/wire"
 )
 
-// slowAttempts requests for a range take 1.5 s. Until then the answer may just be slow, and a smaller
-// portion would only make a distant node fall further behind.
-const slowAttempts = 4
+const (
+	// repairAfter is how long a gap may exist before it is repaired. Another transport may still deliver the records.
+	repairAfter = 20 * time.Millisecond
 
-// repair asks for missing ranges: the origin first, then, one after the other,
-// the members that have said that they hold more.
-func (c *Core) repair(now time.Duration) {
-	for _, p := range c.list {
-		p.lost = p.lost && p.received < p.head // it has come after all, or somebody else said so
-		from, to, missing := c.missing(p)
+	// The time-out of a request doubles from retryFirst up to retryMost.
+	retryFirst = 100 * time.Millisecond
+	retryMost  = 2 * time.Second
+
+	// slowAttempts requests take 1.5 s. Until then the reply may just be slow, and smaller requests would only make
+	// a distant node fall further behind.
+	slowAttempts = 4
+)
+
+// repairer closes gaps in the peers' streams, and answers the peers' requests from the repair logs. It keeps asking
+// for a missing record as long as a reachable peer claims to hold it: first the origin, then each of the other holders
+// in turn, with exponential backoff. If the record has left the holder's repair log, the repairer marks the stream as
+// lost, and the snapshotTransfer takes over.
+//
+// Records from a third party advance a watermark only if this node asked that peer for them, and only within the known
+// length of the stream.
+type repairer struct {
+	peers    *peerTable
+	out      *outbox
+	commits  *commitQueue
+	replay   *replayGuard
+	snapshot *snapshotTransfer
+
+	// self and own are this node's origin and stream.
+	self Origin
+	own  *stream
+
+	// logLimit bounds the records in all repair logs together.
+	logLimit int
+}
+
+// peerRepair is the repairer's state for one peer. It is reset when the peer starts a new epoch.
+type peerRepair struct {
+	// gap is the progress in repairing the peer's stream.
+	gap gapRepair
+
+	// lastRequest is the peer's last request to this node, received at lastRequestAt. The time is 0 if there was none.
+	lastRequest   RangeRequest
+	lastRequestAt time.Duration
+}
+
+// gapRepair tracks the requests for the first gap in a stream. It is zero while the stream has no gap.
+type gapRepair struct {
+	from     uint64        // the first missing sequence number
+	due      time.Duration // when to send the next request
+	attempts int
+
+	// asked holds the number of records that each holder was asked for. Any of these holders may still answer.
+	asked map[Origin]int
+
+	// awaited is the holder that was asked last, or 0 if there was none or it has replied that the records are gone.
+	awaited Origin
+}
+
+// tick trims the repair logs and sends the requests that are due.
+func (r *repairer) tick(now time.Duration) {
+	r.trimLogs()
+	for _, p := range r.peers.all() {
+		p.lost = p.lost && p.received < p.head // The records may have arrived by another route.
+		from, to, missing := r.missing(p)
+		g := &p.repair.gap
 		if !missing {
-			p.repairing = repairing{}
+			*g = gapRepair{}
 			continue
 		}
-		r := &p.repairing
-		if from != r.from {
-			*r = repairing{from: from, due: cmp.Or(r.due, now+repairAfter)}
+		if from != g.from {
+			*g = gapRepair{from: from, due: cmp.Or(g.due, now+repairAfter)}
 		}
-		if now < r.due || c.Full() {
-			continue
+		if now >= g.due && !r.commits.isFull() {
+			r.request(now, p, from, to)
 		}
-		if last := c.peers[r.last]; last != nil && r.attempts >= slowAttempts {
-			last.portion.shrink(r.asked[r.last])
-		}
-		r.last = c.holder(now, p, from, r.attempts)
-		if holder := c.peers[r.last]; holder != nil {
-			n := holder.portion.size(int(min(to-from+1, wire.MaxRecords)))
-			if r.attempts > 0 {
-				n = int(min(uint64(n), p.unseen(from))) // the path may carry no more than the first hole
-			}
-			if r.asked == nil {
-				r.asked = map[Origin]int{}
-			}
-			r.asked[r.last] = n
-			c.sendTo(holder.origin, &RangeRequest{Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1})
-		}
-		r.due = now + min(retryFirst<<min(r.attempts, 10), retryMost)
-		r.attempts++
 	}
 }
 
-// repairing is what has been done about the first missing number of a stream.
-type repairing struct {
-	from     uint64        // that number; 0: none is missing
-	due      time.Duration // of the next request
-	attempts int
-	asked    map[Origin]int // who was, and for how many records; each may still answer
-	last     Origin         // who was asked last, and has not answered
+// hasGaps reports whether any stream has records that are announced but missing.
+func (r *repairer) hasGaps() bool {
+	return slices.ContainsFunc(r.peers.all(), func(p *peer) bool { return p.received < p.head || p.lost })
 }
 
-// missing returns which of p's numbers to ask for. Of a stream that needs a transfer of the state, those are
-// the ones beyond what the transfer will bring. When a long one ends, nobody would remember them any more, and
-// it would begin again.
-func (c *Core) missing(p *peer) (from, to uint64, ok bool) {
+// cancel abandons the repair of p's stream.
+func (r *repairer) cancel(p *peer) { p.repair.gap = gapRepair{} }
+
+// request asks the next holder for the records from..to of p's stream, and schedules the retry.
+func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
+	g := &p.repair.gap
+	if last := r.peers.get(g.awaited); last != nil && g.attempts >= slowAttempts {
+		last.batchSize.timedOut(g.asked[g.awaited])
+	}
+	g.awaited = r.holder(now, p, from, g.attempts)
+	if holder := r.peers.get(g.awaited); holder != nil {
+		n := holder.batchSize.forRequest(int(min(to-from+1, wire.MaxRecords)))
+		if g.attempts > 0 { // The path may drop large replies, so a retry asks for the first gap only.
+			n = int(min(uint64(n), p.unseen(from)))
+		}
+		if g.asked == nil {
+			g.asked = map[Origin]int{}
+		}
+		g.asked[g.awaited] = n
+		r.out.sendTo(holder.origin, &RangeRequest{Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1})
+	}
+	g.due = now + min(retryFirst<<min(g.attempts, 10), retryMost)
+	g.attempts++
+}
+
+// missing returns the range of p's stream to ask for. For a lost stream, that is the range beyond what the running
+// snapshot download will cover. If repair waited for a long download to end, those records would have left the repair
+// logs too, and the node would need another snapshot.
+func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	if !p.lost {
 		return p.gap(p.received)
 	}
-	if c.pull == nil || c.pull.views[p.origin].At.Epoch != p.epoch {
+	covered := r.snapshot.expected(p.origin)
+	if !r.snapshot.isActive() || covered.Epoch != p.epoch {
 		return 0, 0, false
 	}
-	return p.gap(c.pull.views[p.origin].At.Seq)
+	return p.gap(covered.Seq)
 }
 
-// holder returns whom to ask for p's records from a number on the given time, or 0 if nobody
-// is known to have them.
-func (c *Core) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
+// holder returns the peer to ask for record from of p's stream in the given attempt, or 0 if no reachable peer is
+// known to hold that record.
+func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
 	var holders []Origin
 	if p.alive(now) {
 		holders = append(holders, p.origin)
 	}
-	for _, q := range c.list {
-		if at := q.views[p.origin].At; q != p && q.alive(now) && at.Epoch == p.epoch && at.Seq >= from {
+	for _, q := range r.peers.all() {
+		at := q.views[p.origin].At
+		holds := at.Epoch == p.epoch && at.Seq >= from
+		if holds && q != p && q.alive(now) {
 			holders = append(holders, q.origin)
 		}
 	}
@@ -88,17 +150,20 @@ func (c *Core) holder(now time.Duration, p *peer, from uint64, attempt int) Orig
 	return holders[attempt%len(holders)]
 }
 
-func (c *Core) stepRangeRequest(now time.Duration, p *peer, req *RangeRequest) {
-	if p.rangedAt != 0 && p.ranged == *req && now-p.rangedAt < retryFirst/2 {
-		return // by another transport again
+// stepRequest answers p's request from a repair log. ended states that the requested stream belongs to a departed
+// member, whose log has been discarded.
+func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, ended bool) {
+	state := &p.repair
+	if state.lastRequestAt != 0 && state.lastRequest == *req && now-state.lastRequestAt < retryFirst/2 {
+		return // This is a duplicate from another transport.
 	}
-	p.ranged, p.rangedAt = *req, now
-	s := &c.own
-	if req.Origin != c.cfg.Origin {
-		other := c.peers[req.Origin]
+	state.lastRequest, state.lastRequestAt = *req, now
+	s := r.own
+	if req.Origin != r.self {
+		other := r.peers.get(req.Origin)
 		if other == nil {
-			if c.isOver(req.Origin, Position{Epoch: req.Epoch}) { // its log is gone with it
-				c.answer(p.origin, &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: true}, 0)
+			if ended {
+				r.replay.reply(p.origin, &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: true}, 0)
 			}
 			return
 		}
@@ -107,56 +172,70 @@ func (c *Core) stepRangeRequest(now time.Duration, p *peer, req *RangeRequest) {
 	if s.epoch != req.Epoch || req.From > s.received {
 		return
 	}
-	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.portion.answer(wire.MaxRecords))-1))
-	c.answer(p.origin, &RangeReply{
+	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.batchSize.forReply(wire.MaxRecords))-1))
+	r.replay.reply(p.origin, &RangeReply{
 		Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: !ok, Records: records,
 	}, len(records))
 }
 
-func (c *Core) stepRangeReply(now time.Duration, from *peer, r *RangeReply) {
-	p := c.peers[r.Origin]
-	if p == nil || p.epoch != r.Epoch {
-		return // asked for before its origin was restarted
+// stepReply examines a reply from sender. If the reply brings records, it returns the peer to whose stream they
+// belong, and whether their sequence numbers can be trusted. The Core then stores the records and calls replyApplied.
+func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply) (p *peer, trusted bool) {
+	p = r.peers.get(reply.Origin)
+	if p == nil || p.epoch != reply.Epoch {
+		return nil, false // The origin has restarted or been forgotten since the request.
 	}
-	believed := from == p || p.believes(now, from, r)
-	if r.Gone {
-		early := from != p && p.speaking(now) && p.repairing.attempts < slowAttempts // its origin may still answer
-		p.lost = p.lost || believed && !early && r.From == p.received+1
-		if from.origin == p.repairing.last {
-			p.repairing.last = 0 // its path is not to blame
-		}
-		return
+	trusted = sender == p || trustsThirdParty(now, p, sender, reply)
+	if !reply.Gone {
+		return p, trusted
 	}
-	if believed && from != p && len(r.Records) > 0 {
-		if !p.toldFor {
-			c.comparing.restart(p)
-		}
-		p.toldFor, c.comparing.teller = true, from.origin
+	g := &p.repair.gap
+	originMayAnswer := sender != p && p.speaking(now) && g.attempts < slowAttempts
+	if trusted && !originMayAnswer && reply.From == p.received+1 {
+		p.lost = true
 	}
-	c.stepRecords(p, r.Epoch, r.From, 0, r.Records, believed)
-	if asked := p.repairing.asked[from.origin]; asked > 0 && p.seen(p.repairing.from) > 0 {
-		p.repairing.due = now // the next part at once
-		from.portion.grow(asked)
+	if sender.origin == g.awaited {
+		g.awaited = 0 // The holder has answered, so its batch size must not shrink.
+	}
+	return nil, false
+}
+
+// replyApplied makes the next request due at once if sender's reply has filled the start of the gap in p's stream.
+func (r *repairer) replyApplied(now time.Duration, p, sender *peer) {
+	g := &p.repair.gap
+	if asked := g.asked[sender.origin]; asked > 0 && p.seen(g.from) > 0 {
+		g.due = now
+		sender.batchSize.answered(asked)
 	}
 }
 
-// believes reports whether another member's answer may give records numbers of p's stream:
-// if it was asked for them, and p, while its own word arrives, says that it has so many.
-func (p *peer) believes(now time.Duration, from *peer, r *RangeReply) bool {
-	most := p.head
+// trustsThirdParty reports whether a reply from sender may assign sequence numbers in p's stream. The sender must have
+// been asked, and the records must lie within the stream. While p is directly reachable, only p's own heartbeats and
+// batches determine the length of the stream.
+func trustsThirdParty(now time.Duration, p, sender *peer, reply *RangeReply) bool {
+	length := p.head
 	if p.speaking(now) {
-		most = p.stated
+		length = p.stated
 	}
-	return p.repairing.asked[from.origin] > 0 && r.From <= most+1 && uint64(len(r.Records)) <= most+1-r.From
+	inStream := reply.From <= length+1 && uint64(len(reply.Records)) <= length+1-reply.From
+	return inStream && p.repair.gap.asked[sender.origin] > 0
 }
 
-// forgotten reports which members' streams need a transfer of the state.
-func (c *Core) forgotten() []*peer {
-	var need []*peer
-	for _, p := range c.list {
-		if p.lost || !p.based && p.epoch != 0 {
-			need = append(need, p)
-		}
+// trimLogs shortens the longest repair logs until all logs together fit logLimit.
+func (r *repairer) trimLogs() {
+	total := r.own.log.n
+	for _, p := range r.peers.all() {
+		total += p.log.n
 	}
-	return need
+	for total > r.logLimit {
+		longest := &r.own.log
+		for _, p := range r.peers.all() {
+			if p.log.n > longest.n {
+				longest = &p.log
+			}
+		}
+		dropped := min(longest.n, logChunk)
+		longest.trim(longest.n - dropped)
+		total -= dropped
+	}
 }

@@ -58,29 +58,3 @@ func (l *repairLog) from(i, count int) []rescind.Record {
 	}
 	return records
 }
-
-// trimLogs keeps to maxLogs.
-func (c *Core) trimLogs() {
-	total := c.own.log.n
-	for _, p := range c.list {
-		total += p.log.n
-	}
-	for total > c.maxLogs() {
-		longest := &c.own.log
-		for _, p := range c.list {
-			if p.log.n > longest.n {
-				longest = &p.log
-			}
-		}
-		gives := min(longest.n, logChunk)
-		longest.trim(longest.n - gives)
-		total -= gives
-	}
-}
-
-func (c *Core) maxLogs() int {
-	if c.logs > 0 {
-		return c.logs
-	}
-	return maxLogs
-}

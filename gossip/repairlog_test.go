@@ -52,7 +52,7 @@ func TestRepairLogModel(t *testing.T) {
 // for others stays within one bound, and no stream is left without any.
 func TestLogsOfAllStreamsAreBounded(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
-	c.logs = 40 << 10
+	c.repair.logLimit = 40 << 10
 	records := make([]rescind.Record, 4096)
 	for i := range records {
 		records[i] = rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i+1), 0), ExpiresAt: 1 << 41}
@@ -68,15 +68,15 @@ func TestLogsOfAllStreamsAreBounded(t *testing.T) {
 		c.Advance()
 		c.Tick(time.Second, 1_790_000_000_000)
 		total, chunks := c.own.log.n, len(c.own.log.chunks)
-		for _, p := range c.list {
+		for _, p := range c.peers.all() {
 			total += p.log.n
 			chunks += len(p.log.chunks)
 			if p.log.n == 0 {
 				t.Errorf("round %d: nothing is left of %d", round, p.origin)
 			}
 		}
-		if total > c.logs || chunks*logChunk > c.logs+16*logChunk {
-			t.Fatalf("round %d: %d records in %d chunks, want at most %d", round, total, chunks, c.logs)
+		if total > c.repair.logLimit || chunks*logChunk > c.repair.logLimit+16*logChunk {
+			t.Fatalf("round %d: %d records in %d chunks, want at most %d", round, total, chunks, c.repair.logLimit)
 		}
 	}
 }

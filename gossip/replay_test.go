@@ -30,7 +30,7 @@ func TestReplayOfAnEarlierEpoch(t *testing.T) {
 	for range 40 {
 		c.Step(3, old)
 	}
-	if n := len(c.uncommitted); n > 0 || c.Full() {
+	if n := len(c.commits.records); n > 0 || c.Full() {
 		t.Errorf("after 40 replays %d records wait for the disk", n)
 	}
 }
@@ -42,7 +42,7 @@ func TestHeartbeatThatContradictsItself(t *testing.T) {
 	c.Step(1, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
 		{Origin: 2, At: pos(9, 3), Based: true}, {Origin: 3, At: pos(1, 1), Based: true},
 	}}})
-	if p := c.peers[2]; p.epoch != 5 || len(p.views) != 1 {
+	if p := c.peers.get(2); p.epoch != 5 || len(p.views) != 1 {
 		t.Errorf("the sender is in epoch %d, and tells of %d members", p.epoch, len(p.views))
 	}
 }

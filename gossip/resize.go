@@ -104,7 +104,7 @@ func (c *Core) canGrowTo(now time.Duration, next []string) bool {
 		})
 	}
 	voters := 1 // this node
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		_, votes := c.voiceOf(p, p.named.roll, nil, 0)
 		if votes && p.alive(now) && slices.Contains(next, p.name) {
 			voters++
@@ -122,7 +122,7 @@ func (c *Core) setList(now time.Duration, number uint64, names, before []string)
 	if asOf, known := c.Staleness(now); known {
 		n.earlier = &proof{asOf: asOf}
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		p.named.proof, p.named.echoes = nil, nil
 	}
 	n.want.Caught = n.want.Caught && number == n.want.List

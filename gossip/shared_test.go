@@ -47,7 +47,7 @@ func TestVouch(t *testing.T) {
 	}
 
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Head: 1}})
-	c.peers[3].admitted = true // as if it had echoed us
+	c.peers.get(3).admitted = true // as if it had echoed us
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
 	if r := c.Ready(now + gather); r.Commit != nil {
 		t.Errorf("commit %+v before others were gathered", r.Commit)
@@ -101,7 +101,7 @@ func TestVouchForMany(t *testing.T) {
 			c.Advance()
 		}
 	}
-	if len(c.peers) > maxForgotten || forgotten > maxForgotten {
-		t.Errorf("%d peers, %d forgotten", len(c.peers), forgotten)
+	if len(c.peers.byOrigin) > maxForgotten || forgotten > maxForgotten {
+		t.Errorf("%d peers, %d forgotten", len(c.peers.byOrigin), forgotten)
 	}
 }

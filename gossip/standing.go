@@ -45,15 +45,15 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 		return StateSynced
 	case c.isFull(now):
 		return StateFull
-	case c.hasMet(now) || c.pull != nil:
+	case c.hasMet(now) || c.snapshot.isActive():
 		return StateSynchronising
 	case s.Foreign:
 		return StateForeign
 	case !s.Waited:
 		return StateLooking
-	case len(c.peers)+len(c.aside) == 0 && (s.Nobody || s.Bootstrap):
+	case len(c.peers.byOrigin)+len(c.aside) == 0 && (s.Nobody || s.Bootstrap):
 		return StateFirst
-	case !c.complete:
+	case !c.commits.isComplete():
 		if s.Bootstrap {
 			return StateFirst
 		}
@@ -69,7 +69,7 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 // this node may be anybody who has the key: where the folder was complete once, it
 // counts for as long as a starting node waits for who does not answer.
 func (c *Core) hasMet(now time.Duration) bool {
-	return c.met && (c.answered || !c.complete || now-c.metAt < knownByOthers)
+	return c.met && (c.answered || !c.commits.isComplete() || now-c.metAt < knownByOthers)
 }
 
 // Met reports whether this node has heard another member since it was started.
@@ -77,7 +77,10 @@ func (c *Core) Met() bool { return c.met }
 
 // MarkFirstNode says that this node is the first: what it holds is all that there is, and
 // who comes may catch up with it. The next commit notes that in the folder.
-func (c *Core) MarkFirstNode() { c.founded, c.complete = true, true }
+func (c *Core) MarkFirstNode() {
+	c.founded = true
+	c.commits.markComplete()
+}
 
 // isFull reports whether a member has lately said that it has no room for us.
 func (c *Core) isFull(now time.Duration) bool { return c.fullAt != 0 && now-c.fullAt < fullFor }
@@ -98,7 +101,7 @@ func (c *Core) isComplete(now time.Duration, o Origin) bool {
 		return false
 	}
 	alive := 1 // this node
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.speaking(now) {
 			alive++
 		}
@@ -114,7 +117,7 @@ func (c *Core) turnAway(now time.Duration, m Message) {
 		return
 	}
 	c.toldFullAt = now
-	c.sendTo(m.From, &Full{Limit: uint64(c.Room())})
+	c.out.sendTo(m.From, &Full{Limit: uint64(c.Room())})
 }
 
 // TurnedAway counts the messages of nodes for which there was no room.
@@ -126,4 +129,10 @@ func (c *Core) Room() int {
 		return min(c.cfg.MaxPeers, c.cfg.MaxMembers-1)
 	}
 	return c.cfg.MaxPeers
+}
+
+func (c *Core) stepFull(now time.Duration, fresh bool) {
+	if fresh {
+		c.fullAt, c.met, c.metAt = now, true, now
+	}
 }

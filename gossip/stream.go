@@ -191,3 +191,11 @@ func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 	}
 	return s.log.from(int(from-first), int(to+1-from)), true
 }
+
+// dropRunsIfCrowded forgets the out-of-order runs that end at or before seq, if more than half of the capacity for
+// runs is in use.
+func (s *stream) dropRunsIfCrowded(seq uint64) {
+	if len(s.ahead) > maxAheads/2 {
+		s.ahead = slices.DeleteFunc(s.ahead, func(a stretch) bool { return a.last <= seq })
+	}
+}

@@ -19,8 +19,8 @@ func TestLargeTransferIsGathered(t *testing.T) {
 	} {
 		r := newReplayRig(time.Hour)
 		r.Advance()
-		r.pull = &pull{}
-		r.take(freshRecords(1, c.records))
+		r.snapshot.download = &download{}
+		r.commits.add(freshRecords(1, c.records))
 		r.Propose(freshRecords(0, c.own))
 		if c.wait > 0 && (r.Ready(r.now).Commit != nil || r.Ready(r.now+c.wait-1).Commit != nil) {
 			t.Errorf("%s is committed before %v", name, c.wait)
@@ -35,13 +35,13 @@ func TestLargeTransferIsGathered(t *testing.T) {
 func TestNoComparisonDuringTransfer(t *testing.T) {
 	r := newReplayRig(time.Hour)
 	r.say(1, 0, &Heartbeat{N: 1})
-	p := r.peers[1]
+	p := r.peers.get(1)
 	r.synced, p.based, p.echoes = true, true, true
 	r.Scanned(r.say(1, 0, &StateRequest{}).Scans[0], freshRecords(1, largePart), rescind.Digest{Hi: 1}, false)
-	if r.comparand(r.now) != nil {
+	if r.antiEntropy.choosePeer(r.now) != nil {
 		t.Error("it compares during the transfer")
 	}
-	if r.comparand(r.now+stateRetry) != p {
+	if r.antiEntropy.choosePeer(r.now+snapshotRetry) != p {
 		t.Error("it does not compare after the transfer has stalled")
 	}
 }
@@ -51,7 +51,7 @@ func pulling() *replayRig {
 	r := newReplayRig(time.Hour)
 	r.say(1, 0, &Heartbeat{N: 1})
 	r.Advance()
-	r.transfer(r.now, 1)
+	r.snapshot.start(r.now, 1)
 	r.Ready(r.now)
 	r.Advance()
 	return r
@@ -64,7 +64,7 @@ func asksForState(r Ready) bool {
 // part is the nth part of a state, from 0 on.
 func part(n uint64) *StateReply {
 	return &StateReply{
-		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, statePortion),
+		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, snapshotPartSize),
 	}
 }
 
@@ -82,7 +82,7 @@ func TestFirstPartIsAskedForOnceConnected(t *testing.T) {
 
 // One commit is written while the next is gathered. Then the transfer waits, and no longer than the disk takes.
 func TestTransferKeepsPaceWithTheDisk(t *testing.T) {
-	const parts = 2 * transferCommit / statePortion
+	const parts = 2 * transferCommit / snapshotPartSize
 	r := pulling()
 	for n := range uint64(parts) {
 		if asks := asksForState(r.say(1, 0, part(n))); asks != (n < parts-1) {

@@ -24,11 +24,11 @@ func (p *peer) entry() Position {
 // moved returns the entries that have moved on since they were stored, and whether
 // one of them is awaited: its origin's records are on this disk and, for want of
 // their base, have not been acknowledged.
-func (c *Core) moved() (entries map[Origin]Position, awaited bool) {
+func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) {
 	entries = map[Origin]Position{}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		at := p.entry()
-		if p.logged || !p.committed.Before(at) || c.isStranger(p) || slices.Contains(c.forget, p.origin) {
+		if p.logged || !p.committed.Before(at) || c.isStranger(p) || c.commits.isForgetting(p.origin) {
 			continue // the folder tells of members that count: at the next start they do
 		}
 		entries[p.origin] = at
@@ -55,7 +55,7 @@ func (c *Core) isStranger(p *peer) bool {
 	if c.named == nil {
 		return !p.left
 	}
-	return !slices.ContainsFunc(c.list, func(q *peer) bool {
+	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
 		v := q.views[p.origin]
 		return c.named.is(q) && (v.Based || v.Past != Position{})
 	})
@@ -63,11 +63,11 @@ func (c *Core) isStranger(p *peer) bool {
 
 // stored notes that a commit with these entries is durable, and acknowledges those
 // of current epochs.
-func (c *Core) stored(entries map[Origin]Position) {
+func (c *Core) watermarksStored(entries map[Origin]Position) {
 	if own, ok := entries[c.cfg.Origin]; ok {
 		c.named.entry, c.named.kept, c.named.moved = own, true, true
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if at, ok := entries[p.origin]; ok && p.committed.Before(at) {
 			p.committed = at
 		}
@@ -99,6 +99,13 @@ func (p *peer) durableView() (at, past Position, based bool) {
 
 func later(p, q Position) Position {
 	if p.Before(q) {
+		return q
+	}
+	return p
+}
+
+func earlier(p, q Position) Position {
+	if q.Before(p) {
 		return q
 	}
 	return p

@@ -12,7 +12,7 @@ const olderFor = 5 * time.Second
 
 // writesOlder reports whether a message to a node, or with 0 to all, is in the older version.
 func (c *Core) writesOlder(now time.Duration, to Origin) bool {
-	if p := c.peers[to]; p != nil && p.said != nil {
+	if p := c.peers.get(to); p != nil && p.said != nil {
 		return wire.NeedsOlder(*p.said)
 	}
 	return now < c.olderUntil

@@ -50,7 +50,7 @@ func (c *Core) becomeWhole(now time.Duration) {
 func (c *Core) number(now time.Duration) {
 	n := c.named
 	var heard []string
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if r := p.named.roll; n.reads(r) && p.named.heard && p.alive(now) && p.name != n.self && !n.foreign(r) {
 			c.learnList(now, r)
 			n.adoptKnown(r)
@@ -205,7 +205,7 @@ func (c *Core) found(now time.Duration) bool {
 // has data from an open cluster, it does not wait for peers that still run without the list.
 func (c *Core) established(now time.Duration) *peer {
 	n := c.named
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if p.name == n.self || !n.isMember(p.name) || !p.alive(now) {
 			continue
 		}

@@ -30,7 +30,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 		if o == c.cfg.Origin {
 			continue
 		}
-		p := c.peers[o]
+		p := c.peers.get(o)
 		if p == nil {
 			if p = c.unheard(now, o); p == nil {
 				continue
@@ -47,28 +47,10 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	c.progress(now)
 }
 
-// unheard returns a new peer that is not listed, or nil if there is no room.
-func (c *Core) unheard(now time.Duration, o Origin) *peer {
-	silent := 0
-	for _, p := range c.list {
-		if !c.listed(now, p) {
-			silent++
-		}
-	}
-	if silent >= maxForgotten {
-		return nil
-	}
-	p := c.peer(o, now, false)
-	if p != nil {
-		p.heardAt = now - c.cfg.ForgetAfter - 1
-	}
-	return p
-}
-
-// keepLogged notes that what is held of members that write into the shared log
+// acknowledgeSharedLog notes that what is held of members that write into the shared log
 // needs no commit, and acknowledges it.
-func (c *Core) keepLogged() {
-	for _, p := range c.list {
+func (c *Core) acknowledgeSharedLog() {
+	for _, p := range c.peers.all() {
 		if !p.logged || p.durable == p.received {
 			continue
 		}

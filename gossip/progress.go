@@ -34,8 +34,8 @@ func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
 // Held lists what is held of every origin, this node included, by origin. It
 // counts what Step has taken, so the caller first does what Ready orders.
 func (c *Core) Held() []StreamProgress {
-	held := make([]StreamProgress, 0, len(c.list)+1)
-	for _, p := range c.list {
+	held := make([]StreamProgress, 0, len(c.peers.all())+1)
+	for _, p := range c.peers.all() {
 		held = append(held, StreamProgress{
 			Origin: p.origin, At: p.at(), Based: p.based, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
 		})
@@ -77,10 +77,10 @@ func (p *peer) heldPast() Position {
 // that is under way. Whoever holds as much as Held says at such a moment lacks nothing
 // but what is handed out later.
 func (c *Core) Gapless() bool {
-	if c.pull != nil {
+	if c.snapshot.isActive() {
 		return false
 	}
-	for _, p := range c.list {
+	for _, p := range c.peers.all() {
 		if len(p.ahead) > 0 || p.lost || !p.based && p.received > 0 {
 			return false
 		}

@@ -1,0 +1,102 @@
+package gossip
+
+import (
+	"cmp"
+
+	"rescind/gossip/internal/wire"
+)
+
+const (
+	// minBatchSize is the smallest size that a request shrinks to. In a small cluster, a reply with this many records
+	// fits in one datagram, which every path carries.
+	minBatchSize = 16
+
+	// failuresToShrink is how many requests must fail in a row before a size that has worked is given up.
+	failuresToShrink = 3
+
+	// firstPatience and maxPatience bound how many replies it takes before a larger size is tried again.
+	firstPatience = 8
+	maxPatience   = 256
+)
+
+// adaptiveBatchSize decides how many records one request to a peer asks for, and how many one reply to the peer holds.
+// It lets repair, snapshots and anti-entropy make progress on a path that carries only small messages, such as a
+// tunnel that drops full segments, a firewall that passes only UDP, or a broker with a size limit.
+//
+// The size halves when a request stays unanswered. A size that has worked before is given up only after several
+// failures in a row, since a single loss may be chance. After some replies the size doubles, and each failure makes
+// the next attempt to double it wait longer. The zero value imposes no limit.
+type adaptiveBatchSize struct {
+	// peerLimit is the size that the peer last asked for, and transportLimit is the size that the transports are
+	// known to carry. 0 means unknown.
+	peerLimit, transportLimit int
+
+	// current is the adapted size. It is 0 until the first shrink, and at least minBatchSize afterwards.
+	current int
+
+	// proven is the largest size that has been answered. A shrink lowers it to current.
+	proven int
+
+	failures int // unanswered requests in a row
+	replies  int // replies since current last changed
+	patience int // replies needed before current doubles
+}
+
+// forRequest returns how many of the wanted records to ask for. The result is at least 1.
+func (b *adaptiveBatchSize) forRequest(wanted int) int {
+	if b.current > 0 {
+		wanted = min(wanted, b.current)
+	}
+	if b.transportLimit > 0 {
+		wanted = min(wanted, b.transportLimit)
+	}
+	return max(wanted, 1)
+}
+
+// forReply returns how many of the available records to send.
+func (b *adaptiveBatchSize) forReply(available int) int {
+	if b.peerLimit > 0 {
+		available = min(available, b.peerLimit)
+	}
+	return b.forRequest(available)
+}
+
+// forSnapshotPart returns how many records to send in one part of a snapshot. It ignores the fate of this node's own
+// requests, because the peer halves its request if the part does not arrive.
+func (b *adaptiveBatchSize) forSnapshotPart() int {
+	return min(snapshotPartSize, cmp.Or(b.peerLimit, snapshotPartSize), cmp.Or(b.transportLimit, snapshotPartSize))
+}
+
+// setPeerLimit records how many records the peer has asked for. It ignores 0.
+func (b *adaptiveBatchSize) setPeerLimit(records uint64) {
+	if records > 0 {
+		b.peerLimit = int(min(records, wire.MaxRecords))
+	}
+}
+
+// setTransportLimit records how many records the transports can carry to the peer. 0 removes the limit.
+func (b *adaptiveBatchSize) setTransportLimit(records int) { b.transportLimit = max(records, 0) }
+
+// timedOut records that a request for asked records was not answered in time. The loss of a small request says
+// nothing about the size that the path can carry.
+func (b *adaptiveBatchSize) timedOut(asked int) {
+	b.failures++
+	if asked <= minBatchSize || asked <= b.proven && b.failures < failuresToShrink {
+		return
+	}
+	b.current = max(minBatchSize, asked/2)
+	b.proven = min(b.proven, b.current)
+	b.patience = min(max(firstPatience, 8*b.patience), maxPatience)
+	b.failures, b.replies = 0, 0
+}
+
+// answered records that a request for asked records was answered.
+func (b *adaptiveBatchSize) answered(asked int) {
+	b.failures = 0
+	b.proven = max(b.proven, asked)
+	b.replies++
+	if b.current > 0 && b.current < wire.MaxRecords && b.replies >= b.patience {
+		b.current *= 2
+		b.replies = 0
+	}
+}

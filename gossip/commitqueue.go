@@ -1,0 +1,155 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+)
+
+const (
+	// gather is how long records from peers wait before they are committed. Several records then share one fsync,
+	// and the disk does not compete for the processor with messages that are still arriving. The wait puts no record
+	// at risk: it only delays the acknowledgement.
+	gather = time.Millisecond
+
+	// persistView is the longest that a change of metadata, such as a watermark, waits for a commit with records.
+	persistView = time.Second
+
+	// maxUncommitted is how many records may wait for the disk. Beyond it, proposals pause, and received records are
+	// applied but not counted as received, so that repair fetches them again.
+	maxUncommitted = 1 << 17
+
+	// A joining node collects the parts of a large snapshot until it has transferCommit records or transferGather
+	// has passed, because one sorted table costs the disk far less than many small writes. The transfer pauses while
+	// transferCommit records are waiting.
+	transferCommit = maxUncommitted / 2
+	transferGather = 100 * time.Millisecond
+)
+
+// commitQueue holds what waits for the disk and decides when the next commit starts. It guarantees that at most one
+// commit is in flight, that every queued record is part of exactly one commit, and that nothing is reported as
+// durable before that commit has finished. It delays records from peers briefly so that they share an fsync. It never
+// delays this node's own records, because a client is waiting for them.
+type commitQueue struct {
+	// records and forgotten go into the next commit. forgotten lists the origins whose stored state is deleted.
+	records   []rescind.Record
+	forgotten []Origin
+
+	// spare is the empty buffer of the last finished commit. It is kept only during a snapshot transfer, where a new
+	// buffer would cost a page fault for every 128 records.
+	spare []rescind.Record
+
+	// inFlight is the commit that the caller is writing, or nil. startedAt is when the latest commit started.
+	inFlight  *Commit
+	startedAt time.Duration
+
+	// gatherUntil is when the waiting records stop waiting for more. It is 0 if no commit is being delayed.
+	gatherUntil time.Duration
+
+	// ownStarted and ownDurable are the highest sequence numbers of this node's stream in a started commit and in a
+	// finished commit. Invariant: ownDurable <= ownStarted, and they are equal while inFlight is nil.
+	ownStarted, ownDurable uint64
+
+	// complete is the value of Config.Complete for the next process run, and completeStored is its value on disk.
+	// Invariant: completeStored implies complete, and neither is ever cleared.
+	complete, completeStored bool
+}
+
+func newCommitQueue(complete bool) *commitQueue {
+	return &commitQueue{complete: complete, completeStored: complete}
+}
+
+// add queues records for the next commit.
+func (q *commitQueue) add(records []rescind.Record) { q.records = append(q.records, records...) }
+
+// isFull reports whether maxUncommitted records are waiting.
+func (q *commitQueue) isFull() bool { return len(q.records) >= maxUncommitted }
+
+// hasBulkCommit reports whether enough records are waiting to be written as one sorted table.
+func (q *commitQueue) hasBulkCommit() bool { return len(q.records) >= transferCommit }
+
+// reserveBulkCommit grows the buffer once, so that it can take the parts of a large snapshot without further copying.
+func (q *commitQueue) reserveBulkCommit() {
+	if cap(q.records) < transferCommit {
+		q.records = append(slices.Grow(q.spare, transferCommit+snapshotPartSize), q.records...)
+		q.spare = nil
+	}
+}
+
+// forget makes the next commit delete the stored state of o.
+func (q *commitQueue) forget(o Origin) { q.forgotten = append(q.forgotten, o) }
+
+// isForgetting reports whether the next commit deletes the stored state of o.
+func (q *commitQueue) isForgetting(o Origin) bool { return slices.Contains(q.forgotten, o) }
+
+// markComplete records that this node has caught up with its cluster. The next commit stores that fact.
+func (q *commitQueue) markComplete() { q.complete = true }
+
+// isComplete reports whether this data directory has ever caught up with its cluster.
+func (q *commitQueue) isComplete() bool { return q.complete }
+
+// durable returns the sequence number of this node's last committed record.
+func (q *commitQueue) durable() uint64 { return q.ownDurable }
+
+// isBusy reports whether a commit is in flight.
+func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
+
+// due returns when a delayed commit starts, or 0 if no commit is being delayed.
+func (q *commitQueue) due() time.Duration { return q.gatherUntil }
+
+// hasWork reports whether there is a reason to commit now. metadata states that the Core has changed metadata to
+// store. Without records, metadata is stored once in persistView, or at once if an acknowledgement awaits it.
+func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
+	if len(q.records) > 0 {
+		return true
+	}
+	changed := metadata || len(q.forgotten) > 0 || q.complete != q.completeStored
+	return changed && (awaited || now >= q.startedAt+persistView)
+}
+
+// delay reports whether the next commit should wait for more records, and starts or ends that wait. own is the last
+// sequence number of this node's stream. joining states that the node is downloading a snapshot to catch up.
+func (q *commitQueue) delay(now time.Duration, own uint64, joining bool) bool {
+	if len(q.records) == 0 || own > q.ownStarted || q.hasBulkCommit() {
+		q.gatherUntil = 0
+		return false
+	}
+	if q.gatherUntil == 0 {
+		q.gatherUntil = now + gather
+		if joining && len(q.records) >= largePart {
+			q.gatherUntil = now + transferGather
+		}
+	}
+	if now >= q.gatherUntil {
+		q.gatherUntil = 0
+	}
+	return q.gatherUntil != 0
+}
+
+// start moves everything that is queued into commit, which is then in flight. The queue must not be busy.
+func (q *commitQueue) start(now time.Duration, commit *Commit) {
+	commit.Records = q.records
+	commit.Forget = q.forgotten
+	commit.Complete = q.complete && !q.completeStored
+	q.records, q.forgotten = nil, nil
+	q.inFlight = commit
+	q.startedAt = now
+	q.ownStarted = commit.Own
+}
+
+// finish marks the commit in flight as durable and returns it, or returns nil if there is none. If keepBuffer is
+// set, reserveBulkCommit may reuse the memory of the commit's records.
+func (q *commitQueue) finish(keepBuffer bool) *Commit {
+	done := q.inFlight
+	if done == nil {
+		return nil
+	}
+	q.inFlight, q.spare = nil, nil
+	if keepBuffer {
+		q.spare = done.Records[:0]
+	}
+	q.ownDurable = done.Own
+	q.completeStored = q.completeStored || done.Complete
+	return done
+}

@@ -1,0 +1,123 @@
+package gossip
+
+import (
+	"slices"
+
+	"rescind"
+	"rescind/gossip/internal/wire"
+	"rescind/internal/recordfmt"
+)
+
+// outbox collects the work that the state machines produce until the caller fetches it with Core.Ready. It keeps
+// each kind of work in the order in which it was added, and hands each item out exactly once. Records that must
+// also become durable go to the commitQueue as well.
+type outbox struct {
+	// from and epoch identify this node in the messages that it creates.
+	from  Origin
+	epoch uint64
+
+	auth *authenticator
+
+	// broadcastLimit is how many records the transports can carry in one broadcast, or 0 if that is unknown.
+	broadcastLimit int
+
+	// pending never has Commit or Due set. Core.Ready fills them in.
+	pending Ready
+}
+
+// sendTo queues a message for one peer, or for all peers if to is 0. It drops a message that needs a MAC while the
+// peer's key is unknown, because the peer would reject that message.
+func (o *outbox) sendTo(to Origin, b Body) {
+	if b, needsMAC := b.(wire.Tagged); needsMAC && !o.auth.addMAC(to, b) {
+		return
+	}
+	o.forward(to, Message{From: o.from, Epoch: o.epoch, Body: b})
+}
+
+// broadcast queues a message for all peers.
+func (o *outbox) broadcast(b Body) { o.sendTo(0, b) }
+
+// maxBatch bounds the records in one Batch.
+const maxBatch = 4096
+
+// setBroadcastLimit records how many records the transports can carry in one broadcast. 0 removes the limit.
+func (o *outbox) setBroadcastLimit(records int) { o.broadcastLimit = max(records, 0) }
+
+// batchCapacity returns how many records fit in a Batch that also carries MACs for the given number of peers.
+func (o *outbox) batchCapacity(peers int) int {
+	if o.broadcastLimit == 0 {
+		return maxBatch
+	}
+	macBytes := min(peers, wire.MaxBatchMACs) * wire.BatchMACSize
+	return max(1, min(maxBatch, o.broadcastLimit-(macBytes+recordfmt.Size-1)/recordfmt.Size))
+}
+
+// broadcastBatch queues a batch with one MAC for each admitted peer. If the MACs do not fit in one message, it
+// queues several copies of the batch.
+func (o *outbox) broadcastBatch(b *Batch) {
+	macs := o.auth.batchMACs(b)
+	// The last copy overlaps the previous one so that it is full too: a receiver assumes that a batch with fewer MACs
+	// has those of all members.
+	for ; len(macs) > wire.MaxBatchMACs; macs = macs[min(wire.MaxBatchMACs, len(macs)-wire.MaxBatchMACs):] {
+		extra := *b
+		extra.Codes = macs[:wire.MaxBatchMACs]
+		o.broadcast(&extra)
+	}
+	b.Codes = macs
+	o.broadcast(b)
+}
+
+// forward queues a complete message, such as the signed heartbeat of another node.
+func (o *outbox) forward(to Origin, m Message) {
+	o.pending.Send = append(o.pending.Send, Outgoing{To: to, Message: m})
+}
+
+// apply queues a copy of records for the caller to merge into its set.
+func (o *outbox) apply(records []rescind.Record) {
+	o.pending.Apply = append(o.pending.Apply, records...)
+}
+
+// applyShared is like apply, but may keep the slice itself, which avoids copying a large part of a snapshot.
+// Nobody may modify the records afterwards.
+func (o *outbox) applyShared(records []rescind.Record) {
+	if o.pending.Apply == nil {
+		o.pending.Apply = slices.Clip(records)
+		return
+	}
+	o.apply(records)
+}
+
+// heal queues records that anti-entropy found to be missing on this node.
+func (o *outbox) heal(records []rescind.Record) {
+	o.pending.Heal = append(o.pending.Heal, records...)
+}
+
+// reportAck tells the caller that a peer has committed records of this node.
+func (o *outbox) reportAck(a PeerAck) { o.pending.Acks = append(o.pending.Acks, a) }
+
+// maxScans and maxCompares bound the reads of the record set that wait for the caller.
+const (
+	maxScans    = 4
+	maxCompares = 16
+)
+
+// canScan reports whether requestScan may be called.
+func (o *outbox) canScan() bool { return len(o.pending.Scans) < maxScans }
+
+// requestScan asks the caller to read one part of a snapshot.
+func (o *outbox) requestScan(s Scan) { o.pending.Scans = append(o.pending.Scans, s) }
+
+// canCompare reports whether there is capacity for an anti-entropy step that a peer has sent.
+func (o *outbox) canCompare() bool { return len(o.pending.Compares) < maxCompares }
+
+// requestComparison asks the caller to run one anti-entropy step.
+func (o *outbox) requestComparison(c Comparison) {
+	o.pending.Compares = append(o.pending.Compares, c)
+}
+
+// drain returns all pending work and empties the outbox.
+func (o *outbox) drain() Ready {
+	r := o.pending
+	o.pending = Ready{}
+	return r
+}

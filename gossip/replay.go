@@ -1,0 +1,98 @@
+package gossip
+
+import (
+	"time"
+
+	"rescind"
+	"rescind/internal/recordfmt"
+)
+
+// replayGuard limits the effect of messages that somebody has recorded and sends again. A node that has restarted
+// cannot recognize such a message as a duplicate, so the guard relies on the sender's timestamp and on echoes.
+//
+// The guard gives two guarantees. First, an old message does not make its sender look reachable: a message is fresh
+// only if its timestamp is within rescind.MaxClockSkew of this node's wall clock, and otherwise counts as that old.
+// A peer with a wrong clock is still reachable through its echoes, because a message that names a heartbeat of this
+// process run was sent after that heartbeat. Second, the replies that one peer's requests can cause are limited by a
+// token bucket.
+type replayGuard struct {
+	peers *peerTable
+	wall  *wallClock
+	out   *outbox
+
+	stats Replayed
+}
+
+// Replayed counts the requests that were not answered because they may have been replayed.
+type Replayed struct {
+	// Undated counts requests from an epoch other than the sender's current one, and requests with an old or future
+	// timestamp from senders that have not echoed a heartbeat of this process run.
+	Undated uint64
+
+	// Deferred counts requests from peers that had used up their budget for replies.
+	Deferred uint64
+}
+
+// Replayed returns the counts since the Core was created.
+func (c *Core) Replayed() Replayed { return c.replay.stats }
+
+// effectiveSendTime returns the time at which m counts as sent, judging by its timestamp alone. fresh means that this
+// time is now. The age is capped just above forgetAfter, which is enough to keep the sender off the member list.
+func (g *replayGuard) effectiveSendTime(
+	now time.Duration, m Message, forgetAfter time.Duration,
+) (at time.Duration, fresh bool) {
+	if m.Clock == 0 { // The message was built in this process, not decoded.
+		return now, true
+	}
+	age := g.wall.distance(now, m.Clock)
+	if age <= rescind.MaxClockSkew {
+		return now, true
+	}
+	return max(now-age, now-forgetAfter-1), false
+}
+
+// admitRequest reports whether a request that p sent in the given epoch may be answered. The epoch must be p's current
+// one, the request must be fresh unless p has echoed this process run, and p must have budget left.
+func (g *replayGuard) admitRequest(now time.Duration, p *peer, epoch uint64, fresh bool) bool {
+	if epoch != p.epoch || !fresh && !p.echoes {
+		g.stats.Undated++
+		return false
+	}
+	if !p.budget.isAvailable(now) {
+		g.stats.Deferred++
+		return false
+	}
+	return true
+}
+
+// reply sends the answer to a request, and charges the requester for a message with the given number of records.
+func (g *replayGuard) reply(to Origin, b Body, records int) {
+	if p := g.peers.get(to); p != nil {
+		p.budget.used += int64(records)*recordfmt.Size + replyOverhead
+	}
+	g.out.sendTo(to, b)
+}
+
+// The budget lets a peer download a snapshot of 12 million records at full speed. In the long run it allows far less
+// than a network can carry.
+const (
+	answerRate    = 32 << 20  // bytes per second
+	answerBurst   = 384 << 20 // bytes
+	replyOverhead = 64        // bytes charged for a reply in addition to its records
+)
+
+// sendBudget is the replayGuard's state for one peer: a token bucket of answerBurst bytes that refills at answerRate.
+// A reply may overdraw the bucket, and the debt is then repaid first. The zero value is a full bucket.
+type sendBudget struct {
+	used       int64 // bytes missing from the bucket at refilledAt; never negative
+	refilledAt time.Duration
+}
+
+// isAvailable refills the bucket and reports whether it holds any tokens.
+func (b *sendBudget) isAvailable(now time.Duration) bool {
+	if elapsed := now - b.refilledAt; elapsed > 0 {
+		b.used = max(0, b.used-int64(min(elapsed, time.Minute).Seconds()*answerRate))
+		b.refilledAt = now
+	}
+	return b.used < answerBurst
+}

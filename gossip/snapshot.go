@@ -1,0 +1,388 @@
+package gossip
+
+import (
+	"time"
+
+	"rescind"
+	"rescind/gossip/internal/wire"
+)
+
+const (
+	// snapshotPartSize is how many records a transfer asks for at first, which is 512 KiB. Parts are large because
+	// each costs a round trip, and over memberlist also a connection.
+	snapshotPartSize = wire.MaxRecords
+
+	// largePart is the number of records from which a part is assumed to belong to a large snapshot.
+	largePart = 1024
+
+	// snapshotRetry is how long a transfer first waits for a part.
+	snapshotRetry = time.Second
+
+	// stuckAfter is how many requests for one part may be sent before the transfer counts as stuck.
+	stuckAfter = 4
+)
+
+// snapshotTransfer downloads the whole record set from peers when repair cannot close a gap, and serves such
+// downloads to them. It guarantees that the version vector which a finished download returns covers only records that
+// this node has received, even if the source changed along the way.
+//
+// The set is read in parts, in the order of the digests. A cursor means the same on every node, so any source can
+// continue where another stopped. A source notes its version vector before it scans a part, so the part contains every
+// live record in its range that the vector covers. The minimum of the vectors of all parts therefore holds for the
+// whole set. At most one download runs at a time, and it pauses while the disk is behind.
+type snapshotTransfer struct {
+	peers   *peerTable
+	out     *outbox
+	commits *commitQueue
+	replay  *replayGuard
+
+	// download is nil unless a download is in progress.
+	download *download
+}
+
+// download is the progress of one snapshot download.
+type download struct {
+	// source is the peer that was asked last, and cursor is where the requested part starts. The cursor only grows.
+	source Origin
+	cursor rescind.Digest
+
+	// vector is the minimum of the version vectors of all parts so far. It is nil before the first part.
+	vector map[Origin]VectorEntry
+
+	// paused is set between two parts while the commit queue is too long. No request is outstanding then.
+	paused bool
+
+	// The remaining fields describe the requests for the current part.
+	deadline time.Duration
+	requests int
+	failed   map[Origin]bool // the sources that have timed out
+
+	// asked holds the number of records that each source was asked for. Any of these sources may still answer:
+	// if all sources are slow, the answer never comes from the one that was asked last.
+	asked map[Origin]int
+}
+
+func (d *download) request() *StateRequest {
+	return &StateRequest{Cursor: d.cursor, Most: uint64(d.asked[d.source])}
+}
+
+// isActive reports whether a download is in progress.
+func (s *snapshotTransfer) isActive() bool { return s.download != nil }
+
+// isStuck reports whether the download has asked for its current part more than stuckAfter times.
+func (s *snapshotTransfer) isStuck() bool {
+	return s.download != nil && s.download.requests > stuckAfter
+}
+
+// expected returns the position in o's stream that the download will reach at best. It is zero if unknown.
+func (s *snapshotTransfer) expected(o Origin) Position {
+	if s.download == nil {
+		return Position{}
+	}
+	return s.download.vector[o].At
+}
+
+// tick starts a download if a peer's snapshot would help, and changes the source of a download that has timed out.
+// previous is the end of this node's previous epoch, as far as this node holds it.
+func (s *snapshotTransfer) tick(now time.Duration, previous Position) {
+	if d := s.download; d != nil {
+		if !d.paused && now >= d.deadline {
+			s.changeSource(now, previous)
+		}
+		return
+	}
+	if source := s.bestSource(now, previous, nil); source != 0 {
+		s.start(now, source)
+	}
+}
+
+// start begins a download from source, unless a download is in progress or the source is unknown.
+func (s *snapshotTransfer) start(now time.Duration, source Origin) {
+	if s.download == nil && s.peers.get(source) != nil {
+		s.download = &download{source: source, failed: map[Origin]bool{}, asked: map[Origin]int{}}
+		s.requestPart(now)
+	}
+}
+
+// resume continues a paused download once the disk has caught up.
+func (s *snapshotTransfer) resume(now time.Duration) {
+	if d := s.download; d != nil && d.paused && !s.commits.hasBulkCommit() {
+		d.paused = false
+		s.requestPart(now)
+	}
+}
+
+// repeatFirstRequest sends the request again at once if no part has arrived yet.
+func (s *snapshotTransfer) repeatFirstRequest() {
+	if d := s.download; d != nil && d.vector == nil {
+		s.out.sendTo(d.source, d.request())
+	}
+}
+
+func (s *snapshotTransfer) requestPart(now time.Duration) {
+	d := s.download
+	size := snapshotPartSize
+	if p := s.peers.get(d.source); p != nil {
+		size = p.batchSize.forRequest(snapshotPartSize)
+	}
+	// The time-out grows slowly, because retries ask for fewer records and a late answer is still accepted.
+	d.deadline = now + snapshotRetry<<min(d.requests/4, 2)
+	d.requests++
+	d.asked[d.source] = size
+	s.out.sendTo(d.source, d.request())
+}
+
+// changeSource continues the download with a source that has not failed yet. Once all have failed, it prefers any
+// source to the last one. If no source is left, the download is abandoned, and a later tick starts a new one.
+func (s *snapshotTransfer) changeSource(now time.Duration, previous Position) {
+	d := s.download
+	last := d.source
+	if p := s.peers.get(last); p != nil {
+		p.batchSize.timedOut(d.asked[last])
+	}
+	d.failed[last] = true
+	source := s.bestSource(now, previous, d.failed)
+	if source == 0 {
+		clear(d.failed)
+		source = s.bestSource(now, previous, map[Origin]bool{last: true})
+	}
+	if source == 0 {
+		source = s.bestSource(now, previous, nil)
+	}
+	if source == 0 {
+		s.download = nil
+		return
+	}
+	d.source = source
+	s.requestPart(now)
+}
+
+// bestSource returns the reachable peer whose snapshot would advance the most streams, or 0 if none would help.
+func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, except map[Origin]bool) Origin {
+	needy := s.needy()
+	var best Origin
+	most := 0
+	for _, source := range s.peers.all() {
+		if !source.alive(now) || source.views == nil || except[source.origin] {
+			continue
+		}
+		n := 0
+		for _, p := range needy {
+			if wouldAdvance(source, p) {
+				n++
+			}
+		}
+		// The source holds more of this node's earlier epochs than this node does. Either the data directory was
+		// rolled back, or a crash lost records that were sent but not yet synced.
+		if previous.Before(source.ofUs) {
+			n++
+		}
+		if n > most {
+			best, most = source.origin, n
+		}
+	}
+	return best
+}
+
+// needy returns the peers whose streams only a snapshot can complete: records have left the repair logs, or the
+// origin's earlier epochs are missing.
+func (s *snapshotTransfer) needy() (peers []*peer) {
+	for _, p := range s.peers.all() {
+		if p.lost || !p.based && p.epoch != 0 {
+			peers = append(peers, p)
+		}
+	}
+	return peers
+}
+
+// wouldAdvance reports whether a snapshot from source would advance this node's watermark in p's stream.
+func wouldAdvance(source, p *peer) bool {
+	v, ok := source.views[p.origin]
+	if source == p { // An origin holds all of its own stream, unless it may have been rolled back.
+		intact := source.named.roll == nil || source.named.roll.IsVoter()
+		v, ok = VectorEntry{At: Position{Epoch: p.epoch, Seq: p.head}, Based: intact}, true
+	}
+	switch {
+	case !ok:
+		return false
+	case v.At.Epoch == p.epoch && v.At.Seq > p.received:
+		return true
+	case p.based:
+		return false
+	case v.At.Epoch == p.epoch && v.Based:
+		return true
+	case v.At.Epoch < p.epoch && v.Based:
+		return p.past.Before(v.At)
+	default:
+		return p.past.Before(v.Past)
+	}
+}
+
+// stepReply processes one part of a snapshot from p. caughtUp states whether this node has caught up since it
+// started. After the last part, stepReply ends the download and returns the version vector that it has reached.
+func (s *snapshotTransfer) stepReply(
+	now time.Duration, p *peer, r *StateReply, caughtUp bool,
+) (vector map[Origin]VectorEntry, done bool) {
+	d := s.download
+	requested := d != nil && d.asked[p.origin] > 0 && r.Cursor == d.cursor
+	if !requested || s.commits.isFull() { // If the queue is full, the time-out requests the part again.
+		return nil, false
+	}
+	if p.logged { // The shared log already stores everything that p holds.
+		s.out.apply(r.Records)
+	} else {
+		if len(r.Records) >= largePart && !caughtUp {
+			s.commits.reserveBulkCommit()
+		}
+		s.out.applyShared(r.Records)
+		s.commits.add(r.Records)
+	}
+	if !r.Done && !d.cursor.Less(r.Next) {
+		return nil, false // The part makes no progress. The time-out will choose another source.
+	}
+	d.lowerVector(r.Views)
+	s.dropCoveredRuns()
+	if r.Done {
+		s.download = nil
+		return d.vector, true
+	}
+	p.batchSize.answered(d.asked[p.origin])
+	d.cursor = r.Next
+	d.requests = 0
+	clear(d.asked)
+	clear(d.failed)
+	d.paused = true
+	s.resume(now)
+	return nil, false
+}
+
+// dropCoveredRuns forgets out-of-order runs that the download will cover anyway, if they leave too little capacity
+// for the runs that arrive during the download.
+func (s *snapshotTransfer) dropCoveredRuns() {
+	for _, p := range s.peers.all() {
+		if at := s.expected(p.origin); p.lost && at.Epoch == p.epoch {
+			p.dropRunsIfCrowded(at.Seq)
+		}
+	}
+}
+
+// lowerVector lowers the download's vector to what another part covers too. An origin that either lacks drops out.
+func (d *download) lowerVector(entries []VectorEntry) {
+	next := make(map[Origin]VectorEntry, len(entries))
+	for _, v := range entries {
+		if d.vector != nil {
+			before, ok := d.vector[v.Origin]
+			if !ok {
+				continue
+			}
+			v = intersect(before, v)
+		}
+		next[v.Origin] = v
+	}
+	d.vector = next
+}
+
+// intersect returns an entry that covers only what both a and b cover.
+func intersect(a, b VectorEntry) VectorEntry {
+	if b.At.Before(a.At) {
+		a, b = b, a
+	}
+	switch {
+	case a.At.Epoch == b.At.Epoch:
+		a.Based = a.Based && b.Based
+		a.Past = earlier(a.Past, b.Past)
+	case !b.Based: // b is in a later epoch, and covers a's epoch only up to b.Past.
+		held := a.Past
+		if a.Based {
+			held = a.At
+		}
+		held = earlier(held, b.Past)
+		a.At, a.Past = held, held
+		a.Based = true
+	}
+	return a
+}
+
+// Transfer describes a snapshot download that is in progress.
+type Transfer struct {
+	Donor      Origin // the peer that was asked last
+	DonorName  string // the name of that peer, for display
+	Unanswered int    // requests that have timed out since the last reply
+	Portion    int    // records asked for in the last request
+}
+
+// Transfer returns the snapshot download in progress. under is false if there is none, or if the download is waiting
+// for this node's disk.
+func (c *Core) Transfer() (t Transfer, under bool) { return c.snapshot.status() }
+
+func (s *snapshotTransfer) status() (t Transfer, waiting bool) {
+	d := s.download
+	if d == nil || d.paused {
+		return Transfer{}, false
+	}
+	t = Transfer{Donor: d.source, Unanswered: max(0, d.requests-1), Portion: d.asked[d.source]}
+	if p := s.peers.get(d.source); p != nil {
+		t.DonorName = p.shown()
+	}
+	return t, true
+}
+
+// peerSnapshot is the snapshotTransfer's state for one peer that downloads from this node.
+type peerSnapshot struct {
+	// cursor and requestedAt describe the peer's last accepted request. requestedAt is 0 if there has been none in
+	// the peer's current epoch.
+	cursor      rescind.Digest
+	requestedAt time.Duration
+
+	// lastPart is the number of records in the last part that was sent to the peer.
+	lastPart int
+}
+
+// peerRestarted forgets the last request of p, which has started a new epoch.
+func (s *snapshotTransfer) peerRestarted(p *peer) { p.snapshot.requestedAt = 0 }
+
+// isServing reports whether p is still catching up and is downloading a large snapshot from this node.
+func (s *snapshotTransfer) isServing(now time.Duration, p *peer) bool {
+	return !p.synced && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPart >= largePart
+}
+
+// stepRequest asks the caller to scan the part that p requests. vector returns this node's version vector. A request
+// is dropped if it is a duplicate from another transport, or if too many scans are waiting; p then asks again.
+func (s *snapshotTransfer) stepRequest(
+	now time.Duration, p *peer, r *StateRequest, vector func(now time.Duration) []VectorEntry,
+) {
+	last := &p.snapshot
+	duplicate := last.requestedAt != 0 && last.cursor == r.Cursor && now-last.requestedAt < retryFirst
+	if duplicate || !s.out.canScan() {
+		return
+	}
+	last.cursor, last.requestedAt = r.Cursor, now
+	p.batchSize.setPeerLimit(r.Most)
+	s.out.requestScan(Scan{Cursor: r.Cursor, Most: p.batchSize.forSnapshotPart(), to: p.origin, vector: vector(now)})
+}
+
+// Scan is a peer's request for one part of a snapshot. The caller reads the part from its record set and passes it to
+// [Core.Scanned].
+type Scan struct {
+	Cursor rescind.Digest // where the part starts
+	Most   int            // roughly how many records the part should hold
+
+	to     Origin
+	vector []VectorEntry // this node's version vector from before the scan
+}
+
+// Scanned answers s with the records that the caller found. next is the cursor of the following part, and done
+// states that there is no such part.
+func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, done bool) {
+	c.snapshot.sendPart(s, records, next, done)
+}
+
+func (s *snapshotTransfer) sendPart(scan Scan, records []rescind.Record, next rescind.Digest, done bool) {
+	// A scan exceeds a message only if digests cluster in a way that no hash produces. Anti-entropy supplies the rest.
+	records = records[:min(len(records), wire.MaxRecords)]
+	if p := s.peers.get(scan.to); p != nil {
+		p.snapshot.lastPart = len(records)
+	}
+	reply := &StateReply{Cursor: scan.Cursor, Next: next, Done: done, Views: scan.vector, Records: records}
+	s.replay.reply(scan.to, reply, len(records)+len(scan.vector))
+}

@@ -1,0 +1,111 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/gossip/internal/wire"
+)
+
+// wallClock tracks this node's wall clock and compares it with the wall clocks of the peers. It reports the clock as
+// wrong only if that is proven, so network delay never causes a false alarm.
+//
+// A peer's heartbeat that echoes one of this node's was sent after this node sent its own and before the echo arrived.
+// The timestamp in the echo therefore bounds the skew from both sides (Cristian, "Probabilistic Clock
+// Synchronization", 1989). A delayed message makes the bounds wider, but never wrong.
+type wallClock struct {
+	peers *peerTable
+
+	// offset is the wall clock, as a duration since the Unix epoch, minus the monotonic clock, at the last reading.
+	offset time.Duration
+}
+
+// skew is the wallClock's state for one peer. If known is set, the peer's wall clock is ahead of this node's by an
+// amount between least and most.
+type skew struct {
+	least, most time.Duration
+	known       bool
+}
+
+// estimate returns the middle of the bounds.
+func (s skew) estimate() time.Duration { return s.least + s.uncertainty() }
+
+// uncertainty returns the largest possible error of estimate.
+func (s skew) uncertainty() time.Duration { return (s.most - s.least) / 2 }
+
+// tooLarge reports whether the clocks are proven to differ by more than rescind.MaxClockSkew.
+func (s skew) tooLarge() bool {
+	return s.known && (s.least > rescind.MaxClockSkew || s.most < -rescind.MaxClockSkew)
+}
+
+// sinceEpoch converts a wall clock reading to a duration. It clamps the reading, so that later arithmetic cannot
+// overflow.
+func sinceEpoch(m rescind.Millis) time.Duration {
+	return time.Duration(min(max(m, 0), wire.MaxClock)) * time.Millisecond
+}
+
+// observe takes a reading of the wall clock, which may have jumped, and returns the new offset.
+func (w *wallClock) observe(now time.Duration, wall rescind.Millis) (offset time.Duration) {
+	offset = sinceEpoch(wall) - now
+	// The peers' clocks are assumed not to have jumped. A local jump therefore disagrees with all of them at once,
+	// until they are measured again.
+	for _, p := range w.peers.all() {
+		p.skew.least -= offset - w.offset
+		p.skew.most -= offset - w.offset
+	}
+	w.offset = offset
+	return offset
+}
+
+// at returns the wall clock time that corresponds to a reading of the monotonic clock.
+func (w *wallClock) at(now time.Duration) rescind.Millis {
+	return rescind.Millis((w.offset + now).Milliseconds())
+}
+
+// distance returns how far a timestamp is from the wall clock, in either direction.
+func (w *wallClock) distance(now time.Duration, timestamp rescind.Millis) time.Duration {
+	return (sinceEpoch(timestamp) - now - w.offset).Abs()
+}
+
+// measureSkew updates p's skew from a heartbeat that arrives now. The heartbeat has the timestamp clock, and echoes
+// a heartbeat that this node sent at sent.
+func (w *wallClock) measureSkew(now time.Duration, p *peer, sent time.Duration, clock rescind.Millis) {
+	theirs := time.Duration(clock) * time.Millisecond
+	p.skew = skew{least: theirs - w.offset - now, most: theirs + time.Millisecond - w.offset - sent, known: true}
+}
+
+// disagreement implements Core.ClockOff.
+func (w *wallClock) disagreement(now time.Duration) (behind time.Duration, off bool) {
+	var excessive []time.Duration
+	measured := 0
+	for _, p := range w.peers.all() {
+		if !p.alive(now) || !p.skew.known {
+			continue
+		}
+		measured++
+		if p.skew.tooLarge() {
+			excessive = append(excessive, p.skew.estimate())
+		}
+	}
+	if 2*len(excessive) <= measured {
+		return 0, false
+	}
+	slices.Sort(excessive)
+	return excessive[len(excessive)/2], true
+}
+
+// isOff reports whether most reachable peers prove this node's wall clock wrong.
+func (w *wallClock) isOff(now time.Duration) bool {
+	_, off := w.disagreement(now)
+	return off
+}
+
+// ClockOff reports whether this node's wall clock is proven to differ by more than [rescind.MaxClockSkew] from the
+// clocks of most reachable members. behind is the median of those differences, and is negative if this node is ahead.
+//
+// A node that starts with such a clock does not become synchronized until the clock is corrected, because it would
+// expire the wrong records and misjudge the current time.
+func (c *Core) ClockOff(now time.Duration) (behind time.Duration, off bool) {
+	return c.wall.disagreement(now)
+}
