@@ -2,6 +2,7 @@ package admission
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
+	"os"
 	"strings"
 	"sync"
 	"testing"
@@ -21,12 +23,12 @@ import (
 
 func address(n int) netip.Addr { return netip.AddrFrom4([4]byte{192, 0, 2, byte(n)}) }
 
-// TestRoomNeverGivesMoreThanItHas: whatever is taken and given back by whom, the bounds
+// TestLimiterNeverGivesMoreThanItHas: whatever is taken and given back by whom, the bounds
 // hold, and nothing is lost or made up.
-func TestRoomNeverGivesMoreThanItHas(t *testing.T) {
+func TestLimiterNeverGivesMoreThanItHas(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		most := rapid.Int64Range(1, 50).Draw(t, "most")
-		r := NewRoom("x", most, slog.New(slog.DiscardHandler))
+		r := NewLimiter("x", most, slog.New(slog.DiscardHandler))
 		friend := address(9)
 		r.SetKnown(func(a netip.Addr) bool { return a == friend })
 		type taken struct {
@@ -37,13 +39,13 @@ func TestRoomNeverGivesMoreThanItHas(t *testing.T) {
 		t.Repeat(map[string]func(*rapid.T){
 			"take": func(t *rapid.T) {
 				x := taken{address(rapid.SampledFrom([]int{1, 2, 3, 9}).Draw(t, "from")), rapid.Int64Range(1, 4).Draw(t, "n")}
-				if r.Take(x.from, x.n) {
+				if r.TryAcquire(x.from, x.n) {
 					held = append(held, x)
 				}
 			},
 			"give": func(t *rapid.T) {
 				if len(held) > 0 {
-					r.Give(held[0].from, held[0].n)
+					r.Release(held[0].from, held[0].n)
 					held = held[1:]
 				}
 			},
@@ -60,46 +62,46 @@ func TestRoomNeverGivesMoreThanItHas(t *testing.T) {
 				if st := r.Stats(); st.Used != all || all > most {
 					t.Fatalf("%d are held of %d, and it says %d", all, most, st.Used)
 				}
-				if strangers > most-most/keptOf {
+				if strangers > most-most/reservedShare {
 					t.Fatalf("strangers hold %d of %d", strangers, most)
 				}
 				for from, n := range by {
-					if from != friend && n > max(most/shareOf, 1) {
+					if from != friend && n > max(most/addressShare, 1) {
 						t.Fatalf("%v holds %d of %d", from, n, most)
 					}
 				}
-				if len(r.by) != len(by) {
-					t.Fatalf("remembers %d addresses of %d", len(r.by), len(by))
+				if len(r.usedBy) != len(by) {
+					t.Fatalf("remembers %d addresses of %d", len(r.usedBy), len(by))
 				}
 			},
 		})
 	})
 }
 
-// TestRoomKeepsSomeForTheKnown: with strangers at every address there is, loopback and
+// TestLimiterKeepsSomeForTheKnown: with strangers at every address there is, loopback and
 // who is named still find room, and hosts of one network count as one.
-func TestRoomKeepsSomeForTheKnown(t *testing.T) {
-	r := NewRoom("x", 80, slog.New(slog.DiscardHandler))
+func TestLimiterKeepsSomeForTheKnown(t *testing.T) {
+	r := NewLimiter("x", 80, slog.New(slog.DiscardHandler))
 	proxy := address(200)
 	r.SetKnown(func(a netip.Addr) bool { return a == proxy })
 	for i := range 100 {
-		r.Take(netip.MustParseAddr(fmt.Sprintf("2001:db8::%x", i)), 1)
+		r.TryAcquire(netip.MustParseAddr(fmt.Sprintf("2001:db8::%x", i)), 1)
 	}
 	if used := r.Stats().Used; used != 20 {
 		t.Errorf("hosts of one network took %d of 80, not a quarter", used)
 	}
 	for i := range 100 {
-		r.Take(address(i), 1)
+		r.TryAcquire(address(i), 1)
 	}
 	if used := r.Stats().Used; used != 70 {
 		t.Errorf("strangers took %d of 80", used)
 	}
 	for range 5 {
-		if !r.Take(proxy, 1) || !r.Take(netip.MustParseAddr("::ffff:127.0.0.1"), 1) {
+		if !r.TryAcquire(proxy, 1) || !r.TryAcquire(netip.MustParseAddr("::ffff:127.0.0.1"), 1) {
 			t.Fatal("nothing was kept for those who are known")
 		}
 	}
-	if r.Take(proxy, 1) {
+	if r.TryAcquire(proxy, 1) {
 		t.Error("more than there is")
 	}
 }
@@ -109,10 +111,10 @@ func TestRoomKeepsSomeForTheKnown(t *testing.T) {
 func TestRefusalsAreCountedAndSaidSeldom(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var log bytes.Buffer
-		r := NewRoom("connections", 1, slog.New(slog.NewTextHandler(&log, nil)))
-		r.Take(address(1), 1)
+		r := NewLimiter("connections", 1, slog.New(slog.NewTextHandler(&log, nil)))
+		r.TryAcquire(address(1), 1)
 		for range 10_000 {
-			r.Take(address(2), 1)
+			r.TryAcquire(address(2), 1)
 			time.Sleep(time.Millisecond)
 		}
 		lines := strings.Count(log.String(), "\n")
@@ -124,7 +126,7 @@ func TestRefusalsAreCountedAndSaidSeldom(t *testing.T) {
 
 // TestListenerRefusesAtOnce holds more connections than there is room for.
 func TestListenerRefusesAtOnce(t *testing.T) {
-	r := NewRoom("connections", 4, slog.New(slog.DiscardHandler))
+	r := NewLimiter("connections", 4, slog.New(slog.DiscardHandler))
 	inner, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -161,9 +163,8 @@ func TestListenerRefusesAtOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	start := time.Now()
-	if _, err := ask(); err == nil || time.Since(start) > 4*time.Second {
-		t.Errorf("a fifth connection: %v after %v", err, time.Since(start))
+	if _, err := ask(); err == nil || errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Errorf("a fifth connection was not reset: %v", err)
 	}
 	mu.Lock()
 	open[0].Close()
@@ -181,7 +182,7 @@ func TestListenerRefusesAtOnce(t *testing.T) {
 
 // TestHandlerBoundsHTTP2 holds requests of one connection open.
 func TestHandlerBoundsHTTP2(t *testing.T) {
-	r := NewRoom("requests", 2, slog.New(slog.DiscardHandler))
+	r := NewLimiter("requests", 2, slog.New(slog.DiscardHandler))
 	hold := make(chan struct{})
 	var begun sync.WaitGroup
 	server := httptest.NewUnstartedServer(r.Handler(http.HandlerFunc(func(

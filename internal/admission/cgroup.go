@@ -9,13 +9,12 @@ import (
 	"strings"
 )
 
-// unlimited is from where on a limit is none: cgroups of version 1 write the largest
+// unlimited is the threshold from which a limit means "no limit". Version 1 cgroups report that as the largest
 // number of pages.
 const unlimited = math.MaxInt64 / 4096 * 4096 / 2
 
-// CgroupMemory returns the least of the memory limits of the control groups that this
-// process is in, in bytes, from its own up to the root of what it sees, of version 2
-// and 1; 0 if there is none.
+// CgroupMemory returns the smallest memory limit, in bytes, of the process's control groups and their visible
+// ancestors. It reads cgroup versions 1 and 2, and returns 0 if there is no limit.
 func CgroupMemory() int64 { return cgroupMemory(os.DirFS("/")) }
 
 func cgroupMemory(root fs.FS) int64 {
@@ -72,9 +71,8 @@ func has(list, one string) bool {
 	return false
 }
 
-// upTheTree returns the least limit of a group and those above it. A container often
-// sees its own group as the root of the mount while its path is the host's: what is
-// not there is passed over.
+// upTheTree returns the smallest limit of a group and its ancestors. It skips directories that do not exist,
+// because a container often sees its own group as the root of the mount while the group's path is the host's.
 func upTheTree(root fs.FS, m mount, group, file string) (least int64) {
 	if below, ok := strings.CutPrefix(group, m.root); ok && m.root != "/" {
 		group = below
@@ -93,7 +91,7 @@ func upTheTree(root fs.FS, m mount, group, file string) (least int64) {
 	}
 }
 
-// smaller returns the smaller of two limits, of which 0 is none.
+// smaller returns the smaller of two limits, where 0 means no limit.
 func smaller(a, b int64) int64 {
 	if a == 0 || b > 0 && b < a {
 		return b

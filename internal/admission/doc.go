@@ -1,18 +1,15 @@
-// Package admission bounds what strangers can take of a process before they have
-// shown who they are: connections, requests, the bytes of a stream.
+// Package admission limits the resources that unauthenticated clients can hold: connections, requests, and the
+// bytes of a stream.
 //
-// It guarantees that a [Room] never gives away more than it has, that one address
-// gets at most a quarter of it, and that an eighth is kept for those who are known
-// (loopback, and whom the owner names, such as configured proxies and members of
-// the cluster). Who finds no room is refused at once and counted, and the log says
-// so once a second at most. A room never waits.
+// A [Limiter] never grants more than its capacity. It grants one unknown address at most a quarter, and reserves an
+// eighth for known addresses: loopback, and those that the owner names, such as trusted proxies and cluster
+// members. A Limiter never waits. It refuses a client at once, counts the refusal, and logs at most one refusal a
+// second.
 //
-// How large the rooms of a process are follows from its file descriptors and its
-// memory: see [PlanFor]. The sum of all that the plan gives away, each part at its
-// worst, stays below what the process may take, so that no client makes it meet
-// EMFILE or the end of its memory.
+// [PlanFor] derives the capacities from the process's file descriptors and memory. Even if every part of the plan
+// is used at its worst, the total stays within those resources, so clients cannot cause EMFILE or exhaust the
+// memory.
 //
-// An attacker with more than a handful of addresses can still fill the part that is
-// for strangers. It then keeps other strangers out, but neither ends the process nor
-// locks its operators out.
+// An attacker with more than a few addresses can still use up the unreserved capacity. That keeps other unknown
+// clients out, but it neither crashes the process nor locks out its operators.
 package admission

@@ -2,13 +2,12 @@ package admission
 
 import "net/http"
 
-// Handler returns next for as many requests of HTTP/2 at one time as there is room
-// for; those beyond get 503 without a body. A connection of HTTP/1 has one request
-// at a time, so that there the connections are bound enough. One of HTTP/2 has a
-// hundred, each with headers that stay while it waits for a body or for its client
-// to read.
-func (r *Room) Handler(next http.Handler) http.Handler {
-	if r == nil {
+// Handler limits the concurrent HTTP/2 requests to next. Requests beyond the limit get 503 without a body.
+//
+// An HTTP/1 connection carries one request at a time, so the limit on connections covers it. An HTTP/2 connection
+// carries over a hundred, and each keeps its headers in memory while it waits for a body or for the client to read.
+func (l *Limiter) Handler(next http.Handler) http.Handler {
+	if l == nil {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
@@ -17,14 +16,14 @@ func (r *Room) Handler(next http.Handler) http.Handler {
 			return
 		}
 		from := ParseAddr(req.RemoteAddr)
-		if !r.Take(from, 1) {
+		if !l.TryAcquire(from, 1) {
 			// Headers alone end the stream, also for a client that lets nothing be sent.
 			w.Header().Set("Retry-After", "1")
 			w.Header().Set("Content-Length", "0")
 			w.WriteHeader(http.StatusServiceUnavailable)
 			return
 		}
-		defer r.Give(from, 1)
+		defer l.Release(from, 1)
 		next.ServeHTTP(w, req)
 	})
 }

@@ -7,49 +7,48 @@ import (
 )
 
 const (
-	// readBuffer and writeBuffer are what the kernel keeps of a connection, in bytes;
-	// it takes twice of each. By itself it grows them to megabytes for who sends
-	// without being read, or asks without reading.
+	// readBuffer and writeBuffer fix the kernel's socket buffers, in bytes. The kernel allocates twice these sizes.
+	// By default it grows them to megabytes for a client that sends too fast or does not read.
 	readBuffer  = 64 << 10
 	writeBuffer = 128 << 10
 )
 
-// Listener returns l with as many connections at one time as there is room for.
-// Those beyond are reset at once. A nil l is returned as it is.
-func (r *Room) Listener(l net.Listener) net.Listener {
-	if r == nil || l == nil {
-		return l
+// Listener limits the concurrent connections of inner. It resets connections beyond the limit at once. It returns
+// nil if inner is nil.
+func (l *Limiter) Listener(inner net.Listener) net.Listener {
+	if l == nil || inner == nil {
+		return inner
 	}
-	return &listener{Listener: l, room: r}
+	return &listener{Listener: inner, limiter: l}
 }
 
 type listener struct {
 	net.Listener
-	room *Room
+	limiter *Limiter
 }
 
-// Accept returns the next connection for which there is room.
+// Accept returns the next connection that the limiter admits.
 func (l *listener) Accept() (net.Conn, error) {
 	for {
 		conn, err := l.Listener.Accept()
 		if err != nil {
 			return nil, err
 		}
-		if admitted := l.room.Admit(conn); admitted != nil {
+		if admitted := l.limiter.Admit(conn); admitted != nil {
 			return admitted, nil
 		}
 	}
 }
 
-// Admit returns conn, which gives its place back when it is closed, or closes it and
-// returns nil.
-func (r *Room) Admit(conn net.Conn) net.Conn {
-	if r == nil {
+// Admit acquires one unit for conn, and returns a connection that releases the unit on Close. If the limit is
+// reached, Admit closes conn and returns nil.
+func (l *Limiter) Admit(conn net.Conn) net.Conn {
+	if l == nil {
 		return conn
 	}
 	from := AddrOf(conn.RemoteAddr())
 	tcp, isTCP := conn.(*net.TCPConn)
-	if !r.Take(from, 1) {
+	if !l.TryAcquire(from, 1) {
 		if isTCP {
 			_ = tcp.SetLinger(0) // reset: what it has sent is not read, and nothing of it stays in the kernel
 		}
@@ -60,11 +59,10 @@ func (r *Room) Admit(conn net.Conn) net.Conn {
 		_ = tcp.SetReadBuffer(readBuffer) // these fail only if it is closed already
 		_ = tcp.SetWriteBuffer(writeBuffer)
 	}
-	return &admittedConn{Conn: conn, room: r, from: from}
+	return &admittedConn{Conn: conn, limiter: l, from: from}
 }
 
-// AddrOf returns the IP address of a connection's end, or the zero one where it has
-// none.
+// AddrOf returns the IP address of a, or the zero address if a has none.
 func AddrOf(a net.Addr) netip.Addr {
 	if tcp, ok := a.(*net.TCPAddr); ok {
 		return tcp.AddrPort().Addr().Unmap()
@@ -75,7 +73,7 @@ func AddrOf(a net.Addr) netip.Addr {
 	return ParseAddr(a.String())
 }
 
-// ParseAddr is AddrOf for a host:port as net/http states it.
+// ParseAddr is like AddrOf for a host:port string, such as http.Request.RemoteAddr.
 func ParseAddr(hostport string) netip.Addr {
 	p, err := netip.ParseAddrPort(hostport)
 	if err != nil {
@@ -86,9 +84,9 @@ func ParseAddr(hostport string) netip.Addr {
 
 type admittedConn struct {
 	net.Conn
-	room *Room
-	from netip.Addr
-	once sync.Once
+	limiter *Limiter
+	from    netip.Addr
+	once    sync.Once
 }
 
 // CloseWrite ends the sending side of a TCP connection. net/http calls it after refusing a request that it has not
@@ -100,9 +98,9 @@ func (c *admittedConn) CloseWrite() error {
 	return nil
 }
 
-// Close may be called again.
+// Close closes the connection and releases its unit. It is safe to call more than once.
 func (c *admittedConn) Close() error {
 	err := c.Conn.Close() // before its place is given away, so that there are never more
-	c.once.Do(func() { c.room.Give(c.from, 1) })
+	c.once.Do(func() { c.limiter.Release(c.from, 1) })
 	return err
 }

@@ -2,21 +2,21 @@ package admission
 
 import "math"
 
-// Process is what a process may take. A zero means that it is not known.
+// Process describes the resources of a process. Zero means unknown.
 type Process struct {
-	Files  int64 // descriptors that it may have open
-	Memory int64 // bytes that strangers may take of it, all together
+	Files  int64 // the limit on open file descriptors
+	Memory int64 // the bytes that all unauthenticated clients together may occupy
 }
 
-// Uses says what a process opens to others besides HTTP.
+// Uses lists the listeners that a process has besides HTTP.
 type Uses struct{ Admin, GRPC, Gossip bool }
 
-// Plan is how large the rooms of a process are.
+// Plan holds the capacities of a process's limiters.
 type Plan struct {
 	HTTP, Admin, GRPC int64 // connections
-	Requests          int64 // of HTTP/2 at one time
-	Calls             int64 // of gRPC whose message has not arrived
-	GossipBytes       int64 // of streams between nodes whose sender has not shown the key
+	Requests          int64 // concurrent HTTP/2 requests
+	Calls             int64 // gRPC calls whose message has not arrived
+	GossipBytes       int64 // bytes of gossip streams whose sender has not proved the cluster key
 }
 
 // What each takes at its worst, in bytes. TestAttackMemory in cmd/node holds the sum
@@ -32,11 +32,11 @@ const (
 )
 
 const (
-	// keptFiles is for the store's tables and log, the transports, keys that are
-	// fetched, and files that are read again.
+	// keptFiles is the number of descriptors reserved for the store, the transports, key fetches and reloaded
+	// files.
 	keptFiles = 448
 
-	// unknownMemory is what strangers may take where nobody says what there is.
+	// unknownMemory is the memory for unauthenticated clients if the process's limit is unknown.
 	unknownMemory = 2 << 30
 
 	leastConnections = 16
@@ -44,10 +44,10 @@ const (
 	leastMemory      = 24 << 20
 )
 
-// MemoryFor is the part of memory, in bytes, that is for strangers.
+// MemoryFor returns how many bytes of the given memory unauthenticated clients may occupy.
 func MemoryFor(memory int64) int64 { return min(max(memory/4, leastMemory), unknownMemory) }
 
-// PlanFor shares out what p has.
+// PlanFor divides the resources of p among the listeners in use.
 func PlanFor(p Process, u Uses) Plan {
 	memory := p.Memory
 	if memory <= 0 {

@@ -1,0 +1,150 @@
+package admission
+
+import (
+	"log/slog"
+	"net/netip"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// One unknown address may hold 1/addressShare of the capacity, and 1/reservedShare is reserved for known
+	// addresses.
+	addressShare  = 4
+	reservedShare = 8
+
+	// logEvery is the shortest time between two log lines about refusals.
+	logEvery = time.Second
+)
+
+// Limiter is a counting semaphore with a quota for each client address. Its methods are safe for concurrent use and
+// never wait. A nil Limiter admits everything.
+type Limiter struct {
+	name     string
+	capacity int64
+	log      *slog.Logger
+	known    atomic.Pointer[func(netip.Addr) bool] // nil means that only loopback is known
+
+	mu     sync.Mutex // guards the fields below
+	used   int64
+	usedBy map[netip.Addr]int64 // keyed by network(address); no entry is 0
+
+	refused atomic.Uint64
+	logged  Seldom
+}
+
+// Stats is a snapshot of a Limiter.
+type Stats struct {
+	Name string // the resource that is limited
+
+	// Used is the amount that clients hold, and Most is the capacity.
+	Used, Most int64
+	Refused    uint64 // how many acquisitions have failed
+}
+
+// NewLimiter returns a Limiter for the resource that name describes. A capacity below 1 means 1. A nil log means
+// slog.Default().
+func NewLimiter(name string, capacity int64, log *slog.Logger) *Limiter {
+	if log == nil {
+		log = slog.Default()
+	}
+	return &Limiter{
+		name: name, capacity: max(capacity, 1), log: log,
+		usedBy: map[netip.Addr]int64{}, logged: Seldom{Period: logEvery},
+	}
+}
+
+// SetKnown sets which addresses are known, in addition to loopback. A known address has no quota and may use the
+// reserved capacity. The function must not block.
+func (l *Limiter) SetKnown(known func(netip.Addr) bool) {
+	if l != nil {
+		l.known.Store(&known)
+	}
+}
+
+// TryAcquire grants n units to the address if the capacity and the address's quota allow it, and reports whether it
+// did. The caller must return granted units with Release.
+func (l *Limiter) TryAcquire(from netip.Addr, n int64) bool {
+	if l == nil {
+		return true
+	}
+	from = from.Unmap()
+	known, key := l.isKnown(from), network(from)
+	l.mu.Lock()
+	most, share := l.capacity, l.capacity
+	if !known {
+		most, share = l.capacity-l.capacity/reservedShare, max(l.capacity/addressShare, 1)
+	}
+	mine := l.usedBy[key] + n
+	ok := l.used+n <= most && mine <= share
+	if ok {
+		l.used += n
+		l.usedBy[key] = mine
+	}
+	all := l.used
+	l.mu.Unlock()
+	if !ok {
+		l.refuse(key, !known && mine > share, all)
+	}
+	return ok
+}
+
+// Release returns n units that TryAcquire granted to the address.
+func (l *Limiter) Release(from netip.Addr, n int64) {
+	if l == nil {
+		return
+	}
+	key := network(from.Unmap())
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.used -= n
+	if l.usedBy[key] -= n; l.usedBy[key] <= 0 {
+		delete(l.usedBy, key)
+	}
+}
+
+func (l *Limiter) refuse(from netip.Addr, share bool, used int64) {
+	l.refused.Add(1)
+	if muted, ok := l.logged.Allow(time.Now()); ok {
+		l.log.Warn("refused a client: an admission limit is reached",
+			"for", l.name, "address", from.String(), "share_used_up", share,
+			"used", used, "room", l.capacity, "muted", muted)
+	}
+}
+
+// Stats returns the current usage. The Limiter must not be nil.
+func (l *Limiter) Stats() Stats {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return Stats{Name: l.name, Used: l.used, Most: l.capacity, Refused: l.refused.Load()}
+}
+
+func (l *Limiter) isKnown(a netip.Addr) bool {
+	if !a.IsValid() || a.IsLoopback() { // no address: a Unix socket
+		return true
+	}
+	known := l.known.Load()
+	return known != nil && (*known)(a)
+}
+
+// network returns the key by which a client is counted: an IPv4 address itself, or the /64 prefix of an IPv6
+// address, because one host can use that whole prefix.
+func network(a netip.Addr) netip.Addr {
+	if a.Is6() {
+		if p, err := a.WithZone("").Prefix(64); err == nil {
+			return p.Addr()
+		}
+	}
+	return a
+}
+
+// Take is the released name of TryAcquire, which extauthz.NewGRPCServer exposes.
+//
+// Deprecated: Use [Limiter.TryAcquire].
+func (l *Limiter) Take(from netip.Addr, n int64) bool { return l.TryAcquire(from, n) }
+
+// Give is the released name of Release, which extauthz.NewGRPCServer exposes.
+//
+// Deprecated: Use [Limiter.Release].
+func (l *Limiter) Give(from netip.Addr, n int64) { l.Release(from, n) }
