@@ -15,54 +15,54 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/grpc/tap"
 
+	"rescind/httpapi/forwardauth"
 	"rescind/internal/admission"
 )
 
 const (
-	// maxHeaders bounds the headers of a call, in bytes as HTTP/2 counts them,
-	// maxHeaderFields their number, and maxHeaderText one that is kept in any case.
+	// maxHeaders bounds the headers of a call, in bytes as HTTP/2 counts them. maxHeaderFields bounds their number.
+	// maxHeaderText bounds the length of a header that is always retained.
 	maxHeaders      = 32 << 10
 	maxHeaderFields = 64
 	maxHeaderText   = 1 << 10
 
-	// fewHeaders are kept as they are, for what interceptors of an embedder may want.
+	// fewHeaders is the total size up to which all headers are retained, for an embedder's interceptors.
 	fewHeaders = 2 << 10
 
 	// messageWithin is how long a call may take to send its message. Envoy sends it
 	// with the headers.
 	messageWithin = 5 * time.Second
 
-	// standardCalls is how many calls wait for their message at one time, unless the
-	// caller of NewGRPCServer says.
-	standardCalls = 1024
+	// defaultCallLimit is how many calls may wait for their message if NewGRPCServer gets no limiter.
+	defaultCallLimit = 1024
 )
 
-// keptHeaders are those that stay where there are more than fewHeaders: what anything
-// here reads, or grpc-go itself. A stream keeps its headers until its answer has been
-// taken, which is up to the client: what nobody reads goes at once.
+// keptHeaders are retained even if the headers exceed fewHeaders, because Rescind or grpc-go reads them. The others
+// are dropped at once, since a stream holds its headers for as long as the client delays reading the response.
 var keptHeaders = []string{":authority", "content-type", "user-agent", "traceparent", "tracestate", "baggage"}
 
-// calls bounds the calls that have begun and not sent their message. Until it has,
-// nothing of a call is known, and nothing else would end it.
+// calls bounds the calls that have begun but have not sent their message. Nothing else would end such a call.
 type calls struct {
-	room   *admission.Room
-	within time.Duration
+	limiter *CallLimiter
+	within  time.Duration // how long a call may take to send its message
+	refused *forwardauth.LimitStats
 }
 
 // cancelKey is the key of the context.CancelFunc that ends a call's wait for its message.
 type cancelKey struct{}
 
-// intake is called with the headers of each call, before it is a stream. Only a context that is made here can
-// interrupt grpc-go's reading.
-func intake(ctx context.Context, info *tap.Info) (context.Context, error) {
+// intake receives the headers of each call before the call becomes a stream. Only a context that is created here
+// can interrupt grpc-go's read of the message.
+func (c calls) intake(ctx context.Context, info *tap.Info) (context.Context, error) {
 	if err := trim(info); err != nil {
+		c.refused.Headers.Add(1)
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx) // grpc-go ends the parent with the call
 	return context.WithValue(ctx, cancelKey{}, cancel), nil
 }
 
-// trim takes out of the headers what nobody reads, and refuses what is absurd.
+// trim drops the headers that nobody reads, and refuses a call whose headers are too many or too long.
 func trim(info *tap.Info) error {
 	fields, size := 0, 0
 	for name, values := range info.Header {
@@ -98,24 +98,32 @@ func lengthOf(values []string) (n int) {
 	return n
 }
 
-// receive reads the first message of a call, if there is room to wait for it and it comes in time.
+// receive reads the first message of a call, if the limiter admits the call and the message arrives in time.
 func (c calls) receive(ctx context.Context, read func(any) error, message any) error {
 	from := admission.AddrOf(nil)
 	if p, ok := peer.FromContext(ctx); ok {
 		from = admission.AddrOf(p.Addr)
 	}
-	if !c.room.Take(from, 1) {
+	if !c.limiter.TryAcquire(from, 1) {
 		return status.Error(codes.Unavailable, "too many open calls have not sent their request message yet")
 	}
-	defer c.room.Give(from, 1)
+	defer c.limiter.Release(from, 1)
 	if cancel, ok := ctx.Value(cancelKey{}).(context.CancelFunc); ok { // grpc.Server.ServeHTTP calls no tap
 		defer time.AfterFunc(c.within, cancel).Stop()
 	}
-	return read(message)
+	return c.countTooLarge(read(message))
 }
 
-// guarded is a server whose unary methods get the bounds of calls, and survive a panic. Their interceptors could not
-// bound anything, since they run only once the message is there.
+// countTooLarge counts err if it is grpc-go's refusal of a message beyond maxMessage. It returns err.
+func (c calls) countTooLarge(err error) error {
+	if status.Code(err) == codes.ResourceExhausted {
+		c.refused.Size.Add(1)
+	}
+	return err
+}
+
+// guarded registers services so that their unary methods get the bounds of calls and survive a panic. An
+// interceptor could not apply the bounds, because it runs only after the message has arrived.
 type guarded struct {
 	*grpc.Server
 	calls
@@ -147,13 +155,13 @@ func (c calls) stream(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, ha
 type guardedStream struct {
 	grpc.ServerStream
 	calls
-	asked bool // for the first message
+	asked bool // whether the first message has been requested
 }
 
 // RecvMsg is part of grpc.ServerStream.
 func (s *guardedStream) RecvMsg(message any) error {
 	if s.asked {
-		return s.ServerStream.RecvMsg(message)
+		return s.countTooLarge(s.ServerStream.RecvMsg(message))
 	}
 	s.asked = true
 	return s.receive(s.Context(), s.ServerStream.RecvMsg, message)

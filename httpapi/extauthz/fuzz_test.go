@@ -69,17 +69,16 @@ func FuzzCheck(f *testing.F) {
 	}
 	server := NewServer(r.api)
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		read := func(message any) error { return proto.Unmarshal(raw, message.(proto.Message)) }
-		req, malformed := readAttributes(raw)
-		reply, err := handleCheck(server, t.Context(), read, nil)
-		if err != nil {
-			if malformed == nil && read(new(auth.CheckRequest)) == nil {
-				t.Fatalf("%v: an error, which Envoy may be configured to let pass: %v", req, err)
-			}
+		req := new(auth.CheckRequest)
+		if decode(raw, req) != nil {
 			return
 		}
+		reply, err := server.Check(t.Context(), req)
+		if err != nil {
+			t.Fatalf("%v: an error, which Envoy may be configured to let pass: %v", req, err)
+		}
 		answer := new(auth.CheckResponse)
-		if err := proto.Unmarshal(must(proto.Marshal(reply.(proto.Message))), answer); err != nil {
+		if err := proto.Unmarshal(must(proto.Marshal(reply)), answer); err != nil {
 			t.Fatalf("%v: Envoy could not read the answer: %v", req, err)
 		}
 		if err := answer.ValidateAll(); err != nil {
@@ -87,8 +86,8 @@ func FuzzCheck(f *testing.F) {
 		}
 		headers := answer.GetOkResponse().GetHeaders()
 		if answer.GetStatus().GetCode() == int32(codes.OK) {
-			given := askedOf(req)["Authorization"]
-			if req.extensions["optional"] != "true" && !slices.ContainsFunc(given, genuine) {
+			given := checkedHeaders(req.GetAttributes().GetRequest().GetHttp())["Authorization"]
+			if req.GetAttributes().GetContextExtensions()["optional"] != "true" && !slices.ContainsFunc(given, genuine) {
 				t.Fatalf("%v passed without a token", req)
 			}
 		} else {

@@ -3,7 +3,6 @@ package extauthz
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -26,13 +25,12 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/health/grpc_health_v1"
-	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/structpb"
 
-	"rescind/internal/admission"
+	"rescind/internal/testing/fixtures"
 )
 
 // readyAPI is an API that is ready, and is asked nothing else.
@@ -165,8 +163,8 @@ func TestAttackRepeatedHeaders(t *testing.T) {
 
 // TestAttackCallsWithoutMessage: calls that begin and send nothing more end by themselves.
 func TestAttackCallsWithoutMessage(t *testing.T) {
-	room := admission.NewRoom("calls", 1000, slog.New(slog.DiscardHandler))
-	server := newGRPCServer(readyAPI{}, calls{room, 300 * time.Millisecond}, nil)
+	limiter := NewCallLimiter(1000, slog.New(slog.DiscardHandler))
+	server := newGRPCServer(readyAPI{}, limiter, 300*time.Millisecond, nil)
 	addr := listen(t, server.Serve, server.Stop)
 	for _, method := range []string{
 		checkMethod, "/grpc.health.v1.Health/Watch", "/grpc.health.v1.Health/Check",
@@ -183,37 +181,29 @@ func TestAttackCallsWithoutMessage(t *testing.T) {
 
 // TestAttackCallsOfOneConnection: no more than maxStreams wait, and they give their room back when it ends.
 func TestAttackCallsOfOneConnection(t *testing.T) {
-	room := admission.NewRoom("calls", 1000, slog.New(slog.DiscardHandler))
-	server := newGRPCServer(readyAPI{}, calls{room, time.Hour}, nil)
+	limiter := NewCallLimiter(1000, slog.New(slog.DiscardHandler))
+	server := newGRPCServer(readyAPI{}, limiter, time.Hour, nil)
 	s := dialStranger(t, listen(t, server.Serve, server.Stop))
 	var last uint32
 	for range maxStreams + 1 {
 		last, _, _ = s.begin(checkMethod)
 	}
 	s.ended(t, last, 10*time.Second)
-	await := func(used int64) {
-		t.Helper()
-		for end := time.Now().Add(10 * time.Second); room.Stats().Used != used; runtime.Gosched() {
-			if time.Now().After(end) {
-				t.Fatalf("%d calls are counted, want %d", room.Stats().Used, used)
-			}
-		}
-	}
-	await(maxStreams)
+	fixtures.Eventually(t, "the calls wait", func() bool { return limiter.Stats().Used == maxStreams })
 	s.conn.Close()
-	await(0)
+	fixtures.Eventually(t, "the calls end", func() bool { return limiter.Stats().Used == 0 })
 }
 
 // TestAttackCallsFromOneAddress: where the room for calls is used up by one address,
 // others still find some.
 func TestAttackCallsFromOneAddress(t *testing.T) {
-	room := admission.NewRoom("calls", 40, slog.New(slog.DiscardHandler))
+	limiter := NewCallLimiter(40, slog.New(slog.DiscardHandler))
 	one, other := netip.MustParseAddr("192.0.2.1"), netip.MustParseAddr("192.0.2.2")
 	for range 1000 {
-		room.Take(one, 1)
+		limiter.TryAcquire(one, 1)
 	}
-	if !room.Take(other, 1) || room.Stats().Used != 11 {
-		t.Errorf("%+v", room.Stats())
+	if !limiter.TryAcquire(other, 1) || limiter.Stats().Used != 11 {
+		t.Errorf("%+v", limiter.Stats())
 	}
 }
 
@@ -222,9 +212,9 @@ func TestAttackCallsFromOneAddress(t *testing.T) {
 // is refused at another place, and must leave nothing either.
 func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 	const refused = 10_000
-	room := admission.NewRoom("calls", 1, slog.New(slog.DiscardHandler))
-	room.Take(netip.Addr{}, 1)
-	server := newGRPCServer(readyAPI{}, calls{room, time.Hour}, nil)
+	limiter := NewCallLimiter(1, slog.New(slog.DiscardHandler))
+	limiter.TryAcquire(netip.Addr{}, 1)
+	server := newGRPCServer(readyAPI{}, limiter, time.Hour, nil)
 	s := dialStranger(t, listen(t, server.Serve, server.Stop))
 	for why, method := range map[string]string{"no room": checkMethod, "headers": strings.Repeat("/m", maxHeaderText)} {
 		before := heap()
@@ -239,14 +229,14 @@ func TestAttackRefusedCallsWithADeadline(t *testing.T) {
 			t.Errorf("each call that was refused (%s) has left %d bytes", why, each)
 		}
 	}
-	if got := room.Stats().Refused; got != refused {
+	if got := limiter.Stats().Refused; got != refused {
 		t.Errorf("%d calls found no room, want %d", got, refused)
 	}
 }
 
 // TestAttackAbsurdCalls: what is kept of a call's headers is small whatever they are.
 func TestAttackAbsurdCalls(t *testing.T) {
-	server := newGRPCServer(readyAPI{}, calls{admission.NewRoom("calls", 100, nil), time.Minute}, nil)
+	server := newGRPCServer(readyAPI{}, NewCallLimiter(100, nil), time.Minute, nil)
 	addr := listen(t, server.Serve, server.Stop)
 	many := make([]hpack.HeaderField, 100)
 	for i := range many {
@@ -326,41 +316,29 @@ func TestAttackRequestOfManyElements(t *testing.T) {
 		}
 		return all
 	}
-	plain, intercepted := newRig(t), newRig(t, passThrough)
-	for name, c := range map[string]struct {
-		read bool // also where no interceptor has it decoded
-		with func(n int) *auth.AttributeContext
-	}{
-		"headers": {true, func(n int) *auth.AttributeContext { return requestWith(entries(n)).Attributes }},
-		"raw headers": {true, func(n int) *auth.AttributeContext {
+	r := newRig(t)
+	for name, with := range map[string]func(n int) *auth.AttributeContext{
+		"headers": func(n int) *auth.AttributeContext { return requestWith(entries(n)).Attributes },
+		"raw headers": func(n int) *auth.AttributeContext {
 			all := requestWith(nil).Attributes
 			all.Request.Http.HeaderMap = &core.HeaderMap{Headers: make([]*core.HeaderValue, n)}
 			return all
-		}},
-		"extensions": {true, func(n int) *auth.AttributeContext {
-			return &auth.AttributeContext{ContextExtensions: entries(n)}
-		}},
-		"elements of a list": {false, func(n int) *auth.AttributeContext {
+		},
+		"extensions": func(n int) *auth.AttributeContext { return &auth.AttributeContext{ContextExtensions: entries(n)} },
+		"elements of a list": func(n int) *auth.AttributeContext {
 			return withMetadata(structpb.NewListValue(&structpb.ListValue{Values: make([]*structpb.Value, n)}))
-		}},
+		},
 	} {
-		for _, r := range []*rig{plain, intercepted} {
-			if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: c.with(maxElements - 10)}); err != nil {
-				t.Errorf("%s, not too many: %v", name, err)
-			}
-			_, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: c.with(maxElements + 10)})
-			if refused := strings.Contains(fmt.Sprint(err), "send fewer"); refused != (c.read || r == intercepted) {
-				t.Errorf("%s, too many, intercepted %v: %v", name, r == intercepted, err)
-			}
+		if _, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements - 10)}); err != nil {
+			t.Errorf("%s, not too many: %v", name, err)
+		}
+		_, err := r.auth.Check(t.Context(), &auth.CheckRequest{Attributes: with(maxElements + 10)})
+		if !strings.Contains(fmt.Sprint(err), "send fewer") {
+			t.Errorf("%s, too many: %v", name, err)
 		}
 	}
+	r.wantRefused(t, map[string]int{"elements": 4})
 }
-
-// passThrough is an interceptor that does nothing, except to have requests decoded.
-var passThrough = grpc.UnaryInterceptor(
-	func(ctx context.Context, req any, _ *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
-		return next(ctx, req)
-	})
 
 func withMetadata(value *structpb.Value) *auth.AttributeContext {
 	all := map[string]*structpb.Struct{"x": {Fields: map[string]*structpb.Value{"y": value}}}
@@ -378,10 +356,7 @@ func TestAttackDeepRequest(t *testing.T) {
 	}
 	groups := new(auth.CheckRequest)
 	groups.ProtoReflect().SetUnknown([]byte(strings.Repeat("\x7b", 10_000) + strings.Repeat("\x7c", 10_000)))
-	if _, err := newRig(t).auth.Check(t.Context(), groups); !strings.Contains(fmt.Sprint(err), "flatten it") {
-		t.Errorf("groups, without an interceptor: %v", err)
-	}
-	r := newRig(t, passThrough)
+	r := newRig(t)
 	if _, err := r.auth.Check(t.Context(), lists(maxDepth-10)); err != nil {
 		t.Errorf("not too deep: %v", err)
 	}
@@ -390,6 +365,7 @@ func TestAttackDeepRequest(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
+	r.wantRefused(t, map[string]int{"depth": 2})
 }
 
 // TestAttackWhatStreamsKeep: a stream keeps its request, and each answer that the client has not taken.
@@ -410,9 +386,9 @@ func TestAttackWhatStreamsKeep(t *testing.T) {
 	if each := (heap() - before) / (maxStreams / 2); each > 60<<10 {
 		t.Errorf("a watch with an unknown field keeps %d bytes", each)
 	}
-	wire := must(codec{encoding.GetCodecV2("proto")}.Marshal(long))
-	if room := cap(wire[0].ReadOnlyData()); room > 2*wire.Len() {
-		t.Errorf("a message of %d bytes takes %d", wire.Len(), room)
+	wire := must(codec{CodecV2: encoding.GetCodecV2("proto")}.Marshal(long))
+	if capacity := cap(wire[0].ReadOnlyData()); capacity > 2*wire.Len() {
+		t.Errorf("a message of %d bytes takes %d", wire.Len(), capacity)
 	}
 }
 
@@ -422,7 +398,7 @@ func FuzzCodec(f *testing.F) {
 	f.Add(must(proto.Marshal(&auth.CheckRequest{Attributes: withMetadata(structpb.NewBoolValue(true))})))
 	f.Fuzz(func(t *testing.T, wire []byte) {
 		got, want := new(auth.CheckRequest), new(auth.CheckRequest)
-		err := codec{}.Unmarshal(mem.BufferSlice{mem.SliceBuffer(wire)}, got)
+		err := decode(wire, got)
 		if errors.Is(err, errDepth) || errors.Is(err, errElements) {
 			return
 		}

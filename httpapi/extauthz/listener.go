@@ -7,16 +7,17 @@ import (
 )
 
 const (
-	// readAhead is how many bytes are read from a client between two looks at whether a write to it is stuck.
+	// readAhead is how many bytes are read from a client between two checks for a blocked write.
 	readAhead = 16 << 10
 
-	// writeWithin is how long a client may leave a write untaken.
+	// writeWithin is how long a write to a client may block.
 	writeWithin = 10 * time.Second
 )
 
-// Paced returns a listener for a server of [NewGRPCServer]. While a write to a client is blocked, it soon stops reading
-// from that client, and after ten seconds it closes the connection. Without it, grpc-go reads on and keeps up to 10,000
-// calls that the client has reset, with all their data: one connection took 648 MiB.
+// Paced wraps a listener for a server from [NewGRPCServer]. While a write to a client is blocked, the connection
+// soon stops reading from that client, and it closes after ten seconds. Without Paced, grpc-go keeps reading and
+// retains up to 10,000 calls that the client has reset, with all their data. One such connection can occupy over
+// 600 MiB.
 func Paced(l net.Listener) net.Listener { return pacedListener{l, writeWithin} }
 
 type pacedListener struct {

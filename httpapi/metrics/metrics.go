@@ -21,6 +21,7 @@ import (
 	"rescind/cluster"
 	"rescind/httpapi/access"
 	"rescind/httpapi/diagnosis"
+	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
 	"rescind/internal/admission"
@@ -65,7 +66,8 @@ type Metrics struct {
 	http.Handler
 	Registry *prometheus.Registry
 
-	Handshakes atomic.Uint64 // TLS handshakes that failed
+	Handshakes  atomic.Uint64          // TLS handshakes that failed
+	GRPCRefused forwardauth.LimitStats // gRPC requests that exceeded a limit
 }
 
 // Node is what has a status; *cluster.Node is one.

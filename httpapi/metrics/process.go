@@ -111,4 +111,12 @@ var ofServers = []metric[*Metrics]{
 	{"tls_handshake_errors_total",
 		"Failed TLS handshakes with clients; at most one per second is logged.", "",
 		func(m *Metrics, put put) { put(m.Handshakes.Load()) }},
+	{"grpc_requests_refused_total",
+		"gRPC requests rejected before decoding, by the limit they exceeded: size, elements, depth or headers.", "limit",
+		func(m *Metrics, put put) {
+			put(m.GRPCRefused.Size.Load(), "size")
+			put(m.GRPCRefused.Elements.Load(), "elements")
+			put(m.GRPCRefused.Depth.Load(), "depth")
+			put(m.GRPCRefused.Headers.Load(), "headers")
+		}},
 }
