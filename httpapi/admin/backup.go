@@ -96,11 +96,12 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 	e.Log.LogAttrs(r.Context(), slog.LevelInfo, "restored a backup", slog.String("endpoint", BackupPath),
 		slog.String("caller", access.CallerOf(r)), slog.Int("revocations", done.Records),
 		slog.Bool("allow_retired_key", retired), slog.Bool("from_follower", done.FromFollower))
-	wire.Write(w, http.StatusOK, restoredJSON{done.Taken, done.Records, done.Lapsed, done.FromFollower})
+	wire.Write(w, http.StatusOK, RestoreResult{done.Taken, done.Records, done.Lapsed, done.FromFollower})
 	return nil
 }
 
-type restoredJSON struct {
+// RestoreResult is the response of POST /v1/restore.
+type RestoreResult struct {
 	Taken   time.Time `json:"taken"`
 	Records int       `json:"records"`
 	Lapsed  int       `json:"lapsed"` // of records: all their tokens have expired, so they are left out

@@ -11,9 +11,9 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// clusterJSON is a [cluster.Status] as operators read it. Durations carry
-// their unit in the name, and are null where nothing has been measured.
-type clusterJSON struct {
+// ClusterStatus is the response of GET /v1/cluster, made from a [cluster.Status]. Durations have their unit in their
+// names, and are null where nothing has been measured.
+type ClusterStatus struct {
 	Cluster     string           `json:"cluster"`
 	Identity    string           `json:"identity"`
 	Name        string           `json:"name"`
@@ -157,7 +157,7 @@ type bucketJSON struct {
 
 func (e *Endpoints) GetCluster(w http.ResponseWriter, _ *http.Request) error {
 	st := e.Node.Status()
-	wire.Write(w, http.StatusOK, clusterJSON{
+	wire.Write(w, http.StatusOK, ClusterStatus{
 		Cluster:     st.Cluster,
 		Identity:    st.Identity,
 		Name:        st.Name,

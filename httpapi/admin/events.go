@@ -10,8 +10,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// eventJSON is a [cluster.Event] as operators read it.
-type eventJSON struct {
+// Event is one event of GET /v1/events, made from a [cluster.Event].
+type Event struct {
 	At           time.Time  `json:"at"`
 	Scope        string     `json:"scope,omitempty"`
 	Digest       string     `json:"digest,omitempty"`
@@ -25,8 +25,8 @@ type eventJSON struct {
 	Lost         int        `json:"lost,omitzero"`   // events before this one that the reader was too slow for
 }
 
-func newEvent(e cluster.Event) eventJSON {
-	out := eventJSON{At: e.At.UTC(), Member: e.Member, State: string(e.State), Lost: e.Lost}
+func newEvent(e cluster.Event) Event {
+	out := Event{At: e.At.UTC(), Member: e.Member, State: string(e.State), Lost: e.Lost}
 	if e.Cause != nil {
 		out.Cause = e.Cause.Error()
 	}
