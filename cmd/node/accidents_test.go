@@ -13,6 +13,9 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestFilesAndTokensAsPeopleSaveThem runs the commands against a node whose files came from Windows.
@@ -32,18 +35,18 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 	expect := func(code int, want, stdin string, args ...string) {
 		t.Helper()
 		var out strings.Builder
-		got := run(t.Context(), env{args, strings.NewReader(stdin), &out, &out})
+		got := run(t.Context(), args, strings.NewReader(stdin), &out, &out)
 		if got != code || !strings.Contains(out.String(), want) {
 			t.Errorf("%.80q: exit code %d with %q, want %d with %q", args, got, out.String(), code, want)
 		}
 	}
-	expect(exitOK, "secret file has a byte-order mark", "", append([]string{"config", "check"}, settings...)...)
+	expect(client.ExitOK, "secret file has a byte-order mark", "", append([]string{"config", "check"}, settings...)...)
 	serve := func(wantLog string) (stop func()) {
 		ctx, cancel := context.WithCancel(t.Context())
 		log, done := new(lockedBuffer), make(chan int)
-		go func() { done <- run(ctx, env{append([]string{"serve"}, settings...), nil, log, log}) }()
-		await(t, "the node", func() bool {
-			return run(ctx, env{[]string{"healthcheck", "--addr", addr}, nil, io.Discard, io.Discard}) == exitOK
+		go func() { done <- run(ctx, append([]string{"serve"}, settings...), nil, log, log) }()
+		fixtures.Eventually(t, "the node", func() bool {
+			return run(ctx, []string{"healthcheck", "--addr", addr}, nil, io.Discard, io.Discard) == client.ExitOK
 		})
 		if !strings.Contains(log.String(), wantLog+`" dir=`+dir+string(os.PathSeparator)+"rescind-data") {
 			t.Errorf("the log lacks %q: %s", wantLog, log)
@@ -60,24 +63,24 @@ func TestFilesAndTokensAsPeopleSaveThem(t *testing.T) {
 		t.Fatal(err)
 	}
 	pasted := "\uFEFF\"Bearer " + raw[:40] + "\r\n" + raw[40:] + "\"\r\n"
-	expect(exitOK, "valid", pasted, "check", "--addr", addr)
-	expect(exitUsage, "copy the whole token", raw[:len(raw)-5], "check", "--addr", addr)
-	expect(exitUsage, "looks like a token", "", "check", "--addr", addr, raw)
-	expect(exitUsage, "larger than 64 KiB", strings.Repeat(raw, 1000), "check", "--addr", addr)
-	expect(exitUsage, "is a directory", "", "restore", "--addr", addr, dir)
-	expect(exitRefused, "has quotes", raw, "revoke", "--addr", addr, "--token=-", "--admin-token-file=quoted")
+	expect(client.ExitOK, "valid", pasted, "check", "--addr", addr)
+	expect(client.ExitUsage, "copy the whole token", raw[:len(raw)-5], "check", "--addr", addr)
+	expect(client.ExitUsage, "looks like a token", "", "check", "--addr", addr, raw)
+	expect(client.ExitUsage, "larger than 64 KiB", strings.Repeat(raw, 1000), "check", "--addr", addr)
+	expect(client.ExitUsage, "is a directory", "", "restore", "--addr", addr, dir)
+	expect(client.ExitRefused, "has quotes", raw, "revoke", "--addr", addr, "--token=-", "--admin-token-file=quoted")
 
 	revoke := []string{"revoke", "--addr", addr, "--admin-token-file=admin\r"}
-	expect(exitOK, "carriage return", "", append(revoke, "--scope=jti", "--id=a\r")...)
-	expect(exitOK, `issuer is "https://id.test"`, "",
+	expect(client.ExitOK, "carriage return", "", append(revoke, "--scope=jti", "--id=a\r")...)
+	expect(client.ExitOK, `issuer is "https://id.test"`, "",
 		append(revoke, "--scope=sub", "--id=ada", "--iss=https://id.test/")...)
 	body, _ := json.Marshal(map[string]string{"token": pasted})
 	request := "POST /v1/revocations HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n" +
 		"Content-Type: application/json\r\n" +
 		fmt.Sprintf("Authorization: Bearer %s\r\nContent-Length: %d\r\n\r\n%s", admin, len(body), body)
 	wantRawStatus(t, addr, request, http.StatusCreated)
-	expect(exitOK, "", pasted, append(revoke, "--token=-")...)
-	expect(exitRefused, "refused", pasted, "check", "--addr", addr)
+	expect(client.ExitOK, "", pasted, append(revoke, "--token=-")...)
+	expect(client.ExitRefused, "refused", pasted, "check", "--addr", addr)
 
 	request = "GET /v1/check HTTP/1.1\r\nHost: localhost\r\nCookie: " + strings.Repeat("c", 40_000) + "\r\n\r\n"
 	wantRawStatus(t, addr, request, http.StatusRequestHeaderFieldsTooLarge)

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var runBlacklistPage = flag.Bool("blacklist", false, "run docs/blacklist.md against Redis and PostgreSQL")
@@ -43,7 +45,9 @@ func TestBlacklistPage(t *testing.T) {
 	s := startImportSite(t)
 	redis := filepath.Join(s.dir, "redis.sock")
 	start(t, s.dir, "redis-server", "--port", "0", "--unixsocket", redis, "--save", "")
-	await(t, "Redis answers", func() bool { return exec.Command("redis-cli", "-s", redis, "ping").Run() == nil })
+	fixtures.Eventually(t, "Redis answers", func() bool {
+		return exec.Command("redis-cli", "-s", redis, "ping").Run() == nil
+	})
 	environment := append(os.Environ(), "PGHOST="+startPostgres(t), "PGPORT=5432", "PGUSER=postgres",
 		"PGDATABASE=postgres", "PGTZ=Asia/Kolkata", "RESCIND_HTTP_ADDR="+s.addr, "RESCIND_ADMIN_ADDR=",
 		"RESCIND_ADMIN_TOKEN_FILE=admin.token", "PATH="+filepath.Dir(binary(t, "rescind"))+":"+os.Getenv("PATH"))

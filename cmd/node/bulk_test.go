@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // importSite is a node that trusts one issuer, whose tokens can be refreshed for two hours after they expire.
@@ -20,7 +23,7 @@ const importSecret = "kQ3v9ZrT1mXw7LpB5nHs2YdC8fJg4UeA"
 func startImportSite(t *testing.T) importSite {
 	t.Helper()
 	s := importSite{t.TempDir(), freePorts(t, 1)[0]}
-	if err := generateKeys(env{stderr: io.Discard}, s.dir, "ES256"); err != nil {
+	if err := generateKeys(client.Env{Stderr: io.Discard}, s.dir, "ES256"); err != nil {
 		t.Fatal(err)
 	}
 	put(t, filepath.Join(s.dir, "secret"), importSecret)
@@ -28,7 +31,7 @@ func startImportSite(t *testing.T) importSite {
 		"- {issuer: app, issuer-aliases: [old], audience: api, hs256-secret-file: secret, refresh-window: 2h}\n")
 	start(t, s.dir, binary(t, "rescind"), "serve", "--http.addr", s.addr, "--data.dir", "data",
 		"--gossip.bind", "127.0.0.1:0", "--admin.token-file", "admin.token", "--tokens.issuers", "app.yaml")
-	await(t, "it is ready", func() bool {
+	fixtures.Eventually(t, "it is ready", func() bool {
 		code, _ := request(t, "GET", "http://"+s.addr+"/readyz", "")
 		return code == 200
 	})
@@ -84,7 +87,7 @@ func TestImportEndsTheTokensItCounts(t *testing.T) {
 		var out strings.Builder
 		args := strings.Fields("revoke --file - --addr " + s.addr + " " + c.flags)
 		args = append(args, "--admin-token-file", filepath.Join(s.dir, "admin.token"))
-		code := run(t.Context(), env{args, strings.NewReader(c.file), &out, &out})
+		code := run(t.Context(), args, strings.NewReader(c.file), &out, &out)
 		if code != c.code || !strings.Contains(out.String(), c.want) || strings.Contains(out.String(), "eyJ") {
 			t.Errorf("exit code %d, want %d and %q in\n%s", code, c.code, c.want, &out)
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/cluster"
+	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
 	"rescind/internal/keys"
 	"rescind/internal/userfile"
@@ -32,11 +33,11 @@ func keysClusterCommand() *cobra.Command {
 		cmd.Long = step.short + ".\n" + step.then
 		dir := keysDir(cmd)
 		name := keysClusterName(cmd)
-		cmd.RunE = action(func(_ context.Context, e env) error {
+		cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
 			if err := changeClusterKey(e, *dir, *name, step.name); err != nil {
 				return err
 			}
-			fmt.Fprintln(e.stderr, step.then)
+			fmt.Fprintln(e.Stderr, step.then)
 			return nil
 		})
 		steps.AddCommand(cmd)
@@ -46,7 +47,7 @@ func keysClusterCommand() *cobra.Command {
 
 // changeClusterKey takes one step in the files of dir. It writes cluster.key last, so that a
 // step that has failed can be repeated.
-func changeClusterKey(e env, dir, clusterName, step string) error {
+func changeClusterKey(e client.Env, dir, clusterName, step string) error {
 	path := filepath.Join(dir, "cluster.key")
 	key, err := cluster.LoadKey(path)
 	if err != nil {
@@ -54,7 +55,7 @@ func changeClusterKey(e env, dir, clusterName, step string) error {
 	}
 	ring := keys.RingOf(key)
 	if due := ring.Due(); due != step {
-		return usage("keys cluster %s: the next step for %s is 'rescind keys cluster %s'", step, path, due)
+		return client.Usage("keys cluster %s: the next step for %s is 'rescind keys cluster %s'", step, path, due)
 	}
 	if ring, err = ring.Step(); err != nil {
 		return err
@@ -85,7 +86,7 @@ func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 	}
 	switch old, err := stream.ParseKeys(string(text)); {
 	case err != nil || old.Digests != renewed.Digests:
-		return "", usage("%s is not a key of this cluster: give its cluster.name with --cluster-name, "+
+		return "", client.Usage("%s is not a key of this cluster: give its cluster.name with --cluster-name, "+
 			"or remove the file if no node uses it", path)
 	case old.CanListen():
 		return renewed.RelayText(), nil
@@ -93,10 +94,10 @@ func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 	return renewed.FollowerText(), nil
 }
 
-func replaceKeyFile(e env, path string, content []byte) error {
+func replaceKeyFile(e client.Env, path string, content []byte) error {
 	if _, err := userfile.UpdateAtomic(path, 0o600, bytes.NewReader(content)); err != nil {
 		return fmt.Errorf("write %s: %w", path, err)
 	}
-	fmt.Fprintf(e.stderr, "wrote %s\n", path)
+	fmt.Fprintf(e.Stderr, "wrote %s\n", path)
 	return nil
 }

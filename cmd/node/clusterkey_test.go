@@ -6,6 +6,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"rescind/cmd/node/internal/client"
 )
 
 // TestStepsOfTheClusterKey: a step out of turn or for another cluster is refused, the files of
@@ -13,7 +15,7 @@ import (
 func TestStepsOfTheClusterKey(t *testing.T) {
 	dir := t.TempDir()
 	key := filepath.Join(dir, "cluster.key")
-	if err := errors.Join(generateKeys(env{stderr: io.Discard}, dir, "ES256"), os.Chmod(key, 0o640)); err != nil {
+	if err := errors.Join(generateKeys(client.Env{Stderr: io.Discard}, dir, "ES256"), os.Chmod(key, 0o640)); err != nil {
 		t.Fatal(err)
 	}
 	derived := func() map[string]string {
@@ -31,13 +33,13 @@ func TestStepsOfTheClusterKey(t *testing.T) {
 	for _, step := range []string{"add", "use", "retire"} {
 		take := func(name string, want int) {
 			args := []string{"keys", "cluster", step, "--dir", dir, "--cluster-name", name}
-			if code := run(t.Context(), env{args, nil, io.Discard, io.Discard}); code != want {
+			if code := run(t.Context(), args, nil, io.Discard, io.Discard); code != want {
 				t.Fatalf("%s for %s: exit code %d, want %d", step, name, code, want)
 			}
 		}
-		take("rescind", exitUsage)
-		take("shop", exitOK)
-		take("shop", exitUsage)
+		take("rescind", client.ExitUsage)
+		take("shop", client.ExitOK)
+		take("shop", client.ExitUsage)
 		for name, want := range derived() {
 			if got, err := os.ReadFile(filepath.Join(dir, name)); err != nil || string(got) != want+"\n" {
 				t.Errorf("after %s, %s does not fit cluster.key: %v", step, name, err)

@@ -10,20 +10,22 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/client"
 )
 
 // commands returns the tree of commands: the one source of help, completion and
 // docs/reference.
 func commands() *cobra.Command {
 	root := group("rescind", "Rescind logs JWTs out, on every node, in milliseconds")
-	addGroup(root, "Run nodes:", devCommand(), serveCommand(), healthcheckCommand())
-	addGroup(root, "Talk to a running node:", checkCommand(), revokeCommand(), suspendCommand(), reinstateCommand(),
-		statusCommand(), membersCommand(), watchCommand(), backupCommand(), restoreCommand())
-	addGroup(root, "Manage keys and settings:", keysCommand(), issuersCommand(), configCommand())
+	addGroup(root, "Run nodes:", devCommand(), serveCommand(), client.HealthcheckCommand())
+	addGroup(root, "Talk to a running node:", client.CheckCommand(), client.RevokeCommand(), client.SuspendCommand(),
+		client.ReinstateCommand(), client.StatusCommand(), client.MembersCommand(), client.WatchCommand(),
+		client.BackupCommand(), client.RestoreCommand())
+	addGroup(root, "Manage keys and settings:", keysCommand(),
+		group("issuers", "Write entries of tokens.issuers", client.SuggestCommand()), configCommand())
 	root.AddCommand(versionCommand())
 	root.Version = buildVersion()
 	root.SetVersionTemplate("{{.Version}}\n")
-	root.SilenceErrors, root.SilenceUsage = true, true // run reports them
 	root.SetFlagErrorFunc(flagError)
 	root.SetUsageTemplate(
 		strings.Replace(root.UsageTemplate(), "{{if .Runnable}}", "{{if and .Runnable (not .Annotations.group)}}", 1),
@@ -69,7 +71,7 @@ func refuseOthers(c *cobra.Command) {
 		if len(args) == 0 {
 			c.SetOut(c.ErrOrStderr()) // nobody asked for help
 			_ = c.Help()
-			return &exitError{code: exitUsage}
+			return &client.ExitError{Code: client.ExitUsage}
 		}
 		return noSuchCommand(c, args[0])
 	}
@@ -77,9 +79,10 @@ func refuseOthers(c *cobra.Command) {
 
 func noSuchCommand(c *cobra.Command, name string) error {
 	if near := c.SuggestionsFor(name); len(near) > 0 {
-		return usage("unknown command '%s %s'; did you mean '%s'?", c.CommandPath(), name, strings.Join(near, "' or '"))
+		return client.Usage("unknown command '%s %s'; did you mean '%s'?",
+			c.CommandPath(), name, strings.Join(near, "' or '"))
 	}
-	return usage("unknown command '%[1]s %[2]s'; run '%[1]s --help' to see the commands", c.CommandPath(), name)
+	return client.Usage("unknown command '%[1]s %[2]s'; run '%[1]s --help' to see the commands", c.CommandPath(), name)
 }
 
 // help prints the help of the command that args name.
@@ -92,18 +95,6 @@ func help(c *cobra.Command, args []string) error {
 	return about.Help()
 }
 
-// action returns run as cobra calls it. What it returns carries an exit code, which
-// tells it from what cobra refuses before run begins.
-func action(run func(context.Context, env) error) func(*cobra.Command, []string) error {
-	return func(c *cobra.Command, args []string) error {
-		err := run(c.Context(), env{args, c.InOrStdin(), c.OutOrStdout(), c.ErrOrStderr()})
-		if exit := (*exitError)(nil); err == nil || errors.As(err, &exit) {
-			return err
-		}
-		return &exitError{exitRefused, err}
-	}
-}
-
 // flagError says which flag was probably meant.
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
@@ -111,22 +102,16 @@ func flagError(c *cobra.Command, err error) error {
 		var names []string
 		c.Flags().VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		if near := config.Nearest(unknown.GetSpecifiedName(), names); near != "" {
-			return usage("%s: %w; did you mean --%s?", c.Name(), err, near)
+			return client.Usage("%s: %w; did you mean --%s?", c.Name(), err, near)
 		}
 	}
-	return usage("%s: %w; run '%s --help' to see the flags", c.Name(), err, c.CommandPath())
-}
-
-// flagsOf returns the flags of c, which help lists as they are declared.
-func flagsOf(c *cobra.Command) *pflag.FlagSet {
-	c.Flags().SortFlags = false
-	return c.Flags()
+	return client.Usage("%s: %w; run '%s --help' to see the flags", c.Name(), err, c.CommandPath())
 }
 
 func versionCommand() *cobra.Command {
 	return &cobra.Command{Use: "version", Short: "Print the version", Args: cobra.NoArgs,
-		RunE: action(func(_ context.Context, e env) error {
-			_, err := fmt.Fprintln(e.stdout, buildVersion())
+		RunE: client.Action(func(_ context.Context, e client.Env) error {
+			_, err := fmt.Fprintln(e.Stdout, buildVersion())
 			return err
 		})}
 }

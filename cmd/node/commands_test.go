@@ -11,10 +11,12 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // rescind runs a command of the real binary against node i and returns its exit
@@ -99,7 +101,7 @@ func (s *site) watch() {
 	t.Helper()
 	p := start(t, s.dir, binary(t, "rescind"), "watch", "--addr", s.http[1], "--admin-token-file", "keys/admin.token")
 	n := 0
-	await(t, "an event", func() bool { // it begins with its connection, which nobody tells
+	fixtures.Eventually(t, "an event", func() bool { // it begins with its connection, which nobody tells
 		n++
 		s.rescind(0, "", "revoke", "--scope", "jti", "--id", fmt.Sprint("watched", n))
 		return strings.Contains(p.out.String(), "revoked jti ")
@@ -177,7 +179,7 @@ func TestCompletion(t *testing.T) {
 	says := func(code int, args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if got := run(t.Context(), env{args, strings.NewReader(""), &out, &errs}); got != code {
+		if got := run(t.Context(), args, strings.NewReader(""), &out, &errs); got != code {
 			t.Fatalf("%q: exit code %d, %s", args, got, errs.String())
 		}
 		return out.String()
@@ -209,7 +211,7 @@ func TestHelp(t *testing.T) {
 			append(slices.Clone(path), "--help"), append(slices.Clone(path), "-h"), append([]string{"help"}, path...),
 		} {
 			var out, errs bytes.Buffer
-			if code := run(t.Context(), env{args, strings.NewReader(""), &out, &errs}); code != exitOK || errs.Len() > 0 {
+			if code := run(t.Context(), args, strings.NewReader(""), &out, &errs); code != client.ExitOK || errs.Len() > 0 {
 				t.Errorf("%q: exit code %d, %s", args, code, errs.String())
 			}
 			c.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
@@ -234,44 +236,10 @@ func TestHelp(t *testing.T) {
 		"revoke -expire-at x": "did you mean --expires-at?", "members gone": "gone", "version --jsn": "version --help",
 	} {
 		var out, errs bytes.Buffer
-		if code := run(t.Context(), env{strings.Fields(line), strings.NewReader(""), &out, &errs}); code != exitUsage ||
+		if code := run(t.Context(), strings.Fields(line), strings.NewReader(""), &out, &errs); code != client.ExitUsage ||
 			out.Len() > 0 ||
 			!strings.Contains(errs.String(), want) {
 			t.Errorf("%q: exit code %d, %s%s, want %q", line, code, out.String(), errs.String(), want)
 		}
 	}
-}
-
-// TestBar: what it shows, and that it is still where there is no terminal.
-func TestBar(t *testing.T) {
-	var out bytes.Buffer
-	now := time.Now()
-	b := &bar{w: &out, now: func() time.Time { return now }, began: now, size: 1000}
-	r := b.reading(strings.NewReader(strings.Repeat("x", 1000)))
-	part := make([]byte, 250)
-	for _, want := range []string{
-		"[#######.......................]  25 %, 30s left", "[###############...............]  50 %, 20s left",
-		"[######################........]  75 %, 10s left", "[##############################] 100 %",
-	} {
-		now = now.Add(10 * time.Second)
-		out.Reset()
-		if _, err := r.Read(part); err != nil || !strings.Contains(out.String(), want) {
-			t.Errorf("%q, %v; want %q", out.String(), err, want)
-		}
-	}
-	b.end()
-	b.end()
-	out.Reset()
-	if b.add(1); out.Len() > 0 {
-		t.Errorf("after its end: %q", out.String())
-	}
-	f, err := os.Open("bar.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer f.Close()
-	if none := newBar(&out, f); none != nil || none.reading(f) != f {
-		t.Error("a bar where there is no terminal")
-	}
-	(*bar)(nil).end()
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/client"
 )
 
 // TestConfigCheckFindsWhatStopsServe: systemd asks it before each start, and people before they
@@ -34,9 +35,9 @@ func TestConfigCheckFindsWhatStopsServe(t *testing.T) {
 		file := filepath.Join(dir, "node.yaml")
 		put(t, file, "tokens:\n  issuers:\n  - issuer: https://idp.example\n    "+entry+"\n")
 		var out bytes.Buffer
-		code := run(t.Context(), env{
-			[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data")}, nil, &out, &out,
-		})
+		code := run(t.Context(),
+			[]string{"config", "check", "--config", file, "--data.dir", filepath.Join(dir, "data")}, nil, &out, &out)
+
 		if (code == 0) != (says == "") || !strings.Contains(out.String(), says) {
 			t.Errorf("%s\nis answered by %d, %s", entry, code, out.String())
 		}
@@ -71,7 +72,7 @@ func TestConfigCheckReadsEveryFile(t *testing.T) {
 			args = append(args, "--nats.url", "nats://127.0.0.1:1")
 		}
 		var out bytes.Buffer
-		if code := run(t.Context(), env{args, nil, &out, &out}); code == exitOK ||
+		if code := run(t.Context(), args, nil, &out, &out); code == client.ExitOK ||
 			!strings.Contains(out.String(), "no such file") {
 			t.Errorf("%q is answered by %d, %s", args, code, out.String())
 		}
@@ -101,8 +102,8 @@ func TestConfigCheckWarns(t *testing.T) {
 			t.Fatal(err)
 		}
 		var errs bytes.Buffer
-		code := run(t.Context(), env{append([]string{"config", "check"}, c.args...), nil, io.Discard, &errs})
-		if code != exitOK || strings.Count(errs.String(), "warning: ") != len(c.want) {
+		code := run(t.Context(), append([]string{"config", "check"}, c.args...), nil, io.Discard, &errs)
+		if code != client.ExitOK || strings.Count(errs.String(), "warning: ") != len(c.want) {
 			t.Errorf("%v: exit code %d, %s", c.args, code, errs.String())
 		}
 		for _, want := range c.want {
@@ -116,7 +117,7 @@ func TestConfigCheckWarns(t *testing.T) {
 // TestConfigPrint: switches stand anywhere among the settings.
 func TestConfigPrintShowsWhatFitsIntoMemory(t *testing.T) {
 	var out, errs bytes.Buffer
-	run(t.Context(), env{[]string{"config", "print", "--memory.limit", "512MiB"}, nil, &out, &errs})
+	run(t.Context(), []string{"config", "print", "--memory.limit", "512MiB"}, nil, &out, &errs)
 	if !strings.Contains(out.String(), "  max: 7190235") {
 		t.Errorf("revocations.max is not what fits: %s%s", out.String(), errs.String())
 	}
@@ -131,8 +132,8 @@ func TestConfigPrint(t *testing.T) {
 		"--changed": "{}\n",
 	} {
 		var out, errs bytes.Buffer
-		code := run(t.Context(), env{append([]string{"config", "print"}, strings.Fields(line)...), nil, &out, &errs})
-		if code != exitOK || out.String() != want {
+		code := run(t.Context(), append([]string{"config", "print"}, strings.Fields(line)...), nil, &out, &errs)
+		if code != client.ExitOK || out.String() != want {
 			t.Errorf("%s: exit code %d, %s%s", line, code, out.String(), errs.String())
 		}
 	}

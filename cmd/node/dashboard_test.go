@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -47,7 +46,7 @@ func newDevSite(t *testing.T) *devSite {
 	})
 	for _, f := range d.services {
 		select {
-		case <-f.node.Ready():
+		case <-f.Node().Ready():
 		case <-time.After(20 * time.Second):
 			t.Fatal("a node does not become ready")
 		}
@@ -55,7 +54,7 @@ func newDevSite(t *testing.T) *devSite {
 	return &devSite{d, t}
 }
 
-func (s *devSite) base(i int) string { return "http://" + s.services[i].addr.(*net.TCPAddr).String() }
+func (s *devSite) base(i int) string { return "http://" + s.services[i].Addr().String() }
 
 func (s *devSite) login(user, device string) issuer.Pair {
 	s.t.Helper()
@@ -93,7 +92,7 @@ func (s *devSite) revokeSession(i int, raw string) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	if _, err := s.services[i].node.Revoke(s.t.Context(), v.Session(), rescind.AckAll); err != nil {
+	if _, err := s.services[i].Node().Revoke(s.t.Context(), v.Session(), rescind.AckAll); err != nil {
 		s.t.Fatal(err)
 	}
 }

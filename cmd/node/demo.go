@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"net/http"
+	"strings"
 
 	"rescind/httpapi/dashboard"
 	"rescind/token"
@@ -36,4 +37,16 @@ func (d demo) hello(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	answer := map[string]string{"hello": claims.Subject, "device": claims.Device, "from": d.node}
 	_ = json.NewEncoder(w).Encode(answer) // the client has gone
+}
+
+// withDemo sends the paths below /demo/ to demoRoutes, and all others to api. It is not a ServeMux, which would
+// redirect a forward-auth request whose path has // in it.
+func withDemo(api, demoRoutes http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/demo/") {
+			demoRoutes.ServeHTTP(w, r)
+			return
+		}
+		api.ServeHTTP(w, r)
+	})
 }

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/client"
 )
 
 func TestDeprecatedFlagsAreRespelled(t *testing.T) {
@@ -50,7 +50,7 @@ func TestDeprecatedFlagsReachTheNode(t *testing.T) {
 	var out strings.Builder
 	if code := thisProgram(t.Context(), &out, "revoke", "-addr", node.URL, "-admin-token-file", admin, "-json",
 		"-scope", "sub", "-id", "-ada", "--issued_before", "2027-01-01T00:00:00Z", "-expires_at=2027-01-02T00:00:00Z",
-	); code != exitOK {
+	); code != client.ExitOK {
 		t.Fatalf("exit code %d: %s", code, &out)
 	}
 	const want = `{"expires_at":"2027-01-02T00:00:00Z","id":"-ada","issued_before":"2027-01-01T00:00:00Z","scope":"sub"}`
@@ -93,33 +93,4 @@ func TestDeprecatedDemoRoutes(t *testing.T) {
 		t.Fatalf("the logout gets %d: %s", status, body)
 	}
 	post("/demo/refresh", form, "refresh_token="+refresh, http.StatusUnauthorized)
-}
-
-func TestDeprecatedMetricsHaveASetting(t *testing.T) {
-	for args, want := range map[string]bool{"": false, "--metrics.deprecated false": true} {
-		cfg, err := config.Loader{Args: strings.Fields(args)}.Load()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if api, err := apiConfig(cfg); err != nil || api.NoDeprecatedMetrics != want {
-			t.Errorf("%q: NoDeprecatedMetrics is %v (%v), want %v", args, api.NoDeprecatedMetrics, err, want)
-		}
-	}
-}
-
-func TestStatusShowsARenamedFindingOnce(t *testing.T) {
-	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		io.WriteString(w, `{"problems": [{"name": "transport-down", "what": "NATS is down"},
-			{"name": "carrier-down", "what": "NATS is down", "deprecated": true}]}`)
-	}))
-	defer node.Close()
-	admin := filepath.Join(t.TempDir(), "admin.token")
-	if err := os.WriteFile(admin, []byte("0123456789abcdef0123"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	thisProgram(t.Context(), &out, "status", "--addr", node.URL, "--admin-token-file", admin)
-	if strings.Count(out.String(), "NATS is down") != 1 {
-		t.Errorf("status prints:\n%s", &out)
-	}
 }

@@ -17,12 +17,13 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/sync/errgroup"
 
 	"rescind/cluster"
+	"rescind/cmd/node/internal/client"
+	"rescind/cmd/node/internal/server"
 	"rescind/follow/stream"
 	"rescind/gossip/transport/embedded"
 	"rescind/httpapi"
@@ -52,7 +53,7 @@ const (
 
 func devCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "dev", Short: "Run a whole cluster in this process, with a demo issuer", Args: cobra.NoArgs}
-	flags := flagsOf(cmd)
+	flags := client.Flags(cmd)
 	nodes := flags.Int("nodes", 3, "number of nodes")
 	addr := flags.String("http", "127.0.0.1:8080", "HTTP address of the first node; the other nodes use the following "+
 		"ports")
@@ -61,22 +62,22 @@ func devCommand() *cobra.Command {
 		"unset and that port is taken, a free port")
 	issuers := flags.String("tokens.issuers", "", "YAML or JSON file with issuers to trust besides the demo issuer")
 	level := flags.String("log", "warn", "log level: debug, info, warn or error")
-	cmd.RunE = action(func(ctx context.Context, e env) (err error) {
+	cmd.RunE = client.Action(func(ctx context.Context, e client.Env) (err error) {
 		if *nodes < 1 || *nodes > maxDevNodes {
-			return usage("dev: --nodes is %d; use 1 to %d", *nodes, maxDevNodes)
+			return client.Usage("dev: --nodes is %d; use 1 to %d", *nodes, maxDevNodes)
 		}
 		var l slog.Level
 		if err := l.UnmarshalText([]byte(*level)); err != nil {
-			return usage("dev: --log is %q; use debug, info, warn or error", *level)
+			return client.Usage("dev: --log is %q; use debug, info, warn or error", *level)
 		}
 		if !isLoopbackAddr(*follow) {
-			return usage("dev: --follow is %q; use a loopback address such as %s, because dev has no secret key",
+			return client.Usage("dev: --follow is %q; use a loopback address such as %s, because dev has no secret key",
 				*follow, devFollow)
 		}
-		log := slog.New(slog.NewTextHandler(e.stderr, &slog.HandlerOptions{Level: l}))
+		log := slog.New(slog.NewTextHandler(e.Stderr, &slog.HandlerOptions{Level: l}))
 		trust, err := loadDevTrust(*issuers, log)
 		if err != nil {
-			return &exitError{exitUsage, err}
+			return &client.ExitError{Code: client.ExitUsage, Err: err}
 		}
 		if *data == "" {
 			if *data, err = os.MkdirTemp("", "rescind-dev-"); err != nil {
@@ -88,7 +89,7 @@ func devCommand() *cobra.Command {
 		if flags.Changed("follow") {
 			d.follow = *follow
 		}
-		return runDev(ctx, e.stdout, *addr, d)
+		return runDev(ctx, e.Stdout, *addr, d)
 	})
 	return cmd
 }
@@ -110,9 +111,9 @@ func runDev(ctx context.Context, guide io.Writer, addr string, d *dev) error {
 	}
 	for _, f := range d.services {
 		select {
-		case <-f.node.Ready():
-		case <-f.node.Failed():
-			return errors.Join(f.node.Err(), d.close())
+		case <-f.Node().Ready():
+		case <-f.Node().Failed():
+			return errors.Join(f.Node().Err(), d.close())
 		case <-ctx.Done():
 			return d.close()
 		}
@@ -133,7 +134,7 @@ type dev struct {
 	log      *slog.Logger
 	keys     *signing.KeySet
 	nats     *embedded.Server // nil with one node
-	services []*service
+	services []*server.Service
 	started  []*cluster.Node // the nodes of the services
 
 	members []string // nil in an open cluster
@@ -151,11 +152,11 @@ type dev struct {
 func listenInRow(addr string, n int) ([]net.Listener, error) {
 	host, service, err := net.SplitHostPort(addr)
 	if err != nil {
-		return nil, usage("dev: --http is %q; use host:port", addr)
+		return nil, client.Usage("dev: --http is %q; use host:port", addr)
 	}
 	first, err := strconv.ParseUint(service, 10, 16)
 	if err != nil {
-		return nil, usage("dev: --http is %q; use a port number", addr)
+		return nil, client.Usage("dev: --http is %q; use a port number", addr)
 	}
 	var listeners []net.Listener
 	for i := range n {
@@ -256,7 +257,7 @@ func keysFor(path, algorithm string) (*signing.KeySet, error) {
 	return keys, keys.Save(path)
 }
 
-func (d *dev) startNode(i int, l net.Listener) (*service, error) {
+func (d *dev) startNode(i int, l net.Listener) (*server.Service, error) {
 	name := devNodeName(i)
 	cfg := cluster.Config{
 		Cluster: devCluster, Name: name, Members: d.members, DataDir: filepath.Join(d.dir, name), Logger: d.log,
@@ -267,7 +268,7 @@ func (d *dev) startNode(i int, l net.Listener) (*service, error) {
 	}
 	start := d.startWithFeed
 	if i > 0 {
-		start, cfg.Gossip.Join = cluster.Start, []string{d.services[0].node.GossipAddr()}
+		start, cfg.Gossip.Join = cluster.Start, []string{d.services[0].Node().GossipAddr()}
 	}
 	n, err := start(cfg)
 	if err != nil {
@@ -299,7 +300,7 @@ func (d *dev) startWithFeed(cfg cluster.Config) (*cluster.Node, error) {
 	return n, nil
 }
 
-func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service, error) {
+func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*server.Service, error) {
 	sessions, err := issuer.New(issuer.Config{
 		Issuer: demoIssuer, Audience: []string{demoAudience}, Keys: d.keys, Checker: n, Revoker: n,
 		Logger: d.log.With("node", name),
@@ -314,16 +315,17 @@ func (d *dev) newService(name string, n *cluster.Node, l net.Listener) (*service
 		return nil, fmt.Errorf("start the verifier: %w", err)
 	}
 	d.players = append(d.players, dashboard.PlaygroundNode{Name: name, Issuer: sessions, Verifier: v, Node: n})
-	return newService(n, serviceConfig{
-		listener: l, verifier: v,
-		api: httpapi.Config{
+	demoRoutes := demo{name, demoSessions{sessions}}.handler(v, d.play)
+	return server.New(n, server.Config{
+		Listener: l, Verifier: v,
+		API: httpapi.Config{
 			Issuer: d.trust.defaultIssuer(), ForwardAuth: d.trust.forwardAuth, Providers: d.trust.providers,
 			AdminToken: []byte(d.admin), JWKS: d.keys.JWKS, Signer: d.keys, Name: demoIssuer,
-			Issued: sessions.Stats, Sessions: sessions,
+			Issued: sessions.Stats, Sessions: sessions, Version: buildVersion(),
 			Links: []dashboard.Link{{Path: dashboard.PlaygroundPath, Name: "Playground"}},
 		},
-		extra: demo{name, demoSessions{sessions}}.handler(v, d.play), extraPrefix: "/demo/",
-		log: d.log.With("node", name),
+		Wrap: func(api http.Handler) http.Handler { return withDemo(api, demoRoutes) },
+		Log:  d.log.With("node", name),
 	})
 }
 
@@ -334,7 +336,7 @@ func (d *dev) play(w http.ResponseWriter, r *http.Request) { d.playground.ServeH
 func (d *dev) run(ctx context.Context) error {
 	all, ctx := errgroup.WithContext(ctx)
 	for _, f := range d.services {
-		all.Go(func() error { return f.run(ctx, func() time.Duration { return 0 }, nil) })
+		all.Go(func() error { return f.Run(ctx, nil) })
 	}
 	all.Go(func() error {
 		<-ctx.Done()

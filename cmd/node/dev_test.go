@@ -15,7 +15,9 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/cmd/node/internal/client"
 	"rescind/follow/follower"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -33,16 +35,16 @@ func runDevWith(t *testing.T, args ...string) devRun {
 	ctx, cancel := context.WithCancel(context.Background())
 	exit := make(chan int, 1)
 	go func() {
-		exit <- run(ctx, env{append([]string{"dev", "--http", "127.0.0.1:0"}, args...), nil, &out, &log})
+		exit <- run(ctx, append([]string{"dev", "--http", "127.0.0.1:0"}, args...), nil, &out, &log)
 	}()
 	stop := sync.OnceFunc(func() {
 		cancel()
-		if code := <-exit; code != exitOK {
+		if code := <-exit; code != client.ExitOK {
 			t.Errorf("dev exits with %d: %s", code, &log)
 		}
 	})
 	t.Cleanup(stop)
-	await(t, "the guide is printed", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
+	fixtures.Eventually(t, "the guide is printed", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
 	d := devRun{guide: out.String(), stop: stop}
 	d.admin = d.find(`with the admin token (\S+)`)
 	for _, m := range regexp.MustCompile(`node\d+  http://(\S+)`).FindAllStringSubmatch(d.guide, -1) {
@@ -198,15 +200,15 @@ func TestDevRefusesBadFlags(t *testing.T) {
 		flag, value, says string
 		code              int
 	}{
-		{"--follow", "7947", "use a loopback address", exitUsage},
-		{"--follow", "0.0.0.0:7947", "use a loopback address", exitUsage},
-		{"--follow", taken.Addr().String(), "choose another address with --follow", exitRefused},
-		{"--tokens.issuers", filepath.Join(t.TempDir(), "missing.yaml"), "missing.yaml", exitUsage},
-		{"--tokens.issuers", demo, "which dev runs itself", exitUsage},
+		{"--follow", "7947", "use a loopback address", client.ExitUsage},
+		{"--follow", "0.0.0.0:7947", "use a loopback address", client.ExitUsage},
+		{"--follow", taken.Addr().String(), "choose another address with --follow", client.ExitRefused},
+		{"--tokens.issuers", filepath.Join(t.TempDir(), "missing.yaml"), "missing.yaml", client.ExitUsage},
+		{"--tokens.issuers", demo, "which dev runs itself", client.ExitUsage},
 	} {
 		var out bytes.Buffer
 		args := []string{"dev", "--nodes", "1", "--http", "127.0.0.1:0", c.flag, c.value}
-		code := run(t.Context(), env{args, nil, &out, &out})
+		code := run(t.Context(), args, nil, &out, &out)
 		if code != c.code || !strings.Contains(out.String(), c.says) {
 			t.Errorf("%s %s: exit code %d and %q; want %d and %q", c.flag, c.value, code, &out, c.code, c.says)
 		}

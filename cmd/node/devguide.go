@@ -21,10 +21,10 @@ func (d *dev) printGuide(w io.Writer) {
 	fmt.Fprint(w, " Ctrl-C stops it.\n\n")
 	ports := ""
 	for i, f := range d.services {
-		fmt.Fprintf(w, "  node%d  http://%s\n", i+1, f.addr)
-		ports += " " + f.addr.String()
+		fmt.Fprintf(w, "  node%d  http://%s\n", i+1, f.Addr())
+		ports += " " + f.Addr().String()
 	}
-	first := d.services[0].addr.String()
+	first := d.services[0].Addr().String()
 	fmt.Fprintf(w, `
 Playground, two browsers that log in and out, and what each node answers: http://%[1]s%[2]s
 Dashboard, the cluster as node1 sees it, live: http://%[1]s/ with the admin token %[3]s

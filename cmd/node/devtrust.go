@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/server"
 	"rescind/httpapi/forwardauth"
 	"rescind/httpapi/provider"
 	"rescind/token"
@@ -36,14 +37,14 @@ func loadDevTrust(path string, log *slog.Logger) (devTrust, error) {
 			log.Warn(fmt.Sprintf("tokens.issuers[%d].events-poll-url has no effect in dev; use 'rescind serve'", k))
 		}
 	}
-	for _, warning := range slices.Concat(withoutAudience(cfg), cfg.Warnings()) {
+	for _, warning := range slices.Concat(server.AudienceWarnings(cfg), cfg.Warnings()) {
 		log.Warn(warning)
 	}
-	api, err := apiConfig(cfg)
+	api, err := server.APIConfig(cfg)
 	if err != nil {
 		return devTrust{}, err
 	}
-	issuers, err := issuerConfigs(cfg)
+	issuers, err := server.TrustedIssuers(cfg)
 	return devTrust{issuers, api.ForwardAuth, api.Providers}, err
 }
 

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // The drills follow docs/upgrade.md, keys.md and backup.md with real
@@ -205,7 +207,7 @@ func TestDrillChangeKey(t *testing.T) {
 				d.processes[i].kill()
 				d.settings[i][1] = "leaked/" + file
 				d.serve(i, program)
-				await(t, "the old "+file+" is refused", func() bool {
+				fixtures.Eventually(t, "the old "+file+" is refused", func() bool {
 					code, body := request(t, "GET", "http://"+d.http[i]+"/readyz", "")
 					return code == 503 && foreign.MatchString(body+d.processes[i].out.String())
 				})

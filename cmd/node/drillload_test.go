@@ -12,7 +12,10 @@ import (
 	"sync"
 	"time"
 
+	"rescind/cmd/node/internal/client"
 	"rescind/gossip"
+	"rescind/httpapi/admin"
+	"rescind/internal/testing/fixtures"
 )
 
 // drillLoad logs tokens out and checks tokens at every node, and fails the test on a wrong answer.
@@ -73,7 +76,7 @@ func (l *drillLoad) without(i int, do func()) {
 
 func (l *drillLoad) logOut(i int, user string) {
 	var minted strings.Builder
-	err := printToken(l.t.Context(), env{stdout: &minted}, filepath.Join(l.dir, "keys"), user, "", time.Hour)
+	err := printToken(l.t.Context(), client.Env{Stdout: &minted}, filepath.Join(l.dir, "keys"), user, "", time.Hour)
 	if err != nil {
 		l.t.Error(err)
 	}
@@ -104,7 +107,7 @@ func (l *drillLoad) check(i int) {
 	l.checks += len(want)
 }
 
-func (l *drillLoad) view(i int) (v clusterView) {
+func (l *drillLoad) view(i int) (v admin.ClusterStatus) {
 	code, body := request(l.t, "GET", "http://"+l.http[i]+"/v1/cluster", l.admin)
 	if err := json.Unmarshal([]byte(body), &v); code != 200 || err != nil {
 		l.t.Errorf("the state of node %d: %d %s", i, code, body)
@@ -133,7 +136,7 @@ const unknownBound = time.Hour
 func (l *drillLoad) awaitProgress() {
 	began := time.Now()
 	for i := range l.http {
-		await(l.t, fmt.Sprintf("node %d learns of logouts at all nodes", i), func() bool {
+		fixtures.Eventually(l.t, fmt.Sprintf("node %d learns of logouts at all nodes", i), func() bool {
 			from := map[int]bool{}
 			for _, out := range l.heldBy(i) {
 				if out.at.After(began) {
@@ -150,7 +153,7 @@ func (l *drillLoad) awaitProgress() {
 func (l *drillLoad) awaitFresh() {
 	for i := range drillMembers {
 		since := time.Now()
-		await(l.t, fmt.Sprintf("member %d stays fresh", i), func() bool {
+		fixtures.Eventually(l.t, fmt.Sprintf("member %d stays fresh", i), func() bool {
 			if ms := l.view(i).StalenessMS; ms == nil || int64(*ms) > 3*gossip.HeartbeatEvery.Milliseconds() {
 				since = time.Now()
 			}

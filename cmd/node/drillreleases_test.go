@@ -10,6 +10,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var drillFirst = flag.String("drills.first", "", "the binary of the first release, for TestDrillRollingAttempt")
@@ -83,7 +85,7 @@ func rollingAttempt(t *testing.T, transport string, upgradedSettings []string) {
 	readiness := func(i int) (int, string) { return request(t, "GET", "http://"+d.http[i]+"/readyz", "") }
 
 	d.serve(0, *drillFirst)
-	await(t, "the first release is ready", func() bool { code, _ := readiness(0); return code == 200 })
+	fixtures.Eventually(t, "the first release is ready", func() bool { code, _ := readiness(0); return code == 200 })
 	revoked := d.mint("ada", "phone")
 	d.logout(0, revoked, "")
 	neverAccepted := func() {
@@ -95,7 +97,7 @@ func rollingAttempt(t *testing.T, transport string, upgradedSettings []string) {
 	}
 	watch := func(period time.Duration) {
 		began := time.Now()
-		await(t, "the period ends", func() bool { neverAccepted(); return time.Since(began) > period })
+		fixtures.Eventually(t, "the period ends", func() bool { neverAccepted(); return time.Since(began) > period })
 	}
 
 	upgrade(1)
@@ -110,7 +112,11 @@ func rollingAttempt(t *testing.T, transport string, upgradedSettings []string) {
 	watch(5 * time.Second)
 	upgrade(0)
 	for i := range d.http {
-		await(t, "all nodes are ready", func() bool { neverAccepted(); code, _ := readiness(i); return code == 200 })
+		fixtures.Eventually(t, "all nodes are ready", func() bool {
+			neverAccepted()
+			code, _ := readiness(i)
+			return code == 200
+		})
 	}
 	d.expect(401, revoked)
 	d.expect(200, d.mint("ada", "laptop"))

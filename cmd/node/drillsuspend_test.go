@@ -5,6 +5,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // post sends an administrator's request without a body to node i.
@@ -15,7 +17,7 @@ func (d *drill) post(i int, path string) (int, string) {
 // awaitAnswer repeats a request to node i until the answer has that status and contains text.
 func (d *drill) awaitAnswer(i int, method, path, token string, status int, text string) {
 	d.t.Helper()
-	await(d.t, method+" "+path+" answers "+http.StatusText(status)+" with "+text, func() bool {
+	fixtures.Eventually(d.t, method+" "+path+" answers "+http.StatusText(status)+" with "+text, func() bool {
 		code, body := request(d.t, method, "http://"+d.http[i]+path, token)
 		return code == status && strings.Contains(body, text)
 	})

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/token/jwe"
 )
 
@@ -25,7 +26,7 @@ func newEncryptionKey() string {
 // TestServeEncrypts turns issuer.encryption-key-file on and changes its key while a session goes on.
 func TestServeEncrypts(t *testing.T) {
 	keys := t.TempDir()
-	if run(t.Context(), env{[]string{"keys", "generate", "--dir", keys}, nil, io.Discard, io.Discard}) != 0 {
+	if run(t.Context(), []string{"keys", "generate", "--dir", keys}, nil, io.Discard, io.Discard) != 0 {
 		t.Fatal("keys generate failed")
 	}
 	settings := "admin: {token-file: DIR/admin}\nchecks: {token-schemes: [Bearer, JWT]}\n" +
@@ -45,7 +46,7 @@ func TestServeEncrypts(t *testing.T) {
 		return next
 	}
 	var session tokens
-	await(t, "a login", func() bool { return login(t, s.addr, adminToken, &session) })
+	fixtures.Eventually(t, "a login", func() bool { return login(t, s.addr, adminToken, &session) })
 
 	a, b := newEncryptionKey(), newEncryptionKey()
 	for _, file := range []string{a + " decrypt-only\n", a + "\n", b + "\r\n" + a + "\r\n", b} {

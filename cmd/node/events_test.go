@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // eventSite is three clusters of one process each, which share nothing but an
@@ -61,7 +63,7 @@ func (s *eventSite) start(i int) {
 		s.t.Fatalf("config check: %v\n%s", err, out)
 	}
 	s.nodes[i] = start(s.t, s.dir, binary(s.t, "rescind"), append([]string{"serve"}, args...)...)
-	await(s.t, name+" is ready", func() bool {
+	fixtures.Eventually(s.t, name+" is ready", func() bool {
 		code, _ := request(s.t, "GET", "http://"+s.addrs[i]+"/readyz", "")
 		return code == 200
 	})
@@ -86,7 +88,7 @@ func (s *eventSite) logout(token, path string) {
 
 func (s *eventSite) expect(i, want int, token string) {
 	s.t.Helper()
-	await(s.t, fmt.Sprintf("node %d answers %d", i, want), func() bool {
+	fixtures.Eventually(s.t, fmt.Sprintf("node %d answers %d", i, want), func() bool {
 		code, _ := request(s.t, "GET", "http://"+s.addrs[i]+"/v1/check", token)
 		return code == want
 	})
@@ -94,7 +96,7 @@ func (s *eventSite) expect(i, want int, token string) {
 
 func (s *eventSite) metric(i int, line string) {
 	s.t.Helper()
-	await(s.t, line, func() bool {
+	fixtures.Eventually(s.t, line, func() bool {
 		_, all := request(s.t, "GET", "http://"+s.addrs[i]+"/metrics", "")
 		return strings.Contains(all, line+"\n")
 	})

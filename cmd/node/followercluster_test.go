@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // A follower without a lifetime of its own takes the member's, and refuses that member once it is rebuilt empty.
@@ -27,7 +29,9 @@ func TestFollowerKnowsItsCluster(t *testing.T) {
 
 	member.kill()
 	s.serveMember("green")
-	await(t, "the follower reports the last copy", func() bool { return strings.Contains(reasons(), "rescind backup") })
+	fixtures.Eventually(t, "the follower reports the last copy", func() bool {
+		return strings.Contains(reasons(), "rescind backup")
+	})
 	if _, view := request(t, http.MethodGet, "http://"+s.follower+"/v1/cluster", s.admin); !strings.Contains(
 		view, `"other-cluster"`) {
 		t.Errorf("there is no finding: %s", view)

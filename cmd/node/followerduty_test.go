@@ -8,6 +8,9 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // followerSite is the directory, keys and addresses of one member and one follower.
@@ -31,7 +34,7 @@ func (s *followerSite) file(name string) string { return filepath.Join(s.dir, na
 func (s *followerSite) command(args ...string) string {
 	s.t.Helper()
 	var out bytes.Buffer
-	if code := run(s.t.Context(), env{args, nil, &out, &out}); code != 0 {
+	if code := run(s.t.Context(), args, nil, &out, &out); code != 0 {
 		s.t.Fatalf("%v: %s", args, &out)
 	}
 	return out.String()
@@ -64,7 +67,7 @@ func (s *followerSite) following(own ...string) []string {
 
 func (s *followerSite) awaitStatus(want int, addr, path, token string) {
 	s.t.Helper()
-	await(s.t, path+" answers "+http.StatusText(want), func() bool {
+	fixtures.Eventually(s.t, path+" answers "+http.StatusText(want), func() bool {
 		status, _ := request(s.t, http.MethodGet, "http://"+addr+path, token)
 		return status == want
 	})
@@ -105,14 +108,14 @@ func TestFollowerWithPendingWrites(t *testing.T) {
 		}
 	}
 	var out bytes.Buffer
-	if run(t.Context(), env{s.at(s.follower, "status"), nil, &out, &out}); !strings.Contains(out.String(), finding) {
+	if run(t.Context(), s.at(s.follower, "status"), nil, &out, &out); !strings.Contains(out.String(), finding) {
 		t.Errorf("status: %s", &out)
 	}
 
 	member.kill()
 	s.awaitStatus(http.StatusServiceUnavailable, s.follower, "/readyz/fresh", "")
 	s.command("healthcheck", "--addr", s.follower)
-	if run(t.Context(), env{[]string{"healthcheck", "--fresh", "--addr", s.follower}, nil, &out, &out}) == 0 {
+	if run(t.Context(), []string{"healthcheck", "--fresh", "--addr", s.follower}, nil, &out, &out) == 0 {
 		t.Error("healthcheck --fresh passes on a stale follower")
 	}
 	s.command(s.at(s.follower, "backup", s.file("last-copy"))...)
@@ -141,7 +144,7 @@ func TestFollowerHonoursItsSettings(t *testing.T) {
 	follower := s.serve(s.follower, s.following("--config", s.file("node.yaml"), "--issuer.refresh-mode", "strict",
 		"--issuer.single-session", "subject", "--issuer.single-session-mode", "strict")...)
 	var first tokens
-	await(t, "a strict login", func() bool { return login(t, s.follower, s.admin, &first) })
+	fixtures.Eventually(t, "a strict login", func() bool { return login(t, s.follower, s.admin, &first) })
 	second := s.login(s.follower)
 	s.awaitStatus(http.StatusUnauthorized, s.member, "/v1/check", first.Access)
 	s.awaitStatus(http.StatusOK, s.member, "/v1/check", second.Access)
@@ -156,10 +159,10 @@ func TestFollowerHonoursItsSettings(t *testing.T) {
 
 	put(t, s.file("node.yaml"), "revocations: {ack: 1}\n") // a lone member cannot meet it
 	follower.cmd.Process.Signal(syscall.SIGHUP)
-	await(t, "the reload", func() bool { return strings.Contains(follower.out.String(), "SIGHUP") })
+	fixtures.Eventually(t, "the reload", func() bool { return strings.Contains(follower.out.String(), "SIGHUP") })
 	var out bytes.Buffer
 	revoke := s.at(s.follower, "revoke", "--scope", "jti", "--id", "x", "--timeout", "1s")
-	if code := run(t.Context(), env{revoke, nil, &out, &out}); code != exitUnconfirmed {
+	if code := run(t.Context(), revoke, nil, &out, &out); code != client.ExitUnconfirmed {
 		t.Errorf("a revocation under revocations.ack: 1 exits with %d: %s", code, &out)
 	}
 }

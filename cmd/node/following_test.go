@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestServeFollows: beside an API a node without a folder and without the cluster's key
@@ -18,7 +20,7 @@ func TestServeFollows(t *testing.T) {
 	command := func(args ...string) string {
 		t.Helper()
 		var out, errs bytes.Buffer
-		if code := run(t.Context(), env{args, nil, &out, &errs}); code != 0 {
+		if code := run(t.Context(), args, nil, &out, &errs); code != 0 {
 			t.Fatalf("%v: %s", args, errs.String())
 		}
 		return strings.TrimSpace(out.String())
@@ -65,7 +67,7 @@ func TestServeFollows(t *testing.T) {
 	for i, name := range names {
 		raw := command("keys", "token", "--dir", dir, "--user", name)
 		for k := range nodes {
-			await(t, names[k]+" accepts the token", func() bool { return check(k, raw) == http.StatusOK })
+			fixtures.Eventually(t, names[k]+" accepts the token", func() bool { return check(k, raw) == http.StatusOK })
 		}
 		if status, body := request(t, http.MethodDelete, "http://"+addrs[i]+"/v1/session", raw); status/100 != 2 {
 			t.Fatalf("a logout at the %s: %d %s", name, status, body)
@@ -74,7 +76,7 @@ func TestServeFollows(t *testing.T) {
 			t.Errorf("after its logout the %s answers %d", name, got)
 		}
 		for k := range nodes {
-			await(
+			fixtures.Eventually(
 				t,
 				names[k]+" refuses what was revoked at the "+name,
 				func() bool { return check(k, raw) == http.StatusUnauthorized },
@@ -89,7 +91,9 @@ func TestServeFollows(t *testing.T) {
 	if status, body := request(t, http.MethodDelete, "http://"+addrs[2]+"/v1/sessions", ada.Access); status/100 != 2 {
 		t.Errorf("a logout from everywhere at a follower: %d %s", status, body)
 	}
-	await(t, "the member refuses the session", func() bool { return check(0, ada.Access) == http.StatusUnauthorized })
+	fixtures.Eventually(t, "the member refuses the session", func() bool {
+		return check(0, ada.Access) == http.StatusUnauthorized
+	})
 	var view struct {
 		Ready     bool     `json:"ready"`
 		Staleness *float64 `json:"staleness_ms"`
@@ -118,7 +122,7 @@ func TestServeFollows(t *testing.T) {
 			t.Errorf("%s does not say %q: %s", c.command, c.want, said)
 		}
 	}
-	await(t, "the member shows the tree", func() bool {
+	fixtures.Eventually(t, "the member shows the tree", func() bool {
 		status := command("status", "--addr", "http://"+addrs[0], "--admin-token-file", file("admin.token"))
 		return strings.Contains(status, "2 including those below relays") && strings.Contains(status, "└─ 1 below it") &&
 			strings.Contains(status, "\nstalest")

@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"rescind/httpapi/extauthz"
+	"rescind/internal/testing/fixtures"
 )
 
 // These tests attack the real binary as somebody does who only reaches its ports.
@@ -125,7 +125,7 @@ func startOpenNode(t *testing.T, prepare string, more ...string) *openNode {
 		token: strings.TrimSpace(get(t, filepath.Join(keys, "admin.token"))),
 	}
 	scheme := n.scheme(more)
-	await(t, "the node is ready", func() bool {
+	fixtures.Eventually(t, "the node is ready", func() bool {
 		code, _ := insecureRequest(t, "GET", scheme+n.admin+"/readyz", "", "")
 		return code == 200
 	})
@@ -192,7 +192,7 @@ func TestAttackDescriptors(t *testing.T) {
 		t.Errorf("%d lines about it", lines)
 	}
 	f.close()
-	await(t, "others are served again", func() bool {
+	fixtures.Eventually(t, "others are served again", func() bool {
 		code, _ := insecureRequest(t, "GET", "http://"+n.http+"/healthz", "", "")
 		return code == 200
 	})
@@ -233,7 +233,7 @@ func TestAttackMemory(t *testing.T) {
 			dir := t.TempDir()
 			args, dial := []string{}, dialer
 			if scheme == "https://" {
-				writeCertificate(t, dir, 1)
+				fixtures.WriteServerCertificate(t, dir, 1)
 				args = []string{
 					"--http.tls-cert-file", filepath.Join(dir, "cert.pem"), "--http.tls-key-file", filepath.Join(dir, "key.pem"),
 				}
@@ -282,13 +282,4 @@ func insecureRequest(t *testing.T, method, url, token, body string) (int, string
 	defer resp.Body.Close()
 	answer, _ := io.ReadAll(resp.Body)
 	return resp.StatusCode, string(answer)
-}
-
-// The tests of extauthz show what pacing withstands; this one, that a node has it.
-func TestGRPCIsPaced(t *testing.T) {
-	s := newGRPCServing(nil, nil, nil, nil)
-	defer s.server.Stop()
-	if s.listener != extauthz.Paced(nil) {
-		t.Errorf("the listener is a %T", s.listener)
-	}
 }

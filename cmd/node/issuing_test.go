@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 type tokens struct {
@@ -42,8 +44,7 @@ func TestServeIssues(t *testing.T) {
 	var out bytes.Buffer
 	if code := run(
 		t.Context(),
-		env{[]string{"keys", "generate", "--dir", dir, "--algorithm", "EdDSA"}, nil, &out, &out},
-	); code != 0 {
+		[]string{"keys", "generate", "--dir", dir, "--algorithm", "EdDSA"}, nil, &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	args := func(i int) []string {
@@ -56,19 +57,17 @@ func TestServeIssues(t *testing.T) {
 			"--tokens.issuers", file("issuers.yaml"),
 		}
 	}
-	if code := run(t.Context(), env{append([]string{"config", "check"}, args(0)...), nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), append([]string{"config", "check"}, args(0)...), nil, &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	if code := run(
 		t.Context(),
-		env{append([]string{"config", "check"}, args(0)[:len(args(0))-9]...), nil, &out, &out},
-	); code == 0 {
+		append([]string{"config", "check"}, args(0)[:len(args(0))-9]...), nil, &out, &out); code == 0 {
 		t.Error("an issuer without keys is good")
 	}
 	if code := run(
 		t.Context(),
-		env{append([]string{"config", "check"}, append(args(0), "--issuer.algorithm", "RS256")...), nil, &out, &out},
-	); code == 0 {
+		append([]string{"config", "check"}, append(args(0), "--issuer.algorithm", "RS256")...), nil, &out, &out); code == 0 {
 		t.Error("keys for another algorithm are good")
 	}
 	for i := range 2 {
@@ -76,12 +75,14 @@ func TestServeIssues(t *testing.T) {
 	}
 	admin := strings.TrimSpace(get(t, file("admin.token")))
 	var first tokens
-	await(t, "a login", func() bool { return login(t, addrs[0], admin, &first) })
+	fixtures.Eventually(t, "a login", func() bool { return login(t, addrs[0], admin, &first) })
 	check := func(i int, raw string) int {
 		status, _ := request(t, "GET", "http://"+addrs[i]+"/v1/check", raw)
 		return status
 	}
-	await(t, "both accept it", func() bool { return check(0, first.Access) == 200 && check(1, first.Access) == 200 })
+	fixtures.Eventually(t, "both accept it", func() bool {
+		return check(0, first.Access) == 200 && check(1, first.Access) == 200
+	})
 	refresh := func(i int, raw string) (status int, next tokens) {
 		resp, err := http.PostForm(
 			"http://"+addrs[i]+"/oauth2/token",
@@ -100,8 +101,11 @@ func TestServeIssues(t *testing.T) {
 	if status != 200 || check(1, second.Access) != 200 {
 		t.Fatalf("a refresh is answered by %d", status)
 	}
-	await(t, "the used token is refused", func() bool { status, _ := refresh(1, first.Refresh); return status == 400 })
-	await(
+	fixtures.Eventually(t, "the used token is refused", func() bool {
+		status, _ := refresh(1, first.Refresh)
+		return status == 400
+	})
+	fixtures.Eventually(
 		t,
 		"the session has ended on both",
 		func() bool { return check(0, second.Access) == 401 && check(1, second.Access) == 401 },
@@ -113,23 +117,25 @@ func TestServeIssues(t *testing.T) {
 		{"keys", "rotate", "--dir", dir, "--ahead", "0s"}, {"keys", "token", "--dir", dir, "--user", "ada"},
 	} {
 		out.Reset()
-		if code := run(t.Context(), env{args, nil, &out, &out}); code != 0 {
+		if code := run(t.Context(), args, nil, &out, &out); code != 0 {
 			t.Fatal(out.String())
 		}
 	}
 	demo := strings.TrimSpace(out.String())
-	await(
+	fixtures.Eventually(
 		t,
 		"the new keys of another issuer are read",
 		func() bool { return check(0, demo) == 200 && check(1, demo) == 200 },
 	)
 	admin = "another-token-of-an-administrator"
 	put(t, file("admin.token"), admin)
-	await(t, "the new administrator logs somebody in", func() bool { return login(t, addrs[0], admin, &first) })
+	fixtures.Eventually(t, "the new administrator logs somebody in", func() bool {
+		return login(t, addrs[0], admin, &first)
+	})
 	if check(0, first.Access) != 200 {
 		t.Error("after a reload a node refuses what it issues")
 	}
-	await(t, "both keys are published", func() bool {
+	fixtures.Eventually(t, "both keys are published", func() bool {
 		_, body := request(t, "GET", "http://"+addrs[0]+"/.well-known/jwks.json", "")
 		return strings.Count(body, `"kid"`) == 2
 	})
@@ -144,7 +150,7 @@ func TestAnotherAlgorithm(t *testing.T) {
 		t.Helper()
 		out.Reset()
 		args = append([]string{"keys", args[0], "--dir", dir}, args[1:]...)
-		if code := run(t.Context(), env{args, nil, &out, &out}); code != 0 {
+		if code := run(t.Context(), args, nil, &out, &out); code != 0 {
 			t.Fatal(out.String())
 		}
 	}
@@ -153,7 +159,7 @@ func TestAnotherAlgorithm(t *testing.T) {
 			"config", "check", "--admin.token-file", filepath.Join(dir, "admin.token"), "--issuer.algorithm", algorithm,
 			"--issuer.url", "https://auth.example", "--issuer.keys-file", filepath.Join(dir, "issuer.jwks"),
 		}
-		return run(t.Context(), env{args, nil, &out, &out})
+		return run(t.Context(), args, nil, &out, &out)
 	}
 	keys("generate")
 	if code := check("ES256"); code != 0 {

@@ -12,14 +12,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"rescind"
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/client"
 	"rescind/follow/stream"
 	"rescind/internal/userfile"
 	"rescind/token/issuer"
 	"rescind/token/signing"
-
-	"github.com/spf13/cobra"
 )
 
 // keyFile is a file that 'keys generate' makes where there is none.
@@ -86,7 +87,7 @@ func keysCommand() *cobra.Command {
 
 // keysDir adds the flag that names the folder of 'keys generate'.
 func keysDir(cmd *cobra.Command) *string {
-	return flagsOf(cmd).String("dir", "keys", "directory of the key files")
+	return client.Flags(cmd).String("dir", "keys", "directory of the key files")
 }
 
 func keysGenerateCommand() *cobra.Command {
@@ -96,15 +97,16 @@ func keysGenerateCommand() *cobra.Command {
 		Args:  cobra.NoArgs,
 	}
 	dir := keysDir(cmd)
-	algorithm := flagsOf(cmd).String("algorithm", signing.ES256, "algorithm of new signing keys: ES256, RS256 or EdDSA")
-	cmd.RunE = action(func(_ context.Context, e env) error { return generateKeys(e, *dir, *algorithm) })
+	algorithm := client.Flags(cmd).String("algorithm", signing.ES256,
+		"algorithm of new signing keys: ES256, RS256 or EdDSA")
+	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error { return generateKeys(e, *dir, *algorithm) })
 	return cmd
 }
 
 // generateKeys makes the missing files and overwrites none.
-func generateKeys(e env, dir, algorithm string) error {
+func generateKeys(e client.Env, dir, algorithm string) error {
 	if !slices.Contains(signing.Algorithms(), algorithm) {
-		return usage("keys generate: --algorithm is %q; use ES256, RS256 or EdDSA", algorithm)
+		return client.Usage("keys generate: --algorithm is %q; use ES256, RS256 or EdDSA", algorithm)
 	}
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("create the key directory: %w", err)
@@ -115,11 +117,11 @@ func generateKeys(e env, dir, algorithm string) error {
 		return fmt.Errorf("make %s: %w", issuerFile, err)
 	}
 	by := keys.Signer(rescind.Ever).Algorithm()
-	fmt.Fprintf(e.stderr, "ready %s: signs tokens with %s (issuer.keys-file)\n", signs, by)
+	fmt.Fprintf(e.Stderr, "ready %s: signs tokens with %s (issuer.keys-file)\n", signs, by)
 	for _, f := range keyFiles() {
 		path := filepath.Join(dir, f.name)
 		if _, err := os.Stat(path); err == nil {
-			fmt.Fprintf(e.stderr, "kept  %s\n", path)
+			fmt.Fprintf(e.Stderr, "kept  %s\n", path)
 			continue
 		}
 		content, err := f.content(dir)
@@ -129,12 +131,12 @@ func generateKeys(e env, dir, algorithm string) error {
 		if err := writeNew(path, content, f.mode); err != nil {
 			return err
 		}
-		fmt.Fprintf(e.stderr, "made  %s: %s\n", path, f.what)
+		fmt.Fprintf(e.Stderr, "made  %s: %s\n", path, f.what)
 	}
 	if _, err := keysFor(filepath.Join(dir, oauthFile), signing.RS256); err != nil {
 		return fmt.Errorf("make %s: %w", oauthFile, err)
 	}
-	fmt.Fprintf(e.stderr, "ready %s: signs introspection responses (oauth.key-file)\n", filepath.Join(dir, oauthFile))
+	fmt.Fprintf(e.Stderr, "ready %s: signs introspection responses (oauth.key-file)\n", filepath.Join(dir, oauthFile))
 	return nil
 }
 
@@ -162,12 +164,12 @@ func writeNew(path string, content []byte, mode os.FileMode) error {
 func keysAdminCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "admin", Short: "Print the admin token", Args: cobra.NoArgs}
 	dir := keysDir(cmd)
-	cmd.RunE = action(func(_ context.Context, e env) error {
-		admin, err := userfile.ReadText(filepath.Join(*dir, "admin.token"), maxInput)
+	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
+		admin, err := userfile.ReadText(filepath.Join(*dir, "admin.token"), client.MaxInput)
 		if err != nil {
 			return fmt.Errorf("read the admin token: %w", err)
 		}
-		_, err = e.stdout.Write(admin)
+		_, err = e.Stdout.Write(admin)
 		return err
 	})
 	return cmd
@@ -175,14 +177,14 @@ func keysAdminCommand() *cobra.Command {
 
 func keysTokenCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "token --user NAME", Short: "Print an access token of the demo issuer", Args: cobra.NoArgs}
-	flags := flagsOf(cmd)
+	flags := client.Flags(cmd)
 	user := flags.String("user", "", "subject of the token")
 	device := flags.String("device", "", "device name to put in the token")
 	life := flags.Duration("lifetime", time.Hour, "how long the token is valid")
 	dir := keysDir(cmd)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
+	cmd.RunE = client.Action(func(ctx context.Context, e client.Env) error {
 		if *user == "" {
-			return usage("keys token: name a subject with --user")
+			return client.Usage("keys token: name a subject with --user")
 		}
 		return printToken(ctx, e, *dir, *user, *device, *life)
 	})
@@ -190,7 +192,7 @@ func keysTokenCommand() *cobra.Command {
 }
 
 // printToken prints an access token of the demo issuer.
-func printToken(ctx context.Context, e env, dir, user, device string, life time.Duration) error {
+func printToken(ctx context.Context, e client.Env, dir, user, device string, life time.Duration) error {
 	keys, err := signing.Load(filepath.Join(dir, issuerFile))
 	if err != nil {
 		return err
@@ -210,7 +212,7 @@ func printToken(ctx context.Context, e env, dir, user, device string, life time.
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(e.stdout, pair.AccessToken)
+	_, err = fmt.Fprintln(e.Stdout, pair.AccessToken)
 	return err
 }
 
@@ -245,10 +247,10 @@ the same each time. Anyone who has it can read the digests of all revocations, a
 		Args: cobra.NoArgs,
 	}
 	dir := keysDir(cmd)
-	flags := flagsOf(cmd)
+	flags := client.Flags(cmd)
 	name := keysClusterName(cmd)
 	relay := flags.Bool("relay", false, "print the key for a relay, which is a follower that accepts followers")
-	cmd.RunE = action(func(_ context.Context, e env) error {
+	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
 		keys, err := feedKeys(*dir, *name)
 		if err != nil {
 			return err
@@ -257,12 +259,12 @@ the same each time. Anyone who has it can read the digests of all revocations, a
 		if *relay {
 			text = keys.RelayText()
 		}
-		_, err = fmt.Fprintln(e.stdout, text)
+		_, err = fmt.Fprintln(e.Stdout, text)
 		return err
 	})
 	return cmd
 }
 
 func keysClusterName(cmd *cobra.Command) *string {
-	return flagsOf(cmd).String("cluster-name", "rescind", "cluster.name of the members")
+	return client.Flags(cmd).String("cluster-name", "rescind", "cluster.name of the members")
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"rescind"
+	"rescind/cmd/node/internal/client"
 	"rescind/token"
 )
 
@@ -152,11 +153,11 @@ func (r httpAnswer) ofPage() answer {
 
 func replyOfExit(code int, output string) reply {
 	switch {
-	case code == exitOK:
+	case code == client.ExitOK:
 		return replyDone
-	case code == exitUnconfirmed: // A follower that reaches no member causes this code too.
+	case code == client.ExitUnconfirmed: // A follower that reaches no member causes this code too.
 		return replyUnconfirmed | replyUnavailable
-	case code != exitRefused:
+	case code != client.ExitRefused:
 	case strings.Contains(output, "answers 503"), strings.Contains(output, "did not finish the request in time"):
 		return replyUnavailable
 	case strings.Contains(output, "answers 501"):

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -16,7 +15,8 @@ import (
 
 	"rescind"
 	"rescind/cmd/node/config"
-	"rescind/token/issuer"
+	"rescind/cmd/node/internal/server"
+	"rescind/internal/testing/fixtures"
 )
 
 // This file has the clusters of TestLogouts, and their faults.
@@ -105,7 +105,7 @@ func (c *logoutCluster) newNode(name string, feeds bool, parents ...*logoutNode)
 		"--node.name", name, "--http.addr", n.httpAddr, "--cluster.key-file", c.file("cluster.key"),
 		"--admin.token-file", c.file("admin.token"), "--oauth.clients-file", c.file("clients.yaml"),
 		"--issuer.url", backendIssuer, "--issuer.keys-file", c.file("issuer.jwks"), "--issuer.audience", backendAudience,
-		"--tokens.issuers", c.file("issuers.yaml"),
+		"--tokens.issuers", c.file("issuers.yaml"), "--shutdown.delay", "0s", "--log.level", "warn",
 	}
 	if feeds {
 		n.flags = append(n.flags, "--follow.listen", n.feedAddr)
@@ -122,11 +122,11 @@ func (c *logoutCluster) start(nodes ...*logoutNode) {
 		}
 	}
 	for _, n := range nodes {
-		await(c.t, n.name+" is ready", func() bool {
+		fixtures.Eventually(c.t, n.name+" is ready", func() bool {
 			return n.send(http.MethodGet, "/readyz", nil, nil).status == http.StatusOK
 		})
 		// The node hashes the secret at its first use, and turns away requests that wait too long for that.
-		await(c.t, n.name+" knows the backend", func() bool {
+		fixtures.Eventually(c.t, n.name+" knows the backend", func() bool {
 			return n.send(http.MethodPost, "/v1/sessions", asBackend, jsonObject{}).status == http.StatusBadRequest
 		})
 	}
@@ -137,7 +137,7 @@ func (c *logoutCluster) all() []*logoutNode {
 }
 
 func (c *logoutCluster) running() []*logoutNode {
-	return slices.DeleteFunc(c.all(), func(n *logoutNode) bool { return n.service == nil })
+	return slices.DeleteFunc(c.all(), func(n *logoutNode) bool { return n.Service == nil })
 }
 
 func (c *logoutCluster) stop() {
@@ -178,7 +178,7 @@ func (c *logoutCluster) limitList(records int) {
 func (c *logoutCluster) fillList() (repair func()) {
 	for i := 0; ; i++ {
 		filler := rescind.Key{Scope: rescind.ScopeJTI, Issuer: backendIssuer, ID: fmt.Sprint("filler", i)}
-		_, err := c.members[0].node.Revoke(c.t.Context(), rescind.Revocation{Key: filler}, rescind.AckLocal)
+		_, err := c.members[0].Node().Revoke(c.t.Context(), rescind.Revocation{Key: filler}, rescind.AckLocal)
 		if errors.Is(err, rescind.ErrFull) {
 			return func() { c.limitList(largeList) }
 		}
@@ -208,7 +208,7 @@ func (c *logoutCluster) removeAcceptingNodes() {
 
 // logoutNode is what 'rescind serve' runs.
 type logoutNode struct {
-	*service // nil while the node is not running
+	*server.Service // nil while the node is not running
 
 	name, httpAddr, feedAddr string
 	flags                    []string
@@ -222,37 +222,22 @@ type logoutNode struct {
 
 func (n *logoutNode) url() string { return "http://" + n.httpAddr }
 
-func (n *logoutNode) issuer() *issuer.Issuer { return n.issues.sessions }
-
 func (n *logoutNode) start() error {
 	args := slices.Clone(n.flags)
 	for _, parent := range n.parents {
 		args = append(args, "--cluster.follow", parent.feedAddr)
 	}
-	load := config.Loader{Args: args}.Load
-	cfg, err := load()
+	s, err := server.Start(n.logged, server.Options{Load: config.Loader{Args: args}.Load, Version: buildVersion()})
 	if err != nil {
 		return err
-	}
-	limits, err := memoryOf(cfg)
-	if err != nil {
-		return err
-	}
-	log := newLogger(n.logged, "text", slog.LevelWarn)
-	l, err := listen(cfg, newRooms(cfg, limits, log))
-	if err != nil {
-		return err
-	}
-	s, err := newServing(cfg, load, l, log, new(slog.LevelVar))
-	if err != nil {
-		return errors.Join(err, l.close())
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	n.service, n.cancel, n.ended = s, cancel, make(chan struct{})
+	n.Service = s
+	n.cancel, n.ended = cancel, make(chan struct{})
 	go func() {
 		defer close(n.ended)
-		if err := s.run(ctx, func() time.Duration { return 0 }, nil); err != nil {
-			log.Warn("the node has ended", "error", err)
+		if err := s.Run(ctx, nil); err != nil {
+			fmt.Fprintln(n.logged, "the node has ended:", err)
 		}
 	}()
 	return nil
@@ -263,16 +248,16 @@ func (n *logoutNode) shutDown() {
 	n.client.CloseIdleConnections()
 	n.cancel()
 	<-n.ended
-	n.service = nil
+	n.Service = nil
 }
 
 // crash stops the node without giving it time to hand anything over.
 func (n *logoutNode) crash() {
-	if n.service == nil {
+	if n.Service == nil {
 		return
 	}
 	noTime, cancel := context.WithCancel(context.Background())
 	cancel()
-	_ = n.node.Shutdown(noTime) // it reports that the time has run out
+	_ = n.Node().Shutdown(noTime) // it reports that the time has run out
 	n.shutDown()
 }

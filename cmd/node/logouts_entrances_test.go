@@ -253,13 +253,13 @@ var entrances = []entrance{
 	{
 		via: "Node.Revoke", ends: endsSession, receipt: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.node.Revoke(ctx, tr.target.revocation(), rescind.AckDefault))
+			return errorOf(tr.entry.Node().Revoke(ctx, tr.target.revocation(), rescind.AckDefault))
 		}),
 	},
 	{
 		via: "Node.Revoke", with: "AsAdministrator", ends: endsSession, receipt: true, reserve: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.node.Revoke(rescind.AsAdministrator(ctx), tr.target.revocation(), rescind.AckDefault))
+			return errorOf(tr.entry.Node().Revoke(rescind.AsAdministrator(ctx), tr.target.revocation(), rescind.AckDefault))
 		}),
 	},
 	{
@@ -309,17 +309,17 @@ var entrances = []entrance{
 	{
 		via: "Issuer.Logout", ends: endsSession, receipt: true, endsCredential: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			verified, err := tr.entry.verifier.VerifyToEndSession(tr.target.Access)
+			verified, err := tr.entry.Verifier().VerifyToEndSession(tr.target.Access)
 			if err != nil {
 				return err
 			}
-			return errorOf(tr.entry.issuer().Logout(ctx, verified, rescind.AckDefault))
+			return errorOf(tr.entry.Issuer().Logout(ctx, verified, rescind.AckDefault))
 		}),
 	},
 	{
 		via: "Issuer.LogoutAll", ends: endsUser, receipt: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.issuer().LogoutAll(ctx, tr.user, rescind.AckDefault))
+			return errorOf(tr.entry.Issuer().LogoutAll(ctx, tr.user, rescind.AckDefault))
 		}),
 	},
 	{
@@ -327,7 +327,7 @@ var entrances = []entrance{
 		logOut: func(tr *trial) answer {
 			var next issuer.Pair
 			got := inGo(func(ctx context.Context, tr *trial) (err error) {
-				next, _, err = tr.entry.issuer().LogoutOthers(ctx, tr.other.Refresh, issuer.RefreshOptions{}, rescind.AckDefault)
+				next, _, err = tr.entry.Issuer().LogoutOthers(ctx, tr.other.Refresh, issuer.RefreshOptions{}, rescind.AckDefault)
 				return err
 			})(tr)
 			return tr.replaceOther(tokens{next.AccessToken, next.RefreshToken}, got)
@@ -336,19 +336,19 @@ var entrances = []entrance{
 	{
 		via: "Issuer.PasswordChanged", ends: endsUser, receipt: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.issuer().PasswordChanged(ctx, tr.user, time.Time{}, rescind.AckDefault))
+			return errorOf(tr.entry.Issuer().PasswordChanged(ctx, tr.user, time.Time{}, rescind.AckDefault))
 		}),
 	},
 	{
 		via: "Issuer.PasswordChangedExcept", ends: endsSession, receipt: true,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.issuer().PasswordChangedExcept(ctx, tr.user, tr.other.ID, time.Time{}, rescind.AckDefault))
+			return errorOf(tr.entry.Issuer().PasswordChangedExcept(ctx, tr.user, tr.other.ID, time.Time{}, rescind.AckDefault))
 		}),
 	},
 	{
 		via: "Issuer.RevokeKey", ends: endsSession, receipt: true, reserve: true, prepare: (*trial).logInWithLeakedKey,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return errorOf(tr.entry.issuer().RevokeKey(ctx, tr.backend.leakedKeyID, rescind.AckDefault))
+			return errorOf(tr.entry.Issuer().RevokeKey(ctx, tr.backend.leakedKeyID, rescind.AckDefault))
 		}),
 	},
 	{
@@ -364,14 +364,14 @@ var entrances = []entrance{
 		via: "Issuer.Refresh", with: "a reused token", ends: endsSession, receipt: true, endsCredential: true,
 		prepare: (*trial).refreshTwice,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return reuseError(errorOf(tr.entry.issuer().Refresh(ctx, tr.usedRefresh)))
+			return reuseError(errorOf(tr.entry.Issuer().Refresh(ctx, tr.usedRefresh)))
 		}),
 	},
 	{
 		via: "Issuer.RefreshWith", with: "a reused token", ends: endsSession, receipt: true, endsCredential: true,
 		prepare: (*trial).refreshTwice,
 		logOut: inGo(func(ctx context.Context, tr *trial) error {
-			return reuseError(errorOf(tr.entry.issuer().RefreshWith(ctx, tr.usedRefresh, issuer.RefreshOptions{})))
+			return reuseError(errorOf(tr.entry.Issuer().RefreshWith(ctx, tr.usedRefresh, issuer.RefreshOptions{})))
 		}),
 	},
 }
@@ -391,7 +391,7 @@ func restoreInGo(
 	restore func(*cluster.Node, context.Context, io.Reader) (cluster.Restored, error),
 ) func(*trial) answer {
 	return func(tr *trial) answer {
-		member, ok := tr.entry.node.(*cluster.Node)
+		member, ok := tr.entry.Node().(*cluster.Node)
 		if !ok {
 			return answer{replyUnsupported, "a follower has no such method"}
 		}
@@ -405,7 +405,7 @@ func loginInGo(only issuer.Only) func(*trial) answer {
 	return func(tr *trial) answer {
 		var p issuer.Pair
 		got := inGo(func(ctx context.Context, tr *trial) (err error) {
-			p, err = tr.entry.issuer().Login(ctx, tr.user, issuer.LoginOptions{ClientID: tr.target.client, Only: only})
+			p, err = tr.entry.Issuer().Login(ctx, tr.user, issuer.LoginOptions{ClientID: tr.target.client, Only: only})
 			if p.Unconfirmed {
 				return rescind.ErrUnconfirmed
 			}

@@ -205,6 +205,6 @@ func (tr *trial) revokeByCommand(stdin string, flags ...string) answer {
 func (tr *trial) command(stdin string, args ...string) answer {
 	var out bytes.Buffer
 	args = append(args, "--addr", tr.entry.url(), "--admin-token-file", tr.file("admin.token"))
-	code := run(tr.t.Context(), env{args, strings.NewReader(stdin), &out, &out})
+	code := run(tr.t.Context(), args, strings.NewReader(stdin), &out, &out)
 	return answer{replyOfExit(code, out.String()), fmt.Sprintf("exit code %d: %s", code, &out)}
 }

@@ -16,6 +16,7 @@ import (
 	"rescind"
 	"rescind/cluster"
 	"rescind/cmd/node/config"
+	"rescind/cmd/node/internal/server"
 	"rescind/token/issuer"
 	"rescind/token/signing"
 )
@@ -195,12 +196,12 @@ func (*backendIssuing) name() string { return backendIssuer }
 func (b *backendIssuing) newIssuer(keys *signing.KeySet, idle bool) (*issuer.Issuer, error) {
 	return issuer.New(issuer.Config{
 		Issuer: backendIssuer, Audience: []string{backendAudience}, Keys: keys, Now: b.c.loginClock(idle),
-		Checker: b.c.entry.node, Revoker: backdated{b.c.entry.node}, Logger: slog.New(slog.DiscardHandler),
+		Checker: b.c.entry.Node(), Revoker: backdated{b.c.entry.Node()}, Logger: slog.New(slog.DiscardHandler),
 	})
 }
 
 // backdated stores the records of a login that may lie in the past. It skips those that would have expired since.
-type backdated struct{ node revocations }
+type backdated struct{ node server.Node }
 
 func (b backdated) Revoke(ctx context.Context, r rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
 	if !r.ExpiresAt.IsZero() && time.Until(r.ExpiresAt) < -rescind.MaxLeeway {

@@ -4,6 +4,8 @@ import (
 	"os/exec"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // administer runs a command against node i and returns what it printed.
@@ -25,22 +27,30 @@ func TestForgetADeadMember(t *testing.T) {
 		return code == want
 	}
 	for i := range 2 {
-		await(t, "n2 counts", func() bool {
+		fixtures.Eventually(t, "n2 counts", func() bool {
 			out, _ := s.administer(i, "members")
 			return strings.Contains(out, "n2") && !strings.Contains(out, "unknown")
 		})
 	}
 	s.nodes[2].kill()
-	await(t, "both are stale", func() bool { return answers(0, 503) && answers(1, 503) })
+	fixtures.Eventually(t, "both are stale", func() bool { return answers(0, 503) && answers(1, 503) })
 	if out, err := s.administer(0, "members", "forget", "n7"); err == nil || !strings.Contains(out, `"n7" is not`) {
 		t.Errorf("an unknown member: %v: %s", err, out)
 	}
-	await(t, "n2 is removed", func() bool { _, err := s.administer(0, "members", "forget", "n2"); return err == nil })
-	await(t, "n0 answers again", func() bool { return answers(0, 200) })
-	await(t, "the audit log", func() bool { return strings.Contains(s.nodes[0].out.String(), "member removed") })
+	fixtures.Eventually(t, "n2 is removed", func() bool {
+		_, err := s.administer(0, "members", "forget", "n2")
+		return err == nil
+	})
+	fixtures.Eventually(t, "n0 answers again", func() bool { return answers(0, 200) })
+	fixtures.Eventually(t, "the audit log", func() bool {
+		return strings.Contains(s.nodes[0].out.String(), "member removed")
+	})
 	if !answers(1, 503) {
 		t.Error("n1 has taken the word of n0")
 	}
 	s.start(2)
-	await(t, "n2 is back", func() bool { out, _ := s.administer(0, "members"); return strings.Contains(out, "n2") })
+	fixtures.Eventually(t, "n2 is back", func() bool {
+		out, _ := s.administer(0, "members")
+		return strings.Contains(out, "n2")
+	})
 }

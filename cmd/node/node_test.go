@@ -62,6 +62,9 @@ func binary(t *testing.T, name string) string {
 	return filepath.Join(built.dir, name)
 }
 
+// Nearly every test here reads and writes files, so those two fixtures get short names.
+var get, put = fixtures.ReadText, fixtures.ReplaceFile
+
 // process is a running command.
 type process struct {
 	cmd  *exec.Cmd
@@ -120,19 +123,6 @@ func (p *process) end(t *testing.T, s os.Signal) error {
 	case <-time.After(20 * time.Second):
 		t.Fatalf("still running after %v", s)
 		return nil
-	}
-}
-
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(30 * time.Second)
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-		<-poll.C
 	}
 }
 
@@ -236,7 +226,7 @@ func (s *site) start(i int) {
 func (s *site) ready() {
 	s.t.Helper()
 	for i, addr := range s.http {
-		await(s.t, fmt.Sprintf("node %d is ready", i), func() bool {
+		fixtures.Eventually(s.t, fmt.Sprintf("node %d is ready", i), func() bool {
 			code, _ := request(s.t, "GET", "http://"+addr+"/readyz", "")
 			return code == 200
 		})
@@ -257,7 +247,7 @@ func (s *site) expect(want int, token string) {
 	s.t.Helper()
 	for i, addr := range s.http {
 		var code int
-		await(s.t, fmt.Sprintf("node %d answers %d", i, want), func() bool {
+		fixtures.Eventually(s.t, fmt.Sprintf("node %d answers %d", i, want), func() bool {
 			code, _ = request(s.t, "GET", "http://"+addr+"/v1/check", token)
 			return code == want
 		})
@@ -288,7 +278,7 @@ func TestServe(t *testing.T) {
 				s.logout(1, tablet, "?ack=all")
 				s.expect(401, tablet)
 				s.startNATS()
-				await(t, "reconnected", func() bool {
+				fixtures.Eventually(t, "reconnected", func() bool {
 					_, metrics := request(t, "GET", "http://"+s.http[2]+"/metrics", "")
 					return strings.Contains(metrics, `rescind_transport_connected{transport="nats"} 1`)
 				})
@@ -320,7 +310,7 @@ func TestServe(t *testing.T) {
 func (s *site) neverValidUntilReady(revoked string) {
 	s.t.Helper()
 	for i, addr := range s.http {
-		await(s.t, fmt.Sprintf("node %d is back", i), func() bool {
+		fixtures.Eventually(s.t, fmt.Sprintf("node %d is back", i), func() bool {
 			if code, _ := request(s.t, "GET", "http://"+addr+"/v1/check", revoked); code == 200 {
 				s.t.Fatalf("node %d accepts a revoked token while it starts", i)
 			}
@@ -339,7 +329,7 @@ func TestDev(t *testing.T) {
 		}
 	}
 	p := start(t, t.TempDir(), binary(t, "rescind"), "dev", "--http", "127.0.0.1:0")
-	await(t, "the guide is printed", func() bool { return strings.Contains(p.out.String(), "/v1/cluster") })
+	fixtures.Eventually(t, "the guide is printed", func() bool { return strings.Contains(p.out.String(), "/v1/cluster") })
 	var script strings.Builder
 	for line := range strings.Lines(p.out.String()) {
 		if strings.HasPrefix(line, "  ") && !regexp.MustCompile(`^  (node\d|export )`).MatchString(line) {
@@ -389,7 +379,7 @@ func TestBadInput(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var out bytes.Buffer
-			code := run(t.Context(), env{c.args, strings.NewReader(""), &out, &out})
+			code := run(t.Context(), c.args, strings.NewReader(""), &out, &out)
 			if code != c.code || !strings.Contains(out.String(), c.says) {
 				t.Errorf("exit code %d and %q; want %d and %q", code, out.String(), c.code, c.says)
 			}

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestNodesWithoutDisks runs three processes that keep their revocations in one
@@ -53,7 +55,7 @@ func TestNodesWithoutDisks(t *testing.T) {
 	}
 	for i, addr := range s.http { // without the server they know nothing, and say so
 		var body string
-		await(t, fmt.Sprintf("node %d waits for the stream", i), func() bool {
+		fixtures.Eventually(t, fmt.Sprintf("node %d waits for the stream", i), func() bool {
 			_, body = request(t, "GET", "http://"+addr+"/readyz", "")
 			return strings.Contains(body, "stream of revocations")
 		})
@@ -83,7 +85,7 @@ func TestNodesWithoutDisks(t *testing.T) {
 		token = s.mint("ada", fmt.Sprint("attempt ", attempt))
 		return request(t, "DELETE", "http://"+s.http[0]+"/v1/session", token)
 	}
-	await(t, "logouts are refused", func() bool {
+	fixtures.Eventually(t, "logouts are refused", func() bool {
 		code, body := logout()
 		return code == 503 && strings.Contains(body, "unavailable")
 	})
@@ -94,7 +96,7 @@ func TestNodesWithoutDisks(t *testing.T) {
 		break
 	}
 	s.startNATS()
-	await(t, "logouts again", func() bool { code, _ := logout(); return code == 200 })
+	fixtures.Eventually(t, "logouts again", func() bool { code, _ := logout(); return code == 200 })
 	s.expect(401, token)
 	for _, dir := range []string{"data0", "data1-1"} {
 		if _, err := os.Stat(filepath.Join(s.dir, dir)); err == nil {
@@ -110,7 +112,7 @@ func (s *site) startJetStream() {
 		"max_file_store: 1GB }\n", port, filepath.Join(s.dir, "jetstream"))
 	put(s.t, filepath.Join(s.dir, "nats.conf"), settings)
 	s.natsServer = start(s.t, s.dir, binary(s.t, "nats-server"), "-c", "nats.conf")
-	await(s.t, "the NATS server listens", func() bool {
+	fixtures.Eventually(s.t, "the NATS server listens", func() bool {
 		conn, err := net.DialTimeout("tcp", s.nats, time.Second)
 		if err == nil {
 			conn.Close()

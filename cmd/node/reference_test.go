@@ -14,6 +14,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"rescind/cmd/node/internal/client"
 )
 
 var updateReference = flag.Bool("update-reference", false, "write the pages of commands and exit codes anew")
@@ -84,13 +86,13 @@ func describeCommand(page *strings.Builder, c *cobra.Command) {
 
 // TestReferenceOfExitCodes generates the page of exit codes from the constants and their comments.
 func TestReferenceOfExitCodes(t *testing.T) {
-	source, err := parser.ParseFile(token.NewFileSet(), "main.go", nil, parser.ParseComments)
+	source, err := parser.ParseFile(token.NewFileSet(), "internal/client/command.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}
 	page := "\nAll [commands](cli.md) share these codes.\n\n| code | meaning |\n|---|---|\n"
 	for node := range ast.Preorder(source) {
-		if c, ok := node.(*ast.ValueSpec); ok && strings.HasPrefix(c.Names[0].Name, "exit") {
+		if c, ok := node.(*ast.ValueSpec); ok && strings.HasPrefix(c.Names[0].Name, "Exit") {
 			meaning := strings.Join(strings.Fields(c.Doc.Text()), " ")
 			if meaning == "" {
 				t.Errorf("%s needs a comment above it that says what it means", c.Names[0])
@@ -117,8 +119,8 @@ func TestReferenceExampleIsValid(t *testing.T) {
 		{"config", "check", "--config", file, "--node.name", "host1"},
 	} {
 		var out strings.Builder
-		code := run(t.Context(), env{args, strings.NewReader(""), &out, &out})
-		if code != exitOK || strings.Contains(out.String(), "warning") {
+		code := run(t.Context(), args, strings.NewReader(""), &out, &out)
+		if code != client.ExitOK || strings.Contains(out.String(), "warning") {
 			t.Fatalf("%v exits with %d:\n%s", args, code, &out)
 		}
 	}

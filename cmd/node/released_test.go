@@ -9,11 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"rescind/cmd/node/internal/client"
 )
 
 // thisProgram runs the command of this source tree, in the test's process.
 func thisProgram(ctx context.Context, out io.Writer, args ...string) int {
-	return run(ctx, env{args, strings.NewReader(""), out, out})
+	return run(ctx, args, strings.NewReader(""), out, out)
 }
 
 // TestReleasedNamesStillWork holds this source tree against the list of each commit of .ci/releases.
@@ -60,7 +62,7 @@ func (s *surface) offers(entry string) bool {
 		if at := slices.IndexFunc(words, func(w string) bool { return w[0] == '-' }); at < len(words)-1 {
 			words[at+1] = map[string]string{"duration": "1s", "int": "1", "string": "x", "value": "x"}[words[at+1]]
 		}
-		return s.program(s.t.Context(), io.Discard, append(words, "--help")...) == exitOK
+		return s.program(s.t.Context(), io.Discard, append(words, "--help")...) == client.ExitOK
 	case "value":
 		// A known value may still need other settings, so compare with the refusal of an unknown one.
 		check := func(value string) string { return s.output("config", "check", "--"+words[0], value) }

@@ -19,6 +19,8 @@ import (
 	"testing"
 
 	"go.yaml.in/yaml/v3"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var releasedDir = flag.String("released.dir", "",
@@ -249,7 +251,7 @@ func (s *surface) listMetrics() {
 func (s *surface) listRunningNode() {
 	url, admin := startDev(s.t, s.program, "--nodes", "2")
 	var view map[string]any
-	await(s.t, "the node lists its peer", func() bool {
+	fixtures.Eventually(s.t, "the node lists its peer", func() bool {
 		_, body := request(s.t, "GET", url+"/v1/cluster", admin)
 		return json.Unmarshal([]byte(body), &view) == nil && strings.Contains(body, `"members":[{`)
 	})
@@ -291,7 +293,7 @@ func startDev(t *testing.T, p program, flags ...string) (url, admin string) {
 		p(t.Context(), &out, append([]string{"dev", "--http", "127.0.0.1:0"}, flags...)...)
 	}()
 	t.Cleanup(func() { <-done })
-	await(t, "dev prints its guide", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
+	fixtures.Eventually(t, "dev prints its guide", func() bool { return strings.Contains(out.String(), "/v1/cluster") })
 	return matches(`node1 +(http://\S+)`, out.String())[0][1], matches(`admin token (\w+)`, out.String())[0][1]
 }
 

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/cmd/node/internal/client"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestRevokeMistakes: what is wrong with a command is said before a node is asked.
@@ -37,7 +39,7 @@ func TestRevokeMistakes(t *testing.T) {
 	} {
 		var out, errs strings.Builder
 		args := append([]string{"revoke", "--addr", node.URL}, strings.Fields(line)...)
-		if code := run(t.Context(), env{args, strings.NewReader("a.b.c"), &out, &errs}); code != exitUsage ||
+		if code := run(t.Context(), args, strings.NewReader("a.b.c"), &out, &errs); code != client.ExitUsage ||
 			!strings.Contains(errs.String(), want) {
 			t.Errorf("%q: exit code %d, %s, want %q", line, code, errs.String(), want)
 		}
@@ -56,13 +58,13 @@ func TestRevokeSaysHowLongItIsEnforced(t *testing.T) {
 	} {
 		var out, errs strings.Builder
 		args := strings.Fields("revoke --scope sub --id ada --addr " + node.URL + " " + flags)
-		code := run(t.Context(), env{args, nil, &out, &errs})
-		if code != exitOK || strings.Contains(errs.String(), "until at least 2030-01-01T00:01:35Z") != want {
+		code := run(t.Context(), args, nil, &out, &errs)
+		if code != client.ExitOK || strings.Contains(errs.String(), "until at least 2030-01-01T00:01:35Z") != want {
 			t.Errorf("%q: exit code %d, %s", flags, code, &errs)
 		}
 	}
 	margin := fmt.Sprintf("at least %.0fs longer", rescind.RetentionMargin.Seconds())
-	if help := revokeCommand().Flag("expires-in").Usage; !strings.Contains(help, margin) {
+	if help := client.RevokeCommand().Flag("expires-in").Usage; !strings.Contains(help, margin) {
 		t.Errorf("the help of --expires-in is %q, want %q in it", help, margin)
 	}
 }
@@ -90,8 +92,8 @@ func TestRevokeUnconfirmed(t *testing.T) {
 	} {
 		var out, errs strings.Builder
 		args := append([]string{"revoke", "--addr", node.URL}, strings.Fields(line)...)
-		code := run(t.Context(), env{args, strings.NewReader("{}\n{}\n"), &out, &errs})
-		if code != exitUnconfirmed || !strings.Contains(errs.String(), want) {
+		code := run(t.Context(), args, strings.NewReader("{}\n{}\n"), &out, &errs)
+		if code != client.ExitUnconfirmed || !strings.Contains(errs.String(), want) {
 			t.Errorf("%q: exit code %d, %s%s", line, code, out.String(), errs.String())
 		}
 		if until, given := strings.CutPrefix(sent, `{"expires_at":"`); given {
@@ -116,7 +118,7 @@ func TestWrongProtocol(t *testing.T) {
 			"https://" + plain.Listener.Addr().String(): "--addr http://",
 		} {
 			var errs strings.Builder
-			if code := run(t.Context(), env{[]string{command, "--addr", addr}, nil, io.Discard, &errs}); code != exitUsage ||
+			if code := run(t.Context(), []string{command, "--addr", addr}, nil, io.Discard, &errs); code != client.ExitUsage ||
 				!strings.Contains(errs.String(), want) {
 				t.Errorf("%s %s: exit code %d, %s", command, addr, code, errs.String())
 			}
@@ -128,18 +130,21 @@ func TestWrongProtocol(t *testing.T) {
 func TestRevokeAtAFollowerWithoutMembers(t *testing.T) {
 	t.Parallel()
 	dir, addr := t.TempDir(), freePorts(t, 1)[0]
-	if err := generateKeys(env{stderr: io.Discard}, dir, "ES256"); err != nil {
+	if err := generateKeys(client.Env{Stderr: io.Discard}, dir, "ES256"); err != nil {
 		t.Fatal(err)
 	}
 	start(t, dir, binary(t, "rescind"), "serve", "--http.addr", addr, "--cluster.follow", "127.0.0.1:1",
 		"--admin.token-file", "admin.token", "--tokens.issuers", "issuers.yaml")
-	await(t, "it listens", func() bool { code, _ := request(t, "GET", "http://"+addr+"/healthz", ""); return code > 0 })
+	fixtures.Eventually(t, "it listens", func() bool {
+		code, _ := request(t, "GET", "http://"+addr+"/healthz", "")
+		return code > 0
+	})
 	for _, what := range []string{"--scope sub --id ada", "--file -"} {
 		var out strings.Builder
 		args := strings.Fields("revoke --timeout 50ms --addr " + addr + " " + what)
 		args = append(args, "--admin-token-file", filepath.Join(dir, "admin.token"))
 		in := strings.NewReader(`{"scope":"sub","id":"bob"}` + "\n")
-		if code := run(t.Context(), env{args, in, &out, &out}); code != exitUnconfirmed {
+		if code := run(t.Context(), args, in, &out, &out); code != client.ExitUnconfirmed {
 			t.Errorf("%s: exit code %d, %s", what, code, out.String())
 		}
 		if what == "--file -" && !strings.Contains(out.String(), "0 revoked, 0 failed, 1 pending") {

@@ -19,6 +19,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // served is a node in this process with a settings file.
@@ -47,10 +49,10 @@ func serveIn(t *testing.T, more string) *served {
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan int, 1)
 	go func() {
-		ended <- run(ctx, env{
+		ended <- run(ctx,
 			[]string{"serve", "--config", s.file("node.yaml"), "--http.addr", s.addr, "--data.dir", s.file("data"),
-				"--shutdown.delay", "0s"}, strings.NewReader(""), io.Discard, &s.log,
-		})
+				"--shutdown.delay", "0s"}, strings.NewReader(""), io.Discard, &s.log)
+
 	}()
 	t.Cleanup(func() {
 		stop()
@@ -58,7 +60,7 @@ func serveIn(t *testing.T, more string) *served {
 			t.Errorf("serve ends with %d:\n%s", code, s.log.String())
 		}
 	})
-	await(t, "ready", func() bool { status, _ := s.ask("GET", "/readyz", "", ""); return status == 200 })
+	fixtures.Eventually(t, "ready", func() bool { status, _ := s.ask("GET", "/readyz", "", ""); return status == 200 })
 	return s
 }
 
@@ -68,7 +70,7 @@ func (s *served) change(more string) {
 	put(s.t, s.file("node.yaml"), strings.ReplaceAll(more, "DIR", s.dir))
 	before := s.metric("rescind_config_last_reload_success_timestamp_seconds") // by now: they are read by themselves, too
 	syscall.Kill(os.Getpid(), syscall.SIGHUP)
-	await(s.t, "the settings are read again", func() bool {
+	fixtures.Eventually(s.t, "the settings are read again", func() bool {
 		return s.metric("rescind_config_last_reload_success_timestamp_seconds") != before
 	})
 }
@@ -157,7 +159,7 @@ func TestServeTakesOverSettings(t *testing.T) {
 	s.want(400, "the only issuer of two", "POST", "/v1/revocations", adminToken, `{"scope":"jti","id":"x"}`)
 
 	s.change("admin: {token-file: DIR/admin, rate: 1}\n")
-	await(t, "admin.rate holds", func() bool {
+	fixtures.Eventually(t, "admin.rate holds", func() bool {
 		status, _ := s.ask("GET", "/v1/cluster", adminToken, "")
 		return status == 429
 	})
@@ -176,7 +178,7 @@ func TestServeTakesOverSettings(t *testing.T) {
 	}
 
 	s.change(base + "http: {client-rate: 1}\n")
-	await(t, "http.client-rate holds", func() bool {
+	fixtures.Eventually(t, "http.client-rate holds", func() bool {
 		status, _ := s.ask("DELETE", "/v1/session", "x", "")
 		return status == 429
 	})
@@ -233,7 +235,9 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	hash := s.metric("rescind_config_hash")
 	put(t, s.file("node.yaml"), "htp: {}\n")
 	syscall.Kill(os.Getpid(), syscall.SIGHUP)
-	await(t, "the fault is counted", func() bool { return s.metric("rescind_config_last_reload_successful") == "0" })
+	fixtures.Eventually(t, "the fault is counted", func() bool {
+		return s.metric("rescind_config_last_reload_successful") == "0"
+	})
 	if s.metric("rescind_config_reload_failures_total") == "0" || s.metric("rescind_config_hash") != hash {
 		t.Error("the failure is not counted, or the hash has changed")
 	}
@@ -258,9 +262,9 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 		t.Error("the metrics don't tell")
 	}
 	var out bytes.Buffer
-	code := run(t.Context(), env{
-		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out,
-	})
+	code := run(t.Context(),
+		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out)
+
 	if code != 0 || !strings.Contains(out.String(), "changed, but need a restart: gossip.bind\n") {
 		t.Errorf("status ends with %d and prints\n%s", code, out.String())
 	}
@@ -300,7 +304,7 @@ func TestServeReloadsUnderLoad(t *testing.T) {
 		put(t, s.file("node.yaml"), strings.ReplaceAll(variants[i%3], "DIR", s.dir))
 		before := asked.Load()
 		syscall.Kill(os.Getpid(), syscall.SIGHUP)
-		await(t, "checks go on", func() bool { return asked.Load() > before+40 || stop.Load() })
+		fixtures.Eventually(t, "checks go on", func() bool { return asked.Load() > before+40 || stop.Load() })
 	}
 	stop.Store(true)
 	askers.Wait()
@@ -328,7 +332,7 @@ func TestHangupWhileStarting(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.Close()
-	await(t, "ready", func() bool {
+	fixtures.Eventually(t, "ready", func() bool {
 		resp, err := http.Get("http://" + addr + "/readyz")
 		if err != nil {
 			return false
@@ -336,7 +340,7 @@ func TestHangupWhileStarting(t *testing.T) {
 		resp.Body.Close()
 		return resp.StatusCode == 200
 	})
-	await(t, "the signal is obeyed", func() bool {
+	fixtures.Eventually(t, "the signal is obeyed", func() bool {
 		return strings.Contains(p.out.String(), "SIGHUP: reloaded settings and files")
 	})
 	if err := p.end(t, os.Interrupt); err != nil {

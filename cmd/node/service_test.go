@@ -3,16 +3,9 @@ package main
 import (
 	"bytes"
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"io"
-	"math/big"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -24,59 +17,15 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/health/grpc_health_v1"
+
+	"rescind/internal/testing/fixtures"
 )
-
-// writeCertificate writes a self-signed certificate for 127.0.0.1 with this
-// serial number, and its key.
-func writeCertificate(t *testing.T, dir string, serial int64) {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(serial), Subject: pkix.Name{CommonName: "rescind"},
-		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
-		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, filepath.Join(dir, "key.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})))
-	put(t, filepath.Join(dir, "cert.pem"), string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})))
-}
-
-// put replaces a file as a whole.
-func get(t *testing.T, path string) string {
-	t.Helper()
-	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(b)
-}
-
-func put(t *testing.T, path, content string) {
-	t.Helper()
-	if err := os.WriteFile(path+".new", []byte(content), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Rename(path+".new", path); err != nil {
-		t.Fatal(err)
-	}
-}
 
 func hashOf(t *testing.T, use, secret string) string {
 	t.Helper()
 	var out bytes.Buffer
-	if code := run(t.Context(), env{
-		[]string{"keys", "hash", "--for", use}, strings.NewReader(secret + "\n"), &out, &out,
-	}); code != 0 {
+	if code := run(t.Context(),
+		[]string{"keys", "hash", "--for", use}, strings.NewReader(secret+"\n"), &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	return strings.TrimSpace(out.String())
@@ -90,11 +39,11 @@ func TestInterfaces(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 3)
 	file := func(name string) string { return filepath.Join(dir, name) }
 	const alice, bob, secret = "token-of-alice-0123456789", "token-of-bob-0123456789", "secret-of-the-server"
-	writeCertificate(t, dir, 1)
+	fixtures.WriteServerCertificate(t, dir, 1)
 	put(t, file("admins.yaml"), "- {name: alice, sha256: "+hashOf(t, "admin", alice)+"}\n")
 	put(t, file("clients.yaml"), "- id: server\n  secret-hash: "+hashOf(t, "client", secret)+"\n  introspect: true\n")
 	var out bytes.Buffer
-	if code := run(t.Context(), env{[]string{"keys", "generate", "--dir", dir}, nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), []string{"keys", "generate", "--dir", dir}, nil, &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	put(t, file("transport.keys"), get(t, file("cluster.key")))
@@ -107,7 +56,7 @@ func TestInterfaces(t *testing.T) {
 		"--oauth.key-file", file("oauth.jwks"), "--oauth.issuer", "https://rescind.example", "--shutdown.delay", "0s",
 	}
 	out.Reset()
-	if code := run(t.Context(), env{append([]string{"config", "check"}, args...), nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), append([]string{"config", "check"}, args...), nil, &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	p := start(t, dir, binary(t, "rescind"), append([]string{"serve"}, args...)...)
@@ -141,7 +90,7 @@ func TestInterfaces(t *testing.T) {
 		return resp, string(body)
 	}
 	status := func(addr, path, bearer string) int { resp, _ := ask(addr, path, bearer, ""); return resp.StatusCode }
-	await(t, "ready", func() bool { return status(addrs[0], "/readyz", "") == 200 })
+	fixtures.Eventually(t, "ready", func() bool { return status(addrs[0], "/readyz", "") == 200 })
 
 	resp, body := ask(addrs[0], "/oauth2/introspect", "", "token=x")
 	if resp.StatusCode != 200 || resp.Header.Get("Content-Type") != "application/token-introspection+jwt" ||
@@ -164,18 +113,16 @@ func TestInterfaces(t *testing.T) {
 		}
 	}
 	out.Reset()
-	if code := run(t.Context(), env{
-		[]string{"healthcheck", "--addr", "https://" + addrs[0], "--ca-file", file("cert.pem")}, nil, &out, &out,
-	}); code != 0 {
+	if code := run(t.Context(),
+		[]string{"healthcheck", "--addr", "https://" + addrs[0], "--ca-file", file("cert.pem")}, nil, &out, &out); code != 0 {
 		t.Error(out.String())
 	}
 	put(t, file("admin"), alice)
 	out.Reset()
-	if code := run(t.Context(), env{
+	if code := run(t.Context(),
 		[]string{
 			"status", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-		}, nil, &out, &out,
-	}); code != 0 {
+		}, nil, &out, &out); code != 0 {
 		t.Error(out.String())
 	}
 
@@ -202,11 +149,11 @@ func TestInterfaces(t *testing.T) {
 	key := strings.TrimSpace(get(t, file("cluster.key")))
 	const second = "MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE"
 	put(t, file("transport.keys"), key+"\n"+second+"\n")
-	await(t, "the transport keys are read again", func() bool {
+	fixtures.Eventually(t, "the transport keys are read again", func() bool {
 		return strings.Contains(p.out.String(), `what="transport keys"`)
 	})
 	put(t, file("transport.keys"), second+"\nno key at all\n")
-	await(t, "a bad line is told", func() bool { return strings.Contains(p.out.String(), "line 2 of") })
+	fixtures.Eventually(t, "a bad line is told", func() bool { return strings.Contains(p.out.String(), "line 2 of") })
 	if strings.Contains(p.out.String(), second) || strings.Contains(p.out.String(), "no key at all") {
 		t.Error("the log tells a transport key")
 	}
@@ -215,12 +162,12 @@ func TestInterfaces(t *testing.T) {
 	put(t, file("leaked"),
 		"{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"x\",\"id\":\"b\"}\n{\"scope\":\"jti\",\"id\":\"c\"}\n")
 	out.Reset()
-	code := run(t.Context(), env{
+	code := run(t.Context(),
 		[]string{
 			"revoke", "--file", file("leaked"), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"),
 			"--admin-token-file", file("admin"),
-		}, nil, &out, &out,
-	})
+		}, nil, &out, &out)
+
 	if code != 1 || !strings.Contains(out.String(), "line 2: ") ||
 		!strings.Contains(out.String(), "3 lines, 2 revoked, 1 failed") {
 		t.Errorf("revoke --file exits with %d: %s", code, out.String())
@@ -231,20 +178,19 @@ func TestInterfaces(t *testing.T) {
 	var seen lockedBuffer
 	watched := make(chan int)
 	go func() {
-		watched <- run(watching, env{
+		watched <- run(watching,
 			[]string{
 				"watch", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-			}, nil, &seen, &seen,
-		})
+			}, nil, &seen, &seen)
+
 	}()
-	await(t, "the revocation is seen", func() bool { // until the watch has begun
+	fixtures.Eventually(t, "the revocation is seen", func() bool { // until the watch has begun
 		var answer bytes.Buffer
-		if code := run(t.Context(), env{
+		if code := run(t.Context(),
 			[]string{
 				"revoke", "--scope", "sub", "--id", rand.Text(), "--addr", "https://" + addrs[1],
 				"--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-			}, nil, &answer, &answer,
-		}); code != 0 {
+			}, nil, &answer, &answer); code != 0 {
 			t.Fatal(answer.String())
 		}
 		return strings.Contains(seen.String(), "revoked sub") && strings.Contains(seen.String(), "accepted here")
@@ -256,16 +202,18 @@ func TestInterfaces(t *testing.T) {
 
 	// All of it is replaced, and once by nonsense, which changes nothing.
 	put(t, file("admins.yaml"), "- {name: alice, token: x}\n")
-	await(t, "the nonsense is noticed", func() bool { return strings.Contains(p.out.String(), "stays in effect") })
+	fixtures.Eventually(t, "the nonsense is noticed", func() bool {
+		return strings.Contains(p.out.String(), "stays in effect")
+	})
 	if got := status(addrs[1], "/v1/cluster", alice); got != 200 {
 		t.Errorf("after a bad file alice gets %d", got)
 	}
 	put(t, file("admins.yaml"), "- {name: bob, sha256: "+hashOf(t, "admin", bob)+"}\n")
-	writeCertificate(t, dir, 2)
-	await(t, "the admins are replaced", func() bool {
+	fixtures.WriteServerCertificate(t, dir, 2)
+	fixtures.Eventually(t, "the admins are replaced", func() bool {
 		return status(addrs[1], "/v1/cluster", alice) == 401 && status(addrs[1], "/v1/cluster", bob) == 200
 	})
-	await(t, "the certificate is replaced", func() bool {
+	fixtures.Eventually(t, "the certificate is replaced", func() bool {
 		resp, _ := ask(addrs[0], "/readyz", "", "")
 		return resp.TLS != nil && resp.TLS.PeerCertificates[0].SerialNumber.Int64() == 2
 	})

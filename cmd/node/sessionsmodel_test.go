@@ -15,6 +15,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 var (
@@ -104,7 +106,7 @@ type pair struct {
 func (m *sessionModel) post(first int, path, kind, body string) (status int, p pair) {
 	m.t.Helper()
 	node := first
-	await(m.t, m.step, func() bool {
+	fixtures.Eventually(m.t, m.step, func() bool {
 		req, err := http.NewRequestWithContext(
 			m.t.Context(),
 			http.MethodPost,
@@ -236,7 +238,7 @@ func (m *sessionModel) theft() {
 	stolen := s.latest.Refresh
 	m.next(s, m.node())
 	m.next(s, m.node())
-	await(m.t, m.step+": the theft is noticed", func() bool {
+	fixtures.Eventually(m.t, m.step+": the theft is noticed", func() bool {
 		status, p := m.present(m.node(), stolen)
 		return status == http.StatusBadRequest && p.Error == "invalid_grant"
 	})
@@ -245,7 +247,7 @@ func (m *sessionModel) theft() {
 
 func (m *sessionModel) logout() {
 	s := m.any()
-	await(m.t, m.step, func() bool {
+	fixtures.Eventually(m.t, m.step, func() bool {
 		status, _ := request(m.t, http.MethodDelete, "http://"+m.http[m.node()]+"/v1/session", s.latest.Access)
 		return status == http.StatusOK || status == http.StatusAccepted || status == http.StatusUnauthorized
 	})
@@ -302,7 +304,7 @@ func (m *sessionModel) checkAll() {
 	for _, s := range m.live {
 		for i, addr := range m.http {
 			status := 0
-			await(m.t, fmt.Sprintf("%s: node %d answers", m.step, i), func() bool {
+			fixtures.Eventually(m.t, fmt.Sprintf("%s: node %d answers", m.step, i), func() bool {
 				status, _ = request(m.t, "GET", "http://"+addr+"/v1/check", s.latest.Access)
 				return status != 0 && status != http.StatusServiceUnavailable
 			})

@@ -10,15 +10,14 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/spf13/cobra"
+
+	"rescind/cmd/node/internal/client"
+	"rescind/cmd/node/internal/server"
 	"rescind/internal/userfile"
 	"rescind/token"
 	"rescind/token/signing"
-
-	"github.com/spf13/cobra"
 )
-
-// publishAhead is how long a new key is published before it signs.
-const publishAhead = 15 * time.Minute
 
 func keysRotateCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -26,9 +25,9 @@ func keysRotateCommand() *cobra.Command {
 		Short: "Rotate the token signing key, or remove a leaked key",
 		Args:  cobra.NoArgs,
 	}
-	flags := flagsOf(cmd)
+	flags := client.Flags(cmd)
 	dir := keysDir(cmd)
-	ahead := flags.Duration("ahead", publishAhead,
+	ahead := flags.Duration("ahead", server.PublishAhead,
 		"how long to publish the new key before it starts signing; verifiers fetch keys every 10 minutes")
 	keep := flags.Duration("keep", token.DefaultMaxLifetime, "how long to keep old keys for verification; use the "+
 		"longest lifetime of any token")
@@ -36,14 +35,14 @@ func keysRotateCommand() *cobra.Command {
 		"newest key's algorithm")
 	leaked := flags.String("leaked", "", "kid of a leaked key to remove immediately; tokens signed with it become "+
 		"invalid")
-	cmd.RunE = action(func(_ context.Context, e env) error {
+	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
 		return rotateKeys(e, *dir, signing.Rotation{Ahead: *ahead, Keep: *keep, Algorithm: *algorithm}, *leaked)
 	})
 	return cmd
 }
 
 // rotateKeys drops the key that has leaked, if one is named, else adds one.
-func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) error {
+func rotateKeys(e client.Env, dir string, rotation signing.Rotation, leaked string) error {
 	path := filepath.Join(dir, issuerFile)
 	var published []byte
 	err := signing.UpdateFile(path, func(keys *signing.KeySet) (err error) {
@@ -59,7 +58,7 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 		return err
 	})
 	if errors.Is(err, token.ErrUnknownKey) {
-		return usage("keys rotate: there is no key %.130q in %s; 'rescind keys list' shows the keys", leaked, path)
+		return client.Usage("keys rotate: there is no key %.130q in %s; 'rescind keys list' shows the keys", leaked, path)
 	}
 	if err != nil {
 		return err
@@ -68,7 +67,7 @@ func rotateKeys(e env, dir string, rotation signing.Rotation, leaked string) err
 		return fmt.Errorf("publish the keys: %w", err)
 	}
 	if leaked != "" {
-		fmt.Fprintf(e.stderr,
+		fmt.Fprintf(e.Stderr,
 			"rescind: nodes trust the leaked key until they reload the keys; to reject its tokens now, run\n  rescind "+
 				"revoke --scope kid --id %s\n", leaked)
 	}
@@ -79,7 +78,7 @@ func keysListCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "list", Short: "List the token signing keys", Args: cobra.NoArgs}
 	dir := keysDir(cmd)
 	asJSON := cmd.Flags().Bool("json", false, "print JSON")
-	cmd.RunE = action(func(_ context.Context, e env) error {
+	cmd.RunE = client.Action(func(_ context.Context, e client.Env) error {
 		return listKeys(e, filepath.Join(*dir, issuerFile), *asJSON)
 	})
 	return cmd
@@ -93,7 +92,7 @@ type keyLine struct {
 	Until *time.Time `json:"needed_until"`
 }
 
-func listKeys(e env, path string, asJSON bool) error {
+func listKeys(e client.Env, path string, asJSON bool) error {
 	keys, err := signing.Load(path)
 	if err != nil {
 		return err
@@ -103,9 +102,9 @@ func listKeys(e env, path string, asJSON bool) error {
 		lines = append(lines, keyLine{k.KeyID, string(k.State), optionalTime(k.From), optionalTime(k.Until)})
 	}
 	if asJSON {
-		return json.NewEncoder(e.stdout).Encode(lines)
+		return json.NewEncoder(e.Stdout).Encode(lines)
 	}
-	w := tabwriter.NewWriter(e.stdout, 0, 4, 2, ' ', 0)
+	w := tabwriter.NewWriter(e.Stdout, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(w, "KID\tSTATE\tSIGNS FROM\tNEEDED UNTIL")
 	for _, l := range lines {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", l.KeyID, l.State, timeCell(l.From), timeCell(l.Until))

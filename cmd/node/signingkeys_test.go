@@ -7,25 +7,27 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"rescind/cmd/node/internal/client"
 )
 
 // runKeys runs 'keys ...' and returns its exit code and output.
 func runKeys(t *testing.T, args ...string) (int, string, string) {
 	t.Helper()
 	var stdout, stderr bytes.Buffer
-	code := run(t.Context(), env{append([]string{"keys"}, args...), strings.NewReader(""), &stdout, &stderr})
+	code := run(t.Context(), append([]string{"keys"}, args...), strings.NewReader(""), &stdout, &stderr)
 	return code, stdout.String(), stderr.String()
 }
 
 func TestKeysRotateAndList(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "keys")
-	if code, _, problem := runKeys(t, "generate", "--dir", dir); code != exitOK {
+	if code, _, problem := runKeys(t, "generate", "--dir", dir); code != client.ExitOK {
 		t.Fatal(problem)
 	}
 	list := func() []keyLine {
 		code, out, problem := runKeys(t, "list", "--dir", dir, "--json")
 		var lines []keyLine
-		if err := json.Unmarshal([]byte(out), &lines); err != nil || code != exitOK {
+		if err := json.Unmarshal([]byte(out), &lines); err != nil || code != client.ExitOK {
 			t.Fatalf("%v %d: %s%s", err, code, out, problem)
 		}
 		return lines
@@ -35,7 +37,7 @@ func TestKeysRotateAndList(t *testing.T) {
 		t.Fatalf("%+v", first)
 	}
 	code, out, problem := runKeys(t, "rotate", "--dir", dir)
-	if code != exitOK || !strings.Contains(out, "next") {
+	if code != client.ExitOK || !strings.Contains(out, "next") {
 		t.Fatalf("%d: %s%s", code, out, problem)
 	}
 	rotated := list()
@@ -53,11 +55,11 @@ func TestKeysRotateAndList(t *testing.T) {
 		}
 	}
 	code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", first[0].KeyID)
-	if left := list(); code != exitOK || !strings.Contains(problem, "--scope kid") || len(left) != 2 ||
+	if left := list(); code != client.ExitOK || !strings.Contains(problem, "--scope kid") || len(left) != 2 ||
 		left[1].State != "signs" || left[1].KeyID == first[0].KeyID {
 		t.Errorf("%d: %s, left %+v", code, problem, left)
 	}
-	if code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", "nobody"); code != exitUsage {
+	if code, _, problem = runKeys(t, "rotate", "--dir", dir, "--leaked", "nobody"); code != client.ExitUsage {
 		t.Errorf("an unknown kid: %d, %s", code, problem)
 	}
 }

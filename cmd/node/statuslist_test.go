@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestStatusLists runs two services that know nothing of each other but a list:
@@ -17,7 +19,7 @@ func TestStatusLists(t *testing.T) {
 	dir, addrs := t.TempDir(), freePorts(t, 2)
 	file := func(name string) string { return filepath.Join(dir, name) }
 	var out bytes.Buffer
-	if code := run(t.Context(), env{[]string{"keys", "generate", "--dir", dir}, nil, &out, &out}); code != 0 {
+	if code := run(t.Context(), []string{"keys", "generate", "--dir", dir}, nil, &out, &out); code != 0 {
 		t.Fatal(out.String())
 	}
 	const secret = "a secret of at least thirty-two bytes"
@@ -33,7 +35,7 @@ func TestStatusLists(t *testing.T) {
 		"--oauth.status-list-ttl", "1s", "--shutdown.delay", "0s",
 	}
 	out.Reset()
-	if code := run(t.Context(), env{append([]string{"config", "check"}, home[:6]...), nil, &out, &out}); code == 0 {
+	if code := run(t.Context(), append([]string{"config", "check"}, home[:6]...), nil, &out, &out); code == 0 {
 		t.Error("a list without keys to sign it is accepted")
 	}
 	start(t, dir, binary(t, "rescind"), append([]string{"serve"}, home...)...)
@@ -57,7 +59,7 @@ func TestStatusLists(t *testing.T) {
 	}
 	revoked, other := mint(131071), mint(0)
 	for _, addr := range addrs {
-		await(t, "both tokens are good at "+addr, func() bool {
+		fixtures.Eventually(t, "both tokens are good at "+addr, func() bool {
 			return check(addr, revoked) == 200 && check(addr, other) == 200
 		})
 	}
@@ -67,7 +69,7 @@ func TestStatusLists(t *testing.T) {
 	if got := check(addrs[0], revoked); got != 401 {
 		t.Errorf("where it was revoked: %d", got)
 	}
-	await(t, "the list has told the other service", func() bool { return check(addrs[1], revoked) == 401 })
+	fixtures.Eventually(t, "the list has told the other service", func() bool { return check(addrs[1], revoked) == 401 })
 	if got := check(addrs[1], other); got != 200 {
 		t.Errorf("the other token: %d", got)
 	}

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -23,23 +23,22 @@ import (
 	"rescind/internal/userfile"
 )
 
-// client talks to a running node.
-type client struct {
+// apiClient calls the HTTP API of a running node.
+type apiClient struct {
 	base  string
 	admin string
 	json  bool
 	http  http.Client
 }
 
-// clientFlags adds the flags that every client command has.
+// clientFlags are the flags of every command that talks to a node.
 type clientFlags struct {
 	addr, adminFile, caFile *string
 	certFile, keyFile       *string
 	json                    *bool
 }
 
-// addClientFlags adds them for a command that talks to the first of the named
-// environment variables that is set, by default http.addr.
+// addClientFlags adds those flags to fs. The default of --addr is localAddr(first...).
 func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 	return clientFlags{
 		addr:      fs.String("addr", localAddr(first...), "address of the node: host:port or a URL"),
@@ -54,13 +53,17 @@ func addClientFlags(fs *pflag.FlagSet, first ...string) clientFlags {
 	}
 }
 
+// maxPEM bounds the file of --ca-file, in bytes.
+const maxPEM = 16 << 20
+
 // fromEnvironment returns a variable without the carriage return or the quotes that an env file leaves in it.
 func fromEnvironment(name string) string { return userfile.Value(os.Getenv(name)) }
 
-// adminAddr is where the admin endpoints are if not at http.addr.
+// adminAddr names the variable with the address of the admin endpoints, if they have their own listener.
 const adminAddr = "RESCIND_ADMIN_ADDR"
 
-// localAddr is the node that the environment configures, reached from here.
+// localAddr returns the address at which this machine reaches the node that the environment configures. The first
+// variable that is set wins, of first and then RESCIND_HTTP_ADDR.
 func localAddr(first ...string) string {
 	addr := "127.0.0.1:8080"
 	for _, name := range append(first, "RESCIND_HTTP_ADDR") {
@@ -82,15 +85,15 @@ func localAddr(first ...string) string {
 	return net.JoinHostPort(host, port)
 }
 
-func (f clientFlags) client() (*client, error) {
+func (f clientFlags) newClient() (*apiClient, error) {
 	base := userfile.Value(*f.addr)
 	if !strings.Contains(base, "://") {
 		base = "http://" + base
 	}
 	if u, err := url.Parse(base); err != nil || u.Host == "" {
-		return nil, usage("--addr is %q; use host:port or a URL", *f.addr)
+		return nil, Usage("--addr is %q; use host:port or a URL", *f.addr)
 	}
-	c := &client{
+	c := &apiClient{
 		base: strings.TrimSuffix(base, "/"), json: *f.json,
 		http: http.Client{Timeout: 70 * time.Second, CheckRedirect: noRedirect},
 	}
@@ -100,42 +103,42 @@ func (f clientFlags) client() (*client, error) {
 	}
 	c.http.Transport = &http.Transport{TLSClientConfig: settings, ForceAttemptHTTP2: true}
 	if *f.adminFile != "" {
-		b, err := userfile.ReadText(*f.adminFile, maxInput)
+		b, err := userfile.ReadText(*f.adminFile, MaxInput)
 		if err != nil {
-			return nil, usage("--admin-token-file: %v", userfile.Redact(err))
+			return nil, Usage("--admin-token-file: %v", userfile.Redact(err))
 		}
 		c.admin = userfile.Credential(string(b))
 		if strings.ContainsFunc(c.admin, unicode.IsControl) {
-			return nil, usage("--admin-token-file: the file must hold one token on one line")
+			return nil, Usage("--admin-token-file: the file must hold one token on one line")
 		}
 	}
 	return c, nil
 }
 
-// tls returns whom to trust, and the certificate to show.
+// tls returns the CAs to trust and the client certificate to present.
 func (f clientFlags) tls() (*tls.Config, error) {
 	c := new(tls.Config)
 	if *f.caFile != "" {
-		roots, err := trust(*f.caFile)
+		roots, err := loadRoots(*f.caFile)
 		if err != nil {
-			return nil, usage("--ca-file: %v", err)
+			return nil, Usage("--ca-file: %v", err)
 		}
 		c.RootCAs = roots
 	}
 	if (*f.certFile == "") != (*f.keyFile == "") {
-		return nil, usage("set both --cert-file and --key-file, or neither")
+		return nil, Usage("set both --cert-file and --key-file, or neither")
 	}
 	if *f.certFile != "" {
 		pair, err := userfile.KeyPair(*f.certFile, *f.keyFile)
 		if err != nil {
-			return nil, usage("--cert-file, --key-file: %v", err)
+			return nil, Usage("--cert-file, --key-file: %v", err)
 		}
 		c.Certificates = []tls.Certificate{pair}
 	}
 	return c, nil
 }
 
-func trust(caFile string) (*x509.CertPool, error) {
+func loadRoots(caFile string) (*x509.CertPool, error) {
 	pem, err := userfile.ReadPEM(caFile, maxPEM)
 	if err != nil {
 		return nil, err
@@ -151,16 +154,17 @@ func trust(caFile string) (*x509.CertPool, error) {
 }
 
 // do sends a request with a bearer token and returns the status and the body.
-func (c *client) do(ctx context.Context, method, path, bearer string, body any) (int, []byte, error) {
+func (c *apiClient) do(ctx context.Context, method, path, bearer string, body any) (int, []byte, error) {
 	status, _, answer, err := c.exchange(ctx, method, path, bearer, body)
 	return status, answer, err
 }
 
-// noRedirect: no node redirects, and a page to log in at is not an answer of one.
+// noRedirect keeps the client from following redirects. A node never redirects, and a proxy's login page must not pass
+// for its response.
 func noRedirect(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 
-// exchange is do that returns the headers, too.
-func (c *client) exchange(ctx context.Context, method, path, bearer string, body any) (
+// exchange is like do, but also returns the headers.
+func (c *apiClient) exchange(ctx context.Context, method, path, bearer string, body any) (
 	int, http.Header, []byte, error,
 ) {
 	var content io.Reader
@@ -179,7 +183,7 @@ func (c *client) exchange(ctx context.Context, method, path, bearer string, body
 	defer resp.Body.Close()
 	answer, err := io.ReadAll(io.LimitReader(resp.Body, 16<<20))
 	if err != nil {
-		return 0, nil, nil, &exitError{exitUnreachable, fmt.Errorf("read the node's answer: %w", err)}
+		return 0, nil, nil, &ExitError{ExitUnreachable, fmt.Errorf("read the node's answer: %w", err)}
 	}
 	if c.wantsTLS(resp, answer) {
 		return 0, nil, nil, errWantsTLS
@@ -187,9 +191,9 @@ func (c *client) exchange(ctx context.Context, method, path, bearer string, body
 	return resp.StatusCode, resp.Header, answer, nil
 }
 
-// stream sends a request of the operator's whose answer is read as it comes,
-// however long that takes. The caller closes it.
-func (c *client) stream(
+// stream sends a request with the admin token and no timeout, and returns the body of a 200 response. The caller closes
+// it.
+func (c *apiClient) stream(
 	ctx context.Context, method, path string, body io.Reader, mediaType string,
 ) (io.ReadCloser, error) {
 	c.http.Timeout = 0
@@ -209,7 +213,7 @@ func (c *client) stream(
 }
 
 // send sends a request. The caller closes the body of the answer.
-func (c *client) send(
+func (c *apiClient) send(
 	ctx context.Context,
 	method, path, bearer string,
 	body io.Reader,
@@ -217,7 +221,7 @@ func (c *client) send(
 ) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, c.base+path, body)
 	if err != nil {
-		return nil, usage("%v", err)
+		return nil, Usage("%v", err)
 	}
 	if mediaType != "" {
 		req.Header.Set("Content-Type", mediaType)
@@ -227,10 +231,10 @@ func (c *client) send(
 	}
 	resp, err := c.http.Do(req)
 	if err != nil && strings.Contains(err.Error(), "server gave HTTP response to HTTPS client") {
-		return nil, usage("the node does not use TLS at this address; use --addr http://HOST:PORT")
+		return nil, Usage("the node does not use TLS at this address; use --addr http://HOST:PORT")
 	}
 	if err != nil {
-		return nil, &exitError{exitUnreachable, fmt.Errorf("reach the node: %w", err)}
+		return nil, &ExitError{ExitUnreachable, fmt.Errorf("reach the node: %w", err)}
 	}
 	if accident := userfile.Accident(bearer); accident != "" && resp.StatusCode == http.StatusUnauthorized {
 		resp.Body.Close()
@@ -239,29 +243,29 @@ func (c *client) send(
 	return resp, nil
 }
 
-var errWantsTLS = usage("the node uses TLS at this address; use --addr https://HOST:PORT, and --ca-file if a " +
+var errWantsTLS = Usage("the node uses TLS at this address; use --addr https://HOST:PORT, and --ca-file if a " +
 	"private CA issued its certificate")
 
-// wantsTLS reports whether answer is what web servers say in plain text to a client that
-// does not speak TLS. A node's own refusals are JSON.
-func (c *client) wantsTLS(resp *http.Response, answer []byte) bool {
+// wantsTLS reports whether answer is a web server's plain-text reply to a client that does not use TLS. A node's own
+// errors are JSON.
+func (c *apiClient) wantsTLS(resp *http.Response, answer []byte) bool {
 	return resp.StatusCode == http.StatusBadRequest && strings.HasPrefix(c.base, "http://") &&
 		!strings.Contains(resp.Header.Get("Content-Type"), "json") && bytes.Contains(answer, []byte("HTTPS"))
 }
 
-// problemOf makes an error of a refusal.
+// problemOf converts an error response to an error.
 func problemOf(status int, answer []byte) error {
 	var p struct{ Type, Title, Detail string }
-	_ = decodeAnswer(answer, &p) // what is not a problem+json has neither
+	_ = decodeResponse(answer, &p) // A body that is not problem+json leaves the fields empty.
 	err := fmt.Errorf("the node answers %d: %s", status, cmp.Or(p.Detail, p.Title, http.StatusText(status)))
 	if p.Type == problem.Pending.Type() || p.Type == problem.NotConfirmed.Type() {
-		return &exitError{exitUnconfirmed, err}
+		return &ExitError{ExitUnconfirmed, err}
 	}
 	return err
 }
 
-// print writes v as JSON or the words for people.
-func (c *client) print(w io.Writer, v any, words string) {
+// print writes v as JSON with --json, and words otherwise.
+func (c *apiClient) print(w io.Writer, v any, words string) {
 	if c.json {
 		_ = json.NewEncoder(w).Encode(v)
 		return

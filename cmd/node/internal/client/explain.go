@@ -1,31 +1,21 @@
-package main
+package client
 
 import (
 	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"text/tabwriter"
 	"time"
-)
 
-// explanation is what the tables show of POST /v1/explain.
-type explanation struct {
-	Result, Reason       string
-	Claim, Found, Advice string
-	Status               int
-	Steps                []struct{ Check, Asks, Outcome string }
-	Scopes               []struct {
-		Scope, Value, Outcome, Why string
-		IssuedBefore               *time.Time `json:"issued_before"`
-		ExpiresAt                  *time.Time `json:"expires_at"`
-	}
-}
+	"rescind/httpapi/admin"
+)
 
 // explain asks why a token is accepted or refused, and prints it step by step and
 // scope by scope. The exit code is that of the verdict.
-func (c *client) explain(ctx context.Context, e env, raw string) error {
+func (c *apiClient) explain(ctx context.Context, e Env, raw string) error {
 	status, answer, err := c.do(ctx, http.MethodPost, "/v1/explain", c.admin, map[string]string{"token": raw})
 	if err != nil {
 		return err
@@ -33,29 +23,29 @@ func (c *client) explain(ctx context.Context, e env, raw string) error {
 	if status != http.StatusOK {
 		return problemOf(status, answer)
 	}
-	var v explanation
-	if err := decodeAnswer(answer, &v); err != nil {
+	var v admin.Explanation
+	if err := decodeResponse(answer, &v); err != nil {
 		return fmt.Errorf("read the node's answer: %w", err)
 	}
 	if c.json {
-		if _, err := fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer))); err != nil {
+		if _, err := fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer))); err != nil {
 			return err
 		}
-	} else if err := v.print(e); err != nil {
+	} else if err := printExplanation(e.Stdout, v); err != nil {
 		return err
 	}
 	switch v.Status {
 	case http.StatusOK:
 		return nil
 	case http.StatusServiceUnavailable:
-		return &exitError{code: exitStale}
+		return &ExitError{Code: ExitStale}
 	default:
-		return &exitError{code: exitRefused}
+		return &ExitError{Code: ExitRefused}
 	}
 }
 
-func (v explanation) print(e env) error {
-	w := tabwriter.NewWriter(e.stdout, 0, 8, 2, ' ', 0)
+func printExplanation(out io.Writer, v admin.Explanation) error {
+	w := tabwriter.NewWriter(out, 0, 8, 2, ' ', 0)
 	fmt.Fprintf(w, "%s: %s\n", v.Result, v.Reason)
 	for _, line := range [][2]string{{"claim", v.Claim}, {"found", v.Found}, {"advice", v.Advice}} {
 		if line[1] != "" {

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bufio"
@@ -39,28 +39,28 @@ func (f revokeFlags) fileOptions() (opts blacklist.Options, err error) {
 	}
 	if f.Changed("timezone") {
 		if opts.Zone, err = blacklist.ParseZone(value("timezone")); err != nil {
-			return opts, usage("revoke: --timezone %w", err)
+			return opts, Usage("revoke: --timezone %w", err)
 		}
 	}
 	return opts, nil
 }
 
 // revokeFile sends the rows of --file, and prints the results: as JSON all of them, else the failures and the counts.
-func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query url.Values) error {
+func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, query url.Values) error {
 	opts, err := flags.fileOptions()
 	if err != nil {
 		return err
 	}
 	dryRun, _ := flags.GetBool("dry-run")
-	in, bar := e.stdin, (*bar)(nil)
+	in, bar := e.Stdin, (*bar)(nil)
 	if *flags.file != "-" {
 		f, err := os.Open(*flags.file)
 		if err != nil {
-			return usage("--file: %v", err)
+			return Usage("--file: %v", err)
 		}
 		defer f.Close()
 		if in = f; !dryRun {
-			bar = newBar(e.stderr, f)
+			bar = newBar(e.Stderr, f)
 			in = bar.reading(f)
 		}
 	}
@@ -69,7 +69,7 @@ func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	log := bar.around(e.stderr)
+	log := bar.around(e.Stderr)
 	for _, note := range rows.Notes {
 		fmt.Fprintf(log, "note: %s\n", note)
 	}
@@ -77,7 +77,7 @@ func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query
 		fmt.Fprintf(log, "warning: %s\n", rows.Warning)
 	}
 	report := &blacklist.Report{
-		Out: bar.around(e.stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: bar == nil && !dryRun,
+		Out: bar.around(e.Stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: bar == nil && !dryRun,
 	}
 	if dryRun {
 		return previewRows(ctx, rows, report)
@@ -98,7 +98,7 @@ func (c *client) revokeFile(ctx context.Context, e env, flags revokeFlags, query
 }
 
 // sendRows posts upload and reports each answer. done is false if the node has stopped reading early.
-func (c *client) sendRows(
+func (c *apiClient) sendRows(
 	ctx context.Context, query url.Values, upload *blacklist.Upload, report *blacklist.Report,
 ) (done bool, err error) {
 	answers, err := c.stream(ctx, http.MethodPost, "/v1/revocations/bulk?"+query.Encode(), upload, "application/x-ndjson")
@@ -110,7 +110,7 @@ func (c *client) sendRows(
 	for lines.Scan() {
 		answer := blacklist.Answer{Status: http.StatusCreated}
 		if !blacklist.PlainSuccess(lines.Bytes()) {
-			if answer.Status = 0; decodeAnswer(lines.Bytes(), &answer) != nil {
+			if answer.Status = 0; decodeResponse(lines.Bytes(), &answer) != nil {
 				return false, errors.New("cannot parse the node's response")
 			}
 			if answer.Line == 0 {
@@ -119,12 +119,12 @@ func (c *client) sendRows(
 		}
 		var raw []byte
 		if c.json {
-			raw = legibleJSON(lines.Bytes())
+			raw = sanitizeJSON(lines.Bytes())
 		}
 		upload.Answer(func(number int) { report.Answered(number, answer, raw) })
 	}
-	return false, &exitError{
-		exitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to send the file again: %w",
+	return false, &ExitError{
+		ExitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to send the file again: %w",
 			cmp.Or(lines.Err(), io.ErrUnexpectedEOF)),
 	}
 }
@@ -137,10 +137,10 @@ func importError(report *blacklist.Report, done bool) error {
 	case report.Failed > 0:
 		return fmt.Errorf("%d %ss failed", report.Failed, report.Unit)
 	case report.Pending > 0:
-		return &exitError{exitUnconfirmed, fmt.Errorf("no member has confirmed %d of the revocations; they are lost "+
+		return &ExitError{ExitUnconfirmed, fmt.Errorf("no member has confirmed %d of the revocations; they are lost "+
 			"if the follower stops before it reaches a member. Send the file again; that is safe", report.Pending)}
 	case report.Unconfirmed > 0:
-		return &exitError{exitUnconfirmed, fmt.Errorf("too few nodes confirmed %d of the revocations in time; they "+
+		return &ExitError{ExitUnconfirmed, fmt.Errorf("too few nodes confirmed %d of the revocations in time; they "+
 			"are in effect and continue to replicate", report.Unconfirmed)}
 	}
 	return nil
@@ -168,9 +168,9 @@ func previewRows(ctx context.Context, rows *blacklist.Reader, report *blacklist.
 			continue
 		case readable >= previewedRows:
 		case report.JSON:
-			fmt.Fprintf(report.Out, `{"line":%d,"revocation":%s}`+"\n", row.Number, legibleJSON(row.Redacted()))
+			fmt.Fprintf(report.Out, `{"line":%d,"revocation":%s}`+"\n", row.Number, sanitizeJSON(row.Redacted()))
 		default:
-			fmt.Fprintf(report.Out, "%s %d: %s\n", rows.Unit, row.Number, legibleJSON(row.Redacted()))
+			fmt.Fprintf(report.Out, "%s %d: %s\n", rows.Unit, row.Number, sanitizeJSON(row.Redacted()))
 		}
 		readable++
 	}

@@ -1,26 +1,21 @@
-package main
+package client
 
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"rescind/httpapi/admin"
 )
 
-// quorumView is what the tables show of the named members.
-type quorumView struct {
-	List                uint64
-	Names, Before       []string
-	Size, Need, Reached int
-	Missing             []string
-	Whole               bool
-}
-
-// String says in one line which majority the node counts.
-func (q *quorumView) String() string {
+// describeQuorum returns one line about the majority that the node needs. v.Quorum must not be nil.
+func describeQuorum(v admin.ClusterStatus) string {
+	q := v.Quorum
 	words := []string{
 		fmt.Sprintf("%d of %d reached, %d needed (list %d: %s)",
 			q.Reached, q.Size, q.Need, q.List, strings.Join(q.Names, ", ")),
@@ -37,20 +32,20 @@ func (q *quorumView) String() string {
 	return strings.Join(words, "; ")
 }
 
-// acceptLossCommand has a member whose folder was lost count again without the others
-// that were lost as well.
+// acceptLossCommand makes a member that lost its data directory a voter again, without waiting for other members that
+// lost theirs.
 func acceptLossCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "accept-loss",
 		Short: "Recover quorum after several members lost their data directories",
 		Args:  cobra.NoArgs,
 	}
-	fs := flagsOf(cmd)
+	fs := Flags(cmd)
 	yes := fs.Bool("yes", false, "confirm the loss of every revocation that only the lost data directories held")
 	flags := addClientFlags(fs, adminAddr)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if !*yes {
-			return usage("members accept-loss: this gives up every revocation that only the lost data directories held, " +
+			return Usage("members accept-loss: this gives up every revocation that only the lost data directories held, " +
 				"so logged-out tokens may become valid again; if the other members' disks still exist, wait for those " +
 				"members; otherwise pass --yes")
 		}
@@ -70,17 +65,17 @@ Run the command against every member. Revocations that only the removed member h
 until it returns; it then counts again automatically. With cluster.members, change that list instead.`,
 		Args: oneOperand("the member, as 'rescind members' shows it"),
 	}
-	flags := addClientFlags(flagsOf(cmd), adminAddr)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
-		return changeMembers(ctx, e, flags, url.PathEscape(e.args[0])+"/forget",
+	flags := addClientFlags(Flags(cmd), adminAddr)
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		return changeMembers(ctx, e, flags, url.PathEscape(e.Args[0])+"/forget",
 			"This node no longer waits for that member. Run the same command against every other member.")
 	})
 	return cmd
 }
 
 // changeMembers posts to a path below /v1/members, and prints done if the node agrees.
-func changeMembers(ctx context.Context, e env, flags clientFlags, path, done string) error {
-	c, err := flags.client()
+func changeMembers(ctx context.Context, e Env, flags clientFlags, path, done string) error {
+	c, err := flags.newClient()
 	if err != nil {
 		return err
 	}
@@ -91,6 +86,38 @@ func changeMembers(ctx context.Context, e env, flags clientFlags, path, done str
 	if status != http.StatusNoContent {
 		return problemOf(status, answer)
 	}
-	fmt.Fprintln(e.stderr, done)
+	fmt.Fprintln(e.Stderr, done)
 	return nil
+}
+
+// MembersCommand returns 'rescind members'.
+func MembersCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "members", Short: "List the other members as one node sees them", Args: cobra.NoArgs}
+	flags := addClientFlags(Flags(cmd), adminAddr)
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		_, err := showCluster(ctx, e, flags, membersTable)
+		return err
+	})
+	cmd.AddCommand(forgetCommand(), acceptLossCommand())
+	return cmd
+}
+
+func membersTable(w io.Writer, v admin.ClusterStatus) {
+	if f := v.Follows; f != nil {
+		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only the members' names. Ask a member for details.\n",
+			strings.Join(f.Members, "\n"))
+		return
+	}
+	if v.Quorum != nil {
+		defer fmt.Fprintf(w, "\n%s\n", describeQuorum(v))
+	}
+	fmt.Fprintln(w, "NAME\tSTATE\tSTALENESS\tLAST HEARD\tBEHIND\tUNACKED\tPROTOCOL")
+	for _, m := range v.Members {
+		protocol := "unknown"
+		if m.Protocol > 0 {
+			protocol = fmt.Sprint(m.Protocol)
+		}
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",
+			m.Name, m.State, millis(m.StalenessMS), millis(&m.LastHeardMS), m.Behind, m.Unacked, protocol)
+	}
 }

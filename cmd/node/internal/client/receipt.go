@@ -1,33 +1,24 @@
-package main
+package client
 
 import (
+	"bytes"
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"strings"
 	"text/tabwriter"
 	"time"
 
 	"rescind"
+	"rescind/httpapi/revoke"
+	"rescind/internal/problem"
 )
 
-// receiptView is what the table shows of a receipt.
-type receiptView struct {
-	Scope, Digest, Version string
-	IssuedBefore           *time.Time `json:"issued_before"`
-	ExpiresAt              time.Time  `json:"expires_at"`
-	Until                  *time.Time // the end of a suspension
-	Confirmed              bool
-	Acknowledged           []struct {
-		Node string
-		MS   float64
-	}
-	Missing  []string
-	Note     string
-	Warnings []string
-}
-
-func (r receiptView) print(to io.Writer, done string) error {
+// printReceipt prints r as a table. done is the first word, such as "revoked".
+func printReceipt(to io.Writer, r revoke.Receipt, done string) error {
 	before := "any time"
 	if r.IssuedBefore != nil {
 		before = r.IssuedBefore.Format(time.RFC3339)
@@ -48,15 +39,53 @@ func (r receiptView) print(to io.Writer, done string) error {
 	}
 	fmt.Fprintf(w, "version\t%s\n", r.Version)
 	fmt.Fprintf(w, "acknowledged by\t%s\n", cmp.Or(strings.Join(nodes, ", "), "the member that accepted it"))
-	if !r.Confirmed { // else nobody waited for the others
+	if !r.Confirmed { // A confirmed revocation did not wait for the remaining nodes.
 		fmt.Fprintf(w, "missing\t%s\n", cmp.Or(strings.Join(r.Missing, ", "), "-"))
 	}
 	return w.Flush()
 }
 
-// noteEnforcement tells a user who chose the expiry that the revocation outlasts it.
-func (r receiptView) noteEnforcement(to io.Writer) {
+// noteEnforcement warns a user who chose the expiry that the revocation outlasts it.
+func noteEnforcement(to io.Writer, r revoke.Receipt) {
 	fmt.Fprintf(to, "note: nodes enforce this revocation until at least %s (%.0fs after it expires), "+
 		"and then until a background sweep removes it\n",
 		r.ExpiresAt.Add(rescind.RetentionMargin).Format(time.RFC3339), rescind.RetentionMargin.Seconds())
+}
+
+// postForReceipt sends body to path, and prints the receipt under the heading done.
+func (c *apiClient) postForReceipt(ctx context.Context, e Env, path string, body map[string]any, done string) error {
+	status, answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
+	if err != nil {
+		return err
+	}
+	if status != http.StatusCreated && status != http.StatusAccepted {
+		var p struct{ Type string }
+		if decodeResponse(answer, &p) == nil && p.Type == problem.Pending.Type() && c.json {
+			fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+		}
+		return problemOf(status, answer)
+	}
+	var receipt revoke.Receipt
+	if err := decodeResponse(answer, &receipt); err != nil {
+		return fmt.Errorf("read the node's answer: %w", err)
+	}
+	if c.json {
+		_, err = fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
+	} else {
+		err = printReceipt(e.Stdout, receipt, done)
+		if body["expires_at"] != nil {
+			noteEnforcement(e.Stderr, receipt)
+		}
+	}
+	for _, warning := range receipt.Warnings {
+		fmt.Fprintf(e.Stderr, "warning: %s\n", warning)
+	}
+	if err == nil && status == http.StatusAccepted {
+		err = &ExitError{
+			ExitUnconfirmed,
+			errors.New(cmp.Or(receipt.Note, "too few nodes confirmed the revocation in time; it is in effect and "+
+				"continues to replicate")),
+		}
+	}
+	return err
 }

@@ -1,24 +1,19 @@
-package main
+package client
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
-	"rescind"
-	"rescind/internal/problem"
-
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"rescind"
 )
 
-// revocationFlags are the members of a revocation, named as in JSON but with dashes.
+// revocationFlags are the names and help texts of the flags that map to members of the JSON request. A flag has dashes
+// where the member has underscores.
 var revocationFlags = [][2]string{
 	{"scope", "what --id or the rows of --file identify: jti, sid, sub, client_id, kid or iss"},
 	{"id", "the token ID, session ID, subject, client ID or key ID to revoke"},
@@ -29,7 +24,7 @@ var revocationFlags = [][2]string{
 	{"reason", "reason to record in the audit log"},
 }
 
-// revokeFlags say what to revoke: something by its name, a token, or the lines of a file.
+// revokeFlags select what to revoke: an identifier, a token, or the rows of a file.
 type revokeFlags struct {
 	*pflag.FlagSet
 	withdraw    *bool
@@ -39,7 +34,8 @@ type revokeFlags struct {
 	timeout     *time.Duration
 }
 
-func revokeCommand() *cobra.Command {
+// RevokeCommand returns 'rescind revoke'.
+func RevokeCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "revoke {--scope SCOPE --id ID | --token FILE | --file FILE}",
 		Short: "Revoke a token, session, subject, client, key or issuer",
@@ -62,7 +58,7 @@ exits with 0.
 
 If the node suspects that a revocation matches no token, it still stores the revocation, and the command
 prints a warning on standard error.`}
-	fs := flagsOf(cmd)
+	fs := Flags(cmd)
 	for _, f := range revocationFlags {
 		fs.String(f[0], "", f[1])
 	}
@@ -82,11 +78,11 @@ prints a warning on standard error.`}
 	}
 	addFileFlags(fs)
 	flags := addClientFlags(fs, adminAddr)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		if err := what.validate(); err != nil {
 			return err
 		}
-		c, err := flags.client()
+		c, err := flags.newClient()
 		if err != nil {
 			return err
 		}
@@ -106,7 +102,7 @@ prints a warning on standard error.`}
 	return cmd
 }
 
-// validate finds what is wrong without asking a node.
+// validate checks the flags without asking a node.
 func (f revokeFlags) validate() error {
 	var sources []string
 	for _, name := range []string{"scope", "token", "file"} {
@@ -115,61 +111,61 @@ func (f revokeFlags) validate() error {
 		}
 	}
 	if len(sources) != 1 {
-		return usage("revoke: specify what to revoke with exactly one of --scope (with --id), --token and --file")
+		return Usage("revoke: specify what to revoke with exactly one of --scope (with --id), --token and --file")
 	}
 	if err := f.validateBeside(sources[0]); err != nil {
 		return err
 	}
 	if _, err := rescind.ParseAck(*f.ack); err != nil {
-		return usage("revoke: --%w", err)
+		return Usage("revoke: --%w", err)
 	}
 	if *f.timeout <= 0 || *f.timeout > time.Minute {
-		return usage("revoke: --timeout is %v; use more than 0s and at most 1m", *f.timeout)
+		return Usage("revoke: --timeout is %v; use more than 0s and at most 1m", *f.timeout)
 	}
 	for _, name := range []string{"issued-before", "expires-at"} {
 		given := f.Lookup(name).Value.String()
 		if _, err := time.Parse(time.RFC3339, given); err != nil && f.Changed(name) {
-			return usage("revoke: --%s is %q; use a time such as %s", name, given, time.Now().UTC().Format(time.RFC3339))
+			return Usage("revoke: --%s is %q; use a time such as %s", name, given, time.Now().UTC().Format(time.RFC3339))
 		}
 	}
 	if f.Changed("expires-in") && (*f.expiresIn <= 0 || f.Changed("expires-at")) {
-		return usage("revoke: --expires-in must be above 0s and cannot be combined with --expires-at")
+		return Usage("revoke: --expires-in must be above 0s and cannot be combined with --expires-at")
 	}
 	return nil
 }
 
-// validateBeside finds what can't stand beside the flag that says what to revoke.
+// validateBeside checks that the other flags fit source, the flag that selects what to revoke.
 func (f revokeFlags) validateBeside(source string) error {
 	for _, name := range fileFlags {
 		if f.Changed(name) && source != "file" {
-			return usage("revoke: --%s needs --file", name)
+			return Usage("revoke: --%s needs --file", name)
 		}
 	}
 	if given := f.Lookup("scope").Value.String(); given != "" {
 		if _, err := rescind.ParseScope(given); err != nil {
-			return usage("revoke: --%w", err)
+			return Usage("revoke: --%w", err)
 		}
 	}
 	if source == "scope" {
 		switch scope, _ := rescind.ParseScope(f.Lookup("scope").Value.String()); {
 		case scope != rescind.ScopeIss && f.Lookup("id").Value.String() == "":
-			return usage("revoke: --scope %v needs --id", scope)
+			return Usage("revoke: --scope %v needs --id", scope)
 		case scope != rescind.ScopeIss && *f.withdraw:
-			return usage("revoke: --withdraw needs --scope iss")
+			return Usage("revoke: --withdraw needs --scope iss")
 		}
 		return nil
 	}
+	allowed := map[string]string{"file": "iss", "token": "reason"}[source]
 	for _, name := range []string{"id", "iss", "issued-before", "expires-at", "expires-in", "withdraw", "reason"} {
-		allowed := source == "file" && name == "iss" || source == "token" && name == "reason"
-		if f.Changed(name) && !allowed {
-			return usage("revoke: --%s cannot be combined with --%s", name, source)
+		if f.Changed(name) && name != allowed {
+			return Usage("revoke: --%s cannot be combined with --%s", name, source)
 		}
 	}
 	return nil
 }
 
 // body returns the request for one revocation.
-func (f revokeFlags) body(e env) (map[string]any, error) {
+func (f revokeFlags) body(e Env) (map[string]any, error) {
 	body := map[string]any{}
 	for _, flag := range revocationFlags {
 		if f.Changed(flag[0]) {
@@ -192,45 +188,7 @@ func (f revokeFlags) body(e env) (map[string]any, error) {
 	return body, nil
 }
 
-// revoke revokes what body says, and prints the receipt.
-func (c *client) revoke(ctx context.Context, e env, body map[string]any, query url.Values) error {
+// revoke sends one revocation and prints the receipt.
+func (c *apiClient) revoke(ctx context.Context, e Env, body map[string]any, query url.Values) error {
 	return c.postForReceipt(ctx, e, "/v1/revocations?"+query.Encode(), body, "revoked")
-}
-
-// postForReceipt sends body to path, and prints the receipt under the heading done.
-func (c *client) postForReceipt(ctx context.Context, e env, path string, body map[string]any, done string) error {
-	status, answer, err := c.do(ctx, http.MethodPost, path, c.admin, body)
-	if err != nil {
-		return err
-	}
-	if status != http.StatusCreated && status != http.StatusAccepted {
-		var p struct{ Type string }
-		if decodeAnswer(answer, &p) == nil && p.Type == problem.Pending.Type() && c.json {
-			fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
-		}
-		return problemOf(status, answer)
-	}
-	var receipt receiptView
-	if err := decodeAnswer(answer, &receipt); err != nil {
-		return fmt.Errorf("read the node's answer: %w", err)
-	}
-	if c.json {
-		_, err = fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
-	} else {
-		err = receipt.print(e.stdout, done)
-		if body["expires_at"] != nil {
-			receipt.noteEnforcement(e.stderr)
-		}
-	}
-	for _, warning := range receipt.Warnings {
-		fmt.Fprintf(e.stderr, "warning: %s\n", warning)
-	}
-	if err == nil && status == http.StatusAccepted {
-		err = &exitError{
-			exitUnconfirmed,
-			errors.New(cmp.Or(receipt.Note, "too few nodes confirmed the revocation in time; it is in effect and "+
-				"continues to replicate")),
-		}
-	}
-	return err
 }

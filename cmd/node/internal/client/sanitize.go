@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"encoding/json"
@@ -10,46 +10,43 @@ import (
 	"unicode/utf8"
 )
 
-// decodeAnswer reads what a node answers into a view of it that is printed for
-// people. What a token or another node put into it can't act on the terminal: every
-// string is legible.
-func decodeAnswer(answer []byte, view any) error {
+// decodeResponse decodes a node's JSON response into view, and sanitizes the strings in its structs and slices. A token
+// or another node may have chosen those strings, and they must not control the terminal.
+func decodeResponse(answer []byte, view any) error {
 	if err := json.Unmarshal(answer, view); err != nil {
 		return err
 	}
-	makeLegible(reflect.ValueOf(view))
+	sanitizeStrings(reflect.ValueOf(view))
 	return nil
 }
 
-// makeLegible replaces the strings that v leads to.
-func makeLegible(v reflect.Value) {
+// sanitizeStrings sanitizes the strings that are reachable from v, except those in maps.
+func sanitizeStrings(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer, reflect.Interface:
 		if !v.IsNil() {
-			makeLegible(v.Elem())
+			sanitizeStrings(v.Elem())
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
 			if v.Type().Field(i).IsExported() {
-				makeLegible(v.Field(i))
+				sanitizeStrings(v.Field(i))
 			}
 		}
 	case reflect.Slice, reflect.Array:
 		for i := range v.Len() {
-			makeLegible(v.Index(i))
+			sanitizeStrings(v.Index(i))
 		}
 	case reflect.String:
 		if v.CanSet() {
-			v.SetString(legible(v.String()))
+			v.SetString(Sanitize(v.String()))
 		}
 	}
 }
 
-// legible returns s with a blank for each tab and line end, since it may stand in a
-// cell of a table, and with escapes for what is not printable otherwise: controls,
-// which a terminal obeys, marks that turn the direction of writing, and what is not
-// UTF-8.
-func legible(s string) string {
+// Sanitize makes s safe for a terminal and for a cell of a table. It replaces tabs and line ends with spaces. It
+// escapes everything else that is not printable: control characters, bidirectional marks and invalid UTF-8.
+func Sanitize(s string) string {
 	if strings.IndexFunc(s, func(r rune) bool { return !unicode.IsPrint(r) || r == utf8.RuneError }) < 0 {
 		return s
 	}
@@ -69,18 +66,17 @@ func legible(s string) string {
 	return b.String()
 }
 
-// legibleJSON returns JSON that says the same: there, whatever is not printable
-// stands in a string, where it may be escaped, or between the members, where it
-// makes the whole not JSON.
-func legibleJSON(text []byte) []byte {
+// sanitizeJSON escapes the unprintable characters in a JSON text. The value stays the same, because valid JSON has such
+// characters only in strings.
+func sanitizeJSON(text []byte) []byte {
 	var b strings.Builder
 	for len(text) > 0 {
 		r, size := utf8.DecodeRune(text)
 		switch {
-		case r == '\n' || r == '\r' || r == '\t' || unicode.IsPrint(r) && (r != utf8.RuneError || size > 1):
-			b.Write(text[:size])
 		case r == utf8.RuneError && size == 1:
 			b.WriteRune(utf8.RuneError)
+		case unicode.IsPrint(r) || strings.ContainsRune("\n\r\t", r):
+			b.Write(text[:size])
 		default:
 			b.WriteString(escaped(r))
 		}
@@ -89,7 +85,7 @@ func legibleJSON(text []byte) []byte {
 	return []byte(b.String())
 }
 
-// escaped is r as JSON and Go write it.
+// escaped returns the JSON escape of r.
 func escaped(r rune) string {
 	if r > 0xFFFF {
 		high, low := utf16.EncodeRune(r)
@@ -98,11 +94,11 @@ func escaped(r rune) string {
 	return fmt.Sprintf(`\u%04x`, r)
 }
 
-// legibleLines is legible for words of several lines.
-func legibleLines(s string) string {
+// SanitizeLines is like [Sanitize], but keeps line ends.
+func SanitizeLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {
-		lines[i] = legible(line)
+		lines[i] = Sanitize(line)
 	}
 	return strings.Join(lines, "\n")
 }

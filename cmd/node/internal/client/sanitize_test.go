@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"encoding/json"
@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"unicode"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // hostile is what a claim, a name or a reason may hold: a colour, the title of the
@@ -55,8 +57,8 @@ func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 	}))
 	t.Cleanup(node.Close)
 	dir := t.TempDir()
-	put(t, dir+"/admin", "the-admin-token-0123456789")
-	put(t, dir+"/bulk", "{}\n")
+	fixtures.ReplaceFile(t, dir+"/admin", "the-admin-token-0123456789")
+	fixtures.ReplaceFile(t, dir+"/bulk", "{}\n")
 	admin := []string{"--addr", node.URL, "--admin-token-file", dir + "/admin"}
 	for name, args := range map[string][]string{
 		"explain": append([]string{"check", "--explain"}, admin...), "status": append([]string{"status"}, admin...),
@@ -71,7 +73,7 @@ func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 			}
 			t.Run(strings.Join(append([]string{name}, more...), " "), func(t *testing.T) {
 				var out strings.Builder
-				run(t.Context(), env{append(args, more...), strings.NewReader("a.b.c"), &out, &out})
+				run(t.Context(), append(args, more...), strings.NewReader("a.b.c"), &out, &out)
 				if !strings.Contains(out.String(), "evil") {
 					t.Fatalf("it does not show the answer: %q", out.String())
 				}
@@ -90,7 +92,7 @@ func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 	}
 }
 
-func TestLegibleJSONSaysTheSame(t *testing.T) {
+func TestSanitizedJSONHasTheSameValue(t *testing.T) {
 	in, err := json.Marshal(map[string]string{hostile: hostile + "\u202e\u009b\U000e0041\ufffd"})
 	if err != nil {
 		t.Fatal(err)
@@ -100,7 +102,7 @@ func TestLegibleJSONSaysTheSame(t *testing.T) {
 	if err := json.Unmarshal([]byte(raw), &before); err != nil {
 		t.Fatal(err)
 	}
-	if err := json.Unmarshal(legibleJSON([]byte(raw)), &after); err != nil || before[hostile] != after[hostile] ||
+	if err := json.Unmarshal(sanitizeJSON([]byte(raw)), &after); err != nil || before[hostile] != after[hostile] ||
 		len(after) != 1 {
 		t.Errorf("%q after %q: %v", after, before, err)
 	}
@@ -114,7 +116,7 @@ func TestAnswersAreReadInOnePlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, file := range files {
-		if strings.HasSuffix(file, "_test.go") || file == "legible.go" {
+		if strings.HasSuffix(file, "_test.go") || file == "sanitize.go" {
 			continue
 		}
 		source, err := os.ReadFile(file)
@@ -122,7 +124,7 @@ func TestAnswersAreReadInOnePlace(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.Contains(string(source), "json.Unmarshal(") {
-			t.Errorf("%s reads JSON by itself; use decodeAnswer", file)
+			t.Errorf("%s reads JSON by itself; use decodeResponse", file)
 		}
 	}
 }

@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"bytes"
@@ -16,83 +16,29 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"rescind/cluster"
+	"rescind/httpapi/admin"
 	"rescind/internal/telemetry"
 )
-
-// clusterView is what the tables show of GET /v1/cluster.
-type clusterView struct {
-	Cluster, Name, Version string
-	Identity               string
-	Ready                  bool
-	Reasons                []string
-	UptimeMS               float64  `json:"uptime_ms"`
-	StalenessMS            *float64 `json:"staleness_ms"`
-	Bound                  string
-	Key                    cluster.KeyStatus
-	Quorum                 *quorumView
-	Members                []struct {
-		Name, State string
-		StalenessMS *float64 `json:"staleness_ms"`
-		LastHeardMS float64  `json:"last_heard_ms"`
-		Protocol    int
-		Behind      uint64
-		Unacked     uint64
-	}
-	Revocations struct{ Total, Max int }
-	Transports  []struct {
-		Name      string
-		Connected bool
-		LastError string `json:"last_error"`
-	} `json:"carriers"`
-	Settings struct {
-		Digest      string
-		Failing     []string
-		NeedRestart []string `json:"need_restart"`
-	}
-	Problems []struct {
-		Severity, What, Meaning, Do string
-		Deprecated                  bool // the entry repeats another one under a deprecated name
-	}
-	Follows *struct {
-		Parent, State string
-		Relays        int
-		Members       []string
-	}
-	Followers *fleetView
-}
-
-// fleetView is the tree of followers below a node.
-type fleetView struct {
-	Connected   []branchView
-	Total, Most int
-	Stalest     followerView
-}
-
-type branchView struct {
-	Name        string
-	StalenessMS *float64     `json:"staleness_ms"`
-	Followers   int          // below it
-	Stalest     followerView // of it and those
-}
-
-// followerView has no name where no follower has said how far it is behind.
-type followerView struct {
-	Name        string
-	StalenessMS float64 `json:"staleness_ms"`
-}
-
-func (f followerView) String() string { return f.Name + ", " + millis(&f.StalenessMS) }
 
 // maxBranches keeps the status within a screen.
 const maxBranches = 10
 
-// tree returns a line for each of the branches that are furthest behind.
-func (f fleetView) tree() (lines []string) {
-	branches := slices.SortedStableFunc(slices.Values(f.Connected), func(a, b branchView) int {
-		return cmp.Compare(b.Stalest.StalenessMS, a.Stalest.StalenessMS)
-	})
-	for i, b := range branches {
+// followerTree returns the lines of a tree of the node's followers, the stalest branch first. v.Followers must not be
+// nil.
+func followerTree(v admin.ClusterStatus) (lines []string) {
+	branches := v.Followers.Connected
+	worst := func(i int) float64 {
+		if stalest := branches[i].Stalest; stalest != nil {
+			return stalest.StalenessMS
+		}
+		return 0
+	}
+	order := make([]int, len(branches))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortStableFunc(order, func(a, b int) int { return cmp.Compare(worst(b), worst(a)) })
+	for i, index := range order {
 		if i == maxBranches {
 			return append(lines, fmt.Sprintf("└─ %d more, which --json lists", len(branches)-i))
 		}
@@ -100,61 +46,63 @@ func (f fleetView) tree() (lines []string) {
 		if i == len(branches)-1 {
 			fork, stem = "└─", "  "
 		}
+		b := branches[index]
 		lines = append(lines, fmt.Sprintf("%s %s, %s", fork, b.Name, millis(b.StalenessMS)))
 		if b.Followers == 0 {
 			continue
 		}
 		below := fmt.Sprintf("%s └─ %d below it", stem, b.Followers)
-		if b.Stalest.Name != "" && b.Stalest.Name != b.Name {
-			below += "; stalest: " + b.Stalest.String()
+		if s := b.Stalest; s != nil && s.Name != "" && s.Name != b.Name {
+			below += "; stalest: " + s.Name + ", " + millis(&s.StalenessMS)
 		}
 		lines = append(lines, below)
 	}
 	return lines
 }
 
-func statusCommand() *cobra.Command {
+// StatusCommand returns 'rescind status'.
+func StatusCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "status", Short: "Show a node's status and problems", Args: cobra.NoArgs,
 		Long: `Shows a node's status and staleness, any problems, and how to fix them.
 
 With --check, the exit code reflects the worst problem: 0 none or a notice, 1 a warning, 4 critical or not ready,
 and 3 if the status could not be fetched.`}
-	check := flagsOf(cmd).Bool("check", false, "report the node's health in the exit code, for scripts and monitoring")
-	flags := addClientFlags(flagsOf(cmd), adminAddr)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
+	check := Flags(cmd).Bool("check", false, "report the node's health in the exit code, for scripts and monitoring")
+	flags := addClientFlags(Flags(cmd), adminAddr)
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
 		v, err := showCluster(ctx, e, flags, statusTable)
 		if !*check {
 			return err
 		}
-		if exit := (*exitError)(nil); err != nil && !errors.As(err, &exit) {
-			return &exitError{exitUnreachable, err} // 1 would be a warning
+		if exit := (*ExitError)(nil); err != nil && !errors.As(err, &exit) {
+			return &ExitError{ExitUnreachable, err} // Exit code 1 would mean a warning.
 		}
-		return cmp.Or(err, v.health())
+		return cmp.Or(err, health(v))
 	})
 	return cmd
 }
 
-// health is an error where something is wrong with the node, by the worst of it.
-func (v clusterView) health() error {
-	code := exitOK
+// health returns an error whose exit code reflects the node's worst problem, or nil.
+func health(v admin.ClusterStatus) error {
+	code := ExitOK
 	for _, p := range v.Problems {
 		switch p.Severity {
 		case "critical":
-			code = exitStale
+			code = ExitStale
 		case "warning":
-			code = max(code, exitRefused)
+			code = max(code, ExitRefused)
 		}
 	}
 	if !v.Ready {
-		code = exitStale
+		code = ExitStale
 	}
-	if code == exitOK {
+	if code == ExitOK {
 		return nil
 	}
-	return &exitError{code: code} // what is wrong has been shown
+	return &ExitError{Code: code} // The problems are already printed.
 }
 
-func statusTable(w io.Writer, v clusterView) {
+func statusTable(w io.Writer, v admin.ClusterStatus) {
 	row := func(name, format string, args ...any) { fmt.Fprintf(w, name+"\t"+format+"\n", args...) }
 	row("node", "%s of cluster %s", v.Name, v.Cluster)
 	if v.Identity != "" {
@@ -176,15 +124,15 @@ func statusTable(w io.Writer, v clusterView) {
 	}
 	if f := v.Followers; f != nil {
 		row("followers", "%d of %d connected, %d including those below relays", len(f.Connected), f.Most, f.Total)
-		for _, line := range f.tree() {
+		for _, line := range followerTree(v) {
 			row("", "%s", line)
 		}
-		if f.Stalest.Name != "" {
-			row("stalest", "%s", f.Stalest)
+		if s := f.Stalest; s != nil && s.Name != "" {
+			row("stalest", "%s, %s", s.Name, millis(&s.StalenessMS))
 		}
 	}
 	if v.Quorum != nil {
-		row("majority", "%s", v.Quorum)
+		row("majority", "%s", describeQuorum(v))
 	}
 	for _, c := range v.Transports {
 		switch {
@@ -199,7 +147,7 @@ func statusTable(w io.Writer, v clusterView) {
 	if v.Key.Change > 0 {
 		row("cluster key", "change %d, step %s", v.Key.Change, v.Key.Step)
 	}
-	if s := v.Settings; s.Digest != "" {
+	if s := v.Settings; s != nil && s.Digest != "" {
 		row("settings", "%s", s.Digest)
 		if len(s.Failing) > 0 {
 			row("", "reload failed: %s", strings.Join(s.Failing, ", "))
@@ -221,8 +169,8 @@ func statusTable(w io.Writer, v clusterView) {
 	}
 }
 
-// states says how many of the other members are in which state.
-func states(v clusterView) string {
+// states returns how many of the other members are in each state.
+func states(v admin.ClusterStatus) string {
 	count := map[string]int{}
 	for _, m := range v.Members {
 		count[m.State]++
@@ -237,37 +185,6 @@ func states(v clusterView) string {
 	return strings.Join(parts, ", ")
 }
 
-func membersCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "members", Short: "List the other members as one node sees them", Args: cobra.NoArgs}
-	flags := addClientFlags(flagsOf(cmd), adminAddr)
-	cmd.RunE = action(func(ctx context.Context, e env) error {
-		_, err := showCluster(ctx, e, flags, membersTable)
-		return err
-	})
-	cmd.AddCommand(forgetCommand(), acceptLossCommand())
-	return cmd
-}
-
-func membersTable(w io.Writer, v clusterView) {
-	if f := v.Follows; f != nil {
-		fmt.Fprintf(w, "NAME\n%s\n\nA follower knows only the members' names. Ask a member for details.\n",
-			strings.Join(f.Members, "\n"))
-		return
-	}
-	if q := v.Quorum; q != nil {
-		defer fmt.Fprintf(w, "\n%s\n", q)
-	}
-	fmt.Fprintln(w, "NAME\tSTATE\tSTALENESS\tLAST HEARD\tBEHIND\tUNACKED\tPROTOCOL")
-	for _, m := range v.Members {
-		protocol := "unknown"
-		if m.Protocol > 0 {
-			protocol = fmt.Sprint(m.Protocol)
-		}
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\t%d\t%s\n",
-			m.Name, m.State, millis(m.StalenessMS), millis(&m.LastHeardMS), m.Behind, m.Unacked, protocol)
-	}
-}
-
 func millis(ms *float64) string {
 	if ms == nil {
 		return "unknown"
@@ -275,14 +192,14 @@ func millis(ms *float64) string {
 	return telemetry.FormatDuration(time.Duration(*ms * float64(time.Millisecond)))
 }
 
-// showCluster prints what a node says of its cluster, and returns it.
+// showCluster fetches GET /v1/cluster, prints it with table or as JSON, and returns it.
 func showCluster(
 	ctx context.Context,
-	e env,
+	e Env,
 	flags clientFlags,
-	table func(io.Writer, clusterView),
-) (v clusterView, err error) {
-	c, err := flags.client()
+	table func(io.Writer, admin.ClusterStatus),
+) (v admin.ClusterStatus, err error) {
+	c, err := flags.newClient()
 	if err != nil {
 		return v, err
 	}
@@ -293,14 +210,14 @@ func showCluster(
 	if status != http.StatusOK {
 		return v, problemOf(status, answer)
 	}
-	if err := decodeAnswer(answer, &v); err != nil {
+	if err := decodeResponse(answer, &v); err != nil {
 		return v, fmt.Errorf("read the node's answer: %w", err)
 	}
 	if c.json {
-		_, err := fmt.Fprintf(e.stdout, "%s\n", legibleJSON(bytes.TrimSpace(answer)))
+		_, err := fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(bytes.TrimSpace(answer)))
 		return v, err
 	}
-	w := tabwriter.NewWriter(e.stdout, 0, 8, 2, ' ', 0)
+	w := tabwriter.NewWriter(e.Stdout, 0, 8, 2, ' ', 0)
 	table(w, v)
 	return v, w.Flush()
 }

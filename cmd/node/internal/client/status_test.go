@@ -1,10 +1,15 @@
-package main
+package client
 
 import (
+	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestStatusOfANodeInTrouble: what an operator who is paged reads first.
@@ -23,11 +28,10 @@ func TestStatusOfANodeInTrouble(t *testing.T) {
 	}))
 	t.Cleanup(node.Close)
 	dir := t.TempDir()
-	put(t, dir+"/admin", "the-admin-token-0123456789")
+	fixtures.ReplaceFile(t, dir+"/admin", "the-admin-token-0123456789")
 	var out strings.Builder
-	if code := run(t.Context(), env{
-		[]string{"status", "--addr", node.URL, "--admin-token-file", dir + "/admin"}, nil, &out, &out,
-	}); code != 0 {
+	if code := run(t.Context(),
+		[]string{"status", "--addr", node.URL, "--admin-token-file", dir + "/admin"}, nil, &out, &out); code != 0 {
 		t.Fatalf("%d: %s", code, out.String())
 	}
 	const want = `node         n1 of cluster shop
@@ -73,9 +77,26 @@ func TestStatusForScripts(t *testing.T) {
 			w.Write([]byte(answer))
 		}))
 		var out strings.Builder
-		if code := run(t.Context(), env{[]string{"status", "--check", "--addr", node.URL}, nil, &out, &out}); code != want {
+		if code := run(t.Context(), []string{"status", "--check", "--addr", node.URL}, nil, &out, &out); code != want {
 			t.Errorf("%s: exit code %d, want %d: %s", answer, code, want, out.String())
 		}
 		node.Close()
+	}
+}
+
+func TestStatusShowsARenamedFindingOnce(t *testing.T) {
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"problems": [{"name": "transport-down", "what": "NATS is down"},
+			{"name": "carrier-down", "what": "NATS is down", "deprecated": true}]}`)
+	}))
+	defer node.Close()
+	admin := filepath.Join(t.TempDir(), "admin.token")
+	if err := os.WriteFile(admin, []byte("0123456789abcdef0123"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var out strings.Builder
+	run(t.Context(), []string{"status", "--addr", node.URL, "--admin-token-file", admin}, nil, &out, &out)
+	if strings.Count(out.String(), "NATS is down") != 1 {
+		t.Errorf("status prints:\n%s", &out)
 	}
 }

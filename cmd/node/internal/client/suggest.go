@@ -1,9 +1,4 @@
-// Package suggest writes the entry of tokens.issuers that accepts a sample token.
-//
-// It infers the fields from the sample, and then lets a real verifier check the sample's claims under those fields,
-// so an entry is only printed if it works. The output has the names of claims, but no values except alg, typ, iss
-// and aud, and those only where they do not name the user.
-package suggest
+package client
 
 import (
 	"cmp"
@@ -22,6 +17,7 @@ import (
 	"time"
 
 	"github.com/golang-jwt/jwt/v5"
+	"github.com/spf13/cobra"
 
 	"rescind"
 	"rescind/internal/preset"
@@ -61,7 +57,32 @@ var commonLifetimes = []time.Duration{
 	day, 3 * day, 7 * day, 14 * day, 30 * day,
 }
 
-// suggestion is an entry in the making.
+// SuggestCommand returns 'rescind issuers suggest'.
+func SuggestCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "suggest [FILE]",
+		Short: "Print the entry that accepts a sample token",
+		Args:  cobra.MaximumNArgs(1),
+		Long: `Reads one access token from FILE or standard input, and prints the entry of tokens.issuers that accepts it.
+Comments say where the key goes, what a logout cannot do for such tokens, and which claim would fix that.
+
+The token may have expired. The command sends it nowhere, and prints neither the token nor who its user is.`,
+		RunE: Action(func(ctx context.Context, e Env) error {
+			raw, err := readToken(e, operand(e))
+			if err != nil {
+				return err
+			}
+			entry, err := suggestEntry(ctx, raw, time.Now())
+			if err != nil {
+				return err
+			}
+			_, err = fmt.Fprint(e.Stdout, entry)
+			return err
+		}),
+	}
+}
+
+// suggestion is an entry of tokens.issuers while its fields are chosen.
 type suggestion struct {
 	sample  *sample
 	library preset.Preset // the zero Preset if no library was recognized
@@ -73,10 +94,14 @@ type suggestion struct {
 	maxLifetime time.Duration
 }
 
-// Entry returns a YAML list with one commented entry that accepts the token raw, once the entry has the issuer's key.
-// The token may have expired.
-func Entry(ctx context.Context, raw string, now time.Time) (string, error) {
-	sample, err := decode(raw)
+// suggestEntry returns a YAML list with one commented entry of tokens.issuers that accepts the token raw, once the
+// entry has the issuer's key. The token may have expired.
+//
+// It infers the fields from the sample, and then lets a real verifier check the sample's claims under those fields, so
+// it returns only an entry that works. The entry has the names of claims, but no values except alg, typ, iss and aud,
+// and those only where they do not name the user.
+func suggestEntry(ctx context.Context, raw string, now time.Time) (string, error) {
+	sample, err := decodeSample(raw)
 	if err != nil {
 		return "", err
 	}

@@ -1,4 +1,4 @@
-package suggest
+package client
 
 import (
 	"fmt"
@@ -19,14 +19,14 @@ const (
 
 // print returns the entry, followed by what logouts cannot do for tokens like the verified sample.
 func (s *suggestion) print(verified *token.Verified) string {
-	var out printer
+	var out entryPrinter
 	out.comment("", "An entry for tokens.issuers. The sample's signature was not checked.")
 	if s.library.Name != "" {
 		out.comment("", fmt.Sprintf("The token looks like one of %s (preset: %s).", s.library.Title, s.library.Name))
 	}
 	if s.maxLifetime != 0 {
 		out.comment("", "The token lives longer than the default allows. On every node, also set:")
-		out.comment("", "  tokens.max-lifetime: "+duration(s.maxLifetime))
+		out.comment("", "  tokens.max-lifetime: "+yamlDuration(s.maxLifetime))
 	}
 	s.printIssuer(&out)
 	s.printKey(&out)
@@ -38,13 +38,13 @@ func (s *suggestion) print(verified *token.Verified) string {
 	return out.String()
 }
 
-func (s *suggestion) printIssuer(out *printer) {
+func (s *suggestion) printIssuer(out *entryPrinter) {
 	e := s.entry
 	if s.sample.identifiesUser(s.sample.text("iss")) && !e.AllowNoIss {
 		out.comment("", "The token's iss is also its user, so it is not printed. Replace ISS with it.")
 		e.Issuer = "ISS"
 	}
-	fmt.Fprintf(out, "- issuer: %s\n", scalar(e.Issuer))
+	fmt.Fprintf(out, "- issuer: %s\n", yamlString(e.Issuer))
 	out.field("allow-no-iss", e.AllowNoIss, "The token has no iss. Its revocations are filed under the name above.")
 	out.field("issuer-aliases", e.IssuerAliases, "The token's iss is the URL of the route that minted it.")
 	out.field("audience", e.Audience, "Check that this names your API.")
@@ -52,7 +52,7 @@ func (s *suggestion) printIssuer(out *printer) {
 	out.field("algorithms", e.Algorithms, "")
 }
 
-func (s *suggestion) printKey(out *printer) {
+func (s *suggestion) printKey(out *entryPrinter) {
 	switch {
 	case s.hasSecret():
 		out.field("hs256-secret-file", secretFile, "Put the application's secret into this file.")
@@ -68,11 +68,11 @@ func (s *suggestion) printKey(out *printer) {
 	}
 }
 
-func (s *suggestion) printClaims(out *printer) {
+func (s *suggestion) printClaims(out *entryPrinter) {
 	e := s.entry
 	out.field("subject-claim", e.SubjectClaim, "Check that this claim is unique to a user and never changes.")
 	if other := s.sample.otherUserID(); other != "" && e.SubjectClaim == "" {
-		out.option("subject-claim: "+scalar(other), "The user is read from sub. If sub is not unique to a user, add:")
+		out.option("subject-claim: "+yamlString(other), "The user is read from sub. If sub is not unique to a user, add:")
 	}
 	out.field("subject-prefix-claim", e.SubjectPrefixClaim, "Users of different kinds may have the same ID.")
 	if tenant := s.sample.first(tenantClaims...); tenant != "" && e.SubjectPrefixClaim == "" {
@@ -123,11 +123,11 @@ func (s *suggestion) limits(verified *token.Verified) (all []string) {
 	return all
 }
 
-// printer writes the lines of the entry.
-type printer struct{ strings.Builder }
+// entryPrinter writes the lines of the entry.
+type entryPrinter struct{ strings.Builder }
 
 // comment wraps text at 100 columns.
-func (p *printer) comment(indent, text string) {
+func (p *entryPrinter) comment(indent, text string) {
 	for len(text) > 0 {
 		line := text
 		if width := 98 - len(indent); len(line) > width {
@@ -139,13 +139,13 @@ func (p *printer) comment(indent, text string) {
 }
 
 // option writes a field that is commented out.
-func (p *printer) option(line, comment string) {
+func (p *entryPrinter) option(line, comment string) {
 	p.comment("  ", comment)
 	p.comment("  ", line)
 }
 
 // field writes a field below its comment, unless the value is empty.
-func (p *printer) field(name string, value any, comment string) {
+func (p *entryPrinter) field(name string, value any, comment string) {
 	var text string
 	switch value := value.(type) {
 	case bool:
@@ -154,15 +154,15 @@ func (p *printer) field(name string, value any, comment string) {
 		}
 	case string:
 		if value != "" {
-			text = scalar(value)
+			text = yamlString(value)
 		}
 	case time.Duration:
 		if value != 0 {
-			text = duration(value)
+			text = yamlDuration(value)
 		}
 	case []string:
 		for _, item := range value {
-			text += ", " + scalar(item)
+			text += ", " + yamlString(item)
 		}
 		if text != "" {
 			text = "[" + text[len(", "):] + "]"
@@ -174,19 +174,19 @@ func (p *printer) field(name string, value any, comment string) {
 	}
 }
 
-// plain matches strings that need no quotes, also in a list.
-var plain = regexp.MustCompile(`^[A-Za-z/_][A-Za-z0-9/_.-]*$`)
+// plainYAML matches strings that need no quotes, also in a list.
+var plainYAML = regexp.MustCompile(`^[A-Za-z/_][A-Za-z0-9/_.-]*$`)
 
-// scalar returns text as a YAML string. YAML's double quotes understand every escape that Go writes.
-func scalar(text string) string {
-	if plain.MatchString(text) && !strings.EqualFold(text, "null") {
+// yamlString returns text as a YAML string. YAML's double quotes understand every escape that Go writes.
+func yamlString(text string) string {
+	if plainYAML.MatchString(text) && !strings.EqualFold(text, "null") {
 		return text
 	}
 	return strconv.QuoteToASCII(text)
 }
 
-// duration formats a whole number of minutes.
-func duration(d time.Duration) string {
+// yamlDuration formats a whole number of minutes.
+func yamlDuration(d time.Duration) string {
 	if d%time.Hour == 0 {
 		return fmt.Sprintf("%dh", d/time.Hour)
 	}

@@ -1,4 +1,4 @@
-package suggest
+package client
 
 import (
 	"bytes"
@@ -21,8 +21,8 @@ type sample struct {
 	payload        string // the claims as the token encodes them
 }
 
-// decode takes a token apart. The token may be pasted with its header and any scheme, such as JWT.
-func decode(raw string) (*sample, error) {
+// decodeSample takes a token apart. The token may be pasted with its header and any scheme, such as JWT.
+func decodeSample(raw string) (*sample, error) {
 	words := strings.Fields(userfile.Token(raw))
 	if len(words) == 0 || len(words) > 2 {
 		return nil, errNoJWT

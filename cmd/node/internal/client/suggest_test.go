@@ -1,4 +1,4 @@
-package suggest_test
+package client
 
 import (
 	"cmp"
@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"rescind/cmd/node/config"
-	"rescind/cmd/node/suggest"
 	"rescind/internal/preset"
 	"rescind/internal/testing/fixtures"
 	"rescind/token"
@@ -80,7 +79,7 @@ func TestEntryAcceptsEveryPresetsSample(t *testing.T) {
 		t.Run(row.Name, func(t *testing.T) {
 			sample := fixtures.PresetSamples[row.Name]
 			raw := mint(t, sample, row.Issuer)
-			entry, err := suggest.Entry(t.Context(), raw, now.Add(2*time.Second))
+			entry, err := suggestEntry(t.Context(), raw, now.Add(2*time.Second))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -157,7 +156,7 @@ func TestEntryAcceptsOddTokens(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sample := odd(c.header, c.claims, c.lifetime)
 			raw := mint(t, sample, "")
-			entry, err := suggest.Entry(t.Context(), raw, now)
+			entry, err := suggestEntry(t.Context(), raw, now)
 			if err != nil || !strings.Contains(entry, c.want) {
 				t.Fatalf("want %q; got %v\n%s", c.want, err, entry)
 			}
@@ -174,7 +173,7 @@ func TestHintsAboutSub(t *testing.T) {
 		`"sub":"Auth"`: true, `"sub":"author"`: false, `"sub":"$user","user_id":$user,"email":"a@b.test"`: false,
 	} {
 		raw := mint(t, odd("", `{`+claims+`,"iat":$iat,"exp":$exp}`, 0), "")
-		entry, err := suggest.Entry(t.Context(), raw, now)
+		entry, err := suggestEntry(t.Context(), raw, now)
 		if err != nil || strings.Contains(entry, "subject-claim") != want {
 			t.Errorf("%s: want a hint: %v; got %v\n%s", claims, want, err, entry)
 		}
@@ -183,14 +182,14 @@ func TestHintsAboutSub(t *testing.T) {
 
 func TestPastedAndExpiredSamples(t *testing.T) {
 	raw := mint(t, fixtures.PresetSamples["simplejwt"], "")
-	want, err := suggest.Entry(t.Context(), raw, now)
+	want, err := suggestEntry(t.Context(), raw, now)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, pasted := range []string{
 		raw, "Bearer " + raw, "Authorization: JWT " + raw, `"` + raw + `"`, "\uFEFF" + raw, raw[:76] + "\r\n" + raw[76:],
 	} {
-		if got, err := suggest.Entry(t.Context(), pasted, now.AddDate(1, 0, 0)); got != want {
+		if got, err := suggestEntry(t.Context(), pasted, now.AddDate(1, 0, 0)); got != want {
 			t.Errorf("%.20s: %v\n%s", pasted, err, got)
 		}
 	}
@@ -198,7 +197,7 @@ func TestPastedAndExpiredSamples(t *testing.T) {
 
 func TestIssuerThatIsTheUserIsNotPrinted(t *testing.T) {
 	raw := mint(t, odd("", `{"iss":"$user@a.test","sub":"$user@a.test","iat":$iat,"exp":$exp}`, 0), "")
-	entry, err := suggest.Entry(t.Context(), raw, now)
+	entry, err := suggestEntry(t.Context(), raw, now)
 	if err != nil || !strings.Contains(entry, "- issuer: ISS") {
 		t.Errorf("%v\n%s", err, entry)
 	}
@@ -223,7 +222,7 @@ func TestSamplesThatNoEntryAccepts(t *testing.T) {
 		{with(`{"alg":"HS256","typ":"rt+jwt"}`, `{"sub":"$user","iat":$iat,"exp":$exp}`), "give an access token"},
 		{with(`{"alg":"HS256","typ":"id_token+jwt"}`, `{"sub":"$user","iat":$iat,"exp":$exp}`), "give an access token"},
 	} {
-		entry, err := suggest.Entry(t.Context(), c.raw, now)
+		entry, err := suggestEntry(t.Context(), c.raw, now)
 		if err = cmp.Or(err, errors.New("")); entry != "" || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("want an error with %q; got %q\n%s", c.want, err, entry)
 		}

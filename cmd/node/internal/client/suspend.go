@@ -1,4 +1,4 @@
-package main
+package client
 
 import (
 	"context"
@@ -14,7 +14,8 @@ const decisionExitCodes = `Exit code: 0 done, 1 refused, 2 usage, 3 unreachable,
 fewer nodes than --ack requires confirmed the decision within --timeout; it is in effect and continues to
 replicate.`
 
-func suspendCommand() *cobra.Command {
+// SuspendCommand returns 'rescind suspend'.
+func SuspendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "suspend SUB",
 		Short: "Reject all tokens of a user, including new ones",
@@ -25,7 +26,7 @@ the user logs in again. A later suspension replaces an earlier one, and can shor
 The node refuses to suspend while a member runs a release that does not enforce suspensions.
 
 ` + decisionExitCodes}
-	until := flagsOf(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
+	until := Flags(cmd).String("until", "", "when the suspension ends: a time (RFC 3339), or a duration from now "+
 		"such as 72h; the default and the maximum is 1,830 days")
 	return decisionCommand(cmd, "suspended", func(body map[string]any) error {
 		if !cmd.Flags().Changed("until") {
@@ -36,7 +37,7 @@ The node refuses to suspend while a member runs a release that does not enforce 
 			at, err = time.Now().Add(d), nil
 		}
 		if err != nil {
-			return usage("suspend: --until is %q; use a time such as %s, or a duration such as 72h",
+			return Usage("suspend: --until is %q; use a time such as %s, or a duration such as 72h",
 				*until, time.Now().AddDate(0, 0, 3).UTC().Format(time.RFC3339))
 		}
 		body["until"] = at.UTC().Format(time.RFC3339Nano)
@@ -44,7 +45,8 @@ The node refuses to suspend while a member runs a release that does not enforce 
 	})
 }
 
-func reinstateCommand() *cobra.Command {
+// ReinstateCommand returns 'rescind reinstate'.
+func ReinstateCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "reinstate SUB",
 		Short: "Lift the suspension of a user",
@@ -59,7 +61,7 @@ a warning.
 // decisionCommand completes a command that posts to the subject's route of the same name. done heads the receipt, and
 // fill adds the command's own flags to the body.
 func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]any) error) *cobra.Command {
-	fs := flagsOf(cmd)
+	fs := Flags(cmd)
 	fs.String("iss", "", "issuer of the subject's tokens; optional if the node trusts only one issuer")
 	fs.String("reason", "", "reason to record in the audit log")
 	ack := fs.String("ack", "", "which nodes must confirm the decision: local, majority, all or a number of "+
@@ -67,15 +69,15 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 	timeout := fs.Duration("timeout", 2*time.Second, "how long to wait for other nodes, at most 1m")
 	flags := addClientFlags(fs, adminAddr)
 	cmd.Args = cobra.ArbitraryArgs
-	cmd.RunE = action(func(ctx context.Context, e env) error {
-		if len(e.args) != 1 || e.args[0] == "" {
-			return usage("%[1]s: name one subject, as in 'rescind %[1]s alice'", cmd.Name())
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		if len(e.Args) != 1 || e.Args[0] == "" {
+			return Usage("%[1]s: name one subject, as in 'rescind %[1]s alice'", cmd.Name())
 		}
 		if _, err := rescind.ParseAck(*ack); err != nil {
-			return usage("%s: --%w", cmd.Name(), err)
+			return Usage("%s: --%w", cmd.Name(), err)
 		}
 		if *timeout <= 0 || *timeout > time.Minute {
-			return usage("%s: --timeout is %v; use more than 0s and at most 1m", cmd.Name(), *timeout)
+			return Usage("%s: --timeout is %v; use more than 0s and at most 1m", cmd.Name(), *timeout)
 		}
 		body := map[string]any{}
 		for _, name := range []string{"iss", "reason"} {
@@ -86,7 +88,7 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 		if err := fill(body); err != nil {
 			return err
 		}
-		c, err := flags.client()
+		c, err := flags.newClient()
 		if err != nil {
 			return err
 		}
@@ -94,7 +96,7 @@ func decisionCommand(cmd *cobra.Command, done string, fill func(body map[string]
 		if *ack != "" {
 			query.Set("ack", *ack)
 		}
-		path := "/v1/subjects/" + url.PathEscape(e.args[0]) + "/" + cmd.Name() + "?" + query.Encode()
+		path := "/v1/subjects/" + url.PathEscape(e.Args[0]) + "/" + cmd.Name() + "?" + query.Encode()
 		return c.postForReceipt(ctx, e, path, body, done)
 	})
 	return cmd

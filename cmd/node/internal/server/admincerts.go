@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"bytes"
@@ -12,11 +12,10 @@ import (
 	"rescind/internal/userfile"
 )
 
-// maxPEM bounds a file of certificates, or of revoked ones, in bytes.
+// maxPEM bounds a file of certificates or CRLs, in bytes.
 const maxPEM = 16 << 20
 
-// adminCertificates reads who may be an operator by a client certificate, or nil if
-// nobody may.
+// adminCertificates reads which client certificates identify an administrator. It returns nil if none are configured.
 func adminCertificates(c *config.Config) (*httpapi.AdminCertificates, error) {
 	switch ca, names := c.Admin.ClientCAFile != "", len(c.Admin.ClientNames) > 0; {
 	case !ca && !names && c.Admin.ClientCRLFile == "":
@@ -44,8 +43,8 @@ func adminCertificates(c *config.Config) (*httpapi.AdminCertificates, error) {
 	return a, err
 }
 
-// eachPEM calls parse with each block of a file, which must have one and no other
-// kind. Its errors repeat nothing of the content: it may be a key.
+// eachPEM calls parse with each block of the file at path, which the setting key names. The file must hold one or more
+// blocks of that kind and nothing else. Errors never quote the content, which may be a private key.
 func eachPEM(key, path, kind string, parse func(der []byte) error) error {
 	rest, err := userfile.ReadPEM(path, maxPEM)
 	if err != nil {

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"crypto/x509"
@@ -12,19 +12,19 @@ import (
 	"rescind/httpapi"
 )
 
-// expiries are until when the files with certificates are good that a node goes by.
-type expiries struct {
-	now atomic.Pointer[[]httpapi.Certificate]
-	log *slog.Logger
+// certExpiry tracks when the configured certificate files expire.
+type certExpiry struct {
+	current atomic.Pointer[[]httpapi.Certificate]
+	log     *slog.Logger
 }
 
-// follow reads the files of c again, and says what is out of date.
-func (e *expiries) follow(c *config.Config) {
+// update reads the files of c again, and logs those that have expired or expire soon.
+func (e *certExpiry) update(c *config.Config) {
 	list, err := expiriesOf(c)
 	if err != nil {
-		return // said by who uses the file
+		return // The part that uses the file reports the error.
 	}
-	e.now.Store(&list)
+	e.current.Store(&list)
 	for _, one := range list {
 		switch now := time.Now(); {
 		case one.Expired(now):
@@ -35,14 +35,14 @@ func (e *expiries) follow(c *config.Config) {
 	}
 }
 
-func (e *expiries) list() []httpapi.Certificate {
-	if all := e.now.Load(); all != nil {
+func (e *certExpiry) list() []httpapi.Certificate {
+	if all := e.current.Load(); all != nil {
 		return *all
 	}
 	return nil
 }
 
-// expiriesOf returns for each file what of it expires first.
+// expiriesOf returns, for each file, the validity of the certificate or CRL in it that expires first.
 func expiriesOf(c *config.Config) ([]httpapi.Certificate, error) {
 	var all []httpapi.Certificate
 	add := func(setting string, from, to time.Time) {
@@ -84,9 +84,9 @@ func expiriesOf(c *config.Config) ([]httpapi.Certificate, error) {
 	return all, nil
 }
 
-// checkExpiries is an error for each file that is out of date, and says by warn which
-// will soon be.
-func checkExpiries(c *config.Config, now time.Time, warn func(text string)) error {
+// CheckExpiry returns an error for the certificate files of c that have expired at now, and calls warn for each that
+// expires soon.
+func CheckExpiry(c *config.Config, now time.Time, warn func(text string)) error {
 	list, err := expiriesOf(c)
 	for _, one := range list {
 		text := fmt.Sprintf("%s: not valid after %s; replace the file", one.Setting, one.Expires.UTC().Format(time.RFC3339))

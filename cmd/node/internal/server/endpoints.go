@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"context"
@@ -15,19 +15,28 @@ import (
 	"rescind/internal/admission"
 )
 
-type httpServing struct {
+// endpoint is a server on its listener.
+type endpoint interface {
+	// run serves until stop is called or the listener fails. After stop, its error has no meaning.
+	run() error
+
+	// stop waits for requests in progress until ctx ends, and then closes their connections.
+	stop(ctx context.Context) error
+}
+
+type httpEndpoint struct {
 	server   *http.Server
 	listener net.Listener
 }
 
-func (s httpServing) run() error {
+func (s httpEndpoint) run() error {
 	if s.server.TLSConfig != nil {
 		return s.server.ServeTLS(s.listener, "", "")
 	}
 	return s.server.Serve(s.listener)
 }
 
-func (s httpServing) stop(ctx context.Context) error {
+func (s httpEndpoint) stop(ctx context.Context) error {
 	err := s.server.Shutdown(ctx)
 	if err != nil {
 		err = errors.Join(err, s.server.Close())
@@ -35,27 +44,27 @@ func (s httpServing) stop(ctx context.Context) error {
 	return err
 }
 
-// grpcGrace is longer than any call takes.
+// grpcGrace is how long a stopping server waits for calls. It is longer than any unary call takes.
 const grpcGrace = 2 * time.Second
 
-type grpcServing struct {
+type grpcEndpoint struct {
 	server   *grpc.Server
 	listener net.Listener
 }
 
-func newGRPCServing(
+func newGRPCEndpoint(
 	l net.Listener, api *httpapi.API, cert *certificate, calls *admission.Room, options ...grpc.ServerOption,
-) grpcServing {
+) grpcEndpoint {
 	if cert != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(cert.config())))
 	}
-	return grpcServing{extauthz.NewGRPCServer(api, calls, options...), extauthz.Paced(l)}
+	return grpcEndpoint{extauthz.NewGRPCServer(api, calls, options...), extauthz.Paced(l)}
 }
 
-func (s grpcServing) run() error { return s.server.Serve(s.listener) }
+func (s grpcEndpoint) run() error { return s.server.Serve(s.listener) }
 
-// stop lets calls end, but not streams: those of health go on for ever.
-func (s grpcServing) stop(ctx context.Context) error {
+// stop waits at most grpcGrace, because health-check streams never end by themselves.
+func (s grpcEndpoint) stop(ctx context.Context) error {
 	stopped := make(chan struct{})
 	go func() { defer close(stopped); s.server.GracefulStop() }()
 	grace, cancel := context.WithTimeout(ctx, grpcGrace)

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"context"
@@ -13,47 +13,31 @@ import (
 	"rescind/cmd/node/config"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
-	"rescind/httpapi"
-	"rescind/httpapi/ssf"
 	"rescind/internal/keys"
 	"rescind/internal/telemetry"
 	"rescind/internal/userfile"
 )
 
-// revocations is what a process serves: those of a member, or of a follower.
-type revocations interface {
-	httpapi.Node
-	ssf.Node
-	Ready() <-chan struct{}
-	Failed() <-chan struct{}
-	Err() error
-	SetPolicy(cluster.Policy) error
-	SetTransportKeys([][]byte) error
-	GossipAddr() string
-	Shutdown(context.Context) error
-	Close() error
-}
-
-// following is a follower as the servers see a node. The API answers 501 for what only
-// members can do, such as a restore.
-type following struct {
+// followerAdapter presents a follower as a [Node]. The API answers 501 to requests that only a member can serve, such
+// as a restore.
+type followerAdapter struct {
 	*follower.Node
 	cluster string
 	started time.Time
 }
 
-// followerConfig is the follower that cfg describes.
+// followerConfig returns the follower that cfg describes.
 func followerConfig(cfg *config.Config, log *slog.Logger) (follower.Config, error) {
 	key, err := followKey(cfg)
 	return follower.Config{
-		Parents: cfg.Follow.Parents, Key: key, Listen: cfg.Follow.Listen, Limits: limitsOf(cfg.Follow),
+		Parents: cfg.Follow.Parents, Key: key, Listen: cfg.Follow.Listen, Limits: followLimits(cfg.Follow),
 		Name: cfg.Node.Name, MaxLifetime: cfg.OwnMaxLifetime(),
-		Policy: followPolicy(policyOf(cfg, memory{})), Logger: log,
+		Policy: followPolicy(policyOf(cfg, memoryBudget{})), Logger: log,
 	}, err
 }
 
-// startFollowing follows the members that cfg names.
-func startFollowing(cfg *config.Config, log *slog.Logger) (*following, error) {
+// startFollower starts a follower of the parents that cfg names.
+func startFollower(cfg *config.Config, log *slog.Logger) (*followerAdapter, error) {
 	own, err := followerConfig(cfg, log)
 	if err != nil {
 		return nil, err
@@ -65,11 +49,11 @@ func startFollowing(cfg *config.Config, log *slog.Logger) (*following, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &following{Node: n, cluster: cfg.Cluster.Name, started: time.Now()}, nil
+	return &followerAdapter{Node: n, cluster: cfg.Cluster.Name, started: time.Now()}, nil
 }
 
-// limitsOf returns what followers of this node may take, be it a member or a relay.
-func limitsOf(f config.Follow) stream.Limits {
+// followLimits returns the limits that a member or a relay puts on its followers.
+func followLimits(f config.Follow) stream.Limits {
 	return stream.Limits{
 		Max:             f.Max,
 		Snapshots:       f.Snapshots,
@@ -79,7 +63,7 @@ func limitsOf(f config.Follow) stream.Limits {
 	}
 }
 
-// followKey returns the key of follow.key-file, or one derived from the cluster's.
+// followKey returns the key in follow.key-file, or else a key derived from the cluster key.
 func followKey(cfg *config.Config) (string, error) {
 	if cfg.Follow.KeyFile != "" {
 		b, err := userfile.ReadText(cfg.Follow.KeyFile, userfile.MaxBytes)
@@ -101,42 +85,42 @@ func followPolicy(p cluster.Policy) follower.Policy {
 	}
 }
 
-// SetPolicy takes over what concerns a follower.
-func (f *following) SetPolicy(p cluster.Policy) error { return f.Node.SetPolicy(followPolicy(p)) }
+// SetPolicy applies the fields of p that a follower has.
+func (f *followerAdapter) SetPolicy(p cluster.Policy) error { return f.Node.SetPolicy(followPolicy(p)) }
 
-// SetTransportKeys does nothing: they seal what members tell each other.
-func (*following) SetTransportKeys([][]byte) error { return nil }
+// SetTransportKeys does nothing, because transport keys only encrypt traffic between members.
+func (*followerAdapter) SetTransportKeys([][]byte) error { return nil }
 
-// Failed is never closed: there is no disk that could fail.
-func (*following) Failed() <-chan struct{} { return nil }
+// Failed returns a channel that never closes, because a follower has no storage that could fail.
+func (*followerAdapter) Failed() <-chan struct{} { return nil }
 
-func (*following) Err() error { return nil }
+func (*followerAdapter) Err() error { return nil }
 
-func (*following) GossipAddr() string { return "" }
+func (*followerAdapter) GossipAddr() string { return "" }
 
-func (f *following) Shutdown(context.Context) error { return f.Close() }
+func (f *followerAdapter) Shutdown(context.Context) error { return f.Close() }
 
-// Watch tells of revocations as a member does.
-func (f *following) Watch(ctx context.Context) iter.Seq[cluster.Event] {
+// Watch converts the follower's events to those of a member.
+func (f *followerAdapter) Watch(ctx context.Context) iter.Seq[cluster.Event] {
 	events := f.Node.Watch(ctx)
 	return func(yield func(cluster.Event) bool) {
 		for e := range events {
-			told := cluster.Event{Kind: cluster.EventRevoked, At: e.At, Record: e.Record, Here: e.Here, Lost: e.Lost}
+			event := cluster.Event{Kind: cluster.EventRevoked, At: e.At, Record: e.Record, Here: e.Here, Lost: e.Lost}
 			if e.Decision != (rescind.Decision{}) {
-				told.Kind, told.Decision = cluster.EventDecided, e.Decision
+				event.Kind, event.Decision = cluster.EventDecided, e.Decision
 			}
 			if e.Ended != nil {
-				told.Kind, told.Cause = cluster.EventEnded, e.Ended
+				event.Kind, event.Cause = cluster.EventEnded, e.Ended
 			}
-			if !yield(told) {
+			if !yield(event) {
 				return
 			}
 		}
 	}
 }
 
-// Status is that of a node whose members are those of its parent.
-func (f *following) Status() cluster.Status {
+// Status converts the follower's status to that of a member.
+func (f *followerAdapter) Status() cluster.Status {
 	s := f.Node.Status()
 	status := cluster.Status{
 		Cluster: f.cluster, Name: s.Name, Uptime: time.Since(f.started), Ready: s.Ready,
@@ -201,7 +185,7 @@ func pendingReason(s follower.Status) cluster.Reason {
 	return cluster.Reason{Kind: cluster.ReasonWritesPending, Text: text}
 }
 
-// conflictsOf reports the conflicts that do not keep a follower from following.
+// conflictsOf reports the conflicts with a parent that do not stop the follower.
 func conflictsOf(s follower.Status) (reasons []cluster.Reason) {
 	if s.OtherCluster != "" && !s.Orphaned {
 		reasons = append(reasons,

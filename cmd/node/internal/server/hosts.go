@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"net"
@@ -13,23 +13,21 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// hostCheck is for listeners on loopback: they take requests for loopback hosts only.
-// A page of a foreign site can have its name resolve to 127.0.0.1 (DNS rebinding), and
-// then reads what the node answers in the browser of whoever looks at the page; its
-// requests carry that name.
+// hostCheck protects listeners on loopback from DNS rebinding. A foreign site can make its own name resolve to
+// 127.0.0.1, and its page can then read the node's responses in a visitor's browser. Such requests carry the site's
+// name in Host, so the check accepts only loopback names, and the hosts of oauth.issuer and issuer.url.
 //
-// A proxy on the same host passes on names of its own. Where http.trusted-proxies has
-// a loopback address there is one, and nothing is checked; the hosts of oauth.issuer and issuer.url are
-// taken, and so is every host at /v1/check and for logouts, which answer only who shows a token.
-type hostCheck struct{ now atomic.Pointer[hostRules] }
+// A proxy on the same machine forwards other names, so the check is off if http.trusted-proxies has a loopback address.
+// /v1/check and logouts accept every host, because they answer only a client that presents a token.
+type hostCheck struct{ rules atomic.Pointer[hostRules] }
 
 type hostRules struct {
-	off  bool
-	also []string // names
+	off  bool     // accept every host
+	also []string // host names to accept besides those of loopback
 }
 
-// follow takes the settings of c.
-func (h *hostCheck) follow(c *config.Config) {
+// update applies the settings of c.
+func (h *hostCheck) update(c *config.Config) {
 	rules := &hostRules{off: slices.ContainsFunc(c.HTTP.TrustedProxies, func(p netip.Prefix) bool {
 		return p.Addr().Unmap().IsLoopback() || p.Contains(netip.MustParseAddr("127.0.0.1")) ||
 			p.Contains(netip.IPv6Loopback())
@@ -39,17 +37,17 @@ func (h *hostCheck) follow(c *config.Config) {
 			rules.also = append(rules.also, strings.ToLower(u.Hostname()))
 		}
 	}
-	h.now.Store(rules)
+	h.rules.Store(rules)
 }
 
-// handler returns next with the check, if l is on loopback.
+// handler returns next behind the check if l is on loopback, and next itself otherwise.
 func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
 	tcp, ok := l.Addr().(*net.TCPAddr)
 	if !ok || !tcp.IP.IsLoopback() {
 		return next
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !h.takes(r) {
+		if !h.accepts(r) {
 			http.Error(w, "this node listens on loopback and accepts only requests for localhost or a loopback address; "+
 				"if a proxy on this host forwards other host names, add its address to http.trusted-proxies",
 				http.StatusMisdirectedRequest)
@@ -59,8 +57,8 @@ func (h *hostCheck) handler(l net.Listener, next http.Handler) http.Handler {
 	})
 }
 
-func (h *hostCheck) takes(r *http.Request) bool {
-	rules := h.now.Load()
+func (h *hostCheck) accepts(r *http.Request) bool {
+	rules := h.rules.Load()
 	if rules == nil {
 		rules = new(hostRules)
 	}
@@ -69,10 +67,11 @@ func (h *hostCheck) takes(r *http.Request) bool {
 		host = name
 	}
 	host = strings.TrimSuffix(strings.ToLower(strings.Trim(host, "[]")), ".")
-	if rules.off || host == "" || strings.HasSuffix(host, ".localhost") || slices.Contains(rules.also, host) {
+	isLocalName := host == "" || strings.HasSuffix(host, ".localhost")
+	if rules.off || isLocalName || slices.Contains(rules.also, host) {
 		return true
 	}
-	logout := r.Method == http.MethodDelete || r.Method == http.MethodOptions // which asks for one
+	logout := r.Method == http.MethodDelete || r.Method == http.MethodOptions // a logout, or its CORS preflight
 	if logout && (r.URL.Path == "/v1/session" || r.URL.Path == "/v1/sessions") {
 		return true
 	}

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"net"
@@ -46,7 +46,7 @@ func TestAttackRebinding(t *testing.T) {
 			t.Fatal(err)
 		}
 		check := new(hostCheck)
-		check.follow(cfg)
+		check.update(cfg)
 		w, r := httptest.NewRecorder(), httptest.NewRequest("GET", c.path, nil)
 		r.Host = c.host
 		check.handler(fixedListener{c.at}, http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})).ServeHTTP(w, r)
@@ -62,3 +62,21 @@ type fixedListener struct{ at net.Addr }
 func (l fixedListener) Accept() (net.Conn, error) { return nil, net.ErrClosed }
 func (l fixedListener) Close() error              { return nil }
 func (l fixedListener) Addr() net.Addr            { return l.at }
+
+// TestLogoutByAnyHost: proxies on the node's own host pass logouts on with names of their own.
+func TestLogoutByAnyHost(t *testing.T) {
+	for _, c := range []struct {
+		method, path string
+		want         bool
+	}{
+		{"DELETE", "/v1/session", true},
+		{"DELETE", "/v1/sessions", true},
+		{"OPTIONS", "/v1/session", true},
+		{"POST", "/v1/sessions", false},
+		{"DELETE", "/v1/sessions/one", false},
+	} {
+		if got := new(hostCheck).accepts(httptest.NewRequest(c.method, "http://api.example"+c.path, nil)); got != c.want {
+			t.Errorf("%s %s for api.example is taken: %v", c.method, c.path, got)
+		}
+	}
+}

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"cmp"
@@ -13,47 +13,53 @@ import (
 	"rescind/cmd/node/config"
 	"rescind/httpapi"
 	"rescind/token"
-	"rescind/token/issuer"
+	tokenissuer "rescind/token/issuer"
 	"rescind/token/jwe"
 	"rescind/token/signing"
 )
 
-// issuing is this cluster as an issuer. A nil one issues nothing.
-type issuing struct {
-	sessions *issuer.Issuer
+// PublishAhead is how long a new signing key is published before it signs.
+const PublishAhead = 15 * time.Minute
+
+// issuer issues the cluster's own tokens, and maintains the keys that sign them.
+type issuer struct {
+	sessions *tokenissuer.Issuer
 	keys     *signing.KeySet
 	file     string
 	rotation signing.Rotation
-	only     issuer.Only
+	only     tokenissuer.Only
 	url      string
-	claims   int // that a backend may add, in bytes
+	claims   int // bounds the claims that a backend may add, in bytes
 	log      *slog.Logger
 }
 
-// newIssuing returns nil where cfg has no issuer.url.
-func newIssuing(cfg *config.Config, n revocations, log *slog.Logger) (*issuing, error) {
+// newIssuer returns nil if issuer.url is not set.
+func newIssuer(cfg *config.Config, n Node, log *slog.Logger) (*issuer, error) {
 	is := cfg.Issuer
 	c, err := issuerConfig(cfg)
 	if is.URL == "" || err != nil {
 		return nil, err
 	}
-	c.Checker, c.Revoker, c.Logger = n, n, log
+	c.Checker, c.Revoker = n, n
+	c.Logger = log
 	if is.RefreshMode == "strict" {
 		c.StrictRefresh = n
 	}
 	if is.SingleMode == "strict" {
 		c.StrictOnly = n
 	}
-	sessions, err := issuer.New(c)
+	sessions, err := tokenissuer.New(c)
 	if err != nil {
 		return nil, fmt.Errorf("issuer.*: %w", err)
 	}
-	only := map[string]issuer.Only{"subject": issuer.OnePerSubject, "client": issuer.OnePerClient}[is.SingleSession]
-	return &issuing{
+	only := map[string]tokenissuer.Only{
+		"subject": tokenissuer.OnePerSubject, "client": tokenissuer.OnePerClient,
+	}[is.SingleSession]
+	return &issuer{
 		sessions: sessions,
 		keys:     c.Keys,
 		file:     is.KeysFile,
-		rotation: signing.Rotation{Every: is.RotateEvery, Ahead: publishAhead, Keep: cfg.Tokens.MaxLifetime},
+		rotation: signing.Rotation{Every: is.RotateEvery, Ahead: PublishAhead, Keep: cfg.Tokens.MaxLifetime},
 		only:     only,
 		url:      is.URL,
 		claims:   int(is.MaxClaims),
@@ -61,25 +67,25 @@ func newIssuing(cfg *config.Config, n revocations, log *slog.Logger) (*issuing, 
 	}, nil
 }
 
-// issuerConfig is what cfg and the file that it names say of it; of none it is zero.
-func issuerConfig(cfg *config.Config) (issuer.Config, error) {
+// issuerConfig returns the issuer that cfg and its key files describe, or the zero Config if there is none.
+func issuerConfig(cfg *config.Config) (tokenissuer.Config, error) {
 	is := cfg.Issuer
 	encryption, err := encryptionKeys(cfg)
 	switch {
 	case err != nil:
-		return issuer.Config{}, err
+		return tokenissuer.Config{}, err
 	case is.URL == "" && is.KeysFile == "":
-		return issuer.Config{}, nil
+		return tokenissuer.Config{}, nil
 	case is.URL == "" || is.KeysFile == "":
-		return issuer.Config{}, errors.New("set both issuer.url and issuer.keys-file, or neither")
+		return tokenissuer.Config{}, errors.New("set both issuer.url and issuer.keys-file, or neither")
 	}
 	keys, err := signing.Load(is.KeysFile)
 	if err != nil {
-		return issuer.Config{}, fmt.Errorf("issuer.keys-file: %w", err)
+		return tokenissuer.Config{}, fmt.Errorf("issuer.keys-file: %w", err)
 	}
-	// The latest key counts, so that nodes start also while it is published and does not sign yet.
+	// The check uses the newest key, so that a node also starts while that key is published but does not sign yet.
 	if got := keys.Signer(rescind.Ever).Algorithm(); is.Algorithm != "" && got != is.Algorithm {
-		return issuer.Config{}, fmt.Errorf(
+		return tokenissuer.Config{}, fmt.Errorf(
 			"issuer.algorithm is %s, but the newest key in issuer.keys-file uses %s; add a key with 'rescind keys rotate "+
 				"--algorithm %[1]s'",
 			is.Algorithm,
@@ -87,7 +93,7 @@ func issuerConfig(cfg *config.Config) (issuer.Config, error) {
 		)
 	}
 	session := cmp.Or(is.SessionLifetime, cfg.OwnMaxLifetime())
-	return issuer.Config{
+	return tokenissuer.Config{
 		Issuer: is.URL, Audience: is.Audience, Keys: keys, EncryptionKeys: encryption,
 		AccessLifetime: is.AccessLifetime, RefreshLifetime: cmp.Or(is.IdleTimeout, session), SessionLifetime: session,
 		RetryGrace:       is.RefreshGrace,
@@ -114,16 +120,9 @@ func encryptionKeys(cfg *config.Config) ([]jwe.Key, error) {
 	return keys, nil
 }
 
-// prepare reads the encryption keys again. The function that it returns makes v trust others and this issuer. Only
-// then does the issuer encrypt with the new keys, so that v can decrypt every token.
-func (i *issuing) prepare(cfg *config.Config, v *token.Verifier, others []token.TrustedIssuer) (func(), error) {
-	keys, err := encryptionKeys(cfg)
-	if err != nil {
-		return nil, err
-	}
-	if i == nil {
-		return v.PrepareIssuers(others)
-	}
+// prepare returns a commit that makes v trust others and this issuer. Only then does the issuer encrypt with the new
+// keys, so that v can decrypt every token.
+func (i *issuer) prepare(v *token.Verifier, others []token.TrustedIssuer, keys []jwe.Key) (func(), error) {
 	own := i.sessions.Trust()
 	own.DecryptionKeys = keys
 	commit, err := v.PrepareIssuers(append(others, own))
@@ -138,21 +137,13 @@ func (i *issuing) prepare(cfg *config.Config, v *token.Verifier, others []token.
 	}, nil
 }
 
-// trusted returns others, and this issuer.
-func (i *issuing) trusted(others []token.TrustedIssuer) []token.TrustedIssuer {
-	if i == nil {
-		return others
-	}
-	return append(others, i.sessions.Trust())
-}
-
-// serveBy has the API issue and publish the keys. They also sign its statements, unless
-// oauth.key-file has others for that.
-func (i *issuing) serveBy(api *httpapi.Config) {
-	if i == nil {
-		return
-	}
-	api.Sessions, api.Issued, api.OnlySession, api.MaxClaims = i.sessions, i.sessions.Stats, i.only, i.claims
+// addTo makes the API issue tokens and publish the signing keys. The same keys sign the API's responses and events,
+// unless oauth.key-file is set.
+func (i *issuer) addTo(api *httpapi.Config) {
+	api.Sessions = i.sessions
+	api.Issued = i.sessions.Stats
+	api.OnlySession = i.only
+	api.MaxClaims = i.claims
 	api.Name = cmp.Or(api.Name, i.url)
 	statements, ok := api.Signer.(*signing.KeySet)
 	if !ok {
@@ -161,11 +152,8 @@ func (i *issuing) serveBy(api *httpapi.Config) {
 	api.JWKS = func() ([]byte, error) { return signing.JointJWKS(i.keys, statements) }
 }
 
-// run follows the key file, and rotates and retires keys, until ctx ends.
-func (i *issuing) run(ctx context.Context) {
-	if i == nil {
-		return
-	}
+// run watches the key file, and rotates and retires keys, until ctx ends.
+func (i *issuer) run(ctx context.Context) {
 	var retiring sync.WaitGroup
 	defer retiring.Wait()
 	retiring.Go(func() { i.retire(ctx) })
@@ -174,7 +162,7 @@ func (i *issuing) run(ctx context.Context) {
 	}
 }
 
-func (i *issuing) retire(ctx context.Context) {
+func (i *issuer) retire(ctx context.Context) {
 	for minutes := time.Tick(time.Minute); ; {
 		select {
 		case <-ctx.Done():

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"log/slog"
@@ -9,78 +9,58 @@ import (
 	"rescind/internal/admission"
 )
 
-// rooms are what strangers may take of a node, by what it opens to them. Those that
-// are not opened are nil, and so have no bound.
-type rooms struct {
-	http, admin, grpc, requests, calls *admission.Room
-	gossip                             int64 // bytes
+// limits bound the connections, requests and memory that unauthenticated clients can take. A nil limiter admits
+// everything, so the zero value has no bounds.
+type limits struct {
+	// http, admin and grpc count the connections to each listener. They are nil if the listener is not configured.
+	http, admin, grpc *admission.Room
+
+	requests    *admission.Room // counts HTTP/2 requests
+	calls       *admission.Room // counts gRPC calls whose message has not arrived
+	gossipBytes int64           // bounds inbound gossip streams; 0 leaves the transport's own bound
 }
 
-// newRooms shares out what the process may open and take.
-func newRooms(c *config.Config, m memory, log *slog.Logger) *rooms {
+// newLimits divides the process's file descriptors, and the budget's memory for clients, among the listeners.
+func newLimits(c *config.Config, budget memoryBudget, log *slog.Logger) limits {
 	uses := admission.Uses{Admin: c.Admin.Addr != "", GRPC: c.GRPC.Addr != "", Gossip: c.Gossip.Bind != ""}
-	plan := admission.PlanFor(admission.Process{Files: admission.Files(), Memory: m.clients}, uses)
-	r := &rooms{
-		http:     admission.NewRoom("connections to http.addr", plan.HTTP, log),
-		requests: admission.NewRoom("requests of HTTP/2", plan.Requests, log),
-		gossip:   plan.GossipBytes,
+	plan := admission.PlanFor(admission.Process{Files: admission.Files(), Memory: budget.clients}, uses)
+	l := limits{
+		http:        admission.NewRoom("connections to http.addr", plan.HTTP, log),
+		requests:    admission.NewRoom("requests of HTTP/2", plan.Requests, log),
+		gossipBytes: plan.GossipBytes,
 	}
 	if uses.Admin {
-		r.admin = admission.NewRoom("connections to admin.addr", plan.Admin, log)
+		l.admin = admission.NewRoom("connections to admin.addr", plan.Admin, log)
 	}
 	if uses.GRPC {
-		r.grpc = admission.NewRoom("connections to grpc.addr", plan.GRPC, log)
-		r.calls = admission.NewRoom("calls of gRPC without a message", plan.Calls, log)
+		l.grpc = admission.NewRoom("connections to grpc.addr", plan.GRPC, log)
+		l.calls = admission.NewRoom("calls of gRPC without a message", plan.Calls, log)
 	}
 	log.Debug("admission limits", "http", plan.HTTP, "admin", plan.Admin, "grpc", plan.GRPC,
 		"requests", plan.Requests, "calls", plan.Calls, "gossip_bytes", plan.GossipBytes)
-	return r
+	return l
 }
 
-func (r *rooms) all() []*admission.Room {
-	if r == nil {
-		return nil
-	}
-	return slices.DeleteFunc([]*admission.Room{r.http, r.admin, r.grpc, r.requests, r.calls},
-		func(one *admission.Room) bool { return one == nil })
+// all returns the limiters that exist.
+func (l limits) all() []*admission.Room {
+	return slices.DeleteFunc([]*admission.Room{l.http, l.admin, l.grpc, l.requests, l.calls},
+		func(limiter *admission.Room) bool { return limiter == nil })
 }
 
-// trust says which proxies have many clients behind one address.
-func (r *rooms) trust(proxies []netip.Prefix) {
-	known := func(a netip.Addr) bool {
+// trustProxies exempts the proxies from the limit per address, because each has many clients behind it.
+func (l limits) trustProxies(proxies []netip.Prefix) {
+	isProxy := func(a netip.Addr) bool {
 		return slices.ContainsFunc(proxies, func(p netip.Prefix) bool { return p.Contains(a) })
 	}
-	for _, one := range r.all() {
-		one.SetKnown(known)
+	for _, limiter := range l.all() {
+		limiter.SetKnown(isProxy)
 	}
 }
 
-// stats are for metrics.
-func (r *rooms) stats() (all []admission.Stats) {
-	for _, one := range r.all() {
-		all = append(all, one.Stats())
+// stats returns the usage of each limiter, for the metrics.
+func (l limits) stats() (all []admission.Stats) {
+	for _, limiter := range l.all() {
+		all = append(all, limiter.Stats())
 	}
 	return all
-}
-
-func (r *rooms) ofRequests() *admission.Room {
-	if r == nil {
-		return nil
-	}
-	return r.requests
-}
-
-func (r *rooms) ofCalls() *admission.Room {
-	if r == nil {
-		return nil
-	}
-	return r.calls
-}
-
-// gossipBytes is 0 where there is no bound but the transport's own.
-func (r *rooms) gossipBytes() int64 {
-	if r == nil {
-		return 0
-	}
-	return r.gossip
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"errors"
@@ -9,21 +9,22 @@ import (
 	"rescind/internal/admission"
 )
 
-// listeners are what the settings open to others; all but http may be nil.
+// listeners are the node's HTTP and gRPC sockets. admin and grpc are nil unless their addresses are set.
 type listeners struct {
 	http, admin, grpc net.Listener
-	rooms             *rooms // nil: no bounds
+	limits            limits // admits connections to these listeners
 }
 
-func listen(cfg *config.Config, r *rooms) (l listeners, err error) {
-	l.rooms = r
+// listen opens all configured listeners, or none.
+func listen(cfg *config.Config, lim limits) (l listeners, err error) {
+	l.limits = lim
 	for _, one := range []struct {
 		key, addr string
 		listener  *net.Listener
-		room      *admission.Room
+		limiter   *admission.Room
 	}{
-		{"http.addr", cfg.HTTP.Addr, &l.http, r.http}, {"admin.addr", cfg.Admin.Addr, &l.admin, r.admin},
-		{"grpc.addr", cfg.GRPC.Addr, &l.grpc, r.grpc},
+		{"http.addr", cfg.HTTP.Addr, &l.http, lim.http}, {"admin.addr", cfg.Admin.Addr, &l.admin, lim.admin},
+		{"grpc.addr", cfg.GRPC.Addr, &l.grpc, lim.grpc},
 	} {
 		if one.addr == "" {
 			continue
@@ -31,7 +32,7 @@ func listen(cfg *config.Config, r *rooms) (l listeners, err error) {
 		if *one.listener, err = net.Listen("tcp", one.addr); err != nil {
 			return l, errors.Join(fmt.Errorf("%s: %w", one.key, err), l.close())
 		}
-		*one.listener = one.room.Listener(*one.listener)
+		*one.listener = one.limiter.Listener(*one.listener)
 	}
 	return l, nil
 }

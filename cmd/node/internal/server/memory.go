@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"fmt"
@@ -11,33 +11,30 @@ import (
 )
 
 const (
-	// memoryReserve is what a node takes besides its revocations, in bytes: some
-	// 50 MB at rest, and the store's buffers, verified tokens and requests, and at most
-	// 32 MiB of records to repair other members from (gossip's maxLogs).
+	// memoryReserve is what a node needs besides its revocations, in bytes. It covers about 50 MB at rest, the store's
+	// buffers, verified tokens, requests, and at most 32 MiB of gossip's repair logs.
 	memoryReserve = 128 << 20
 
-	// recordBytes is what one revocation takes, of a token or a session, in bytes:
-	// see package filter.
+	// recordBytes is the memory for one revocation of a token or a session. Package filter explains the figure.
 	recordBytes = 28
 )
 
-// memory is what the revocations of a node may take.
-type memory struct {
-	limit    int64 // of the process in bytes; 0: none
-	clients  int64 // what those may take who have not shown who they are, in bytes; 0: not known
-	setBytes int   // of tables and filter; 0: no bound
-	records  int
+// memoryBudget divides the process's memory limit between clients and revocations.
+type memoryBudget struct {
+	limit    int64 // bytes for the whole process; 0 means no limit
+	clients  int64 // bytes for unauthenticated clients; 0 means unknown
+	setBytes int   // bytes for the revocations' tables and filter; 0 means no bound
+	records  int   // the most revocations that the node stores
 }
 
-// memoryOf says how the limit of the process, of memory.limit, GOMEMLIMIT or else the
-// control group, is shared out. Of what is left beside the reserve a part is for
-// clients (package admission), and of the rest the revocations take two thirds: while
-// tables grow there is an old and a new one, and the garbage collector needs room.
+// budgetOf divides the memory limit, which comes from memory.limit, GOMEMLIMIT or the control group, in that order.
+// After the reserve, unauthenticated clients get the share that package admission sets. The revocations get two thirds
+// of the rest, because a growing table exists twice and the garbage collector needs headroom.
 //
-// A limit that nobody set does not keep a node from starting: where it is too small,
-// the revocations get an eighth of it.
-func memoryOf(c *config.Config) (memory, error) {
-	m := memory{limit: c.Memory.Limit, records: c.Revocations.Max}
+// A small limit of the control group does not keep the node from starting: the revocations get at least an eighth of
+// it.
+func budgetOf(c *config.Config) (memoryBudget, error) {
+	m := memoryBudget{limit: c.Memory.Limit, records: c.Revocations.Max}
 	from := "memory.limit"
 	if m.limit == 0 && goMemoryLimit != math.MaxInt64 {
 		m.limit, from = goMemoryLimit, "GOMEMLIMIT"
@@ -67,15 +64,15 @@ func memoryOf(c *config.Config) (memory, error) {
 	return m, nil
 }
 
-// limitFor returns the limit that leaves room for so many revocations, in bytes.
+// limitFor returns the memory limit, in bytes, that is enough for this many revocations.
 func limitFor(records int) int64 {
 	sets := int64(records) * recordBytes * 3 / 2
 	least := memoryReserve + sets
 	return least + max(admission.MemoryFor(least), admission.MemoryFor((least-memoryReserve)*4/3))
 }
 
-// log says what was taken for the limit where nobody set one.
-func (m memory) log(c *config.Config, log *slog.Logger) {
+// log reports the limit if it came from the control group, because the operator did not choose it.
+func (m memoryBudget) log(c *config.Config, log *slog.Logger) {
 	if !c.Memory.FromCgroup {
 		return
 	}
@@ -88,14 +85,20 @@ func (m memory) log(c *config.Config, log *slog.Logger) {
 	}
 }
 
-// goMemoryLimit is what GOMEMLIMIT says, or math.MaxInt64.
+// goMemoryLimit is the value of GOMEMLIMIT at startup, or math.MaxInt64.
 var goMemoryLimit = debug.SetMemoryLimit(-1)
 
-// keepTo has the garbage collector keep to the limit.
-func (m memory) keepTo() {
+// applyToRuntime makes the limit the garbage collector's soft memory limit.
+func (m memoryBudget) applyToRuntime() {
 	limit := m.limit
 	if limit == 0 {
 		limit = math.MaxInt64
 	}
 	debug.SetMemoryLimit(limit)
+}
+
+// MaxRevocations returns the value of revocations.max that a node would use. Its default depends on the memory limit.
+func MaxRevocations(c *config.Config) (int, error) {
+	budget, err := budgetOf(c)
+	return budget.records, err
 }

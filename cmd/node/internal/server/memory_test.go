@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"errors"
@@ -43,7 +43,7 @@ func TestMemoryIsSharedOut(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err := memoryOf(cfg)
+		m, err := budgetOf(cfg)
 		switch {
 		case c.forbidden != "":
 			if err == nil || !strings.Contains(err.Error(), c.forbidden) {
@@ -86,7 +86,7 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m, err := memoryOf(cfg)
+		m, err := budgetOf(cfg)
 		if c.forbidden != "" {
 			if err == nil || !strings.Contains(err.Error(), c.forbidden) {
 				t.Errorf("%s: %v", name, err)

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"fmt"
@@ -13,23 +13,22 @@ import (
 	"rescind/httpapi/ssf"
 )
 
-// eventPolls are the pollers of security events of one node.
-type eventPolls struct {
-	mu      sync.Mutex // guards what follows
+// eventPollers fetch security events from the issuers that have an events-poll-url. The zero value polls nothing.
+type eventPollers struct {
+	mu      sync.Mutex // guards the fields below
 	running map[pollKey]*ssf.Poller
 	closed  bool
 }
 
-// pollKey is all that tells one stream of events from another: a poller whose key
-// stays goes on.
+// pollKey identifies a stream of events. A poller keeps running across a reload if its key stays the same.
 type pollKey struct {
 	issuer, url, tokenFile string
-	polling                string // how it polls
+	polling                string // events.poll-wait and events.poll-max
 }
 
-// prepare checks the streams of events that cfg names. What it returns polls for
-// them, and for no other; what the events end is revoked through api.
-func (p *eventPolls) prepare(cfg *config.Config, api *httpapi.API, log *slog.Logger) (commit func(), err error) {
+// prepare checks the streams that cfg names. commit makes them the only streams that are polled. Their events go to
+// api, which revokes.
+func (p *eventPollers) prepare(cfg *config.Config, api *httpapi.API, log *slog.Logger) (commit func(), err error) {
 	streams := map[pollKey]ssf.Stream{}
 	for _, i := range cfg.Tokens.Issuers {
 		if i.EventsPollURL == "" {
@@ -48,7 +47,7 @@ func (p *eventPolls) prepare(cfg *config.Config, api *httpapi.API, log *slog.Log
 }
 
 // set stops the pollers that are not among streams and starts those that are new.
-func (p *eventPolls) set(streams map[pollKey]ssf.Stream, log *slog.Logger) {
+func (p *eventPollers) set(streams map[pollKey]ssf.Stream, log *slog.Logger) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.closed {
@@ -77,7 +76,7 @@ func (p *eventPolls) set(streams map[pollKey]ssf.Stream, log *slog.Logger) {
 	p.running = next
 }
 
-// pollToken is nil where no token is sent.
+// pollToken returns the function that reads the issuer's poll token, or nil if polls carry no token.
 func pollToken(cfg *config.Config, i config.Issuer) func() (string, error) {
 	if i.EventsPollTokenFile == "" {
 		return nil
@@ -85,7 +84,7 @@ func pollToken(cfg *config.Config, i config.Issuer) func() (string, error) {
 	return func() (string, error) { return cfg.PollToken(i) }
 }
 
-func (p *eventPolls) stats() []ssf.PollStats {
+func (p *eventPollers) stats() []ssf.PollStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := []ssf.PollStats{}
@@ -96,8 +95,8 @@ func (p *eventPolls) stats() []ssf.PollStats {
 	return all
 }
 
-// close waits for the last acknowledgements. Nothing is polled for afterwards.
-func (p *eventPolls) close() {
+// close waits for the last acknowledgements. No poller starts afterwards.
+func (p *eventPollers) close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.closed = true
@@ -105,7 +104,7 @@ func (p *eventPolls) close() {
 	p.running = nil
 }
 
-// closeAll waits for all together.
+// closeAll closes the pollers concurrently and waits for all of them.
 func closeAll(pollers []*ssf.Poller) {
 	var closing sync.WaitGroup
 	for _, p := range pollers {

@@ -1,9 +1,10 @@
-package main
+package server
 
 import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -14,63 +15,76 @@ import (
 	"rescind/httpapi"
 )
 
-// reloadEvery is how soon a changed file is noticed. Asking is cheap and works
-// on every file system, also where Kubernetes swaps a folder of links.
+// reloadEvery is how often the reloader looks for changed files. Polling is cheap and works on every file system, also
+// where Kubernetes swaps a directory of symbolic links.
 const reloadEvery = 2 * time.Second
 
-// unit is a part of a node that is made from settings and the files they name,
-// and made again when those change.
-type unit struct {
-	name  string
-	files func(*config.Config) []string // may have empty names, of files that are not used
+// settingsName stands for the settings themselves in logs and in the status, beside the names of the parts.
+const settingsName = "settings"
 
-	// prepare reads all that the unit needs. What it returns puts that in force and
-	// can't fail.
+// reloadable is a part of a node that is built from settings and the files that they name, and is rebuilt when those
+// change.
+type reloadable struct {
+	name string
+
+	// files returns the paths that the part reads. A path is empty if its setting is not set.
+	files func(*config.Config) []string
+
+	// prepare reads and checks everything that the part needs, and changes nothing. commit applies the result and
+	// cannot fail.
 	prepare func(*config.Config) (commit func(), err error)
 }
 
-// reloader keeps the units of a node in line with its settings. Changed settings
-// are taken over by all units or none; a changed file that they name by the unit
-// that reads it, whatever ails the others.
+// reloader keeps the parts of a node in step with its settings.
+//
+// Changed settings take effect in all parts or in none, because every part prepares before any part commits. A changed
+// file that the settings name takes effect in the part that reads it, even while the settings or other parts fail to
+// load. After a failure the previous configuration stays in effect. The reloader retries at every poll, and logs the
+// failure once for each change of the files.
 type reloader struct {
-	load  func() (*config.Config, error)
-	units []unit
-	log   *slog.Logger
+	load    func() (*config.Config, error)
+	parts   []reloadable
+	log     *slog.Logger
+	started *config.Config // the settings at startup, which stay in effect where a change needs a restart
 
-	started  *config.Config // what the process runs where a change needs a restart
-	settings watched
-	named    []watched // of each unit
-	warned   []string  // the result of Config.Warnings that was logged last
+	// Only the goroutine of run uses these fields.
+	settingsFiles fileSet
+	partFiles     []fileSet // indexed like parts
+	warned        []string  // the result of Config.Warnings that was logged last
 
-	mu       sync.Mutex // guards what follows
-	cfg      *config.Config
-	loadedAt time.Time
-	readAt   time.Time
-	failing  map[string]string // by what is failing: why
-	failures uint64
+	mu       sync.Mutex      // guards the fields below
+	cfg      *config.Config  // the settings that were applied last
+	loadedAt time.Time       // when a changed setting was last applied
+	readAt   time.Time       // when a reload last left nothing failing
+	failing  map[string]bool // the names of the parts whose last reload failed, and settingsName
+	failures uint64          // how many failures were logged
 }
 
-// watched is a set of files that are read again when they change.
-type watched struct {
-	read, told []stamp // of the files before they were last read; before a failure was last told
-	good       bool    // they have been read since they are watched
+// fileSet is the reload state of a set of files.
+type fileSet struct {
+	read     []stamp // the stamps taken just before the last successful read
+	reported []stamp // the stamps of the last failure that was logged
+	loaded   bool    // false before the reloader's first read, and after a failure
 }
 
-func newReloader(cfg *config.Config, load func() (*config.Config, error), log *slog.Logger, units []unit) *reloader {
+func (f *fileSet) needsReload(now []stamp) bool { return !f.loaded || !slices.Equal(now, f.read) }
+
+func newReloader(
+	cfg *config.Config, load func() (*config.Config, error), log *slog.Logger, parts []reloadable,
+) *reloader {
 	r := &reloader{
-		load: load, units: units, log: log, started: cfg, named: make([]watched, len(units)),
-		cfg: cfg, loadedAt: time.Now(), readAt: time.Now(), failing: map[string]string{},
+		load: load, parts: parts, log: log, started: cfg,
+		settingsFiles: fileSet{read: stamps(cfg.Files())}, partFiles: make([]fileSet, len(parts)), warned: cfg.Warnings(),
+		cfg: cfg, loadedAt: time.Now(), readAt: time.Now(), failing: map[string]bool{},
 	}
-	r.settings.read, r.warned = stamps(cfg.Files()), cfg.Warnings()
-	for i, u := range units {
-		r.named[i].read = stamps(u.files(cfg))
+	for i, part := range parts {
+		r.partFiles[i].read = stamps(part.files(cfg))
 	}
 	return r
 }
 
-// run reads what changes, until ctx ends, and everything at each hangup. All is
-// read once at the start, since it may have changed since it was first read. What
-// fails is tried again until it succeeds, and told once for each change.
+// run reloads what has changed at every poll, and everything at every hangup, until ctx ends. The first poll also
+// reloads everything, because a file may have changed between the node's first read and the first stamp.
 func (r *reloader) run(ctx context.Context, every time.Duration, hangup <-chan os.Signal) {
 	poll := time.NewTicker(every)
 	defer poll.Stop()
@@ -79,100 +93,98 @@ func (r *reloader) run(ctx context.Context, every time.Duration, hangup <-chan o
 		case <-ctx.Done():
 			return
 		case <-hangup:
-			r.settings.told = nil // who asks is answered
-			if r.all() {
+			r.settingsFiles.reported = nil // The operator gets an answer, even if the failure was logged before.
+			if r.reloadAll() {
 				r.log.Info("SIGHUP: reloaded settings and files")
 			}
 		case <-poll.C:
-			if !r.settings.changed(stamps(r.config().Files())) || !r.all() {
-				r.each()
+			if !r.settingsFiles.needsReload(stamps(r.config().Files())) || !r.reloadAll() {
+				r.reloadChangedParts()
 			}
 		}
 	}
 }
 
-func (w *watched) changed(now []stamp) bool { return !w.good || !slices.Equal(now, w.read) }
-
-// settingsName is what the settings themselves are called in logs and status.
-const settingsName = "settings"
-
-// all reads the settings and whatever they name, and puts all of it in force, or
-// nothing. It reports whether it did.
-func (r *reloader) all() bool {
-	before := stamps(r.config().Files())
-	cfg, commit, read, err := r.prepare()
+// reloadAll reads the settings and every file that they name, and applies all of it or nothing. It reports whether it
+// succeeded.
+func (r *reloader) reloadAll() bool {
+	old := r.config()
+	before := stamps(old.Files())
+	cfg, commits, read, err := r.prepareAll()
 	if err != nil {
-		r.failed(settingsName, &r.settings, before, err)
+		r.recordFailure(settingsName, &r.settingsFiles, before, err)
 		return false
 	}
-	for _, c := range commit {
-		c()
+	for _, commit := range commits {
+		commit()
 	}
-	if !slices.Equal(before, r.settings.read) {
-		r.log.Info("reloaded", "what", settingsName, "changed", strings.Join(r.config().Changed(cfg), ", "))
+	if !slices.Equal(before, r.settingsFiles.read) {
+		r.log.Info("reloaded", "what", settingsName, "changed", strings.Join(old.Changed(cfg), ", "))
 	}
-	r.settings = watched{read: stampsBefore(before, r.config().Files(), cfg.Files()), good: true}
-	r.tellRestart(cfg)
-	r.logAccidents(cfg)
+	r.settingsFiles = fileSet{read: stampsBefore(before, old.Files(), cfg.Files()), loaded: true}
+	r.logNeedRestart(cfg)
+	r.logNewWarnings(cfg)
 	for _, warning := range cfg.Inapplicable() {
-		if !slices.Contains(r.config().Inapplicable(), warning) {
+		if !slices.Contains(old.Inapplicable(), warning) {
 			r.log.Warn(warning)
 		}
 	}
-	for i, u := range r.units {
-		if !slices.Equal(read[i], r.named[i].read) {
-			r.log.Info("reloaded", "what", u.name)
-		}
-		r.named[i] = watched{read: read[i], good: true}
+	for i := range r.parts {
+		r.markLoaded(i, read[i])
 	}
-	r.succeeded(cfg)
+	r.recordSuccess(cfg)
 	return true
 }
 
-// prepare does what can fail of all.
-func (r *reloader) prepare() (cfg *config.Config, commit []func(), read [][]stamp, err error) {
+// prepareAll does the steps of reloadAll that can fail. read has the stamps of each part's files.
+func (r *reloader) prepareAll() (cfg *config.Config, commits []func(), read [][]stamp, err error) {
 	if cfg, err = r.load(); err != nil {
 		return nil, nil, nil, err
 	}
 	if err := r.config().CheckNotEmptied(cfg); err != nil {
 		return nil, nil, nil, err
 	}
-	for _, u := range r.units {
-		read = append(read, stamps(u.files(cfg)))
-		c, err := u.prepare(cfg)
+	for _, part := range r.parts {
+		read = append(read, stamps(part.files(cfg)))
+		commit, err := part.prepare(cfg)
 		if err != nil {
-			return nil, nil, nil, fmt.Errorf("%s: %w", u.name, err)
+			return nil, nil, nil, fmt.Errorf("%s: %w", part.name, err)
 		}
-		commit = append(commit, c)
+		commits = append(commits, commit)
 	}
-	return cfg, commit, read, nil
+	return cfg, commits, read, nil
 }
 
-// each reads the files of the units whose files have changed.
-func (r *reloader) each() {
+// reloadChangedParts rebuilds each part whose files have changed, with the settings that are in effect.
+func (r *reloader) reloadChangedParts() {
 	cfg := r.config()
-	for i, u := range r.units {
-		w, now := &r.named[i], stamps(u.files(cfg))
-		if !w.changed(now) {
+	for i, part := range r.parts {
+		now := stamps(part.files(cfg))
+		if !r.partFiles[i].needsReload(now) {
 			continue
 		}
-		commit, err := u.prepare(cfg)
+		commit, err := part.prepare(cfg)
 		if err != nil {
-			r.failed(u.name, w, now, err)
+			r.recordFailure(part.name, &r.partFiles[i], now, err)
 			continue
 		}
 		commit()
-		r.logAccidents(cfg)
-		if !slices.Equal(now, w.read) {
-			r.log.Info("reloaded", "what", u.name)
-		}
-		*w = watched{read: now, good: true}
-		r.mended(u.name)
+		r.logNewWarnings(cfg)
+		r.markLoaded(i, now)
+		r.recordRecovery(part.name)
 	}
 }
 
-// logAccidents logs the warnings about cfg and its files that are new.
-func (r *reloader) logAccidents(cfg *config.Config) {
+// markLoaded notes that part i has applied the files with these stamps, and logs the reload if they have changed.
+func (r *reloader) markLoaded(i int, read []stamp) {
+	if !slices.Equal(read, r.partFiles[i].read) {
+		r.log.Info("reloaded", "what", r.parts[i].name)
+	}
+	r.partFiles[i] = fileSet{read: read, loaded: true}
+}
+
+// logNewWarnings logs the warnings about cfg and its files that did not apply at the previous reload.
+func (r *reloader) logNewWarnings(cfg *config.Config) {
 	warnings := cfg.Warnings()
 	for _, warning := range warnings {
 		if !slices.Contains(r.warned, warning) {
@@ -182,42 +194,8 @@ func (r *reloader) logAccidents(cfg *config.Config) {
 	r.warned = warnings
 }
 
-// failed tells once for each change that what stays as it was, and lets it be
-// tried again.
-func (r *reloader) failed(what string, w *watched, now []stamp, err error) {
-	w.good = false
-	if w.told != nil && slices.Equal(now, w.told) {
-		return
-	}
-	w.told = now
-	r.log.Error("reload failed; the previous configuration stays in effect", "what", what, "error", err)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.failing[what] = err.Error()
-	r.failures++
-}
-
-func (r *reloader) mended(what string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.failing, what)
-	if len(r.failing) == 0 {
-		r.readAt = time.Now()
-	}
-}
-
-func (r *reloader) succeeded(cfg *config.Config) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if len(r.cfg.Changed(cfg)) > 0 {
-		r.loadedAt = time.Now()
-	}
-	r.cfg, r.readAt, r.failing = cfg, time.Now(), map[string]string{}
-}
-
-// tellRestart names the settings of cfg that are not in force, when they are
-// others than before.
-func (r *reloader) tellRestart(cfg *config.Config) {
+// logNeedRestart logs the settings of cfg that need a restart, if that list has changed.
+func (r *reloader) logNeedRestart(cfg *config.Config) {
 	now := r.started.NeedRestart(cfg)
 	if slices.Equal(now, r.started.NeedRestart(r.config())) {
 		return
@@ -231,29 +209,60 @@ func (r *reloader) tellRestart(cfg *config.Config) {
 	}
 }
 
-// config returns the settings that were read last.
+// recordFailure schedules a retry. It logs and counts the failure only once for each version of the files.
+func (r *reloader) recordFailure(name string, files *fileSet, now []stamp, err error) {
+	files.loaded = false
+	if files.reported != nil && slices.Equal(now, files.reported) {
+		return
+	}
+	files.reported = now
+	r.log.Error("reload failed; the previous configuration stays in effect", "what", name, "error", err)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.failing[name] = true
+	r.failures++
+}
+
+// recordRecovery notes that one part has loaded.
+func (r *reloader) recordRecovery(name string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.failing, name)
+	if len(r.failing) == 0 {
+		r.readAt = time.Now()
+	}
+}
+
+// recordSuccess notes that cfg is in effect in all parts.
+func (r *reloader) recordSuccess(cfg *config.Config) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if len(r.cfg.Changed(cfg)) > 0 {
+		r.loadedAt = time.Now()
+	}
+	r.cfg = cfg
+	r.readAt = time.Now()
+	clear(r.failing)
+}
+
+// config returns the settings that were applied last.
 func (r *reloader) config() *config.Config {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.cfg
 }
 
-// status is for the HTTP interface.
+// status returns the state of reloading, as the HTTP API reports it.
 func (r *reloader) status() httpapi.SettingsStatus {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := httpapi.SettingsStatus{
-		Digest: r.cfg.Digest(), LoadedAt: r.loadedAt, ReadAt: r.readAt,
+	return httpapi.SettingsStatus{
+		Digest: r.cfg.Digest(), LoadedAt: r.loadedAt, ReadAt: r.readAt, Failing: slices.Sorted(maps.Keys(r.failing)),
 		Failures: r.failures, NeedRestart: r.started.NeedRestart(r.cfg),
 	}
-	for what := range r.failing {
-		s.Failing = append(s.Failing, what)
-	}
-	slices.Sort(s.Failing)
-	return s
 }
 
-// stamp tells one version of a file from another; the zero one is of no file.
+// stamp identifies a version of a file. The zero stamp stands for a missing file.
 type stamp struct {
 	changed time.Time
 	size    int64
@@ -269,9 +278,8 @@ func stamps(files []string) []stamp {
 	return all
 }
 
-// stampsBefore returns the stamps of files that were read after old ones were
-// stamped: of a file among those it takes that stamp, so that a change in between
-// is noticed.
+// stampsBefore returns the stamps of files, which have just been read. before has the stamps that the paths in old had
+// before that read. A file in old keeps its earlier stamp, so that the next poll notices a change during the read.
 func stampsBefore(before []stamp, old, files []string) []stamp {
 	all := stamps(files)
 	for i, path := range files {

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"context"
@@ -13,14 +13,15 @@ import (
 	"time"
 
 	"rescind/cmd/node/config"
+	"rescind/internal/testing/fixtures"
 )
 
 // reloadRig is a reloader of two units, each of which reads a file.
 type reloadRig struct {
 	dir      string
 	r        *reloader
-	log      lockedBuffer
-	inForce  [2]string // what the units have committed
+	log      strings.Builder
+	applied  [2]string // what the units have committed
 	attempts [2]int
 	hangup   chan os.Signal
 }
@@ -29,16 +30,17 @@ type reloadRig struct {
 func newReloadRig(t *testing.T) *reloadRig {
 	rig := &reloadRig{dir: t.TempDir(), hangup: make(chan os.Signal, 1)}
 	rig.put(t, "node.yaml", "log: {level: info}\n")
-	unitOf := func(i int, name string) unit {
+	partOf := func(i int, name string) reloadable {
 		path := filepath.Join(rig.dir, name)
 		rig.put(t, name, "first")
-		return unit{name, func(*config.Config) []string { return []string{path} }, func(*config.Config) (func(), error) {
+		files := func(*config.Config) []string { return []string{path} }
+		return reloadable{name, files, func(*config.Config) (func(), error) {
 			rig.attempts[i]++
 			b, err := os.ReadFile(path)
 			if strings.HasPrefix(string(b), "broken") {
 				err = errors.New("it is broken")
 			}
-			return func() { rig.inForce[i] = string(b) }, err
+			return func() { rig.applied[i] = string(b) }, err
 		}}
 	}
 	load := func() (*config.Config, error) {
@@ -48,7 +50,8 @@ func newReloadRig(t *testing.T) *reloadRig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	rig.r = newReloader(cfg, load, slog.New(slog.NewTextHandler(&rig.log, nil)), []unit{unitOf(0, "a"), unitOf(1, "b")})
+	rig.r = newReloader(cfg, load, slog.New(slog.NewTextHandler(&rig.log, nil)),
+		[]reloadable{partOf(0, "a"), partOf(1, "b")})
 	ctx, stop := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() { defer close(ended); rig.r.run(ctx, time.Second, rig.hangup) }()
@@ -58,7 +61,7 @@ func newReloadRig(t *testing.T) *reloadRig {
 
 func (rig *reloadRig) put(t *testing.T, name, content string) {
 	t.Helper()
-	put(t, filepath.Join(rig.dir, name), content)
+	fixtures.ReplaceFile(t, filepath.Join(rig.dir, name), content)
 }
 
 // passed lets files be looked at so many times.
@@ -69,9 +72,9 @@ func (rig *reloadRig) passed(times int) {
 
 func (rig *reloadRig) want(t *testing.T, a, b, level string, failing ...string) {
 	t.Helper()
-	if rig.inForce != [2]string{a, b} || strings.ToLower(rig.r.config().Log.Level.String()) != level {
+	if rig.applied != [2]string{a, b} || strings.ToLower(rig.r.config().Log.Level.String()) != level {
 		t.Errorf("in force is %q at level %v, want %q %q at %s\n%s",
-			rig.inForce, rig.r.config().Log.Level, a, b, level, rig.log.String())
+			rig.applied, rig.r.config().Log.Level, a, b, level, rig.log.String())
 	}
 	if got := rig.r.status().Failing; !slices.Equal(got, failing) {
 		t.Errorf("failing is %q, want %q", got, failing)

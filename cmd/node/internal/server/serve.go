@@ -1,123 +1,76 @@
-package main
+// Package server turns settings into a running node: a member or a follower, its HTTP and gRPC listeners, and the
+// reloader that applies changed settings.
+//
+// [Serve] is 'rescind serve', and [CheckConfig] reports what would stop it without starting anything. [New] puts the
+// listeners in front of a node that the caller has started, as 'rescind dev' does. The package knows nothing of flags
+// or exit codes.
+package server
 
 import (
 	"context"
 	"errors"
-	"flag"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"os/signal"
-	"slices"
-	"strings"
 	"syscall"
-	"time"
 
-	"rescind/cluster"
 	"rescind/cmd/node/config"
 	"rescind/cmd/node/tracing"
 	"rescind/httpapi"
-	"rescind/httpapi/forwardauth"
-	"rescind/httpapi/provider"
-	"rescind/httpapi/statuslist"
-	"rescind/internal/admission"
 	"rescind/internal/replica"
 	"rescind/token"
-	"rescind/token/signing"
-
-	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
-
-	"rescind/gossip/transport/embedded"
 )
 
-func serveCommand() *cobra.Command {
-	return withSettings(
-		&cobra.Command{Use: "serve [--config node.yaml] [--section.key VALUE ...]", Short: "Run one node"},
-		runServe,
-	)
+// Options are what a node needs from its process, besides the settings.
+type Options struct {
+	// Load reads the settings. The node calls it again for every reload.
+	Load func() (*config.Config, error)
+
+	// Version is the version of the program, which logs, traces and the API report.
+	Version string
 }
 
-// withSettings has a command take every setting as a flag, beside the switches that it
-// has already. Settings are parsed by package config, which lists all that is wrong with
-// them at once.
-func withSettings(cmd *cobra.Command, run func(context.Context, env) error) *cobra.Command {
-	cmd.DisableFlagParsing = true
-	switches := cmd.Flags().HasFlags()
-	cmd.SetHelpFunc(func(c *cobra.Command, _ []string) {
-		_ = config.WriteUsage(c.OutOrStdout(), c.CommandPath())
-		if switches {
-			fmt.Fprintf(c.OutOrStdout(), "\nFlags of this command only:\n%s", c.LocalFlags().FlagUsages())
-		}
-	})
-	cmd.ValidArgsFunction = func(c *cobra.Command, _ []string, begun string) ([]string, cobra.ShellCompDirective) {
-		flags := []string{cobra.CompletionWithDesc("--config", "settings file, YAML")}
-		c.LocalFlags().VisitAll(func(f *pflag.Flag) { flags = append(flags, cobra.CompletionWithDesc("--"+f.Name, f.Usage)) })
-		for _, s := range config.Settings() {
-			flags = append(flags, cobra.CompletionWithDesc("--"+s.Key, s.Doc))
-		}
-		return slices.DeleteFunc(
-			flags,
-			func(f string) bool { return !strings.HasPrefix(f, begun) },
-		), cobra.ShellCompDirectiveDefault
-	}
-	cmd.RunE = func(c *cobra.Command, args []string) error {
-		err := action(run)(c, slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return setSwitch(c, arg) }))
-		if errors.Is(err, flag.ErrHelp) {
-			return c.Help()
-		}
-		return err
-	}
-	return cmd
-}
-
-// setSwitch reports whether arg is one of c's own switches, which it then sets.
-func setSwitch(c *cobra.Command, arg string) bool {
-	name, long := strings.CutPrefix(arg, "--")
-	return long && name != "help" && c.Flags().Lookup(name) != nil && c.Flags().Set(name, "true") == nil
-}
-
-// runServe runs one node until ctx ends.
-func runServe(ctx context.Context, e env) error {
+// Serve runs one node until ctx ends or the node fails, and logs to logOutput. SIGHUP reloads the settings.
+func Serve(ctx context.Context, logOutput io.Writer, opts Options) error {
 	hangup := make(chan os.Signal, 1)
-	signal.Notify(hangup, syscall.SIGHUP) // first of all: later, one would end the process while it starts
+	signal.Notify(hangup, syscall.SIGHUP) // This comes first, because an unhandled SIGHUP would end the process.
 	defer signal.Stop(hangup)
-	cfg, err := loadConfig(e)
+	replica.TuneForStart()
+	defer replica.TuneForServing() // The process may outlive a node that never became ready.
+	s, err := Start(logOutput, opts)
 	if err != nil {
 		return err
+	}
+	return s.Run(ctx, hangup)
+}
+
+// Start loads the settings, opens the listeners and starts the node. The caller must call [Service.Run], which
+// answers requests and releases everything when it returns.
+func Start(logOutput io.Writer, opts Options) (*Service, error) {
+	cfg, err := opts.Load()
+	if err != nil {
+		return nil, err
 	}
 	level := new(slog.LevelVar)
 	level.Set(cfg.Log.Level)
-	log := newLogger(e.stderr, cfg.Log.Format, level)
-	room, err := memoryOf(cfg)
+	log := newLogger(logOutput, cfg.Log.Format, level)
+	budget, err := budgetOf(cfg)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	room.log(cfg, log)
+	budget.log(cfg, log)
 	logInputs(cfg, log)
-	rooms := newRooms(cfg, room, log)
-	listeners, err := listen(cfg, rooms)
+	l, err := listen(cfg, newLimits(cfg, budget, log))
 	if err != nil {
-		return err
+		return nil, err
 	}
-	replica.TuneForStart()
-	defer replica.TuneForServing() // tests go on in this process, also after a node that never got ready
-	f, err := newServing(cfg, func() (*config.Config, error) { return loadConfig(e) }, listeners, log, level)
+	s, err := assemble(cfg, opts, budget, l, log, level)
 	if err != nil {
-		return errors.Join(err, listeners.close())
+		return nil, errors.Join(err, l.close())
 	}
-	log.Info("serving", "http", listeners.http.Addr().String(), "gossip", f.node.GossipAddr(), "version", buildVersion())
-	return f.run(ctx, func() time.Duration { return f.reloader.config().Shutdown.Delay }, hangup)
-}
-
-func loadConfig(e env) (*config.Config, error) {
-	cfg, err := config.Loader{Args: e.args, Environ: os.Environ(), CgroupMemory: admission.CgroupMemory}.Load()
-	var problems *config.Error
-	if errors.As(err, &problems) {
-		return nil, &exitError{exitUsage, err}
-	}
-	return cfg, err
+	log.Info("serving", "http", s.addr.String(), "gossip", s.node.GossipAddr(), "version", opts.Version)
+	return s, nil
 }
 
 func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
@@ -128,259 +81,86 @@ func newLogger(w io.Writer, format string, level slog.Leveler) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, options))
 }
 
-// newServing starts the node of cfg and its servers. load reads the settings again.
-func newServing(
-	cfg *config.Config, load func() (*config.Config, error), l listeners, log *slog.Logger, level *slog.LevelVar,
-) (*service, error) {
-	api, err := apiConfig(cfg)
+// assemble starts the node that cfg describes and connects it to the listeners. If it fails, it stops the node, but
+// leaves the listeners to the caller.
+func assemble(
+	cfg *config.Config, opts Options, budget memoryBudget, l listeners, log *slog.Logger, level *slog.LevelVar,
+) (_ *Service, err error) {
+	s := &Service{limits: l.limits, expiry: certExpiry{log: log}, log: log}
+	api, err := APIConfig(cfg)
 	if err != nil {
 		return nil, err
 	}
-	cert, err := loadCertificate(cfg.HTTP.CertFile, cfg.HTTP.KeyFile)
-	if err != nil {
+	if s.cert, err = loadCertificate(cfg.HTTP.CertFile, cfg.HTTP.KeyFile); err != nil {
 		return nil, err
 	}
-	room, err := memoryOf(cfg)
-	if err != nil {
+	budget.applyToRuntime()
+	s.expiry.update(cfg)
+	s.limits.trustProxies(cfg.HTTP.TrustedProxies)
+	s.hosts.update(cfg)
+	if s.traces, err = tracing.Open(cfg.Tracing.OTLPEndpoint, cfg.Node.Name, opts.Version, log); err != nil {
 		return nil, err
 	}
-	room.keepTo()
-	api.Rooms = l.rooms.stats
-	valid := &expiries{log: log}
-	valid.follow(cfg)
-	api.Certificates = valid.list
-	l.rooms.trust(cfg.HTTP.TrustedProxies)
-	traces, err := tracing.Open(cfg.Tracing.OTLPEndpoint, cfg.Node.Name, buildVersion(), log)
-	if err != nil {
+	if s.node, err = startNode(cfg, budget, l.limits, log); err != nil {
 		return nil, err
 	}
-	n, err := startNode(cfg, room, l, log)
-	if err != nil {
-		return nil, err
-	}
-	issues, err := newIssuing(cfg, n, log)
-	if err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	issues.serveBy(&api)
-	v, err := newVerifier(cfg, n, issues, log)
-	if err != nil {
-		return nil, errors.Join(err, n.Close())
-	}
-	told, err := startTransmitting(cfg, api, n, log)
-	if err != nil {
-		v.Close()
-		return nil, errors.Join(err, n.Close())
-	}
-	if told != nil {
-		api.Transmitter = told.Transmitter
-	}
-	var settings *reloader
-	api.Settings = func() httpapi.SettingsStatus { return settings.status() }
-	f, err := newService(n, serviceConfig{
-		listener: l.http, admin: l.admin, grpc: l.grpc, rooms: l.rooms, expiries: valid, cert: cert, verifier: v,
-		api: api, traces: traces, log: log,
-	})
-	var startPolls func()
-	if err == nil {
-		if startPolls, err = f.events.prepare(cfg, f.api, log); err != nil {
-			for _, s := range f.servers { // gRPC has workers before it serves
-				err = errors.Join(err, s.stop(context.Background()))
-			}
-		}
-	}
-	if err != nil {
-		v.Close()
-		return nil, errors.Join(err, n.Close(), told.close())
-	}
-	f.told, f.issues = told, issues
-	f.hosts.follow(cfg)
-	settings = newReloader(cfg, load, log, f.units(level))
-	f.reloader = settings
-	startPolls()
-	return f, nil
-}
-
-// startNode starts the member or the follower that cfg describes.
-func startNode(cfg *config.Config, room memory, l listeners, log *slog.Logger) (revocations, error) {
-	if len(cfg.Follow.Parents) > 0 {
-		return startFollowing(cfg, log)
-	}
-	key, err := cfg.ClusterKey()
-	if err != nil {
-		return nil, err
-	}
-	own := clusterConfig(cfg, room, key, log)
-	if own.Gossip != nil {
-		own.Gossip.MaxStreamBytes = l.rooms.gossipBytes()
-	}
-	if own.TransportKeys, err = cfg.TransportKeys(); err != nil {
-		return nil, err
-	}
-	return cluster.Start(own)
-}
-
-// apiConfig is what cfg and the files that it names say of the HTTP interface.
-func apiConfig(cfg *config.Config) (httpapi.Config, error) {
-	admin, err := cfg.AdminToken()
-	if err != nil {
-		return httpapi.Config{}, err
-	}
-	admins, err := cfg.Admins()
-	if err != nil {
-		return httpapi.Config{}, err
-	}
-	clients, err := cfg.Clients()
-	if err != nil {
-		return httpapi.Config{}, err
-	}
-	certificates, err := adminCertificates(cfg)
-	if err != nil {
-		return httpapi.Config{}, err
-	}
-	c := httpapi.Config{
-		Issuer: onlyIssuer(cfg), AdminToken: admin, Admins: admins, AdminCertificates: certificates, Clients: clients,
-		MaxLifetime:    cfg.OwnMaxLifetime(),
-		TrustedProxies: cfg.HTTP.TrustedProxies, ClientRate: float64(cfg.HTTP.ClientRate),
-		AnonymousRate: anonymousRate(cfg), AdminRate: float64(cfg.Admin.Rate),
-		AdminScope: cfg.Admin.Scope, Origins: cfg.HTTP.Origins, Name: cfg.OAuth.Issuer, Resource: cfg.OAuth.Resource,
-		NoDeprecatedMetrics: !cfg.Metrics.Deprecated,
-	}
-	c.ForwardAuth = forwardauth.Settings{
-		TokenSchemes: cfg.Checks.TokenSchemes,
-		TokenCookie:  cfg.Checks.TokenCookie,
-		TokenQuery:   cfg.Checks.TokenQuery,
-
-		CertificateHeader: cfg.Checks.CertificateHeader,
-
-		Claims: map[string]map[string]string{},
-	}
-	for _, i := range cfg.Tokens.Issuers {
-		c.ForwardAuth.Claims[i.Issuer] = i.ForwardClaims
-	}
-	c.EmailIsSubject, c.Providers = cfg.Events.Email == "subject", providers(cfg.Tokens.Issuers)
-	if cfg.OAuth.KeyFile != "" && cfg.OAuth.Issuer == "" {
-		return c, errors.New("oauth.key-file needs oauth.issuer, which is the iss claim of signed responses")
-	}
-	if cfg.OAuth.KeyFile != "" {
-		keys, err := signing.Load(cfg.OAuth.KeyFile)
+	defer func() {
 		if err != nil {
-			return c, fmt.Errorf("oauth.key-file: %w", err)
+			err = errors.Join(err, s.abort())
 		}
-		c.Signer, c.JWKS = keys, keys.JWKS
-	}
-	c.StatusTTL = cfg.OAuth.StatusListTTL
-	for k, i := range cfg.Tokens.Issuers {
-		if len(i.PublishStatus) > 0 && c.Signer == nil {
-			return c, fmt.Errorf("tokens.issuers[%d].publish-status: set oauth.issuer and oauth.key-file too; they are "+
-				"needed to sign the list", k)
-		}
-		for _, name := range i.PublishStatus {
-			c.StatusLists = append(c.StatusLists, statuslist.List{Name: name, Size: cfg.OAuth.StatusListSize})
-		}
-	}
-	return c, nil
-}
-
-func clusterConfig(cfg *config.Config, room memory, key []byte, log *slog.Logger) cluster.Config {
-	c := cluster.Config{
-		Cluster: cfg.Cluster.Name, Name: cfg.Node.Name, Key: key, DataDir: cfg.Data.Dir,
-		JoinTimeout: cfg.Cluster.JoinTimeout, ForgetAfter: cfg.Cluster.ForgetAfter,
-		Members: cfg.Cluster.Members, MaxMembers: cfg.Cluster.MaxMembers, Bootstrap: cfg.Cluster.Bootstrap,
-		MaxLifetime: cfg.Tokens.MaxLifetime, Logger: log,
-	}.With(policyOf(cfg, room))
-	c.RevokeDoubleUsed = cfg.OneTime.OnDoubleUse == "end-session"
-	if cfg.OneTime.Strict {
-		c.OneTime = &cluster.OneTime{
-			Buckets: cfg.OneTime.Buckets, Replicas: cfg.OneTime.Replicas, Domain: cfg.Store.Domain,
-			DangerouslyAssumeSync: cfg.OneTime.DangerouslyAssumeSync,
-		}
-	}
-	if cfg.Store.Kind == "jetstream" {
-		c.SharedLog = &cluster.SharedLog{
-			Stream: cfg.Store.Stream, Domain: cfg.Store.Domain, Replicas: cfg.Store.Replicas,
-			MaxBytes: cfg.Store.MaxBytes, DangerouslyAssumeSync: cfg.Store.DangerouslyAssumeSync,
-		}
-	}
-	if cfg.Gossip.Bind != "" {
-		c.Gossip = &cluster.Gossip{
-			Bind: cfg.Gossip.Bind, Advertise: cfg.Gossip.Advertise, Join: cfg.Gossip.Join, Regional: cfg.Gossip.Regional,
-		}
-	}
-	if cfg.NATS.URL != "" || cfg.NATS.Embedded != "" {
-		c.NATS = natsOf(cfg.NATS)
-	}
-	if f := cfg.Follow; f.Listen != "" {
-		c.Followers = &cluster.Followers{Listen: f.Listen, Limits: limitsOf(f)}
-	}
-	return c
-}
-
-func newVerifier(cfg *config.Config, n revocations, own *issuing, log *slog.Logger) (*token.Verifier, error) {
-	c := verifierConfig(cfg, n, log)
-	var err error
-	if c.Issuers, err = issuerConfigs(cfg); err != nil {
+	}()
+	if err := s.startTokenParts(cfg, &api); err != nil {
 		return nil, err
 	}
-	for _, warning := range withoutAudience(cfg) {
-		log.Warn(warning)
+	api.Rooms = s.limits.stats
+	api.Certificates = s.expiry.list
+	api.Settings = func() httpapi.SettingsStatus { return s.reloader.status() }
+	api.Version = opts.Version
+	if err := s.buildServers(api, l, nil); err != nil {
+		return nil, err
 	}
-	c.Issuers = own.trusted(c.Issuers)
-	if len(c.Issuers) == 0 {
-		log.Warn("tokens.issuers is empty: every token is refused")
-	}
-	v, err := token.NewVerifier(context.Background(), c)
+	startPollers, err := s.pollers.prepare(cfg, s.api, log)
 	if err != nil {
-		return nil, fmt.Errorf("tokens.issuers: %w", err)
+		return nil, err
 	}
-	return v, nil
+	s.reloader = newReloader(cfg, opts.Load, log, s.reloadables(level))
+	startPollers()
+	return s, nil
 }
 
-// verifierConfig is how tokens are judged, whoever issues them.
-func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token.VerifierConfig {
-	leeway := cfg.Tokens.Leeway
-	if leeway == 0 {
-		leeway = -1 // to the verifier 0 means its default
+// startTokenParts starts the issuer, the verifier and the transmitter, and adds to api what it needs of them.
+func (s *Service) startTokenParts(cfg *config.Config, api *httpapi.Config) (err error) {
+	if s.issuer, err = newIssuer(cfg, s.node, s.log); err != nil {
+		return err
 	}
-	return token.VerifierConfig{Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log}
+	var own []token.TrustedIssuer
+	if s.issuer != nil {
+		s.issuer.addTo(api)
+		own = append(own, s.issuer.sessions.Trust())
+	}
+	if s.verifier, err = newVerifier(cfg, s.node, own, s.log); err != nil {
+		return err
+	}
+	if s.transmitter, err = startTransmitter(cfg, *api, s.node, s.log); err != nil {
+		return err
+	}
+	if s.transmitter != nil {
+		api.Transmitter = s.transmitter.Transmitter
+	}
+	return nil
 }
 
-// onlyIssuer returns the issuer whose tokens are accepted, or "" if there are several.
-func onlyIssuer(cfg *config.Config) string {
-	switch {
-	case len(cfg.Tokens.Issuers) == 0:
-		return cfg.Issuer.URL
-	case len(cfg.Tokens.Issuers) == 1 && cfg.Issuer.URL == "":
-		return cfg.Tokens.Issuers[0].Issuer
+// abort releases the node, and whatever else assemble had started when it failed.
+func (s *Service) abort() (err error) {
+	for _, e := range s.endpoints { // A gRPC server has workers before it serves.
+		err = errors.Join(err, e.stop(context.Background()))
 	}
-	return ""
-}
-
-// providers returns what each issuer may tell. A logout token that names no audience that is
-// known here was meant for another client, and must not count.
-func providers(issuers []config.Issuer) map[string]provider.Settings {
-	all := make(map[string]provider.Settings)
-	for _, i := range issuers {
-		s := provider.Settings{
-			LogoutAudience: i.LogoutAudience, LogoutEnds: provider.Ends(i.LogoutEnds),
-			EventAudience: i.EventsAudience, EventSubjects: i.EventsSubjects, EventsSuspend: i.EventsSuspend,
-		}
-		if len(s.LogoutAudience) == 0 {
-			s.LogoutAudience = i.Audience
-		}
-		all[i.Issuer] = s
+	if s.verifier != nil {
+		s.verifier.Close()
 	}
-	return all
-}
-
-func natsOf(n config.NATS) *cluster.NATS {
-	var server cluster.NATSServer
-	if n.Embedded != "" {
-		server = embedded.At(n.Embedded)
+	err = errors.Join(err, s.node.Close())
+	if s.transmitter != nil {
+		err = errors.Join(err, s.transmitter.close())
 	}
-	return &cluster.NATS{
-		URL: n.URL, Embed: server,
-		CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, TokenFile: n.TokenFile, User: n.User, PasswordFile: n.PasswordFile,
-		CAFile: n.CAFile, CertFile: n.CertFile, KeyFile: n.KeyFile,
-	}
+	return err
 }

@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strings"
 	"sync"
 	"time"
 
@@ -19,75 +18,114 @@ import (
 	"rescind/internal/replica"
 	"rescind/internal/retry"
 	"rescind/token"
+	tokenissuer "rescind/token/issuer"
 )
 
-// service is a node with its servers.
-type service struct {
-	node     revocations
-	verifier *token.Verifier
-	api      *httpapi.API
-	servers  []server
-	addr     net.Addr        // of the HTTP interface
-	events   *eventPolls     // whose events are revoked through api
-	issues   *issuing        // nil: no tokens
-	told     *transmitting   // tells receivers what is revoked through api; nil: nobody
-	cert     *certificate    // nil: no TLS
-	reloader *reloader       // nil: its settings are fixed
-	traces   *tracing.Tracer // nil: none
-	rooms    *rooms          // nil: none
-	hosts    hostCheck       // of listeners on loopback
-	expiries *expiries       // nil: no certificates
-	log      *slog.Logger
+// shutdownTimeout bounds the node's handover and the end of requests in progress.
+const shutdownTimeout = 10 * time.Second
+
+// Service is a node with the servers in front of it.
+type Service struct {
+	node      Node
+	verifier  *token.Verifier
+	api       *httpapi.API
+	endpoints []endpoint
+	addr      net.Addr // the address of the public HTTP listener
+	log       *slog.Logger
+
+	// The zero values of these parts are ready to use.
+	pollers eventPollers
+	limits  limits
+	hosts   hostCheck
+	expiry  certExpiry
+
+	// Each of these parts is nil if the settings do not ask for it, and in a Service from New.
+	issuer      *issuer
+	transmitter *transmitter
+	cert        *certificate
+	traces      *tracing.Tracer
+
+	// reloader is nil in a Service from New, which has no settings to reload.
+	reloader *reloader
 }
 
-// server is one on its listener.
-type server interface {
-	run() error                     // until stop; then nil or any error
-	stop(ctx context.Context) error // lets what is under way end, until ctx ends
+// Config describes a Service with one plain HTTP listener and no admission limits.
+type Config struct {
+	Listener net.Listener
+	Verifier *token.Verifier
+	Log      *slog.Logger
+
+	// API configures the HTTP API. New sets its Node, Verifier, BaseURL, EventPolls and Logger.
+	API httpapi.Config
+
+	// Wrap adds routes of the caller to the API's handler. It may be nil.
+	Wrap func(api http.Handler) http.Handler
 }
 
-// serviceConfig is what the servers of a node need besides the node.
-type serviceConfig struct {
-	listener    net.Listener
-	admin       net.Listener // for the admin endpoints; nil: with the others
-	grpc        net.Listener // for Envoy; nil: none
-	rooms       *rooms       // what strangers may take; nil: no bounds
-	expiries    *expiries    // nil: no certificates
-	cert        *certificate // nil: no TLS
-	verifier    *token.Verifier
-	api         httpapi.Config  // without Node, Verifier, Version and Logger
-	traces      *tracing.Tracer // nil: none
-	extra       http.Handler    // serves the paths below extraPrefix; may be nil
-	extraPrefix string
-	log         *slog.Logger
-}
-
-func newService(n revocations, c serviceConfig) (*service, error) {
-	events := new(eventPolls)
-	c.api.EventPolls = events.stats
-	c.api.Node, c.api.Verifier, c.api.Version, c.api.Logger = n, c.verifier, buildVersion(), c.log
-	c.api.BaseURL = baseURL(c.listener.Addr(), c.cert != nil)
-	api, err := httpapi.New(c.api)
-	if err != nil {
+// New returns a Service for a node that is already started. [Service.Run] shuts the node down and closes the verifier.
+func New(n Node, c Config) (*Service, error) {
+	s := &Service{node: n, verifier: c.Verifier, log: c.Log}
+	if err := s.buildServers(c.API, listeners{http: c.Listener}, c.Wrap); err != nil {
 		return nil, err
 	}
-	f := &service{
-		rooms: c.rooms, expiries: c.expiries, cert: c.cert, traces: c.traces, node: n, verifier: c.verifier, api: api,
-		events: events, log: c.log, addr: c.listener.Addr(),
-	}
-	handler := api.Handler()
-	if c.admin != nil {
-		handler = api.PublicHandler()
-		f.serve(c, c.admin, api.AdminHandler(), true)
-	}
-	f.serve(c, c.listener, beside(handler, c.extraPrefix, c.extra), false)
-	if c.grpc != nil {
-		f.servers = append(f.servers, newGRPCServing(c.grpc, api, c.cert, c.rooms.ofCalls(), c.traces.ServerOptions()...))
-	}
-	return f, nil
+	return s, nil
 }
 
-// baseURL returns the URL of a listener. One that listens on every address goes by the host's name.
+// Node returns the member or follower that s serves.
+func (s *Service) Node() Node { return s.node }
+
+// Addr returns the address of the public HTTP listener.
+func (s *Service) Addr() net.Addr { return s.addr }
+
+// Verifier returns the verifier that checks tokens for the API.
+func (s *Service) Verifier() *token.Verifier { return s.verifier }
+
+// Issuer returns the issuer that issuer.url configures, or nil.
+func (s *Service) Issuer() *tokenissuer.Issuer {
+	if s.issuer == nil {
+		return nil
+	}
+	return s.issuer.sessions
+}
+
+// buildServers creates the API, and a server for each listener. wrap, unless nil, wraps the public handler.
+func (s *Service) buildServers(c httpapi.Config, l listeners, wrap func(http.Handler) http.Handler) (err error) {
+	s.addr = l.http.Addr()
+	c.Node = s.node
+	c.Verifier = s.verifier
+	c.BaseURL = baseURL(s.addr, s.cert != nil)
+	c.EventPolls = s.pollers.stats
+	c.Logger = s.log
+	if s.api, err = httpapi.New(c); err != nil {
+		return err
+	}
+	public := s.api.Handler()
+	if l.admin != nil {
+		public = s.api.PublicHandler()
+		s.addHTTP(l.admin, s.api.AdminHandler(), true)
+	}
+	if wrap != nil {
+		public = wrap(public)
+	}
+	s.addHTTP(l.http, public, false)
+	if l.grpc != nil {
+		s.endpoints = append(s.endpoints,
+			newGRPCEndpoint(l.grpc, s.api, s.cert, s.limits.calls, s.traces.ServerOptions()...))
+	}
+	return nil
+}
+
+// addHTTP adds a server for h on l. adminOnly marks the listener of admin.addr, whose TLS handshake rejects client
+// certificates other than an administrator's.
+func (s *Service) addHTTP(l net.Listener, h http.Handler, adminOnly bool) {
+	server := s.api.NewServer(l.Addr().String(), s.limits.requests.Handler(s.hosts.handler(l, s.traces.Handler(h))))
+	if s.cert != nil {
+		server.TLSConfig = s.api.ServerTLS(s.cert.config(), adminOnly)
+	}
+	s.endpoints = append(s.endpoints, httpEndpoint{server, l})
+}
+
+// baseURL returns the URL of a listener. For a listener on all addresses, the URL has this machine's host name.
 func baseURL(addr net.Addr, secure bool) string {
 	host, port, _ := net.SplitHostPort(addr.String())
 	if net.ParseIP(host).IsUnspecified() {
@@ -101,79 +139,68 @@ func baseURL(addr net.Addr, secure bool) string {
 	return u.String()
 }
 
-func (f *service) serve(c serviceConfig, l net.Listener, h http.Handler, operators bool) {
-	server := f.api.NewServer(l.Addr().String(), c.rooms.ofRequests().Handler(f.hosts.handler(l, c.traces.Handler(h))))
-	if c.cert != nil {
-		server.TLSConfig = f.api.ServerTLS(c.cert.config(), operators)
-	}
-	f.servers = append(f.servers, httpServing{server, l})
-}
-
-// beside returns a handler that gives paths with the prefix to extra, if there
-// is one. It is not a ServeMux, which would redirect a forward-auth request whose
-// path has // in it.
-func beside(main http.Handler, prefix string, extra http.Handler) http.Handler {
-	if extra == nil {
-		return main
-	}
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, prefix) {
-			extra.ServeHTTP(w, r)
-			return
-		}
-		main.ServeHTTP(w, r)
-	})
-}
-
-// run serves until ctx ends or the node fails, and then goes in order: not
-// ready, wait for what delay says by then, no new revocations, hand over, leave,
-// close. Until the wait has ended, settings are read again when they change, and
-// at each hangup.
-func (f *service) run(ctx context.Context, delay func() time.Duration, hangup <-chan os.Signal) error {
-	served := make(chan error, len(f.servers))
+// Run answers requests until ctx ends, the node fails or a server fails. It then shuts everything down.
+//
+// When ctx ends, the node first reports that it is not ready, and keeps serving for shutdown.delay so that load
+// balancers can notice. Until that delay is over, Run reloads the settings when their files change and whenever hangup
+// delivers a signal. hangup may be nil.
+func (s *Service) Run(ctx context.Context, hangup <-chan os.Signal) error {
 	var running sync.WaitGroup
-	for _, s := range f.servers {
-		running.Go(func() { served <- s.run() })
-	}
 	defer running.Wait()
-	watching, stopWatching := context.WithCancel(context.Background())
-	defer stopWatching()
-	running.Go(func() { f.api.Run(watching) })
-	running.Go(func() { f.issues.run(watching) })
+	served := make(chan error, len(s.endpoints))
+	for _, e := range s.endpoints {
+		running.Go(func() { served <- e.run() })
+	}
+	background, stopBackground := context.WithCancel(context.Background())
+	defer stopBackground()
+	running.Go(func() { s.api.Run(background) })
+	if s.issuer != nil {
+		running.Go(func() { s.issuer.run(background) })
+	}
 	running.Go(func() {
 		select {
-		case <-f.node.Ready():
+		case <-s.node.Ready():
 			replica.TuneForServing()
-		case <-watching.Done():
+		case <-background.Done():
 		}
 	})
 	reloading, stopReloading := context.WithCancel(context.Background())
 	defer stopReloading()
 	var reloads sync.WaitGroup
-	if f.reloader != nil {
-		reloads.Go(func() { f.reloader.run(reloading, reloadEvery, hangup) })
+	if s.reloader != nil {
+		reloads.Go(func() { s.reloader.run(reloading, reloadEvery, hangup) })
 	}
+
 	var cause error
 	select {
 	case <-ctx.Done():
-		f.api.Drain()
-		retry.PauseUnless(context.Background(), delay(), f.node.Failed())
-	case <-f.node.Failed():
-		cause = f.node.Err()
+		s.api.Drain()
+		if s.reloader != nil {
+			retry.PauseUnless(context.Background(), s.reloader.config().Shutdown.Delay, s.node.Failed())
+		}
+	case <-s.node.Failed():
+		cause = s.node.Err()
 	case err := <-served:
 		cause = fmt.Errorf("serve: %w", err)
 	}
-	f.api.Drain()    // also if the node has failed: streams would keep the servers
-	f.events.close() // while what they have fetched can still be revoked
+	s.api.Drain()     // Open streams would keep the servers from stopping, also after a failure.
+	s.pollers.close() // The node must still accept revocations for the events that were already fetched.
 	stopReloading()
-	reloads.Wait() // nothing is made anew while it ends
-	// Not ctx, which has ended: shutting down has time of its own.
-	stopping, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	reloads.Wait() // No reload may run while the parts shut down.
+	return errors.Join(cause, s.shutDown())
+}
+
+// shutDown stops the node first, so that it hands its revocations over and leaves the cluster, and then the rest.
+func (s *Service) shutDown() error {
+	ctx, cancel := context.WithTimeout(context.Background(), shutdownTimeout)
 	defer cancel()
-	err := f.node.Shutdown(stopping)
-	for _, s := range f.servers {
-		err = errors.Join(err, s.stop(stopping))
+	err := s.node.Shutdown(ctx)
+	for _, e := range s.endpoints {
+		err = errors.Join(err, e.stop(ctx))
 	}
-	f.verifier.Close()
-	return errors.Join(cause, err, f.told.close(), f.traces.Close(stopping))
+	s.verifier.Close()
+	if s.transmitter != nil {
+		err = errors.Join(err, s.transmitter.close())
+	}
+	return errors.Join(err, s.traces.Close(ctx))
 }

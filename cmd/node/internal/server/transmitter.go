@@ -1,4 +1,4 @@
-package main
+package server
 
 import (
 	"errors"
@@ -12,7 +12,7 @@ import (
 	"rescind/token/signing"
 )
 
-// receiversOf reads who is told of revocations.
+// receiversOf reads and checks events.receivers-file, and the token files that it names.
 func receiversOf(cfg *config.Config) ([]ssf.Receiver, error) {
 	list, err := cfg.Receivers()
 	if err != nil || len(list) == 0 {
@@ -36,15 +36,15 @@ func receiversOf(cfg *config.Config) ([]ssf.Receiver, error) {
 	return list, nil
 }
 
-// transmitting is a transmitter with its log, which is closed after it.
-type transmitting struct {
+// transmitter sends security events to receivers. Its log keeps undelivered events on disk.
+type transmitter struct {
 	*ssf.Transmitter
 	log *ssf.DiskLog
 }
 
-// startTransmitting tells receivers what is revoked through the API that is made of
-// api. It returns nil where there are none.
-func startTransmitting(cfg *config.Config, api httpapi.Config, n ssf.Node, log *slog.Logger) (*transmitting, error) {
+// startTransmitter returns a transmitter that signs events with the name and the keys of api, or nil if there are no
+// receivers.
+func startTransmitter(cfg *config.Config, api httpapi.Config, n ssf.Node, log *slog.Logger) (*transmitter, error) {
 	receivers, err := receiversOf(cfg)
 	if err != nil || len(receivers) == 0 {
 		return nil, err
@@ -60,15 +60,11 @@ func startTransmitting(cfg *config.Config, api httpapi.Config, n ssf.Node, log *
 	if err != nil {
 		return nil, errors.Join(err, disk.Close())
 	}
-	return &transmitting{t, disk}, nil
+	return &transmitter{t, disk}, nil
 }
 
-// prepare reads as whom events are sent, which can change while the receivers stay.
-// It may be called on nil.
-func (t *transmitting) prepare(cfg *config.Config) (commit func(), err error) {
-	if t == nil {
-		return func() {}, nil
-	}
+// prepare reads the issuer name and the keys that sign events. A reload can change those, but not the receivers.
+func (t *transmitter) prepare(cfg *config.Config) (commit func(), err error) {
 	if cfg.OAuth.Issuer == "" || cfg.OAuth.KeyFile == "" {
 		return nil, errNoIdentity
 	}
@@ -82,11 +78,8 @@ func (t *transmitting) prepare(cfg *config.Config) (commit func(), err error) {
 var errNoIdentity = errors.New("events.receivers-file: set oauth.issuer and oauth.key-file too; they are needed to " +
 	"sign events")
 
-// close may be called on nil.
-func (t *transmitting) close() error {
-	if t == nil {
-		return nil
-	}
+// close stops the transmitter before its log.
+func (t *transmitter) close() error {
 	t.Transmitter.Close()
 	return t.log.Close()
 }

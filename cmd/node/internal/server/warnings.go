@@ -1,9 +1,13 @@
-package main
+package server
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
+	"maps"
 	"os"
+	"runtime"
 	"slices"
 
 	"rescind/cmd/node/config"
@@ -11,14 +15,14 @@ import (
 	"rescind/token"
 )
 
-// accidents returns a warning for each value that is used as given although it looks like an accident.
-func accidents(cfg *config.Config) []string {
+// inputWarnings returns a warning for each value that the node uses as given although it looks like a mistake.
+func inputWarnings(cfg *config.Config) []string {
 	return slices.Concat(config.IgnoredVariables(os.Environ()), cfg.Warnings())
 }
 
-// logInputs logs the accidents and the data directory. Call it before the node creates that directory.
+// logInputs logs the input warnings and the data directory. Call it before the node creates that directory.
 func logInputs(cfg *config.Config, log *slog.Logger) {
-	for _, warning := range accidents(cfg) {
+	for _, warning := range inputWarnings(cfg) {
 		log.Warn(warning)
 	}
 	if !cfg.StoresOnDisk() {
@@ -34,16 +38,16 @@ func logInputs(cfg *config.Config, log *slog.Logger) {
 }
 
 // keyWarnings returns what the verifier of 'rescind serve' would log about the issuers' keys and secrets. It leaves
-// errors to checkFace.
+// errors to checkAPI.
 func keyWarnings(cfg *config.Config) (warnings []string) {
 	log := slog.New(warningCollector{&warnings})
-	node := unopened{maxLifetime: cfg.Tokens.MaxLifetime}
+	node := stubNode{maxLifetime: cfg.Tokens.MaxLifetime}
 	verifier, err := token.NewVerifier(context.Background(), verifierConfig(cfg, node, log))
 	if err != nil {
 		return nil
 	}
 	defer verifier.Close()
-	issuers, _ := issuerConfigs(cfg)
+	issuers, _ := TrustedIssuers(cfg)
 	_, _ = verifier.PrepareIssuers(issuers)
 	return warnings
 }
@@ -64,4 +68,38 @@ func (c warningCollector) Handle(_ context.Context, r slog.Record) error {
 		}
 	}
 	return nil
+}
+
+// Warnings returns the settings that [Serve] accepts but that are probably not what the operator wants.
+func Warnings(cfg *config.Config) []string {
+	found := slices.Concat(inputWarnings(cfg), keyWarnings(cfg), AudienceWarnings(cfg), cfg.Inapplicable())
+	if len(cfg.Tokens.Issuers) == 0 && cfg.Issuer.URL == "" {
+		found = append(found, "tokens.issuers is empty: every token is refused")
+	}
+	hasTransport := cfg.Gossip.Bind != "" || cfg.NATS.URL != "" || cfg.NATS.Embedded != ""
+	if !hasTransport && len(cfg.Follow.Parents) == 0 {
+		found = append(
+			found,
+			"neither gossip.join nor nats.url is set: the node is alone, and its revocations reach no other node",
+		)
+	}
+	if a := cfg.Admin; cmp.Or(a.TokenFile, a.TokensFile, a.ClientCAFile, a.Scope) == "" {
+		found = append(found,
+			"admin.token-file is not set, and there is no other admin credential: nobody can revoke by name or see the "+
+				"node's status")
+	}
+	if runtime.GOOS == "windows" { // Windows files have no such permission bits.
+		return found
+	}
+	files := cfg.SecretFiles()
+	for _, setting := range slices.Sorted(maps.Keys(files)) {
+		if info, err := os.Stat(files[setting]); err == nil && info.Mode().Perm()&0o007 != 0 {
+			found = append(
+				found,
+				fmt.Sprintf("%s: every user of this machine can open %s, which holds a secret; run chmod o= on "+
+					"it", setting, files[setting]),
+			)
+		}
+	}
+	return found
 }

@@ -1,0 +1,86 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"rescind/httpapi/admin"
+)
+
+// RestoreCommand returns 'rescind restore'.
+func RestoreCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore a backup into a running node",
+		Args:  oneOperand("the file to read, or - for standard input"),
+		Long: `Merges the revocations in FILE, or from standard input if it is -, into a running
+member of the same cluster, which replicates them. A restore is safe at any time:
+it never undoes a revocation.
+
+Exit code 5 means that fewer members have confirmed the restore than revocations.ack
+requires. Run the command again.`}
+	retired := Flags(cmd).Bool("allow-retired-key", false,
+		"also accept a backup made before cluster.key was rotated; anyone who has the old key can forge such a backup")
+	flags := addClientFlags(Flags(cmd), adminAddr)
+	cmd.RunE = Action(func(ctx context.Context, e Env) error {
+		c, err := flags.newClient()
+		if err != nil {
+			return err
+		}
+		return c.restore(ctx, e, e.Args[0], *retired)
+	})
+	return cmd
+}
+
+// restore merges a backup into the node.
+func (c *apiClient) restore(ctx context.Context, e Env, path string, retired bool) error {
+	in, bar := e.Stdin, (*bar)(nil)
+	if path != "-" {
+		f, err := os.Open(path)
+		if err != nil {
+			return Usage("restore: %v", err)
+		}
+		defer f.Close()
+		if info, err := f.Stat(); err == nil && info.IsDir() {
+			return Usage("restore: %s is a directory, not a backup file", path)
+		}
+		bar = newBar(e.Stderr, f)
+		in = bar.reading(f)
+	}
+	endpoint := "/v1/restore"
+	if retired {
+		endpoint += "?allow_retired_key=true"
+	}
+	answer, err := c.stream(ctx, http.MethodPost, endpoint, io.NopCloser(in), "application/octet-stream")
+	bar.end()
+	if err != nil {
+		return err
+	}
+	defer answer.Close()
+	b, err := io.ReadAll(io.LimitReader(answer, 1<<16))
+	if err != nil {
+		return &ExitError{ExitUnreachable, fmt.Errorf("the node's response was cut off; it is safe to restore again: "+
+			"%w", err)}
+	}
+	if c.json {
+		_, err := fmt.Fprintf(e.Stdout, "%s\n", sanitizeJSON(b))
+		return err
+	}
+	var done admin.RestoreResult
+	if err := decodeResponse(b, &done); err != nil {
+		return fmt.Errorf("read the node's answer: %w", err)
+	}
+	source := ""
+	if done.FromFollower {
+		source = " from a follower's backup"
+	}
+	_, err = fmt.Fprintf(e.Stdout, "restored %d revocations of %s%s; skipped %d expired\n",
+		done.Records-done.Lapsed, done.Taken.Format(time.RFC3339), source, done.Lapsed)
+	return err
+}

@@ -1,0 +1,101 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"rescind/cmd/node/config"
+	"rescind/httpapi"
+	"rescind/token"
+	tokenissuer "rescind/token/issuer"
+)
+
+// CheckConfig returns the error that would keep [Serve] from starting with cfg. It reads the files that cfg names, but
+// opens neither the data directory nor the network.
+func CheckConfig(cfg *config.Config) error {
+	if err := checkNode(cfg); err != nil {
+		return err
+	}
+	if _, err := loadCertificate(cfg.HTTP.CertFile, cfg.HTTP.KeyFile); err != nil {
+		return err
+	}
+	for _, i := range cfg.Tokens.Issuers {
+		if _, err := cfg.PollToken(i); err != nil {
+			return err
+		}
+	}
+	if _, err := receiversOf(cfg); err != nil {
+		return err
+	}
+	return checkAPI(cfg)
+}
+
+// checkNode checks the member or the follower that cfg describes.
+func checkNode(cfg *config.Config) error {
+	budget, err := budgetOf(cfg)
+	if err != nil {
+		return err
+	}
+	if len(cfg.Follow.Parents) > 0 {
+		c, err := followerConfig(cfg, nil)
+		if err != nil {
+			return err
+		}
+		return c.Validate()
+	}
+	key, err := cfg.ClusterKey()
+	if err != nil {
+		return err
+	}
+	c := clusterConfig(cfg, budget, key, nil)
+	if c.TransportKeys, err = cfg.TransportKeys(); err != nil {
+		return err
+	}
+	return c.Validate()
+}
+
+// stubNode stands in for the node while checkAPI builds a verifier and an API. They call only MaxLifetime, so the
+// embedded interfaces stay nil.
+type stubNode struct {
+	httpapi.Node
+	token.Digester
+	maxLifetime time.Duration
+}
+
+func (n stubNode) MaxLifetime() time.Duration { return n.maxLifetime }
+
+// checkAPI builds a verifier, an issuer and an API from cfg, and discards them. It fetches no keys.
+func checkAPI(cfg *config.Config) error {
+	node, silent := stubNode{maxLifetime: cfg.Tokens.MaxLifetime}, slog.New(slog.DiscardHandler)
+	verifier, err := token.NewVerifier(context.Background(), verifierConfig(cfg, node, silent))
+	if err != nil {
+		return fmt.Errorf("tokens: %w", err)
+	}
+	defer verifier.Close()
+	issuers, err := TrustedIssuers(cfg)
+	if err != nil {
+		return err
+	}
+	if _, err := verifier.PrepareIssuers(issuers); err != nil {
+		return fmt.Errorf("tokens.issuers: %w", err)
+	}
+	api, err := APIConfig(cfg)
+	if err != nil {
+		return err
+	}
+	own, err := issuerConfig(cfg)
+	if err != nil {
+		return err
+	}
+	if own.Keys != nil {
+		own.Checker, own.Revoker = node, node
+		if _, err := tokenissuer.New(own); err != nil {
+			return fmt.Errorf("issuer.*: %w", err)
+		}
+	}
+	api.Node, api.Verifier, api.Logger = node, verifier, silent
+	_, err = httpapi.New(api)
+	return err
+}

@@ -1,0 +1,73 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"rescind/cmd/node/config"
+	"rescind/httpapi/statuslist"
+	"rescind/token"
+	"rescind/token/jwe"
+)
+
+// newVerifier returns a verifier that trusts tokens.issuers and own, which holds the node's own issuer if there is one.
+func newVerifier(cfg *config.Config, n Node, own []token.TrustedIssuer, log *slog.Logger) (*token.Verifier, error) {
+	c := verifierConfig(cfg, n, log)
+	var err error
+	if c.Issuers, err = TrustedIssuers(cfg); err != nil {
+		return nil, err
+	}
+	for _, warning := range AudienceWarnings(cfg) {
+		log.Warn(warning)
+	}
+	c.Issuers = append(c.Issuers, own...)
+	if len(c.Issuers) == 0 {
+		log.Warn("tokens.issuers is empty: every token is refused")
+	}
+	v, err := token.NewVerifier(context.Background(), c)
+	if err != nil {
+		return nil, fmt.Errorf("tokens.issuers: %w", err)
+	}
+	return v, nil
+}
+
+// verifierConfig returns the verifier's settings that apply to all issuers.
+func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token.VerifierConfig {
+	leeway := cfg.Tokens.Leeway
+	if leeway == 0 {
+		leeway = -1 // The verifier would read 0 as its default.
+	}
+	return token.VerifierConfig{Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log}
+}
+
+// TrustedIssuers returns the entries of tokens.issuers, and reads their decryption keys.
+func TrustedIssuers(cfg *config.Config) ([]token.TrustedIssuer, error) {
+	issuers := make([]token.TrustedIssuer, len(cfg.Tokens.Issuers))
+	for i, c := range cfg.Tokens.Issuers {
+		issuers[i] = c.TrustedIssuer
+		for _, name := range c.PublishStatus {
+			issuers[i].PublishedLists = append(issuers[i].PublishedLists, statuslist.URI(cfg.OAuth.Issuer, name))
+		}
+		if c.DecryptionKeysFile == "" {
+			continue
+		}
+		keys, err := jwe.Load(c.DecryptionKeysFile)
+		if err != nil {
+			return nil, fmt.Errorf("tokens.issuers[%d].decryption-keys-file: %w", i, err)
+		}
+		issuers[i].DecryptionKeys = keys
+	}
+	return issuers, nil
+}
+
+// AudienceWarnings returns a warning for each issuer whose tokens the node accepts with any audience.
+func AudienceWarnings(cfg *config.Config) (warnings []string) {
+	for k, i := range cfg.Tokens.Issuers {
+		if len(i.Audience) == 0 && !i.EventsOnly {
+			warnings = append(warnings, fmt.Sprintf(
+				"tokens.issuers[%d] has no audience: tokens that %s issues for other services are accepted here", k, i.Issuer))
+		}
+	}
+	return warnings
+}
