@@ -11,7 +11,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// examples holds one message of each kind.
+// examples returns at least one message of each kind.
 func examples() []Message {
 	records := []rescind.Record{
 		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 2<<8), IssuedBefore: rescind.Ever, ExpiresAt: 3},
@@ -66,7 +66,7 @@ func examples() []Message {
 	)
 }
 
-// signedBy makes those of the messages that are signed the word of a key's owner.
+// signedBy signs the heartbeats and leave messages with key, and makes the key's owner their sender.
 func signedBy(key identity.Key, messages ...Message) []Message {
 	for i := range messages {
 		if m := &messages[i]; IsSigned(m.Body) {
@@ -77,8 +77,7 @@ func signedBy(key identity.Key, messages ...Message) []Message {
 	return messages
 }
 
-// TestOnlyItsOriginSpeaks: a heartbeat or a leave is refused unless the key that its
-// sender is the hash of has signed it, and it has not been changed since.
+// A heartbeat or leave message is accepted only with its sender's signature, and only if no byte has changed.
 func TestOnlyItsOriginSpeaks(t *testing.T) {
 	n3, rogue := identity.Of([32]byte{3}), identity.Of([32]byte{9})
 	for _, body := range []Body{&Leave{Head: 5}, &Heartbeat{N: 1, Name: "n3", Head: 5}} {
@@ -99,7 +98,7 @@ func TestOnlyItsOriginSpeaks(t *testing.T) {
 		if _, err := Decode(b); err != nil {
 			t.Errorf("%T of n3: %v", body, err)
 		}
-		for i := 10; i < len(b); i++ { // from the epoch on
+		for i := 10; i < len(b); i++ { // The epoch starts at byte 10.
 			changed := bytes.Clone(b)
 			changed[i] ^= 1
 			if got, err := Decode(changed); err == nil {
@@ -123,8 +122,7 @@ func TestDamagedMessagesAreRefused(t *testing.T) {
 	}
 }
 
-// FuzzDecode: nothing panics, a huge length allocates nothing, and whatever is
-// accepted has one form only.
+// FuzzDecode checks that Decode never panics, and that every accepted message has exactly one encoding.
 func FuzzDecode(f *testing.F) {
 	for _, m := range append(everyMessage(false), everyMessage(true)...) {
 		f.Add(m.Append(nil))

@@ -7,11 +7,11 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// What the first byte of a part says.
+// These flags form the first byte of an encoded Part.
 const (
-	partListed   = 1 << iota // records follow, and no sum
-	partFollows              // it begins where the one before ends
-	partToTheEnd             // its range has no upper end
+	partListed   = 1 << iota // The part has records instead of a checksum.
+	partFollows              // The range starts where the previous part ends.
+	partToTheEnd             // The range has no upper bound.
 	partFlags    = 1<<iota - 1
 )
 
@@ -30,7 +30,10 @@ func (m *Compare) append(b []byte) []byte {
 }
 
 func (m *Compare) read(r *reader) {
-	m.Round, m.Hop, m.Cut, m.Most = r.uvarint(), r.uvarint(), r.bool(), r.uvarint()
+	m.Round = r.uvarint()
+	m.Hop = r.uvarint()
+	m.Cut = r.bool()
+	m.Most = r.uvarint()
 	n := r.count(MaxParts, 3)
 	var at recordfmt.Bound
 	for range n {
@@ -43,8 +46,8 @@ func (m *Compare) read(r *reader) {
 	}
 }
 
-// appendPart appends the binary form of p, which follows a part that ends at a
-// bound: flags, the bounds that these don't imply, and the sum or the records.
+// appendPart encodes p, given the bound at which the previous part ends. It writes the flags, the bounds that the
+// flags do not imply, and then the checksum or the records.
 func appendPart(b []byte, p Part, at recordfmt.Bound) []byte {
 	flags := byte(0)
 	if p.Listed {
@@ -76,14 +79,15 @@ func (r *reader) part(at recordfmt.Bound) (p Part) {
 	p.Range = recordfmt.Range{From: at, To: recordfmt.End}
 	if flags&partFollows == 0 {
 		p.Range.From = r.bound()
-		r.failed = r.failed || p.Range.From == at
+		r.failIf(p.Range.From == at)
 	}
 	if flags&partToTheEnd == 0 {
 		p.Range.To = r.bound()
-		r.failed = r.failed || p.Range.To == recordfmt.End
+		r.failIf(p.Range.To == recordfmt.End)
 	}
-	// Parts that follow each other are read once in all, however many there are.
-	r.failed = r.failed || flags > partFlags || p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To)
+	// Ranges must ascend without overlapping, so that one message cannot make the receiver scan a record twice.
+	r.failIf(p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To))
+	r.failIf(flags > partFlags)
 	if flags&partListed != 0 {
 		p.Listed, p.Records = true, r.records()
 		return p
@@ -92,8 +96,7 @@ func (r *reader) part(at recordfmt.Bound) (p Part) {
 	return p
 }
 
-// appendBound appends the bucket and the digest without the zero bytes at its
-// end, of which the bounds that sets choose have many.
+// appendBound encodes a bucket and a digest. It omits the digest's trailing zero bytes, which are common in bounds.
 func appendBound(b []byte, at recordfmt.Bound) []byte {
 	b = binary.AppendUvarint(b, uint64(at.Bucket))
 	digest := at.Digest.Append(make([]byte, 0, 16))
@@ -103,13 +106,14 @@ func appendBound(b []byte, at recordfmt.Bound) []byte {
 	return append(append(b, byte(len(digest))), digest...)
 }
 
-// maxBucket is the last bucket that any time lies in. Only recordfmt.End is beyond.
+// maxBucket is the bucket of the latest representable time. Only recordfmt.End has a higher bucket.
 var maxBucket = uint64(recordfmt.BucketOf(math.MaxInt64))
 
 func (r *reader) bound() recordfmt.Bound {
 	bucket := r.uvarint()
 	length := int(r.byte())
-	r.failed = r.failed || bucket > maxBucket && bucket != uint64(recordfmt.End.Bucket) || length > 16
+	r.failIf(bucket > maxBucket && bucket != uint64(recordfmt.End.Bucket))
+	r.failIf(length > 16)
 	significant := r.take(length)
 	if r.failed || length > 0 && significant[length-1] == 0 {
 		r.failed = true
@@ -118,13 +122,6 @@ func (r *reader) bound() recordfmt.Bound {
 	var digest [16]byte
 	copy(digest[:], significant)
 	return recordfmt.Bound{Bucket: recordfmt.Bucket(bucket), Digest: recordfmt.DigestOf(digest[:])}
-}
-
-func (r *reader) uint64() uint64 {
-	if p := r.take(8); p != nil {
-		return binary.BigEndian.Uint64(p)
-	}
-	return 0
 }
 
 func (*Supply) kind() byte { return kindSupply }

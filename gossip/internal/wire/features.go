@@ -1,7 +1,7 @@
 package wire
 
-// A heartbeat states its sender's features in the upper bits of its newest version. Earlier releases only ask
-// whether that number is less than their own, so they take the sender for a node of a later version.
+// A heartbeat announces its sender's features in the upper bits of the Newest byte. Earlier releases only test
+// whether that byte is below their own version, so they treat the sender as a node of a later version.
 const (
 	readsLegacyBit         = legacyBit
 	enforcesSuspensionsBit = 0x40

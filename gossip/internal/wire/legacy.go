@@ -6,15 +6,15 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// A node of a release that knows only the current digests would store legacy records (see package
-// legacy), become ready, and accept the tokens that they revoke. So a message that carries such a
-// record has legacyBit set in its version, and the older node rejects the version as unknown.
-// That node still learns from heartbeats what the members hold, so it never considers itself caught up.
+// legacyBit is set in the version byte of every message that carries a legacy record (see package recordfmt). A
+// release that knows only the current digests would store such records, become ready, and still accept the tokens
+// that they revoke. The bit makes that release reject the message as an unknown version. Its heartbeats from peers
+// still show the missing records, so it never considers itself caught up.
 //
-// In a heartbeat's newest version, the same bit states that the sender reads such messages.
+// In Heartbeat.Newest, the same bit announces that the sender can read such messages.
 const legacyBit = 0x80
 
-// legacyFlag returns legacyBit if b carries a legacy record, and else 0.
+// legacyFlag returns legacyBit if b carries a legacy record, and 0 otherwise.
 func legacyFlag(b Body) byte {
 	found := false
 	switch b := b.(type) {

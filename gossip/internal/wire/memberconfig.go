@@ -5,55 +5,64 @@ import (
 	"slices"
 )
 
-// Bounds of a list of named members. A name that fits keeps a heartbeat within a
-// datagram.
+// These limits apply to a list of named members. They keep a heartbeat within one datagram.
 const (
 	MaxMembers    = 9
 	MaxMemberName = 64
-	maxEntries    = 2 * MaxMembers // the members of a list and of the one before
+	maxEntries    = 2 * MaxMembers // the members of the current list and of the previous list
 )
 
-// ClusterID tells clusters apart that share a name and a key: 128 random bits,
-// made when the first members found one. Zero: none yet.
+// ClusterID distinguishes clusters that share a name and a key. It consists of 128 random bits, which are chosen
+// when the cluster is bootstrapped. Zero means that the cluster has no identity yet.
 type ClusterID [16]byte
 
-// Incarnation is one data folder under a member's name. A folder that was wiped or
-// replaced comes back as a later one.
+// Incarnation identifies one data directory that has been used under a member's name. A member whose directory was
+// wiped or replaced returns as a later incarnation.
 type Incarnation struct {
-	Number uint64 // 0: none is known
-	Origin Origin // 0: whatever folder comes next; all up to Number are void
+	Number uint64 // Number is 0 if no incarnation is known.
+	Origin Origin // If Origin is 0, all incarnations up to Number are void, and the next directory is not known yet.
 }
 
-// Before reports whether j replaces i.
+// Before reports whether j supersedes i.
 func (i Incarnation) Before(j Incarnation) bool {
 	return i.Number < j.Number || i.Number == j.Number && i.Origin < j.Origin
 }
 
-// MemberConfig is what a named member says beside its version vector, in heartbeats and
-// acknowledgements: who the members are, in which incarnations it knows them, and
-// whether it may be counted itself. Everything in it is durable at its sender.
+// MemberConfig is the member configuration that a named member reports in heartbeats and acknowledgements. It lists
+// the members and their known incarnations, and states whether the sender may vote. The sender has stored
+// everything in it durably.
 type MemberConfig struct {
-	Cluster   ClusterID
-	List      uint64 // the number of the list of members; 0: not founded yet
-	Caught    bool   // it has held durably, since it learned of the list, what a majority of the one before said
-	Whole     bool   // its folder has not forgotten what it acknowledged, as far as the folder says
-	Sure      bool   // so many have checked, in its present life, that the folder did not go back, that it counts
-	Before    bool   // its folder holds something from before the members were named
-	Bootstrap bool   // it may found the cluster with a majority
-	Number    uint64 // of its own incarnation; 0: it has none yet
-	Vote      Origin // whom it would have found the cluster; 0: nobody yet
+	Cluster ClusterID
+	List    uint64 // the number of the member list; 0 before bootstrap
+	// Caught is set once the sender, after learning of this list, has stored everything that a majority of the
+	// previous list reported.
+	Caught bool
+	// Whole is set if the sender's data directory is intact: by its own account, it has lost nothing that it
+	// acknowledged.
+	Whole bool
+	// Sure is set once enough peers have verified, since the sender started, that its data directory was not rolled
+	// back.
+	Sure      bool
+	Before    bool   // The sender's data directory holds data from before the members were named.
+	Bootstrap bool   // The sender may bootstrap the cluster with a majority instead of all members.
+	Number    uint64 // the number of the sender's incarnation, or 0 if it has none yet
+	Vote      Origin // the node for which the sender voted to bootstrap the cluster, or 0
 	Entries   []Entry
 }
 
-// Entry is one name of a Roll.
+// Entry describes one member in a MemberConfig. Known is the member's latest incarnation that the sender knows.
 type Entry struct {
-	Name             string
-	InList, InBefore bool // in the list, and in the one before it while that one still counts
+	Name string
+	// InList is set for a member of the current list. InBefore is set for a member of the previous list, until the
+	// reconfiguration is complete.
+	InList, InBefore bool
 	Known            Incarnation
-	Checked          bool // in its present life it states no less than it did before, as far as the sender remembers
+	// Checked is set if the sender has verified that the member was not rolled back: in its current process run,
+	// the member reports at least what the sender remembers it reporting before.
+	Checked bool
 }
 
-// known returns the incarnation of a name that the sender knows.
+// Known returns the latest incarnation of a member that the sender knows, or zero.
 func (r *MemberConfig) Known(name string) Incarnation {
 	for _, e := range r.Entries {
 		if e.Name == name {
@@ -63,17 +72,16 @@ func (r *MemberConfig) Known(name string) Incarnation {
 	return Incarnation{}
 }
 
-// counts reports whether sets of members may be made with the sender. A nil r has none.
+// IsVoter reports whether the sender may be part of a majority. It returns false if r is nil.
 func (r *MemberConfig) IsVoter() bool { return r != nil && r.Whole && r.Sure }
 
-// checked reports whether the sender has found that what a name states is no less than
-// it was.
+// HasChecked reports whether the sender has verified that the named member was not rolled back.
 func (r *MemberConfig) HasChecked(name string) bool {
 	return slices.ContainsFunc(r.Entries, func(e Entry) bool { return e.Name == name && e.Checked })
 }
 
-// lists returns the names of the list and of the one before, nil if that one no
-// longer counts.
+// Lists returns the names in the current list and in the previous list. The previous list is nil outside a
+// reconfiguration.
 func (r *MemberConfig) Lists() (names, before []string) {
 	for _, e := range r.Entries {
 		if e.InList {
@@ -86,7 +94,7 @@ func (r *MemberConfig) Lists() (names, before []string) {
 	return names, before
 }
 
-func appendRoll(b []byte, r *MemberConfig) []byte {
+func appendMemberConfig(b []byte, r *MemberConfig) []byte {
 	if r == nil {
 		return append(b, 0)
 	}
@@ -105,26 +113,35 @@ func appendRoll(b []byte, r *MemberConfig) []byte {
 	return b
 }
 
-func (r *reader) roll() *MemberConfig {
+func (r *reader) memberConfig() *MemberConfig {
 	if !r.bool() {
 		return nil
 	}
 	var m MemberConfig
 	copy(m.Cluster[:], r.take(len(m.Cluster)))
 	m.List = r.uvarint()
-	m.Caught, m.Whole, m.Sure, m.Before, m.Bootstrap = r.bool(), r.bool(), r.bool(), r.bool(), r.bool()
-	m.Number, m.Vote = r.uvarint(), Origin(r.uint64())
+	m.Caught = r.bool()
+	m.Whole = r.bool()
+	m.Sure = r.bool()
+	m.Before = r.bool()
+	m.Bootstrap = r.bool()
+	m.Number = r.uvarint()
+	m.Vote = r.origin()
 	n := int(r.byte())
-	r.failed = r.failed || n > maxEntries
+	r.failIf(n > maxEntries)
 	for range n {
 		if r.failed {
 			return nil
 		}
 		e := Entry{Name: string(r.take(int(r.byte())))}
-		e.InList, e.InBefore, e.Checked = r.bool(), r.bool(), r.bool()
-		e.Known = Incarnation{r.uvarint(), Origin(r.uint64())}
+		e.InList = r.bool()
+		e.InBefore = r.bool()
+		e.Checked = r.bool()
+		e.Known = Incarnation{r.uvarint(), r.origin()}
 		last := len(m.Entries) - 1
-		r.failed = r.failed || e.Name == "" || len(e.Name) > MaxMemberName || last >= 0 && m.Entries[last].Name >= e.Name
+		isValidName := e.Name != "" && len(e.Name) <= MaxMemberName
+		isSorted := last < 0 || m.Entries[last].Name < e.Name
+		r.failIf(!isValidName || !isSorted)
 		m.Entries = append(m.Entries, e)
 	}
 	return &m

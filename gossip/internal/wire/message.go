@@ -10,43 +10,42 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Origin names a data folder, and so a node: the first 64 bits of a hash of the
-// public key that was made with the folder (internal/identity), never 0.
+// Origin identifies a data directory, and therefore a node. It is the first 64 bits of the hash of the public key
+// that was created with the directory, and is never 0.
 type Origin uint64
 
-// String returns 16 hexadecimal digits.
+// String formats the origin as 16 hexadecimal digits.
 func (o Origin) String() string { return fmt.Sprintf("%016x", uint64(o)) }
 
-// LogValue makes logs in JSON show the same digits.
+// LogValue makes structured logs show the origin as String does.
 func (o Origin) LogValue() slog.Value { return slog.StringValue(o.String()) }
 
-// Position is a place in an origin's streams: all of epochs before Epoch, and
-// the first Seq records of Epoch.
+// Position is a point in an origin's streams. It covers all epochs before Epoch, and the first Seq records of
+// Epoch.
 type Position struct{ Epoch, Seq uint64 }
 
-// Before reports whether p lies before q.
+// Before reports whether p is earlier than q.
 func (p Position) Before(q Position) bool {
 	return p.Epoch < q.Epoch || p.Epoch == q.Epoch && p.Seq < q.Seq
 }
 
-// Message is one unit that a transport moves: who sent it, in which epoch of its
-// own, and one of the bodies below.
+// Message is the unit that a transport carries. From is the sender, and Epoch is the sender's current epoch.
 type Message struct {
 	From  Origin
 	Epoch uint64
-	Clock rescind.Millis // the sender's wall clock when it was sent; 0, for Step only: now
+	Clock rescind.Millis // the sender's wall clock at sending; Core.Step treats 0 as the current time
 	Body  Body
-	Older bool // it travels in the version of the protocol before the newest
+	Older bool // Older selects the previous protocol version instead of the newest.
 
-	// Proof is the sender's signature, of a *Heartbeat and a *Leave. Whoever brings such a
-	// message, it is the word of From. What else says that it is From's may be anybody's.
+	// Proof is the sender's signature. Only a *Heartbeat and a *Leave have one, so only these messages can be
+	// trusted to come from From when another member relays them.
 	Proof *Proof
 }
 
-// Proof shows who says something.
+// Proof is the sender's public key and its signature of a message.
 type Proof struct {
-	Public [identity.PublicSize]byte // of which From is the hash
-	Sig    [identity.SigSize]byte    // over all that comes before it
+	Public [identity.PublicSize]byte // The hash of this key must be Message.From.
+	Sig    [identity.SigSize]byte    // The signature covers all preceding bytes of the message.
 }
 
 // Body is the content of a message: *Batch, *Heartbeat, *Ack, *RangeRequest,
@@ -57,132 +56,131 @@ type Body interface {
 	read(r *reader)
 }
 
-// Batch brings the sender's records First, First+1, ... of its epoch. Head is
-// the number of its last record so far. Codes show each member that the sender has given
-// the records these numbers.
+// Batch carries consecutive records of the sender's current epoch. First is the sequence number of the first record
+// in the batch, and Head is that of the sender's latest record. Codes holds one MAC for each receiver, which proves
+// that the sender assigned these sequence numbers.
 type Batch struct {
 	First, Head uint64
 	Records     []rescind.Record
 	Codes       []uint64
 }
 
-// Heartbeat says that the sender lives, how long its stream is, and what it holds
-// of other streams.
+// Heartbeat reports that the sender is alive, the length of its stream, and how much of other streams it holds.
 type Heartbeat struct {
-	N        uint64         // counts the sender's heartbeats in this epoch
-	Name     string         // the node's name, for people
-	Head     uint64         // the number of its last record
-	Synced   bool           // it has caught up with a member since it was started
-	Previous Position       // the end of its previous epoch, on which this one builds; zero: there was none
-	Clock    rescind.Millis // its wall clock when it sent this
-	Newest   byte           // the newest version of the protocol that it speaks; 0: that of this message
+	N        uint64         // the number of this heartbeat within the epoch
+	Name     string         // the sender's display name
+	Head     uint64         // the sequence number of the sender's latest record
+	Synced   bool           // The sender has caught up with a member since it started.
+	Previous Position       // the end of the sender's previous epoch, or zero if there was none
+	Clock    rescind.Millis // the sender's wall clock at sending
+	Newest   byte           // the sender's newest protocol version; 0 means the version of this message
 
-	ReadsLegacy bool // the sender looks tokens up under the digests of the first release, too
+	ReadsLegacy bool // The sender also looks up tokens under the digests of the first release.
 
-	EnforcesSuspensions bool // the sender refuses the tokens of suspended subjects
-	FeedsOutdated       bool // a follower or feed reader of the sender does not
+	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
+	FeedsOutdated       bool // A follower or feed reader of the sender does not enforce suspensions.
 
-	// Views are of the sender's own stream and of all streams it knows with
-	// origins after After and up to UpTo, going on from the largest to the
-	// smallest; of all if the two are equal.
+	// Views is a slice of the sender's version vector. It has the sender's own entry, and the entries for all known
+	// origins in the interval (After, UpTo], which wraps around after the largest origin. If After equals UpTo, the
+	// interval contains all origins.
 	After, UpTo Origin
-	Living      bool // those of them that have ended are left out, but for some
+	Living      bool // If Living is set, Views omits most streams that have ended.
 	Views       []VectorEntry
 
-	Answers []Answer // see Core.answers
+	// Answers echoes the heartbeats of peers whose own epoch is lower than the one that third parties report for
+	// them. An answer with epoch 0 names the sender's former origin instead.
+	Answers []Answer
 
-	Roll    *MemberConfig // of a named member; nil: it names no members
-	Founder Origin        // the identity of an open cluster; 0: the sender knows none yet
+	Roll    *MemberConfig // the sender's member configuration; nil in an open cluster
+	Founder Origin        // the identity of an open cluster, or 0 if the sender knows none yet
 }
 
-// Answer echoes a heartbeat of an epoch before that of which others speak, and says
-// nothing of what is held.
+// Answer echoes heartbeat N of an origin's epoch. Unlike a VectorEntry, it does not report any records as held.
 type Answer struct {
 	Origin   Origin
 	Epoch, N uint64
 }
 
-// VectorEntry is what a node holds of another origin's streams.
+// VectorEntry is one entry of a version vector. It reports how much of one origin's streams the sender holds.
 type VectorEntry struct {
 	Origin Origin
-	At     Position // its epoch as far as known, and up to which number it is held durably
-	Based  bool     // everything of its earlier epochs is held too
-	Past   Position // what is held of its earlier epochs, as far as the sender remembers
-	Left   bool     // it left gracefully in At.Epoch
-	Counts bool     // it counts in the sender's bound
-	Echo   uint64   // number of the last heartbeat received from it in At.Epoch
-	// since it was last heard, by the sender or by whom the sender has it from; AgeUnknown: not since
-	// the sender was started
+	At     Position // the origin's latest known epoch, and the sender's durable watermark in it
+	Based  bool     // The sender also holds all records of the origin's earlier epochs.
+	Past   Position // how much of the earlier epochs the sender remembers holding
+	Left   bool     // The origin left gracefully in At.Epoch.
+	Counts bool     // The sender includes the origin in its staleness bound.
+	Echo   uint64   // the number of the last heartbeat received from the origin in At.Epoch
+	// Age is the time since the sender, or a peer that reported to the sender, last heard from the origin. It is
+	// AgeUnknown if that has not happened since the sender started.
 	Age time.Duration
 }
 
-// Ack says that its sender has committed the receiver's records up to At.
+// Ack reports that the sender has committed the receiver's records up to At.
 type Ack struct {
 	At   Position
-	Roll *MemberConfig // of a named member
-	Tag  [MACSize]byte // made with the secret that its sender and its receiver share
+	Roll *MemberConfig // the sender's member configuration; nil in an open cluster
+	Tag  [MACSize]byte // the MAC under the key that sender and receiver share
 }
 
-// RangeRequest asks for the records From to To of an origin's epoch.
+// RangeRequest asks for the records with sequence numbers From through To in one epoch of an origin.
 type RangeRequest struct {
 	Origin   Origin
 	Epoch    uint64
 	From, To uint64
 }
 
-// RangeReply answers with records starting at From, fewer than asked for if
-// they are many. Gone says that the sender no longer remembers them one by one:
-// the state must be asked for.
+// RangeReply answers a RangeRequest with consecutive records that start at From. It may hold fewer records than
+// were requested. Gone means that the range is not in the sender's repair log, so the receiver must request a
+// snapshot.
 type RangeReply struct {
 	Origin  Origin
 	Epoch   uint64
 	From    uint64
 	Gone    bool
 	Records []rescind.Record
-	Tag     [MACSize]byte // like that of an Ack
+	Tag     [MACSize]byte // the MAC, as in Ack
 }
 
-// StateRequest asks for the live records from Cursor on, about Most of them: by
-// the first byte of their digests, then by the second halves.
+// StateRequest asks for one page of a snapshot: about Most unexpired records, starting at Cursor. A snapshot is
+// ordered by the first byte of each digest, and then by the digest's second half.
 type StateRequest struct {
 	Cursor rescind.Digest
 	Most   uint64
 }
 
-// StateReply answers with the records from Cursor up to before Next, or to the end
-// if Done. Views are the sender's watermarks before
-// it scanned.
+// StateReply carries the records from Cursor up to but excluding Next, or up to the end if Done is set. Views is
+// the sender's version vector from before it read the records.
 type StateReply struct {
 	Cursor, Next rescind.Digest
 	Done         bool
 	Views        []VectorEntry
 	Records      []rescind.Record
-	Tag          [MACSize]byte // like that of an Ack
+	Tag          [MACSize]byte // the MAC, as in Ack
 }
 
-// Leave says that the sender goes, and how long its stream has become.
+// Leave announces that the sender is shutting down. Head is the sequence number of its last record.
 type Leave struct{ Head uint64 }
 
-// Compare is a step of a comparison. Parts say what the sender holds of ranges
-// on which the two may differ; without any the round is over.
+// Compare is one step of an anti-entropy round. Parts describes the sender's records in the ranges where the two
+// nodes may differ. A step without parts ends the round.
 type Compare struct {
-	Round uint64 // counts the rounds of whoever began it
-	Hop   uint64 // counts the steps; the first is 0
-	Cut   bool   // this or an earlier step has left differences to a later round
-	Most  uint64 // how many records or parts the answer is to hold at the most
+	Round uint64 // the number that the initiator gave to the round
+	Hop   uint64 // the number of this step, starting at 0
+	Cut   bool   // This step or an earlier one deferred some differences to a later round.
+	Most  uint64 // the maximum number of records or parts in the reply
 	Parts []Part
 }
 
-// Part is what a node holds of a range: the sum, or all records.
+// Part describes a node's records in one range, either by a checksum or by listing them all.
 type Part struct {
 	recordfmt.Part
-	Listed  bool // then there is no sum
+	Listed  bool // If Listed is set, Records is complete and the checksum is unused.
 	Records []rescind.Record
 }
 
-// Supply brings records that a comparison has found its receiver to lack.
+// Supply carries records that an anti-entropy round found missing at the receiver.
 type Supply struct{ Records []rescind.Record }
 
-// Full tells a node that its sender has no room for another member: it is not heard
-// there, and nobody counts it.
-type Full struct{ Limit uint64 } // how many members the sender has room for
+// Full tells a node that the sender has reached its member limit. The sender ignores the node, and does not include
+// it in its staleness bound. Limit is the sender's maximum number of members.
+type Full struct{ Limit uint64 }

@@ -7,27 +7,27 @@ import (
 	"slices"
 )
 
-// A node speaks two versions of the protocol, so that a cluster can be upgraded and
-// downgraded one node at a time. Each heartbeat states the newest version of its sender. A node
-// writes its own newest version, except to a member that has stated the one before, and to
-// all while it hears such a member. So the newer node always gives way, and does so with the
-// first heartbeat of the older one.
+// A node supports two protocol versions, so that a cluster can be upgraded or downgraded one node at a time. Each
+// heartbeat states the newest version that its sender supports. A node writes its own newest version, with two
+// exceptions: it uses the older version for a member that needs it, and for broadcasts while such a member is
+// reachable. The newer node therefore always adapts, as soon as it receives a heartbeat from the older node.
 //
-// To change the form of a message, raise version, branch on Message.version where the
-// two forms differ, and remove the branches of the version that is no longer spoken.
+// To change an encoding, increment Version, branch on VersionOf where the two encodings differ, and remove the
+// branches for the version that is dropped.
 
-// version is the newest version of the protocol, and the first byte of its messages.
+// Version is the newest protocol version. The first byte of a message holds the version of its encoding.
 const Version = 9
 
 var (
-	// ErrVersion is returned for a message of a protocol version that this node does not speak.
+	// ErrVersion is returned for a message in a protocol version that this node does not support.
 	ErrVersion = errors.New("message of an unknown protocol version")
 
-	// ErrNextVersion is the ErrVersion of a sender that also speaks this node's version, and
-	// changes to it when it hears this node.
+	// ErrNextVersion wraps ErrVersion. The sender is one version ahead, and will fall back to this node's version
+	// once it receives a heartbeat from this node.
 	ErrNextVersion = fmt.Errorf("%w: the next one", ErrVersion)
 )
 
+// VersionOf returns the protocol version in which m is encoded.
 func VersionOf(m Message) byte {
 	if m.Older {
 		return Version - 1
@@ -35,7 +35,7 @@ func VersionOf(m Message) byte {
 	return Version
 }
 
-// checkVersion returns nil if b begins with a version that this node speaks.
+// checkVersion returns an error unless b begins with a supported version.
 func checkVersion(b []byte) error {
 	switch {
 	case len(b) == 0:
@@ -48,14 +48,14 @@ func checkVersion(b []byte) error {
 	return fmt.Errorf("%w: %d, and this node speaks %d and %d", ErrVersion, b[0], Version-1, Version)
 }
 
-// NeedsOlder reports whether m is the heartbeat of a node that can't read the newest version.
-// The form alone does not tell: two upgraded nodes would keep each other in the older one.
+// NeedsOlder reports whether m is a heartbeat from a node that cannot read the newest version. The encoding of m
+// alone must not decide this, or two upgraded nodes would keep each other on the older version forever.
 func NeedsOlder(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	return ok && m.Older && b.Newest < Version
 }
 
-// appendBody appends the body in the form of m's version.
+// appendBody encodes the body in the protocol version of m.
 func (m Message) appendBody(b []byte) []byte {
 	beat, ok := m.Body.(*Heartbeat)
 	switch {
@@ -66,13 +66,14 @@ func (m Message) appendBody(b []byte) []byte {
 	case beat.Newest == 0:
 		return beat.append(b)
 	}
-	// Version 8 has no field for it. Its nodes ignore an answer to nobody, and relay it unchanged.
+	// Version 8 has no field for Newest, so the value travels as an answer to origin 0. Nodes of that version
+	// ignore the answer and relay it unchanged.
 	stated := *beat
 	stated.Answers = append(slices.Clip(beat.Answers), Answer{Epoch: uint64(beat.Newest)})
 	return stated.append(b)
 }
 
-// readBody reads what appendBody wrote into m.Body.
+// readBody decodes the output of appendBody into m.Body.
 func (m Message) readBody(r *reader) {
 	m.Body.read(r)
 	beat, ok := m.Body.(*Heartbeat)
@@ -82,8 +83,14 @@ func (m Message) readBody(r *reader) {
 		beat.Newest = r.byte()
 	case len(beat.Answers) > 0:
 		last := len(beat.Answers) - 1
-		if a := beat.Answers[last]; a.Origin == 0 && a.N == 0 && 0 < a.Epoch && a.Epoch <= math.MaxUint8 {
+		if a := beat.Answers[last]; carriesVersion(a) {
 			beat.Newest, beat.Answers = byte(a.Epoch), beat.Answers[:last]
 		}
 	}
+}
+
+// carriesVersion reports whether a is the answer in which version 8 transmits Heartbeat.Newest.
+func carriesVersion(a Answer) bool {
+	fitsByte := 0 < a.Epoch && a.Epoch <= math.MaxUint8
+	return a.Origin == 0 && a.N == 0 && fitsByte
 }

@@ -9,8 +9,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// everyMessage returns the examples in one of the two versions, and messages with the
-// fields that those leave empty.
+// everyMessage returns the examples in one of the two versions, plus messages that fill the remaining fields.
 func everyMessage(older bool) []Message {
 	roll := &MemberConfig{
 		Cluster: ClusterID{1, 2}, List: 3, Caught: true, Sure: true, Bootstrap: true, Number: 4, Vote: 5,

@@ -1,0 +1,161 @@
+package wire
+
+import (
+	"encoding/binary"
+
+	"rescind"
+)
+
+func (*Batch) kind() byte { return kindBatch }
+
+func (m *Batch) appendMACInput(b []byte) []byte {
+	b = binary.AppendUvarint(binary.AppendUvarint(b, m.First), m.Head)
+	return appendRecords(b, m.Records)
+}
+
+func (m *Batch) append(b []byte) []byte {
+	b = binary.AppendUvarint(m.appendMACInput(b), uint64(len(m.Codes)))
+	for _, code := range m.Codes {
+		b = binary.BigEndian.AppendUint64(b, code)
+	}
+	return b
+}
+
+func (m *Batch) read(r *reader) {
+	m.First = r.uvarint()
+	m.Head = r.uvarint()
+	m.Records = r.records()
+	for range r.count(MaxBatchMACs, BatchMACSize) {
+		m.Codes = append(m.Codes, r.uint64())
+	}
+}
+
+func (*Heartbeat) kind() byte { return kindHeartbeat }
+
+func (m *Heartbeat) append(b []byte) []byte {
+	b = binary.AppendUvarint(b, m.N)
+	name := m.Name[:min(len(m.Name), maxName)]
+	b = append(append(b, byte(len(name))), name...)
+	b = appendBool(binary.AppendUvarint(b, m.Head), m.Synced)
+	b = binary.AppendUvarint(appendPosition(b, m.Previous), uint64(m.Clock))
+	b = binary.BigEndian.AppendUint64(b, uint64(m.After))
+	b = binary.BigEndian.AppendUint64(b, uint64(m.UpTo))
+	b = appendVector(appendBool(b, m.Living), m.Views)
+	b = binary.AppendUvarint(b, uint64(len(m.Answers)))
+	for _, a := range m.Answers {
+		b = appendPosition(binary.BigEndian.AppendUint64(b, uint64(a.Origin)), Position{a.Epoch, a.N})
+	}
+	return binary.BigEndian.AppendUint64(appendMemberConfig(b, m.Roll), uint64(m.Founder))
+}
+
+func (m *Heartbeat) read(r *reader) {
+	m.N = r.uvarint()
+	m.Name = string(r.take(int(r.byte())))
+	m.Head = r.uvarint()
+	m.Synced = r.bool()
+	m.Previous = r.position()
+	m.Clock = rescind.Millis(r.uvarint())
+	r.failIf(m.Clock < 0 || m.Clock > MaxClock)
+	m.After = r.origin()
+	m.UpTo = r.origin()
+	m.Living = r.bool()
+	m.Views = r.vector()
+	for range r.count(MaxAnswers, 10) {
+		a, at := r.origin(), r.position()
+		m.Answers = append(m.Answers, Answer{a, at.Epoch, at.Seq})
+	}
+	m.Roll = r.memberConfig()
+	m.Founder = r.origin()
+}
+
+func (*Ack) kind() byte { return kindAck }
+
+func (m *Ack) appendMACInput(b []byte) []byte {
+	return appendMemberConfig(appendPosition(b, m.At), m.Roll)
+}
+
+func (m *Ack) tag() *[MACSize]byte { return &m.Tag }
+
+func (m *Ack) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
+
+func (m *Ack) read(r *reader) {
+	m.At = r.position()
+	m.Roll = r.memberConfig()
+	copy(m.Tag[:], r.take(len(m.Tag)))
+}
+
+func (*RangeRequest) kind() byte { return kindRangeRequest }
+
+func (m *RangeRequest) append(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(m.Origin))
+	b = binary.AppendUvarint(b, m.Epoch)
+	return binary.AppendUvarint(binary.AppendUvarint(b, m.From), m.To)
+}
+
+func (m *RangeRequest) read(r *reader) {
+	m.Origin = r.origin()
+	m.Epoch = r.uvarint()
+	m.From = r.uvarint()
+	m.To = r.uvarint()
+}
+
+func (*RangeReply) kind() byte { return kindRangeReply }
+
+func (m *RangeReply) tag() *[MACSize]byte { return &m.Tag }
+
+func (m *RangeReply) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
+
+func (m *RangeReply) appendMACInput(b []byte) []byte {
+	b = binary.BigEndian.AppendUint64(b, uint64(m.Origin))
+	b = binary.AppendUvarint(binary.AppendUvarint(b, m.Epoch), m.From)
+	return appendRecords(appendBool(b, m.Gone), m.Records)
+}
+
+func (m *RangeReply) read(r *reader) {
+	m.Origin = r.origin()
+	m.Epoch = r.uvarint()
+	m.From = r.uvarint()
+	m.Gone = r.bool()
+	m.Records = r.records()
+	copy(m.Tag[:], r.take(len(m.Tag)))
+}
+
+func (*StateRequest) kind() byte { return kindStateRequest }
+
+func (m *StateRequest) append(b []byte) []byte {
+	return binary.AppendUvarint(m.Cursor.Append(b), m.Most)
+}
+
+func (m *StateRequest) read(r *reader) { m.Cursor, m.Most = r.digest(), r.uvarint() }
+
+func (*StateReply) kind() byte { return kindStateReply }
+
+func (m *StateReply) tag() *[MACSize]byte { return &m.Tag }
+
+func (m *StateReply) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag[:]...) }
+
+func (m *StateReply) appendMACInput(b []byte) []byte {
+	b = appendBool(m.Next.Append(m.Cursor.Append(b)), m.Done)
+	return appendRecords(appendVector(b, m.Views), m.Records)
+}
+
+func (m *StateReply) read(r *reader) {
+	m.Cursor = r.digest()
+	m.Next = r.digest()
+	m.Done = r.bool()
+	m.Views = r.vector()
+	m.Records = r.records()
+	copy(m.Tag[:], r.take(len(m.Tag)))
+}
+
+func (*Leave) kind() byte { return kindLeave }
+
+func (m *Leave) append(b []byte) []byte { return binary.AppendUvarint(b, m.Head) }
+
+func (m *Leave) read(r *reader) { m.Head = r.uvarint() }
+
+func (*Full) kind() byte { return kindFull }
+
+func (m *Full) append(b []byte) []byte { return binary.AppendUvarint(b, m.Limit) }
+
+func (m *Full) read(r *reader) { m.Limit = r.uvarint() }
