@@ -27,7 +27,7 @@ const (
 	PeerDead    = transport.PeerDead
 )
 
-// These errors say why a message cannot be decrypted.
+// These errors report why a message cannot be decrypted.
 //
 // Deprecated: Use the same names in package transport.
 var (
@@ -37,7 +37,7 @@ var (
 	ErrForged         = transport.ErrForged
 )
 
-// These are the transports, what they report, and the encryption of messages.
+// These types are the transports, their status, and the encryption of messages.
 //
 // Deprecated: Use the same names in package transport.
 type (
@@ -63,12 +63,12 @@ const SyncingServer = natsconn.SyncingServer
 // Deprecated: Use [embedded.Server].
 type Embedded = embedded.Server
 
-// EmbeddedConfig says where an embedded NATS server listens.
+// EmbeddedConfig configures an embedded NATS server.
 //
 // Deprecated: Use [embedded.Config].
 type EmbeddedConfig = embedded.Config
 
-// StartEmbedded returns when the server accepts clients.
+// StartEmbedded starts a NATS server inside this process, and returns once it accepts clients.
 //
 // Deprecated: Use [embedded.Start].
 func StartEmbedded(cfg EmbeddedConfig) (*Embedded, error) { return embedded.Start(cfg) }

@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// resolveTimeout bounds one look-up of a host's name.
+// resolveTimeout limits one DNS lookup.
 const resolveTimeout = 5 * time.Second
 
-// resolve reads host:port and looks up the host if it is a name. The result is
-// not empty and has IPv4 first.
+// resolve parses host:port, and looks up the host if it is a name. The result is not empty and lists IPv4 addresses
+// first.
 func resolve(ctx context.Context, hostport string) ([]netip.AddrPort, error) {
 	host, port, err := splitHostPort(hostport)
 	if err != nil {
@@ -80,9 +80,8 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 	return host, uint16(n), err
 }
 
-// bindAddress reads the address to listen at; setting names it in errors.
-// memberlist itself would take a name that it can't parse for "every
-// interface".
+// bindAddress resolves the listening address. Errors refer to it by the name in setting. The address is resolved
+// here because memberlist would treat a host that it cannot parse as "all interfaces".
 func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	if strings.HasPrefix(bind, ":") {
 		found, err := candidates()
@@ -101,8 +100,7 @@ func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	return addrs[0], nil
 }
 
-// everywhere is the host that stands for every interface: of IPv4, unless this host
-// has addresses of IPv6 alone.
+// everywhere returns the wildcard host. It uses IPv4 unless this host has only IPv6 addresses.
 func everywhere(found []candidate) string {
 	if len(found) > 0 && !slices.ContainsFunc(found, func(c candidate) bool { return c.addr.Is4() }) {
 		return "[::]"
@@ -110,8 +108,8 @@ func everywhere(found []candidate) string {
 	return "0.0.0.0"
 }
 
-// advertiseAddress returns what other members are told to reach this node at.
-// bound has the actual port; advertise is the setting.
+// advertiseAddress returns the address at which other members should reach this node. bound is the actual listening
+// address, and advertise is the value of gossip.advertise.
 func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise string) (netip.AddrPort, error) {
 	if advertise != "" {
 		addrs, err := resolve(ctx, advertise)
@@ -164,9 +162,8 @@ func candidates() ([]candidate, error) {
 	return found, nil
 }
 
-// outgoing returns the source address of packets that leave by the default
-// route, of IPv4 or else of IPv6, or the zero Addr. Connecting a UDP socket sends
-// nothing; these are documentation addresses.
+// outgoing returns the source address of the default route, preferring IPv4, or the zero Addr if there is none. It
+// connects a UDP socket to an address reserved for documentation, which sends no packet.
 func outgoing() netip.Addr {
 	for _, to := range []struct{ network, address string }{{"udp4", "198.51.100.1:9"}, {"udp6", "[2001:db8::1]:9"}} {
 		conn, err := (&net.Dialer{Timeout: time.Second}).Dial(to.network, to.address)
@@ -179,12 +176,12 @@ func outgoing() netip.Addr {
 	return netip.Addr{}
 }
 
-// Transport-grade NAT's range (RFC 6598) is what some clouds give to pods.
+// sharedRange is the range for carrier-grade NAT (RFC 6598). Some clouds assign pod addresses from it.
 var sharedRange = netip.MustParsePrefix("100.64.0.0/10")
 
-// choose picks the private address to advertise: the one of the default route,
-// else the only one. Among several it does not guess: a bridge's address, such
-// as Docker's, is the same on every host.
+// choose picks the private address to advertise: the source address of the default route, or else the only private
+// address. It fails rather than guess among several, because a bridge address such as Docker's is the same on every
+// host.
 func choose(found []candidate, out netip.Addr, allow6 bool) (netip.Addr, error) {
 	var private []netip.Addr
 	for _, c := range found {

@@ -2,7 +2,8 @@ package transport
 
 import "golang.org/x/sys/unix"
 
-// backlogged reports whether a datagram waits in the socket (udp(7), SIOCINQ). A closed socket has none.
+// backlogged reports whether a datagram is waiting in the socket (see SIOCINQ in udp(7)). It returns false for a
+// closed socket.
 func (t *transport) backlogged() (waits bool) {
 	if conn, err := t.udp.SyscallConn(); err == nil {
 		_ = conn.Control(func(fd uintptr) {

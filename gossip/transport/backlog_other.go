@@ -2,5 +2,5 @@
 
 package transport
 
-// backlogged reports whether a datagram is known to wait in the socket. Only Linux is asked.
+// backlogged always returns false, because only the Linux implementation can inspect the socket's queue.
 func (*transport) backlogged() bool { return false }

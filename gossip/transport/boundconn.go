@@ -11,28 +11,28 @@ import (
 	"rescind/internal/admission"
 )
 
-// boundConn has a deadline, and is closed when its transport's context ends.
+// boundConn is a connection that has a deadline, and that closes when the transport's context ends.
 type boundConn struct {
 	net.Conn
 	release func() bool
 }
 
 func (t *transport) bind(conn net.Conn) *boundConn {
-	_ = conn.SetDeadline(time.Now().Add(streamTimeout)) // fails only if it is closed already
+	_ = conn.SetDeadline(time.Now().Add(streamTimeout)) // This fails only if conn is already closed.
 	return &boundConn{Conn: conn, release: context.AfterFunc(t.ctx, func() { conn.Close() })}
 }
 
-// Close may be called again.
+// Close closes the connection. It is safe to call more than once.
 func (c *boundConn) Close() error {
 	c.release()
 	return c.Conn.Close()
 }
 
-// errCrowded ends a connection that brings more than there is room for.
+// errCrowded is returned when a connection exceeds its memory budget.
 var errCrowded = errors.New("the connection exceeds the memory limit for gossip connections")
 
-// countedConn is a connection with somebody who has not shown the key yet. What it
-// brings is counted until it is closed.
+// countedConn is a connection to an unauthenticated peer. The bytes read from it are charged to a memory budget
+// until it is closed.
 type countedConn struct {
 	*boundConn
 	room *admission.Room
@@ -44,12 +44,12 @@ type countedConn struct {
 	closed bool
 }
 
-// counted bounds conn, and counts what it brings in room.
+// counted gives conn a deadline, and charges the bytes read from it to a memory budget.
 func (t *transport) counted(conn net.Conn, room *admission.Room) *countedConn {
 	return &countedConn{boundConn: t.bind(conn), room: room, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
-// Read fails once there is no room for what comes.
+// Read fails with errCrowded if the memory budget is exhausted.
 func (c *countedConn) Read(p []byte) (int, error) {
 	n, err := c.boundConn.Read(p)
 	if n > 0 && !c.take(int64(n)) {
@@ -69,7 +69,7 @@ func (c *countedConn) take(n int64) bool {
 	return true
 }
 
-// Close may be called again.
+// Close closes the connection and releases its share of the budget. It is safe to call more than once.
 func (c *countedConn) Close() error {
 	c.mu.Lock()
 	taken := c.taken

@@ -8,96 +8,95 @@ import (
 )
 
 const (
-	// MaxMessage bounds a message on a transport, in bytes, and equals the
-	// default limit of NATS servers. Larger ones are dropped.
+	// MaxMessage is the size in bytes of the largest message that a transport carries. It equals the default limit
+	// of NATS servers. Larger messages are dropped.
 	MaxMessage = 1 << 20
 
-	// MaxDatagram is the largest message that Memberlist sends as a datagram,
-	// in bytes. With memberlist's own framing and encryption it stays below
-	// 1,400, which common tunnels and overlays carry in one piece.
+	// MaxDatagram is the size in bytes of the largest message that Memberlist sends as a datagram. Including
+	// framing and encryption, the datagram stays below 1,400 bytes, which common tunnels and overlay networks do
+	// not fragment.
 	MaxDatagram = 1200
 
-	maxCluster = 64  // bytes of a cluster's name; part of every datagram
-	maxName    = 255 // bytes of a member's name; part of the member's metadata
+	maxCluster = 64  // maximum length of a cluster's name, which labels memberlist's packets
+	maxName    = 255 // maximum length of a member's name, which is part of its metadata
 )
 
-// Node addresses one member: the random origin of its data folder.
+// Node is the address of one member. It equals the origin of the member's data directory.
 type Node uint64
 
-// String returns 16 hexadecimal digits.
+// String formats the address as 16 hexadecimal digits.
 func (n Node) String() string { return fmt.Sprintf("%016x", uint64(n)) }
 
-// Handler receives every message that arrives. via is the Name of the
-// transport. It may be called by several goroutines at once, must not block
-// (it would hold up everything that arrives behind), must not close the
-// transport, and must not keep msg, which is lent.
+// Handler receives every incoming message, together with the name of the transport that carried it. Several
+// goroutines may call it at once. It must not block, because that delays all later messages. It must not close the
+// transport, and must not retain msg after it returns.
 type Handler func(via string, msg []byte)
 
-// PeerState is what a transport knows of another member.
+// PeerState is the state of another member, as a transport sees it.
 type PeerState string
 
-// The states of a peer. Memberlist tells suspicion, the seconds between a
-// missed probe and death, to nobody: a suspect is still alive here.
+// These are the states of a peer. Memberlist does not report its "suspect" state, so a member stays PeerAlive
+// during the seconds between a missed probe and being declared dead.
 const (
 	PeerAlive PeerState = "alive"
-	PeerLeft  PeerState = "left" // it said goodbye
-	PeerDead  PeerState = "dead" // it stopped answering
+	PeerLeft  PeerState = "left" // The member announced that it was leaving.
+	PeerDead  PeerState = "dead" // The member stopped responding.
 )
 
 // Peer is another member as a transport sees it.
 type Peer struct {
-	Node    Node   // 0 if its metadata are of an unknown version
-	Name    string // for people; not necessarily unique
+	Node    Node   // 0 if the member's metadata has an unknown version
+	Name    string // the display name, which need not be unique
 	Address string // host:port
 	State   PeerState
 	Since   time.Time // when this node learned of the state
 }
 
-// Status is a transport's condition at one moment. Alone is the only word of it on
-// absence: over NATS, that the connection and its subscriptions have stood for a
-// while, so that whoever speaks is heard; with memberlist, that every seed was
-// reached and is this member itself, or that there are no seeds. A seed that
-// refuses, does not answer or has another key is not "nobody". Counters start at 0 with the
-// transport and count messages once per destination; a NATS broadcast has one.
+// Status is a snapshot of a transport's condition. Counters start at 0 when the transport is created. They count a
+// message once for each destination, and a NATS broadcast has one destination.
+//
+// Only Alone proves that there are no other members. For NATS, it means that the connection and its subscriptions
+// have worked for two seconds and no message has ever arrived. For Memberlist, it means that there are no seeds, or
+// that every seed turned out to be this node. A seed that refuses the connection, does not respond or has another
+// key keeps Alone false.
 type Status struct {
 	Name       string // "gossip" or "nats"
-	Connected  bool   // it reaches another member; or a NATS server, which has its subscriptions
-	Address    string // the address it listens at, or the server it is connected to, without credentials
-	Alone      bool   // it works, and can say that nobody else is there: see below
-	Members    int    // other members known to be alive; always 0 for NATS
-	Advertised string // the address that other members are told; empty for NATS
-	Unreached  string // why nobody can send to this node at that address; empty: not known to be so
-	Paths      []Path // what gets through to and from the members that are alive; from Memberlist.Paths
-	Largest    int    // bytes that a message may have now: what the server accepts; 0 while not connected
-	Regional   bool   // not all members are meant to be reached by it
-	Refusal    string // why the server and this node do not accept each other's credentials; empty: not known to be so
+	Connected  bool   // The transport reaches another member, or is subscribed at a NATS server.
+	Address    string // the listening address, or the NATS server's address without credentials
+	Alone      bool   // The transport works and has established that there are no other members.
+	Members    int    // the number of other live members; always 0 for NATS
+	Advertised string // the address that this node advertises to other members; empty for NATS
+	Unreached  string // why other members cannot reach the advertised address; empty if no problem is known
+	Paths      []Path // connectivity to each live member; the caller fills it from Memberlist.Paths
+	Largest    int    // the current size limit of a message in bytes; 0 while disconnected
+	Regional   bool   // By design, this transport reaches only some of the members.
+	Refusal    string // why authentication with the server fails; empty if no problem is known
 
-	Sent, SentBytes         uint64 // handed to the network
-	Received, ReceivedBytes uint64 // handed to the handler
-	Dropped                 uint64 // not sent: queue full, too large, not connected, failed or closed
-	TooLarge                uint64 // of Dropped, those that were larger than Largest
-	Overrun                 uint64 // arrived faster than the handler took them, and lost
-	Refused                 uint64 // connections for which there was no room; always 0 for NATS
-	Errors                  uint64 // failed sends, joins and connections, malformed messages
-	Reconnects              uint64 // connections made anew; always 0 for Memberlist
-	LoginsRefused           uint64 // connections that ended with a Refusal; always 0 for Memberlist
+	Sent, SentBytes         uint64 // messages passed to the network
+	Received, ReceivedBytes uint64 // messages passed to the handler
+	Dropped                 uint64 // messages not sent: queue full, too large, disconnected, failed or closed
+	TooLarge                uint64 // the dropped messages that exceeded Largest
+	Overrun                 uint64 // incoming messages lost because the handler was too slow
+	Refused                 uint64 // connections refused by a resource limit; always 0 for NATS
+	Errors                  uint64 // failed sends, joins and connections, and malformed messages
+	Reconnects              uint64 // reconnections to a server; always 0 for Memberlist
+	LoginsRefused           uint64 // connections that failed authentication; always 0 for Memberlist
 
-	// Foreign counts what came from members whose key does not fit, ForeignAt says
-	// when last. The transport over NATS does not look at what it moves: there it is
-	// found by whoever opens the messages.
+	// Foreign counts the messages that were encrypted with an unknown key. The NATS transport does not inspect
+	// messages, so for NATS the code that decrypts them must count these.
 	Foreign   uint64
-	ForeignAt time.Time // zero: never
+	ForeignAt time.Time // when the latest such message arrived, or zero
 
-	LastError   string    // of Errors; holds no credentials
-	LastErrorAt time.Time // zero: none yet
+	LastError   string    // the text of the latest error, with credentials removed
+	LastErrorAt time.Time // when the latest error occurred, or zero
 }
 
 var (
 	errTooLarge = fmt.Errorf("message is empty or larger than %d bytes", MaxMessage)
 )
 
-// sendable reports whether msg has a size that transports move. Seal returns an
-// empty message for one that is too large.
+// sendable reports whether msg has a size that transports accept. It rejects empty messages, because Seal returns
+// one when its input is too large.
 func sendable(msg []byte) bool { return len(msg) > 0 && len(msg) <= MaxMessage }
 
 func checkMembership(cluster, name string, handler Handler) error {
@@ -114,14 +113,13 @@ func checkMembership(cluster, name string, handler Handler) error {
 	return nil
 }
 
-// gate stands before the handler, so that a closed transport no longer calls it:
-// memberlist and nats.go both have goroutines that outlive their shutdown for a
-// moment.
+// gate stops calls to the handler once the transport is closed. It is needed because memberlist and nats.go both
+// have goroutines that briefly outlive their shutdown.
 type gate struct {
 	handler  Handler
 	counters *counters
 
-	mu   sync.RWMutex // held for reading while the handler runs
+	mu   sync.RWMutex // mu is read-locked while the handler runs.
 	shut bool
 }
 
@@ -135,7 +133,7 @@ func (g *gate) deliver(via string, msg []byte) {
 	g.handler(via, msg)
 }
 
-// close waits for the handler to return, and lets nothing in any more.
+// close waits for running calls of the handler to return, and prevents further calls.
 func (g *gate) close() {
 	g.mu.Lock()
 	defer g.mu.Unlock()

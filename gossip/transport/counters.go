@@ -8,22 +8,22 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// counters are what Status shows. All methods are safe for concurrent use.
+// counters holds the statistics that Status reports. All methods are safe for concurrent use.
 type counters struct {
 	sentMessages, sentBytes         atomic.Uint64
 	receivedMessages, receivedBytes atomic.Uint64
 	dropped, errors, reconnects     atomic.Uint64
-	tooLarge                        atomic.Uint64 // of dropped
+	tooLarge                        atomic.Uint64 // a subset of dropped
 
 	foreign   atomic.Uint64
-	foreignAt atomic.Int64 // Unix nanoseconds; 0: never
+	foreignAt atomic.Int64 // Unix nanoseconds, or 0 for never
 
-	mu     sync.Mutex // guards the last error
+	mu     sync.Mutex // mu guards last and lastAt, which describe the latest error.
 	last   string
 	lastAt time.Time
 }
 
-// stranger counts what came from somebody with another key.
+// stranger counts a message that was encrypted with an unknown key.
 func (c *counters) stranger() {
 	c.foreign.Add(1)
 	c.foreignAt.Store(time.Now().UnixNano())

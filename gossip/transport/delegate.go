@@ -9,11 +9,11 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// What Memberlist sends is one byte that says what it is, and the rest.
+// A frame is a payload sent through memberlist. Its first byte is one of these kinds.
 const (
-	frameData    = 0 // the rest is a message
-	frameMany    = 2 // the rest is messages, each after its length
-	frameGoodbye = 1 // the rest is the memberlist name of a process that leaves
+	frameData    = 0 // One message follows.
+	frameMany    = 2 // Several messages follow, each prefixed with its length.
+	frameGoodbye = 1 // The memberlist name of a departing process follows.
 )
 
 func frame(kind byte, rest []byte) []byte {
@@ -34,19 +34,19 @@ func frameAll(msgs [][]byte) []byte {
 
 var errFrame = errors.New("malformed message from a member")
 
-// delegate receives memberlist's callbacks. They hold up its packet loop or
-// come under its lock, so that nothing here may block or call back.
+// delegate receives memberlist's callbacks. They run on memberlist's packet loop or under its lock, so they must
+// not block or call back into memberlist.
 type delegate struct {
 	m    *Memberlist
 	self *presence
 }
 
-// NodeMeta is called for every announcement of this node.
+// NodeMeta returns the metadata that memberlist announces for this node.
 func (d delegate) NodeMeta(int) []byte {
 	return appendMetadata(nil, d.m.cfg.Node, d.m.cfg.Name)
 }
 
-// NotifyMsg takes what a member has sent through memberlist.
+// NotifyMsg handles a frame that a member has sent through memberlist.
 func (d delegate) NotifyMsg(buf []byte) {
 	switch {
 	case len(buf) > 1 && buf[0] == frameData && sendable(buf[1:]):
@@ -60,7 +60,7 @@ func (d delegate) NotifyMsg(buf []byte) {
 	}
 }
 
-// deliverMany takes apart what a lane has put together.
+// deliverMany splits the payload of a frameMany frame, and delivers each message.
 func (d delegate) deliverMany(buf []byte) {
 	for len(buf) > 0 {
 		size, n := binary.Uvarint(buf)
@@ -73,15 +73,15 @@ func (d delegate) deliverMany(buf []byte) {
 	}
 }
 
-// The replication core does its own anti-entropy, and has its own broadcast;
-// memberlist spreads only its membership.
+// These three callbacks do nothing, because the replication core has its own broadcast and anti-entropy. Memberlist
+// spreads only the membership.
 
 func (delegate) GetBroadcasts(int, int) [][]byte      { return nil }
 func (delegate) LocalState(bool) []byte               { return nil }
 func (delegate) MergeRemoteState(buf []byte, _ bool)  {}
 func (d delegate) NotifyUpdate(node *memberlist.Node) { d.NotifyJoin(node) }
 
-// NotifyAlive refuses what can't be so.
+// NotifyAlive rejects an announcement that contradicts the roster or exceeds its limits.
 func (d delegate) NotifyAlive(node *memberlist.Node) error {
 	if node.Name == d.self.name {
 		return nil
@@ -114,8 +114,8 @@ func (d delegate) NotifyLeave(node *memberlist.Node) {
 	}
 }
 
-// lost stops sending to a member that left or died; member is nil if that was
-// known.
+// lost stops sending to a member that left or died. It does nothing if member is nil, which means that the roster
+// already had this state.
 func (m *Memberlist) lost(member *member, state PeerState) {
 	if member == nil {
 		return
@@ -126,8 +126,7 @@ func (m *Memberlist) lost(member *member, state PeerState) {
 	m.changedSoon()
 }
 
-// changedSoon wakes the goroutine that calls OnChange; several changes may
-// become one call.
+// changedSoon wakes the goroutine that calls OnChange. Several changes may be coalesced into one call.
 func (m *Memberlist) changedSoon() {
 	select {
 	case m.changed <- struct{}{}:

@@ -11,21 +11,21 @@ import (
 	"time"
 )
 
-// A large message has a connection of its own, which passes memberlist by as our datagrams do:
+// A large message travels over its own TCP connection and, like a datagram, bypasses memberlist:
 //
 //	dataMark 1 | length 4, big-endian | message
 //
-// It is sealed already. Memberlist would encrypt it again and copy it seven times, which took half of
-// the time in which a new member joins.
+// The message is already encrypted. Memberlist would encrypt it again and copy it seven times, which doubles the
+// time that a new member needs to join.
 
-// directVersion is the delegate protocol version of memberlist from which on a member takes such
-// connections. Members announce it as their highest and go on speaking version 0, so that older ones accept them.
+// directVersion is the first memberlist delegate protocol version that accepts direct connections. Members announce
+// it as their maximum but keep using version 0, so that older members accept them.
 const directVersion = 1
 
-// laneDial is how long a host that is down holds up its lane.
+// laneDial is the dial timeout, which limits how long an unreachable host blocks its lane.
 const laneDial = 3 * time.Second
 
-// sendStream sends messages by one connection.
+// sendStream sends msgs over one TCP connection.
 func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 	if len(msgs) > 1 || to.node.DMax < directVersion {
 		return m.present.Load().list.SendReliable(to.node, frameAll(msgs))
@@ -40,19 +40,22 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 	return err
 }
 
-// receiveStream takes what follows the mark.
+// receiveStream reads a message from a direct connection whose marker byte has been consumed.
 func (m *Memberlist) receiveStream(conn *countedConn) {
 	defer conn.Close()
-	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errCrowded) { // which the room counts
+	// The limiter counts errCrowded itself.
+	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errCrowded) {
 		m.counters.fail(errFrame)
 	}
 }
 
-// streamMemory holds empty slices for messages, of which a transfer brings one every few milliseconds.
+// streamMemory pools empty message buffers, because a snapshot transfer delivers a large message every few
+// milliseconds.
 var streamMemory = sync.Pool{New: func() any { return new([]byte) }}
 
-// readStream reads a message and lends it to receive. Anybody can have sent it, so memory for all of it is set
-// aside only once a sixteenth has come, and counts as if all had.
+// readStream reads one message and passes it to receive, which must not retain it. The sender is unauthenticated,
+// so readStream allocates the full buffer only after a sixteenth of the message has arrived. It then charges the
+// whole message to the memory budget.
 func readStream(conn *countedConn, receive func(msg []byte)) error {
 	var length [4]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {
@@ -72,7 +75,7 @@ func readStream(conn *countedConn, receive func(msg []byte)) error {
 	memory := streamMemory.Get().(*[]byte)
 	defer streamMemory.Put(memory)
 	if int64(cap(*memory)) > inboundCost*size {
-		*memory = nil // more than was counted
+		*memory = nil // The pooled buffer is larger than the amount charged.
 	}
 	*memory = slices.Grow(*memory, int(size))
 	msg := (*memory)[:size]

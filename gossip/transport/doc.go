@@ -1,53 +1,45 @@
-// Package transport moves opaque messages between the members of a cluster, by
-// memberlist ([Memberlist]) and by NATS ([NATS]), and seals them ([Sealer]).
+// Package transport carries opaque messages between the members of a cluster, over memberlist ([Memberlist]) or
+// NATS ([NATS]), and encrypts them ([Sealer]).
 //
-// # What a transport promises
+// # Delivery guarantees
 //
-// Little, on purpose. A message may be lost, doubled, reordered or late, and a
-// transport never looks inside: whoever sits above repairs gaps and takes
-// everything any number of times. What it does promise:
+// A message may be lost, duplicated, reordered or delayed, and a transport never inspects it. The caller must
+// repair gaps and tolerate duplicates. A transport guarantees only the following:
 //
-//   - Broadcast and Send never block and never grow without bound. What does
-//     not fit a queue is dropped and counted in [Status].
-//   - A member that is dead, slow or paused holds up nobody else.
-//   - It keeps trying: seeds are rejoined and servers redialled for ever.
-//   - Once Close has returned, the handler is not called any more.
+//   - Broadcast and Send never block, and their queues are bounded. A message that does not fit is dropped and
+//     counted in [Status].
+//   - A dead, slow or paused member does not delay messages to other members.
+//   - The transport retries forever: it rejoins seeds and reconnects to servers.
+//   - The handler is never called after Close returns.
 //
-// Either transport is enough by itself. With both, whichever delivers first wins
-// and the other is the insurance.
+// Either transport is sufficient alone. If a node uses both, the first copy of a message to arrive wins, and the
+// other transport is a fallback.
 //
-// Memberlist sends messages of up to [MaxDatagram] bytes as one datagram
-// straight to every member, and larger ones over a TCP connection of their
-// own. It does not use memberlist's broadcast queue, which is made for rare
-// small news: the queue carries some 150 messages a second and may silently
-// replace one message by another of the same size. NATS sends one publish per
-// message.
+// Memberlist sends a message of up to [MaxDatagram] bytes as one datagram directly to each member, and a larger
+// message over a new TCP connection. It avoids memberlist's broadcast queue, which carries only about 150 messages
+// a second and may silently replace one message with another of the same size. NATS publishes each message once.
 //
-// # What the seal promises
+// # Encryption guarantees
 //
-// NATS is a shared broker, and datagrams can be forged by anyone who reaches
-// the port. Every message is therefore sealed with AES-256-GCM under a key that
-// is derived from the cluster's secret, the cluster's name and a random salt of
-// the sealing process. A message that opens
+// A NATS server is shared with other clients, and anyone who can reach the gossip port can forge datagrams. Every
+// message is therefore sealed, that is, encrypted and authenticated with AES-256-GCM. The key is derived from the
+// cluster's secret, the cluster's name and a random salt of the sending process. If a message decrypts
+// successfully, then:
 //
-//   - was sealed by somebody who holds the secret, for this cluster, and
-//   - has not been changed, cut or extended since, and
-//   - could not be read by anyone without the secret.
+//   - A holder of the secret encrypted it for this cluster.
+//   - It has not been modified, truncated or extended.
+//   - Nobody without the secret could read it.
 //
-// It does not promise
+// Encryption does not provide:
 //
-//   - freshness or order. A sealed message can be replayed and withheld. A
-//     [Guard] lets each in once, as far as it remembers; how old a message is it
-//     says itself, and that is for whoever sits above to judge.
-//   - which member sealed it. All members share one secret.
-//   - forward secrecy. Who records traffic and later steals the secret can
-//     read it.
-//   - to hide sizes, times or, on NATS, the addressed member.
+//   - Freshness or ordering. An attacker can replay or withhold a message. A [Guard] rejects replays within its
+//     window, and the caller must judge the timestamp inside the message.
+//   - The sender's identity, because all members share one secret.
+//   - Forward secrecy. An attacker who records traffic and later steals the secret can read that traffic.
+//   - Secrecy of message sizes, of timing or, on NATS, of the receiver.
 //
-// A nonce is the pair of a 16-byte random salt, drawn once per Sealer, and a
-// counter in memory. A restart or a copied data folder draws a new salt, so
-// neither can repeat a nonce. A copy of a running process, such as a virtual
-// machine resumed twice from one memory snapshot, would: don't do that to a
-// cluster member. One Sealer may seal 2^38 messages of 1 KiB (a year at 8,000
-// a second) with a forger's advantage still below 2^-40.
+// A nonce consists of a random 16-byte salt, chosen once for each Sealer, and an in-memory counter. A restart or a
+// copied data directory gets a new salt, so neither repeats a nonce. Cloning a running process does repeat nonces,
+// so never resume a member's virtual machine twice from one memory snapshot. One Sealer can encrypt 2^38 messages
+// of 1 KiB (a year at 8,000 a second) while a forger's advantage stays below 2^-40.
 package transport

@@ -6,33 +6,36 @@ import (
 	"net"
 )
 
-// Memberlist 0.7.0 puts an envelope around what it encrypts:
+// Memberlist 0.7.0 wraps its ciphertext in an envelope:
 //
-//	packet            label | version 1 | nonce 12 | ciphertext
-//	stream            label | encryptedStream 1 | length 4, big-endian | version 1 | nonce 12 | ciphertext
-//	answer to a stream        the same, without the label
+//	packet              label | version 1 | nonce 12 | ciphertext
+//	stream              label | encryptedStream 1 | length 4, big-endian | version 1 | nonce 12 | ciphertext
+//	answer to a stream  the same, without the label
 //
-// The version is not authenticated, and with version 0 memberlist takes the last byte of the content for the
-// length of a padding, and panics if there is less. So whoever has one message of a member can end any member,
-// and a member hands one to whoever connects: its complaint. We never speak version 0, and keep it from memberlist.
+// The version byte is not authenticated. With version 0, memberlist treats the last plaintext byte as the length of
+// the padding, and panics if the plaintext is shorter. An attacker with one recorded message could thus crash any
+// member, and members send an encrypted error message to anyone who connects. Members never use version 0, so this
+// file filters it out before memberlist sees it.
 const (
 	encryptedStream = 10
 	paddedVersion   = 0
-	streamEnvelope  = 1 + 4 + 1   // bytes up to and with the version
-	emptyEncrypted  = 1 + 12 + 16 // the length of a stream without content, at which memberlist panics as well
+	streamEnvelope  = 1 + 4 + 1   // the length of a stream's envelope, including the version
+	emptyEncrypted  = 1 + 12 + 16 // the length of an empty encrypted stream, which also makes memberlist panic
 )
 
 var errEnvelope = errors.New("a memberlist message is empty, not encrypted, or was altered in transit")
 
-// envelopes looks at what comes for memberlist. The zero value, of a member without a key, admits everything.
+// envelopes filters the traffic for memberlist. The zero value admits everything, and is used by a member without a
+// key.
 type envelopes struct {
-	label    int // bytes of the label with its header; memberlist decrypts nothing that has another
+	// label is the length of the label, including its header. Memberlist decrypts nothing that has another label.
+	label    int
 	counters *counters
 }
 
 func newEnvelopes(cluster string, c *counters) envelopes { return envelopes{2 + len(cluster), c} }
 
-// admitsPacket reports whether memberlist may see p.
+// admitsPacket reports whether p is safe to pass to memberlist.
 func (e envelopes) admitsPacket(p []byte) bool {
 	if e.label == 0 || len(p) <= e.label || p[e.label] != paddedVersion {
 		return true
@@ -41,7 +44,7 @@ func (e envelopes) admitsPacket(p []byte) bool {
 	return false
 }
 
-// accepted guards a connection that another has made, and dialled one that this member has made.
+// accepted filters an incoming connection, and dialled filters an outgoing one.
 func (e envelopes) accepted(conn net.Conn) net.Conn { return e.guard(conn, e.label) }
 func (e envelopes) dialled(conn net.Conn) net.Conn  { return e.guard(conn, 0) }
 
@@ -52,12 +55,12 @@ func (e envelopes) guard(conn net.Conn, label int) net.Conn {
 	return &envelopeConn{Conn: conn, counters: e.counters, head: make([]byte, 0, label+streamEnvelope)}
 }
 
-// envelopeConn fails before it has yielded a whole envelope that is refused. Memberlist reads one
-// message from a connection.
+// envelopeConn fails a read before memberlist has received all of an unsafe envelope. It checks only the first
+// envelope, because memberlist reads one message from each connection.
 type envelopeConn struct {
 	net.Conn
 	counters *counters
-	head     []byte // what has come; when it is full, it ends with the envelope
+	head     []byte // the first bytes read; when full, the buffer ends with the envelope
 	refused  bool
 }
 
@@ -77,7 +80,8 @@ func (c *envelopeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// soundEnvelope is also true of a stream that is not encrypted, which memberlist refuses itself.
+// soundEnvelope reports whether a stream's envelope is safe for memberlist. An unencrypted stream is safe, because
+// memberlist rejects it.
 func soundEnvelope(e []byte) bool {
 	return e[0] != encryptedStream || binary.BigEndian.Uint32(e[1:]) != emptyEncrypted && e[5] != paddedVersion
 }

@@ -7,54 +7,55 @@ import (
 	"sync/atomic"
 )
 
-// Bounds of what a Guard remembers: some 8 KiB for each process.
+// These limits bound the memory of a Guard, which uses about 8 KiB for each sending process.
 const (
-	// guardWindow is how far behind the latest message of its process one may arrive: some
-	// seconds at the highest rates. What comes later is repaired.
+	// guardWindow is how many messages a message may lag behind the latest one from its process. This covers
+	// several seconds at the highest rates. A later message is rejected, and its content is repaired like any other
+	// loss.
 	guardWindow = 1 << 15
 
-	maxGuarded   = 1024 // processes of which a message was dated as of now
-	maxDoubtful  = 64   // and others
-	guardedPaths = 2    // transports, each of which brings a message once
+	maxGuarded   = 1024 // maximum number of processes that have sent a message with a current timestamp
+	maxDoubtful  = 64   // maximum number of other processes
+	guardedPaths = 2    // number of transports, each of which may deliver a message once
 )
 
-// Why a message is not let in.
+// A Guard rejects a message with one of these errors.
 var (
-	// ErrDuplicate: another transport has brought it. That is how it should be.
+	// ErrDuplicate means that the other transport has already delivered the message, which is normal.
 	ErrDuplicate = errors.New("this message already arrived over another transport")
 
-	// ErrReplayed: it came by this transport before, or is older than what is remembered of
-	// its process.
+	// ErrReplayed means that the same transport has already delivered the message, or that the message is older
+	// than the replay window.
 	ErrReplayed = errors.New("this message is a duplicate, or too old to check")
 )
 
-// Guard lets each sealed message in once. It remembers, for each sealing process, which of the
-// latest counters it has seen by which transport. Its memory is bounded, and ends
-// with the process: of a process that it has not seen before, messages are let in
-// from the first one on, and earlier ones only while they are dated as of now. How much
-// a first one is worth is for the caller to judge by its date.
+// Guard admits each encrypted message at most once. For each sending process, it keeps a sliding window of the
+// message counters that each transport has delivered. The windows are bounded in number and are not persisted.
 //
-// Whoever sends recorded messages can displace nobody from the memory who is
-// sending now. The zero value is ready for use; it is safe for concurrent use.
+// A Guard admits the first message that it sees from a process, so the caller must judge that message by its
+// timestamp. After that, it admits messages with lower counters than the first only if their timestamps are
+// current. Replaying old messages cannot evict the window of a process that is sending current ones.
+//
+// The zero value is ready for use. A Guard is safe for concurrent use.
 type Guard struct {
-	mu       sync.RWMutex // guards the maps
+	mu       sync.RWMutex // mu guards the maps.
 	sure     map[[saltSize]byte]*process
 	doubtful map[[saltSize]byte]*process
 	uses     atomic.Uint64
 }
 
-// process is what is remembered of one. Invariant: of the counters up to top, and
-// less than guardWindow below it, seen says which came by which transport.
+// process is the replay window of one sending process. For each counter in (top-guardWindow, top], seen records
+// which transports have delivered it.
 type process struct {
-	used atomic.Uint64 // of Guard.uses, when it was last let in
+	used atomic.Uint64 // the value of Guard.uses when a message last passed the window
 
-	mu         sync.Mutex // guards the fields below
+	mu         sync.Mutex // mu guards the fields below.
 	first, top uint64
 	seen       [guardedPaths][guardWindow / 64]uint64
 }
 
-// Seen returns why a sealed message is not worth opening, or nil. It believes
-// nothing of it: only what was let in counts.
+// Seen returns an error if a message can be dropped without decrypting it. path is the index of the transport, 0 or
+// 1. Seen records nothing, because the message is not authenticated yet.
 func (g *Guard) Seen(path int, sealed []byte) error {
 	if len(sealed) < headerSize || path < 0 || path >= guardedPaths {
 		return nil
@@ -68,8 +69,8 @@ func (g *Guard) Seen(path int, sealed []byte) error {
 	return p.check(path, binary.BigEndian.Uint64(sealed[counterAt:]))
 }
 
-// Admit lets in a message that has proved to be authentic, or returns why not. fresh
-// says that it is dated as of now.
+// Admit records a message that has been decrypted successfully, or returns why it must be dropped. path is the
+// index of the transport, 0 or 1, and fresh reports whether the message's timestamp is current.
 func (g *Guard) Admit(path int, sealed []byte, fresh bool) error {
 	if path < 0 || path >= guardedPaths {
 		return nil
@@ -80,7 +81,7 @@ func (g *Guard) Admit(path int, sealed []byte, fresh bool) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if counter < p.first && !fresh {
-		return ErrReplayed // from before we knew of the process
+		return ErrReplayed // The message predates the first one seen from this process.
 	}
 	err := p.check(path, counter)
 	if err == nil || errors.Is(err, ErrDuplicate) {
@@ -99,7 +100,7 @@ func (g *Guard) find(salt [saltSize]byte) *process {
 	return g.doubtful[salt]
 }
 
-// remember returns the entry of a process, making room for a new one.
+// remember returns the window of a process. It creates the window if necessary, which may evict another.
 func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *process {
 	g.mu.RLock()
 	p := g.sure[salt]
@@ -127,8 +128,7 @@ func (g *Guard) remember(salt [saltSize]byte, counter uint64, fresh bool) *proce
 	return p
 }
 
-// put adds p to a table, in place of whoever has sent nothing for longest if that
-// is full.
+// put adds p to a table. If the table is full, put first evicts the least recently used window.
 func put(table map[[saltSize]byte]*process, most int, salt [saltSize]byte, p *process) {
 	if table[salt] == nil && len(table) >= most {
 		var oldest [saltSize]byte
@@ -143,7 +143,7 @@ func put(table map[[saltSize]byte]*process, most int, salt [saltSize]byte, p *pr
 	table[salt] = p
 }
 
-// check judges a counter. The caller holds mu.
+// check returns an error if counter was seen before or is below the window. The caller must hold p.mu.
 func (p *process) check(path int, counter uint64) error {
 	if counter > p.top {
 		return nil
@@ -161,7 +161,7 @@ func (p *process) check(path int, counter uint64) error {
 	return nil
 }
 
-// mark notes that a counter came, and moves the window up to it. The caller holds mu.
+// mark records the arrival of counter, and advances the window if necessary. The caller must hold p.mu.
 func (p *process) mark(path int, counter uint64) {
 	if counter > p.top {
 		p.clear(p.top+1, counter)
@@ -170,14 +170,14 @@ func (p *process) mark(path int, counter uint64) {
 	p.seen[path][counter%guardWindow/64] |= 1 << (counter % 64)
 }
 
-// clear forgets what was noted of the counters that had the places of these.
+// clear resets the bits for the counters from through to, which older counters used before.
 func (p *process) clear(from, to uint64) {
 	if to-from >= guardWindow-1 {
 		p.seen = [guardedPaths][guardWindow / 64]uint64{}
 		return
 	}
 	for c := from; c <= to; {
-		n := min(64-c%64, to-c+1) // up to the end of a word
+		n := min(64-c%64, to-c+1) // Clear at most the rest of one word.
 		mask := ^uint64(0) >> (64 - n) << (c % 64)
 		for path := range p.seen {
 			p.seen[path][c%guardWindow/64] &^= mask

@@ -18,19 +18,18 @@ import (
 
 const (
 	firstRetry  = 200 * time.Millisecond
-	maxRetry    = 5 * time.Second  // between attempts while alone
-	rejoinEvery = 30 * time.Second // between attempts in company
-	firstSettle = time.Second      // and at first, doubled each time
+	maxRetry    = 5 * time.Second  // maximum pause between attempts while this node is alone
+	rejoinEvery = 30 * time.Second // maximum pause between attempts while it has peers
+	firstSettle = time.Second      // first pause once it has peers, which then grows
 
-	// maxTargets bounds the addresses contacted at one time, and how many must
-	// have answered before the rest is left out. Each exchanges the whole member
-	// list.
+	// maxTargets limits the number of addresses contacted concurrently. Once that many have responded, the
+	// remaining addresses are skipped, because each contact exchanges the full member list.
 	maxTargets = 8
 )
 
 const (
-	dnsPrefix = "dns+"    // A and AAAA records of a name
-	srvPrefix = "dnssrv+" // SRV records, which tell the ports too
+	dnsPrefix = "dns+"    // selects the A and AAAA records of a name
+	srvPrefix = "dnssrv+" // selects the SRV records, which include ports
 )
 
 func checkSeed(seed string) error {
@@ -50,16 +49,16 @@ func checkSeed(seed string) error {
 	return nil
 }
 
-// keepJoined contacts seeds until ctx ends: quickly while this member is alone,
-// and every half minute in company, because a cluster that was split when it
-// started consists of parts that are each content. Seeds that are known to be
-// alive are left out, so that a healthy cluster pays nothing for it. But at first
-// it exchanges the list with some member all the same, a few times: of members that
-// start at once memberlist's news of one may miss another, which would learn of it
-// only at the next exchange of the list, half a minute later.
+// keepJoined contacts the seeds until ctx ends. It retries quickly while this node is alone. With peers it retries
+// every 30 seconds, because a cluster that started during a partition consists of groups that do not know of each
+// other. Seeds that are live members are skipped, so a healthy cluster pays nothing.
+//
+// During the first few rounds, keepJoined exchanges the member list with a random member even if all seeds are
+// skipped. When members start simultaneously, memberlist's gossip about one may miss another, which would otherwise
+// wait 30 seconds for the next exchange.
 func (m *Memberlist) keepJoined(ctx context.Context) {
 	if len(m.cfg.Join) == 0 {
-		m.nobody.Store(true) // whoever comes joins this member
+		m.nobody.Store(true) // Without seeds, other members must join this one.
 		return
 	}
 	alone, inCompany := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
@@ -84,10 +83,9 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 	}
 }
 
-// join contacts the seeds that are not members already, and returns what went
-// wrong. Each seed is looked up and dialled by itself: a name that nobody answers
-// for takes seconds, and holds up no other. If there was none to contact and anyway
-// is set, it contacts one of the members.
+// join contacts the seeds that are not members yet, and returns all errors. It handles the seeds concurrently,
+// because a failing DNS lookup takes seconds. If no seed needed contacting and anyway is set, join contacts a
+// random member.
 func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 	c := contacts{skip: map[string]bool{m.Addr(): true, m.Advertised(): true}, slots: make(chan struct{}, maxTargets)}
 	members := m.roster.reachable()
@@ -116,17 +114,17 @@ func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 	return err
 }
 
-// contacts is one round of joining.
+// contacts is the state of one round of joining.
 type contacts struct {
-	slots  chan struct{} // of capacity maxTargets
-	taken  atomic.Int64  // addresses that were contacted
-	joined atomic.Int64  // and that answered
+	slots  chan struct{} // a semaphore of capacity maxTargets
+	taken  atomic.Int64  // the number of addresses contacted
+	joined atomic.Int64  // the number of addresses that responded
 
-	mu   sync.Mutex // guards skip
+	mu   sync.Mutex // mu guards skip.
 	skip map[string]bool
 }
 
-// first reports whether addr is not known and was not asked for before.
+// first reports whether addr still needs contacting in this round, and marks it as handled.
 func (c *contacts) first(addr netip.AddrPort) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -135,8 +133,8 @@ func (c *contacts) first(addr netip.AddrPort) bool {
 	return !known
 }
 
-// joinSeed looks a seed up and contacts all its addresses, or those that are left
-// when enough others have answered.
+// joinSeed resolves a seed and contacts its addresses. It skips the remaining addresses once maxTargets have
+// responded in this round.
 func (m *Memberlist) joinSeed(ctx context.Context, seed string, c *contacts) error {
 	addrs, err := lookUp(ctx, seed)
 	if err != nil {
@@ -169,6 +167,6 @@ func (m *Memberlist) joinSeed(ctx context.Context, seed string, c *contacts) err
 	return errors.Join(errs...)
 }
 
-// SeedsTried reports whether each seed has been looked up and dialled once since
-// the transport was started, with whatever outcome.
+// SeedsTried reports whether every seed has been resolved and dialled at least once since the transport started,
+// successfully or not.
 func (m *Memberlist) SeedsTried() bool { return len(m.cfg.Join) == 0 || m.tried.Load() }

@@ -9,8 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// keyring returns memberlist's ring of keys, or nil if there are none. The first
-// encrypts, all decrypt.
+// keyring returns a memberlist keyring, or nil if there are no keys. The first key encrypts, and all keys decrypt.
 func keyring(keys [][]byte) (*memberlist.Keyring, error) {
 	if len(keys) == 0 {
 		return nil, nil
@@ -18,8 +17,7 @@ func keyring(keys [][]byte) (*memberlist.Keyring, error) {
 	return memberlist.NewKeyring(keys, keys[0])
 }
 
-// pathKeys derives the keys of path checks. Without keys nothing leaves this host,
-// and one that everybody knows will do.
+// pathKeys derives the keys for path checks. A node without keys uses only loopback, so a well-known key suffices.
 func pathKeys(keys [][]byte) [][32]byte {
 	if len(keys) == 0 {
 		return [][32]byte{DeriveKey([]byte("rescind without a key, on loopback only"), "path check")}
@@ -31,8 +29,8 @@ func pathKeys(keys [][]byte) [][32]byte {
 	return derived
 }
 
-// SetKeys replaces the keys while the transport runs, see Ring. It fails if the
-// transport was started without.
+// SetKeys replaces the keys of a running transport. See [Ring] for how to rotate keys. SetKeys fails if the
+// transport was started without a key.
 func (m *Memberlist) SetKeys(keys [][]byte) error {
 	if m.keys == nil {
 		return errors.New("gossip: it was started without a key")
@@ -53,8 +51,8 @@ func (m *Memberlist) SetKeys(keys [][]byte) error {
 	if err := m.keys.UseKey(keys[0]); err != nil {
 		return fmt.Errorf("gossip: use a key: %w", err)
 	}
-	// From the end, because memberlist moves what is behind a removed key within
-	// the list that it is decrypting by.
+	// Remove keys from the end, because memberlist shifts the later keys within the slice that it is using to
+	// decrypt.
 	for _, old := range slices.Backward(slices.Clone(m.keys.GetKeys())) {
 		if !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) }) {
 			if err := m.keys.RemoveKey(old); err != nil {

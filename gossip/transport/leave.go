@@ -7,14 +7,13 @@ import (
 	"time"
 )
 
-// maxLeave bounds the leaving where ctx has no deadline.
+// maxLeave limits how long Close waits, whatever the deadline of its context.
 const maxLeave = 5 * time.Second
 
-// Close sends what is queued, tells the other members that this one leaves, and
-// stops; all within ctx, of which the deadline counts, at most five seconds.
-// An error says that the others may take this member for dead; the transport is
-// closed all the same. Once Close returns, the handler is not called any more.
-// Further calls wait for the first and return what it returned.
+// Close sends the queued messages, notifies the other members that this node is leaving, and stops the transport.
+// It waits until the deadline of ctx, but at most five seconds. An error means that other members may consider this
+// node dead, but the transport is closed in any case. The handler is never called after Close returns. Further
+// calls wait for the first call and return its result.
 func (m *Memberlist) Close(ctx context.Context) error {
 	m.once.Do(func() {
 		m.closing.Store(true)
@@ -27,8 +26,8 @@ func (m *Memberlist) Close(ctx context.Context) error {
 	return m.err
 }
 
-// leaveWithin bounds the time in which memberlist spreads the news by gossip.
-// That is the second way: everybody gets the goodbye straight.
+// leaveWithin limits how long memberlist gossips about the departure. That gossip is only a fallback, because every
+// member also gets a goodbye frame directly.
 const leaveWithin = 500 * time.Millisecond
 
 func (m *Memberlist) leave(ctx context.Context) error {
@@ -38,19 +37,19 @@ func (m *Memberlist) leave(ctx context.Context) error {
 	m.goodbye()
 	deadline, _ := ctx.Deadline()
 	self := m.present.Load()
-	if self.over.Load() { // it could not take part at its new address
+	if self.over.Load() { // The node failed to rejoin after its address changed.
 		return nil
 	}
 	if err := self.list.Leave(max(min(time.Until(deadline), leaveWithin), time.Millisecond)); err != nil {
-		// Usual where all members leave together. They have had the goodbye.
+		// This is normal when all members leave together. They have already received the goodbye frame.
 		m.log.Debug("memberlist could not announce that this node is leaving", "error", err)
 	}
-	m.goodbye() // again, since datagrams get lost
+	m.goodbye() // Send it again, because datagrams can be lost.
 	return nil
 }
 
-// goodbye makes the difference between left and dead: memberlist knows it, but
-// does not tell.
+// goodbye sends every member a frame that lets it distinguish a departure from a crash. Memberlist knows the
+// difference, but does not expose it.
 func (m *Memberlist) goodbye() {
 	self := m.present.Load()
 	for _, to := range m.roster.reachable() {
@@ -60,9 +59,8 @@ func (m *Memberlist) goodbye() {
 	}
 }
 
-// halt stops without a word, as a crash would, and waits for every goroutine of
-// this package. memberlist's own end soon after: a probe under way, at its
-// time-out.
+// halt stops the transport without notifying other members, as a crash would, and waits for all goroutines of this
+// package. Memberlist's own goroutines end soon afterwards, at the latest when a pending probe times out.
 func (m *Memberlist) halt() error {
 	m.closing.Store(true)
 	m.gate.close()

@@ -16,34 +16,33 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// link is what is known of the connection to the server. Its atomics can be
-// read without waiting.
+// link caches the state of the connection to the NATS server, so that readers never wait for the lock of nats.go.
 type link struct {
-	mu         sync.Mutex // held while state is read from nats.go, so that the last word is the latest
+	mu         sync.Mutex // mu serializes refresh, so that a stale reading cannot overwrite a newer one.
 	up         atomic.Bool
-	maxPayload atomic.Int64           // of the server, in bytes
-	server     atomic.Pointer[string] // host:port last connected to
-	upSince    atomic.Int64           // Unix nanoseconds; it has a meaning while up
-	refused    atomic.Bool            // the server has refused us a subject in this connection
+	maxPayload atomic.Int64           // the server's message size limit in bytes
+	server     atomic.Pointer[string] // the host:port of the latest connection
+	upSince    atomic.Int64           // Unix nanoseconds; valid only while up is set
+	refused    atomic.Bool            // The server has denied access to a subject on this connection.
 
-	login         atomic.Pointer[string] // why the server and this node do not accept each other; nil: not known to be so
+	login         atomic.Pointer[string] // why authentication with the server fails, or nil
 	loginsRefused atomic.Uint64
 }
 
 func (l *link) takes(size int) bool { return l.up.Load() && int64(size) <= l.maxPayload.Load() }
 
-// refresh reads the state of the connection. A new one counts only after a round
-// trip: by then the server has our subscriptions, and what others send arrives.
+// refresh updates the cached state. It marks a new connection as up only after a round trip, because only then has
+// the server registered this node's subscriptions.
 func (l *link) refresh(conn *nats.Conn) {
 	if conn.IsConnected() {
-		_ = conn.FlushTimeout(dialTimeout) // fails if the connection is lost again; nats.go will say so
+		_ = conn.FlushTimeout(dialTimeout) // If the connection is lost again, nats.go reports that separately.
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	up := conn.IsConnected()
 	if up {
 		l.maxPayload.Store(conn.MaxPayload())
-		server := conn.ConnectedAddr() // not the URL: that may hold a token
+		server := conn.ConnectedAddr() // The URL might contain a token, so use the address.
 		l.server.Store(&server)
 	}
 	if up && !l.up.Load() {
@@ -52,11 +51,11 @@ func (l *link) refresh(conn *nats.Conn) {
 	l.up.Store(up)
 }
 
-// listened is for how long a connection must have stood before hearing nobody by it
-// says that nobody is there: several heartbeats.
+// listened is how long a connection must be up before silence proves that there are no other members. It spans
+// several heartbeats.
 const listened = 2 * time.Second
 
-// quiet reports whether the connection hears everybody, and has for a while.
+// quiet reports whether the connection has been up long enough, without a denied subject, to hear any other member.
 func (l *link) quiet() bool {
 	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > listened
 }
@@ -67,9 +66,8 @@ const (
 	maxRedial   = 2 * time.Second
 )
 
-// redialDelay is how long to wait after every server has been tried in vain
-// tries times, give or take a fifth: the members of a cluster lose their server
-// at the same moment and should not all return at the same moment.
+// redialDelay returns the pause after the given number of failed passes over all servers. It adds 20% of jitter,
+// because all members lose their server at the same moment and should not reconnect together.
 func redialDelay(tries int) time.Duration {
 	d := firstRedial << min(max(tries-1, 0), 8)
 	d = min(d, maxRedial)
@@ -84,13 +82,14 @@ func (n *NATS) options() []nats.Option {
 		nats.Name("rescind " + n.cfg.Name),
 		nats.NoEcho(),
 		nats.Timeout(dialTimeout),
-		// By default nats.go gives up: at once, after two minutes, or when its
-		// credentials were refused twice.
+		// By default, nats.go gives up if the first connection fails, after two minutes of reconnecting, or after
+		// its credentials are refused twice.
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
 		nats.CustomReconnectDelay(redialDelay),
-		// Repair delivers what was missed, and better than a burst of old news.
+		// Do not buffer while disconnected. Repair recovers missed records more efficiently than a burst of old
+		// messages.
 		nats.ReconnectBufSize(-1),
-		// A dead link is noticed within seconds, not minutes.
+		// Detect a dead connection within seconds instead of minutes.
 		nats.PingInterval(2 * time.Second), nats.MaxPingsOutstanding(2),
 		nats.FlusherTimeout(2 * time.Second), nats.ReconnectOnFlusherError(),
 		nats.ConnectHandler(func(conn *nats.Conn) { n.linkChanged(conn, nil) }),
@@ -114,8 +113,8 @@ func (n *NATS) options() []nats.Option {
 	return options
 }
 
-// identified adds to options who this node is, and to which server. The returned
-// identity must be told of the connection.
+// identified adds the credentials and TLS settings to options. The caller must bind a long-lived connection to the
+// returned identity.
 func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
 	identity := n.cfg.Login.New()
 	options = append(options,
@@ -126,8 +125,8 @@ func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natsconn.Ident
 	return options, identity
 }
 
-// connect sets up the connection, which may come later, and the subscriptions,
-// which nats.go repeats at every connection.
+// connect creates the connection, which nats.go may establish later, and the subscriptions, which nats.go restores
+// after every reconnection.
 func (n *NATS) connect() error {
 	n.ended.Add(1)
 	options, identity := n.identified(n.options())
@@ -144,7 +143,7 @@ func (n *NATS) connect() error {
 			return fmt.Errorf("subscribe to %s: %w", subject, err)
 		}
 	}
-	n.link.refresh(conn) // the handler does too, but later
+	n.link.refresh(conn) // The connect handler does this too, but asynchronously.
 	return nil
 }
 
@@ -172,14 +171,14 @@ func (n *NATS) receive(msg []byte) {
 	n.gate.deliver(n.Name(), msg)
 }
 
-// linkChanged is called by nats.go when the connection was made or lost.
+// linkChanged is called by nats.go when the connection is established or lost.
 func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 	n.link.refresh(conn)
 	if n.closing.Load() {
 		return
 	}
 	if !n.link.up.Load() {
-		n.link.refused.Store(false) // the next server may allow it
+		n.link.refused.Store(false) // The next server may allow the subject.
 	}
 	if n.link.up.Load() {
 		n.link.login.Store(nil)
@@ -208,8 +207,8 @@ func describeError(err error) string {
 	return natsconn.Redact(err.Error())
 }
 
-// problem is called by nats.go for what concerns no call of ours: a failed
-// dial, a refused permission, a handler that is too slow.
+// problem is called by nats.go for asynchronous errors, such as a failed dial, a denied permission or a slow
+// handler.
 func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	if n.closing.Load() {
 		return
@@ -227,7 +226,7 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	})
 }
 
-// kindOf tells apart what the log is told of.
+// kindOf classifies an error, so that each class has its own rate limit in the log.
 func kindOf(err error) string {
 	if _, refused := errors.AsType[*natsconn.RefusedError](err); refused {
 		return "login"
@@ -240,8 +239,7 @@ func kindOf(err error) string {
 	return "trouble"
 }
 
-// explain puts err into words, and notes if the server and this node do not accept
-// each other.
+// explain rewords err for operators, and records it if it is an authentication failure.
 func (n *NATS) explain(err error) error {
 	err = n.cfg.Login.Explain(err)
 	if refused, ok := errors.AsType[*natsconn.RefusedError](err); ok {
@@ -252,7 +250,7 @@ func (n *NATS) explain(err error) error {
 	return err
 }
 
-// renewed makes the connection anew with what the files of the login hold now.
+// renewed reconnects after the credential or TLS files have changed.
 func (n *NATS) renewed() {
 	n.log.Info("nats: the credential or TLS files changed; reconnecting")
 	if err := n.conn.ForceReconnect(); err != nil && !n.closing.Load() {
@@ -260,15 +258,15 @@ func (n *NATS) renewed() {
 	}
 }
 
-// unusable tells that the files of the login have changed to what can't be used.
+// unusable reports that the credential or TLS files have changed and are invalid.
 func (n *NATS) unusable(err error) {
 	n.counters.fail(err)
 	n.log.Error("nats: the credential or TLS files changed but are invalid; keeping the current connection",
 		"error", natsconn.Redact(err.Error()))
 }
 
-// overrun returns how many messages nats.go dropped because the handler was
-// slow. A closed subscription no longer tells, hence the memory.
+// overrun returns the number of messages that nats.go dropped because the handler was slow. It caches the number,
+// because a closed subscription does not report it.
 func (n *NATS) overrun() uint64 {
 	n.subsMu.Lock()
 	defer n.subsMu.Unlock()

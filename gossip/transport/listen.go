@@ -11,18 +11,17 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// uniqueName is a name for this process in memberlist's member table. A table
-// entry belongs to a name, and survives a crash of its owner for some seconds;
-// a node that is back at once, at another address, would be refused as a
-// conflict if it reused the name, and so would a second node that was
-// configured with the same name by mistake.
+// uniqueName returns a name for this process in memberlist's member table. An entry in that table outlives a crash
+// by several seconds, and memberlist rejects a known name at another address as a conflict. Without the random
+// suffix, memberlist would reject a node that restarts quickly at a new address, or a second node with the same
+// name.
 func uniqueName(name string, node Node) string {
 	var process [4]byte
 	rand.Read(process[:])
 	return fmt.Sprintf("%s-%s-%x", name, node, process)
 }
 
-// maxUniqueName is its longest: a name, a node and a process in hexadecimal digits.
+// maxUniqueName is the maximum length of a result of uniqueName.
 const maxUniqueName = maxName + 1 + 16 + 1 + 8
 
 func (m *Memberlist) listen(ctx context.Context) error {
@@ -68,12 +67,12 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	if err := m.appear(advertise); err != nil {
 		return errors.Join(err, m.transport.Shutdown())
 	}
-	m.transport.start() // last, so that a failure has nothing to stop
+	m.transport.start() // Start last, so that the error paths above have no goroutines to stop.
 	return nil
 }
 
-// gossipEvery is how often memberlist looks whether it has news of members to tell. Revocations do
-// not wait for it; a member at rest wakes up for it.
+// gossipEvery is how often memberlist gossips membership changes. Revocations do not wait for this interval, but an
+// idle member wakes up for it.
 const gossipEvery = 200 * time.Millisecond
 
 func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
@@ -81,9 +80,8 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	if m.bound.Addr().IsLoopback() {
 		cfg = memberlist.DefaultLocalConfig()
 	} else {
-		// The defaults are made for thousands of members. Our data path waits
-		// for nothing, so all that is gained by patience is a longer list of
-		// dead members to send to.
+		// Memberlist's defaults suit thousands of members. Replication never waits for failure detection, so longer
+		// timeouts would only keep dead members in the list of destinations.
 		cfg.TCPTimeout = 3 * time.Second
 		cfg.SuspicionMult = 3
 		cfg.SuspicionMaxTimeoutMult = 3
@@ -96,7 +94,7 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	cfg.Transport = shared{m.transport}
 	cfg.BindAddr, cfg.BindPort = m.bound.Addr().String(), int(m.bound.Port())
 	cfg.AdvertiseAddr, cfg.AdvertisePort = p.advertise.Addr().String(), int(p.advertise.Port())
-	cfg.EnableCompression = false // 65 microseconds a packet, and sealed bytes don't shrink
+	cfg.EnableCompression = false // Compression costs 65 µs a packet, and ciphertext does not shrink.
 	cfg.Delegate, cfg.Events, cfg.Alive = delegate{m, p}, delegate{m, p}, delegate{m, p}
 	return cfg
 }

@@ -9,12 +9,10 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// debugLog returns a logger for memberlist that writes to slog at debug level:
-// what matters of it is in Status. A flood of foreign packets would otherwise
-// be a flood of errors in the log.
+// debugLog returns a logger for memberlist that writes to slog at debug level. At a higher level, a flood of
+// invalid packets would flood the log. Status reports the important events.
 //
-// One thing memberlist tells its log alone: that it could not decrypt what a
-// stranger sent. foreign is called for each of these.
+// Memberlist reports decryption failures only through its log, so the logger calls foreign for each such line.
 func debugLog(to *slog.Logger, foreign func()) *log.Logger {
 	return log.New(debugWriter{to, foreign}, "", 0)
 }
@@ -24,7 +22,7 @@ type debugWriter struct {
 	foreign func()
 }
 
-// undecrypted is part of what memberlist says of a message under another key.
+// undecrypted is part of memberlist's error text for a message that was encrypted with an unknown key.
 const undecrypted = "no installed keys could decrypt"
 
 func (w debugWriter) Write(line []byte) (int, error) {

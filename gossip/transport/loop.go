@@ -14,45 +14,45 @@ import (
 	"rescind/internal/retry"
 )
 
-// A connection to NATS says little about whether messages arrive: a server may let
-// this node publish and not subscribe, or on one subject and not on the other, and
-// says so once, if at all. Therefore each subject in use is proven by a message to
-// oneself, over a connection of its own: the other one hears nothing of its own.
+// A working NATS connection does not prove that messages arrive. A server may allow publishing but not subscribing,
+// or allow only some subjects, and it reports this at most once. The node therefore probes each subject with a
+// message to itself. It sends the probes over a second connection, because the main connection does not receive its
+// own messages.
 
-// loopMark begins such a message: the mark, the node that sent it, a number, and
-// the kind of the subject. Others of the cluster hear it, too, and ignore it.
+// loopMark is the first byte of a probe. The sender's node, the probe's number and the index of the subject follow.
+// Other members receive the probes on the broadcast subject, and ignore them.
 const loopMark = 'L'
 
 const loopSize = 1 + 8 + 8 + 1
 
 const (
 	loopEvery  = time.Minute
-	loopRetry  = 5 * time.Second // while a subject is not proven
+	loopRetry  = 5 * time.Second // the interval after a failed probe
 	loopWithin = 2 * time.Second
 )
 
-// The subjects in use.
+// These are the indexes of the probed subjects.
 const (
 	loopAll byte = iota
 	loopOwn
 	numLoops
 )
 
-// loops is what is known of the subjects.
+// loops holds the state of the probes.
 type loops struct {
-	last   atomic.Uint64           // number of the last proof
-	heard  [numLoops]atomic.Uint64 // number of the last one that came back
-	broken atomic.Pointer[string]  // why the transport does not work though it is connected; nil: not known
+	last   atomic.Uint64           // the number of the latest probe sent
+	heard  [numLoops]atomic.Uint64 // the number of the latest probe received on each subject
+	broken atomic.Pointer[string]  // why the latest probe failed, or nil
 }
 
-// Grants lists the permissions that a node needs for this transport, in the words
-// of a NATS server's configuration.
+// Grants returns the permissions that a node needs for the NATS transport, in the syntax of a NATS server's
+// configuration.
 func Grants(cluster string, node Node) string {
 	return fmt.Sprintf("publish: [%q, %q], subscribe: [%q, %q]",
 		subjectAll(cluster), "rescind."+subjectToken(cluster)+".node.*", subjectAll(cluster), subjectNode(cluster, node))
 }
 
-// hearLoop takes a message of a proof, and reports whether msg is one.
+// hearLoop reports whether msg is a probe, and records its arrival if this node sent it.
 func (n *NATS) hearLoop(msg []byte) bool {
 	if len(msg) != loopSize || msg[0] != loopMark {
 		return false
@@ -64,12 +64,12 @@ func (n *NATS) hearLoop(msg []byte) bool {
 	return true
 }
 
-// proveLoops proves the subjects now and then, until ctx ends.
+// proveLoops probes the subjects periodically and after each reconnection, until ctx ends.
 func (n *NATS) proveLoops(ctx context.Context) {
 	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	var next time.Time
-	var connected int64 // which connection was proven
+	var connected int64 // the start time of the connection that was last probed
 	for {
 		select {
 		case now := <-tick.C:
@@ -94,7 +94,7 @@ func (n *NATS) proveLoops(ctx context.Context) {
 	}
 }
 
-// judge notes the outcome of a proof, and logs it where it differs from before.
+// judge records the result of a probe, and logs a change between success and failure.
 func (n *NATS) judge(err error) {
 	before := n.loops.broken.Load()
 	if err == nil {
@@ -120,8 +120,7 @@ func (n *NATS) changed() {
 	}
 }
 
-// prove sends a message to oneself on every subject in use and returns nil once
-// all have come back.
+// prove sends a probe on every subject, and returns nil once all have arrived.
 func (n *NATS) prove(ctx context.Context) error {
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name + " (proves its subjects)"),
@@ -143,8 +142,8 @@ func (n *NATS) prove(ctx context.Context) error {
 	return n.awaitLoops(ctx, number, subjects)
 }
 
-// proveByRefusals is the weaker test for when the server admits no second connection, as at max_connections. The first
-// connection may still work, so the transport counts as working unless the server refuses a subject.
+// proveByRefusals is a weaker test for a server that refuses a second connection, for example at max_connections.
+// The main connection may still work, so the test fails only if the server denies a subject.
 func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
 	if err := n.publishLoops(n.conn, n.loops.last.Add(1), subjects); err != nil {
 		return err
@@ -155,7 +154,7 @@ func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
 	return nil
 }
 
-// publishLoops publishes the messages of one proof, and waits until the server has processed them.
+// publishLoops publishes one probe on each subject, and waits until the server has processed them.
 func (n *NATS) publishLoops(conn *nats.Conn, number uint64, subjects [numLoops]string) error {
 	for kind, subject := range subjects {
 		msg := binary.BigEndian.AppendUint64([]byte{loopMark}, uint64(n.cfg.Node))

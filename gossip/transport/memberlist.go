@@ -14,55 +14,51 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// MemberlistConfig says what to listen at and whom to join.
+// MemberlistConfig configures a [Memberlist] transport.
 type MemberlistConfig struct {
-	// Cluster is the label of every packet and stream, 1 to 64 bytes; others
-	// are refused unread.
+	// Cluster is the cluster's name, of 1 to 64 bytes. It labels memberlist's packets and streams, and those with
+	// another label are rejected.
 	Cluster string
 
-	// Name is shown to people, at most 255 bytes, and need not be unique.
+	// Name is this node's display name. It has at most 255 bytes, and need not be unique.
 	Name string
 
-	// Node is this node's address for Send.
+	// Node is the address that other members pass to Send to reach this node.
 	Node Node
 
-	// Bind is the host:port to listen at, UDP and TCP. Port 0 picks one; an
-	// empty host is every interface.
+	// Bind is the host:port to listen on, for both UDP and TCP. Port 0 picks a free port, and an empty host means
+	// all interfaces.
 	Bind string
 
-	// Advertise is the host:port at which others reach this node. Port 0 is
-	// the bound one. Empty: derived from Bind; where that names every
-	// interface, this host's private address, if there is no doubt about it.
+	// Advertise is the host:port at which other members reach this node. Port 0 means the listening port. If
+	// Advertise is empty, the node advertises Bind. If Bind means all interfaces, the node advertises this host's
+	// private address, and fails to start if that is ambiguous.
 	Advertise string
 
-	// Join lists seeds, host:port, dns+name:port or dnssrv+name. Names are looked up again
-	// for every attempt, and all their addresses are tried. Empty: wait to be
-	// joined.
+	// Join lists the seeds, each as host:port, dns+name:port or dnssrv+name. Names are resolved again for every
+	// attempt, and all their addresses are tried. If Join is empty, the node waits for other members to join it.
 	Join []string
 
-	// Regional says that other transports alone reach some members, by design.
-	// It goes into Status and changes nothing else.
+	// Regional declares that some members are meant to be reachable only through another transport. It is copied to
+	// Status and has no other effect.
 	Regional bool
 
-	// Keys encrypt and authenticate memberlist's own traffic, 32 bytes each: the
-	// first is used, all are accepted. None: no encryption, and then only
-	// loopback addresses are allowed.
+	// Keys encrypt and authenticate memberlist's own traffic. Each has 32 bytes. The first key encrypts, and all
+	// keys decrypt. Without keys, the traffic is not encrypted and only loopback addresses are allowed.
 	Keys [][]byte
 
-	// MaxStreamBytes bounds what the connections of others take at one time, before
-	// they have shown a key. 0 means 64 MiB.
+	// MaxStreamBytes limits the total memory of incoming connections, which are unauthenticated while they are
+	// read. 0 means 64 MiB.
 	MaxStreamBytes int64
 
-	// Handler receives the messages; required.
+	// Handler receives the incoming messages. It is required.
 	Handler Handler
 
-	// Logger receives what an operator should know, and at debug level what
-	// memberlist logs. nil means slog.Default().
+	// Logger receives messages for operators, and memberlist's own log at debug level. nil means slog.Default().
 	Logger *slog.Logger
 
-	// OnChange, if not nil, is called after members came, left or died, by one
-	// goroutine at a time. Several changes may become one call. It must not
-	// close the transport.
+	// OnChange, if not nil, is called after members join, leave or die. Calls are never concurrent, and several
+	// changes may be coalesced into one call. OnChange must not close the transport.
 	OnChange func()
 }
 
@@ -81,53 +77,53 @@ func (c *MemberlistConfig) validate() error {
 	return nil
 }
 
-// Memberlist is the transport that needs no broker: every member talks to every
-// other. Its methods are safe for concurrent use.
+// Memberlist is a transport without a broker, in which every member sends directly to every other member. Its
+// methods are safe for concurrent use.
 type Memberlist struct {
 	cfg       MemberlistConfig
 	log       *slog.Logger
 	bound     netip.AddrPort
 	transport *transport
 	present   atomic.Pointer[presence]
-	listLog   *log.Logger         // of memberlist
-	setKeys   sync.Mutex          // orders SetKeys
-	keys      *memberlist.Keyring // nil: no encryption
+	listLog   *log.Logger         // the logger passed to memberlist
+	setKeys   sync.Mutex          // serializes SetKeys
+	keys      *memberlist.Keyring // nil if traffic is not encrypted
 
 	roster    *roster
 	streams   streams
 	datagrams chan datagram
-	marked    []byte // the datagram being sent; of sendDatagrams alone
+	marked    []byte // the buffer for an outgoing datagram; only sendDatagrams uses it
 	gate      gate
 	counters  counters
-	changed   chan struct{} // of capacity 1
+	changed   chan struct{} // wakes notify; has capacity 1
 
-	nobody    atomic.Bool // every seed was reached, and is this member
+	nobody    atomic.Bool // The latest round of joining found no other member.
 	paths     paths
-	unreached atomic.Pointer[string] // why nobody can send to this member; nil: not known to be so
+	unreached atomic.Pointer[string] // why other members cannot reach this node, or nil
 
-	tried   atomic.Bool // each seed, once
+	tried   atomic.Bool // Every seed has been tried at least once.
 	closing atomic.Bool
 	once    sync.Once
-	err     error // of Close
+	err     error // the result of Close
 	stop    context.CancelFunc
 	running sync.WaitGroup
-	settle  context.CancelFunc // ends watchAddress
-	moving  sync.WaitGroup     // of watchAddress
+	settle  context.CancelFunc // stops watchAddress
+	moving  sync.WaitGroup     // waits for watchAddress
 }
 
-// datagrams waiting to be sent; a few megabytes at most.
+// maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
 const maxDatagrams = 4096
 
-// datagram is a small message, or with flushed set a mark in the queue.
+// datagram is an entry in the queue of small messages. If flushed is set, the entry is only a marker, and the
+// sender closes that channel when it reaches the marker.
 type datagram struct {
-	to      *member // nil: all
+	to      *member // nil for a broadcast
 	msg     []byte
 	flushed chan struct{}
 }
 
-// NewMemberlist starts the transport and returns when it listens. Seeds are
-// joined afterwards and for ever, so that it does not matter in which order
-// members start. The caller must Close it.
+// NewMemberlist starts the transport, and returns once it is listening. It joins the seeds in the background and
+// retries forever, so members can start in any order. The caller must call Close.
 func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("gossip: %w", err)
@@ -157,11 +153,10 @@ func NewMemberlist(cfg MemberlistConfig) (*Memberlist, error) {
 	return m, nil
 }
 
-// Name is "gossip".
+// Name returns "gossip".
 func (m *Memberlist) Name() string { return "gossip" }
 
-// Addr returns the host:port that the transport listens at, with the actual
-// port; Advertised returns what other members are told.
+// Addr returns the host:port on which the transport listens, with the actual port.
 func (m *Memberlist) Addr() string { return m.bound.String() }
 
 // Advertised returns the host:port at which other members reach this one.
@@ -169,12 +164,11 @@ func (m *Memberlist) Advertised() string {
 	return m.present.Load().advertise.String()
 }
 
-// Peers returns the other members, those that left or died in the last ten
-// minutes included, ordered by name.
+// Peers returns the other members, sorted by name. It includes members that left or died in the last ten minutes.
 func (m *Memberlist) Peers() []Peer { return m.roster.peers(time.Now()) }
 
-// Limit returns how many bytes a message to a member may have now, with to 0 to
-// whomever; 0 if it is not known to be alive.
+// Limit returns the current size limit in bytes for a message to one member, or for a broadcast if to is 0. It
+// returns 0 if no such member is known to be alive.
 func (m *Memberlist) Limit(to Node) int {
 	if to != 0 && m.roster.find(to) == nil || len(m.roster.reachable()) == 0 {
 		return 0
@@ -185,7 +179,8 @@ func (m *Memberlist) Limit(to Node) int {
 	return MaxMessage
 }
 
-// Status returns the transport's condition. A node asks every few milliseconds, so it leaves out Paths.
+// Status returns the transport's condition. It leaves Status.Paths empty, because a node calls Status every few
+// milliseconds.
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())
 	s := Status{
@@ -202,7 +197,7 @@ func (m *Memberlist) Status() Status {
 	return s
 }
 
-// notify calls OnChange apart from memberlist's callbacks, which hold a lock.
+// notify calls OnChange from its own goroutine, because memberlist holds a lock during its callbacks.
 func (m *Memberlist) notify(ctx context.Context) {
 	for {
 		select {

@@ -5,7 +5,7 @@ import (
 	"errors"
 )
 
-// metadataVersion starts the metadata that memberlist spreads with a member:
+// metadataVersion is the first byte of the metadata that memberlist spreads for each member:
 //
 //	version 1 | node 8, big-endian | name
 const metadataVersion = 1
@@ -18,9 +18,8 @@ func appendMetadata(b []byte, node Node, name string) []byte {
 
 var errMetadata = errors.New("member with metadata unknown to this version")
 
-// parseMetadata fails for another version. Such a member still gets
-// broadcasts, so that a rolling upgrade does not cut the cluster in two; it
-// only can't be addressed.
+// parseMetadata decodes a member's metadata, and fails for an unknown version. Send cannot address such a member,
+// but the member still receives broadcasts, so that a rolling upgrade does not partition the cluster.
 func parseMetadata(b []byte) (Node, string, error) {
 	if len(b) < 9 || b[0] != metadataVersion || len(b)-9 > maxName {
 		return 0, "", errMetadata

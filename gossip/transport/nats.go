@@ -16,40 +16,38 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// NATSConfig says which server to use.
+// NATSConfig configures a [NATS] transport.
 type NATSConfig struct {
-	// Cluster is part of the subjects, 1 to 64 bytes.
+	// Cluster is the cluster's name, of 1 to 64 bytes. It is part of every subject.
 	Cluster string
 
-	// URL lists servers, separated by commas. It may be empty with InProcess.
+	// URL is a comma-separated list of servers. It may be empty if InProcess is set.
 	URL string
 
-	// Login says who this node is there, and which servers it believes. Where its
-	// files change the connection is made anew.
+	// Login holds this node's credentials and TLS settings. The transport reconnects when their files change.
 	Login natsconn.Login
 
-	// Name is shown in the server's monitoring, at most 255 bytes.
+	// Name identifies this node in the server's monitoring. It has at most 255 bytes.
 	Name string
 
-	// Node is this node's address for Send.
+	// Node is the address that other members pass to Send to reach this node.
 	Node Node
 
-	// InProcess, if not nil, is connected to in place of URL: an Embedded
-	// server.
+	// InProcess, if not nil, is a server in this process, which is used instead of URL. See package embedded.
 	InProcess nats.InProcessConnProvider
 
-	// MaxPending bounds the messages that wait for the handler; beyond, they are
-	// dropped and counted. 0 means 8,192.
+	// MaxPending limits the number of messages waiting for the handler. Further messages are dropped and counted. 0
+	// means 8,192.
 	MaxPending int
 
-	// Handler receives the messages; required.
+	// Handler receives the incoming messages. It is required.
 	Handler Handler
 
-	// Logger receives what an operator should know. nil means slog.Default().
+	// Logger receives messages for operators. nil means slog.Default().
 	Logger *slog.Logger
 
-	// OnChange, if not nil, is called after a connection was made or lost, by
-	// one goroutine at a time. It must not close the transport.
+	// OnChange, if not nil, is called after the connection is established or lost, and when the self-test of the
+	// subjects starts or stops failing. It must not close the transport.
 	OnChange func()
 }
 
@@ -63,19 +61,19 @@ func (c *NATSConfig) validate() error {
 	return c.Login.Check(c.URL)
 }
 
-// NATS is the transport over a NATS server, core publish and subscribe, one
-// publish per message. Its methods are safe for concurrent use.
+// NATS is a transport that uses core publish and subscribe on a NATS server, with one publish for each message. Its
+// methods are safe for concurrent use.
 type NATS struct {
 	cfg    NATSConfig
 	log    *slog.Logger
 	conn   *nats.Conn
-	all    string // the subject of broadcasts
+	all    string // the subject for broadcasts
 	queue  chan publication
-	queued atomic.Int64 // bytes of the messages in queue
+	queued atomic.Int64 // the total size in bytes of the messages in queue
 
-	subsMu sync.Mutex // guards the fields below
+	subsMu sync.Mutex // subsMu guards subs and lost.
 	subs   []*nats.Subscription
-	lost   uint64 // the most that overrun has seen
+	lost   uint64 // the highest count that overrun has seen
 
 	gate     gate
 	counters counters
@@ -85,31 +83,32 @@ type NATS struct {
 
 	closing atomic.Bool
 	once    sync.Once
-	err     error // of Close
+	err     error // the result of Close
 	stop    context.CancelFunc
-	running sync.WaitGroup // the publisher
-	ended   sync.WaitGroup // nats.go's goroutines that call us
+	running sync.WaitGroup // waits for the goroutines that NewNATS starts
+	ended   sync.WaitGroup // waits for the goroutines of nats.go that call this package
 }
 
 const (
-	maxPublications      = 4096 // waiting to be published
+	maxPublications      = 4096 // the capacity of the outgoing queue
 	maxPublicationsBytes = 64 << 20
 
-	// What waits for the handler, which is quick; beyond, nats.go drops.
+	// These limits apply to messages waiting for the handler. Beyond them, nats.go drops messages.
 	maxPending      = 8192
 	maxPendingBytes = 64 << 20
 )
 
-// publication is a message, or with flushed set a mark in the queue.
+// publication is an entry in the outgoing queue. If flushed is set, the entry is only a marker, and the publisher
+// closes that channel when it reaches the marker.
 type publication struct {
 	subject string
 	msg     []byte
 	flushed chan struct{}
 }
 
-// NewNATS returns before there is a connection, and fails only for settings
-// that can't work: it dials for ever. What is sent while there is no connection
-// is dropped and counted. The caller must Close it.
+// NewNATS starts the transport. It fails only for invalid settings: if the server is unreachable, it returns and
+// keeps connecting in the background. Messages sent while there is no connection are dropped and counted. The
+// caller must call Close.
 func NewNATS(cfg NATSConfig) (*NATS, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("nats: %w", err)
@@ -131,28 +130,25 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	return n, nil
 }
 
-// Name is "nats".
+// Name returns "nats".
 func (n *NATS) Name() string { return "nats" }
 
-// Peers returns nil: NATS does not tell who is there.
+// Peers returns nil, because NATS does not report the other members.
 func (n *NATS) Peers() []Peer { return nil }
 
-// Broadcast publishes msg to every other member. It never blocks; what finds
-// the queue full or the connection lost is dropped and counted. Nobody may
-// modify msg afterwards.
+// Broadcast publishes msg to all other members. It never blocks. If the queue is full or there is no connection,
+// the message is dropped and counted. The caller must not modify msg afterwards.
 func (n *NATS) Broadcast(msg []byte) { n.enqueue(n.all, msg) }
 
-// Send publishes msg to one member. It returns false, at once, if there is no
-// connection, the server does not take messages of that size, or the queue is
-// full; true does not say that the member is there. Nobody may modify msg
-// afterwards.
+// Send publishes msg to one member. It never blocks. It returns false if there is no connection, the message is too
+// large for the server, or the queue is full. A true result does not mean that the member exists. The caller must
+// not modify msg afterwards.
 func (n *NATS) Send(to Node, msg []byte) bool {
 	return n.enqueue(subjectNode(n.cfg.Cluster, to), msg)
 }
 
 func (n *NATS) enqueue(subject string, msg []byte) bool {
-	// The link's copy of the connection's state is asked, because nats.go holds
-	// its lock while it writes to a socket that may be full.
+	// Use the cached connection state, because nats.go holds its lock while it writes to a socket that may be full.
 	if n.closing.Load() || !sendable(msg) || !n.link.takes(len(msg)) {
 		n.counters.drop(1)
 		if n.link.up.Load() && len(msg) > 0 {
@@ -172,8 +168,7 @@ func (n *NATS) enqueue(subject string, msg []byte) bool {
 	return false
 }
 
-// publish publishes what is queued until ctx ends. nats.Conn.Publish may block,
-// which is why there is a queue before it.
+// publish publishes queued messages until ctx ends. The queue exists because nats.Conn.Publish may block.
 func (n *NATS) publish(ctx context.Context) {
 	for {
 		select {
@@ -198,13 +193,13 @@ func (n *NATS) publishOne(p publication) {
 		return
 	}
 	n.counters.drop(1)
-	if !errors.Is(err, nats.ErrReconnectBufExceeded) { // not connected: that has been counted as such
+	if !errors.Is(err, nats.ErrReconnectBufExceeded) { // The disconnection has already been counted.
 		n.counters.fail(err)
 	}
 }
 
-// Limit returns how many bytes a message may have now, to whomever: what the
-// server accepts, or 0 while there is no connection.
+// Limit returns the server's current size limit for a message in bytes, or 0 while there is no connection. The
+// limit is the same for all members.
 func (n *NATS) Limit(Node) int {
 	if !n.link.up.Load() {
 		return 0

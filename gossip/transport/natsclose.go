@@ -5,11 +5,10 @@ import (
 	"fmt"
 )
 
-// Close publishes what is queued, waits for the server to have it, and
-// disconnects; the first two within ctx, at most five seconds. An error says
-// that messages may have been lost; the transport is closed all the same. Once
-// Close returns, neither handler nor OnChange is called any more; neither may
-// call Close. Further calls wait for the first and return what it returned.
+// Close publishes the queued messages, waits until the server has received them, and disconnects. It waits until
+// ctx ends, but at most five seconds. An error means that messages may have been lost, but the transport is closed
+// in any case. The handler and OnChange must not call Close, and are never called after Close returns. Further
+// calls wait for the first call and return its result.
 func (n *NATS) Close(ctx context.Context) error {
 	n.once.Do(func() {
 		n.closing.Store(true)
@@ -23,8 +22,8 @@ func (n *NATS) Close(ctx context.Context) error {
 	return n.err
 }
 
-// flush waits until the server has what was queued before, or ctx ends. Without
-// a connection nothing is queued.
+// flush waits until the server has received all previously queued messages, or until ctx ends. It returns
+// immediately if there is no connection.
 func (n *NATS) flush(ctx context.Context) error {
 	if !n.link.up.Load() {
 		return nil
@@ -40,14 +39,14 @@ func (n *NATS) flush(ctx context.Context) error {
 		if err := n.conn.FlushWithContext(ctx); err != nil && n.conn.IsConnected() {
 			return err
 		}
-		return nil // lost meanwhile, which is as without one
+		return nil // A connection lost during the flush is treated like no connection.
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 }
 
-// halt disconnects and waits for every goroutine that runs code of this
-// package. A write that hangs ends by the flusher's time-out of two seconds.
+// halt disconnects, and waits for every goroutine that runs code of this package. A blocked write ends after the
+// flusher's timeout of two seconds.
 func (n *NATS) halt() {
 	n.overrun()
 	n.gate.close()

@@ -21,47 +21,46 @@ import (
 	"rescind/internal/retry"
 )
 
-// A path check finds out which of UDP and TCP gets through to a member and from
-// it, each direction for itself: a firewall may pass one and not the other, and an
-// advertised address may lead nowhere, or to somebody else. Whoever asks sends
-// datagrams and connects; whoever is asked connects back to the advertised address,
-// makes sure that it is the asker who answers there, sends datagrams back, and
-// reports. All of it is sealed, so that nobody without the key can have this node
-// dial an address of their choice.
+// A path check tests UDP and TCP between two members, separately in each direction. A firewall may block only one
+// protocol, and an advertised address may be unreachable or belong to another process.
+//
+// The initiator sends datagrams and opens a connection. The responder connects back to the initiator's advertised
+// address, verifies that the initiator answers there, sends datagrams back, and reports the results. All messages
+// are encrypted, so an attacker without the key cannot make a node dial an arbitrary address.
 
-// pathMark begins a datagram and a connection of a path check.
+// pathMark is the first byte of every datagram and connection of a path check.
 const pathMark = 'P'
 
 const (
-	pathTimeout  = 3 * time.Second        // of a check, and of the dial back
-	pathPings    = 3                      // datagrams, in case some are lost
-	pathPause    = 150 * time.Millisecond // between them
-	pathEvery    = 30 * time.Second       // between checks of a member
-	pathBadEvery = 5 * time.Second        // of one to which something does not get through
-	firstLook    = time.Second            // until the first check of a member that is said to be gone
-	maxChecks    = 4                      // at one time
-	maxUnsure    = 3                      // checks in a row without a result, which end a member that was found
-	maxSeen      = 1024                   // datagrams of checks that are remembered
+	pathTimeout  = 3 * time.Second        // limit for a dial, and for the responder's part of a check
+	pathPings    = 3                      // number of datagrams sent, in case some are lost
+	pathPause    = 150 * time.Millisecond // pause between those datagrams
+	pathEvery    = 30 * time.Second       // interval between checks of a member
+	pathBadEvery = 5 * time.Second        // interval while a path to the member is blocked
+	firstLook    = time.Second            // delay before checking a member that is reported gone
+	maxChecks    = 4                      // maximum number of concurrent checks
+	maxUnsure    = 3                      // consecutive inconclusive checks after which a revived member is dead
+	maxSeen      = 1024                   // number of other members' checks that are remembered
 	maxPathBytes = 1024
 )
 
-// Path says what gets through between this node and another member. It is the
-// zero value until it is known.
+// Path reports which traffic gets through between this node and another member. The four results are valid only if
+// Known is set.
 type Path struct {
 	Node    Node
 	Name    string
-	Address string // the member's, as it advertises it
+	Address string // the member's advertised address
 	Known   bool
 
 	TCPOut, TCPIn, UDPOut, UDPIn bool
-	Why                          string // what an attempt that failed said
-	Family                       bool   // this host has no address of the family that the member's is of
+	Why                          string // the error text of a failed connection attempt
+	Family                       bool   // This host has no address in the member's IP family.
 }
 
-// Whole reports whether everything gets through.
+// Whole reports whether UDP and TCP both work in both directions.
 func (p Path) Whole() bool { return p.TCPOut && p.TCPIn && p.UDPOut && p.UDPIn }
 
-// Missing names what does not get through, for people.
+// Missing describes each blocked path, for display.
 func (p Path) Missing() []string {
 	var missing []string
 	for _, m := range []struct {
@@ -76,38 +75,38 @@ func (p Path) Missing() []string {
 }
 
 const (
-	pathPing   = 'p' // a datagram to the other
-	pathEcho   = 'e' // a datagram back
-	pathCheck  = 'c' // on a connection: check the way to me
-	pathWho    = 'w' // on the connection back: who is there?
-	pathHere   = 'h' // the answer
-	pathReport = 'r' // the answer to pathCheck
+	pathPing   = 'p' // a datagram from the initiator
+	pathEcho   = 'e' // a datagram from the responder
+	pathCheck  = 'c' // the initiator's request, over TCP
+	pathWho    = 'w' // the responder's request for identification, on the connection back
+	pathHere   = 'h' // the reply to pathWho
+	pathReport = 'r' // the reply to pathCheck
 )
 
-// pathMessage is what a check sends, sealed.
+// pathMessage is the plaintext of every message of a path check.
 type pathMessage struct {
 	Kind    byte
 	Nonce   uint64
 	Node    Node
-	Address string `json:",omitempty"` // at which the sender is to be reached
+	Address string `json:",omitempty"` // the sender's advertised address
 	SawUDP  bool   `json:",omitempty"`
-	Dial    string `json:",omitempty"` // why the dial back failed; empty: it did not
+	Dial    string `json:",omitempty"` // why the connection back failed; empty on success
 }
 
 // paths is the state of path checks. It is safe for concurrent use.
 type paths struct {
 	ring *Ring
 
-	mu      sync.Mutex               // guards the fields below
-	seen    map[uint64]chan struct{} // of others' checks: closed when a datagram came
-	order   []uint64                 // of seen, the oldest first
-	waiting map[uint64]chan struct{} // of our checks: closed when an echo came
+	mu      sync.Mutex               // mu guards the fields below.
+	seen    map[uint64]chan struct{} // other members' checks by nonce; a channel closes when a ping arrives
+	order   []uint64                 // the keys of seen, oldest first
+	waiting map[uint64]chan struct{} // this node's checks by nonce; a channel closes when an echo arrives
 }
 
 func (p *paths) seal(m pathMessage) []byte {
 	plain, err := json.Marshal(m)
 	if err != nil {
-		panic("transport: a path message has no JSON form: " + err.Error()) // it has only numbers and texts
+		panic("transport: a path message has no JSON form: " + err.Error()) // It has only numbers and strings.
 	}
 	return p.ring.Seal(plain)
 }
@@ -120,7 +119,7 @@ func (p *paths) open(sealed []byte) (m pathMessage, err error) {
 	return m, json.Unmarshal(plain, &m)
 }
 
-// arrival returns what is closed once a datagram of a check has come.
+// arrival returns a channel that is closed once a ping with this nonce has arrived.
 func (p *paths) arrival(nonce uint64) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -136,7 +135,7 @@ func (p *paths) arrival(nonce uint64) chan struct{} {
 	return c
 }
 
-// closeOnce closes c unless it is closed. p.mu is held by no caller.
+// closeOnce closes c unless it is already closed. The caller must not hold p.mu.
 func (p *paths) closeOnce(c chan struct{}) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -147,7 +146,8 @@ func (p *paths) closeOnce(c chan struct{}) {
 	}
 }
 
-// await registers a check of ours.
+// await registers a check that this node initiates. The channel is closed when an echo arrives, and the caller must
+// call forget when the check ends.
 func (p *paths) await(nonce uint64) (echo chan struct{}, forget func()) {
 	echo = make(chan struct{})
 	p.mu.Lock()
@@ -160,7 +160,7 @@ func (p *paths) await(nonce uint64) (echo chan struct{}, forget func()) {
 	}
 }
 
-// datagram takes a datagram of a check.
+// pathDatagram handles a datagram of a path check.
 func (m *Memberlist) pathDatagram(sealed []byte) {
 	msg, err := m.paths.open(sealed)
 	if err != nil {
@@ -186,15 +186,15 @@ func (m *Memberlist) pathSend(address string, msg pathMessage) {
 	if err != nil || m.transport.loopbackOnly && !to.Addr().Unmap().IsLoopback() {
 		return
 	}
-	// That it fails shows in the check.
+	// A failure to send shows up as a blocked path.
 	_ = m.transport.send(to, append([]byte{pathMark}, m.paths.seal(msg)...))
 }
 
-// pathConn answers a connection of a check, whose mark has been read.
+// pathConn serves a connection of a path check whose marker byte has been consumed.
 func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 	defer conn.Close()
 	if m.closing.Load() {
-		return // it is about to be gone
+		return // A node that is leaving must not appear alive.
 	}
 	msg, err := m.paths.read(conn)
 	if err != nil {
@@ -213,14 +213,15 @@ func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 		}
 		report.SawUDP = m.awaitDatagram(ctx, m.paths.arrival(msg.Nonce))
 		if !report.SawUDP && report.Dial == "" && ctx.Err() != nil {
-			return // the backlog has outlasted the check, so the asker keeps what it knew
+			// The ping may still be in the socket's backlog. Without a report, the initiator keeps its last result.
+			return
 		}
 		m.pathSend(msg.Address, pathMessage{Kind: pathEcho, Nonce: msg.Nonce, Node: m.cfg.Node})
 		_ = m.paths.write(conn, report)
 	}
 }
 
-// dialBack makes sure that who asks is reached at the address that it advertises.
+// dialBack verifies that the initiator of a check is reachable at its advertised address.
 func (m *Memberlist) dialBack(ctx context.Context, asker pathMessage) error {
 	conn, err := m.pathDial(ctx, asker.Address)
 	if err != nil {
@@ -240,7 +241,7 @@ func (m *Memberlist) dialBack(ctx context.Context, asker pathMessage) error {
 	return nil
 }
 
-// pathDial connects and writes the mark.
+// pathDial opens a connection for a path check, and writes the marker byte.
 func (m *Memberlist) pathDial(ctx context.Context, address string) (net.Conn, error) {
 	if m.transport.loopbackOnly && !netpolicy.IsLoopback(address) {
 		return nil, fmt.Errorf("without a key only loopback addresses are dialled, and %s is not one", address)
@@ -283,8 +284,8 @@ func (p *paths) read(conn net.Conn) (pathMessage, error) {
 	return p.open(sealed)
 }
 
-// checkPath finds out what gets through between this node and whoever is at addr.
-// An error says that nobody could tell, because what answered did not understand.
+// checkPath runs a path check with the process at addr. An error means that the check was inconclusive, because the
+// process accepted the connection but sent no valid report.
 func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*pathTimeout)
 	defer cancel()
@@ -307,21 +308,22 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		path.TCPIn = report.Dial == ""
 		path.UDPOut = report.SawUDP
 		path.Why = report.Dial
-	case refused && !errors.Is(err, io.EOF): // nobody could be connected to
+	case refused && !errors.Is(err, io.EOF): // The connection could not be established.
 		path.Why = err.Error()
 		_, path.Family = errors.AsType[*familyError](err)
 	default:
 		return Path{}, err
 	}
 	path.UDPIn = m.awaitDatagram(ctx, echo)
-	if !path.TCPOut { // then nothing but our datagram can have made it send one
+	if !path.TCPOut { // Without TCP, an echo can only be the response to a ping from this node.
 		path.UDPOut = path.UDPIn
 	}
 	return path, nil
 }
 
-// awaitDatagram reports whether a datagram of a check has arrived. While the socket has a backlog, it may
-// be waiting there. To take it for lost would move the traffic of an overloaded node to TCP, which costs more.
+// awaitDatagram reports whether a datagram of a check arrives. It keeps waiting while the socket has a backlog,
+// which may contain the datagram. Treating the datagram as lost would move an overloaded node's traffic to TCP,
+// which costs more.
 func (m *Memberlist) awaitDatagram(ctx context.Context, arrived <-chan struct{}) bool {
 	for ctx.Err() == nil {
 		select {
@@ -342,7 +344,7 @@ func (m *Memberlist) awaitDatagram(ctx context.Context, arrived <-chan struct{})
 	}
 }
 
-// ping sends datagrams until one is answered.
+// ping sends up to pathPings datagrams, and stops when an echo arrives.
 func (m *Memberlist) ping(ctx context.Context, addr string, ask pathMessage, echo chan struct{}) {
 	for range pathPings {
 		m.pathSend(addr, ask)
@@ -377,7 +379,7 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 	return report, nil
 }
 
-// watchPaths checks the way to each member now and then, until ctx ends.
+// watchPaths periodically checks the paths to each member, until ctx ends.
 func (m *Memberlist) watchPaths(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
@@ -394,7 +396,7 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 			select {
 			case slots <- struct{}{}:
 			default:
-				continue // the next tick
+				continue // Try again at the next tick.
 			}
 			to.urgent.Store(false)
 			to.checkAt.Store(time.Now().Add(pathEvery).UnixNano())
@@ -406,12 +408,13 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 	}
 }
 
-// due returns the members whose check is due. At most maxChecks begin each second, so above some 120
-// members there is a queue. Those that have just ended go first, since nothing is sent to them until they
-// are found. Within each group the longest wait goes first, so that all get their turn.
+// due returns the members that are due for a check, in order of priority. At most maxChecks checks start each
+// second, so a backlog forms above about 120 members. Members that were just reported gone come first, because they
+// receive no messages until a check revives them. Within each group, the longest wait comes first, so that no
+// member starves.
 func (r *roster) due(now time.Time) []*member {
-	// Whoever has the key can say in memberlist's protocol that another member has left or died, in words that
-	// this one can't refute. So whether a member is gone, it is asked itself.
+	// Any holder of the key can report through memberlist that another member has left or died, in a way that the
+	// member cannot refute. Members that are reported gone are therefore checked directly.
 	members := append(r.missed(), r.reachable()...)
 	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
 	rank := func(m *member) int {
@@ -426,8 +429,8 @@ func (r *roster) due(now time.Time) []*member {
 	return members
 }
 
-// checkFailed takes note of a check without a result: the member is too busy to answer, or somebody else
-// has its address. Nothing but these checks ends a member that was found, so that one is asked again soon.
+// checkFailed records an inconclusive check, which means that the member is overloaded or that another process has
+// its address. Only path checks can declare a revived member dead, so such a member is checked again soon.
 func (m *Memberlist) checkFailed(to *member) {
 	switch {
 	case !to.found:
@@ -451,7 +454,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	there := path.TCPOut && path.Node == to.peer.Node
 	switch {
 	case !slices.Contains(m.roster.reachable(), to):
-		self := to.peer.Node == m.cfg.Node // as it was at an address before
+		self := to.peer.Node == m.cfg.Node // The entry may be this node at a previous address.
 		if there && !self && m.roster.back(to, time.Now()) {
 			m.log.Warn("gossip: a member that others consider dead is reachable",
 				"member", to.peer.Name, "address", path.Address)
@@ -481,7 +484,7 @@ func (m *Memberlist) checkMember(ctx context.Context, to *member) {
 	}
 }
 
-// Paths returns what is known of the ways to the members that are alive.
+// Paths returns the latest result of the path check for each live member that has been checked.
 func (m *Memberlist) Paths() []Path {
 	var all []Path
 	for _, to := range m.roster.reachable() {
@@ -492,30 +495,29 @@ func (m *Memberlist) Paths() []Path {
 	return all
 }
 
-// streamsOnly reports whether datagrams to the member are lost and streams are not.
+// streamsOnly reports whether TCP reaches the member and UDP does not.
 func (to *member) streamsOnly() bool {
 	p := to.path.Load()
 	return p != nil && !p.UDPOut && p.TCPOut
 }
 
-// datagramsOnly is the reverse.
+// datagramsOnly reports whether UDP reaches the member and TCP does not.
 func (to *member) datagramsOnly() bool {
 	p := to.path.Load()
 	return p != nil && p.UDPOut && !p.TCPOut
 }
 
-// contact exchanges the list of members with whoever is at addr, unless that one
-// can't send to this node: then the others would wait in vain for its answers, and
-// so would it.
+// contact exchanges member lists with the process at addr. It first runs a path check, and does not join if that
+// process cannot reach this node, because both sides would then wait in vain for responses.
 func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	path, err := m.checkPath(ctx, addr.String())
-	if err == nil && !path.TCPOut && path.UDPOut { // it may have been started in between
+	if err == nil && !path.TCPOut && path.UDPOut { // The process may have started during the check.
 		path, err = m.checkPath(ctx, addr.String())
 	}
 	switch {
 	case ctx.Err() != nil:
-		return ctx.Err() // memberlist would not stop for it
-	case err != nil: // it has another key, or speaks another version: memberlist says so
+		return ctx.Err() // Memberlist's Join would ignore the cancellation.
+	case err != nil: // The process has another key or version. Join reports the details.
 	case !path.TCPOut && path.UDPOut:
 		text := fmt.Sprintf("TCP to %s is blocked, although UDP works; joining needs TCP on that port: %s",
 			addr, path.Why)
@@ -535,7 +537,8 @@ func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 		m.unreached.Store(nil)
 	}
 	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
-		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") { // memberlist's error wraps none
+		// Memberlist does not wrap the underlying error, so match its text.
+		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") {
 			return fmt.Errorf("%s closed the connection: it may have a different cluster.name, or too many connections: "+
 				"%w", addr, err)
 		}

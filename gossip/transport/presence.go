@@ -16,22 +16,20 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// presence is this process in memberlist's member table: a name, and the address at
-// which others reach it. Memberlist refuses a name at another address as a conflict, so
-// where the address changes while the process runs, as a pod's may, the process takes
-// part anew under another name, as if it had been restarted.
+// presence is this process's entry in memberlist's member table: a name and an advertised address. Memberlist
+// rejects a known name at another address as a conflict. If the address changes at run time, as a pod's address
+// can, the process therefore rejoins under a new name, as if it had restarted.
 type presence struct {
 	list      *memberlist.Memberlist
 	name      string
 	advertise netip.AddrPort
-	over      atomic.Bool // given up: what its list says of others is no longer true
+	over      atomic.Bool // The presence was abandoned, so its list's callbacks must be ignored.
 }
 
-// addressEvery is the time between looks at the address that others are told.
-// Tests shorten it.
+// addressEvery is the interval between checks of the advertised address. Tests shorten it.
 var addressEvery = 5 * time.Second
 
-// appear takes part under a new name, at an address.
+// appear creates a memberlist instance with a new name that advertises the given address.
 func (m *Memberlist) appear(at netip.AddrPort) error {
 	p := &presence{name: uniqueName(m.cfg.Name, m.cfg.Node), advertise: at}
 	list, err := memberlist.Create(m.memberlistConfig(p))
@@ -43,7 +41,7 @@ func (m *Memberlist) appear(at netip.AddrPort) error {
 	return nil
 }
 
-// giveUp says that nobody is at the old address any more, and ends its list.
+// giveUp announces that this process has left its old address, and shuts down the memberlist instance.
 func (p *presence) giveUp() error {
 	if p.over.Swap(true) {
 		return nil
@@ -51,19 +49,19 @@ func (p *presence) giveUp() error {
 	return errors.Join(p.list.Leave(leaveWithin), p.list.Shutdown())
 }
 
-// shared is the transport of one presence after the other: it outlives their lists.
+// shared lets successive memberlist instances use the same sockets, by ignoring their Shutdown.
 type shared struct{ *transport }
 
 // Shutdown is part of memberlist.Transport.
 func (shared) Shutdown() error { return nil }
 
-// watchAddress moves this member where its address changes, until ctx ends. Whoever was a
-// member is then asked for the list, since there need not be a seed; and again until there is
-// company, since a new address may be there before the way to others.
+// watchAddress rejoins the cluster whenever this node's address changes, until ctx ends. It contacts the previous
+// members, because the node may have no seeds. It retries until it has a peer, because a new address can appear
+// before its routes do.
 func (m *Memberlist) watchAddress(ctx context.Context) {
 	tick := time.NewTicker(addressEvery)
 	defer tick.Stop()
-	var known []*member // not found again yet
+	var known []*member // the previous members, kept until the node has rejoined
 	for failures := 0; ; {
 		select {
 		case <-tick.C:
@@ -73,7 +71,7 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		is := m.present.Load()
 		to, err := m.addressNow(ctx, is.advertise)
 		if err != nil || m.transport.loopbackOnly && !netpolicy.IsLoopback(to.String()) {
-			continue // where this host has no address for a while, there is nothing to tell
+			continue // The host has no usable address at the moment.
 		}
 		if to != is.advertise || is.over.Load() {
 			known = append(known, m.withdraw(is, to)...)
@@ -95,14 +93,15 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 	}
 }
 
-// stay ends the looking for another address: a list that it began would be ended by nobody.
+// stay stops watchAddress and waits for it. Otherwise it could create a memberlist instance that is never shut
+// down.
 func (m *Memberlist) stay() {
 	m.settle()
 	m.moving.Wait()
 }
 
-// addressNow returns the address at which this member is reached: the one before for as
-// long as it is still one of those that the settings lead to.
+// addressNow returns the address to advertise. It keeps the previous address as long as the settings still resolve
+// to it, or an interface still has it.
 func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (netip.AddrPort, error) {
 	if m.cfg.Advertise != "" {
 		addrs, err := resolve(ctx, m.cfg.Advertise)
@@ -118,10 +117,11 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 	return advertiseAddress(ctx, m.bound, m.cfg.Advertise)
 }
 
-// withdraw gives up what this process was at another address, and returns who was a member then.
+// withdraw abandons the presence at the old address, and returns the members that it knew.
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
 	m.log.Warn("gossip: the address of this node has changed", "before", was.advertise, "now", to)
-	if err := was.giveUp(); err != nil { // usual: answers go to the old address, so all seem to be dead
+	// An error is normal here. Responses go to the old address, so all members appear dead.
+	if err := was.giveUp(); err != nil {
 		m.log.Debug("gossip: could not notify all members that the old address is no longer used", "error", err)
 	}
 	known = m.roster.leave()
@@ -132,7 +132,8 @@ func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member
 	return known
 }
 
-// findAgain asks some of those that were members for the list. An error says that there is nobody.
+// findAgain contacts up to maxTargets of the previous members. It returns their errors if this node still has no
+// peer.
 func (m *Memberlist) findAgain(ctx context.Context, known []*member) error {
 	if len(known) == 0 {
 		return nil
@@ -148,8 +149,8 @@ func (m *Memberlist) findAgain(ctx context.Context, known []*member) error {
 	return errors.Join(errs...)
 }
 
-// otherFamily explains an address that this host can't reach because it has none of
-// that family, or returns err.
+// otherFamily wraps the dial error err in a familyError if this host has no address in the IP family of address.
+// Otherwise it returns err.
 func otherFamily(address string, err error, found []candidate) error {
 	to, parsed := netip.ParseAddrPort(address)
 	if parsed != nil || len(found) == 0 {
@@ -167,7 +168,7 @@ func otherFamily(address string, err error, found []candidate) error {
 		"family", address, is, has), err}
 }
 
-// familyError says that two members have no family of addresses in common.
+// familyError reports that two members have no IP family in common.
 type familyError struct {
 	text string
 	err  error

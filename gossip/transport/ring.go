@@ -8,32 +8,30 @@ import (
 	"sync/atomic"
 )
 
-// MaxKeys bounds a ring: what is to come, what is in use, and what is on its way
-// out. A message that no key opens costs a derivation for each.
+// MaxKeys is the maximum number of keys in a [Ring], which is enough for a next, a current and a retiring key. It
+// is small because a message that no key decrypts costs one key derivation for each key.
 const MaxKeys = 4
 
-// Ring seals with the first of several keys and opens with any of them, so that
-// a key can be replaced while messages under the old one are still on their
-// way. It is safe for concurrent use.
+// Ring encrypts with the first of several keys and decrypts with any of them, so that a key can be replaced while
+// messages under the old key are in transit. It is safe for concurrent use.
 //
-// To rotate: install the new key behind the old one on every member; then put
-// it first on every member; then leave the old one out. Members that are a step
-// apart understand each other.
+// Rotate a key in three steps, and complete each on every member before starting the next: add the new key after
+// the old one, move it to the front, and remove the old key. Members that are one step apart can read each other's
+// messages.
 type Ring struct {
 	cluster string
-	mu      sync.Mutex // orders Set
+	mu      sync.Mutex // mu serializes Set.
 	sealers atomic.Pointer[[]*Sealer]
 }
 
-// NewRing returns a ring for the named cluster; see Set for the keys.
+// NewRing returns a Ring for the named cluster. The keys must meet the conditions of [Ring.Set].
 func NewRing(cluster string, keys [][32]byte) (*Ring, error) {
 	r := &Ring{cluster: cluster}
 	r.sealers.Store(new([]*Sealer))
 	return r, r.Set(keys)
 }
 
-// Set replaces the keys, 1 to MaxKeys different ones. After an error the ring is
-// as it was.
+// Set replaces the keys. There must be 1 to [MaxKeys] distinct keys. After an error, the Ring is unchanged.
 func (r *Ring) Set(keys [][32]byte) error {
 	if len(keys) == 0 || len(keys) > MaxKeys {
 		return fmt.Errorf("a ring of %d keys; use 1 to %d", len(keys), MaxKeys)
@@ -45,7 +43,7 @@ func (r *Ring) Set(keys [][32]byte) error {
 		if find(next, key) != nil {
 			return errors.New("a key is listed twice")
 		}
-		s := find(*r.sealers.Load(), key) // it knows the salts of the others
+		s := find(*r.sealers.Load(), key) // Reuse the Sealer, which has cached the other members' ciphers.
 		if s == nil {
 			var err error
 			if s, err = NewSealer(key, r.cluster); err != nil {
@@ -67,13 +65,14 @@ func find(sealers []*Sealer, key [32]byte) *Sealer {
 	return nil
 }
 
-// Seal is Sealer.Seal with the first key.
+// Seal is like [Sealer.Seal], using the first key.
 func (r *Ring) Seal(msg []byte) []byte { return (*r.sealers.Load())[0].Seal(msg) }
 
-// Open is Sealer.Open with whichever key fits.
+// Open is like [Sealer.Open], but tries every key.
 func (r *Ring) Open(sealed []byte) ([]byte, error) { return r.AppendOpen(nil, sealed) }
 
-// AppendOpen is Open, and appends the content to b. Where it fails, it may have written to b's spare capacity.
+// AppendOpen is like Open, but appends the plaintext to b. It may overwrite the spare capacity of b even if it
+// fails.
 func (r *Ring) AppendOpen(b, sealed []byte) (msg []byte, err error) {
 	for _, s := range *r.sealers.Load() {
 		if msg, err = s.appendOpen(b, sealed); !errors.Is(err, ErrForged) {

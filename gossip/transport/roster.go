@@ -13,11 +13,10 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// rememberGone is how long a member that left or died stays listed, unless it
-// comes back.
+// rememberGone is how long a member that left or died stays in the roster, unless it returns.
 const rememberGone = 10 * time.Minute
 
-// maxMembers bounds the members of which others tell.
+// maxMembers limits the number of live members that the roster accepts from memberlist.
 const maxMembers = 1100
 
 var (
@@ -26,7 +25,8 @@ var (
 	errRoom = errors.New("there are too many members")
 )
 
-// admits returns why what somebody says of a process is not taken. Any member can say it of any other.
+// admits returns an error if an announcement of a process must be ignored. Announcements are not trusted, because
+// any member can make one about any other.
 func (r *roster) admits(n *memberlist.Node) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -40,7 +40,7 @@ func (r *roster) admits(n *memberlist.Node) error {
 	return nil
 }
 
-// missed returns the members that are gone by others' word, and whose node is not there as another process.
+// missed returns the members that are reported gone and have not been replaced by another live process.
 func (r *roster) missed() (missed []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -52,18 +52,18 @@ func (r *roster) missed() (missed []*member) {
 	return missed
 }
 
-// elsewhere reports whether m's node, or another one at its address, is reachable as another process.
+// elsewhere reports whether another live process has the node or the address of m.
 func (r *roster) elsewhere(m *member) bool {
 	return slices.ContainsFunc(r.reachable(), m.overlaps)
 }
 
-// overlaps reports whether o is another process of the same node, or at the same address.
+// overlaps reports whether o is a different process with the same node or the same address as m.
 func (m *member) overlaps(o *member) bool {
 	return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
 }
 
-// back takes in a member again that others have for gone, and that has answered. It returns false where
-// nobody has it for gone by now, or its node is there as another process.
+// back revives a member that was reported gone but has answered a path check. It returns false if the member is
+// already alive again, or if another process has replaced it.
 func (r *roster) back(gone *member, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,52 +80,51 @@ func (r *roster) back(gone *member, now time.Time) bool {
 	return true
 }
 
-// member is one process in memberlist's view. Each process joins under a
-// memberlist name of its own (see uniqueName), so a restarted node is a new
-// member and its predecessor goes away by itself.
+// member is one process in memberlist's member table. Each process joins under its own memberlist name (see
+// uniqueName), so a restarted node is a new member, and its predecessor times out.
 type member struct {
-	peer Peer // State and Since are guarded by roster.mu, the rest is fixed
+	peer Peer // roster.mu guards State and Since. The other fields never change.
 	node *memberlist.Node
 	addr netip.AddrPort
-	seq  int64 // order of appearance; negative: behind all others, see join
+	seq  int64 // the order of joining; a negative value ranks behind all others (see join)
 	lane lane
 
-	found bool // memberlist has it for gone, and it answers: see back
+	found bool // Memberlist considers the member gone, but a path check has revived it (see back).
 
-	path    atomic.Pointer[Path] // nil: not checked yet
-	checkAt atomic.Int64         // when the path is checked next, in Unix nanoseconds
-	unsure  atomic.Int32         // checks in a row that had no result
-	urgent  atomic.Bool          // it has ended, and no check has begun since
+	path    atomic.Pointer[Path] // the result of the latest path check, or nil
+	checkAt atomic.Int64         // the time of the next path check, in Unix nanoseconds
+	unsure  atomic.Int32         // the number of consecutive inconclusive checks
+	urgent  atomic.Bool          // The member was reported gone, and no check has started since.
 }
 
-// end takes note that m has left or died. That may be untrue, so it is checked soon. roster.mu is held.
+// end records that m has left or died. The report may be false, so end schedules a path check soon. The caller must
+// hold roster.mu.
 func (m *member) end(state PeerState, now time.Time) {
 	m.peer.State, m.peer.Since = state, now
 	m.checkAt.Store(now.Add(firstLook).UnixNano())
 	m.urgent.Store(true)
 }
 
-// roster keeps the other members. memberlist's own list does not tell a member
-// that left from one that died, and is reached only by a lock that is held
-// during its callbacks.
+// roster tracks the other members. Memberlist's own list is not enough: it does not distinguish a departure from a
+// crash, and reading it needs a lock that memberlist holds during its callbacks.
 type roster struct {
-	mu     sync.Mutex // guards the fields below; nothing is sent under it
+	mu     sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
 	all    map[string]*member
 	seq    int64
-	leaver map[string]time.Time // said goodbye before we heard of their joining
+	leaver map[string]time.Time // when each process said goodbye, which may precede the news of its joining
 
-	reach atomic.Pointer[[]*member] // alive, newest first, one per address; never modified
+	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
 
-// join takes in a member that is alive, new or back. It returns the entry of the same process that it
-// replaces, if any, and the found members that it ends. n is memberlist's and only lent.
+// join adds a new or returning member. It returns the replaced entry of the same process, if any, and the revived
+// members that the new one supersedes. It copies n, which belongs to memberlist.
 func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*member, err error) {
 	node := *n
 	id, name, err := parseMetadata(node.Meta)
 	if err != nil {
 		name = node.Name
 	}
-	ip, _ := netip.AddrFromSlice(node.Addr) // memberlist has checked it
+	ip, _ := netip.AddrFromSlice(node.Addr) // Memberlist has validated the address.
 	m := &member{
 		node: &node, addr: netip.AddrPortFrom(ip.Unmap(), node.Port),
 		peer: Peer{Node: id, Name: name, Address: node.Address(), State: PeerAlive, Since: now},
@@ -139,9 +138,9 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	old = r.all[node.Name]
 	r.seq++
 	m.seq = r.seq
-	// Memberlist accepts a replayed message every time, so a process that returns must not displace a live one.
-	// A found member with the same node and address does not count. It may be this process's dead predecessor,
-	// revived by a path check that this process answered.
+	// Memberlist accepts replayed messages, so a returning process must not displace a live one. The exception is a
+	// revived member with the same node and address. That member may be this process's dead predecessor, revived by
+	// a path check that this process answered.
 	rival := func(o *member) bool { return o.overlaps(m) && !(o.found && o.peer.Node == id && o.addr == m.addr) }
 	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
 		m.seq = -m.seq
@@ -149,7 +148,7 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	r.all[node.Name] = m
 	for _, o := range r.all {
 		if m.seq > 0 && m.peer.State == PeerAlive && o.found && o.peer.State == PeerAlive && o.overlaps(m) {
-			o.end(PeerDead, now) // this process has its node or its address now
+			o.end(PeerDead, now) // The new process has taken over its node or its address.
 			ended = append(ended, o)
 		}
 	}
@@ -157,15 +156,14 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	return old, ended, err
 }
 
-// gone marks a member dead, unless it had said goodbye.
+// gone marks a member as dead, unless it has said goodbye.
 func (r *roster) gone(name string, now time.Time) *member { return r.mark(name, PeerDead, now) }
 
-// goodbye marks a member left. It may come before memberlist's own news of the
-// leaving, which looks like that of a death, or after it, or before the news
-// of the joining.
+// goodbye marks a member as having left. The goodbye frame may arrive before or after memberlist reports the member
+// dead, and even before memberlist reports that it joined.
 func (r *roster) goodbye(name string, now time.Time) *member { return r.mark(name, PeerLeft, now) }
 
-// mark returns the member if its state changed.
+// mark sets the state of a member. It returns the member if the state changed, and nil otherwise.
 func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -181,7 +179,7 @@ func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 	return m
 }
 
-// prune forgets members that went away long ago. r.mu is held.
+// prune removes the members that have been gone for longer than rememberGone. The caller must hold r.mu.
 func (r *roster) prune(now time.Time) {
 	for name, m := range r.all {
 		if m.peer.State != PeerAlive && now.Sub(m.peer.Since) > rememberGone {
@@ -195,9 +193,8 @@ func (r *roster) prune(now time.Time) {
 	}
 }
 
-// publish rebuilds what senders read. r.mu is held. A node that crashed and
-// came back at its old address is listed twice until memberlist has noticed;
-// the newest stands for the address.
+// publish rebuilds the list that reachable returns. A node that restarts at the same address has two entries until
+// memberlist detects the crash, and publish keeps only the newer one. The caller must hold r.mu.
 func (r *roster) publish() {
 	alive := make([]*member, 0, len(r.all))
 	for _, m := range r.all {
@@ -215,15 +212,15 @@ func (r *roster) publish() {
 	r.reach.Store(&alive)
 }
 
-// reachable returns the members to send to; the caller must not modify it.
+// reachable returns the members to send to. The caller must not modify the result.
 func (r *roster) reachable() []*member { return *r.reach.Load() }
 
-// has reports whether a member is reached at the address.
+// has reports whether a live member has the IP address a.
 func (r *roster) has(a netip.Addr) bool {
 	return slices.ContainsFunc(r.reachable(), func(m *member) bool { return m.addr.Addr() == a })
 }
 
-// find returns the newest reachable member of node, or nil.
+// find returns the newest live member with the given node, or nil.
 func (r *roster) find(node Node) *member {
 	for _, m := range r.reachable() {
 		if m.peer.Node == node && node != 0 {
@@ -233,8 +230,7 @@ func (r *roster) find(node Node) *member {
 	return nil
 }
 
-// peers lists every member, by name. Of those that went away it leaves out the
-// ones whose node is alive again.
+// peers returns all members, sorted by name. It omits a departed or dead member if its node is alive again.
 func (r *roster) peers(now time.Time) []Peer {
 	r.mu.Lock()
 	r.prune(now)
@@ -252,7 +248,7 @@ func (r *roster) peers(now time.Time) []Peer {
 	return peers
 }
 
-// leave forgets everybody, and returns who was there but had not left.
+// leave empties the roster, and returns the members that had not left.
 func (r *roster) leave() (known []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

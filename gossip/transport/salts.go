@@ -5,18 +5,17 @@ import (
 	"sync"
 )
 
-// maxSalts bounds the remembered salts. There is one per running member; a
-// forgotten one costs a derivation per message, not the message.
+// maxSalts limits the number of cached ciphers. Each running member needs one. A cache miss costs a key derivation,
+// but does not lose the message.
 const maxSalts = 1024
 
-// knownSalts remembers the ciphers of salts under which an authentic message
-// has arrived. A flood of made-up salts therefore can't displace a real one
-// nor take memory.
+// knownSalts caches the cipher for each salt under which an authentic message has arrived. Forged messages add no
+// entries, so a flood of invented salts can neither evict real ones nor use memory.
 type knownSalts struct {
-	mu     sync.RWMutex // guards the fields below
+	mu     sync.RWMutex // mu guards the fields below.
 	aeads  map[[saltSize]byte]cipher.AEAD
-	ring   [][saltSize]byte // in order of arrival; at most maxSalts
-	oldest int              // index in ring, once that is full
+	ring   [][saltSize]byte // up to maxSalts salts, in order of arrival
+	oldest int              // the index of the oldest salt, once ring is full
 }
 
 func (k *knownSalts) get(salt [saltSize]byte) (cipher.AEAD, bool) {
@@ -26,7 +25,7 @@ func (k *knownSalts) get(salt [saltSize]byte) (cipher.AEAD, bool) {
 	return aead, ok
 }
 
-// add remembers salt, in place of the oldest if there are maxSalts already.
+// add caches the cipher for salt. If the cache is full, add evicts the oldest entry.
 func (k *knownSalts) add(salt [saltSize]byte, aead cipher.AEAD) {
 	k.mu.Lock()
 	defer k.mu.Unlock()

@@ -14,13 +14,12 @@ import (
 	"rescind/internal/keys"
 )
 
-// A sealed message is
+// An encrypted message has this layout, with sizes in bytes:
 //
 //	magic 1 | version 1 | salt 16 | counter 8 | ciphertext | tag 16
 //
-// The first 26 bytes are authenticated with the ciphertext. The cluster's name
-// is bound by way of the key. The nonce is the counter, big-endian, after four
-// zero bytes.
+// The tag authenticates the 26-byte header together with the ciphertext. The cluster's name is an input of the key
+// derivation. The GCM nonce is four zero bytes followed by the big-endian counter.
 const (
 	sealMagic   = 'R'
 	sealVersion = 1
@@ -30,38 +29,37 @@ const (
 	headerSize  = counterAt + 8
 	nonceOffset = 4
 
-	// Overhead is by how many bytes a sealed message is longer than its
-	// content.
+	// Overhead is the number of bytes that Seal adds to a message.
 	Overhead = headerSize + 16
 
-	// MaxContent bounds what Seal takes, in bytes: sealed, it is MaxMessage.
+	// MaxContent is the size in bytes of the largest plaintext. Its encrypted form has MaxMessage bytes.
 	MaxContent = MaxMessage - Overhead
 )
 
-// Why a message does not open. The errors of Open are these or wrap them.
+// Open returns one of these errors, possibly wrapped.
 var (
-	// ErrForeignVersion: no sealed message, or one of a version unknown here.
+	// ErrForeignVersion means that the input is not an encrypted message, or has an unknown version.
 	ErrForeignVersion = errors.New("not encrypted, or in a form unknown to this version")
 
-	// ErrTruncated: too short to be a sealed message.
+	// ErrTruncated means that the input is too short to be an encrypted message.
 	ErrTruncated = errors.New("encrypted message is too short")
 
-	// ErrTooLarge: longer than MaxMessage.
+	// ErrTooLarge means that the input is longer than MaxMessage.
 	ErrTooLarge = fmt.Errorf("encrypted message is longer than %d bytes", MaxMessage)
 
-	// ErrForged: not authentic. It was sealed with another key or for another
-	// cluster, or changed or cut on its way; these can't be told apart.
+	// ErrForged means that authentication failed. The message was encrypted with another key or for another
+	// cluster, or was altered in transit. These causes cannot be distinguished.
 	ErrForged = errors.New("encrypted message is not authentic: another key, another cluster, or damaged")
 )
 
-// Sealer encrypts and authenticates messages; see the package documentation
-// for what that promises. It is safe for concurrent use.
+// Sealer encrypts and authenticates messages. The package documentation states its guarantees. It is safe for
+// concurrent use.
 type Sealer struct {
 	key     [32]byte
 	cluster string
 
-	// own and salt seal; no nonce is used twice because counter only grows and
-	// the salt is drawn anew for each Sealer.
+	// own is the cipher for outgoing messages, derived from salt. No nonce repeats, because counter only increases
+	// and each Sealer has a new random salt.
 	own     cipher.AEAD
 	salt    [saltSize]byte
 	counter atomic.Uint64
@@ -69,15 +67,14 @@ type Sealer struct {
 	known knownSalts
 }
 
-// NewSealer returns a Sealer for the named cluster. Two Sealers open each
-// other's messages if key and cluster are equal. It fails if cluster is empty
-// or longer than 64 bytes.
+// NewSealer returns a Sealer for the named cluster. Sealers with the same key and cluster can decrypt each other's
+// messages. NewSealer fails if cluster is empty or longer than 64 bytes.
 func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	if cluster == "" || len(cluster) > maxCluster {
 		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, maxCluster)
 	}
 	s := &Sealer{key: key, cluster: cluster}
-	rand.Read(s.salt[:]) // never fails: the runtime ends the process instead
+	rand.Read(s.salt[:]) // Read never returns an error. It crashes the process instead.
 	var err error
 	if s.own, err = s.derive(s.salt); err != nil {
 		return nil, err
@@ -85,7 +82,7 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	return s, nil
 }
 
-// derive returns the cipher for messages that were sealed with salt.
+// derive returns the cipher for messages with the given salt.
 func (s *Sealer) derive(salt [saltSize]byte) (cipher.AEAD, error) {
 	key, err := hkdf.Key(sha256.New, s.key[:], salt[:], "rescind seal 1 "+s.cluster, 32)
 	if err != nil {
@@ -98,8 +95,8 @@ func (s *Sealer) derive(salt [saltSize]byte) (cipher.AEAD, error) {
 	return cipher.NewGCM(block)
 }
 
-// Seal returns msg sealed, in a new slice. It returns nil, which transports drop
-// and count, if msg is longer than MaxContent.
+// Seal encrypts msg into a new slice. If msg is longer than [MaxContent], Seal returns nil, which transports drop
+// and count.
 func (s *Sealer) Seal(msg []byte) []byte {
 	if len(msg) > MaxContent {
 		return nil
@@ -114,10 +111,9 @@ func (s *Sealer) Seal(msg []byte) []byte {
 	return s.own.Seal(out, nonce[:], msg, out[:headerSize])
 }
 
-// Open returns the content of a sealed message, in a new slice. The error is
-// ErrForeignVersion, ErrTruncated, ErrTooLarge or ErrForged, or wraps one. The
-// cheap checks come first; an unknown salt costs a key derivation, some two
-// microseconds, and is remembered only after it has proved authentic.
+// Open decrypts a message into a new slice. Its error is or wraps [ErrForeignVersion], [ErrTruncated],
+// [ErrTooLarge] or [ErrForged]. A message with an unknown salt costs a key derivation of about two microseconds,
+// and the derived key is cached only if the message is authentic.
 func (s *Sealer) Open(sealed []byte) ([]byte, error) { return s.appendOpen(nil, sealed) }
 
 func (s *Sealer) appendOpen(b, sealed []byte) ([]byte, error) {
@@ -149,5 +145,5 @@ func (s *Sealer) appendOpen(b, sealed []byte) ([]byte, error) {
 	return msg, nil
 }
 
-// DeriveKey returns the key for one purpose, see keys.Derive.
+// DeriveKey derives a key from secret. Different purposes yield independent keys.
 func DeriveKey(secret []byte, purpose string) [32]byte { return keys.Derive(secret, purpose) }

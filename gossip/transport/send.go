@@ -7,9 +7,8 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Broadcast sends msg to every other member that is alive as far as known. It
-// never blocks; what finds its queue full is dropped and counted. Nobody may
-// modify msg afterwards.
+// Broadcast sends msg to all other members that are known to be alive. It never blocks. If a queue is full, the
+// message is dropped and counted. The caller must not modify msg afterwards.
 func (m *Memberlist) Broadcast(msg []byte) {
 	switch {
 	case m.closing.Load():
@@ -28,8 +27,8 @@ func (m *Memberlist) Broadcast(msg []byte) {
 	}
 }
 
-// Send sends msg to one member. It returns false, at once, if that member is
-// not known to be alive or its queue is full; true promises nothing. Nobody may
+// Send sends msg to one member. It never blocks. It returns false if the member is not known to be alive, the
+// message is too large for it, or the queue is full. A true result does not guarantee delivery. The caller must not
 // modify msg afterwards.
 func (m *Memberlist) Send(to Node, msg []byte) bool {
 	if m.closing.Load() || !sendable(msg) {
@@ -42,7 +41,7 @@ func (m *Memberlist) Send(to Node, msg []byte) bool {
 		return false
 	case len(msg) > MaxDatagram && member.datagramsOnly():
 		m.counters.drop(1)
-		return false // another transport, or smaller parts
+		return false // The caller can use another transport or smaller messages.
 	case len(msg) > MaxDatagram:
 		return m.streams.push(member, msg)
 	default:
@@ -60,8 +59,7 @@ func (m *Memberlist) enqueue(d datagram, destinations int) bool {
 	}
 }
 
-// sendDatagrams sends what is queued until ctx ends. Sending a datagram waits
-// for nobody but this host's own network buffer.
+// sendDatagrams sends queued datagrams until ctx ends. It blocks only if this host's network buffer is full.
 func (m *Memberlist) sendDatagrams(ctx context.Context) {
 	for {
 		select {
@@ -89,8 +87,8 @@ func (m *Memberlist) sendDatagram(d datagram) {
 	}
 }
 
-// sendSmall sends what m.marked holds as a datagram, or msg by a stream where
-// datagrams are known to be lost.
+// sendSmall sends m.marked as a datagram. If UDP to the member is known to be blocked, it sends msg over TCP
+// instead.
 func (m *Memberlist) sendSmall(to *member, msg []byte) {
 	if to.streamsOnly() {
 		m.streams.push(to, msg)
@@ -108,8 +106,8 @@ func (m *Memberlist) sendMarked(to *member) {
 	m.counters.sent(len(m.marked) - 1)
 }
 
-// receive takes a message that has passed memberlist by. Anybody can have sent it: that it is sealed
-// is for the handler to see.
+// receive delivers a message that has bypassed memberlist. The message is unauthenticated, and the handler must
+// decrypt it.
 func (m *Memberlist) receive(msg []byte) {
 	if !sendable(msg) {
 		m.counters.fail(errFrame)
@@ -118,7 +116,7 @@ func (m *Memberlist) receive(msg []byte) {
 	m.gate.deliver(m.Name(), msg)
 }
 
-// flush waits until what was queued before has been sent, or ctx ends.
+// flush waits until all previously queued messages have been sent, or until ctx ends.
 func (m *Memberlist) flush(ctx context.Context) error {
 	mark := datagram{flushed: make(chan struct{})}
 	select {

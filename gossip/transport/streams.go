@@ -7,43 +7,41 @@ import (
 )
 
 const (
-	// A lane holds what a healthy member takes within a second or so; more
-	// would only arrive late.
+	// A lane holds about as much as a healthy member receives in a second. Further messages would only arrive late.
 	maxLaneMessages = 1024
-	// maxTogether bounds what one connection brings where several small messages
-	// wait: where datagrams do not get through, each would else need its own.
+	// maxTogether limits the bytes of queued messages that share one connection. Without sharing, each small
+	// message would need its own connection when UDP is blocked.
 	maxTogether  = 256 << 10
 	maxLaneBytes = 8 << 20
 
-	// maxStreams bounds the transfers at one time, each of which holds some
-	// three copies of its message.
+	// maxStreams limits the number of concurrent transfers, each of which holds up to about three copies of its
+	// message.
 	maxStreams = 16
 )
 
-// lane is the queue of large messages to one member.
+// lane is the queue of messages that travel to one member over TCP.
 type lane struct {
-	mu    sync.Mutex // guards the fields below
+	mu    sync.Mutex // mu guards the fields below.
 	queue [][]byte
-	size  int  // bytes in queue
-	busy  bool // a worker is on it
-	shut  bool // the member is gone, or the transport closes
+	size  int  // the total size in bytes of the messages in queue
+	busy  bool // A worker is draining the queue.
+	shut  bool // The member is gone, so the lane accepts no more messages.
 }
 
-// streams sends large messages. Each of them needs a dial, and a dial
-// to a host that is down takes seconds. Therefore every member has a lane of
-// its own with at most one worker, which lives while the lane is not empty.
+// streams sends messages over TCP. Each transfer needs a dial, and dialling an unreachable host takes seconds. Each
+// member therefore has its own lane with at most one worker, which exits when the lane is empty.
 type streams struct {
-	ctx      context.Context // ends when the transport is halted
+	ctx      context.Context // ctx ends when the transport halts.
 	send     func(to *member, msgs [][]byte) error
 	counters *counters
-	slots    chan struct{} // of capacity maxStreams
+	slots    chan struct{} // a semaphore of capacity maxStreams
 
-	mu      sync.Mutex // orders running.Go before running.Wait
+	mu      sync.Mutex // mu ensures that running.Go is not called after running.Wait.
 	closed  bool
 	running sync.WaitGroup
 }
 
-// push queues msg for m and reports whether there was room.
+// push queues msg for m. It returns false if the lane is full or closed.
 func (s *streams) push(m *member, msg []byte) bool {
 	l := &m.lane
 	l.mu.Lock()
@@ -71,8 +69,8 @@ func (s *streams) start(m *member) bool {
 	return !s.closed
 }
 
-// work sends what is in m's lane. A failure empties the lane: what waits behind
-// would fail after the same time-out, and is repaired above anyway.
+// work drains the lane of m. After a failure it drops the rest of the queue, because those messages would run into
+// the same timeout, and the caller repairs losses anyway.
 func (s *streams) work(m *member) {
 	for msgs, size := m.lane.next(); msgs != nil; msgs, size = m.lane.next() {
 		if err := s.transfer(m, msgs); err != nil {
@@ -86,8 +84,8 @@ func (s *streams) work(m *member) {
 	}
 }
 
-// transfer waits for its turn each time, so that one busy lane does not keep
-// the others waiting.
+// transfer sends msgs over one connection. It acquires a slot for each transfer, so that a busy lane cannot starve
+// the others.
 func (s *streams) transfer(m *member, msgs [][]byte) error {
 	select {
 	case s.slots <- struct{}{}:
@@ -98,8 +96,8 @@ func (s *streams) transfer(m *member, msgs [][]byte) error {
 	}
 }
 
-// next takes out what goes by the next connection: one message, or
-// several small ones. It returns nil, and ends the worker's claim, if there is none.
+// next dequeues the messages for the next connection: one large message or several small ones. If the lane is
+// empty, next marks it idle and returns nil.
 func (l *lane) next() (msgs [][]byte, size int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -113,13 +111,13 @@ func (l *lane) next() (msgs [][]byte, size int) {
 		count++
 	}
 	msgs = slices.Clone(l.queue[:count])
-	clear(l.queue[:count]) // else the slice would hold them until all are sent
+	clear(l.queue[:count]) // Do not let the backing array keep sent messages alive.
 	l.queue = l.queue[count:]
 	l.size -= size
 	return msgs, size
 }
 
-// empty drops what is queued; with shut, also what would be pushed later.
+// empty drops the queued messages. If shut is set, the lane also rejects all later messages.
 func (s *streams) empty(l *lane, shut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -128,8 +126,7 @@ func (s *streams) empty(l *lane, shut bool) {
 	l.shut = l.shut || shut
 }
 
-// close refuses new workers and waits for the running ones, at most until ctx
-// ends or the transport is halted.
+// close prevents new workers from starting, and waits until the running ones finish or ctx ends.
 func (s *streams) close(ctx context.Context) error {
 	s.mu.Lock()
 	s.closed = true

@@ -8,10 +8,9 @@ func subjectNode(cluster string, node Node) string {
 	return "rescind." + subjectToken(cluster) + ".node." + node.String()
 }
 
-// subjectToken turns a cluster's name into one token of a subject. Letters,
-// digits, - and _ stand for themselves, every other byte for = and two
-// hexadecimal digits, so that no name can hold a separator or a wildcard, and
-// no two names share a token.
+// subjectToken escapes a cluster's name for use as one token of a NATS subject. It keeps letters, digits, "-" and
+// "_", and replaces every other byte with "=" and two hexadecimal digits. The token thus contains no separator or
+// wildcard, and different names have different tokens.
 func subjectToken(name string) string {
 	token := make([]byte, 0, len(name))
 	for _, c := range []byte(name) {

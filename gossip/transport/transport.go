@@ -19,57 +19,57 @@ import (
 )
 
 const (
-	// streamTimeout bounds a connection from its dial to its end: 1 MiB at about
-	// one megabit a second.
+	// streamTimeout limits the lifetime of a TCP connection. It allows 1 MiB at about one megabit a second.
 	streamTimeout = 10 * time.Second
 
-	// maxInbound bounds the connections of others at one time, and maxInboundBytes
-	// what any connection may bring, also one that this member has dialled: the list of
-	// members, or a message of ours, of at most MaxMessage. Whoever reaches the port could
-	// make memberlist take in up to 20 MiB on each before it finds that the sender has no key.
+	// maxInbound limits the number of concurrent incoming connections. maxInboundBytes limits the bytes read from
+	// any one connection, incoming or outgoing, which carries a member list or a message of at most MaxMessage
+	// bytes. Without the limit, memberlist would read up to 20 MiB from a client before finding that the client has
+	// no key.
 	maxInbound      = 64
 	maxInboundBytes = 4 << 20
 
-	// inboundCost is what a byte that was read takes: memberlist gathers them in a
-	// buffer that doubles, and then opens the whole.
+	// inboundCost is the memory charged for each byte read. Memberlist collects the bytes in a buffer that grows by
+	// doubling, and then decrypts them into another buffer.
 	inboundCost = 3
 
-	// standardStreamBytes is what all of them may take, unless the configuration says.
+	// standardStreamBytes is the default memory budget for all incoming connections together.
 	standardStreamBytes = 64 << 20
 
-	// answerBytes is what the answers to this member's own connections may take. Anybody may be at the
-	// address that it dials. A member with a name of 63 bytes takes less than 300 in a list, so eight lists
-	// of 1,000 take less than half of this.
+	// answerBytes is the memory budget for responses on outgoing connections, since anyone may be listening at a
+	// dialled address. A member with a 63-byte name takes under 300 bytes in a member list, so eight lists of 1,000
+	// members use less than half of this budget.
 	answerBytes = 16 << 20
 
-	// packetBacklog is how many of memberlist's own packets wait for it.
+	// packetBacklog is the number of packets that can wait for memberlist to process them.
 	packetBacklog = 1024
 
 	socketBuffer = 2 << 20
 	maxPacket    = 64 << 10
 
-	// portTries: the same port is needed for TCP and UDP, and a port that the
-	// kernel picked for the one may be taken for the other.
+	// portTries is the number of attempts to find a port that is free for both TCP and UDP. The kernel picks a free
+	// TCP port, which may be in use for UDP.
 	portTries = 10
 )
 
-// dataMark begins a datagram or a connection that is a message of ours. Memberlist's begin with
-// the mark of a label, 244.
+// dataMark is the first byte of a datagram or connection that carries an application message. Memberlist's own
+// traffic starts with its label marker, 244.
 const dataMark = 'D'
 
-// dialer makes connections whose segments pass tunnels.
+// dialer creates connections whose TCP segments are small enough for tunnels.
 var dialer = net.Dialer{Control: netpolicy.NarrowSegments}
 
-// transport is the network as memberlist sees it, and the direct way for our
-// own messages. It differs from memberlist's in three ways. Messages of ours
-// pass memberlist by: its own path takes a buffer of 64 KiB, two changes of
-// goroutine and a second encryption for each. Connections end: memberlist sets
-// no deadline on those of SendReliable, so a member that is paused with its
-// sockets open would hold a sender for ever. And they are bounded in number, and in
-// what they may take before their sender has shown the key.
+// transport owns the UDP and TCP sockets. It implements memberlist.Transport, and differs from memberlist's own
+// implementation in three ways:
+//
+//   - Application messages bypass memberlist, which would add a 64 KiB buffer, two goroutine switches and a second
+//     encryption to each.
+//   - Every connection has a deadline. Memberlist sets none for SendReliable, so a paused member with open sockets
+//     would block a sender forever.
+//   - The number of connections is limited, and so is the memory that they use before authentication.
 type transport struct {
-	ctx          context.Context // its end cancels dials and closes connections
-	loopbackOnly bool            // without a key nothing leaves this host
+	ctx          context.Context // Cancelling ctx aborts dials and closes connections.
+	loopbackOnly bool            // Without a key, no traffic may leave this host.
 	envelopes    envelopes
 	data         func(msg []byte)
 	dataConn     func(conn *countedConn)
@@ -80,14 +80,14 @@ type transport struct {
 	udp     *net.UDPConn
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	inbound *admission.Room // for connections of others
-	bytes   *admission.Room // for what they bring
-	answers *admission.Room // for what our own connections bring
+	inbound *admission.Room // limits the number of incoming connections
+	bytes   *admission.Room // limits the memory of incoming connections
+	answers *admission.Room // limits the memory of outgoing connections
 	running sync.WaitGroup
 }
 
-// newTransport listens. data receives messages once start was called; it must
-// neither keep them nor block.
+// newTransport opens the sockets. After start is called, data receives the application messages. It must not block
+// or retain them.
 func newTransport(
 	ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger,
 	data func(msg []byte),
@@ -127,11 +127,11 @@ func (t *transport) listen(bind netip.AddrPort) error {
 	if t.udp, err = net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(bind.Addr(), t.port()))); err != nil {
 		return errors.Join(err, tcp.Close())
 	}
-	_ = t.udp.SetReadBuffer(socketBuffer) // what the kernel allows will do: what it drops is repaired
+	_ = t.udp.SetReadBuffer(socketBuffer) // A smaller buffer is acceptable, because lost datagrams are repaired.
 	return nil
 }
 
-// start begins to receive.
+// start starts the goroutines that read from the sockets.
 func (t *transport) start() {
 	t.running.Go(t.acceptStreams)
 	t.running.Go(t.readPackets)
@@ -139,8 +139,7 @@ func (t *transport) start() {
 
 func (t *transport) port() uint16 { return t.tcp.Addr().(*net.TCPAddr).AddrPort().Port() }
 
-// readPackets tells our messages from memberlist's packets, until the socket is
-// closed.
+// readPackets reads and dispatches datagrams until the socket is closed.
 func (t *transport) readPackets() {
 	buf := make([]byte, maxPacket)
 	for {
@@ -148,14 +147,14 @@ func (t *transport) readPackets() {
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
-		case err != nil || n == 0: // an ICMP error that came back, or nothing
+		case err != nil || n == 0: // Ignore ICMP errors and empty datagrams.
 		default:
 			t.packet(buf[:n], from)
 		}
 	}
 }
 
-// packet takes one datagram, which is not empty and only lent.
+// packet dispatches a non-empty datagram by its first byte. The buffer b is reused after the call.
 func (t *transport) packet(b []byte, from netip.AddrPort) {
 	switch b[0] {
 	case pathMark:
@@ -167,8 +166,7 @@ func (t *transport) packet(b []byte, from netip.AddrPort) {
 	}
 }
 
-// pass gives a packet to memberlist, or drops it where memberlist is behind, as
-// a socket would.
+// pass queues a packet for memberlist. Like a socket, it drops the packet if the queue is full.
 func (t *transport) pass(packet []byte, from netip.AddrPort) {
 	if !t.envelopes.admitsPacket(packet) {
 		return
@@ -183,14 +181,14 @@ func (t *transport) pass(packet []byte, from netip.AddrPort) {
 	}
 }
 
-// acceptStreams gives connections to memberlist, until the listener is closed.
+// acceptStreams accepts connections until the listener is closed.
 func (t *transport) acceptStreams() {
 	for {
 		conn, err := t.tcp.Accept()
 		if errors.Is(err, net.ErrClosed) {
 			return
 		}
-		if err != nil { // out of file descriptors, say
+		if err != nil { // For example, the process is out of file descriptors.
 			select {
 			case <-time.After(100 * time.Millisecond):
 			case <-t.ctx.Done():
@@ -202,7 +200,7 @@ func (t *transport) acceptStreams() {
 	}
 }
 
-// admit closes conn if there are too many.
+// admit serves conn, or closes it if the connection limit is reached.
 func (t *transport) admit(conn net.Conn) {
 	if conn = t.inbound.Admit(conn); conn == nil {
 		return
@@ -211,7 +209,7 @@ func (t *transport) admit(conn net.Conn) {
 	t.running.Go(func() { t.sort(bound) })
 }
 
-// sort tells our own connections from memberlist's, by their first byte.
+// sort dispatches a connection by its first byte.
 func (t *transport) sort(conn *countedConn) {
 	var first [1]byte
 	if _, err := conn.Read(first[:]); err != nil {
@@ -232,13 +230,13 @@ func (t *transport) sort(conn *countedConn) {
 	}
 }
 
-// begunConn is a connection whose first byte has been read.
+// begunConn is a connection whose first byte has already been consumed, and is replayed to the next reader.
 type begunConn struct {
 	*countedConn
 	first []byte
 }
 
-// Read yields that byte first.
+// Read returns the consumed byte first, and then reads from the connection.
 func (c *begunConn) Read(p []byte) (int, error) {
 	if len(c.first) > 0 && len(p) > 0 {
 		n := copy(p, c.first)
@@ -248,15 +246,15 @@ func (c *begunConn) Read(p []byte) (int, error) {
 	return c.countedConn.Read(p)
 }
 
-// send sends one of our messages, with its mark before it, as a datagram. It
-// waits for nobody but this host's own network buffer.
+// send writes one datagram, which must already start with its marker byte. It blocks only if this host's network
+// buffer is full.
 func (t *transport) send(to netip.AddrPort, marked []byte) error {
 	_, err := t.udp.WriteToUDPAddrPort(marked, to)
 	return err
 }
 
-// FinalAdvertiseAddr is part of memberlist.Transport. The address is always
-// given by us.
+// FinalAdvertiseAddr is part of memberlist.Transport. This package always configures the address, so ip is never
+// empty.
 func (t *transport) FinalAdvertiseAddr(ip string, port int) (net.IP, int, error) {
 	addr, err := netip.ParseAddr(ip)
 	if err != nil {
@@ -305,7 +303,7 @@ func (t *transport) DialAddressTimeout(a memberlist.Address, timeout time.Durati
 	return t.envelopes.dialled(t.counted(conn, t.answers)), nil
 }
 
-// Shutdown is part of memberlist.Transport. It waits for the receivers.
+// Shutdown is part of memberlist.Transport. It closes the sockets and waits for the goroutines that read them.
 func (t *transport) Shutdown() error {
 	err := errors.Join(t.tcp.Close(), t.udp.Close())
 	t.running.Wait()

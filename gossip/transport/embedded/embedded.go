@@ -1,5 +1,5 @@
-// Package embedded runs a NATS server inside this process. It is a package of its own, so that
-// programs which do not import it do not link the server.
+// Package embedded runs a NATS server inside this process. It is a separate package, so that only the programs that
+// import it link the server.
 package embedded
 
 import (
@@ -19,36 +19,34 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// Config says where an embedded NATS server listens.
+// Config configures an embedded NATS server.
 type Config struct {
-	// Listen is the host:port for clients; port 0 picks one, an empty host is
-	// every interface. Empty: clients of this process only, through
-	// InProcessConn.
+	// Listen is the host:port for clients. Port 0 picks a free port, and an empty host means all interfaces. If
+	// Listen is empty, clients can connect only through [Server.InProcessConn].
 	Listen string
 
-	// AllowRemote permits an address other than loopback. The server asks
-	// nobody who they are: sealed messages keep foreign ones harmless and ours
-	// unread, but whoever reaches the port may use the server for their own
-	// ends, or flood it.
+	// AllowRemote permits a Listen address other than loopback. The server does not authenticate clients.
+	// Encryption still protects the cluster's messages from being read or forged, but anyone who can reach the port
+	// can use or flood the server.
 	AllowRemote bool
 
-	// StoreDir, if not empty, turns JetStream on, which keeps its streams there
-	// and syncs every write before it answers. Clients know such a server by
-	// its name.
+	// StoreDir, if not empty, enables JetStream and is the directory for its streams. The server syncs every write
+	// before acknowledging it, and signals this to clients through its server name.
 	StoreDir string
 
-	// Logger receives the server's notices at debug level, and its warnings at
-	// a bounded rate. nil means slog.Default().
+	// Logger receives the server's notices at debug level, and its warnings at a limited rate. nil means
+	// slog.Default().
 	Logger *slog.Logger
 }
 
-// At is the host:port of a server that a node starts and stops itself, as cluster.NATS.Embed.
+// At is the host:port of an embedded server that a node starts and stops itself. Assign it to cluster.NATS.Embed.
 type At string
 
 // Addr returns the host:port.
 func (at At) Addr() string { return string(at) }
 
-// Start starts the server; the arguments are those of Config.
+// Start starts a server at this address, and returns its client URL and a function that stops it. The arguments
+// correspond to the fields of [Config].
 func (at At) Start(storeDir string, allowRemote bool, log *slog.Logger) (url string, stop func(), err error) {
 	s, err := Start(Config{Listen: string(at), StoreDir: storeDir, AllowRemote: allowRemote, Logger: log})
 	if err != nil {
@@ -57,21 +55,21 @@ func (at At) Start(storeDir string, allowRemote bool, log *slog.Logger) (url str
 	return s.ClientURL(), s.Shutdown, nil
 }
 
-// Server is a NATS server inside this process: core publish and subscribe,
-// JetStream if asked for, no cluster routes and no signal handlers. It
-// implements nats.InProcessConnProvider and is safe for concurrent use.
+// Server is a NATS server inside this process. It offers core publish and subscribe, and optionally JetStream. It
+// has no cluster routes and installs no signal handlers. Server implements nats.InProcessConnProvider, and is safe
+// for concurrent use.
 type Server struct {
 	server  *server.Server
 	url     string
 	stop    context.CancelFunc
-	running sync.WaitGroup // its log
+	running sync.WaitGroup // waits for the goroutine that flushes the log
 }
 
-// startTimeout bounds how long the server may take until it listens.
+// startTimeout limits how long the server may take to start listening.
 const startTimeout = 5 * time.Second
 
-// Start returns when the server accepts clients. The caller must
-// Shutdown it, after the clients.
+// Start starts a server, and returns once it accepts clients. The caller must call [Server.Shutdown] after closing
+// the clients.
 func Start(cfg Config) (*Server, error) {
 	opts := &server.Options{
 		ServerName: "rescind-embedded", DontListen: cfg.Listen == "",
@@ -91,7 +89,7 @@ func Start(cfg Config) (*Server, error) {
 			return nil, fmt.Errorf("nats.embedded %s is not a loopback address, and the server would let everybody "+
 				"in; allow it explicitly, or run a NATS server with authentication", bind)
 		}
-		// 0 would mean NATS's own default port.
+		// NATS would interpret port 0 as its default port.
 		opts.Port = cmp.Or(bind.Port, server.RANDOM_PORT)
 		if bind.IP != nil {
 			opts.Host = bind.IP.String()
@@ -115,8 +113,8 @@ func Start(cfg Config) (*Server, error) {
 	return e, nil
 }
 
-// awaitStart returns as soon as the server is ready or has given up. It would
-// go on "starting" without a port, and only its log says so.
+// awaitStart waits until the server is ready or has failed. It watches the log, because a server that cannot bind
+// its port reports the failure only there.
 func awaitStart(s *server.Server, logs *serverLog) error {
 	ctx, cancel := context.WithTimeout(context.Background(), startTimeout)
 	defer cancel()
@@ -139,7 +137,7 @@ func awaitStart(s *server.Server, logs *serverLog) error {
 	}
 }
 
-// clientURL names loopback where the server listens at every interface.
+// clientURL returns the server's URL. It uses the loopback address if the server listens on all interfaces.
 func clientURL(s *server.Server) string {
 	addr, ok := s.Addr().(*net.TCPAddr)
 	if !ok {
@@ -160,8 +158,7 @@ func (e *Server) ClientURL() string { return e.url }
 // Shutdown.
 func (e *Server) InProcessConn() (net.Conn, error) { return e.server.InProcessConn() }
 
-// Shutdown disconnects every client and returns when the server has stopped. It
-// may be called again.
+// Shutdown disconnects all clients, and returns once the server has stopped. It is safe to call more than once.
 func (e *Server) Shutdown() {
 	e.server.Shutdown()
 	e.server.WaitForShutdown()

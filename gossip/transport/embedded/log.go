@@ -10,13 +10,12 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// serverLog takes what the embedded NATS server logs. Its notices are debug
-// messages here, and its warnings and errors come at a bounded rate: any client
-// can provoke them.
+// serverLog adapts the embedded server's log to slog. Notices become debug messages. Warnings and errors are
+// rate-limited, because any client can provoke them.
 type serverLog struct {
 	to    *slog.Logger
 	says  telemetry.LogLimiter
-	fatal chan string // of capacity 1: the first reason not to start
+	fatal chan string // receives the first fatal error; has capacity 1
 }
 
 func newServerLog(to *slog.Logger) *serverLog {
@@ -45,11 +44,11 @@ func (l *serverLog) debug(format string, v ...any) {
 }
 
 func (l *serverLog) warn(format string, v ...any) {
-	text := natsconn.Redact(fmt.Sprintf(format, v...)) // now: what v points to may change
+	text := natsconn.Redact(fmt.Sprintf(format, v...)) // Format now, because the arguments may change later.
 	l.says.Do(time.Now(), format, func(muted int) { l.to.Warn("embedded NATS server", "problem", text, "muted", muted) })
 }
 
-// run tells the last words of what was said too often, until ctx ends.
+// run periodically logs the messages that the rate limit has held back, until ctx ends.
 func (l *serverLog) run(ctx context.Context) {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
