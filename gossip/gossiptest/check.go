@@ -12,8 +12,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// check holds one node against the promises that concern it at any time. Those which
-// only time can break are looked at now and then.
+// check verifies the invariants of one node. It verifies only periodically those that the mere passage of time can
+// violate.
 func (s *Sim) check(n *node) error {
 	if n.changed {
 		n.changed, n.vector = false, true
@@ -21,7 +21,7 @@ func (s *Sim) check(n *node) error {
 			return err
 		}
 	}
-	if n.vector && s.now%(5*tick) == 0 { // an entry that has gone back does not recover so soon
+	if n.vector && s.now%(5*tick) == 0 { // An entry that has decreased stays so for more than five ticks.
 		n.vector = false
 		if err := s.checkVector(n); err != nil {
 			return err
@@ -38,7 +38,7 @@ func (s *Sim) check(n *node) error {
 	return nil
 }
 
-// checkChanged holds one node against what may be broken by what it has heard or done.
+// checkChanged verifies the invariants that an input to the node can violate.
 func (s *Sim) checkChanged(n *node) error {
 	s.confirm(n)
 	n.lacks = slices.DeleteFunc(n.lacks, func(a acked) bool { return s.holds(n, a) })
@@ -51,7 +51,7 @@ func (s *Sim) checkChanged(n *node) error {
 	return s.checkReady(n)
 }
 
-// holds reports whether n refuses what a revoked, or need not.
+// holds reports whether n enforces the revocation a, or is not required to.
 func (s *Sim) holds(n *node, a acked) bool {
 	d := a.record.Digest
 	return n.refuses(a.record) || !s.required(a.record) || s.lost[d] || s.skipped[d]
@@ -61,12 +61,11 @@ func (n *node) refuses(r rescind.Record) bool {
 	return n.set.Refuses(r)
 }
 
-// required reports whether some verifier may still accept a token that r
-// covers, were it not for r.
+// required reports whether a verifier could still accept a token that r covers if r were missing.
 func (s *Sim) required(r rescind.Record) bool { return s.trueTime() <= r.ExpiresAt.Add(required) }
 
-// checkVector: what a node has once acknowledged, its version vector goes on saying,
-// in memory and on disk (W2 of package gossip).
+// checkVector verifies that a node's version vector, in memory and on disk, covers everything that the node has
+// ever acknowledged (W2).
 func (s *Sim) checkVector(n *node) error {
 	held := n.core.Held()
 	for i := range s.nodes {
@@ -87,17 +86,16 @@ func (s *Sim) checkVector(n *node) error {
 	return nil
 }
 
-// checkedAgain bounds how many records of earlier acknowledgements are checked with each, or a long stream
-// would take quadratic time.
+// checkedAgain limits how many earlier records are checked again with each acknowledgement. Without the limit, a
+// long stream would take quadratic time.
 const checkedAgain = 256
 
-// checkAcks: who acknowledges has committed, the records and the watermark that says
-// so (W1 of package gossip).
+// checkAcks verifies that the sender of each acknowledgement has committed both the records and the watermark (W1).
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	for _, a := range acks {
 		peer := s.byOrigin(a.Origin)
 		if peer == nil {
-			continue // its folder is gone
+			continue // The sender's data directory has been replaced.
 		}
 		at := gossip.Position{Epoch: n.disk.epoch, Seq: a.Seq}
 		var checked uint64
@@ -113,7 +111,7 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its watermark there is %v",
 				s.now, peer.index, at, n.index, peer.disk.watermarks[n.origin])
 		default:
-			continue // it had, before its folder went back
+			continue // The sender had committed them before its directory was rolled back.
 		}
 		for _, r := range n.own[checked-min(checked, checkedAgain) : a.Seq] {
 			if !peer.disk.refuses(r) && !s.lost[r.Digest] && !s.skipped[r.Digest] {
@@ -125,8 +123,8 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	return nil
 }
 
-// checkStaleness: what any member acknowledged before a node claims to be
-// complete is in that node's memory, also if that member has left and come back.
+// checkStaleness verifies a node's staleness bound. The node must hold every record that a counted member
+// acknowledged before the bound, even if that member has left and returned.
 func (s *Sim) checkStaleness(n *node) error {
 	asOf, known := n.core.Staleness(s.now)
 	if !known || len(n.lacks) == 0 {
@@ -139,7 +137,7 @@ func (s *Sim) checkStaleness(n *node) error {
 		return nil
 	}
 	const any = math.MaxUint64
-	listed := map[int]uint64{n.index: any} // up to which epoch
+	listed := map[int]uint64{n.index: any} // the highest epoch of each node that the bound covers
 	for _, m := range n.core.Members(s.now) {
 		if p := s.byOrigin(m.Origin); p != nil && m.Counts {
 			listed[p.index] = any
@@ -154,8 +152,8 @@ func (s *Sim) checkStaleness(n *node) error {
 	return nil
 }
 
-// checkReady: when a node has synchronised, it holds all that the disk of some
-// other node vouched for when it started.
+// checkReady verifies that a node that has caught up holds everything that some other node's disk covered when the
+// node started.
 func (s *Sim) checkReady(n *node) error {
 	if n.others == nil || !n.core.Synced() {
 		return nil
@@ -171,7 +169,7 @@ func (s *Sim) checkReady(n *node) error {
 		s.now, n.index)
 }
 
-// checkKept: what a node has once held it holds for as long as anybody needs it.
+// checkKept verifies that a node keeps every record that it has received for as long as a verifier needs it.
 func (s *Sim) checkKept(n *node) error {
 	lacks := make(map[acked]bool, len(n.lacks))
 	for _, a := range n.lacks {
@@ -187,7 +185,7 @@ func (s *Sim) checkKept(n *node) error {
 	return nil
 }
 
-// checkTrue: a node holds nothing that nobody has revoked.
+// checkTrue verifies that a node holds no record that was never written.
 func (s *Sim) checkTrue(n *node) error {
 	records, _, done := n.set.Scan(rescind.Digest{}, len(s.written)+1+len(n.set.Withdrawals()))
 	for _, r := range records {
@@ -201,8 +199,8 @@ func (s *Sim) checkTrue(n *node) error {
 	return nil
 }
 
-// converged returns nil if all nodes are up and synchronised, can state their
-// staleness, and hold the same: all that was acknowledged, on disk as well.
+// converged returns nil if all nodes are running, have caught up, have a small staleness bound, and hold the same
+// records. These must include all acknowledged records, in memory and on disk.
 func (s *Sim) converged() error {
 	if s.opt.Change > 0 {
 		return errors.New("a change of the list of members is not in force")
@@ -232,20 +230,20 @@ func (s *Sim) converged() error {
 	return s.equal()
 }
 
-// unfindable reports whether a comparison can't bring r to whoever has skipped it: the
-// folders of those that had merged it were replaced since.
+// unfindable reports whether anti-entropy cannot repair a skipped record, because all data directories that held it
+// have been replaced.
 func (s *Sim) unfindable(r rescind.Record) bool {
 	return s.opt.Named && s.skipped[r.Digest] && !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.refuses(r) })
 }
 
-// refuses reports whether what is on the disk refuses all that r does.
+// refuses reports whether the records on the disk revoke every token that r revokes.
 func (d disk) refuses(r rescind.Record) bool {
 	held := d.records[r.Digest]
 	return held.Join(r) == held || d.records[withdrawn(r.Digest.Issuer())].Replaces(r)
 }
 
-// usualStaleness is what a calm cluster stays below: an echo comes with each turn
-// of the views.
+// usualStaleness returns the staleness that a cluster without faults stays below. A node gets one echo each time a
+// peer's heartbeats have cycled through its version vector.
 func (s *Sim) usualStaleness() time.Duration {
 	turns := 1
 	if s.opt.HeartbeatViews > 0 {
@@ -254,10 +252,10 @@ func (s *Sim) usualStaleness() time.Duration {
 	return time.Duration(3+turns) * gossip.HeartbeatEvery
 }
 
-// equal returns nil if all nodes hold the same, but for what some may have
-// swept already.
+// equal returns nil if all nodes hold the same records. It ignores records that some nodes may already have swept.
 func (s *Sim) equal() error {
-	g := recordfmt.Range{From: recordfmt.Bound{Bucket: recordfmt.FirstUnswept(s.trueTime(), s.opt.Skew)}, To: recordfmt.End}
+	from := recordfmt.Bound{Bucket: recordfmt.FirstUnswept(s.trueTime(), s.opt.Skew)}
+	g := recordfmt.Range{From: from, To: recordfmt.End}
 	first := s.nodes[0].set.SumRange(g)
 	for _, n := range s.nodes[1:] {
 		if sum := n.set.SumRange(g); sum != first {

@@ -1,9 +1,10 @@
-// Package gossiptest drives real replication cores through a bad day in
-// virtual time: messages are lost, duplicated, delayed and reordered, links are
-// cut one way or both, nodes leave, crash and lose what was not committed, in one
-// day of ten with the real store on disks that lose power. After every
-// step it checks the promises of package gossip, and at the end, when the
-// network has healed, that all nodes hold the same records.
+// Package gossiptest is a deterministic fault simulator for the replication core of package gossip.
 //
-// A run is decided by its seed alone, so a failing seed replays.
+// It runs real cores in virtual time. Messages are lost, duplicated, delayed and reordered, links fail in one or
+// both directions, and nodes leave or crash and lose uncommitted data. One run in ten uses the real store on disks
+// that lose power. After every step, the simulator checks the invariants of package gossip. At the end, once the
+// faults have stopped, it checks that all nodes hold the same records.
+//
+// The seed and the [Options] determine a run, so a failure can be replayed. Start with [Run] and [Day]. [Spread]
+// measures propagation latency instead of checking invariants.
 package gossiptest

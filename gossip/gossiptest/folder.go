@@ -16,12 +16,11 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// folder is a node's data folder, in the days that have real ones: the real
-// store on a file system that can lose power. The node's disk then says what the
-// folder must hold.
+// folder is a node's data directory when Options.Store is set: the real store, on a file system that can lose
+// power. The node's simulated disk then serves as the expected content.
 type folder struct {
 	fs    *vfs.MemFS
-	old   *vfs.MemFS // some earlier copy
+	old   *vfs.MemFS // an earlier copy of fs, for rollbacks
 	store *diskstore.Store
 }
 
@@ -29,8 +28,8 @@ func newFolder() *folder {
 	return &folder{fs: vfs.NewCrashableMem(), old: vfs.NewCrashableMem()}
 }
 
-// openFolder opens n's folder as a process does, and holds what is in it against
-// n.disk, whose next epoch has begun. It returns the content.
+// openFolder opens the data directory of n and returns its content. It fails if the content differs from n.disk,
+// whose next epoch must already have begun.
 func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	var err error
 	n.folder.store, err = diskstore.Open("data", diskstore.Options{
@@ -83,8 +82,8 @@ func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	return found, s.checkFolder(n, found)
 }
 
-// checkFolder reports a record that was committed, is still needed, and is not
-// in n's folder, and one that is and that nobody revoked.
+// checkFolder returns an error if the data directory lacks a committed record that is still needed, or holds a
+// record that was never written.
 func (s *Sim) checkFolder(n *node, found disk) error {
 	for d, r := range n.disk.records {
 		if onDisk := found.records[d]; r.Join(onDisk) != onDisk && r.ExpiresAt.Add(required) > s.trueTime() {
@@ -99,8 +98,8 @@ func (s *Sim) checkFolder(n *node, found disk) error {
 	return nil
 }
 
-// commitToFolder makes c durable in n's folder, with the times that the set
-// holds by now, as a node does.
+// commitToFolder writes c durably to the data directory. Like a real node, it first merges each record with the
+// current one in memory.
 func (n *node) commitToFolder(c *gossip.Commit) error {
 	b := diskstore.Batch{Own: c.Own, Records: slices.Clone(c.Records)}
 	n.set.JoinAll(b.Records)
@@ -119,13 +118,12 @@ func (n *node) commitToFolder(c *gossip.Commit) error {
 	return n.folder.store.Commit(b)
 }
 
-// copyFolder keeps a copy for a rollback.
+// copyFolder saves a copy of the data directory for a later rollback.
 func (n *node) copyFolder() {
 	n.folder.old = n.folder.fs.CrashClone(vfs.CrashCloneCfg{})
 }
 
-// losePower ends the store's process. Of what was written and not synced, a
-// random part is on the disk.
+// losePower simulates a power failure. A random part of the unsynced writes survives.
 func (s *Sim) losePower(n *node) error {
 	kept := n.folder.fs.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: s.rng.IntN(101), RNG: s.rng})
 	err := n.folder.store.Close()
@@ -133,7 +131,7 @@ func (s *Sim) losePower(n *node) error {
 	return err
 }
 
-// close ends what is open.
+// close closes all open stores.
 func (s *Sim) close() error {
 	var errs []error
 	for _, n := range s.nodes {

@@ -9,19 +9,19 @@ import (
 	"rescind/gossip"
 )
 
-// hearing is what a node has heard of another since it was started.
+// hearing records what a node has received from one peer since the node started.
 type hearing struct {
-	epoch, n uint64        // the other's epoch and last heartbeat when this node was started: what it says later is news
-	at       time.Duration // when such news last came; 0: never
+	epoch, n uint64        // the peer's latest epoch and heartbeat when the node started
+	at       time.Duration // when a later heartbeat last arrived; 0 for never
 }
 
-// heardLately is how long after its last heartbeat a member can still be heard.
+// heardLately is how long a member is considered reachable after its last heartbeat.
 const heardLately = 2 * gossip.HeartbeatEvery
 
-// waitsFor is how long a starting node waits for who does not answer it.
+// waitsFor is how long a starting node waits for a member that does not answer.
 const waitsFor = 10 * time.Second
 
-// listen begins anew what n has heard.
+// listen resets the record of what n has heard.
 func (s *Sim) listen(n *node) {
 	n.startedAt, n.heard = s.now, make([]hearing, len(s.nodes))
 	for i, q := range s.nodes {
@@ -29,8 +29,8 @@ func (s *Sim) listen(n *node) {
 	}
 }
 
-// hears notes that n receives m. What was recorded before n was started does not count, nor
-// what comes late of a member that has said that it leaves.
+// hears records that n receives m. It ignores heartbeats that were sent before n started, or that arrive after the
+// sender's leave message.
 func (s *Sim) hears(n *node, m gossip.Message) {
 	q := s.byOrigin(m.From)
 	if q == nil || q.index >= len(n.heard) || m.Epoch != q.disk.epoch {
@@ -40,7 +40,7 @@ func (s *Sim) hears(n *node, m gossip.Message) {
 	switch b := m.Body.(type) {
 	case *gossip.Leave:
 		*h = hearing{epoch: m.Epoch, n: math.MaxUint64}
-	case *gossip.Heartbeat: // by its date it may be a recorded one
+	case *gossip.Heartbeat: // A heartbeat with an old timestamp may be a replay.
 		dated := time.Duration(m.Clock-s.wall(n)).Abs() <= time.Duration(rescind.MaxClockSkew/time.Millisecond)
 		if dated && (m.Epoch > h.epoch || b.N > h.n) {
 			h.at = s.now
@@ -48,8 +48,8 @@ func (s *Sim) hears(n *node, m gossip.Message) {
 	}
 }
 
-// checkHeard: a node that becomes ready holds all that the members it hears had
-// acknowledged before it was started, whoever it has caught up with.
+// checkHeard verifies that a node that becomes ready holds every record that its reachable members had acknowledged
+// before it started, regardless of which member it caught up with.
 func (s *Sim) checkHeard(n *node) error {
 	if s.now-n.startedAt >= waitsFor {
 		return nil

@@ -78,7 +78,8 @@ func ends(what func() string, f func()) {
 
 // extremes are numbers with which loops and sums go wrong.
 var extremes = []uint64{
-	0, 1, 2, 5, 500, 501, 1 << 16, math.MaxUint32, 1 << 40, 2_983_333, 2_983_334, uint64(recordfmt.BucketOf(math.MaxInt64)),
+	0, 1, 2, 5, 500, 501, 1 << 16, math.MaxUint32, 1 << 40, 2_983_333, 2_983_334,
+	uint64(recordfmt.BucketOf(math.MaxInt64)),
 	math.MaxInt64 - 1, math.MaxInt64, math.MaxInt64 + 1, math.MaxUint64 - 1, math.MaxUint64,
 }
 

@@ -8,8 +8,7 @@ import (
 	"rescind/gossip"
 )
 
-// membership is what n is told of the named members, and what its disk keeps of
-// them.
+// membership returns the configured list and the stored member configuration of n, or nil in an open cluster.
 func (s *Sim) membership(n *node) *gossip.Membership {
 	if !s.opt.Named {
 		return nil
@@ -24,7 +23,7 @@ func (s *Sim) membership(n *node) *gossip.Membership {
 	}
 }
 
-// setting is what the list of members is to be.
+// setting returns the list of members that the operator currently wants.
 func (s *Sim) setting() []string {
 	names := make([]string, s.opt.Nodes)
 	for i := range names {
@@ -35,8 +34,8 @@ func (s *Sim) setting() []string {
 	return names
 }
 
-// changeList takes the last member from the setting, or puts one back, and starts another with
-// that, which asks for the change. Who is taken away goes on until it is stopped.
+// changeList removes the last member from the setting or adds one back, and restarts another member with the new
+// setting. A removed member keeps running until it is stopped.
 func (s *Sim) changeList() {
 	apart := s.apart + 1
 	if s.apart == s.opt.Nodes-3 || s.apart > 0 && s.rng.IntN(2) == 0 {
@@ -44,21 +43,21 @@ func (s *Sim) changeList() {
 	}
 	n, left := s.nodes[s.rng.IntN(3)], s.opt.Nodes-apart
 	if n.core == nil || s.others(nil, func(q *node) bool { return q.index < left }) <= left/2 {
-		return // more folders are lost than those that are left could make up for
+		return // The remaining members would have too few intact directories.
 	}
 	s.apart = apart
 	s.note("the setting is %v, and %s is started with it", s.setting(), n.name)
 	s.crash(n)
 }
 
-// mayStart reports whether n may be started: it is not if the setting does not name it, but in the end it is
-// with its old one, since a member that was removed is needed until the new list is in force.
+// mayStart reports whether n may start. A node that is not in the setting stays down until the faults have stopped.
+// It then starts with its old setting, because a removed member is needed until the new list is in effect.
 func (s *Sim) mayStart(n *node) bool {
 	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm && n.setting != nil
 }
 
-// settleSetting gives all members the latest list as their setting, as they ask for. If they went on
-// to disagree, the list would go on changing.
+// settleSetting gives all members the latest list as their setting, as their status advises. Otherwise the list
+// would keep changing.
 func (s *Sim) settleSetting() {
 	if s.opt.Change == 0 {
 		return
@@ -72,7 +71,7 @@ func (s *Sim) settleSetting() {
 	size := len(latest.Names)
 	for _, n := range s.nodes {
 		if other := n.disk.roll; other.List == latest.List && len(other.Names) != len(latest.Names) {
-			size = (len(other.Names) + len(latest.Names)) / 2 // two changes at once are undone, as the members advise
+			size = (len(other.Names) + len(latest.Names)) / 2 // Undo two concurrent changes.
 		}
 	}
 	s.apart = s.opt.Nodes - size
@@ -84,7 +83,7 @@ func (s *Sim) settleSetting() {
 	}
 }
 
-// endChanges stops the members that were removed, once the list as it has become is in force.
+// endChanges stops the removed members once the latest list is in effect.
 func (s *Sim) endChanges() {
 	if s.opt.Change == 0 {
 		return
@@ -111,7 +110,7 @@ func (s *Sim) endChanges() {
 	s.note("the list is %v", s.setting())
 }
 
-// byOrigin returns the node that has this folder, or nil.
+// byOrigin returns the node with the given origin, or nil.
 func (s *Sim) byOrigin(o gossip.Origin) *node {
 	for _, n := range s.nodes {
 		if n.origin == o {
@@ -121,8 +120,8 @@ func (s *Sim) byOrigin(o gossip.Origin) *node {
 	return nil
 }
 
-// confirm notes what n's core says to be stored by a majority: from now on it must
-// never be lost, and whoever claims a bound of now has it.
+// confirm records the revocations that the core of n reports as stored by a majority. From now on, they must never
+// be lost, and every later staleness bound must cover them.
 func (s *Sim) confirm(n *node) {
 	if !s.opt.Named {
 		return
@@ -138,8 +137,7 @@ func (s *Sim) confirm(n *node) {
 	}
 }
 
-// checkBound: what a majority had acknowledged before the time as of which n claims
-// to be complete is refused at n.
+// checkBound verifies that n holds every record that a majority had acknowledged before asOf.
 func (s *Sim) checkBound(n *node, asOf time.Duration) error {
 	for _, a := range n.lacks {
 		if a.at < asOf {
@@ -151,9 +149,8 @@ func (s *Sim) checkBound(n *node, asOf time.Duration) error {
 	return nil
 }
 
-// replaceFolder wipes the folder of a named member, unless so few others count that
-// it could not be told what it lacks. The process that ran from the old folder may
-// live on, behind a partition to begin with.
+// replaceFolder wipes the data directory of a named member, unless too few other voters remain to recover it. The
+// old process may keep running, initially behind a partition.
 func (s *Sim) replaceFolder(n *node) {
 	if n.ghost || n.commit != nil || !s.remembered(n) || len(s.nodes) > 3*s.opt.Nodes {
 		return
@@ -177,7 +174,7 @@ func (s *Sim) replaceFolder(n *node) {
 	s.empty(n)
 }
 
-// empty gives n a new folder, from which it starts soon.
+// empty gives n a new, empty data directory, and schedules its start.
 func (s *Sim) empty(n *node) {
 	n.core, n.commit = nil, nil
 	n.disk = emptyDisk()
@@ -189,17 +186,16 @@ func (s *Sim) empty(n *node) {
 	s.note("the folder of %s is replaced by an empty one, %v", n.name, n.origin)
 }
 
-// remembered reports whether a majority of the members besides n counts: enough to tell n what its
-// folder lacks.
+// remembered reports whether the voters other than n are a majority, and can therefore recover n.
 func (s *Sim) remembered(n *node) bool {
 	others := s.others(n, func(*node) bool { return true })
-	if s.opt.Change > 0 || s.opt.Resize > 0 { // of each list that may still count
+	if s.opt.Change > 0 || s.opt.Resize > 0 { // During changes, every list that may be in use needs a majority.
 		return others == s.opt.Nodes-1
 	}
 	return others > s.opt.Nodes/2
 }
 
-// others counts the members besides n whose folders count and of which is true.
+// others counts the members except n that have an intact data directory and satisfy is.
 func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	for _, q := range s.nodes[:s.opt.Nodes] {
 		if q != n && q.disk.roll.Whole && q.disk.roll.Number > q.void && is(q) {
@@ -209,9 +205,8 @@ func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	return count
 }
 
-// goesBack reports whether the old copy of n's folder may come in its place: a majority
-// of the others must have heard, durably, that n has held more, since where they have
-// not nobody can know.
+// goesBack reports whether n may be rolled back to its old copy, and if so voids its incarnation. A majority of the
+// others must have stored that n held more, because otherwise no protocol could detect the rollback.
 func (s *Sim) goesBack(n *node) bool {
 	knows := func(q *node) bool {
 		for o, at := range q.disk.roll.Stated[n.name] {
@@ -232,7 +227,7 @@ func (s *Sim) goesBack(n *node) bool {
 	return true
 }
 
-// endGhosts stops the processes whose folders were replaced, as somebody must.
+// endGhosts stops the processes that were replaced or removed, as an operator must.
 func (s *Sim) endGhosts() {
 	if len(s.nodes) == s.opt.Nodes {
 		return

@@ -6,16 +6,14 @@ import (
 	"time"
 )
 
-// Network is the latency model of a data centre by which Spread and the
-// benchmark's model time messages. It is a model, not a measurement:
+// Network is a latency model of a data centre, which [Spread] and the benchmarks use. It is not a measurement.
 //
-//   - One way between two machines takes a log-normal time with the median
-//     Median; its 99th percentile is e^(2.33 Sigma) times that.
-//   - Who sends to many does so one after the other: SendCost for each datagram
-//     of memberlist's, FanCost for each copy that the NATS server writes.
-//   - A datagram is lost with the probability Loss. On the TCP connections of
-//     NATS, where a loss is a retransmission, it is late instead: by RTO, twice
-//     that if it is lost again, and so on.
+//   - The one-way latency between two machines is log-normal with median Median. Its 99th percentile is e^(2.33
+//     Sigma) times the median.
+//   - A broadcast is sent to one receiver after another. Each memberlist datagram takes SendCost, and each copy
+//     that the NATS server writes takes FanCost.
+//   - A datagram is lost with probability Loss. NATS uses TCP, so a lost segment is delayed instead: by RTO, and
+//     by twice the previous delay for each further loss.
 type Network struct {
 	Median            time.Duration
 	Sigma             float64
@@ -24,9 +22,9 @@ type Network struct {
 	Loss              float64
 }
 
-// LAN is a Network within one data centre. SendCost is a system call for a
-// datagram of 100 bytes, FanCost what the NATS server takes for a subscriber,
-// both as seen on two virtual cores; RTO is Linux's least.
+// LAN returns a Network for one data centre with the given loss rate. SendCost is the time of a system call that
+// sends 100 bytes, and FanCost is the NATS server's time for each subscriber, both as observed on two virtual
+// cores. RTO is Linux's minimum retransmission timeout.
 func LAN(loss float64) Network {
 	return Network{
 		Median: 150 * time.Microsecond, Sigma: 0.5, SendCost: 5 * time.Microsecond, FanCost: time.Microsecond,
@@ -34,19 +32,17 @@ func LAN(loss float64) Network {
 	}
 }
 
-// OneWay draws how long a message is on its way.
+// OneWay returns a random one-way latency.
 func (n Network) OneWay(rng *rand.Rand) time.Duration {
 	return time.Duration(float64(n.Median) * math.Exp(n.Sigma*rng.NormFloat64()))
 }
 
-// Datagram draws how long a datagram takes, the i-th of those that its sender
-// sends at once, or that it is lost.
+// Datagram returns a random latency for the i-th datagram of a broadcast, and whether the datagram arrives.
 func (n Network) Datagram(rng *rand.Rand, i int) (after time.Duration, arrives bool) {
 	return time.Duration(i+1)*n.SendCost + n.OneWay(rng), rng.Float64() >= n.Loss
 }
 
-// Published draws how long a message takes to the NATS server and from there to
-// the i-th of its subscribers.
+// Published returns a random latency for a message through the NATS server to its i-th subscriber.
 func (n Network) Published(rng *rand.Rand, i int) time.Duration {
 	return n.segment(rng) + time.Duration(i+1)*n.FanCost + n.segment(rng)
 }

@@ -5,10 +5,10 @@ import (
 	"time"
 )
 
-// maxRecorded is how many messages are kept to be sent again, at random ones.
+// maxRecorded is the number of messages kept for replay. Beyond it, a new message replaces a random one.
 const maxRecorded = 4096
 
-// record keeps a message for whoever sends it again without being able to read it.
+// record keeps a message for later replay.
 func (s *Sim) record(d delivery) {
 	switch {
 	case s.opt.Replay == 0:
@@ -19,9 +19,9 @@ func (s *Sim) record(d delivery) {
 	}
 }
 
-// replay now and then sends one of the messages again: to whom it was sent, or to
-// anybody. The seal lets a message into a process once; here it comes as often as it
-// likes, since what the seal knows ends with the process.
+// replay sometimes delivers one of the messages again, to its original receiver or to a random node. The
+// transport's replay window would admit a message only once. The simulator omits that window, because a restart
+// loses it.
 func (s *Sim) replay(messages []delivery) {
 	if s.opt.Replay == 0 || len(messages) == 0 || s.rng.Float64() >= s.opt.Replay {
 		return
@@ -35,8 +35,8 @@ func (s *Sim) replay(messages []delivery) {
 	}
 }
 
-// sleep runs a while, in which messages are recorded, and then has all nodes down for
-// Options.Night. One more node is there until then, and never again.
+// sleep runs briefly while recording messages, and then stops all nodes for Options.Night. The last node never
+// returns.
 func (s *Sim) sleep() error {
 	if s.opt.Night == 0 {
 		return nil
@@ -67,5 +67,5 @@ func (s *Sim) sleep() error {
 	return s.broken
 }
 
-// evening is how long a run with a night lasts before it.
+// evening is how long a simulation runs before Options.Night begins.
 const evening = 1500 * time.Millisecond

@@ -15,9 +15,8 @@ type lie struct {
 	say  func(s *Sim, n *node) []gossip.Message
 }
 
-// lies are what somebody says once who has the cluster's key, and no other: of a
-// member, n. None of them may stop a node, remove a member, or keep anybody from
-// stating a bound and from getting ready.
+// lies lists the false messages about a member n that a holder of only the cluster key can send. None of them may
+// stop a node, remove a member, or prevent a node from stating a bound or becoming ready.
 var lies = []lie{
 	{"a leave in another's name, of an epoch that nobody reaches", func(s *Sim, n *node) []gossip.Message {
 		return []gossip.Message{s.forged(n, huge, &gossip.Leave{})}
@@ -110,10 +109,10 @@ var lies = []lie{
 
 const huge = uint64(1) << 62
 
-// rogueKey is that of the folder which the rogue has.
+// rogueKey is the identity key of the simulated rogue.
 var rogueKey = keyOf(0, 1<<14)
 
-// lie has every node hear a lie about n.
+// lie delivers one of the lies about n to every node.
 func (s *Sim) lie(which int, n *node) {
 	s.note("somebody tells all: %s, of n%d", lies[which].name, n.index)
 	for _, m := range lies[which].say(s, n) {
@@ -123,7 +122,7 @@ func (s *Sim) lie(which int, n *node) {
 	}
 }
 
-// surplus returns records that nobody but the rogue has made. Nodes may hold them.
+// surplus returns records that the rogue has invented. Nodes are allowed to hold them.
 func (s *Sim) surplus(n int) []rescind.Record {
 	records := make([]rescind.Record, n)
 	for i := range records {
@@ -138,14 +137,14 @@ func (s *Sim) surplus(n int) []rescind.Record {
 	return records
 }
 
-// forged says something in n's name, signed by another.
+// forged returns a message in the name of n, signed with the rogue's key.
 func (s *Sim) forged(n *node, epoch uint64, b gossip.Body) gossip.Message {
 	m := gossip.Message{From: n.origin, Epoch: max(epoch, 1), Clock: s.trueTime(), Body: b}
 	m.Sign(rogueKey)
 	return m
 }
 
-// rogue says something of others in the rogue's own name.
+// rogue returns a heartbeat in the rogue's own name that carries the given vector entries.
 func (s *Sim) rogue(views ...gossip.VectorEntry) []gossip.Message {
 	return []gossip.Message{
 		s.signed(

@@ -8,8 +8,8 @@ import (
 	"rescind"
 )
 
-// Day varies the trouble with the seed: every kind of it occurs, and no day has
-// all.
+// Day returns the options for a seed. Every kind of fault of an open cluster occurs with some seeds, and no seed
+// has all of them.
 func Day(seed uint64) Options {
 	opt := Options{
 		Nodes:     3 + int(seed%4),
@@ -36,7 +36,7 @@ func Day(seed uint64) Options {
 		opt.StepAll = 0.001
 	}
 	if seed%8 < 4 {
-		opt.Believe = 3 * time.Second // longer than any jump
+		opt.Believe = 3 * time.Second // This is longer than any clock jump lasts.
 	}
 	if seed%5 == 0 {
 		opt.Skip = 0.01
@@ -71,22 +71,24 @@ func Day(seed uint64) Options {
 	return opt
 }
 
-// Failure is a promise that was broken.
+// Failure describes a simulation that violated an invariant.
 type Failure struct {
 	Seed    uint64
-	Options Options // the least trouble with which this seed still breaks one
+	Options Options // the smallest set of faults found with which the seed still fails
 	Err     error
-	History []string // what happened, the latest last
+	History []string // the last events before the violation, oldest first
 }
 
+// Error returns the violation, the options and the history.
 func (f *Failure) Error() string {
 	return fmt.Sprintf("seed %d: %v\n\twith %+v\n\tafter\n\t%s", f.Seed, f.Err, f.Options, strings.Join(f.History, "\n\t"))
 }
 
+// Unwrap returns the violation.
 func (f *Failure) Unwrap() error { return f.Err }
 
-// Run runs a day. If a promise is broken, it takes away what trouble it can
-// while one still is, and returns a *Failure that tells the shortest story.
+// Run runs one simulation. If an invariant is violated, Run shrinks the options by removing every fault that the
+// failure does not need, and returns a *[Failure].
 func Run(seed uint64, opt Options) error {
 	if New(seed, opt).Run() == nil {
 		return nil
@@ -132,14 +134,14 @@ func Run(seed uint64, opt Options) error {
 
 const maxHistory = 60
 
-// fewer leaves so many nodes, if a list of members can have so few, and be changed.
+// fewer reduces the number of nodes, unless the named members or their reconfigurations need more.
 func (o *Options) fewer(nodes int) {
 	if !o.Named || nodes >= 3 && o.Change == 0 && o.Founders == 0 {
 		o.Nodes = nodes
 	}
 }
 
-// note remembers what happens, if somebody wants to know.
+// note appends an event to the history, if a history is being kept.
 func (s *Sim) note(format string, args ...any) {
 	if s.history != nil {
 		s.history = append(s.history, fmt.Sprintf("%8v  ", s.now)+fmt.Sprintf(format, args...))

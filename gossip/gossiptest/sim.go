@@ -17,45 +17,49 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Options sets how bad the day is. Probabilities are per message or per tick.
+// Options configures the cluster and the faults of a simulation. Each float64 field is a probability, and a tick is
+// 2 ms of virtual time.
 type Options struct {
-	ForgetAfter    time.Duration // of gossip.Config; 0 means one hour
-	HeartbeatViews int           // likewise
-	MaxPeers       int           // likewise
-	MaxMembers     int           // likewise
+	ForgetAfter    time.Duration // sets gossip.Config.ForgetAfter; 0 means one hour
+	HeartbeatViews int           // sets gossip.Config.HeartbeatViews
+	MaxPeers       int           // sets gossip.Config.MaxPeers
+	MaxMembers     int           // sets gossip.Config.MaxMembers
 
 	Nodes     int
-	Day       time.Duration // of trouble
-	Bound     time.Duration // in which the healed cluster must converge
+	Day       time.Duration // how long faults are injected
+	Bound     time.Duration // how long the cluster may take to converge after the faults stop
 	Loss      float64
 	Duplicate float64
-	Delay     time.Duration // at most, uniformly
-	Commit    time.Duration // at most, uniformly
-	Write     float64       // per node and tick
-	Cut       float64       // of one direction of a link, per tick; cuts last up to two seconds
-	Part      float64       // per tick: the nodes fall into two parts that don't reach each other, for up to three seconds
-	Crash     float64       // per tick; a crashed node is back within two seconds
-	Leave     float64       // per tick; a node that has left gracefully is back within two seconds
-	Rollback  float64       // of a crash: the node comes back with an old copy of its disk
-	Skew      time.Duration // of a wall clock from the true time, at most, either way
-	Step      float64       // per tick: a wall clock jumps by up to a day, and is set right within two seconds
-	// per tick: all wall clocks jump together, by minutes to years, and are set right within two seconds
+	Delay     time.Duration // the maximum of a message's uniformly random delay
+	Commit    time.Duration // the maximum of a commit's uniformly random duration
+	Write     float64       // per node and tick: the node accepts a batch of revocations
+	Cut       float64       // per tick: one direction of a link fails for up to two seconds
+	Part      float64       // per tick: the cluster is partitioned in two for up to three seconds
+	Crash     float64       // per tick: a node crashes, and restarts within two seconds
+	Leave     float64       // per tick: a node leaves gracefully, and restarts within two seconds
+	Rollback  float64       // per crash: the node restarts from an old copy of its disk
+	Skew      time.Duration // the maximum offset of a wall clock from the true time, in either direction
+	Step      float64       // per tick: one wall clock jumps by up to a day, for up to two seconds
+	// StepAll is the probability per tick that all wall clocks jump together by minutes to years, for up to two
+	// seconds.
 	StepAll  float64
-	Believe  time.Duration // of gossip.Config.BelieveAfter; 0 means one hour
-	Skip     float64       // per applied record: it is not merged, and nobody notices
-	Slow     float64       // of nodes: their commits and what they are sent take ten times as long
-	Withdraw bool          // issuers are withdrawn now and then
-	Suspend  bool          // subjects are suspended and reinstated now and then
-	Named    bool          // the members are named
-	Rogue    float64       // per tick: somebody who has the cluster's key says what is not true, see lies
-	Wipe     float64       // per tick: the folder of a named member is replaced by an empty one
-	Ghost    float64       // of those: the process with the old folder lives on
-	Change   float64       // per tick: the last of the named members is taken from the list, or put back
-	Resize   float64       // per tick: running members load a setting with another number of names; not with Change
-	Founders int           // how many of the nodes the first setting names; 0 means all
-	Replay   float64       // per tick: a message that was recorded is sent again, to whom it was sent or to anybody
-	Night    time.Duration // how long all are down after the first moments, of which messages are sent again to the end
-	Store    bool          // the nodes have the real store, on disks that lose what was not synced
+	Believe  time.Duration // sets gossip.Config.BelieveAfter; 0 means one hour
+	Skip     float64       // per applied record: the node silently fails to merge it
+	Slow     float64       // per node: its commits and incoming messages take ten times as long
+	Withdraw bool          // Some revocations withdraw an issuer.
+	Suspend  bool          // Some revocations suspend or reinstate a subject.
+	Named    bool          // The cluster has named members.
+	Rogue    float64       // per tick: a simulated holder of the cluster key sends false messages
+	Wipe     float64       // per tick: a named member's data directory is replaced by an empty one
+	Ghost    float64       // per wipe: the process with the old directory keeps running
+	Change   float64       // per tick: the last named member is removed from the list, or added again
+	Resize   float64       // per tick: running members load a list of another size; excludes Change
+	Founders int           // the number of nodes in the first list; 0 means all
+	Replay   float64       // per tick: a recorded message is sent again, to its receiver or a random node
+	// Night is the length of an outage of all nodes early in the run. Messages from before the outage are replayed
+	// until the run ends.
+	Night time.Duration
+	Store bool // Nodes use the real store, on disks that lose unsynced writes.
 
 	// Deprecated: Use HeartbeatViews.
 	BeatViews int
@@ -63,38 +67,39 @@ type Options struct {
 
 const tick = 2 * time.Millisecond
 
-// Sim is one run.
+// Sim is one run of the simulator.
 type Sim struct {
-	opt      Options
-	rng      *rand.Rand
-	now      time.Duration
-	nodes    []*node
-	queue    map[time.Duration][]delivery
-	cut      map[[2]int]time.Duration // until
-	calm     bool
-	narrow   int                               // bytes; larger messages are lost, also in calm; 0: none
-	lose     func(gossip.Body) bool            // messages that are lost, also in calm; nil: none
-	alter    func(from int, b gossip.Body)     // changes messages before they are sent; may be nil
-	scanPart int                               // records that a node scans at a time at the most
-	next     uint64                            // for fresh digests
-	written  map[rescind.Digest]rescind.Record // the join of all that was revoked, by whomever
+	opt   Options
+	rng   *rand.Rand
+	now   time.Duration
+	nodes []*node
+	queue map[time.Duration][]delivery
+	cut   map[[2]int]time.Duration // the time until which each link is down
+	calm  bool
+	// Messages above this size are lost, even without faults; 0 means no limit.
+	narrow   int
+	lose     func(gossip.Body) bool            // selects messages that are lost even without faults; may be nil
+	alter    func(from int, b gossip.Body)     // modifies messages before they are sent; may be nil
+	scanPart int                               // the maximum number of records in one scan
+	next     uint64                            // a counter that makes digests unique
+	written  map[rescind.Digest]rescind.Record // all records that were ever written, merged by digest
 	acked    []acked
 	decided  []recordfmt.Decision            // all suspensions and reinstatements
-	compared int                             // bytes sent to compare and to heal
-	relayed  int                             // messages that another than their author has sent
-	latency  time.Duration                   // of every message, beside Options.Delay
-	lag      map[[2]int]time.Duration        // on top of that, from one node to another
-	lasting  bool                            // nothing lapses within the run
-	hidden   rescind.Digest                  // from transfers of the state, by mistake
-	history  []string                        // nil: nobody wants to know
-	verified map[[identity.SigSize]byte]bool // what each signature of which the outcome is known proves
-	folders  int                             // that were made anew
-	apart    int                             // so many of the last nodes are not in the setting
-	lost     map[rescind.Digest]bool         // by rollback: the promises no longer cover them
-	broken   error                           // a promise of the store's
-	recorded []delivery                      // messages of which copies are kept, see replay
-	ancient  []delivery                      // those from before the night
-	// some node has not merged them and does not know it: comparisons must find them
+	compared int                             // the bytes sent for anti-entropy
+	relayed  int                             // the number of messages sent by a node other than their author
+	latency  time.Duration                   // a delay for every message, in addition to Options.Delay
+	lag      map[[2]int]time.Duration        // a further delay for each link
+	lasting  bool                            // No record expires during the run.
+	hidden   rescind.Digest                  // a record that snapshots wrongly omit
+	history  []string                        // the log of events; nil disables logging
+	verified map[[identity.SigSize]byte]bool // caches the result of verifying each signature
+	folders  int                             // the number of data directories that were replaced
+	apart    int                             // the number of nodes, at the end of nodes, that are not in the list
+	lost     map[rescind.Digest]bool         // records lost in a rollback, which the invariants exempt
+	broken   error                           // the errors of stores and cores, which end the run
+	recorded []delivery                      // the messages kept for replay
+	ancient  []delivery                      // the messages recorded before Options.Night
+	// skipped holds the records that some node silently failed to merge. Anti-entropy must repair these.
 	skipped map[rescind.Digest]bool
 }
 
@@ -106,24 +111,24 @@ type delivery struct {
 // acked is a record that its origin has acknowledged.
 type acked struct {
 	node   int
-	place  gossip.Position // in its stream
+	place  gossip.Position // the position in the origin's stream
 	record rescind.Record
 	at     time.Duration
 }
 
 type disk struct {
 	records    map[rescind.Digest]rescind.Record
-	clock      rescind.Millis // by which records have lapsed in memory
+	clock      rescind.Millis // the confirmed clock, by which records have expired in memory
 	trials     gossip.ClockTrials
 	epoch      uint64
 	own        uint64
 	watermarks map[gossip.Origin]gossip.Position
 	notes      map[gossip.Origin]gossip.StoredPeer
 	complete   bool
-	founder    gossip.Origin // of the cluster
-	// the furthest position of each origin that was acknowledged from this disk
+	founder    gossip.Origin // the identity of an open cluster
+	// promised holds the highest position of each origin that a node has acknowledged from this disk.
 	promised map[gossip.Origin]gossip.Position
-	roll     gossip.MemberConfigState // of a named member
+	roll     gossip.MemberConfigState // the member configuration of a named member
 }
 
 func emptyDisk() disk {
@@ -144,56 +149,57 @@ type node struct {
 
 	index      int
 	key        identity.Key
-	origin     gossip.Origin // of key
+	origin     gossip.Origin // derived from key
 	name       string
-	void       uint64        // the incarnation of its folder that went back to an older copy, and all before
-	heartbeatN uint64        // of its last heartbeat
-	setting    []string      // who the named members are, as it was last told
-	reloadAt   time.Duration // when it loads the setting while it runs; 0: never
-	ghost      bool          // its folder was replaced, and it lives on
-	core       *gossip.Core  // nil while down
+	void       uint64        // Incarnations up to this number were rolled back.
+	heartbeatN uint64        // the number of its latest heartbeat
+	setting    []string      // its configured list of members
+	reloadAt   time.Duration // when it reloads the list while running; 0 for never
+	ghost      bool          // The process still runs although it was replaced.
+	core       *gossip.Core  // nil while the node is down
 	set        *filter.Set
 	disk       disk
-	old        disk    // some earlier copy
-	folder     *folder // nil unless Options.Store
+	old        disk    // an earlier copy of disk, for rollbacks
+	folder     *folder // nil unless Options.Store is set
 	commit     *gossip.Commit
 	commitAt   time.Duration
 	upAt       time.Duration
-	tickAt     time.Duration // when the core's Tick is due
-	changed    bool          // something has happened to the core, or to the disk, since checkChanged
-	vector     bool          // likewise, since checkVector
-	works      bool          // likewise, since the last Ready
-	due        time.Duration // when the core has work without anything happening; 0: it has not
+	tickAt     time.Duration // when Core.Tick is due
+	changed    bool          // The core or disk has changed since checkChanged.
+	vector     bool          // The core or disk has changed since checkVector.
+	works      bool          // The core has changed since the last Ready.
+	due        time.Duration // when Core.Ready must be called even without input; 0 for never
 	startedAt  time.Duration
-	heard      []hearing // of each node, by index
+	heard      []hearing // what it has heard from each node, by index
 
-	rolledBack map[gossip.Origin]gossip.Position // watermarks of disks that old copies have replaced
-	own        []rescind.Record                  // of this epoch, number 1 first
-	told       uint64                            // how many of them have been acknowledged
-	lacks      []acked                           // what has been acknowledged and was not here yet
-	// what the disk of each other node vouched for when this one started; nil once it has synchronised
+	rolledBack map[gossip.Origin]gossip.Position // the watermarks that rollbacks have discarded
+	own        []rescind.Record                  // its own records of this epoch, in order
+	told       uint64                            // how many of them it has acknowledged
+	lacks      []acked                           // acknowledged records that it has not received yet
+	// others holds, for each other node, the records that its disk covered when this node started. It is nil once
+	// this node has caught up.
 	others  [][]acked
 	sweeps  uint64
 	slow    bool
-	skew    time.Duration // of its wall clock
-	rightAt time.Duration // when a clock that has jumped is set right
-	right   time.Duration // the skew then
+	skew    time.Duration // the offset of its wall clock from the true time
+	rightAt time.Duration // when its clock is corrected after a jump
+	right   time.Duration // the offset after that correction
 }
 
-// trueTime is the true wall clock.
+// trueTime returns the time that a correct wall clock shows.
 func (s *Sim) trueTime() rescind.Millis { return dawn.Add(s.now) }
 
 func (s *Sim) wall(n *node) rescind.Millis { return s.trueTime().Add(n.skew) }
 
-// dawn is when every run begins.
+// dawn is the wall-clock time at virtual time 0.
 const dawn = rescind.Millis(1_790_000_000_000)
 
-// keyOf returns the key of the given folder of a node, the first being 0.
+// keyOf returns the key for one of node i's data directories, which are numbered from 0.
 func keyOf(i, folder int) identity.Key {
 	return identity.Of([identity.SeedSize]byte{byte(i), byte(folder), byte(folder >> 8)})
 }
 
-// firstOrigins are those of the first folders of nodes.
+// firstOrigins holds the origin of each node's first data directory.
 var firstOrigins = func() (origins [256]gossip.Origin) {
 	for i := range origins {
 		origins[i] = gossip.Origin(keyOf(i, 0).Origin())
@@ -203,7 +209,7 @@ var firstOrigins = func() (origins [256]gossip.Origin) {
 
 func origin(i int) gossip.Origin { return firstOrigins[i] }
 
-// New prepares a run.
+// New creates a simulation and starts its nodes.
 func New(seed uint64, opt Options) *Sim {
 	opt.HeartbeatViews = cmp.Or(opt.HeartbeatViews, opt.BeatViews)
 	s := &Sim{
@@ -220,7 +226,7 @@ func New(seed uint64, opt Options) *Sim {
 			slow:       s.rng.Float64() < opt.Slow,
 			rolledBack: map[gossip.Origin]gossip.Position{},
 		}
-		n.disk.clock = s.trueTime() // as if the cluster had run for long
+		n.disk.clock = s.trueTime() // Start with a confirmed clock, as in a long-running cluster.
 		n.old = n.disk.clone()
 		if opt.Store {
 			n.folder = newFolder()
@@ -234,8 +240,8 @@ func New(seed uint64, opt Options) *Sim {
 	return s
 }
 
-// Run runs the day and the calm after it, and returns the first promise that
-// was broken.
+// Run injects faults for Options.Day, and then waits for the cluster to converge. It returns the first violation of
+// an invariant, or nil.
 func (s *Sim) Run() (err error) {
 	defer func() { err = errors.Join(err, s.close()) }()
 	if err := s.sleep(); err != nil {
@@ -265,7 +271,7 @@ func (s *Sim) Run() (err error) {
 	return fmt.Errorf("not converged within %v: %w", s.opt.Bound, s.converged())
 }
 
-// open starts n as a process does: the epoch is raised on disk first.
+// open starts node n. Like a real process, it first increments the epoch on disk.
 func (s *Sim) open(n *node) {
 	var previous gossip.Position
 	if n.disk.epoch != 0 {
@@ -281,7 +287,7 @@ func (s *Sim) open(n *node) {
 	}
 	n.set = filter.New(filter.Options{Key: [32]byte{1}})
 	lapsed := min(loaded.clock, s.wall(n))
-	// In one order, since that in which a set answers depends on it, and a seed must replay.
+	// Load in a fixed order. The order of a set's scans depends on it, and a seed must replay identically.
 	for _, r := range slices.SortedFunc(maps.Values(loaded.records), func(a, b rescind.Record) int {
 		return recordfmt.PlaceOf(a).Compare(recordfmt.PlaceOf(b))
 	}) {
@@ -292,7 +298,7 @@ func (s *Sim) open(n *node) {
 	n.lacks = slices.Clone(s.acked)
 	s.listen(n)
 	if n.others = s.vouchedFor(n); s.opt.Named {
-		n.others = nil // a majority decides, see checkStaleness
+		n.others = nil // With named members, checkBound applies instead.
 	}
 	n.core = gossip.New(gossip.Config{
 		Origin:         n.origin,
@@ -318,8 +324,8 @@ func (s *Sim) open(n *node) {
 	s.note("n%d starts in epoch %d with %d records", n.index, n.disk.epoch, len(n.disk.records))
 }
 
-// vouchedFor lists, for each node but n, what its disk vouches for: all of its
-// own that it acknowledged, and others' streams up to its watermarks.
+// vouchedFor returns, for each node except n, the acknowledged records that its disk covers. These are its own
+// records, and those of other streams up to its watermarks.
 func (s *Sim) vouchedFor(n *node) (by [][]acked) {
 	for _, q := range s.nodes {
 		if q == n {
@@ -381,7 +387,7 @@ func (s *Sim) trouble() {
 	}
 }
 
-// part divides the nodes at random.
+// part partitions the nodes into two random groups.
 func (s *Sim) part() {
 	until, side := s.now+s.upTo(3*time.Second), make([]bool, len(s.nodes))
 	for i := range side {
@@ -397,8 +403,7 @@ func (s *Sim) part() {
 	s.note("parts until %v: %v", until, side)
 }
 
-// jump moves all wall clocks together, as of containers of one host, by some minutes
-// to some years, ahead or back, for a while.
+// jump temporarily moves all wall clocks forward or back by minutes to years, as happens to containers on one host.
 func (s *Sim) jump() {
 	by := time.Duration(float64(10*time.Minute) * math.Pow(2, 17*s.rng.Float64()))
 	if s.rng.IntN(2) == 0 {
@@ -422,7 +427,8 @@ func (s *Sim) write(n *node) {
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    s.expiry(),
 		}
-		if again := s.rng.IntN(len(s.acked) + 1); s.rng.IntN(8) == 0 && again < len(s.acked) { // revoked again, for longer
+		// Sometimes revoke an earlier token again, with a new expiry.
+		if again := s.rng.IntN(len(s.acked) + 1); s.rng.IntN(8) == 0 && again < len(s.acked) {
 			if earlier := s.acked[again].record; !recordfmt.IsDecision(earlier) {
 				batch[i].Digest = earlier.Digest
 			}
@@ -442,13 +448,13 @@ func (s *Sim) write(n *node) {
 	s.note("n%d revokes its numbers up to %d, the last with digest %v", n.index, last, batch[len(batch)-1].Digest)
 }
 
-// Of every withdrawEvery records one withdraws one of so many issuers.
+// One in every withdrawEvery records withdraws an issuer. The records are spread over a few issuers.
 const (
 	withdrawEvery = 64
 	issuers       = 5
 )
 
-// withdrawal returns a record that replaces all which an issuer's tokens have caused.
+// withdrawal returns a record that withdraws an issuer, which replaces all other records of that issuer.
 func (s *Sim) withdrawal(issuer uint32) rescind.Record {
 	return rescind.Record{
 		Digest:       withdrawn(issuer),
@@ -461,8 +467,8 @@ func withdrawn(issuer uint32) rescind.Digest {
 	return recordfmt.MakeDigest(rescind.ScopeIss, uint64(issuer+1)*0x9e3779b97f4a7c15, 0).OfIssuer(issuer)
 }
 
-// expiry is now and then so early that the record lapses within the run: it must
-// be kept for required at least. The others are compared to the end of the run.
+// expiry returns a random expiry time. One record in ten expires during the run, to check that nodes keep it long
+// enough. The others stay subject to anti-entropy until the run ends.
 func (s *Sim) expiry() rescind.Millis {
 	if s.rng.IntN(10) == 0 && !s.lasting {
 		return s.trueTime().Add(s.upTo(8*time.Second) - required)
@@ -470,6 +476,5 @@ func (s *Sim) expiry() rescind.Millis {
 	return s.trueTime().Add(2*recordfmt.BucketWidth + s.upTo(time.Hour))
 }
 
-// required is how long after its expiry a record is needed by the verifier with
-// the largest leeway.
+// required is how long a record must be kept after its expiry, for a verifier with the largest leeway.
 const required = rescind.MaxLeeway

@@ -11,23 +11,23 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Spread lets real cores spread revocations over a network in virtual time and
-// measures how long they take.
+// Spread configures a simulation that measures how long revocations take to reach all nodes. It runs real cores
+// over a modelled network in virtual time.
 type Spread struct {
 	Nodes        int
 	Revocations  int
-	Every        time.Duration // between two of them, on one node after the other
-	Gossip, NATS bool          // which transports there are
+	Every        time.Duration // the interval between revocations, which the nodes accept in turn
+	Gossip, NATS bool          // the transports in use
 	Network      Network
 }
 
-// Spreading is what Spread measured.
+// Spreading is the result of [Spread.Run].
 type Spreading struct {
-	Each    []time.Duration // of each revocation to each other node
-	Last    []time.Duration // of each revocation to the last of them
-	Lost    int             // pairs of a revocation and a node that it never reached
-	Bytes   float64         // that a node sends per second, by all transports, without the seal
-	Virtual time.Duration   // how long it took in virtual time
+	Each    []time.Duration // the latency of each revocation to each other node
+	Last    []time.Duration // the latency of each revocation to the last node that it reached
+	Lost    int             // the number of times that a revocation never reached a node
+	Bytes   float64         // the bytes that a node sends per second over all transports, before encryption
+	Virtual time.Duration   // the duration of the run in virtual time
 }
 
 const (
@@ -37,7 +37,7 @@ const (
 	spreadAfter  = 5 * time.Second
 )
 
-// spreading is a run.
+// spreading is the state of one run of a Spread.
 type spreading struct {
 	Spread
 	rng    *rand.Rand
@@ -45,12 +45,12 @@ type spreading struct {
 	events events
 	cores  []*gossip.Core
 	bytes  int
-	began  []time.Duration // of the n-th revocation
-	held   [][]bool        // by revocation and node
+	began  []time.Duration // the start time of each revocation
+	held   [][]bool        // indexed by revocation, then by node
 	result Spreading
 }
 
-// Run runs it to the end.
+// Run runs the simulation with the given seed.
 func (s Spread) Run(seed uint64) Spreading {
 	r := &spreading{Spread: s, rng: rand.New(rand.NewPCG(seed, 0)), now: time.Second}
 	for i := range s.Nodes {
@@ -97,7 +97,7 @@ func (r *spreading) tick(i int) {
 	r.at(spreadTick, func() { r.tick(i) })
 }
 
-// revoke makes the n-th revocation. The low bits of its digest tell which it is.
+// revoke proposes revocation n, and encodes n in the digest.
 func (r *spreading) revoke(n int) {
 	i := n % r.Nodes
 	r.began = append(r.began, r.now)
@@ -135,7 +135,7 @@ func (r *spreading) apply(i, n int) {
 	r.result.Last[n] = max(r.result.Last[n], window)
 }
 
-// send moves a message by each transport, as package cluster does with small ones.
+// send transmits a message over every transport, as package cluster does with small messages.
 func (r *spreading) send(from int, out gossip.Outgoing) {
 	bytes := len(out.Message.Append(nil))
 	others := 0
@@ -163,13 +163,13 @@ func (r *spreading) send(from int, out gossip.Outgoing) {
 	}
 }
 
-// event is something that happens at a time.
+// event is an action scheduled for a virtual time.
 type event struct {
 	at time.Duration
 	do func()
 }
 
-// events is a heap of them.
+// events is a min-heap of events, ordered by time.
 type events []event
 
 func (e events) Len() int           { return len(e) }

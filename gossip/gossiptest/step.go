@@ -17,7 +17,7 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// step moves time by one tick and holds all nodes against the promises.
+// step advances time by one tick, and checks the invariants on all running nodes.
 func (s *Sim) step() error {
 	if err := s.turn(); err != nil {
 		return err
@@ -32,15 +32,15 @@ func (s *Sim) step() error {
 	return nil
 }
 
-// turn moves time by one tick: deliveries, commits, ticks, and the work that the
-// cores order.
+// turn advances time by one tick. It delivers messages, completes commits, ticks the cores and processes their
+// output.
 func (s *Sim) turn() error {
 	s.now += tick
 	for _, d := range s.queue[s.now] {
 		if n := s.nodes[d.to]; n.core != nil {
 			m, err := gossip.DecodeBy(d.bytes, s.verify)
 			if errors.Is(err, gossip.ErrUnsigned) {
-				continue // a rogue's
+				continue // The simulated rogue sent it.
 			}
 			if err != nil {
 				return fmt.Errorf("decode what was encoded: %w", err)
@@ -94,13 +94,12 @@ func (s *Sim) turn() error {
 	return s.broken
 }
 
-// touched notes that something has happened to n's core: a Tick must follow, and follows
-// as late as it may.
+// touched records that the core of n has received input. It schedules the required Tick as late as the core allows.
 func (s *Sim) touched(n *node) {
 	n.tickAt, n.changed, n.works = min(n.tickAt, s.now+gossip.TickWithin/tick*tick), true, true
 }
 
-// verify verifies each signature once and not at each receiver.
+// verify caches signature checks, so that each signature is verified once instead of at every receiver.
 func (s *Sim) verify(public [identity.PublicSize]byte, msg []byte, sig [identity.SigSize]byte) bool {
 	if _, known := s.verified[sig]; !known {
 		if len(s.verified) > 1<<12 {
@@ -111,8 +110,8 @@ func (s *Sim) verify(public [identity.PublicSize]byte, msg []byte, sig [identity
 	return s.verified[sig]
 }
 
-// keepClock stores now and then by which clock records lapse, and drops from a real
-// store, sooner than a node does.
+// keepClock periodically stores the confirmed clock, and drops expired records from a real store. It does so sooner
+// than a real node.
 func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	if n.sweeps%dropEvery != 0 {
 		return
@@ -124,10 +123,10 @@ func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	}
 }
 
-// dropEvery is how many sweeps of memory there are to one of a real store.
+// dropEvery is the number of sweeps of memory for each sweep of a real store.
 const dropEvery = 200
 
-// turnClock sets a clock right whose time has come.
+// turnClock corrects a clock that has jumped, once the correction is due.
 func (s *Sim) turnClock(n *node) {
 	if n.rightAt != 0 && s.now >= n.rightAt {
 		n.skew, n.rightAt = n.right, 0
@@ -177,7 +176,7 @@ func (s *Sim) ready(n *node) error {
 	}
 }
 
-// slowly stretches what n takes for something.
+// slowly returns how long an operation of duration d takes on node n.
 func (s *Sim) slowly(n *node, d time.Duration) time.Duration {
 	if n.slow && !s.calm {
 		return 10 * d
@@ -191,7 +190,7 @@ func (s *Sim) post(n *node, out gossip.Outgoing) {
 	}
 	bytes := out.Message.Append(nil)
 	if p := out.Message.Proof; p != nil && out.Message.From == n.origin && s.now/tick%8 != 0 {
-		s.verified[p.Sig] = true // it was signed just now; some are verified all the same
+		s.verified[p.Sig] = true // Skip verification for most fresh signatures, to save time.
 	}
 	if b, ok := out.Message.Body.(*gossip.Heartbeat); ok && out.Message.From == n.origin {
 		n.heartbeatN = b.N
@@ -231,7 +230,7 @@ func (s *Sim) deliver(from, to int, bytes []byte) {
 	s.queue[at] = append(s.queue[at], delivery{from, to, bytes})
 }
 
-// upTo returns a random whole number of ticks.
+// upTo returns a random duration of at most most, in whole ticks.
 func (s *Sim) upTo(most time.Duration) time.Duration {
 	return time.Duration(s.rng.Int64N(int64(most/tick)+1)) * tick
 }
@@ -265,14 +264,13 @@ func (s *Sim) persist(n *node) {
 	n.commit = nil
 }
 
-// acknowledge notes the own records that the last commit has made durable:
-// from now on they must never be lost.
+// acknowledge records the own revocations of n that have become durable. From now on, they must never be lost.
 func (s *Sim) acknowledge(n *node) {
 	if s.opt.Named {
-		return // a majority must have stored them, see confirm
+		return // With named members, confirm does this once a majority has stored them.
 	}
 	if !n.core.Counted() {
-		return // its caller is told that nobody counts it
+		return // A real node would not report the revocation as complete.
 	}
 	for i, r := range n.own[n.told:n.core.Durable()] {
 		a := acked{n.index, gossip.Position{Epoch: n.disk.epoch, Seq: n.told + uint64(i) + 1}, r, s.now}
@@ -287,8 +285,7 @@ func (s *Sim) acknowledge(n *node) {
 	n.told = n.core.Durable()
 }
 
-// crash ends a process. A commit that was under way may have reached the disk
-// or not.
+// crash kills a node's process. A commit in progress may or may not reach the disk.
 func (s *Sim) crash(n *node) {
 	if n.commit != nil && s.rng.IntN(2) == 0 {
 		s.persist(n)
@@ -318,7 +315,7 @@ func (s *Sim) crash(n *node) {
 	}
 }
 
-// leave ends a process that says so: what is under way to its disk gets there.
+// leave shuts a node down gracefully. A commit in progress reaches the disk.
 func (s *Sim) leave(n *node) {
 	n.core.Leave()
 	err := s.ready(n)

@@ -9,8 +9,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// With Options.Suspend, one of every decideEvery records suspends or reinstates one of a few subjects, so that
-// decisions about one subject often cross.
+// With Options.Suspend, one of every decideEvery records suspends or reinstates a subject. There are few subjects,
+// so that decisions about the same subject are often concurrent.
 const decideEvery = 16
 
 var subjects = [...]string{"alice", "bob", "carol"}
@@ -19,14 +19,14 @@ func subjectKey(i int) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://issuer.example", ID: subjects[i]}
 }
 
-// refused is what one process of a node has promised about the subjects.
+// refused records which tokens of the subjects one process of a node has rejected.
 type refused struct {
-	set  *filter.Set                   // the process's; a restart may lose decisions that were never acknowledged
-	upTo [len(subjects)]rescind.Millis // tokens issued up to then have been refused, and must stay so
+	set  *filter.Set                   // identifies the process; a restart may lose unacknowledged decisions
+	upTo [len(subjects)]rescind.Millis // Tokens issued up to this time must stay rejected.
 }
 
-// decide returns the record of a random decision at n. A node whose clock has jumped refuses to decide, so the
-// decision is stamped by the clock that n had before.
+// decide returns the record of a random decision at n. A real node refuses to decide while its clock has jumped, so
+// the timestamp comes from the clock that n had before the jump.
 func (s *Sim) decide(n *node) rescind.Record {
 	skew := n.skew
 	if n.rightAt != 0 {
@@ -48,8 +48,8 @@ func (s *Sim) decide(n *node) rescind.Record {
 	return d.Record()
 }
 
-// checkRefused checks that no refused token comes back. The exception is a token that was issued after a decision
-// which had not reached n when n refused the token.
+// checkRefused verifies that n never accepts a token that it has rejected. The exception is a token issued after a
+// decision that had not reached n at the time of the rejection.
 func (s *Sim) checkRefused(n *node) error {
 	if n.refused.set != n.set {
 		n.refused = refused{set: n.set}

@@ -2,8 +2,8 @@ package model
 
 import "slices"
 
-// Canon puts members in the order of what can be said of them without names; those
-// of whom the same is said in any order. Names that a list tells apart stay apart.
+// Canon sorts the members by a hash of their state that does not depend on their names, and yields every order of
+// members with equal hashes. It never exchanges members that belong to different lists.
 func (q *Quorum) Canon(s State, each func(State) bool) {
 	if q.Named {
 		each(s)
@@ -22,7 +22,7 @@ func (q *Quorum) Canon(s State, each func(State) bool) {
 	q.permute(sorted, &places, 0, 0, func() bool { return each(q.renamed(&s, &places)) })
 }
 
-// permute goes through all orders of names that have equal marks.
+// permute calls each for every order of the members that have equal hashes.
 func (q *Quorum) permute(sorted []uint64, places *[5]int, at int, used names, each func() bool) bool {
 	if at == len(sorted) {
 		return each()
@@ -38,7 +38,7 @@ func (q *Quorum) permute(sorted []uint64, places *[5]int, at int, used names, ea
 	return true
 }
 
-// class is the first name that is a member of the same lists; such names stand together.
+// class returns the first member that belongs to the same lists as name. Only members of one class are symmetric.
 func (q *Quorum) class(name int) uint64 {
 	for first := range name {
 		same := q.Changed.has(first) == q.Changed.has(name)
@@ -52,7 +52,7 @@ func (q *Quorum) class(name int) uint64 {
 	return uint64(name)
 }
 
-// sign is what can be said of a name without naming others.
+// sign hashes the state of a member, without its references to other members.
 func (q *Quorum) sign(s *State, name int) uint64 {
 	m := uint64(7)
 	for i := name * q.Gens; i < (name+1)*q.Gens; i++ {
@@ -75,7 +75,7 @@ func (q *Quorum) sign(s *State, name int) uint64 {
 	return m
 }
 
-// relations is what others have to do with a name.
+// relations hashes the references between a member and all others, independently of their order.
 func (q *Quorum) relations(s *State, name int, marks *[5]uint64) (sum uint64) {
 	for other := range q.Names {
 		if other == name {
@@ -92,7 +92,7 @@ func (q *Quorum) relations(s *State, name int, marks *[5]uint64) (sum uint64) {
 	return sum
 }
 
-// relation is what a process says of a name.
+// relation packs what process p knows about one member.
 func (q *Quorum) relation(p *process, name int) uint64 {
 	of := func(set slots) uint64 { return uint64(set >> (name * q.Gens) & (1<<q.Gens - 1)) }
 	m := uint64(p.Knows.of(name))<<8 | uint64(p.Said.of(name))
@@ -102,7 +102,7 @@ func (q *Quorum) relation(p *process, name int) uint64 {
 	return m
 }
 
-// renamed is the state with each name in another place.
+// renamed returns s with each member moved to the index given in places.
 func (q *Quorum) renamed(s *State, places *[5]int) State {
 	t := *s
 	at := func(i int) int { return places[i/q.Gens]*q.Gens + i%q.Gens }

@@ -1,8 +1,8 @@
 package model
 
-// lists lets the list of members change. Who has caught up stays so, and who lacked
-// the record when it learned a list may have said so at once, in a message that comes
-// at any time: so what was heard need not be kept, only what was so.
+// lists emits the steps of a reconfiguration. The state does not record which messages were received. That is
+// unnecessary, because a process that has caught up stays so, and a process that lacked the record when it learned
+// of a list may have reported this in a message that arrives at any time.
 func (t *turn) lists(i int) {
 	for l := range t.Lists {
 		t.proposes(i, uint8(l))
@@ -12,7 +12,7 @@ func (t *turn) lists(i int) {
 	t.forces(i)
 }
 
-// pending says that p knows a list that is not in force.
+// pending reports whether p knows a list that is not in effect yet.
 func (t *turn) pending(p *process) bool {
 	return t.Quorum.number(p.List) > 0 && !p.is(inForce)
 }
@@ -31,7 +31,7 @@ func (t *turn) proposes(i int, l uint8) {
 	t.done(propose, i, int(l), s)
 }
 
-// since lets a reader begin anew: what was echoed before it knew counts no longer.
+// since discards all echoes if process i is the reader, because they predate its knowledge of the list.
 func (t *turn) since(s *State, i int) {
 	if int(s.Reader) == i+1 && t.on(ListSince) {
 		for j := range s.P {
@@ -40,7 +40,7 @@ func (t *turn) since(s *State, i int) {
 	}
 }
 
-// takes gives p a list that is not in force.
+// takes gives p a list that is not in effect yet.
 func (t *turn) takes(p *process, l uint8) {
 	p.List = l
 	p.Flags &^= inForce | caught | lacked
@@ -49,7 +49,7 @@ func (t *turn) takes(p *process, l uint8) {
 	}
 }
 
-// learns lets i learn a list, and that it is in force, from whoever knows.
+// learns emits the steps in which process i learns from a peer of list l, or that l is in effect.
 func (t *turn) learns(i int, l uint8) {
 	s := t.s
 	p := &s.P[i]
@@ -74,7 +74,7 @@ func (t *turn) learns(i int, l uint8) {
 	}
 }
 
-// catches lets a member of the new list hold what a majority of the old list says.
+// catches emits the step in which process i has stored everything that a majority of the old list reported.
 func (t *turn) catches(i int) {
 	s := t.s
 	p := &s.P[i]
@@ -105,7 +105,7 @@ func (t *turn) majorityOf(s *State, from slots, list uint8) bool {
 	return c.of(list, t.namesOf(from))
 }
 
-// forces lets i see that a majority of the new list has caught up.
+// forces emits the step in which process i sees that a majority of the new list has caught up.
 func (t *turn) forces(i int) {
 	s := t.s
 	p := &s.P[i]

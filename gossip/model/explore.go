@@ -7,34 +7,35 @@ import (
 	"strings"
 )
 
-// A Step is one event. What its numbers mean is the system's affair.
+// A Step is one event. Each [System] defines the meaning of its fields.
 type Step struct{ Kind, A, B uint8 }
 
-// A System has states, events that lead from one to another, and states that must
-// not be. All methods are deterministic and keep nothing.
+// A System is a state machine to explore: its states, the steps between them, and a safety property. All methods
+// must be deterministic and free of side effects.
 type System[S comparable] interface {
 	Start() S
-	// Next calls emit with every step that can follow, and where it leads.
+	// Next calls its function with every possible step and the state that the step leads to.
 	Next(S, func(Step, S))
-	// Violated says what is wrong with a state, or nothing.
+	// Violated reports whether a state breaks the safety property.
 	Violated(*S) bool
-	// Canon calls each with states that differ from this one in names only. The first
-	// stands for it; of two states that differ in names only, the first of one is
-	// among those of the other.
+	// Canon reduces symmetry. It calls its function with states that equal the given one up to a renaming of
+	// members, until the function returns false. The first state is the representative. If two states are equal up
+	// to renaming, the representative of either must be among the results for the other.
 	Canon(S, func(S) (more bool))
-	// Tell says what a step is, in the state that it is taken in.
+	// Tell describes a step that is taken in the given state.
 	Tell(*S, Step) string
 }
 
-// A Result is what an exploration found.
+// A Result is the outcome of [Explore].
 type Result struct {
-	States   int      // that were visited
-	Depth    int      // of the last one
-	Whole    bool     // all states were visited
-	Violated bool     // and the last one is wrong
-	Trace    []string // the shortest way to it
+	States   int      // the number of states visited
+	Depth    int      // the number of steps to the last state visited
+	Whole    bool     // Every reachable state was visited.
+	Violated bool     // The last state visited breaks the safety property.
+	Trace    []string // a shortest sequence of steps to that state
 }
 
+// String summarizes the result, including the counterexample if there is one.
 func (r Result) String() string {
 	switch {
 	case r.Violated:
@@ -46,7 +47,7 @@ func (r Result) String() string {
 	return fmt.Sprintf("no violation in %d states, complete to %d steps", r.States, r.Depth-1)
 }
 
-// Explore visits the states of a system breadth first, at most that many.
+// Explore searches the states of sys breadth first. It stops at the first violation, or after visiting most states.
 func Explore[S comparable](sys System[S], most int) Result {
 	v := visited{seed: maphash.MakeSeed()}
 	var start S
@@ -80,8 +81,8 @@ func Explore[S comparable](sys System[S], most int) Result {
 	}
 }
 
-// retrace walks from the start to a state that was visited. Names are those of
-// the start: the states on the way are not made canonical, only compared so.
+// retrace describes the steps from the start to a visited state. It canonicalizes states only to compare them, so
+// members keep their initial names throughout the trace.
 func retrace[S comparable](sys System[S], v *visited, id uint32) []string {
 	var way []uint64
 	for ; id != 0; id = v.parents[id] {
@@ -110,16 +111,15 @@ func retrace[S comparable](sys System[S], v *visited, id uint32) []string {
 	return trace
 }
 
-// visited remembers states by their prints, and from which each was reached
-// first: 19 bytes a state.
+// visited stores a 64-bit fingerprint and the predecessor of each visited state, in about 19 bytes.
 type visited struct {
 	seed    maphash.Seed
-	prints  []uint64 // by number, in the order of visits
+	prints  []uint64 // the fingerprints, indexed by the order of visits
 	parents []uint32
-	table   []uint32 // number+1 of a state, open addressing; its length is a power of two
+	table   []uint32 // an open-addressing hash table of indexes plus 1; its length is a power of two
 }
 
-// add remembers a print unless it is known.
+// add stores a fingerprint, and reports whether it is new.
 func (v *visited) add(print uint64, parent uint32) bool {
 	if 10*len(v.prints) >= 7*len(v.table) {
 		v.grow()
@@ -133,7 +133,7 @@ func (v *visited) add(print uint64, parent uint32) bool {
 	return true
 }
 
-// place finds where a print is, or where it belongs.
+// place returns the slot of the table that holds a fingerprint, or the free slot where it belongs.
 func (v *visited) place(print uint64) int {
 	mask := len(v.table) - 1
 	at := int(print) & mask

@@ -1,6 +1,6 @@
 package model
 
-// drops is the end of an entry of the vector: all hold what it covers.
+// drops emits the steps by which process i learns that all members hold the record, and drops its vector entry.
 func (t *turn) drops(i int) {
 	if !t.s.P[i].is(holds) || t.s.P[i].is(dropped) {
 		return
@@ -29,7 +29,7 @@ func (t *turn) drops(i int) {
 	}
 }
 
-// takesState lets a newcomer take the whole state of one that told it of its vector.
+// takesState emits the steps in which a joining process fetches the full state of one of its witnesses.
 func (t *turn) takesState(i int) {
 	for j := range t.count() {
 		s := t.s
@@ -44,7 +44,7 @@ func (t *turn) takesState(i int) {
 	}
 }
 
-// backOnly is the process whose folder was copied.
+// backOnly returns the set that contains only the process whose directory was copied.
 func (t *turn) backOnly() slots {
 	if t.s.Saved == 0 {
 		return 0
@@ -52,7 +52,7 @@ func (t *turn) backOnly() slots {
 	return 1 << (t.s.Saved - 1)
 }
 
-// back copies a folder, and starts its process from the copy.
+// back emits the steps that copy a data directory, restore the copy, and detect the rollback.
 func (t *turn) back() {
 	for i := range t.count() {
 		s := t.s
@@ -87,7 +87,7 @@ func (t *turn) back() {
 	}
 }
 
-// later lets others hear the folder after it was copied.
+// later emits the steps in which peers hear from process b after its directory was copied.
 func (t *turn) later(b int) {
 	for j := range t.count() {
 		s := t.s
@@ -123,8 +123,8 @@ func (t *turn) restores(b int) {
 	t.done(restore, b, b, s)
 }
 
-// undo makes the folder that went back a newcomer with a higher number. The others no
-// longer hold its return against it.
+// undo turns the rolled-back process b into a joining node with a higher incarnation, and removes it from the
+// witnesses of other processes.
 func (t *turn) undo(s *State, b int) {
 	p := &s.P[b]
 	p.Flags &^= whole | unchecked

@@ -1,9 +1,9 @@
 package model
 
-// founding lets new folders found the cluster. In the simple form somebody who
-// has heard all names to be new states who they are, and who finds itself is
-// whole. With FoundBind it accepts the first such statement for ever, and is whole once
-// it has heard all names accept it.
+// founding emits the steps by which empty directories bootstrap the cluster. A process that has heard enough new
+// members proposes them as the cluster. Without FoundBind, a process becomes intact as soon as it finds itself in a
+// proposal. With FoundBind, it commits to the first such proposal permanently, and becomes intact once enough
+// members have accepted the same one.
 func (t *turn) founding(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) {
@@ -46,7 +46,8 @@ func (t *turn) hears(i, j int) {
 	}
 }
 
-// states is the founder's: the first name of those it heard.
+// states emits the step in which process i proposes a bootstrap. Only the first of the members that i has heard may
+// propose.
 func (t *turn) states(i int) {
 	s := t.s
 	p := &s.P[i]
@@ -64,7 +65,7 @@ func (t *turn) states(i int) {
 	t.done(found, i, i, s)
 }
 
-// finds lets i find itself in the founding of j.
+// finds emits the step in which process i accepts the proposal of process j.
 func (t *turn) finds(i, j int) {
 	s := t.s
 	p := &s.P[i]

@@ -2,7 +2,7 @@ package model
 
 import "fmt"
 
-// The kinds of steps of a Quorum. A is who moves, B whom it hears.
+// These are the kinds of steps of a Quorum. Step.A is the acting process, and Step.B is the process that it hears.
 const (
 	accept uint8 = iota
 	deliver
@@ -63,20 +63,20 @@ var kinds = [...]string{
 	tellBack:    "%[2]s tells %[1]s that its folder went back",
 }
 
-// A turn collects what can follow one state.
+// A turn enumerates the successors of one state.
 type turn struct {
 	*Quorum
 	s    State
 	emit func(Step, State)
 }
 
-// done passes a state on.
+// done settles a successor state and emits it.
 func (t *turn) done(kind uint8, a, b int, s State) {
 	t.settle(&s)
 	t.emit(Step{kind, uint8(a), uint8(b)}, s)
 }
 
-// Next is all that can follow a state.
+// Next emits every step that is possible in s, with the resulting state.
 func (q *Quorum) Next(s State, emit func(Step, State)) {
 	t := turn{q, s, emit}
 	for i := range q.count() {
@@ -114,7 +114,8 @@ func (t *turn) record(i int) {
 	case s.Origin == 0:
 		s.Origin, p.Flags = uint8(i+1), p.Flags|holds
 		t.done(accept, i, i, s)
-	case p.Flags&(holds|received) == 0 && int(s.Reader) != i+1: // a reader that gets it refuses it
+	// A reader that receives the record cannot violate safety.
+	case p.Flags&(holds|received) == 0 && int(s.Reader) != i+1:
 		p.Flags |= holds
 		if t.Crashes > 0 {
 			p.Flags ^= holds | received
@@ -141,13 +142,13 @@ func (t *turn) faults(i int) {
 	t.done(crash, i, i, s)
 }
 
-// forget is what a start does to what is not on disk.
+// forget discards the state of p that a restart loses.
 func (t *turn) forget(p *process) {
 	p.Told, p.Agreed, p.Olds, p.Caughts = 0, 0, 0, 0
 	p.Flags &^= got | state | sawOld
 }
 
-// replaced lets a machine be replaced under its name.
+// replaced emits the step that replaces a member by a new process with an empty data directory.
 func (t *turn) replaced(name int) {
 	s := t.s
 	if int(s.Replaced) >= t.Replaced {
@@ -175,13 +176,13 @@ func (t *turn) replaced(name int) {
 	t.done(replace, last+1, last+1, s)
 }
 
-// take gives i an incarnation.
+// take gives process i the incarnation number num.
 func (t *turn) take(p *process, i int, num uint8) {
 	p.Num = num
 	p.Knows = p.Knows.with(t.name(i), t.incarnation(i, num))
 }
 
-// newcomer is I1 and I2.
+// newcomer emits the steps by which a joining process becomes intact (I1 and I2).
 func (t *turn) newcomer(i int) {
 	for j := range t.count() {
 		if t.name(i) != t.name(j) && t.s.P[j].is(exists) && t.counts(&t.s.P[j]) {
@@ -215,7 +216,7 @@ func (t *turn) newcomer(i int) {
 	t.done(becomeWhole, i, i, s)
 }
 
-// witnessed says whether those are witnesses enough for i.
+// witnessed reports whether the processes in from are sufficient witnesses for process i.
 func (t *turn) witnessed(s *State, i int, from slots, void bool) bool {
 	p := &s.P[i]
 	c := count{q: t.Quorum, s: s, free: !void, list: p.List, force: p.is(inForce), outside: t.name(i)}
@@ -251,7 +252,7 @@ func (t *turn) meets(i, j int) {
 		return
 	}
 	if t.Quorum.number(w.List) > t.Quorum.number(p.List)+1 && t.on(ListHigher) {
-		return // it learns the list first
+		return // The joining process must learn the list first.
 	}
 	if mine > theirs || !t.on(I2Higher) {
 		w.Knows = w.Knows.with(t.name(i), mine)
@@ -260,7 +261,7 @@ func (t *turn) meets(i, j int) {
 	if w.is(holds) && !w.is(dropped) {
 		p.Flags |= got
 	}
-	p.Knows = p.Knows.join(w.Knows, t.name(i)) // and it is the witness's own that it heard
+	p.Knows = p.Knows.join(w.Knows, t.name(i)) // This includes the witness's own incarnation.
 	if t.on(BackAdopt) {
 		p.Heard |= w.Heard & t.backOnly()
 	}
@@ -295,7 +296,7 @@ func (t *turn) reading(i int) {
 	}
 }
 
-// Tell says what a step is.
+// Tell describes a step.
 func (q *Quorum) Tell(s *State, step Step) string {
 	if step.Kind == propose {
 		return fmt.Sprintf(kinds[step.Kind], q.label(int(step.A)), int(step.B))

@@ -2,63 +2,70 @@ package model
 
 import "fmt"
 
-// A Rule is one that can be left out, to see that it is needed.
+// A Rule is a protocol rule that a [Quorum] can omit, to show that the rule is necessary.
 type Rule uint32
 
+// These are the rules. The names that start with W, R or I refer to docs/protocol.md, where q is the size of a
+// majority.
 const (
-	W3         Rule = 1 << iota // acknowledgements carry the incarnations known
-	R2                          // so do echoes
-	I1Majority                  // q witnesses, not q-1
-	I1Second                    // and a second round with them
-	I1Same                      // the second round begins when the first is complete, with the same ones
-	I1Void                      // witnesses, too, are void if one knows a newer incarnation of another
-	I1Durable                   // what they tell is durable before the folder is whole
-	I2Higher                    // a witness notes only higher numbers, a newcomer takes one more than the highest
-	I2Adopt                     // a newcomer adopts what its witnesses know
-	I2Noted                     // durably, before the vector is told
-	I3                          // who is not whole does not count
-	AckDurable                  // acknowledge what is on disk
-	FoundBind                   // bind to one founding, count once all are bound
-	ListBoth                    // both majorities while a list is not in force
-	ListOne                     // one change at a time
-	ListSame                    // two lists of one number are a conflict
-	ListHigher                  // nobody counts where one knows a higher list
-	ListKnow                    // the old majority tells after having learned the new list
-	ListCaught                  // the new majority holds what the old one tells
-	ListTold                    // that is a majority of it, not half
-	ListSince                   // echoes count from when the reader knew the list, or saw it in force
-	DropState                   // a newcomer takes the state of a witness
-	DropVoid                    // "all hold it" is void if one is not the newest incarnation
-	BackTell                    // whoever hears a folder that went back tells it
-	BackCount                   // and does not count it
-	BackCheck                   // nor does anybody, until a majority less one has heard its version and did not contradict
-	BackAdopt                   // newcomers adopt that memory
+	W3         Rule = 1 << iota // Acknowledgements carry the known incarnations.
+	R2                          // Echoes carry the known incarnations.
+	I1Majority                  // A new directory needs q witnesses, not q-1.
+	I1Second                    // The witnesses confirm in a second round.
+	I1Same                      // The second round follows the complete first round, with the same witnesses.
+	I1Void                      // A set of witnesses is void if one knows a newer incarnation of another.
+	I1Durable                   // The witnesses' records are durable before the directory is intact.
+	I2Higher                    // Witnesses accept only higher incarnations; a joining node takes the next number.
+	I2Adopt                     // A joining node adopts the incarnations that its witnesses know.
+	I2Noted                     // A witness stores the new incarnation before it reports its vector.
+	I3                          // A directory that is not intact does not vote.
+	AckDurable                  // Members acknowledge only what is on disk.
+	FoundBind                   // A node votes for one bootstrap only, which needs enough votes.
+	ListBoth                    // Both lists need a majority until the new list is in effect.
+	ListOne                     // Only one change of the list is pending at a time.
+	ListSame                    // Two different lists with the same number conflict.
+	ListHigher                  // A set is void if one of its members knows a later list.
+	ListKnow                    // The old majority reports only after learning of the new list.
+	ListCaught                  // The new majority stores what the old majority reports.
+	ListTold                    // The old list must report with a majority, not with half.
+	ListSince                   // A reader discards its echoes when it learns of a list or sees it take effect.
+	DropState                   // A joining node fetches a witness's full state.
+	DropVoid                    // An entry is dropped only if the newest incarnations all hold the record.
+	BackTell                    // A member that detects a rollback notifies the affected member.
+	BackCount                   // A member that detects a rollback does not count the affected member.
+	BackCheck                   // A restarted member votes only after q-1 peers have checked it.
+	BackAdopt                   // A joining node adopts what its witnesses remember of a member's progress.
 )
 
-// A List names members; Before is the list that it changes.
+// A List is one version of the list of members. Number is its version number, and Before is the index in
+// Quorum.Lists of the list that it replaces.
 type List struct {
 	Members        names
 	Number, Before uint8
 }
 
-// Quorum is the system about who counts. Its zero values: nothing is replaced, the
-// members are founded, the list is all names, every rule is kept.
+// Quorum is the [System] that models which members may vote. With the zero values of its options, no member is
+// replaced, the cluster is already bootstrapped, the list contains all names, and every rule applies.
 type Quorum struct {
-	Names, Gens int  // names, and processes that each has at most, one after the other
-	Replaced    int  // processes replaced at most
-	LiveOn      bool // a process that is replaced goes on
-	Crashes     int  // at most
-	Older       bool // of two incarnations with one number the older process's counts as higher
+	Names, Gens int  // the number of members, and of successive processes for each
+	Replaced    int  // the maximum number of replacements
+	LiveOn      bool // A replaced process keeps running.
+	Crashes     int  // the maximum number of crashes
+	Older       bool // Between incarnations with the same number, the older process ranks higher.
 	Lists       []List
-	Changed     names // these already know the last list, which is in force, and the others none but the first
-	Ready       bool  // names that later lists add begin whole, as after one more change
-	Founding    bool  // begins with empty folders
-	Bootstrap   bool  // a majority suffices to found
-	Drops       bool  // entries that all hold are dropped from vectors
-	Back        bool  // one folder is copied and restored
-	Remember    int   // how many others remember the later version of it, at least, before it is restored
-	Without     Rule
-	Named       bool // names are told apart: more states, for a check of Canon
+	// Changed holds the members that start with the last list in effect. The others know only the first list.
+	Changed   names
+	Ready     bool // Members that later lists add start intact, as if after an earlier change.
+	Founding  bool // All members start with empty data directories.
+	Bootstrap bool // A majority suffices to bootstrap the cluster.
+	Drops     bool // Members drop vector entries that all members hold.
+	Back      bool // One data directory is copied and later restored.
+	// Remember is the minimum number of peers that must have seen a later state of that directory before it is
+	// restored.
+	Remember int
+	// Without holds the rules to omit.
+	Without Rule
+	Named   bool // Disable symmetry reduction, in order to test Canon.
 }
 
 func (q *Quorum) on(r Rule) bool       { return q.Without&r == 0 }
@@ -73,7 +80,7 @@ func (q *Quorum) list(l uint8) names {
 	return q.Lists[l].Members
 }
 
-// number and before of a list.
+// number returns the version number of the list with index l.
 func (q *Quorum) number(l uint8) uint8 {
 	if len(q.Lists) == 0 {
 		return 0
@@ -81,7 +88,8 @@ func (q *Quorum) number(l uint8) uint8 {
 	return q.Lists[l].Number
 }
 
-// incarnation is (number, origin); who comes later has a higher origin, or a lower.
+// incarnation packs the number and origin of process i into one comparable value. Later processes have higher
+// origins, or lower ones if q.Older is set.
 func (q *Quorum) incarnation(i int, num uint8) uint8 {
 	gen := i % q.Gens
 	if q.Older {
@@ -90,7 +98,8 @@ func (q *Quorum) incarnation(i int, num uint8) uint8 {
 	return num<<2 | uint8(gen)
 }
 
-// Start has all first processes whole and founded, or new.
+// Start returns the initial state, in which the first process of each member runs. The members of the first list
+// are intact, unless q.Founding is set.
 func (q *Quorum) Start() State {
 	var s State
 	var all known
@@ -104,7 +113,7 @@ func (q *Quorum) Start() State {
 		case q.Founding:
 		case q.list(0).has(name) || q.Ready:
 			p.Flags, p.Num, p.Knows = exists|whole, 1, all
-		default: // a name that a later list adds
+		default: // A later list adds this member.
 			p.Num, p.Knows = 1, known(0).with(name, q.incarnation(name*q.Gens, 1))
 		}
 	}
@@ -120,7 +129,7 @@ func (q *Quorum) Start() State {
 				s.P[i].Flags = 0
 			}
 		}
-		for i := range q.count() { // of names that are not members nobody knows
+		for i := range q.count() { // No process knows the members that are not in the first list.
 			for name := range q.Names {
 				if !q.list(0).has(name) && q.name(i) != name && !q.Ready {
 					s.P[i].Knows = s.P[i].Knows.with(name, 0)
@@ -131,29 +140,29 @@ func (q *Quorum) Start() State {
 	return s
 }
 
-// counts says whether p counts for others.
+// counts reports whether p is a voter.
 func (q *Quorum) counts(p *process) bool {
 	return p.is(whole) && !p.is(unchecked) || !q.on(I3)
 }
 
-// speech is what process i says now of what it knows.
+// speech returns the incarnations and the list that process i would report in a message now.
 func (q *Quorum) speech(s *State, i int) known {
 	return s.P[i].Knows | said | known(s.P[i].List)<<listShift
 }
 
-// A count looks for a set of processes that may be counted together.
+// A count searches for a set of processes that forms a valid majority.
 type count struct {
 	q       *Quorum
 	s       *State
 	speech  [Processes]known
-	free    bool // of what its members know of each other
+	free    bool // Ignore whether a set is void.
 	list    uint8
 	force   bool
-	outside int // this name is not counted, and its majority is of others; -1 is none
+	outside int // a member that the search skips, or -1 for none
 	less    int
 }
 
-// void says that a and b cannot be in one set.
+// void reports whether one of the processes a and b knows that the other was replaced.
 func (c *count) void(a, b int) bool {
 	if c.free {
 		return false
@@ -163,21 +172,21 @@ func (c *count) void(a, b int) bool {
 	return x.of(bn) > y.of(bn) || y.of(an) > x.of(an)
 }
 
-// lists says that what i said goes with the list of who counts.
+// lists reports whether the list that process i reported is compatible with the counting process's list.
 func (c *count) lists(i int) bool {
 	if len(c.q.Lists) == 0 {
 		return true
 	}
 	l := c.speech[i].list()
 	n, mine := c.q.number(l), c.q.number(c.list)
-	next := n == mine+1 && (c.q.list(l)^c.q.list(c.list)).size() == 1 // any majorities of the two meet
+	next := n == mine+1 && (c.q.list(l)^c.q.list(c.list)).size() == 1 // All majorities of such lists overlap.
 	if n > mine && !next && c.q.on(ListHigher) {
 		return false
 	}
 	return n != mine || l == c.list || !c.q.on(ListSame)
 }
 
-// enough says whether these names are the majorities that are needed.
+// enough reports whether set is a majority of every list that needs one.
 func (c *count) enough(set names) bool {
 	if !c.of(c.list, set) {
 		return false
@@ -192,7 +201,8 @@ func (c *count) of(list uint8, set names) bool {
 	return (set & c.q.list(list)).size() >= c.q.majority(list)-c.less
 }
 
-// find adds processes, of each further name at most one, to a set.
+// find reports whether chosen can be extended to a majority. It adds processes in from, at most one for each member
+// from name onwards.
 func (c *count) find(from slots, name int, chosen slots, set names) bool {
 	if c.enough(set) {
 		return true
@@ -219,7 +229,7 @@ func (c *count) goes(i int, chosen slots) bool {
 	return true
 }
 
-// saidBy are the processes that said something, and what.
+// saidBy returns the processes that have sent an acknowledgement or echo, and copies their reports into c.
 func (q *Quorum) saidBy(s *State, c *count) (from slots) {
 	for i := range q.count() {
 		if c.speech[i] = s.P[i].Said; c.speech[i] != 0 {
@@ -229,9 +239,9 @@ func (q *Quorum) saidBy(s *State, c *count) (from slots) {
 	return from
 }
 
-// settle lets follow what follows at once: who holds the record durably, and
-// counts, acknowledges it; the origin counts. Neither has a reason to be later: it would
-// know more, and be refused more often.
+// settle applies the steps that follow immediately: every voter that holds the record durably acknowledges it, and
+// the origin counts the acknowledgements. Delaying these steps adds no violation, because a later sender would know
+// more and be rejected more often.
 func (q *Quorum) settle(s *State) {
 	if s.Acked || s.Origin == 0 {
 		return
@@ -266,7 +276,7 @@ func (q *Quorum) settle(s *State) {
 	}
 }
 
-// Violated says that the reader may state a bound, or become ready, and lacks the record.
+// Violated reports whether the reader could state a bound, or become ready, without holding the record.
 func (q *Quorum) Violated(s *State) bool {
 	if s.Reader == 0 {
 		return false
@@ -285,7 +295,7 @@ func (q *Quorum) Violated(s *State) bool {
 	return c.find(from, 0, slots(0).with(r), 1<<q.name(r))
 }
 
-// label is the name of a process: A0 was replaced by A1.
+// label returns the display name of a process. For example, A1 is the replacement of A0.
 func (q *Quorum) label(i int) string {
 	return fmt.Sprintf("%c%d", 'A'+q.name(i), i%q.Gens)
 }

@@ -2,11 +2,11 @@ package model
 
 import "math/bits"
 
-// Processes is how many a state has room for: a name has up to Gens of them, one
-// after another, and the old ones may live on. Process i has the name i/Gens.
+// Processes is the maximum number of processes in a [State]. Each member has up to Quorum.Gens successive
+// processes, and replaced ones may keep running. Process i belongs to member i/Gens.
 const Processes = 10
 
-// A slots is a set of processes, a names one of names.
+// slots is a bit set of processes, and names is a bit set of members.
 type (
 	slots uint16
 	names uint8
@@ -17,31 +17,31 @@ func (s slots) with(i int) slots { return s | 1<<i }
 func (s names) size() int        { return bits.OnesCount8(uint8(s)) }
 func (s names) has(i int) bool   { return s>>i&1 != 0 }
 
-// A mark is one bit that a process knows of itself.
+// A mark is a set of flags of one process.
 type mark uint16
 
 const (
-	exists    mark = 1 << iota // the process runs; without, its folder is lost
-	holds                      // the record, durably, by its vector
-	received                   // the record, in memory only
-	whole                      // the folder has not forgotten what it acknowledged
-	got                        // a witness told of the record
-	state                      // the whole state of a witness was taken
-	sawOld                     // somebody heard is whole: no founding
-	inForce                    // the list
-	caught                     // up with what a majority of the list before says
-	lacked                     // the record when it learned its list
-	unchecked                  // started again, and not yet heard by enough
-	dropped                    // the vector no longer names the record
+	exists    mark = 1 << iota // The process runs. Otherwise its data directory is lost.
+	holds                      // It holds the record durably, according to its vector.
+	received                   // It holds the record in memory only.
+	whole                      // Its directory is intact, and has lost nothing that it acknowledged.
+	got                        // A witness reported the record.
+	state                      // It has fetched a witness's full state.
+	sawOld                     // It has heard an intact member, so it must not bootstrap.
+	inForce                    // Its list is in effect.
+	caught                     // It holds what a majority of the previous list reported.
+	lacked                     // It lacked the record when it learned of its list.
+	unchecked                  // It has restarted, and too few peers have checked it.
+	dropped                    // It has dropped the record's entry from its vector.
 )
 
-// known packs the highest incarnation known of each name, five bits each, and
-// for what was said beside it what its sender knew when it said so.
+// known packs the highest known incarnation of each member into five bits each. In a message, it also holds the
+// sender's list.
 type known uint32
 
 const (
-	said         known = 1 << 31 // it was said at all
-	listShift          = 26      // the number of its sender's list
+	said         known = 1 << 31 // set in every message, so that zero means no message
+	listShift          = 26      // the position of the index of the sender's list
 	incarnations known = 1<<25 - 1
 )
 
@@ -52,7 +52,7 @@ func (k known) with(name int, incarnation uint8) known {
 	return k&^(31<<(5*name)) | known(incarnation)<<(5*name)
 }
 
-// join adopts what another knows, but of oneself one knows best.
+// join merges the incarnations in o into k, except for that of the member self.
 func (k known) join(o known, self int) known {
 	for name := range 5 {
 		if name != self && o.of(name) > k.of(name) {
@@ -62,29 +62,29 @@ func (k known) join(o known, self int) known {
 	return k
 }
 
-// A process is one folder and who runs from it.
+// A process is one data directory together with the process that runs from it.
 type process struct {
 	Flags         mark
-	Num           uint8 // of the incarnation; 0 is none yet
-	List          uint8 // the latest known
-	Knows         known // durably
-	Said          known // before the majority: with its acknowledgement; after: with its echo
-	Told, Agreed  slots // a newcomer's witnesses in both rounds; while founding, who was heard to be new
-	Olds, Caughts slots // while founding: the statement, and who has accepted it
-	Heard         slots // who stated to hold the record, or the folder before it was rolled back
-	Bound         uint8 // to the founding of process Bound-1
+	Num           uint8 // the incarnation number, or 0 if there is none yet
+	List          uint8 // the index of the latest known list
+	Knows         known // the incarnations that it has stored durably
+	Said          known // its acknowledgement or, once the record has a majority, its echo
+	Told, Agreed  slots // its witnesses in the two rounds; during bootstrap, Told holds the new peers heard
+	Olds, Caughts slots // during bootstrap, the proposed members and those that have accepted
+	Heard         slots // the peers seen holding the record, or seen in a state that was later rolled back
+	Bound         uint8 // the process for whose bootstrap it has voted, plus 1
 }
 
 func (p *process) is(f mark) bool { return p.Flags&f == f }
 
-// A State is all that is so at one moment. The zero numbers of Origin and Reader
-// mean nobody; i+1 is process i.
+// A State is one global state of a [Quorum]. Its fields Origin, Reader, Saved and Back hold the index of a process
+// plus 1, or 0 for none.
 type State struct {
 	P              [Processes]process
-	Origin, Reader uint8 // who accepted the record, and who sent the heartbeat at σ
-	Acked          bool  // a majority has, as the origin counts
+	Origin, Reader uint8 // the process that accepted the record, and the one that sent the heartbeat at σ
+	Acked          bool  // The origin has counted acknowledgements from a majority.
 	Replaced       uint8
 	Crashed        uint8
-	Saved, Back    uint8   // whose folder was copied, and restored
-	Copy           process // of it
+	Saved, Back    uint8   // the process whose data directory was copied, and then restored
+	Copy           process // the copy of that directory
 }

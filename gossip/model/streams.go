@@ -2,65 +2,66 @@ package model
 
 import "fmt"
 
-// A Coverage rule is one of a Streams that can be left out.
+// Coverage is a protocol rule that [Streams] can omit, to show that the rule is necessary.
 type Coverage uint8
 
+// These are the rules. W1, W2 and R1 refer to docs/protocol.md.
 const (
-	W1         Coverage = 1 << iota // acknowledge a based position that is stored in that commit
-	W2                              // entries never go back when an epoch begins whose base is missing
-	W2Restart                       // nor when oneself starts again
-	R1                              // each part of a vector is as old as the heartbeat that it echoes
-	StatedDisk                      // acknowledge, and state, what is on disk
-	BaseEnd                         // an epoch has its base once all up to the end of the one before is held
+	W1         Coverage = 1 << iota // Members acknowledge only a stored position that has a base.
+	W2                              // An entry does not decrease when an epoch without a base begins.
+	W2Restart                       // An entry does not decrease when its holder restarts.
+	R1                              // Every part of a vector is at least as recent as the heartbeat that it echoes.
+	StatedDisk                      // Members acknowledge and report only what is on disk.
+	BaseEnd                         // An epoch has a base only once the previous epoch is held to its end.
 )
 
-// A place is how much of an origin's stream is held: all of earlier epochs, and of this
-// one up to Number. Epoch zero is nothing.
+// A place is a position in an origin's streams. It covers all earlier epochs, and Epoch up to Number. Epoch 0
+// covers nothing.
 type place struct{ Epoch, Number uint8 }
 
 func (p place) covers(o place) bool {
 	return p.Epoch > o.Epoch || p.Epoch == o.Epoch && p.Number >= o.Number
 }
 
-// The records that a Streams has, in their places. The first three are the
-// origin's, before and after it has started again; the last is another member's.
+// places holds the positions of the four records. The first three belong to member 0, before and after its restart.
+// The last belongs to member 1.
 var places = [...]struct {
 	stream int
 	place
 }{{0, place{1, 1}}, {0, place{1, 2}}, {0, place{2, 1}}, {1, place{1, 1}}}
 
-// A holder is a member: what it has in memory, and on disk.
+// A holder is the memory and the disk of one member.
 type holder struct {
-	Records, Disk uint8    // records, as bits
-	Mem, Stored   [2]place // the vector; every entry is based
-	Next          place    // of an epoch of the origin whose base is missing
-	Stated        [2]bool  // this part of the vector was echoed after σ, without the record
-	Early         [2]bool  // it was echoed before σ
-	Acked         uint8    // records acknowledged
+	Records, Disk uint8    // bit sets of the records in memory and on disk
+	Mem, Stored   [2]place // the version vector in memory and on disk; every entry has a base
+	Next          place    // the position in an epoch of member 0 whose base is missing
+	Stated        [2]bool  // This part of its vector was echoed after σ, and the reader holds all of it.
+	Early         [2]bool  // This part of its vector was echoed before σ.
+	Acked         uint8    // the bit set of the records that it has acknowledged
 }
 
-// A StreamState is all that is so at one moment. Member 0 is the origin, member 1
-// the other origin.
+// A StreamState is one global state of [Streams]. Member 0 is the origin that restarts, and member 1 is the other
+// origin.
 type StreamState struct {
 	M              [3]holder
-	Epoch, Count   uint8 // of the origin now
-	End            uint8 // of its first epoch, as it found it on its disk
-	Done           uint8 // records that a majority has acknowledged
-	Reader, Record uint8 // σ: who reads, and which record is looked for; 0 is none
+	Epoch, Count   uint8 // member 0's current epoch, and its number of records in that epoch
+	End            uint8 // the end of member 0's first epoch, as found on its disk
+	Done           uint8 // the bit set of the records that a majority has acknowledged
+	Reader, Record uint8 // the reader at σ and the record that it lacks, each plus 1; 0 before σ
 	Crashes        uint8
-	Silent         bool // the origin is down for good
+	Silent         bool // Member 0 is permanently down.
 }
 
-// Streams is the system about what is covered: three members, records of two origins, one
-// of which starts again. Nobody is replaced; who counts is the affair of [Quorum].
+// Streams is the [System] that models which records a version vector covers. It has three members and two origins,
+// one of which restarts. No member is replaced: [Quorum] models that.
 type Streams struct {
-	Crashes int // of each kind, in all
+	Crashes int // the maximum number of crashes, apart from the origin's restart
 	Without Coverage
 }
 
 func (m *Streams) on(c Coverage) bool { return m.Without&c == 0 }
 
-// Start has the origin in its first epoch, with nothing.
+// Start returns the initial state, in which both streams are empty and in their first epoch.
 func (m *Streams) Start() StreamState {
 	var s StreamState
 	s.Epoch = 1
@@ -71,10 +72,10 @@ func (m *Streams) Start() StreamState {
 	return s
 }
 
-// Canon is the state: the members differ.
+// Canon yields only s itself, because the members have different roles.
 func (m *Streams) Canon(s StreamState, each func(StreamState) bool) { each(s) }
 
-// The kinds of steps of a Streams.
+// These are the kinds of steps of Streams.
 const (
 	propose1 uint8 = iota
 	batch
@@ -100,7 +101,7 @@ var streamKinds = [...]string{
 	ackOf:   "%[1]s acknowledges record %[2]s",
 }
 
-// Tell says what a step is.
+// Tell describes a step.
 func (m *Streams) Tell(_ *StreamState, step Step) string {
 	about, other := step.B, step.B
 	if step.Kind == part || step.Kind == before {
@@ -124,7 +125,7 @@ func (f *flow) done(kind uint8, a, b int, s StreamState) {
 	f.emit(Step{kind, uint8(a), uint8(b)}, s)
 }
 
-// Next is all that can follow a state.
+// Next emits every step that is possible in s, with the resulting state.
 func (m *Streams) Next(s StreamState, emit func(Step, StreamState)) {
 	f := flow{m, s, emit}
 	f.accepts()
@@ -137,7 +138,7 @@ func (m *Streams) Next(s StreamState, emit func(Step, StreamState)) {
 	f.restarts()
 }
 
-// origin of a record.
+// origin returns the member that accepts record r.
 func origin(r int) int { return places[r].stream }
 
 func (f *flow) accepts() {
@@ -155,7 +156,7 @@ func (f *flow) accepts() {
 	}
 }
 
-// take lets a member have a record in memory, and its vector if it follows.
+// take adds record r to a member's memory, and advances the vector if r is the next record of its stream.
 func (f *flow) take(h *holder, r int) {
 	p := places[r]
 	h.Records |= 1 << r
@@ -168,7 +169,7 @@ func (f *flow) take(h *holder, r int) {
 	}
 }
 
-// receives lets a member hear of records, of an epoch, and get another's state.
+// receives emits the steps in which member i receives a record, learns of the new epoch, or fetches a snapshot.
 func (f *flow) receives(i int) {
 	for r := range places {
 		s := f.s
@@ -194,7 +195,7 @@ func (f *flow) receives(i int) {
 	}
 }
 
-// sent says that a record was sent once. It may come at any time after.
+// sent reports whether record r has been sent. It may arrive at any later time.
 func (f *flow) sent(r int) bool {
 	switch {
 	case r == 3:
@@ -204,10 +205,10 @@ func (f *flow) sent(r int) bool {
 	case f.s.Epoch == 1:
 		return int(f.s.Count) > r
 	}
-	return int(f.s.End) > r // what was lost in the crash comes from nobody, which is enough to explore
+	return int(f.s.End) > r // The model does not deliver records that the origin lost in its crash.
 }
 
-// based lets the vector go over to the next epoch once its base is held.
+// based advances the vector to the next epoch once the member holds its base.
 func (f *flow) based(s *StreamState, h *holder) {
 	if h.Next.Epoch == 0 {
 		return
@@ -217,7 +218,7 @@ func (f *flow) based(s *StreamState, h *holder) {
 	}
 }
 
-// transfers is the state of a donor, in one piece: all that it has, and its vector.
+// transfers emits the step in which member i receives all records and the vector of member j.
 func (f *flow) transfers(i, j int) {
 	s := f.s
 	h, d := &s.M[i], &s.M[j]
@@ -259,7 +260,7 @@ func (f *flow) commits(i int) {
 	}
 }
 
-// restarts begins the origin's second epoch: it says where the first one ended on its disk.
+// restarts emits the step that begins the origin's second epoch. The first epoch ends at the position on its disk.
 func (f *flow) restarts() {
 	s := f.s
 	if h := &s.M[0]; s.Epoch == 1 && s.Reader != 1 {
@@ -272,7 +273,7 @@ func (f *flow) restarts() {
 	}
 }
 
-// acks are sent once a position is stored, and may be lost.
+// acks emits the acknowledgements that member i may send. Each is optional, which models its loss.
 func (f *flow) acks(i int) {
 	for r := range places {
 		s := f.s
@@ -285,7 +286,7 @@ func (f *flow) acks(i int) {
 			at = h.Mem[origin(r)]
 		}
 		ok := at.covers(places[r].place)
-		if !f.on(W1) { // also where the base of its epoch is missing, so that no entry covers it
+		if !f.on(W1) { // Without W1, the member also acknowledges in an epoch that has no base.
 			ok = ok || h.Disk>>r&1 != 0 && origin(r) == 0 && h.Next.covers(places[r].place)
 		}
 		if ok {
@@ -295,7 +296,7 @@ func (f *flow) acks(i int) {
 	}
 }
 
-// count lets the origins count: a majority of three is one other.
+// count marks the records that have a majority, which is the origin and one other member.
 func (f *flow) count(s *StreamState) {
 	for r := range places {
 		o := &s.M[origin(r)]
@@ -303,7 +304,7 @@ func (f *flow) count(s *StreamState) {
 			continue
 		}
 		if origin(r) == 0 && s.Epoch != places[r].Epoch {
-			continue // who waited for it is gone
+			continue // The caller that waited for the record is gone.
 		}
 		for i := range s.M {
 			if i != origin(r) && s.M[i].Acked>>r&1 != 0 {
@@ -331,7 +332,8 @@ func (f *flow) reads(i int) {
 	}
 }
 
-// echoes is one part of a vector. It counts against the reader only if the reader holds all that it says.
+// echoes emits the step in which member j echoes member i with one part of its vector. The step is possible only if
+// i holds everything that the part reports.
 func (f *flow) echoes(i, j, stream int) {
 	s := f.s
 	h, o := &s.M[i], &s.M[j]
@@ -352,8 +354,8 @@ func (f *flow) echoes(i, j, stream int) {
 	}
 }
 
-// Violated says that the reader holds all that another said after σ, which is a
-// majority of three, and lacks what was acknowledged before.
+// Violated reports whether the reader lacks a record that was acknowledged before σ, although it holds everything
+// that another member reported after σ. The two members are a majority, so the reader would state a bound.
 func (m *Streams) Violated(s *StreamState) bool {
 	if s.Reader == 0 || s.M[s.Reader-1].Records>>(s.Record-1)&1 != 0 {
 		return false
