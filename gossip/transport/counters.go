@@ -23,8 +23,8 @@ type counters struct {
 	lastAt time.Time
 }
 
-// stranger counts a message that was encrypted with an unknown key.
-func (c *counters) stranger() {
+// countUnknownKey counts a message that was encrypted with an unknown key.
+func (c *counters) countUnknownKey() {
 	c.foreign.Add(1)
 	c.foreignAt.Store(time.Now().UnixNano())
 }

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // fuzzed is a member whose peers send what they like, and what its handler was given.
@@ -129,12 +131,12 @@ func FuzzBytesOfGossip(f *testing.F) {
 		if len(raw) == 0 || bytes.IndexByte(raw, ext32) >= 0 {
 			return
 		}
-		m.transport.packet(raw, elsewhere)
+		m.transport.packet(raw, isReplaced)
 		m.stream(raw)
 
 		n++
 		mark := binary.BigEndian.AppendUint64([]byte("mark"), n)
-		m.transport.packet(append(bytes.Clone(last), mark...), elsewhere)
+		m.transport.packet(append(bytes.Clone(last), mark...), isReplaced)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:
@@ -158,9 +160,9 @@ func TestAttackHugeExtension(t *testing.T) {
 	ping := []byte("\xf4\x04prod\x00\x82\xa5S\xc9\xc9\xc9\xc9\xc9\xc9\xc9\xc9d\xff\xff\xff\x80z")
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	a.transport.packet(ping, elsewhere)
-	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), elsewhere) // under another key, which is counted
-	eventually(t, "both are done with", func() bool { return a.Status().Foreign > 0 })
+	a.transport.packet(ping, isReplaced)
+	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), isReplaced) // under another key, which is counted
+	fixtures.Eventually(t, "both are done with", func() bool { return a.Status().Foreign > 0 })
 	here, there := net.Pipe()
 	a.transport.admit(there)
 	here.Write(ping)

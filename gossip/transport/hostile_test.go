@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestAttackStrangersStreams: streams that announce 20 MiB and bring nearly all of it,
@@ -93,8 +95,8 @@ func TestSaidToBeGone(t *testing.T) {
 		"dead":    func() { a.transport.pass(dead, b.bound) },
 	} {
 		say()
-		eventually(t, what+" is believed for a moment", func() bool { return a.roster.find(2) == nil })
-		eventually(t, what+" is no longer believed", func() bool { return a.Send(2, []byte(what)) })
+		fixtures.Eventually(t, what+" is believed for a moment", func() bool { return a.roster.find(2) == nil })
+		fixtures.Eventually(t, what+" is no longer believed", func() bool { return a.Send(2, []byte(what)) })
 		b.in.await(t, []byte(what))
 	}
 	moved := *to.node
@@ -105,7 +107,7 @@ func TestSaidToBeGone(t *testing.T) {
 	if err := closeNow(b); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "its true end", func() bool { return a.roster.find(2) == nil })
+	fixtures.Eventually(t, "its true end", func() bool { return a.roster.find(2) == nil })
 }
 
 // TestRestartedIsNotBack: a process that has gone is not taken for there because another one
@@ -114,16 +116,16 @@ func TestRestartedIsNotBack(t *testing.T) {
 	r, now := newRoster(), time.Unix(1000, 0)
 	r.join(listed("first", 1, 1), now)
 	first := r.find(1)
-	if r.back(first, now) {
+	if r.revive(first, now) {
 		t.Error("a member that was there all the time is back")
 	}
 	r.gone("first", now)
 	r.join(listed("second", 1, 1), now)
-	if r.back(first, now) {
+	if r.revive(first, now) {
 		t.Error("a process that was replaced is back")
 	}
 	r.gone("second", now)
-	if second := r.all["second"]; !r.back(second, now) || r.find(1) == nil {
+	if second := r.all["second"]; !r.revive(second, now) || r.find(1) == nil {
 		t.Error("a member that others have for gone and that answers is not back")
 	}
 }
@@ -180,7 +182,7 @@ func saying(answer []byte) func(net.Conn) {
 func TestAttackHugeAnswer(t *testing.T) {
 	a, seed := startGossip(t, 1, nil), impostor(t, saying(answerOf(make([]byte, 20<<20-emptyEncrypted))))
 	_, err := a.present.Load().list.Join([]string{seed})
-	if err == nil || !strings.Contains(err.Error(), errCrowded.Error()) { // memberlist's error wraps none
+	if err == nil || !strings.Contains(err.Error(), errMemoryLimit.Error()) { // memberlist's error wraps none
 		t.Errorf("the error is %v", err)
 	}
 	if used := a.transport.answers.Stats().Used; used != 0 {
@@ -216,7 +218,7 @@ func TestRefutationEndsAFoundPredecessor(t *testing.T) {
 		r.join(p, now)
 		r.gone(p.Name, now)
 	}
-	r.back(r.all[before.Name], now)
+	r.revive(r.all[before.Name], now)
 	r.join(running, now)
 	if got := r.peers(now); len(got) != 1 || r.find(2).node.Name != running.Name {
 		t.Errorf("%s is reached, of %+v", r.find(2).node.Name, got)
@@ -229,12 +231,12 @@ func TestFoundMemberEndsWithJunk(t *testing.T) {
 	a, now := startGossip(t, 1, nil), time.Now()
 	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, saying([]byte{0, 1, 0}))).Port())
 	a.roster.join(p, now)
-	a.roster.back(a.roster.gone(p.Name, now), now)
+	a.roster.revive(a.roster.gone(p.Name, now), now)
 	found := a.roster.find(2)
 	if a.checkMember(t.Context(), found); a.roster.find(2) != found {
 		t.Fatal("one check has ended it")
 	}
-	for range maxUnsure - 1 {
+	for range maxInconclusive - 1 {
 		a.checkMember(t.Context(), found)
 	}
 	awaitState(t, a, 2, PeerDead)
@@ -245,9 +247,9 @@ func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 	a, b, now := startGossip(t, 1, nil), startGossip(t, 2, nil), time.Now()
 	p := announced("found", 2, netip.MustParseAddrPort(b.Advertised()).Port())
 	a.roster.join(p, now)
-	a.roster.back(a.roster.gone(p.Name, now), now)
+	a.roster.revive(a.roster.gone(p.Name, now), now)
 	found := a.roster.find(2)
-	found.unsure.Store(maxUnsure - 1)
+	found.inconclusive.Store(maxInconclusive - 1)
 	a.checkMember(t.Context(), found)
 	if a.checkFailed(found); a.roster.find(2) != found {
 		t.Error("it has ended, although it answered in between")
@@ -260,8 +262,8 @@ func TestOrderOfChecks(t *testing.T) {
 	for i, name := range []string{"late", "not yet", "later", "never", "gone", "gone first"} {
 		r.join(announced(name, Node(i+1), uint16(i+1)), now)
 	}
-	r.gone("gone", now.Add(-firstLook))
-	r.gone("gone first", now.Add(-2*firstLook))
+	r.gone("gone", now.Add(-firstCheckDelay))
+	r.gone("gone first", now.Add(-2*firstCheckDelay))
 	r.all["later"].checkAt.Store(now.Add(-time.Minute).UnixNano())
 	r.all["late"].checkAt.Store(now.Add(-time.Second).UnixNano())
 	r.all["not yet"].checkAt.Store(now.Add(time.Second).UnixNano())
@@ -289,7 +291,7 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 	} {
 		r, now := newRoster(), time.Now()
 		r.join(announced("found", 2, 1), now)
-		r.back(r.gone("found", now), now)
+		r.revive(r.gone("found", now), now)
 		if c.left {
 			r.goodbye(c.next.Name, now)
 		}
@@ -307,7 +309,7 @@ func TestAttackRecordingAgainstAFoundMember(t *testing.T) {
 	r.join(earlier, now)
 	r.gone(earlier.Name, now)
 	r.join(running, now)
-	r.back(r.gone(running.Name, now), now)
+	r.revive(r.gone(running.Name, now), now)
 	r.join(earlier, now)
 	if m := r.find(2); m == nil || m.node.Name != running.Name {
 		t.Error("the process that runs is not reached")

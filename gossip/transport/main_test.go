@@ -75,20 +75,6 @@ func (in inbox) drain() (all [][]byte) {
 	}
 }
 
-func eventually(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	poll := time.NewTicker(2 * time.Millisecond)
-	defer poll.Stop()
-	timeout := time.After(patience)
-	for !cond() {
-		select {
-		case <-poll.C:
-		case <-timeout:
-			t.Fatalf("did not happen: %s", what)
-		}
-	}
-}
-
 type closer interface{ Close(context.Context) error }
 
 func closeNow(c closer) error {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 )
 
@@ -47,13 +48,13 @@ func startGossip(t *testing.T, id Node, change func(*MemberlistConfig), join ...
 func awaitMembers(t *testing.T, n int, nodes ...peerNode) {
 	t.Helper()
 	for _, node := range nodes {
-		eventually(t, "every node knows every other", func() bool { return node.Status().Members == n })
+		fixtures.Eventually(t, "every node knows every other", func() bool { return node.Status().Members == n })
 	}
 }
 
 func awaitState(t *testing.T, at peerNode, of Node, state PeerState) {
 	t.Helper()
-	eventually(t, of.String()+" seen "+string(state), func() bool {
+	fixtures.Eventually(t, of.String()+" seen "+string(state), func() bool {
 		for _, p := range at.Peers() {
 			if p.Node == of {
 				return p.State == state
@@ -84,7 +85,7 @@ func TestMemberlistDelivers(t *testing.T) {
 	if a.Send(99, []byte("x")) || a.Send(0, []byte("x")) || a.Send(1, []byte("x")) {
 		t.Error("sent to a node that is not there")
 	}
-	eventually(t, "what was sent is counted", func() bool {
+	fixtures.Eventually(t, "what was sent is counted", func() bool {
 		s := a.Status()
 		return s.Sent == 10 && s.SentBytes == 2*(1+2*MaxDatagram+1+300_000+MaxMessage)
 	})
@@ -115,7 +116,7 @@ func TestMemberlistPeers(t *testing.T) {
 	if p.Node != 0xfedcba9876543210 || p.Name != "b" || p.Address != b.Addr() || p.State != PeerAlive || p.Since.IsZero() {
 		t.Errorf("peer is %+v", p)
 	}
-	eventually(t, "OnChange is called", func() bool { return changes.Load() == 1 })
+	fixtures.Eventually(t, "OnChange is called", func() bool { return changes.Load() == 1 })
 }
 
 func TestMemberlistLeaves(t *testing.T) {
@@ -175,7 +176,7 @@ func TestMemberlistRestartsElsewhere(t *testing.T) {
 	}
 	again := startGossip(t, 2, nil, a.Addr())
 	awaitMembers(t, 1, again)
-	eventually(t, "the new process is addressed", func() bool {
+	fixtures.Eventually(t, "the new process is addressed", func() bool {
 		member := a.roster.find(2)
 		return member != nil && member.peer.Address == again.Addr()
 	})
@@ -183,7 +184,7 @@ func TestMemberlistRestartsElsewhere(t *testing.T) {
 		t.Fatal("send refused")
 	}
 	again.in.await(t, []byte("welcome back"))
-	eventually(t, "the old process is forgotten", func() bool {
+	fixtures.Eventually(t, "the old process is forgotten", func() bool {
 		peers := a.Peers()
 		return len(peers) == 1 && peers[0].State == PeerAlive
 	})
@@ -195,7 +196,9 @@ func TestMemberlistSeedStartsLater(t *testing.T) {
 	_, port, _ := net.SplitHostPort(seed)
 	a := startGossip(t, 1, nil, "dns+localhost:"+port)
 	b := startGossip(t, 2, nil, seed)
-	eventually(t, "both have tried in vain", func() bool { return a.Status().Errors > 0 && b.Status().Errors > 0 })
+	fixtures.Eventually(t, "both have tried in vain", func() bool {
+		return a.Status().Errors > 0 && b.Status().Errors > 0
+	})
 	if s := a.Status(); s.Connected || s.LastError == "" || s.LastErrorAt.IsZero() {
 		t.Errorf("status without a seed: %+v", s)
 	}
@@ -217,7 +220,7 @@ func TestMemberlistRefusesStrangers(t *testing.T) {
 	strangers := []peerNode{otherKey, otherCluster, noKey}
 	awaitMembers(t, 1, a, b)
 	for _, s := range strangers {
-		eventually(t, "the stranger has tried thrice", func() bool { return s.Status().Errors >= 3 })
+		fixtures.Eventually(t, "the stranger has tried thrice", func() bool { return s.Status().Errors >= 3 })
 	}
 	forge(t, a.Addr(), "prod")
 	a.Broadcast([]byte("for friends"))
@@ -325,7 +328,7 @@ func TestMemberlistLANValues(t *testing.T) {
 // Without a key no seed off this host is dialled, whatever a name resolves to.
 func TestMemberlistPlaintextStaysHere(t *testing.T) {
 	a := startGossip(t, 1, func(c *MemberlistConfig) { c.Keys = nil }, "198.51.100.1:7946")
-	eventually(t, "the dial is refused", func() bool {
+	fixtures.Eventually(t, "the dial is refused", func() bool {
 		return strings.Contains(a.Status().LastError, "only loopback addresses are dialled")
 	})
 }

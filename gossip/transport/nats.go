@@ -75,11 +75,11 @@ type NATS struct {
 	subs   []*nats.Subscription
 	lost   uint64 // the highest count that overrun has seen
 
-	gate     gate
-	counters counters
-	link     link
-	says     telemetry.LogLimiter
-	loops    loops
+	gate       gate
+	counters   counters
+	link       link
+	logLimiter telemetry.LogLimiter
+	probes     probes
 
 	closing atomic.Bool
 	once    sync.Once
@@ -117,7 +117,7 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 	n := &NATS{
 		cfg: cfg, log: cmp.Or(cfg.Logger, slog.Default()), all: subjectAll(cfg.Cluster),
 		queue: make(chan publication, maxPublications), stop: stop,
-		says: telemetry.LogLimiter{Period: 5 * time.Second},
+		logLimiter: telemetry.LogLimiter{Period: 5 * time.Second},
 	}
 	n.gate = gate{handler: cfg.Handler, counters: &n.counters}
 	if err := n.connect(); err != nil {
@@ -125,8 +125,8 @@ func NewNATS(cfg NATSConfig) (*NATS, error) {
 		return nil, fmt.Errorf("nats: %s", natsconn.Redact(err.Error()))
 	}
 	n.running.Go(func() { n.publish(ctx) })
-	n.running.Go(func() { n.proveLoops(ctx) })
-	n.running.Go(func() { cfg.Login.Follow(ctx, n.renewed, n.unusable) })
+	n.running.Go(func() { n.runProbes(ctx) })
+	n.running.Go(func() { cfg.Login.Follow(ctx, n.credentialsChanged, n.credentialsInvalid) })
 	return n, nil
 }
 
@@ -210,8 +210,8 @@ func (n *NATS) Limit(Node) int {
 // Status returns the transport's condition.
 func (n *NATS) Status() Status {
 	s := Status{
-		Name: n.Name(), Connected: n.link.up.Load() && n.loops.broken.Load() == nil,
-		Alone:   n.link.quiet() && n.loops.broken.Load() == nil && n.counters.receivedMessages.Load() == 0,
+		Name: n.Name(), Connected: n.link.up.Load() && n.probes.broken.Load() == nil,
+		Alone:   n.link.quiet() && n.probes.broken.Load() == nil && n.counters.receivedMessages.Load() == 0,
 		Overrun: n.overrun(), Largest: n.Limit(0),
 	}
 	if server := n.link.server.Load(); server != nil {

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 )
 
 func startServer(t *testing.T, listen string) *embedded.Server {
@@ -46,7 +47,7 @@ func startNATS(t *testing.T, url string, id Node, change func(*NATSConfig)) nats
 func TestNATSDelivers(t *testing.T) {
 	url := startServer(t, "127.0.0.1:0").ClientURL()
 	a, b, c := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil), startNATS(t, url, 3, nil)
-	stranger := startNATS(t, url, 2, func(c *NATSConfig) { c.Cluster = "prod.all" })
+	countUnknownKey := startNATS(t, url, 2, func(c *NATSConfig) { c.Cluster = "prod.all" })
 	for _, size := range []int{1, 1200, MaxMessage} {
 		msg := big(size)
 		a.Broadcast(msg)
@@ -57,12 +58,12 @@ func TestNATSDelivers(t *testing.T) {
 		}
 		c.in.await(t, msg)
 	}
-	for name, in := range map[string]inbox{"sender": a.in, "bystander": b.in, "other cluster": stranger.in} {
+	for name, in := range map[string]inbox{"sender": a.in, "bystander": b.in, "other cluster": countUnknownKey.in} {
 		if got := in.drain(); len(got) != 0 {
 			t.Errorf("%s got %d messages", name, len(got))
 		}
 	}
-	eventually(t, "what was sent is counted", func() bool { return a.Status().Sent == 3 })
+	fixtures.Eventually(t, "what was sent is counted", func() bool { return a.Status().Sent == 3 })
 	if s := c.Status(); !s.Connected || s.Name != "nats" || s.Received != 6 || s.Dropped+s.Errors+s.Overrun != 0 ||
 		!strings.Contains(url, s.Address) {
 		t.Errorf("status of the receiver: %+v", s)
@@ -89,15 +90,17 @@ func TestNATSReconnects(t *testing.T) {
 	url := server.ClientURL()
 	a := startNATS(t, url, 1, func(c *NATSConfig) { c.OnChange = func() { changes.Add(1) } })
 	b := startNATS(t, url, 2, nil)
-	eventually(t, "OnChange tells of the connection", func() bool { return changes.Load() == 1 })
+	fixtures.Eventually(t, "OnChange tells of the connection", func() bool { return changes.Load() == 1 })
 	server.Shutdown()
-	eventually(t, "both notice", func() bool { return !a.Status().Connected && !b.Status().Connected })
+	fixtures.Eventually(t, "both notice", func() bool { return !a.Status().Connected && !b.Status().Connected })
 	a.Broadcast([]byte("lost"))
 	if a.Send(2, []byte("lost")) || a.Status().Dropped != 2 {
 		t.Errorf("sending without a server: %+v", a.Status())
 	}
 	startServer(t, strings.TrimPrefix(url, "nats://"))
-	eventually(t, "both reconnect", func() bool { return a.Status().Reconnects == 1 && b.Status().Reconnects == 1 })
+	fixtures.Eventually(t, "both reconnect", func() bool {
+		return a.Status().Reconnects == 1 && b.Status().Reconnects == 1
+	})
 	a.Broadcast([]byte("found"))
 	b.in.await(t, []byte("found"))
 	if !b.Send(1, []byte("again")) {
@@ -120,11 +123,13 @@ func TestNATSSendsNothingLate(t *testing.T) {
 	for i := range 1000 { // before and after the loss is noticed
 		a.Broadcast([]byte("old"))
 		if i == 500 {
-			eventually(t, "the loss is noticed", func() bool { return !a.Status().Connected && !b.Status().Connected })
+			fixtures.Eventually(t, "the loss is noticed", func() bool { return !a.Status().Connected && !b.Status().Connected })
 		}
 	}
 	startServer(t, strings.TrimPrefix(url, "nats://"))
-	eventually(t, "both reconnect", func() bool { return a.Status().Reconnects >= 1 && b.Status().Reconnects >= 1 })
+	fixtures.Eventually(t, "both reconnect", func() bool {
+		return a.Status().Reconnects >= 1 && b.Status().Reconnects >= 1
+	})
 	a.Broadcast([]byte("new"))
 	select {
 	case first := <-b.in:
@@ -145,12 +150,12 @@ func TestNATSServerStartsLater(t *testing.T) {
 	url := first.ClientURL()
 	first.Shutdown()
 	a, b := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil)
-	eventually(t, "a dial has failed", func() bool { return a.Status().Errors > 0 })
+	fixtures.Eventually(t, "a dial has failed", func() bool { return a.Status().Errors > 0 })
 	if a.Send(2, []byte("x")) {
 		t.Error("sent without ever having had a connection")
 	}
 	startServer(t, strings.TrimPrefix(url, "nats://"))
-	eventually(t, "both connect", func() bool { return a.Status().Connected && b.Status().Connected })
+	fixtures.Eventually(t, "both connect", func() bool { return a.Status().Connected && b.Status().Connected })
 	a.Broadcast([]byte("at last"))
 	b.in.await(t, []byte("at last"))
 }
@@ -174,7 +179,7 @@ func TestNATSCountsWhatASlowHandlerLoses(t *testing.T) {
 	if err := other.Flush(); err != nil {
 		t.Fatal(err)
 	}
-	eventually(t, "the loss is counted", func() bool {
+	fixtures.Eventually(t, "the loss is counted", func() bool {
 		s := slow.Status()
 		return s.Overrun >= surplus-1 && strings.Contains(s.LastError, "slow consumer") && s.Connected
 	})

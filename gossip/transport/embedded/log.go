@@ -13,13 +13,13 @@ import (
 // serverLog adapts the embedded server's log to slog. Notices become debug messages. Warnings and errors are
 // rate-limited, because any client can provoke them.
 type serverLog struct {
-	to    *slog.Logger
-	says  telemetry.LogLimiter
-	fatal chan string // receives the first fatal error; has capacity 1
+	to         *slog.Logger
+	logLimiter telemetry.LogLimiter
+	fatal      chan string // receives the first fatal error; has capacity 1
 }
 
 func newServerLog(to *slog.Logger) *serverLog {
-	return &serverLog{to: to, says: telemetry.LogLimiter{Period: 5 * time.Second}, fatal: make(chan string, 1)}
+	return &serverLog{to: to, logLimiter: telemetry.LogLimiter{Period: 5 * time.Second}, fatal: make(chan string, 1)}
 }
 
 func (l *serverLog) Noticef(format string, v ...any) { l.debug(format, v...) }
@@ -45,7 +45,9 @@ func (l *serverLog) debug(format string, v ...any) {
 
 func (l *serverLog) warn(format string, v ...any) {
 	text := natsconn.Redact(fmt.Sprintf(format, v...)) // Format now, because the arguments may change later.
-	l.says.Do(time.Now(), format, func(muted int) { l.to.Warn("embedded NATS server", "problem", text, "muted", muted) })
+	l.logLimiter.Do(time.Now(), format, func(muted int) {
+		l.to.Warn("embedded NATS server", "problem", text, "muted", muted)
+	})
 }
 
 // run periodically logs the messages that the rate limit has held back, until ctx ends.
@@ -55,7 +57,7 @@ func (l *serverLog) run(ctx context.Context) {
 	for {
 		select {
 		case now := <-tick.C:
-			l.says.Flush(now)
+			l.logLimiter.Flush(now)
 		case <-ctx.Done():
 			return
 		}

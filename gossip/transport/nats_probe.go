@@ -19,30 +19,30 @@ import (
 // message to itself. It sends the probes over a second connection, because the main connection does not receive its
 // own messages.
 
-// loopMark is the first byte of a probe. The sender's node, the probe's number and the index of the subject follow.
+// probeMark is the first byte of a probe. The sender's node, the probe's number and the index of the subject follow.
 // Other members receive the probes on the broadcast subject, and ignore them.
-const loopMark = 'L'
+const probeMark = 'L'
 
-const loopSize = 1 + 8 + 8 + 1
+const probeSize = 1 + 8 + 8 + 1
 
 const (
-	loopEvery  = time.Minute
-	loopRetry  = 5 * time.Second // the interval after a failed probe
-	loopWithin = 2 * time.Second
+	probeEvery   = time.Minute
+	probeRetry   = 5 * time.Second // the interval after a failed probe
+	probeTimeout = 2 * time.Second
 )
 
 // These are the indexes of the probed subjects.
 const (
-	loopAll byte = iota
-	loopOwn
-	numLoops
+	probeAll byte = iota
+	probeOwn
+	numProbes
 )
 
-// loops holds the state of the probes.
-type loops struct {
-	last   atomic.Uint64           // the number of the latest probe sent
-	heard  [numLoops]atomic.Uint64 // the number of the latest probe received on each subject
-	broken atomic.Pointer[string]  // why the latest probe failed, or nil
+// probes holds the state of the probes.
+type probes struct {
+	last   atomic.Uint64            // the number of the latest probe sent
+	heard  [numProbes]atomic.Uint64 // the number of the latest probe received on each subject
+	broken atomic.Pointer[string]   // why the latest probe failed, or nil
 }
 
 // Grants returns the permissions that a node needs for the NATS transport, in the syntax of a NATS server's
@@ -52,20 +52,20 @@ func Grants(cluster string, node Node) string {
 		subjectAll(cluster), "rescind."+subjectToken(cluster)+".node.*", subjectAll(cluster), subjectNode(cluster, node))
 }
 
-// hearLoop reports whether msg is a probe, and records its arrival if this node sent it.
-func (n *NATS) hearLoop(msg []byte) bool {
-	if len(msg) != loopSize || msg[0] != loopMark {
+// receiveProbe reports whether msg is a probe, and records its arrival if this node sent it.
+func (n *NATS) receiveProbe(msg []byte) bool {
+	if len(msg) != probeSize || msg[0] != probeMark {
 		return false
 	}
-	kind := msg[loopSize-1]
-	if Node(binary.BigEndian.Uint64(msg[1:])) == n.cfg.Node && kind < numLoops {
-		n.loops.heard[kind].Store(binary.BigEndian.Uint64(msg[9:]))
+	kind := msg[probeSize-1]
+	if Node(binary.BigEndian.Uint64(msg[1:])) == n.cfg.Node && kind < numProbes {
+		n.probes.heard[kind].Store(binary.BigEndian.Uint64(msg[9:]))
 	}
 	return true
 }
 
-// proveLoops probes the subjects periodically and after each reconnection, until ctx ends.
-func (n *NATS) proveLoops(ctx context.Context) {
+// runProbes probes the subjects periodically and after each reconnection, until ctx ends.
+func (n *NATS) runProbes(ctx context.Context) {
 	tick := time.NewTicker(250 * time.Millisecond)
 	defer tick.Stop()
 	var next time.Time
@@ -73,7 +73,7 @@ func (n *NATS) proveLoops(ctx context.Context) {
 	for {
 		select {
 		case now := <-tick.C:
-			n.says.Flush(now)
+			n.logLimiter.Flush(now)
 		case <-ctx.Done():
 			return
 		}
@@ -82,23 +82,23 @@ func (n *NATS) proveLoops(ctx context.Context) {
 			continue
 		}
 		connected = since
-		err := n.prove(ctx)
+		err := n.probe(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		n.judge(err)
-		next = time.Now().Add(retry.Jitter(loopEvery))
+		n.recordProbe(err)
+		next = time.Now().Add(retry.Jitter(probeEvery))
 		if err != nil {
-			next = time.Now().Add(retry.Jitter(loopRetry))
+			next = time.Now().Add(retry.Jitter(probeRetry))
 		}
 	}
 }
 
-// judge records the result of a probe, and logs a change between success and failure.
-func (n *NATS) judge(err error) {
-	before := n.loops.broken.Load()
+// recordProbe records the result of a probe, and logs a change between success and failure.
+func (n *NATS) recordProbe(err error) {
+	before := n.probes.broken.Load()
 	if err == nil {
-		n.loops.broken.Store(nil)
+		n.probes.broken.Store(nil)
 		if before != nil {
 			n.log.Info("nats: the self-test succeeds on every subject again")
 			n.changed()
@@ -106,7 +106,7 @@ func (n *NATS) judge(err error) {
 		return
 	}
 	text := natsconn.Redact(err.Error())
-	n.loops.broken.Store(&text)
+	n.probes.broken.Store(&text)
 	n.counters.fail(err)
 	if before == nil {
 		n.log.Warn("nats: connected, but messages are not delivered", "error", text)
@@ -120,32 +120,32 @@ func (n *NATS) changed() {
 	}
 }
 
-// prove sends a probe on every subject, and returns nil once all have arrived.
-func (n *NATS) prove(ctx context.Context) error {
+// probe sends a probe on every subject, and returns nil once all have arrived.
+func (n *NATS) probe(ctx context.Context) error {
 	options := []nats.Option{
 		nats.Name("rescind " + n.cfg.Name + " (proves its subjects)"),
 		nats.Timeout(dialTimeout), nats.NoReconnect(),
 		nats.ErrorHandler(n.problem),
 	}
-	options, _ = n.identified(options)
-	subjects := [numLoops]string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)}
+	options, _ = n.withCredentials(options)
+	subjects := [numProbes]string{subjectAll(n.cfg.Cluster), subjectNode(n.cfg.Cluster, n.cfg.Node)}
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
 		n.log.Debug("nats: no second connection for the self-test", "error", describeError(n.cfg.Login.Explain(err)))
-		return n.proveByRefusals(subjects)
+		return n.probeByRefusals(subjects)
 	}
 	defer conn.Close()
-	number := n.loops.last.Add(1)
-	if err := n.publishLoops(conn, number, subjects); err != nil {
+	number := n.probes.last.Add(1)
+	if err := n.publishProbes(conn, number, subjects); err != nil {
 		return err
 	}
-	return n.awaitLoops(ctx, number, subjects)
+	return n.awaitProbes(ctx, number, subjects)
 }
 
-// proveByRefusals is a weaker test for a server that refuses a second connection, for example at max_connections.
+// probeByRefusals is a weaker test for a server that refuses a second connection, for example at max_connections.
 // The main connection may still work, so the test fails only if the server denies a subject.
-func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
-	if err := n.publishLoops(n.conn, n.loops.last.Add(1), subjects); err != nil {
+func (n *NATS) probeByRefusals(subjects [numProbes]string) error {
+	if err := n.publishProbes(n.conn, n.probes.last.Add(1), subjects); err != nil {
 		return err
 	}
 	if err := n.conn.LastError(); errors.Is(err, nats.ErrPermissionViolation) {
@@ -154,30 +154,30 @@ func (n *NATS) proveByRefusals(subjects [numLoops]string) error {
 	return nil
 }
 
-// publishLoops publishes one probe on each subject, and waits until the server has processed them.
-func (n *NATS) publishLoops(conn *nats.Conn, number uint64, subjects [numLoops]string) error {
+// publishProbes publishes one probe on each subject, and waits until the server has processed them.
+func (n *NATS) publishProbes(conn *nats.Conn, number uint64, subjects [numProbes]string) error {
 	for kind, subject := range subjects {
-		msg := binary.BigEndian.AppendUint64([]byte{loopMark}, uint64(n.cfg.Node))
+		msg := binary.BigEndian.AppendUint64([]byte{probeMark}, uint64(n.cfg.Node))
 		msg = append(binary.BigEndian.AppendUint64(msg, number), byte(kind))
 		if err := conn.Publish(subject, msg); err != nil {
 			return fmt.Errorf("publish on %s: %w", subject, err)
 		}
 	}
-	if err := conn.FlushTimeout(loopWithin); err != nil {
+	if err := conn.FlushTimeout(probeTimeout); err != nil {
 		return fmt.Errorf("publish a test message: %w", err)
 	}
 	return nil
 }
 
-func (n *NATS) awaitLoops(ctx context.Context, number uint64, subjects [numLoops]string) error {
-	ctx, cancel := context.WithTimeout(ctx, loopWithin)
+func (n *NATS) awaitProbes(ctx context.Context, number uint64, subjects [numProbes]string) error {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
 	for {
 		missing := ""
 		for kind, subject := range subjects {
-			if n.loops.heard[kind].Load() < number {
+			if n.probes.heard[kind].Load() < number {
 				missing = subject
 			}
 		}

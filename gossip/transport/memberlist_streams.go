@@ -9,10 +9,10 @@ import (
 const (
 	// A lane holds about as much as a healthy member receives in a second. Further messages would only arrive late.
 	maxLaneMessages = 1024
-	// maxTogether limits the bytes of queued messages that share one connection. Without sharing, each small
+	// maxCoalescedBytes limits the bytes of queued messages that share one connection. Without sharing, each small
 	// message would need its own connection when UDP is blocked.
-	maxTogether  = 256 << 10
-	maxLaneBytes = 8 << 20
+	maxCoalescedBytes = 256 << 10
+	maxLaneBytes      = 8 << 20
 
 	// maxStreams limits the number of concurrent transfers, each of which holds up to about three copies of its
 	// message.
@@ -106,7 +106,7 @@ func (l *lane) next() (msgs [][]byte, size int) {
 		return nil, 0
 	}
 	count := 0
-	for count < len(l.queue) && (count == 0 || size+len(l.queue[count]) <= maxTogether) {
+	for count < len(l.queue) && (count == 0 || size+len(l.queue[count]) <= maxCoalescedBytes) {
 		size += len(l.queue[count])
 		count++
 	}

@@ -28,8 +28,8 @@ func (c *boundConn) Close() error {
 	return c.Conn.Close()
 }
 
-// errCrowded is returned when a connection exceeds its memory budget.
-var errCrowded = errors.New("the connection exceeds the memory limit for gossip connections")
+// errMemoryLimit is returned when a connection exceeds its memory budget.
+var errMemoryLimit = errors.New("the connection exceeds the memory limit for gossip connections")
 
 // countedConn is a connection to an unauthenticated peer. The bytes read from it are charged to a memory budget
 // until it is closed.
@@ -49,11 +49,11 @@ func (t *transport) counted(conn net.Conn, room *admission.Room) *countedConn {
 	return &countedConn{boundConn: t.bind(conn), room: room, from: admission.AddrOf(conn.RemoteAddr())}
 }
 
-// Read fails with errCrowded if the memory budget is exhausted.
+// Read fails with errMemoryLimit if the memory budget is exhausted.
 func (c *countedConn) Read(p []byte) (int, error) {
 	n, err := c.boundConn.Read(p)
 	if n > 0 && !c.take(int64(n)) {
-		return 0, errCrowded
+		return 0, errMemoryLimit
 	}
 	return n, err
 }

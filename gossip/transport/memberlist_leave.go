@@ -17,7 +17,7 @@ const maxLeave = 5 * time.Second
 func (m *Memberlist) Close(ctx context.Context) error {
 	m.once.Do(func() {
 		m.closing.Store(true)
-		m.stay()
+		m.stopWatchingAddress()
 		ctx, cancel := context.WithTimeout(ctx, maxLeave)
 		defer cancel()
 		m.err = m.leave(ctx)
@@ -65,7 +65,7 @@ func (m *Memberlist) halt() error {
 	m.closing.Store(true)
 	m.gate.close()
 	m.stop()
-	m.stay()
+	m.stopWatchingAddress()
 	err := errors.Join(m.present.Load().list.Shutdown(), m.transport.Shutdown())
 	m.streams.running.Wait()
 	m.running.Wait()

@@ -72,7 +72,7 @@ func (c *envelopeConn) Read(p []byte) (int, error) {
 	n, err := c.Conn.Read(p)
 	if missing := cap(c.head) - len(c.head); missing > 0 {
 		c.head = append(c.head, p[:min(n, missing)]...)
-		if c.refused = n >= missing && !soundEnvelope(c.head[len(c.head)-streamEnvelope:]); c.refused {
+		if c.refused = n >= missing && !isSafeEnvelope(c.head[len(c.head)-streamEnvelope:]); c.refused {
 			c.counters.fail(errEnvelope)
 			return 0, errEnvelope
 		}
@@ -80,8 +80,8 @@ func (c *envelopeConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// soundEnvelope reports whether a stream's envelope is safe for memberlist. An unencrypted stream is safe, because
+// isSafeEnvelope reports whether a stream's envelope is safe for memberlist. An unencrypted stream is safe, because
 // memberlist rejects it.
-func soundEnvelope(e []byte) bool {
+func isSafeEnvelope(e []byte) bool {
 	return e[0] != encryptedStream || binary.BigEndian.Uint32(e[1:]) != emptyEncrypted && e[5] != paddedVersion
 }

@@ -43,8 +43,8 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 // receiveStream reads a message from a direct connection whose marker byte has been consumed.
 func (m *Memberlist) receiveStream(conn *countedConn) {
 	defer conn.Close()
-	// The limiter counts errCrowded itself.
-	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errCrowded) {
+	// The limiter counts errMemoryLimit itself.
+	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errMemoryLimit) {
 		m.counters.fail(errFrame)
 	}
 }
@@ -70,7 +70,7 @@ func readStream(conn *countedConn, receive func(msg []byte)) error {
 		return cmp.Or(err, io.ErrUnexpectedEOF)
 	}
 	if !conn.take(size - size/16) {
-		return errCrowded
+		return errMemoryLimit
 	}
 	memory := streamMemory.Get().(*[]byte)
 	defer streamMemory.Put(memory)

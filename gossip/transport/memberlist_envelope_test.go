@@ -16,8 +16,8 @@ import (
 )
 
 var (
-	prodLabel = []byte("\xf4\x04prod")
-	elsewhere = netip.MustParseAddrPort("127.0.0.1:9")
+	prodLabel  = []byte("\xf4\x04prod")
+	isReplaced = netip.MustParseAddrPort("127.0.0.1:9")
 
 	// badlyPadded is a message for the delegate whose last byte is more than its length.
 	badlyPadded = slices.Concat([]byte{8, frameData}, bytes.Repeat([]byte{255}, 20))
@@ -64,10 +64,10 @@ func TestAttackAlteredEnvelope(t *testing.T) {
 		},
 		"a recorded packet": func(t *testing.T, a peerNode) {
 			packet := packetOf(badlyPadded)
-			a.transport.packet(packet, elsewhere)
+			a.transport.packet(packet, isReplaced)
 			a.in.await(t, badlyPadded[2:])
 			packet[len(prodLabel)] = paddedVersion
-			a.transport.packet(packet, elsewhere)
+			a.transport.packet(packet, isReplaced)
 		},
 		"the answer of a seed": func(t *testing.T, a peerNode) {
 			answer := answerOf(badlyPadded)
@@ -136,12 +136,12 @@ func FuzzAlteredGossip(f *testing.F) {
 			return b
 		}
 		if p := alter(packet); p[0] != dataMark { // which the handler refuses: see FuzzOpen
-			m.transport.packet(p, elsewhere)
+			m.transport.packet(p, isReplaced)
 		}
 		if s := alter(stream); s[0] != dataMark {
 			m.stream(s)
 		}
-		m.transport.packet(mark, elsewhere)
+		m.transport.packet(mark, isReplaced)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:

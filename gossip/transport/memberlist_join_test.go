@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/dns/dnsmessage"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // useResolver replaces the resolver of this process until the test ends, which may therefore not be parallel.
@@ -41,7 +43,7 @@ func TestSeedsHoldUpNoOther(t *testing.T) {
 		t.Error("seeds count as tried while they are being looked up")
 	}
 	close(release)
-	eventually(t, "each seed has been tried", node.SeedsTried)
+	fixtures.Eventually(t, "each seed has been tried", node.SeedsTried)
 }
 
 // TestSeedsBySRV: SRV records tell host and port of each member.
@@ -102,7 +104,7 @@ func answerDNS(conn net.Conn, at netip.AddrPort) {
 func TestOtherClusterName(t *testing.T) {
 	seed := startGossip(t, 1, func(c *MemberlistConfig) { c.Cluster = "another" })
 	node := startGossip(t, 2, nil, seed.Addr())
-	eventually(t, "the setting is named", func() bool {
+	fixtures.Eventually(t, "the setting is named", func() bool {
 		return strings.Contains(node.Status().LastError, "cluster.name")
 	})
 }

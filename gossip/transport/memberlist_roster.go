@@ -22,7 +22,7 @@ const maxMembers = 1100
 var (
 	errMoved = errors.New("a known member is reported with another address or identity, which cannot happen within " +
 		"one process run")
-	errRoom = errors.New("there are too many members")
+	errTooManyMembers = errors.New("there are too many members")
 )
 
 // admits returns an error if an announcement of a process must be ignored. Announcements are not trusted, because
@@ -33,27 +33,27 @@ func (r *roster) admits(n *memberlist.Node) error {
 	m := r.all[n.Name]
 	switch {
 	case m == nil && len(r.all) >= 2*maxMembers, m == nil && len(r.reachable()) >= maxMembers:
-		return errRoom
+		return errTooManyMembers
 	case m != nil && (!m.node.Addr.Equal(n.Addr) || m.node.Port != n.Port || !bytes.Equal(m.node.Meta, n.Meta)):
 		return errMoved
 	}
 	return nil
 }
 
-// missed returns the members that are reported gone and have not been replaced by another live process.
-func (r *roster) missed() (missed []*member) {
+// reportedGone returns the members that are reported gone and have not been replaced by another live process.
+func (r *roster) reportedGone() (reportedGone []*member) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, m := range r.all {
-		if m.peer.State != PeerAlive && m.peer.Node != 0 && !r.elsewhere(m) {
-			missed = append(missed, m)
+		if m.peer.State != PeerAlive && m.peer.Node != 0 && !r.isReplaced(m) {
+			reportedGone = append(reportedGone, m)
 		}
 	}
-	return missed
+	return reportedGone
 }
 
-// elsewhere reports whether another live process has the node or the address of m.
-func (r *roster) elsewhere(m *member) bool {
+// isReplaced reports whether another live process has the node or the address of m.
+func (r *roster) isReplaced(m *member) bool {
 	return slices.ContainsFunc(r.reachable(), m.overlaps)
 }
 
@@ -62,18 +62,18 @@ func (m *member) overlaps(o *member) bool {
 	return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
 }
 
-// back revives a member that was reported gone but has answered a path check. It returns false if the member is
+// revive restores a member that was reported gone but has answered a path check. It returns false if the member is
 // already alive again, or if another process has replaced it.
-func (r *roster) back(gone *member, now time.Time) bool {
+func (r *roster) revive(gone *member, now time.Time) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	name := gone.node.Name
-	if r.all[name] != gone || gone.peer.State == PeerAlive || r.elsewhere(gone) {
+	if r.all[name] != gone || gone.peer.State == PeerAlive || r.isReplaced(gone) {
 		return false
 	}
-	delete(r.leaver, name)
+	delete(r.goodbyes, name)
 	r.seq++
-	m := &member{node: gone.node, addr: gone.addr, peer: gone.peer, seq: r.seq, found: true}
+	m := &member{node: gone.node, addr: gone.addr, peer: gone.peer, seq: r.seq, revived: true}
 	m.peer.State, m.peer.Since = PeerAlive, now
 	r.all[name] = m
 	r.publish()
@@ -89,29 +89,29 @@ type member struct {
 	seq  int64 // the order of joining; a negative value ranks behind all others (see join)
 	lane lane
 
-	found bool // Memberlist considers the member gone, but a path check has revived it (see back).
+	revived bool // Memberlist considers the member gone, but a path check has revived it (see revive).
 
-	path    atomic.Pointer[Path] // the result of the latest path check, or nil
-	checkAt atomic.Int64         // the time of the next path check, in Unix nanoseconds
-	unsure  atomic.Int32         // the number of consecutive inconclusive checks
-	urgent  atomic.Bool          // The member was reported gone, and no check has started since.
+	path         atomic.Pointer[Path] // the result of the latest path check, or nil
+	checkAt      atomic.Int64         // the time of the next path check, in Unix nanoseconds
+	inconclusive atomic.Int32         // the number of consecutive inconclusive checks
+	urgent       atomic.Bool          // The member was reported gone, and no check has started since.
 }
 
 // end records that m has left or died. The report may be false, so end schedules a path check soon. The caller must
 // hold roster.mu.
 func (m *member) end(state PeerState, now time.Time) {
 	m.peer.State, m.peer.Since = state, now
-	m.checkAt.Store(now.Add(firstLook).UnixNano())
+	m.checkAt.Store(now.Add(firstCheckDelay).UnixNano())
 	m.urgent.Store(true)
 }
 
 // roster tracks the other members. Memberlist's own list is not enough: it does not distinguish a departure from a
 // crash, and reading it needs a lock that memberlist holds during its callbacks.
 type roster struct {
-	mu     sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
-	all    map[string]*member
-	seq    int64
-	leaver map[string]time.Time // when each process said goodbye, which may precede the news of its joining
+	mu       sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
+	all      map[string]*member
+	seq      int64
+	goodbyes map[string]time.Time // when each process said goodbye, which may precede the news of its joining
 
 	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
@@ -132,7 +132,7 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.prune(now)
-	if _, left := r.leaver[node.Name]; left {
+	if _, left := r.goodbyes[node.Name]; left {
 		m.peer.State = PeerLeft
 	}
 	old = r.all[node.Name]
@@ -141,13 +141,17 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	// Memberlist accepts replayed messages, so a returning process must not displace a live one. The exception is a
 	// revived member with the same node and address. That member may be this process's dead predecessor, revived by
 	// a path check that this process answered.
-	rival := func(o *member) bool { return o.overlaps(m) && !(o.found && o.peer.Node == id && o.addr == m.addr) }
+	rival := func(o *member) bool {
+		mayBePredecessor := o.revived && o.peer.Node == id && o.addr == m.addr
+		return o.overlaps(m) && !mayBePredecessor
+	}
 	if old != nil && old.peer.State != PeerAlive && slices.ContainsFunc(r.reachable(), rival) {
 		m.seq = -m.seq
 	}
 	r.all[node.Name] = m
+	takesOver := m.seq > 0 && m.peer.State == PeerAlive
 	for _, o := range r.all {
-		if m.seq > 0 && m.peer.State == PeerAlive && o.found && o.peer.State == PeerAlive && o.overlaps(m) {
+		if takesOver && o.revived && o.peer.State == PeerAlive && o.overlaps(m) {
 			o.end(PeerDead, now) // The new process has taken over its node or its address.
 			ended = append(ended, o)
 		}
@@ -168,8 +172,8 @@ func (r *roster) mark(name string, state PeerState, now time.Time) *member {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	m := r.all[name]
-	if state == PeerLeft && len(r.leaver) < 1000 {
-		r.leaver[name] = now
+	if state == PeerLeft && len(r.goodbyes) < 1000 {
+		r.goodbyes[name] = now
 	}
 	if m == nil || m.peer.State == PeerLeft || m.peer.State == state {
 		return nil
@@ -186,9 +190,9 @@ func (r *roster) prune(now time.Time) {
 			delete(r.all, name)
 		}
 	}
-	for name, at := range r.leaver {
+	for name, at := range r.goodbyes {
 		if now.Sub(at) > rememberGone {
-			delete(r.leaver, name)
+			delete(r.goodbyes, name)
 		}
 	}
 }
@@ -263,7 +267,7 @@ func (r *roster) leave() (known []*member) {
 }
 
 func newRoster() *roster {
-	r := &roster{all: make(map[string]*member), leaver: make(map[string]time.Time)}
+	r := &roster{all: make(map[string]*member), goodbyes: make(map[string]time.Time)}
 	r.reach.Store(new([]*member))
 	return r
 }

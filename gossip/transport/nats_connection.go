@@ -51,13 +51,13 @@ func (l *link) refresh(conn *nats.Conn) {
 	l.up.Store(up)
 }
 
-// listened is how long a connection must be up before silence proves that there are no other members. It spans
+// quietPeriod is how long a connection must be up before silence proves that there are no other members. It spans
 // several heartbeats.
-const listened = 2 * time.Second
+const quietPeriod = 2 * time.Second
 
 // quiet reports whether the connection has been up long enough, without a denied subject, to hear any other member.
 func (l *link) quiet() bool {
-	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > listened
+	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > quietPeriod
 }
 
 const (
@@ -113,9 +113,9 @@ func (n *NATS) options() []nats.Option {
 	return options
 }
 
-// identified adds the credentials and TLS settings to options. The caller must bind a long-lived connection to the
+// withCredentials adds the credentials and TLS settings to options. The caller must bind a long-lived connection to the
 // returned identity.
-func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
+func (n *NATS) withCredentials(options []nats.Option) ([]nats.Option, *natsconn.Identity) {
 	identity := n.cfg.Login.New()
 	options = append(options,
 		identity.Options(&net.Dialer{Timeout: dialTimeout, Control: netpolicy.NarrowSegments}, n.cfg.InProcess != nil)...)
@@ -129,7 +129,7 @@ func (n *NATS) identified(options []nats.Option) ([]nats.Option, *natsconn.Ident
 // after every reconnection.
 func (n *NATS) connect() error {
 	n.ended.Add(1)
-	options, identity := n.identified(n.options())
+	options, identity := n.withCredentials(n.options())
 	conn, err := nats.Connect(n.cfg.URL, options...)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (n *NATS) subscribe(subject string) error {
 }
 
 func (n *NATS) receive(msg []byte) {
-	if n.hearLoop(msg) {
+	if n.receiveProbe(msg) {
 		return
 	}
 	if !sendable(msg) {
@@ -188,7 +188,7 @@ func (n *NATS) linkChanged(conn *nats.Conn, err error) {
 		n.counters.fail(err)
 	}
 	up, server := n.link.up.Load(), conn.ConnectedAddr()
-	n.says.Do(time.Now(), "connection", func(muted int) {
+	n.logLimiter.Do(time.Now(), "connection", func(muted int) {
 		if up {
 			n.log.Info("nats: connected", "server", server, "muted", muted)
 		} else {
@@ -221,7 +221,7 @@ func (n *NATS) problem(_ *nats.Conn, _ *nats.Subscription, err error) {
 	}
 	err = n.explain(err)
 	n.counters.fail(err)
-	n.says.Do(time.Now(), kindOf(err), func(muted int) {
+	n.logLimiter.Do(time.Now(), kindOf(err), func(muted int) {
 		n.log.Warn("nats: connection error", "error", natsconn.Redact(err.Error()), "muted", muted)
 	})
 }
@@ -250,16 +250,16 @@ func (n *NATS) explain(err error) error {
 	return err
 }
 
-// renewed reconnects after the credential or TLS files have changed.
-func (n *NATS) renewed() {
+// credentialsChanged reconnects after the credential or TLS files have changed.
+func (n *NATS) credentialsChanged() {
 	n.log.Info("nats: the credential or TLS files changed; reconnecting")
 	if err := n.conn.ForceReconnect(); err != nil && !n.closing.Load() {
 		n.counters.fail(err)
 	}
 }
 
-// unusable reports that the credential or TLS files have changed and are invalid.
-func (n *NATS) unusable(err error) {
+// credentialsInvalid reports that the credential or TLS files have changed and are invalid.
+func (n *NATS) credentialsInvalid(err error) {
 	n.counters.fail(err)
 	n.log.Error("nats: the credential or TLS files changed but are invalid; keeping the current connection",
 		"error", natsconn.Redact(err.Error()))

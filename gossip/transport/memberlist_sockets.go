@@ -33,8 +33,8 @@ const (
 	// doubling, and then decrypts them into another buffer.
 	inboundCost = 3
 
-	// standardStreamBytes is the default memory budget for all incoming connections together.
-	standardStreamBytes = 64 << 20
+	// defaultStreamBytes is the default memory budget for all incoming connections together.
+	defaultStreamBytes = 64 << 20
 
 	// answerBytes is the memory budget for responses on outgoing connections, since anyone may be listening at a
 	// dialled address. A member with a 63-byte name takes under 300 bytes in a member list, so eight lists of 1,000
@@ -97,7 +97,7 @@ func newTransport(
 		packets: make(chan *memberlist.Packet, packetBacklog),
 		streams: make(chan net.Conn),
 		inbound: admission.NewRoom("connections to gossip.bind", maxInbound, log),
-		bytes:   admission.NewRoom("bytes of connections to gossip.bind", cmp.Or(streamBytes, standardStreamBytes), log),
+		bytes:   admission.NewRoom("bytes of connections to gossip.bind", cmp.Or(streamBytes, defaultStreamBytes), log),
 		answers: admission.NewRoom("bytes of answers to gossip", answerBytes, log),
 	}
 	tries := 1
@@ -223,21 +223,21 @@ func (t *transport) sort(conn *countedConn) {
 		t.dataConn(conn)
 	default:
 		select {
-		case t.streams <- t.envelopes.accepted(&begunConn{countedConn: conn, first: first[:]}):
+		case t.streams <- t.envelopes.accepted(&peekedConn{countedConn: conn, first: first[:]}):
 		case <-t.ctx.Done():
 			conn.Close()
 		}
 	}
 }
 
-// begunConn is a connection whose first byte has already been consumed, and is replayed to the next reader.
-type begunConn struct {
+// peekedConn is a connection whose first byte has already been consumed, and is replayed to the next reader.
+type peekedConn struct {
 	*countedConn
 	first []byte
 }
 
 // Read returns the consumed byte first, and then reads from the connection.
-func (c *begunConn) Read(p []byte) (int, error) {
+func (c *peekedConn) Read(p []byte) (int, error) {
 	if len(c.first) > 0 && len(p) > 0 {
 		n := copy(p, c.first)
 		c.first = c.first[n:]

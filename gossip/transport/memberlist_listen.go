@@ -41,7 +41,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 		return fmt.Errorf("prepare the keys of path checks: %w", err)
 	}
 	m.paths = paths{ring: ring, seen: map[uint64]chan struct{}{}, waiting: map[uint64]chan struct{}{}}
-	m.listLog = debugLog(m.log, m.counters.stranger)
+	m.listLog = debugLog(m.log, m.counters.countUnknownKey)
 	if m.transport, err = newTransport(ctx, bind, plain, m.cfg.MaxStreamBytes, m.log, m.receive); err != nil {
 		return fmt.Errorf("listen at gossip.bind %s: %w", bind, err)
 	}
@@ -64,7 +64,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 		)
 		return errors.Join(err, m.transport.Shutdown())
 	}
-	if err := m.appear(advertise); err != nil {
+	if err := m.createPresence(advertise); err != nil {
 		return errors.Join(err, m.transport.Shutdown())
 	}
 	m.transport.start() // Start last, so that the error paths above have no goroutines to stop.

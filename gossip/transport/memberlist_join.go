@@ -61,7 +61,7 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 		m.nobody.Store(true) // Without seeds, other members must join this one.
 		return
 	}
-	alone, inCompany := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
+	alone, withPeers := retry.Backoff(firstRetry, maxRetry), retry.Backoff(firstSettle, rejoinEvery)
 	for failures, settling := 0, true; ; {
 		if err := m.join(ctx, settling); err != nil && ctx.Err() == nil {
 			failures++
@@ -74,7 +74,7 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 		wait := alone.NextBackOff()
 		if len(m.roster.reachable()) > 0 {
 			alone.Reset()
-			wait = inCompany.NextBackOff()
+			wait = withPeers.NextBackOff()
 			settling = wait < rejoinEvery/3
 		}
 		if !retry.Pause(ctx, wait) {
@@ -108,7 +108,7 @@ func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 		}
 	}
 	if err != nil && strings.Contains(err.Error(), undecrypted) {
-		m.counters.stranger()
+		m.counters.countUnknownKey()
 	}
 	m.nobody.Store(err == nil && len(m.roster.reachable()) == 0)
 	return err
@@ -170,3 +170,43 @@ func (m *Memberlist) joinSeed(ctx context.Context, seed string, c *contacts) err
 // SeedsTried reports whether every seed has been resolved and dialled at least once since the transport started,
 // successfully or not.
 func (m *Memberlist) SeedsTried() bool { return len(m.cfg.Join) == 0 || m.tried.Load() }
+
+// contact exchanges member lists with the process at addr. It first runs a path check, and does not join if that
+// process cannot reach this node, because both sides would then wait in vain for responses.
+func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
+	path, err := m.checkPath(ctx, addr.String())
+	if err == nil && !path.TCPOut && path.UDPOut { // The process may have started during the check.
+		path, err = m.checkPath(ctx, addr.String())
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err() // Memberlist's Join would ignore the cancellation.
+	case err != nil: // The process has another key or version. Join reports the details.
+	case !path.TCPOut && path.UDPOut:
+		text := fmt.Sprintf("TCP to %s is blocked, although UDP works; joining needs TCP on that port: %s",
+			addr, path.Why)
+		m.unreached.Store(&text)
+		return errors.New(text)
+	case path.Family:
+		m.unreached.Store(&path.Why)
+		return errors.New(path.Why)
+	case !path.TCPOut:
+		return fmt.Errorf("%s can't be reached: %s", addr, path.Why)
+	case !path.TCPIn && !path.UDPIn:
+		text := fmt.Sprintf("%s can't reach this node at %s, which is the address that it advertises: %s; "+
+			"set gossip.advertise to the address at which the others reach it", addr, m.Advertised(), path.Why)
+		m.unreached.Store(&text)
+		return errors.New(text)
+	default:
+		m.unreached.Store(nil)
+	}
+	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
+		// Memberlist does not wrap the underlying error, so match its text.
+		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") {
+			return fmt.Errorf("%s closed the connection: it may have a different cluster.name, or too many connections: "+
+				"%w", addr, err)
+		}
+		return err
+	}
+	return nil
+}

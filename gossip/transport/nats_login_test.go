@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -50,7 +51,10 @@ func TestNATSLogin(t *testing.T) {
 			texts := []string{}
 			refused := func(what string) {
 				t.Helper()
-				eventually(t, what, func() bool { s := n.Status(); return !s.Connected && s.Refusal != "" && s.LoginsRefused > 0 })
+				fixtures.Eventually(t, what, func() bool {
+					s := n.Status()
+					return !s.Connected && s.Refusal != "" && s.LoginsRefused > 0
+				})
 				s := n.Status()
 				texts = append(texts, s.Refusal, s.LastError)
 				if !strings.Contains(s.Refusal, "nats.") || !strings.Contains(s.Refusal, "file") {
@@ -59,11 +63,11 @@ func TestNATSLogin(t *testing.T) {
 			}
 			accepted := func(what string) {
 				t.Helper()
-				before := n.loops.last.Load()
-				eventually(t, what, func() bool { s := n.Status(); return s.Connected && s.Refusal == "" })
-				eventually(t, what+": its subjects work", func() bool {
-					last := n.loops.last.Load()
-					return last > before && n.loops.heard[loopAll].Load() == last && n.loops.heard[loopOwn].Load() == last
+				before := n.probes.last.Load()
+				fixtures.Eventually(t, what, func() bool { s := n.Status(); return s.Connected && s.Refusal == "" })
+				fixtures.Eventually(t, what+": its subjects work", func() bool {
+					last := n.probes.last.Load()
+					return last > before && n.probes.heard[probeAll].Load() == last && n.probes.heard[probeOwn].Load() == last
 				})
 			}
 			refused("a wrong secret is told")
@@ -76,7 +80,7 @@ func TestNATSLogin(t *testing.T) {
 			reconnects := n.Status().Reconnects
 			d.Write(2) // the same for those that only hold a secret
 			if d.Login.CertFile != "" {
-				eventually(t, "a renewed file is used while the old secret is still good",
+				fixtures.Eventually(t, "a renewed file is used while the old secret is still good",
 					func() bool { return n.Status().Reconnects > reconnects })
 			}
 			texts = append(texts, log.String())
@@ -99,15 +103,17 @@ func TestNATSCredentialsExpire(t *testing.T) {
 	t.Parallel()
 	d := natstest.CredsDoor(t, 3*time.Second, nil)
 	n := startNATS(t, d.URL(), 1, func(c *NATSConfig) { c.Login = d.Login })
-	eventually(t, "connected", func() bool { return n.Status().Connected })
-	eventually(t, "the end of the credentials is told", func() bool {
+	fixtures.Eventually(t, "connected", func() bool { return n.Status().Connected })
+	fixtures.Eventually(t, "the end of the credentials is told", func() bool {
 		return !n.Status().Connected && strings.Contains(n.Status().Refusal, "nats.creds-file")
 	})
 	if s := n.Status(); !strings.Contains(s.Refusal, "expired") {
 		t.Errorf("it does not say that they have expired: %s", s.Refusal)
 	}
 	d.Write(1)
-	eventually(t, "renewed credentials are used", func() bool { return n.Status().Connected && n.Status().Refusal == "" })
+	fixtures.Eventually(t, "renewed credentials are used", func() bool {
+		return n.Status().Connected && n.Status().Refusal == ""
+	})
 }
 
 // TestNATSWithoutLogin: a server that asks who the node is, and TLS that does not fit,
@@ -134,7 +140,7 @@ func TestNATSWithoutLogin(t *testing.T) {
 			t.Run(d.Name+", "+name, func(t *testing.T) {
 				n := startNATS(t, d.URL(), 1, c.change)
 				var s Status
-				eventually(t, "it is told", func() bool {
+				fixtures.Eventually(t, "it is told", func() bool {
 					s = n.Status() // where the server's words are lost, the setting is told as a possible cause
 					return s.Refusal != "" || strings.Contains(s.LastError, c.want)
 				})
@@ -156,7 +162,7 @@ func TestNATSWantsTLS(t *testing.T) {
 		}
 	}
 	n := startNATS(t, startServer(t, "127.0.0.1:0").ClientURL(), 1, func(c *NATSConfig) { c.Login.CAFile = ca })
-	eventually(t, "it is told", func() bool { return strings.Contains(n.Status().Refusal, "TLS") })
+	fixtures.Eventually(t, "it is told", func() bool { return strings.Contains(n.Status().Refusal, "TLS") })
 	if n.Status().Connected {
 		t.Error("connected without TLS")
 	}
@@ -173,7 +179,7 @@ func TestAttackServersNamedBeforeTLS(t *testing.T) {
 		fmt.Fprintf(conn, "INFO {\"tls_required\":true,\"connect_urls\":[%q]}\r\n", thief)
 	})
 	startNATS(t, "tls://"+addr, 1, nil)
-	eventually(t, "it tries again and again", func() bool { return dialled.Load() >= 4 })
+	fixtures.Eventually(t, "it tries again and again", func() bool { return dialled.Load() >= 4 })
 	if robbed.Load() > 0 {
 		t.Error("the node has dialled a server that nobody vouched for")
 	}
@@ -205,7 +211,7 @@ func TestNATSCountsARefusalOnce(t *testing.T) {
 		}
 	})
 	n := startNATS(t, "nats://"+addr, 1, nil)
-	eventually(t, "it is connected again", func() bool { return n.Status().Reconnects > 0 })
+	fixtures.Eventually(t, "it is connected again", func() bool { return n.Status().Reconnects > 0 })
 	if got := n.Status().LoginsRefused; got != refused {
 		t.Errorf("%d logins were refused, and %d are counted", refused, got)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/memberlist"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // olderMember is a member as releases made it that take large messages only from memberlist.
@@ -115,7 +117,7 @@ func TestMalformedDirectStreams(t *testing.T) {
 	a := startGossip(t, 1, nil)
 	for i, size := range []uint32{0, 10, MaxMessage + 1, 1<<32 - 1} {
 		announce(t, a, size).Close()
-		eventually(t, "it is counted", func() bool { return a.Status().Errors == uint64(i+1) })
+		fixtures.Eventually(t, "it is counted", func() bool { return a.Status().Errors == uint64(i+1) })
 	}
 	if got := a.in.drain(); len(got) > 0 {
 		t.Errorf("%d messages were delivered", len(got))
@@ -132,7 +134,7 @@ func TestAttackLengthsAlone(t *testing.T) {
 		runtime.GC() // twice, which empties streamMemory
 		runtime.GC()
 		announce(t, a, MaxMessage).Close()
-		eventually(t, "it is counted", func() bool { return a.Status().Errors == i+1 })
+		fixtures.Eventually(t, "it is counted", func() bool { return a.Status().Errors == i+1 })
 	}
 	runtime.ReadMemStats(&after)
 	if took := after.TotalAlloc - before.TotalAlloc; took > streams*MaxMessage/4 {
@@ -150,11 +152,11 @@ func TestAttackAnnouncedStreams(t *testing.T) {
 		conn.Write(big(MaxMessage / 16)) // fails where it is refused
 		open = append(open, conn)
 	}
-	eventually(t, "those beyond the room are refused", func() bool {
+	fixtures.Eventually(t, "those beyond the room are refused", func() bool {
 		return a.transport.bytes.Stats().Refused >= streams-room/inboundCost/MaxMessage
 	})
 	for _, conn := range open {
 		conn.Close()
 	}
-	eventually(t, "the room is given back", func() bool { return a.transport.bytes.Stats().Used == 0 })
+	fixtures.Eventually(t, "the room is given back", func() bool { return a.transport.bytes.Stats().Used == 0 })
 }

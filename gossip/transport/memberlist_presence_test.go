@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // addressOfPods has every name lead to one address, which is says.
@@ -39,7 +41,7 @@ func TestAddressChanges(t *testing.T) {
 			return strings.HasPrefix(p.Address, addr) && p.State == PeerAlive
 		})
 	}
-	eventually(t, "it is a member at the new address, and only there", func() bool {
+	fixtures.Eventually(t, "it is a member at the new address, and only there", func() bool {
 		return listedAt("127.0.0.3") && !listedAt("127.0.0.2") && moves.Status().Members == 1
 	})
 	for _, size := range []int{50, 5000} {
@@ -64,7 +66,7 @@ func TestAddressBeforeTheWay(t *testing.T) {
 		t.Fatal(err)
 	}
 	is("127.0.0.3") // it does not listen there
-	eventually(t, "it finds nobody who reaches it", func() bool {
+	fixtures.Eventually(t, "it finds nobody who reaches it", func() bool {
 		return strings.HasPrefix(moves.Advertised(), "127.0.0.3") && moves.Status().Unreached != ""
 	})
 	is("127.0.0.2")

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -11,14 +10,10 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/netip"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
-	"rescind/internal/natsconn"
 	"rescind/internal/netpolicy"
-	"rescind/internal/retry"
 )
 
 // A path check tests UDP and TCP between two members, separately in each direction. A firewall may block only one
@@ -32,16 +27,16 @@ import (
 const pathMark = 'P'
 
 const (
-	pathTimeout  = 3 * time.Second        // limit for a dial, and for the responder's part of a check
-	pathPings    = 3                      // number of datagrams sent, in case some are lost
-	pathPause    = 150 * time.Millisecond // pause between those datagrams
-	pathEvery    = 30 * time.Second       // interval between checks of a member
-	pathBadEvery = 5 * time.Second        // interval while a path to the member is blocked
-	firstLook    = time.Second            // delay before checking a member that is reported gone
-	maxChecks    = 4                      // maximum number of concurrent checks
-	maxUnsure    = 3                      // consecutive inconclusive checks after which a revived member is dead
-	maxSeen      = 1024                   // number of other members' checks that are remembered
-	maxPathBytes = 1024
+	pathTimeout     = 3 * time.Second        // limit for a dial, and for the responder's part of a check
+	pathPings       = 3                      // number of datagrams sent, in case some are lost
+	pathPause       = 150 * time.Millisecond // pause between those datagrams
+	pathEvery       = 30 * time.Second       // interval between checks of a member
+	pathBadEvery    = 5 * time.Second        // interval while a path to the member is blocked
+	firstCheckDelay = time.Second            // delay before checking a member that is reported gone
+	maxChecks       = 4                      // maximum number of concurrent checks
+	maxInconclusive = 3                      // consecutive inconclusive checks after which a revived member is dead
+	maxSeen         = 1024                   // number of other members' checks that are remembered
+	maxPathBytes    = 1024
 )
 
 // Path reports which traffic gets through between this node and another member. The four results are valid only if
@@ -377,172 +372,4 @@ func (m *Memberlist) askCheck(ctx context.Context, addr string, ask pathMessage)
 		return pathMessage{}, fmt.Errorf("the response from %s is not the report of this path check", addr)
 	}
 	return report, nil
-}
-
-// watchPaths periodically checks the paths to each member, until ctx ends.
-func (m *Memberlist) watchPaths(ctx context.Context) {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	slots := make(chan struct{}, maxChecks)
-	var checks sync.WaitGroup
-	defer checks.Wait()
-	for {
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return
-		}
-		for _, to := range m.roster.due(time.Now()) {
-			select {
-			case slots <- struct{}{}:
-			default:
-				continue // Try again at the next tick.
-			}
-			to.urgent.Store(false)
-			to.checkAt.Store(time.Now().Add(pathEvery).UnixNano())
-			checks.Go(func() {
-				defer func() { <-slots }()
-				m.checkMember(ctx, to)
-			})
-		}
-	}
-}
-
-// due returns the members that are due for a check, in order of priority. At most maxChecks checks start each
-// second, so a backlog forms above about 120 members. Members that were just reported gone come first, because they
-// receive no messages until a check revives them. Within each group, the longest wait comes first, so that no
-// member starves.
-func (r *roster) due(now time.Time) []*member {
-	// Any holder of the key can report through memberlist that another member has left or died, in a way that the
-	// member cannot refute. Members that are reported gone are therefore checked directly.
-	members := append(r.missed(), r.reachable()...)
-	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
-	rank := func(m *member) int {
-		if m.urgent.Load() {
-			return 0
-		}
-		return 1
-	}
-	slices.SortFunc(members, func(a, b *member) int {
-		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.checkAt.Load(), b.checkAt.Load()))
-	})
-	return members
-}
-
-// checkFailed records an inconclusive check, which means that the member is overloaded or that another process has
-// its address. Only path checks can declare a revived member dead, so such a member is checked again soon.
-func (m *Memberlist) checkFailed(to *member) {
-	switch {
-	case !to.found:
-	case to.unsure.Add(1) < maxUnsure:
-		to.checkAt.Store(time.Now().Add(pathBadEvery).UnixNano())
-	case slices.Contains(m.roster.reachable(), to):
-		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
-	}
-}
-
-func (m *Memberlist) checkMember(ctx context.Context, to *member) {
-	path, err := m.checkPath(ctx, to.addr.String())
-	if ctx.Err() != nil {
-		return
-	}
-	if err != nil {
-		m.checkFailed(to)
-		return
-	}
-	to.unsure.Store(0)
-	there := path.TCPOut && path.Node == to.peer.Node
-	switch {
-	case !slices.Contains(m.roster.reachable(), to):
-		self := to.peer.Node == m.cfg.Node // The entry may be this node at a previous address.
-		if there && !self && m.roster.back(to, time.Now()) {
-			m.log.Warn("gossip: a member that others consider dead is reachable",
-				"member", to.peer.Name, "address", path.Address)
-			m.changedSoon()
-		}
-		return
-	case to.found && !there:
-		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
-		return
-	}
-	path.Node, path.Name = to.peer.Node, to.peer.Name
-	before := to.path.Swap(&path)
-	every := pathEvery
-	if !path.Whole() {
-		every = pathBadEvery
-	}
-	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
-	switch {
-	case path.Whole() && before != nil && !before.Whole():
-		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
-	case !path.Whole() && (before == nil || before.Whole()):
-		m.log.Warn("gossip: a path to or from the member is blocked",
-			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natsconn.Redact(path.Why))
-	}
-	if path.TCPIn || path.UDPIn {
-		m.unreached.Store(nil)
-	}
-}
-
-// Paths returns the latest result of the path check for each live member that has been checked.
-func (m *Memberlist) Paths() []Path {
-	var all []Path
-	for _, to := range m.roster.reachable() {
-		if p := to.path.Load(); p != nil {
-			all = append(all, *p)
-		}
-	}
-	return all
-}
-
-// streamsOnly reports whether TCP reaches the member and UDP does not.
-func (to *member) streamsOnly() bool {
-	p := to.path.Load()
-	return p != nil && !p.UDPOut && p.TCPOut
-}
-
-// datagramsOnly reports whether UDP reaches the member and TCP does not.
-func (to *member) datagramsOnly() bool {
-	p := to.path.Load()
-	return p != nil && p.UDPOut && !p.TCPOut
-}
-
-// contact exchanges member lists with the process at addr. It first runs a path check, and does not join if that
-// process cannot reach this node, because both sides would then wait in vain for responses.
-func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
-	path, err := m.checkPath(ctx, addr.String())
-	if err == nil && !path.TCPOut && path.UDPOut { // The process may have started during the check.
-		path, err = m.checkPath(ctx, addr.String())
-	}
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err() // Memberlist's Join would ignore the cancellation.
-	case err != nil: // The process has another key or version. Join reports the details.
-	case !path.TCPOut && path.UDPOut:
-		text := fmt.Sprintf("TCP to %s is blocked, although UDP works; joining needs TCP on that port: %s",
-			addr, path.Why)
-		m.unreached.Store(&text)
-		return errors.New(text)
-	case path.Family:
-		m.unreached.Store(&path.Why)
-		return errors.New(path.Why)
-	case !path.TCPOut:
-		return fmt.Errorf("%s can't be reached: %s", addr, path.Why)
-	case !path.TCPIn && !path.UDPIn:
-		text := fmt.Sprintf("%s can't reach this node at %s, which is the address that it advertises: %s; "+
-			"set gossip.advertise to the address at which the others reach it", addr, m.Advertised(), path.Why)
-		m.unreached.Store(&text)
-		return errors.New(text)
-	default:
-		m.unreached.Store(nil)
-	}
-	if _, err := m.present.Load().list.Join([]string{addr.String()}); err != nil {
-		// Memberlist does not wrap the underlying error, so match its text.
-		if strings.HasSuffix(err.Error(), "EOF") || strings.Contains(err.Error(), "EOF\n") {
-			return fmt.Errorf("%s closed the connection: it may have a different cluster.name, or too many connections: "+
-				"%w", addr, err)
-		}
-		return err
-	}
-	return nil
 }

@@ -29,8 +29,8 @@ type presence struct {
 // addressEvery is the interval between checks of the advertised address. Tests shorten it.
 var addressEvery = 5 * time.Second
 
-// appear creates a memberlist instance with a new name that advertises the given address.
-func (m *Memberlist) appear(at netip.AddrPort) error {
+// createPresence creates a memberlist instance with a new name that advertises the given address.
+func (m *Memberlist) createPresence(at netip.AddrPort) error {
 	p := &presence{name: uniqueName(m.cfg.Name, m.cfg.Node), advertise: at}
 	list, err := memberlist.Create(m.memberlistConfig(p))
 	if err != nil {
@@ -41,8 +41,8 @@ func (m *Memberlist) appear(at netip.AddrPort) error {
 	return nil
 }
 
-// giveUp announces that this process has left its old address, and shuts down the memberlist instance.
-func (p *presence) giveUp() error {
+// abandon announces that this process has left its old address, and shuts down the memberlist instance.
+func (p *presence) abandon() error {
 	if p.over.Swap(true) {
 		return nil
 	}
@@ -75,10 +75,10 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 		}
 		if to != is.advertise || is.over.Load() {
 			known = append(known, m.withdraw(is, to)...)
-			err = m.appear(to)
+			err = m.createPresence(to)
 		}
 		if err == nil {
-			err = m.findAgain(ctx, known)
+			err = m.rejoin(ctx, known)
 		}
 		if err == nil {
 			known, failures = nil, 0
@@ -93,9 +93,9 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 	}
 }
 
-// stay stops watchAddress and waits for it. Otherwise it could create a memberlist instance that is never shut
-// down.
-func (m *Memberlist) stay() {
+// stopWatchingAddress stops watchAddress and waits for it. Otherwise it could create a memberlist instance
+// that is never shut down.
+func (m *Memberlist) stopWatchingAddress() {
 	m.settle()
 	m.moving.Wait()
 }
@@ -121,7 +121,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
 	m.log.Warn("gossip: the address of this node has changed", "before", was.advertise, "now", to)
 	// An error is normal here. Responses go to the old address, so all members appear dead.
-	if err := was.giveUp(); err != nil {
+	if err := was.abandon(); err != nil {
 		m.log.Debug("gossip: could not notify all members that the old address is no longer used", "error", err)
 	}
 	known = m.roster.leave()
@@ -132,9 +132,9 @@ func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member
 	return known
 }
 
-// findAgain contacts up to maxTargets of the previous members. It returns their errors if this node still has no
+// rejoin contacts up to maxTargets of the previous members. It returns their errors if this node still has no
 // peer.
-func (m *Memberlist) findAgain(ctx context.Context, known []*member) error {
+func (m *Memberlist) rejoin(ctx context.Context, known []*member) error {
 	if len(known) == 0 {
 		return nil
 	}

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestNATSProvesItsSubjects: a server that lets a node publish and not subscribe, or
@@ -43,19 +45,19 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 			}
 			url := strings.Replace(s.ClientURL(), "nats://", "nats://node:secret@", 1)
 			n := startNATS(t, url, 1, nil)
-			eventually(t, "the subjects have been tried", func() bool {
-				return n.loops.last.Load() > 0 && (n.loops.broken.Load() != nil || p == nil)
+			fixtures.Eventually(t, "the subjects have been tried", func() bool {
+				return n.probes.last.Load() > 0 && (n.probes.broken.Load() != nil || p == nil)
 			})
 			if p == nil {
-				eventually(t, "every subject is proven", func() bool {
-					return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0
+				fixtures.Eventually(t, "every subject is proven", func() bool {
+					return n.probes.heard[probeOwn].Load() > 0 && n.probes.heard[probeAll].Load() > 0
 				})
 			}
 			st := n.Status()
 			if st.Connected != (p == nil) || st.Received != 0 {
 				t.Errorf("%+v", st)
 			}
-			if why := n.loops.broken.Load(); p != nil && !strings.Contains(*why, "rescind.prod.node.*") {
+			if why := n.probes.broken.Load(); p != nil && !strings.Contains(*why, "rescind.prod.node.*") {
 				t.Errorf("it does not name what to grant: %s", *why)
 			}
 		})
@@ -92,8 +94,8 @@ func TestNATSRights(t *testing.T) {
 	}
 	a, b := join(1), join(2)
 	for _, n := range []natsNode{a, b} {
-		eventually(t, "every subject is proven", func() bool {
-			return n.loops.heard[loopOwn].Load() > 0 && n.loops.heard[loopAll].Load() > 0
+		fixtures.Eventually(t, "every subject is proven", func() bool {
+			return n.probes.heard[probeOwn].Load() > 0 && n.probes.heard[probeAll].Load() > 0
 		})
 	}
 	a.Broadcast([]byte("to all"))

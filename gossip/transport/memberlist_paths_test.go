@@ -3,6 +3,8 @@ package transport
 import (
 	"strings"
 	"testing"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestPathsAreChecked: between members on an open network everything gets through,
@@ -13,7 +15,7 @@ func TestPathsAreChecked(t *testing.T) {
 	b := startGossip(t, 2, nil, a.Addr())
 	awaitMembers(t, 1, a, b)
 	for _, m := range []peerNode{a, b} {
-		eventually(t, "the path is whole", func() bool {
+		fixtures.Eventually(t, "the path is whole", func() bool {
 			paths := m.Paths()
 			return len(paths) == 1 && paths[0].Known && paths[0].Whole() && len(paths[0].Missing()) == 0
 		})
@@ -34,7 +36,7 @@ func TestUnreachableMemberDoesNotJoin(t *testing.T) {
 	awaitMembers(t, 1, seed, other)
 	for advertise, why := range map[string]string{nowhere: "refused", other.Addr(): "another member answers"} {
 		lost := startGossip(t, 3, func(c *MemberlistConfig) { c.Advertise = advertise }, seed.Addr())
-		eventually(t, "it says that it is not reached", func() bool { return lost.Status().Unreached != "" })
+		fixtures.Eventually(t, "it says that it is not reached", func() bool { return lost.Status().Unreached != "" })
 		if s := lost.Status(); !strings.Contains(s.Unreached, advertise) || !strings.Contains(s.Unreached, why) ||
 			s.Members != 0 || s.Advertised != advertise {
 			t.Errorf("%+v", s)
@@ -54,7 +56,7 @@ func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 	b := startGossip(t, 2, nil, a.Addr())
 	awaitMembers(t, 1, a, b)
 	to := a.roster.find(2)
-	eventually(t, "the path is known", func() bool { return to.path.Load() != nil })
+	fixtures.Eventually(t, "the path is known", func() bool { return to.path.Load() != nil })
 	to.path.Store(&Path{Known: true, TCPOut: true})
 	if !to.streamsOnly() {
 		t.Fatal("datagrams are used")
@@ -64,7 +66,7 @@ func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 	}
 	// In any order: a check may find meanwhile that datagrams get through after all.
 	arrived := make(map[int]bool)
-	eventually(t, "all have arrived", func() bool {
+	fixtures.Eventually(t, "all have arrived", func() bool {
 		for _, msg := range b.in.drain() {
 			arrived[len(msg)] = true
 		}

@@ -1,0 +1,140 @@
+package transport
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"rescind/internal/natsconn"
+	"rescind/internal/retry"
+)
+
+// watchPaths periodically checks the paths to each member, until ctx ends.
+func (m *Memberlist) watchPaths(ctx context.Context) {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	slots := make(chan struct{}, maxChecks)
+	var checks sync.WaitGroup
+	defer checks.Wait()
+	for {
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return
+		}
+		for _, to := range m.roster.due(time.Now()) {
+			select {
+			case slots <- struct{}{}:
+			default:
+				continue // Try again at the next tick.
+			}
+			to.urgent.Store(false)
+			to.checkAt.Store(time.Now().Add(pathEvery).UnixNano())
+			checks.Go(func() {
+				defer func() { <-slots }()
+				m.checkMember(ctx, to)
+			})
+		}
+	}
+}
+
+// due returns the members that are due for a check, in order of priority. At most maxChecks checks start each
+// second, so a backlog forms above about 120 members. Members that were just reported gone come first, because they
+// receive no messages until a check revives them. Within each group, the longest wait comes first, so that no
+// member starves.
+func (r *roster) due(now time.Time) []*member {
+	// Any holder of the key can report through memberlist that another member has left or died, in a way that the
+	// member cannot refute. Members that are reported gone are therefore checked directly.
+	members := append(r.reportedGone(), r.reachable()...)
+	members = slices.DeleteFunc(members, func(m *member) bool { return now.UnixNano() < m.checkAt.Load() })
+	rank := func(m *member) int {
+		if m.urgent.Load() {
+			return 0
+		}
+		return 1
+	}
+	slices.SortFunc(members, func(a, b *member) int {
+		return cmp.Or(rank(a)-rank(b), cmp.Compare(a.checkAt.Load(), b.checkAt.Load()))
+	})
+	return members
+}
+
+// checkFailed records an inconclusive check, which means that the member is overloaded or that another process has
+// its address. Only path checks can declare a revived member dead, so such a member is checked again soon.
+func (m *Memberlist) checkFailed(to *member) {
+	switch {
+	case !to.revived:
+	case to.inconclusive.Add(1) < maxInconclusive:
+		to.checkAt.Store(time.Now().Add(pathBadEvery).UnixNano())
+	case slices.Contains(m.roster.reachable(), to):
+		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
+	}
+}
+
+func (m *Memberlist) checkMember(ctx context.Context, to *member) {
+	path, err := m.checkPath(ctx, to.addr.String())
+	if ctx.Err() != nil {
+		return
+	}
+	if err != nil {
+		m.checkFailed(to)
+		return
+	}
+	to.inconclusive.Store(0)
+	there := path.TCPOut && path.Node == to.peer.Node
+	switch {
+	case !slices.Contains(m.roster.reachable(), to):
+		self := to.peer.Node == m.cfg.Node // The entry may be this node at a previous address.
+		if there && !self && m.roster.revive(to, time.Now()) {
+			m.log.Warn("gossip: a member that others consider dead is reachable",
+				"member", to.peer.Name, "address", path.Address)
+			m.changedSoon()
+		}
+		return
+	case to.revived && !there:
+		m.lost(m.roster.gone(to.node.Name, time.Now()), PeerDead)
+		return
+	}
+	path.Node, path.Name = to.peer.Node, to.peer.Name
+	before := to.path.Swap(&path)
+	every := pathEvery
+	if !path.Whole() {
+		every = pathBadEvery
+	}
+	to.checkAt.Store(time.Now().Add(retry.Jitter(every)).UnixNano())
+	switch {
+	case path.Whole() && before != nil && !before.Whole():
+		m.log.Info("gossip: all paths to the member work again", "member", path.Name, "address", path.Address)
+	case !path.Whole() && (before == nil || before.Whole()):
+		m.log.Warn("gossip: a path to or from the member is blocked",
+			"member", path.Name, "address", path.Address, "missing", path.Missing(), "why", natsconn.Redact(path.Why))
+	}
+	if path.TCPIn || path.UDPIn {
+		m.unreached.Store(nil)
+	}
+}
+
+// Paths returns the latest result of the path check for each live member that has been checked.
+func (m *Memberlist) Paths() []Path {
+	var all []Path
+	for _, to := range m.roster.reachable() {
+		if p := to.path.Load(); p != nil {
+			all = append(all, *p)
+		}
+	}
+	return all
+}
+
+// streamsOnly reports whether TCP reaches the member and UDP does not.
+func (to *member) streamsOnly() bool {
+	p := to.path.Load()
+	return p != nil && !p.UDPOut && p.TCPOut
+}
+
+// datagramsOnly reports whether UDP reaches the member and TCP does not.
+func (to *member) datagramsOnly() bool {
+	p := to.path.Load()
+	return p != nil && p.UDPOut && !p.TCPOut
+}
