@@ -238,7 +238,7 @@ func (a *antiEntropy) isDue(now time.Duration) bool {
 		return true
 	}
 	canVerify := func(p *peer) bool {
-		return p.antiEntropy.repairedByThirdParty && p.speaking(now) && p.echoes
+		return p.antiEntropy.repairedByThirdParty && p.isDirectlyReachable(now) && p.echoes
 	}
 	return now >= a.round.deadline && (a.lastSource != 0 || slices.ContainsFunc(a.peers.all(), canVerify))
 }
@@ -285,7 +285,7 @@ func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 
 // isLevelWith reports whether neither this node nor p is known to be behind the other.
 func (a *antiEntropy) isLevelWith(now time.Duration, p *peer) bool {
-	holdsTheirs := p.based && p.received >= p.head
+	holdsTheirs := p.hasPriorEpochs && p.received >= p.head
 	holdsOurs := p.acked+maxBatch >= a.commits.durable() && !a.snapshot.isServing(now, p)
 	return holdsTheirs && holdsOurs
 }

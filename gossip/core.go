@@ -48,8 +48,8 @@ type Core struct {
 	// back records that the data directory had lost.
 	previous Position
 
-	// tickedAt is the time of the last Tick.
-	tickedAt time.Duration
+	// started is the time of New, and tickedAt is the time of the last Tick.
+	started, tickedAt time.Duration
 
 	refused Refused
 
@@ -65,64 +65,27 @@ type Core struct {
 	snapshot    *snapshotTransfer
 	antiEntropy *antiEntropy
 
-	started  time.Duration
-	aside    map[Origin]aside // entries of the version vector whose members are no longer among peers
-	departed []departed       // those of them that left and are told of, by origin
-
-	heartbeats uint64 // heartbeats sent
-	told       Origin // up to which origin the last heartbeat to all spoke
-	guided     Origin // the last member that was told of all streams
-	retell     map[Origin]bool
-	nextAt     time.Duration      // of the next heartbeat
-	olderUntil time.Duration      // until when messages to all are in the older version
-	sentAt     [256]time.Duration // of heartbeat n, at n modulo the length
-
-	synced     bool
-	founded    bool          // by the caller's word, see Found
-	wentBack   bool          // a member has said that it holds more of our past than the folder does
-	wasEchoed  bool          // a member has answered a heartbeat of this epoch
-	unaware    []*peer       // who stayed when the last member that counted this node left; until the next echo
-	met        bool          // another member was heard since the start
-	metAt      time.Duration // when one was last
-	answered   bool          // one has echoed a heartbeat of this life
-	fullAt     time.Duration // when a member last said that it has no room for us; 0: never
-	remindedAt time.Duration // when remind last sent something
-
-	turnedAway uint64 // messages of nodes for which there was no room
-	crowded    Crowded
-	tidyAt     time.Duration
-	notedAt    time.Duration
-	toldFullAt time.Duration
-
-	founder  founder       // of an open cluster
-	named    *named        // nil in an open cluster
-	others   []string      // in an open cluster: the members that one which names them has told of
-	othersAt time.Duration // when: it counts while that is said
+	membership membership
+	heartbeats *heartbeater
+	readiness  *readiness
+	ackGate    *ackGate
 }
 
 // New returns a Core, given the current readings of the monotonic clock and the wall clock.
 func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	cfg = cfg.withDeprecated().withDefaults()
-	c := &Core{
-		cfg:      cfg,
-		own:      stream{epoch: cfg.Epoch},
-		previous: cfg.Previous,
-		peers:    &peerTable{byOrigin: make(map[Origin]*peer)},
-		started:  now,
-		aside:    make(map[Origin]aside),
-		retell:   make(map[Origin]bool),
-		nextAt:   now,
-	}
-	c.founder = founder{is: cfg.Founder, noted: cfg.Founder}
+	c := &Core{cfg: cfg, own: stream{epoch: cfg.Epoch}, previous: cfg.Previous, started: now}
+	c.commits = newCommitQueue(cfg.Complete)
+	c.peers = newPeerTable(&c.cfg, c.commits)
+	c.readiness = &readiness{commits: c.commits}
+	c.ackGate = &ackGate{peers: c.peers}
 	c.buildReplication(now)
+	c.heartbeats = newHeartbeater(c, now)
+	c.membership = newMembership(c)
 	c.observeWall(now, wall)
-	if cfg.Members != nil {
-		c.named = newNamed(cfg)
-		c.previous = c.named.entry
-	}
 	for _, o := range slices.Sorted(maps.Keys(cfg.Watermarks)) {
 		if o != cfg.Origin {
-			c.restore(now, o, cfg.Watermarks[o], cfg.Notes[o])
+			c.membership.restore(now, o, cfg.Watermarks[o], cfg.Notes[o])
 		}
 	}
 	return c
@@ -131,7 +94,6 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 // buildReplication creates the machines that move records. Each machine depends only on those created before it.
 func (c *Core) buildReplication(now time.Duration) {
 	cfg := &c.cfg
-	c.commits = newCommitQueue(cfg.Complete)
 	c.clones = &cloneDetector{self: cfg.Origin, epoch: cfg.Epoch}
 	c.wall = &wallClock{peers: c.peers}
 	c.expiry = newExpiryClock(cfg.BelieveAfter, now, cfg.Confirmed, cfg.ClockTrials)
@@ -145,7 +107,7 @@ func (c *Core) buildReplication(now time.Duration) {
 	}
 	c.antiEntropy = &antiEntropy{
 		peers: c.peers, out: c.out, commits: c.commits, wall: c.wall, replay: c.replay, snapshot: c.snapshot,
-		self: cfg.Origin, interval: cfg.CompareEvery, caughtUp: func() bool { return c.synced },
+		self: cfg.Origin, interval: cfg.CompareEvery, caughtUp: c.readiness.hasCaughtUp,
 		round: round{number: firstRound(cfg.Origin, cfg.Epoch)},
 	}
 }
@@ -173,63 +135,20 @@ func (c *Core) Step(now time.Duration, m Message) {
 		c.handleOwnOrigin(now, m, fresh)
 		return
 	}
-	if wire.NeedsOlder(m) {
-		c.olderUntil = now + olderFor // Even a node that is turned away must be able to read the reason.
-	}
-	if c.named != nil && !c.named.takes(now, c.peers.get(m.From), m) {
+	c.heartbeats.observeVersion(now, m)
+	if !c.membership.accepts(now, c.peers.get(m.From), m) {
 		return
 	}
-	if c.isOver(m.From, Position{Epoch: m.Epoch}) && !c.refutesLeave(m) {
-		c.remind(now, m)
+	if c.heartbeats.isFromEndedStream(m) {
+		c.heartbeats.remind(now, m)
 		return // The sender's stream has ended, so the message is late.
 	}
 	if wire.IsSigned(m.Body) {
-		c.stepSigned(now, at, m, fresh)
+		c.heartbeats.step(now, m, at, fresh)
 		return
 	}
 	c.stepUnsigned(now, m, fresh)
 	c.progressOf(now, c.peers.get(m.From))
-}
-
-// stepSigned processes a heartbeat or a leave message that counts as sent at the time at.
-func (c *Core) stepSigned(now, at time.Duration, m Message, fresh bool) {
-	p := c.peers.get(m.From)
-	if _, leaves := m.Body.(*Leave); p == nil && leaves {
-		return
-	}
-	if p = c.sender(now, at, m.From); p == nil {
-		if fresh {
-			c.turnAway(now, m)
-		}
-		return
-	}
-	if !c.auth.pin(p, m) {
-		return
-	}
-	if fresh {
-		c.clones.stepPeer(now, p, m)
-	}
-	if !c.speaks(now, p, m) {
-		c.remind(now, m)
-		return
-	}
-	switch b := m.Body.(type) {
-	case *Heartbeat:
-		if b.N > p.heartbeatN { // Otherwise the heartbeat is late or replayed.
-			p.said = &m
-			c.stepHeartbeat(now, at, p, b)
-		}
-	case *Leave:
-		p.left, p.stated = true, max(p.stated, b.Head)
-		p.settleHead()
-		p.leave = &m
-		c.loseWitness(p)
-	}
-	if p.greet && (fresh || p.echoes) {
-		p.greet = false
-		c.heartbeat(now, p.origin)
-	}
-	c.progressOf(now, p)
 }
 
 // stepUnsigned processes a message that has no signature. Unless it has a valid MAC, anybody may have sent it, so it
@@ -241,7 +160,7 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 		case *Batch:
 			c.out.apply(b.Records) // Repair fetches the records again once their origin is known.
 		case *Full:
-			c.stepFull(now, fresh)
+			c.readiness.observeFull(now, fresh)
 		}
 		return
 	}
@@ -257,13 +176,13 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 		}
 	case *RangeRequest:
 		if c.replay.admitRequest(now, p, m.Epoch, fresh) {
-			c.repair.stepRequest(now, p, b, c.isOver(b.Origin, Position{Epoch: b.Epoch}))
+			c.repair.stepRequest(now, p, b, c.peers.isOver(b.Origin, Position{Epoch: b.Epoch}))
 		}
 	case *RangeReply:
 		c.stepRangeReply(now, p, b)
 	case *StateRequest:
 		if c.replay.admitRequest(now, p, m.Epoch, fresh) {
-			c.snapshot.stepRequest(now, p, b, c.views)
+			c.snapshot.stepRequest(now, p, b, c.membership.vector)
 		}
 	case *StateReply:
 		c.stepStateReply(now, p, b)
@@ -276,15 +195,15 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 			c.antiEntropy.stepSupply(b)
 		}
 	case *Full:
-		c.stepFull(now, fresh)
+		c.readiness.observeFull(now, fresh)
 	}
 }
 
 // handleOwnOrigin processes a message that carries this node's origin, and announces a running clone.
 func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
-	own := ownProgress{heartbeats: c.heartbeats, head: c.own.head}
+	own := ownProgress{heartbeats: c.heartbeats.sent(), head: c.own.head}
 	if epoch := c.clones.stepOwn(now, m, fresh, own); epoch != 0 {
-		b := c.newHeartbeat(now)
+		b := c.heartbeats.next(now)
 		b.Views = []VectorEntry{{Origin: c.cfg.Origin, At: Position{Epoch: epoch}}}
 		c.out.broadcast(b)
 	}
@@ -329,14 +248,7 @@ func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
 	if at.Epoch != c.cfg.Epoch || at.Seq > c.own.received {
 		return
 	}
-	if c.named != nil {
-		if !r.IsVoter() {
-			return // Only the acknowledgement of a voter counts (rule I3).
-		}
-		p.count(r, at.Seq)
-		c.named.moved = true
-	}
-	if at.Seq > p.acked {
+	if c.membership.observeAck(p, at.Seq, r) && at.Seq > p.acked {
 		p.acked = at.Seq
 		c.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: at.Seq})
 	}
@@ -357,13 +269,13 @@ func (c *Core) stepRangeReply(now time.Duration, sender *peer, r *RangeReply) {
 
 // stepStateReply processes one part of a snapshot. After the last part, it adopts the snapshot's version vector.
 func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
-	vector, done := c.snapshot.stepReply(now, source, r, c.synced)
+	vector, done := c.snapshot.stepReply(now, source, r, c.readiness.hasCaughtUp())
 	if !done {
 		return
 	}
 	// The source's latest heartbeat may cover more of this node's earlier epochs than the parts did, so only the
 	// snapshot's own vector counts.
-	c.previous = later(c.previous, c.pastIn(vector[c.cfg.Origin]))
+	c.previous = later(c.previous, priorEpochsIn(vector[c.cfg.Origin], c.cfg.Epoch))
 	for _, p := range c.peers.all() {
 		if v, ok := vector[p.origin]; ok {
 			c.learn(now, p, v)
@@ -375,11 +287,13 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 // matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic
 // membership, this node has then caught up if p has, even if an unfinished download leaves its watermarks unknown.
 func (c *Core) matchedPeer(now time.Duration, p *peer) {
-	if c.synced || c.named != nil || c.others != nil {
+	if c.readiness.hasCaughtUp() || !c.membership.catchesUpByAntiEntropy() {
 		return
 	}
 	canVouch := p.synced && p.echoes && p.alive(now)
-	c.synced = canVouch && !c.wall.isOff(now) && !c.awaits(now)
+	if canVouch && !c.wall.isOff(now) && !c.awaitsPeer(now) {
+		c.readiness.markCaughtUp()
+	}
 }
 
 // Tick does the work that is due: heartbeats, repairs and time-outs. The caller must call it within [TickWithin] of
@@ -387,23 +301,16 @@ func (c *Core) matchedPeer(now time.Duration, p *peer) {
 func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)
-	if now >= c.nextAt {
-		c.nextAt = now + HeartbeatEvery
-		c.heartbeat(now, 0)
-		c.guideNewcomers(now)
-	}
-	if now-c.othersAt >= aliveWithin {
-		c.others = nil
-	}
+	c.heartbeats.tick(now)
 	c.repair.tick(now)
-	if c.others == nil { // A static cluster that does not list this node would ignore its requests.
+	// A static cluster that does not list this node would ignore its requests.
+	if c.membership.namedElsewhere() == nil {
 		c.snapshot.tick(now, c.previous)
 	}
 	c.antiEntropy.tick(now)
-	c.forgetSilent(now)
-	c.release(now)
+	c.membership.prune(now)
 	c.progress(now)
-	c.settleFounder(now)
+	c.membership.tick(now)
 }
 
 // observeWall passes a reading of the wall clock to both clocks.
@@ -418,17 +325,17 @@ func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 func (c *Core) Next() time.Duration {
 	busy := c.snapshot.isActive() || c.antiEntropy.isBusy() || c.repair.hasGaps()
 	if busy || !c.Synced() {
-		return min(c.tickedAt+TickWithin, c.nextAt)
+		return min(c.tickedAt+TickWithin, c.heartbeats.due())
 	}
-	return c.nextAt
+	return c.heartbeats.due()
 }
 
 // Connected tells the Core that a transport may have gained a route to another node. A node that has not yet met a
 // peer then sends a heartbeat at the next Tick, because its startup waits for the answer. The Core also repeats the
 // first request of a snapshot download, which it may have sent before the transport had a route to the source.
 func (c *Core) Connected() {
-	if !c.met {
-		c.nextAt = min(c.nextAt, c.tickedAt)
+	if !c.readiness.hasMet() {
+		c.heartbeats.sendBy(c.tickedAt)
 	}
 	c.snapshot.repeatFirstRequest()
 }
@@ -452,9 +359,4 @@ func (c *Core) Leave() { c.out.broadcast(&Leave{Head: c.own.head}) }
 // Synced reports whether this node has caught up since it started. With dynamic membership, the node has at some
 // point held everything that a member reported holding, or is the first node of its cluster. With static membership,
 // the node is a voter and has at some point held everything that a majority held.
-func (c *Core) Synced() bool {
-	if c.named != nil {
-		return c.synced && c.named.counts()
-	}
-	return c.synced || c.founded
-}
+func (c *Core) Synced() bool { return c.membership.isSynced() }

@@ -32,9 +32,9 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	c = newCore(0)
 	for o := range Origin(maxDeparted + 7) {
-		c.keep(1000+o, aside{at: pos(5, 1), heardAt: now, left: true, counts: true})
+		c.peers.bury(1000+o, tombstone{at: pos(5, 1), heardAt: now, left: true, admitted: true})
 	}
-	if c.tidy(now); c.Crowded().Untold != 7 {
+	if c.peers.tidy(now); c.Crowded().Untold != 7 {
 		t.Errorf("newcomers are not told of %d members that left, want 7", c.Crowded().Untold)
 	}
 	c = newCore(0)
@@ -43,17 +43,17 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	for o := Origin(0); len(teller.views) < wire.MaxVectorEntries; o++ {
 		teller.views[5000+o] = VectorEntry{}
 	}
-	if teller.holdView(VectorEntry{Origin: 1}) {
+	if teller.recordEntry(VectorEntry{Origin: 1}) {
 		t.Error("there is room for any number of views")
 	}
 	c = newCore(0)
 	c.Step(now, tellsOf(1))
-	for o := range Origin(maxAside) {
-		c.aside[1000+o] = aside{}
+	for o := range Origin(maxTombstones) {
+		c.peers.tombstones[1000+o] = tombstone{}
 	}
 	gone := c.peers.get(100)
-	gone.loaded = true
-	if c.dismiss(now, gone); c.Crowded().Aside != 1 || len(c.commits.forgotten) != 1 {
+	gone.stored.loaded = true
+	if c.peers.retire(now, gone); c.Crowded().Aside != 1 || len(c.commits.forgotten) != 1 {
 		t.Errorf("%d entries that are dropped are counted, and %d are taken from the disk; want 1",
 			c.Crowded().Aside, len(c.commits.forgotten))
 	}

@@ -131,7 +131,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 		&Heartbeat{
 			N:     2,
 			Clock: r.wall.Add(-wrong),
-			Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Based: true, Echo: r.heartbeats}},
+			Views: []VectorEntry{{Origin: 9, At: pos(20, 0), Based: true, Echo: r.heartbeats.sent()}},
 		},
 	)
 	for _, b := range requests {

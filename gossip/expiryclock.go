@@ -127,7 +127,7 @@ func (e *expiryClock) trials(now time.Duration) ClockTrials {
 // contradict its clock. The caller must not delete records then. While the time is trusted, the caller stores it at
 // intervals, for Config.Confirmed of the next process run.
 func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) {
-	return c.expiry.at(now, c.wall.offset), (c.synced || c.founded) && !c.wall.isOff(now)
+	return c.expiry.at(now, c.wall.offset), c.readiness.isInformed() && !c.wall.isOff(now)
 }
 
 // ClockTrials returns the trials in progress, for Config.ClockTrials of the next process run. The caller stores them

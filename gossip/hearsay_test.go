@@ -111,7 +111,7 @@ func TestEpochByHearsay(t *testing.T) {
 		t.Errorf("a word that may be from before has effect: %+v", h)
 	}
 	c.Tick(time.Second, 0) // the second heartbeat
-	says(time.Second+1, c.heartbeats)
+	says(time.Second+1, c.heartbeats.sent())
 	if h := heldOf(t, c, 3); h.At.Epoch != 5 || h.Covers(pos(5, 1)) {
 		t.Errorf("its own word: %+v", h)
 	}

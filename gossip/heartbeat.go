@@ -2,31 +2,81 @@ package gossip
 
 import (
 	"maps"
-	"slices"
 	"time"
 
 	"rescind/gossip/internal/wire"
 )
 
-// heartbeat sends a heartbeat to one member or, with to 0, to all.
-func (c *Core) heartbeat(now time.Duration, to Origin) {
-	b := c.newHeartbeat(now)
-	if to == 0 && c.named == nil {
-		c.tell(now, b)
-	} else {
-		b.Views = c.views(now) // a newcomer need not wait for its turn
-	}
-	c.asOpened(b.Views)
-	b.Answers = c.answers()
-	c.out.sendTo(to, b)
+// heartbeater sends this node's heartbeats and processes those of its peers.
+//
+// It guarantees that nothing is concluded about time from a heartbeat's mere arrival. Heartbeats are numbered, and
+// each one echoes the latest number received from every peer that it covers. The heartbeater remembers when it sent
+// its recent numbers. An echo of number n therefore proves that the echoing heartbeat was created after n was sent,
+// however long the network delayed it and whoever relayed it. Staleness bounds (staleness.go), clock skew and the
+// confirmation of epochs (indirect.go) all rest on that proof.
+type heartbeater struct {
+	core  *Core
+	peers *peerTable
+	relay heartbeatRelay
+
+	// count is the number of heartbeats sent in this epoch, and so the number of the latest one. sentAt holds the send
+	// time of heartbeat n at index n modulo its length. Echoes of older heartbeats are ignored.
+	count  uint64
+	sentAt [256]time.Duration
+
+	nextAt     time.Duration // when the next periodic heartbeat is due
+	remindedAt time.Duration // when remind last sent a message; 0 means never
+	olderUntil time.Duration // until when broadcasts use the older protocol version, see version.go
 }
 
-// newHeartbeat returns the next heartbeat, without views.
-func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
-	c.heartbeats++
-	c.sentAt[c.heartbeats%uint64(len(c.sentAt))] = now
+// receivedHeartbeat is a heartbeat together with what this node knows about its age.
+type receivedHeartbeat struct {
+	*Heartbeat
+	fresh  bool          // its effective send time is now
+	echoed bool          // it echoes a recent heartbeat of this node
+	sent   time.Duration // when this node sent the echoed heartbeat; meaningful only if echoed is true
+}
+
+// isRecent reports whether b cannot be an old recording.
+func (b receivedHeartbeat) isRecent() bool { return b.echoed || b.fresh }
+
+func newHeartbeater(c *Core, now time.Duration) *heartbeater {
+	return &heartbeater{core: c, peers: c.peers, relay: heartbeatRelay{c.cfg.Origin, c.peers, c.out}, nextAt: now}
+}
+
+// due returns when the next periodic heartbeat is due.
+func (h *heartbeater) due() time.Duration { return h.nextAt }
+
+// sent returns the number of the latest heartbeat.
+func (h *heartbeater) sent() uint64 { return h.count }
+
+// sendBy brings the next periodic heartbeat forward to the time at. With 0, the next tick sends it.
+func (h *heartbeater) sendBy(at time.Duration) { h.nextAt = min(h.nextAt, at) }
+
+// tick sends the periodic heartbeat if it is due.
+func (h *heartbeater) tick(now time.Duration) {
+	if now >= h.nextAt {
+		h.nextAt = now + HeartbeatEvery
+		h.send(now, 0)
+		h.core.membership.afterBroadcast(now)
+	}
+}
+
+// send sends a heartbeat to one peer or, if to is 0, to all.
+func (h *heartbeater) send(now time.Duration, to Origin) {
+	b := h.next(now)
+	h.core.membership.fillVector(now, to, b)
+	b.Answers = h.answers()
+	h.core.out.sendTo(to, b)
+}
+
+// next numbers and returns a new heartbeat without a version vector.
+func (h *heartbeater) next(now time.Duration) *Heartbeat {
+	c := h.core
+	h.count++
+	h.sentAt[h.count%uint64(len(h.sentAt))] = now
 	b := &Heartbeat{
-		N:        c.heartbeats,
+		N:        h.count,
 		Name:     c.cfg.Name,
 		Head:     c.own.head,
 		Synced:   c.Synced(),
@@ -38,189 +88,180 @@ func (c *Core) newHeartbeat(now time.Duration) *Heartbeat {
 		EnforcesSuspensions: true,
 		FeedsOutdated:       c.cfg.FeedsOutdated != nil && c.cfg.FeedsOutdated(),
 	}
-	if c.named != nil {
-		b.Roll = c.roll()
-	} else {
-		b.Founder = c.founder.is
-	}
+	c.membership.describe(b)
 	return b
 }
 
-// views states what this node holds of every stream, its own first.
-func (c *Core) views(now time.Duration) []VectorEntry {
-	if c.named == nil {
-		return append([]VectorEntry{c.ownView()}, c.streams(now)...)
-	}
-	views := append(make([]VectorEntry, 0, len(c.peers.all())+1), c.ownView())
-	for _, p := range c.peers.all() {
-		v := c.view(now, p)
-		if v.Echo > 0 && c.named.noting(p) {
-			v.Echo = 0
-		}
-		if !isEmptyEntry(v) { // it claims something
-			views = append(views, v)
-		}
-	}
-	return views
+// ownEntry returns this node's own entry of its version vector.
+func (c *Core) ownEntry() VectorEntry {
+	return VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.Durable()}, Based: true}
 }
 
-// isEmptyEntry reports whether v neither says that anything is held nor echoes anything.
-func isEmptyEntry(v VectorEntry) bool {
-	return v.At.Seq == 0 && !v.Based && v.Past == Position{} && v.Echo == 0
+// sendTime returns when this node sent heartbeat n of an epoch. ok is false unless that is a recent heartbeat of the
+// current epoch.
+func (h *heartbeater) sendTime(epoch, n uint64) (at time.Duration, ok bool) {
+	recent := n != 0 && n <= h.count && n+uint64(len(h.sentAt)) > h.count
+	return h.sentAt[n%uint64(len(h.sentAt))], epoch == h.core.cfg.Epoch && recent
 }
 
-// tell gives a heartbeat to all its views: of this node's own stream and of those with
-// origins after one and up to another, of all if both are 0. In a large cluster they take
-// turns, so that a heartbeat fits a datagram and what a node sends grows with the
-// number of members and not with its square. Streams that have ended are left out
-// where there is not room for all, but for those that somebody takes to go on.
-func (c *Core) tell(now time.Duration, b *Heartbeat) {
-	if b.Living = c.leavesOut(); !b.Living {
-		b.After, b.UpTo, b.Views = turnOf(c.streams(now), c.told, c.cfg.HeartbeatViews)
-		c.told = b.UpTo
-		b.Views = append(append([]VectorEntry{c.ownView()}, b.Views...), c.retold(now, max(1, c.cfg.HeartbeatViews/4))...)
+// echoed returns when this node sent the heartbeat that b echoes. ok is false if b echoes no recent one.
+func (h *heartbeater) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
+	self := h.core.cfg.Origin
+	for _, v := range b.Views {
+		if v.Origin == self {
+			sent, ok = h.sendTime(v.At.Epoch, v.Echo)
+			break
+		}
+	}
+	for _, a := range b.Answers {
+		if a.Origin == self && !ok {
+			return h.sendTime(a.Epoch, a.N)
+		}
+	}
+	return sent, ok
+}
+
+// step processes a Heartbeat or a Leave of another origin. at is the message's effective send time, and fresh is true
+// if its date is within the allowed clock skew.
+func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh bool) {
+	c := h.core
+	if _, leaves := m.Body.(*Leave); leaves && h.peers.get(m.From) == nil {
 		return
 	}
-	living := make([]VectorEntry, 0, len(c.peers.all()))
-	for _, p := range c.peers.all() {
-		if !c.ended(p) && c.tells(now, p) {
-			living = append(living, c.view(now, p))
+	p := h.sender(now, at, m.From)
+	if p == nil {
+		if fresh && h.peers.turnAway(now, m) {
+			c.out.sendTo(m.From, &Full{Limit: uint64(c.Room())})
+		}
+		return
+	}
+	if !c.auth.pin(p, m) {
+		return
+	}
+	if fresh {
+		c.clones.stepPeer(now, p, m)
+	}
+	if !h.acceptEpoch(now, p, m) {
+		h.remind(now, m)
+		return
+	}
+	switch b := m.Body.(type) {
+	case *Heartbeat:
+		if b.N > p.heartbeatN { // otherwise it is late or replayed
+			p.heartbeat = &m
+			h.stepHeartbeat(now, at, p, b)
+		}
+	case *Leave:
+		p.left, p.leave = true, &m
+		p.stateHead(b.Head)
+		c.membership.peerLeft(p)
+	}
+	if p.greet && (fresh || p.echoes) {
+		p.greet = false
+		h.send(now, p.origin)
+	}
+	c.progressOf(now, p)
+}
+
+// sender returns the peer that sent a message with the effective send time at, or nil if there is no capacity for it.
+// A replay of an old message creates at most an unlisted peer.
+func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
+	p := h.peers.get(o)
+	switch {
+	case p != nil:
+		return p
+	case now-at > h.core.cfg.ForgetAfter:
+		p = h.peers.addUnlisted(now, o)
+	default:
+		p = h.core.membership.admit(now, o)
+	}
+	if p != nil {
+		p.heardAt = at
+	}
+	return p
+}
+
+// stepHeartbeat processes the newest heartbeat of p's current epoch. at is its effective send time.
+func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartbeat) {
+	c := h.core
+	b := receivedHeartbeat{Heartbeat: beat}
+	if b.sent, b.echoed = h.echoed(beat); b.echoed {
+		at = max(at, b.sent)
+		c.readiness.observeEcho()
+		p.left = p.left && p.leave != nil // the echo refutes a departure that only third nodes reported
+	}
+	if b.fresh = at == now; b.fresh {
+		c.readiness.observeMember(now)
+		if now-p.heardAt >= aliveWithin && p.heartbeatN > 0 {
+			c.membership.peerResumed(p)
 		}
 	}
-	over := c.retold(now, max(1, c.cfg.HeartbeatViews/4))
-	b.After, b.UpTo, b.Views = turnOf(living, c.told, max(1, c.cfg.HeartbeatViews-len(over)))
-	c.told = b.UpTo
-	b.Views = append(append([]VectorEntry{c.ownView()}, b.Views...), over...)
-}
-
-func (c *Core) ownView() VectorEntry {
-	v := VectorEntry{Origin: c.cfg.Origin, At: Position{Epoch: c.cfg.Epoch, Seq: c.commits.durable()}, Based: true}
-	if c.named != nil && !c.named.counts() {
-		v.Based, v.Past = false, c.previous // see buildsOn
-		if stored := c.named.entry; stored.Before(v.Past) {
-			v.Past = stored // what it has got back since would be missed after a crash, as if the folder had gone back
-		}
-	}
-	return v
-}
-
-// view is what is said of p.
-func (c *Core) view(now time.Duration, p *peer) VectorEntry {
-	v := p.view(now)
-	v.Counts = !p.left && c.listed(now, p) && c.counts(now, p)
-	return v
-}
-
-func (p *peer) view(now time.Duration) VectorEntry {
-	// That it left is told only together with all that it had: whoever hears it
-	// from us no longer counts it.
-	left := p.left && p.based && p.durable >= p.head
-	at, past, based := p.durableView()
-	v := VectorEntry{
-		Origin: p.origin, At: at, Past: past, Based: based, Left: left, Echo: p.heartbeatN, Age: max(0, now-p.heardAt),
-	}
-	if p.fromDisk {
-		v.Age = wire.AgeUnknown
-	}
-	if p.returns() {
-		v.Echo = 0
-	}
-	return v
-}
-
-// stepHeartbeat takes p's newest heartbeat in its current epoch. By its date it counts as of at.
-func (c *Core) stepHeartbeat(now, at time.Duration, p *peer, b *Heartbeat) {
-	sent, echoed := c.echoed(b)
-	if echoed {
-		at, c.met, c.answered = max(at, sent), true, true
-		p.left = p.left && p.leave != nil // its own word counts more than what others have said
-	}
-	p.removed = p.removed && !echoed && at != now
-	if at == now {
-		c.met, c.metAt, p.met = true, now, true
-	}
-	if now-p.heardAt >= aliveWithin && p.heartbeatN > 0 && at == now {
-		c.owesAll(p)
-	}
+	p.heardDirectly(now, at, b.echoed)
 	if !p.echoes {
-		p.opened = max(p.opened, b.Head) // until it was certainly sent after our start
+		p.headAtFirstEcho = max(p.headAtFirstEcho, b.Head)
 	}
 	if b.Synced && !p.synced {
 		c.antiEntropy.peerCaughtUp(now, p)
 	}
-	p.heartbeatN, p.name, p.synced = b.N, b.Name, b.Synced
-	p.heardAt, p.fromDisk = max(p.heardAt, at), p.fromDisk && at < p.heardAt
-	p.stated = max(p.stated, b.Head)
-	p.settleHead()
-	if c.named == nil || b.Roll.IsVoter() {
+	p.name = b.Name
+	p.heartbeatN, p.synced = b.N, b.Synced
+	p.stateHead(b.Head)
+	if c.membership.trustsPrevious(beat) {
 		p.buildsOn(b.Previous)
 	}
-	c.forgetViews(p, b)
-	crowded := false
-	for _, v := range b.Views { // first, since who echoes us may say who counts
-		if v.Origin == c.cfg.Origin {
-			c.stepEcho(now, p, v, b)
+	h.stepVector(now, at, p, b)
+	if b.isRecent() {
+		h.relay.step(now, p, beat)
+	}
+	c.membership.observeHeartbeat(now, p, b)
+}
+
+// stepVector processes the version vector of p's heartbeat.
+func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeartbeat) {
+	self := h.core.cfg.Origin
+	h.clearCoveredEntries(p, b.Heartbeat)
+	for _, v := range b.Views { // the echo comes first, because only a peer that echoes can vouch for others
+		if v.Origin == self {
+			h.stepEcho(now, p, v, b.Heartbeat)
 		}
 	}
+	overflowed := false
 	for _, v := range b.Views {
-		if v.Origin == c.cfg.Origin {
+		// An entry that gives the sender another epoch contradicts the heartbeat that carries it.
+		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch {
 			continue
 		}
-		if v.Origin == p.origin && v.At.Epoch != p.epoch {
-			continue // it contradicts itself; taken at its word, this heartbeat would be of an epoch that is over
+		report := aged(v, now-at)
+		finished := v.Left && h.peers.holds(v) // there is nothing to fetch or to wait for
+		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, report)
+		if tracked && !finished {
+			overflowed = overflowed || !p.recordEntry(v)
 		}
-		over := v.Left && c.holds(v) // nothing is to be got of it, nor waited for
-		if (c.peers.get(v.Origin) != nil || !c.ignores(now, agedBy(v, now-at))) && !over {
-			crowded = crowded || !p.holdView(v)
-		}
-		c.hearsay(now, p, agedBy(v, now-at))
-		if at == now {
-			c.contradict(v)
+		h.applyIndirectReport(now, p, report)
+		if b.fresh {
+			h.core.membership.observeEntry(v)
 		}
 	}
-	p.countViews(b)
-	c.retireFormer(now, p, b)
-	if crowded {
-		c.crowded.Hidden++
-		p.toldAll = false // it has said more than is remembered, so it can't vouch for us
-	}
-	if echoed || at == now {
-		c.relay(now, p, b)
-	}
-	switch {
-	case c.named != nil:
-		c.hear(now, p, b, sent, echoed)
-	case b.Roll != nil:
-		c.others, _ = b.Roll.Lists()
-		c.othersAt = now
-	case echoed || at == now:
-		c.hearFounder(now, p, b.Founder)
+	p.coverage.observe(b.Heartbeat, p.echoes)
+	if overflowed {
+		h.peers.countHidden()
+		p.coverage.invalidate()
 	}
 }
 
-// buildsOn takes p's word for where its epoch before this one ended. A named member is believed
-// only once it counts: before that its folder may have gone back to an older copy. A node that
-// took the epoch to go on from there would not know any more that something is missing.
-func (p *peer) buildsOn(previous Position) {
-	if p.known && p.previous.Before(previous) && p.past.Before(previous) {
-		p.based, p.owes = false, p.epoch // it has got back more of its past than it had when we settled
-	}
-	p.previous, p.known = previous, true
-	p.settle()
-}
-
-// forgetViews makes room for those of a heartbeat. One that leaves out streams that have ended
-// takes nothing back of what was said of them, and what is held here is nothing to be
-// got or waited for.
-func (c *Core) forgetViews(p *peer, b *Heartbeat) {
+// clearCoveredEntries deletes the entries of p's version vector that b replaces. If b omits ended streams, an entry
+// stays until this node holds its records, because the omission does not retract it.
+func (h *heartbeater) clearCoveredEntries(p *peer, b *Heartbeat) {
 	if p.views == nil {
 		p.views = map[Origin]VectorEntry{}
 	}
-	maps.DeleteFunc(p.views, func(o Origin, v VectorEntry) bool { return vectorCovers(b, o) && (!b.Living || c.holds(v)) })
+	maps.DeleteFunc(p.views, func(o Origin, v VectorEntry) bool {
+		return covers(b, o) && (!b.Living || h.peers.holds(v))
+	})
 }
 
-// holdView notes what p says of a stream, if there is room.
-func (p *peer) holdView(v VectorEntry) bool {
+// recordEntry adds v to p's version vector, and reports whether there was capacity for it.
+func (p *peer) recordEntry(v VectorEntry) bool {
 	if _, known := p.views[v.Origin]; !known && len(p.views) >= wire.MaxVectorEntries {
 		return false
 	}
@@ -228,300 +269,72 @@ func (p *peer) holdView(v VectorEntry) bool {
 	return true
 }
 
-// countViews notes how much of the circle of origins p has spoken of since it
-// heard us, and so with our start before. Until it is the whole, p may hold
-// streams that we have not been told of.
-func (p *peer) countViews(b *Heartbeat) {
-	if b.Living {
-		return // it tells a newcomer of all apart
-	}
-	width := uint64(b.UpTo - b.After) // 0 stands for the whole circle
-	if !p.echoes || b.After != p.toldUpTo {
-		p.told = 0
-	}
-	if p.echoes {
-		p.toldAll = p.toldAll || width == 0 || p.told+width < p.told
-		p.told += width
-	}
-	p.toldUpTo = b.UpTo
-}
-
-// stepEcho takes what p says of this node: how many of our records it has
-// committed, and which of our heartbeats it had received when it sent its own.
-func (c *Core) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
-	p.ofUs = c.pastIn(v)
-	if c.named == nil && !c.synced && !c.wentBack && c.previous.Before(p.ofUs) {
-		// Members that are restarted no longer know where our last epoch ended, and would vouch for
-		// this node without the rest. They still hold it, so a comparison finds it.
-		c.wentBack = true
-		c.antiEntropy.requireVerification(now)
-	}
-	if v.At.Epoch != c.cfg.Epoch || v.Echo == 0 || v.Echo > c.heartbeats || v.Echo+uint64(len(c.sentAt)) <= c.heartbeats {
+// stepEcho processes p's entry about this node. It states how many of this node's records p has committed, and which
+// heartbeat of this node p had received when it sent b.
+func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
+	c := h.core
+	p.matchOfOurPriorEpochs = priorEpochsIn(v, c.cfg.Epoch)
+	c.membership.observeOwnEntry(now, p)
+	sent, ok := h.sendTime(v.At.Epoch, v.Echo)
+	if !ok {
 		return
 	}
-	p.echoes, p.countsUs = true, v.Counts
+	p.recordEcho(echo{head: b.Head, sent: sent}, v.Counts)
 	if v.Counts && !p.left {
-		p.witness, c.wasEchoed, c.unaware = true, true, nil
+		c.ackGate.observeWitness(p)
 	}
 	if !p.admitted {
-		p.admitted, p.greet = true, true // so that it knows at once that it counts
+		p.admitted, p.greet = true, true // the greeting notifies p at once that it is a member here
 	}
 	if v.Based {
 		c.stepAck(p, v.At, b.Roll)
 	}
-	e := echo{head: b.Head, sent: c.sentAt[v.Echo%uint64(len(c.sentAt))]}
-	p.echoedAt = e.sent
-	c.wall.measureSkew(now, p, e.sent, b.Clock)
-	if len(p.pending) == maxPending {
-		p.pending = p.pending[:maxPending-1] // keep the oldest, or a busy stream would never prove anything
-	}
-	p.pending = append(p.pending, e)
+	c.wall.measureSkew(now, p, sent, b.Clock)
 }
 
-// pastIn returns up to where a view of this node's streams covers its earlier epochs.
-func (c *Core) pastIn(v VectorEntry) (past Position) {
-	if v.Past.Epoch < c.cfg.Epoch {
+// priorEpochsIn returns how much v covers of its origin's epochs before epoch.
+func priorEpochsIn(v VectorEntry, epoch uint64) (past Position) {
+	if v.Past.Epoch < epoch {
 		past = v.Past
 	}
-	if v.Based && v.At.Epoch < c.cfg.Epoch {
+	if v.Based && v.At.Epoch < epoch {
 		past = later(past, v.At)
 	}
 	return past
 }
 
-// hearsay takes what a member says of a third one, so that a gap is noticed even if
-// its origin has fallen silent for good. See hearsay.go for what it can't do.
-func (c *Core) hearsay(now time.Duration, from *peer, v VectorEntry) {
-	if v.At.Epoch == 0 {
-		return
-	}
-	p := c.peers.get(v.Origin)
-	if p == nil {
-		if c.isOver(v.Origin, v.At) || c.ignores(now, v) {
-			return
-		}
-		if from.introduced >= maxIntroduced {
-			c.refused.Newcomers++
-			return
-		}
-		if p = c.peer(v.Origin, now, v.Left); p == nil {
-			c.crowded.Hidden++
-			return
-		}
-		p.by = from.origin
-		from.introduced++
-		p.heardAt, p.fromDisk = now-v.Age, v.Age == wire.AgeUnknown
-		if p.fromDisk {
-			p.heardAt = now
-		}
-	}
-	switch {
-	case v.Age == wire.AgeUnknown:
-	case p.fromDisk:
-		p.heardAt, p.fromDisk = now-v.Age, false
-	default:
-		p.heardAt = max(p.heardAt, now-v.Age)
-	}
-	if !p.speaking(now) {
-		c.enter(now, p, v.At.Epoch)
-	}
-	if v.At.Epoch != p.epoch {
-		return
-	}
-	p.left = p.left || v.Left && !c.counts(now, p)
-	if v.At.Seq > p.reach() {
-		c.refused.Numbers++
-	}
-	p.head = max(p.head, min(v.At.Seq, p.reach()))
-	if v.Counts {
-		p.vouch(from)
-	}
+// covers reports whether o lies in the range of origins that b's version vector covers.
+func covers(b *Heartbeat, o Origin) bool {
+	width := uint64(b.UpTo - b.After)
+	return width == 0 || uint64(o-b.After-1) < width
 }
 
-// settleHead takes p's own word for how long its stream is. What has come from beyond
-// a gap and from further on may be somebody else's: it is applied, and asked for again
-// if p says that it has come so far.
-func (p *peer) settleHead() { p.endAt(p.stated) }
-
-// ignores reports whether v tells of a member that is forgotten and that there
-// is no room to remember.
-func (c *Core) ignores(now time.Duration, v VectorEntry) bool {
-	if v.Age == wire.AgeUnknown || v.Age <= c.cfg.ForgetAfter {
-		return false
-	}
-	silent := 0
-	for _, p := range c.peers.all() {
-		if !c.listed(now, p) {
-			silent++
-		}
-	}
-	return silent >= maxForgotten
+// vectorCoverage tracks whether this node has seen a peer's whole version vector. In a large cluster, each heartbeat
+// carries only one range of the ring of origins. Until the ranges add up to the whole ring, the peer may hold streams
+// that this node does not know.
+type vectorCoverage struct {
+	width uint64 // the size of the contiguous range seen since the peer first echoed this node
+	upTo  Origin // the end of that range
+	full  bool   // the range has been the whole ring, and no entry was dropped since
 }
 
-// progressOf is progress after a message of p, which may be nil. In an open cluster, which may
-// be large, a node that has caught up looks at p alone and leaves the others to the next Tick.
-func (c *Core) progressOf(now time.Duration, p *peer) {
-	switch {
-	case c.named != nil || !c.synced:
-		c.progress(now)
-	case p != nil && p.based:
-		p.prove()
+// observe adds the range of b. Heartbeats count only if the peer echoes, because others may predate this process run.
+func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
+	if b.Living {
+		return // b omits ended streams; a joining node gets the full vector in separate heartbeats
 	}
+	width := uint64(b.UpTo - b.After) // 0 stands for the whole ring
+	if !echoes || b.After != v.upTo {
+		v.width = 0
+	}
+	if echoes {
+		v.full = v.full || width == 0 || v.width+width < v.width
+		v.width += width
+	}
+	v.upTo = b.UpTo
 }
 
-// progress draws the conclusions from watermarks that have moved.
-func (c *Core) progress(now time.Duration) {
-	for _, p := range c.peers.all() {
-		if p.based {
-			p.prove()
-		}
-	}
-	if c.named != nil {
-		c.progressNamed(now)
-		_, off := c.ClockOff(now)
-		c.synced = c.synced || c.named.counts() && c.named.bounded && !off && !c.antiEntropy.isVerifying()
-	} else {
-		c.synced = c.synced || c.others == nil && c.caughtUp(now)
-	}
-	if c.synced {
-		c.commits.markComplete()
-	}
-}
+// invalidate records that an entry was dropped, so the peer's vector cannot prove that this node has caught up.
+func (v *vectorCoverage) invalidate() { v.full = false }
 
-// caughtUp reports whether this node holds all that a member says it holds
-// that has itself caught up; or, where no member has, as after a cold start,
-// all that any member says that is being heard.
-func (c *Core) caughtUp(now time.Duration) bool {
-	if _, off := c.ClockOff(now); off || c.antiEntropy.isVerifying() || c.awaits(now) {
-		return false
-	}
-	heard, all := 0, true
-	for _, p := range c.peers.all() {
-		if p.left || !p.alive(now) || p.epoch == 0 {
-			continue
-		}
-		if p.heartbeatN == 0 && now-c.started >= knownByOthers {
-			continue // only others hear it: it can neither vouch for us nor be waited for
-		}
-		holds := c.holdsAllOf(p)
-		if holds && p.synced && !p.lacksBase() {
-			return true
-		}
-		heard++
-		all = all && holds
-	}
-	// A folder that was never complete, and that knows of a stream without its base, lacks
-	// something that somebody had. Others that know no more can't make up for that.
-	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
-	return all && heard > 0 && now-c.started >= coldStart && !lacking
-}
-
-// awaits reports whether a member that is heard had more, when it first answered in
-// this life, than is held here. Whoever else vouches for us may be cut off
-// from it. What it has accepted since is a matter of the bound, or we would never be
-// ready; and who does not hear us, or speaks of what nobody has, holds us up for a while only.
-func (c *Core) awaits(now time.Duration) bool {
-	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
-		lacks := !p.based || p.received < p.opened
-		if p.left || p.heartbeatN == 0 {
-			return p.met && lacks // to leave or to restart takes back nothing that it has said
-		}
-		return p.speaking(now) && (!p.echoes || lacks)
-	})
-}
-
-// lacksBase reports whether p lacks what a member that is there held before its
-// epoch. It may have had that and have found since that it was too little; what it
-// says that it holds is then less than what it had.
-func (p *peer) lacksBase() bool {
-	for _, v := range p.views {
-		if v.At.Epoch > 0 && !v.Based && !v.Left && v.Age < aliveWithin {
-			return true
-		}
-	}
-	return false
-}
-
-// prove settles the echoes whose head the watermark has reached.
-func (p *peer) prove() {
-	kept := p.pending[:0]
-	for _, e := range p.pending {
-		if p.received < e.head {
-			kept = append(kept, e)
-			continue
-		}
-		p.asOf = max(p.asOf, e.sent)
-		p.proven = true
-	}
-	p.pending = kept
-}
-
-// holdsAllOf reports whether p has answered a heartbeat of this epoch, has told what
-// it holds of every stream, and all that is held here.
-func (c *Core) holdsAllOf(p *peer) bool {
-	if !p.proven || !p.toldAll || c.previous.Before(p.ofUs) {
-		return false
-	}
-	for _, v := range p.views {
-		if !c.holds(v) {
-			return false
-		}
-	}
-	return true
-}
-
-// holds reports whether everything that v says of another's streams is held
-// here.
-func (c *Core) holds(v VectorEntry) bool {
-	p := c.peers.get(v.Origin)
-	kept := c.aside[v.Origin].at
-	switch {
-	case v.At.Epoch == 0 || v.At.Seq == 0 && !v.Based && v.Past == Position{}:
-		return true // it claims nothing
-	case p == nil && kept.Epoch > 0:
-		return !kept.Before(v.At) || !v.Based && v.At.Seq == 0 && !kept.Before(v.Past)
-	case p == nil || p.epoch < v.At.Epoch:
-		return false
-	case p.epoch == v.At.Epoch:
-		return p.received >= v.At.Seq && (p.based || !v.Based && !p.past.Before(v.Past))
-	case v.Based:
-		return p.based || !p.past.Before(v.At)
-	default:
-		return p.based || !p.past.Before(v.Past)
-	}
-}
-
-// echoed returns when this node sent the heartbeat that b echoes, if it is one of
-// the latest of this life.
-func (c *Core) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
-	for _, v := range b.Views {
-		if v.Origin == c.cfg.Origin {
-			sent, ok = c.sentIn(v.At.Epoch, v.Echo)
-			break
-		}
-	}
-	for _, a := range b.Answers {
-		if a.Origin == c.cfg.Origin && !ok {
-			return c.sentIn(a.Epoch, a.N)
-		}
-	}
-	return sent, ok
-}
-
-// sentIn returns when heartbeat n was sent, if it is one of the latest of this life.
-func (c *Core) sentIn(epoch, n uint64) (at time.Duration, ok bool) {
-	recent := n != 0 && n <= c.heartbeats && n+uint64(len(c.sentAt)) > c.heartbeats
-	return c.sentAt[n%uint64(len(c.sentAt))], epoch == c.cfg.Epoch && recent
-}
-
-// agedBy returns v as of now, where it was said at an earlier time.
-func agedBy(v VectorEntry, by time.Duration) VectorEntry {
-	switch {
-	case by == 0:
-	case v.Age == wire.AgeUnknown:
-		v.Age = by // and longer: how long is not known
-	default:
-		v.Age = min(v.Age+by, wire.AgeUnknown-1)
-	}
-	return v
-}
+func (v *vectorCoverage) isFull() bool { return v.full }

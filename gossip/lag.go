@@ -2,25 +2,26 @@ package gossip
 
 import "rescind/gossip/internal/wire"
 
-// Lag is how far one member is behind another, by what its heartbeats say that it holds. It is
-// for people: no promise of the protocol rests on it.
+// Lag describes how far one member is behind another, according to its heartbeats. It is a diagnostic: no guarantee
+// of the protocol depends on it.
 type Lag struct {
-	Of      Origin // the member that it is behind
-	Records uint64 // of that member's epoch that are announced here, and that it did not have on disk
-	Earlier bool   // it may lack records of earlier epochs, too
-	Unheard bool   // that member's heartbeats do not reach it
+	Of      Origin // the member that is ahead
+	Records uint64 // how many announced records of Of's current epoch the lagging member had not stored
+	Earlier bool   // the lagging member may also lack records of earlier epochs
+	Unheard bool   // Of's heartbeats do not reach the lagging member
 }
 
 const (
-	// MaxLagged is the number of members that Lags compares, since its cost grows with the square.
+	// MaxLagged is the number of members that Lags compares. The cost grows with the square of that number.
 	MaxLagged = 64
 
-	// maxMissed is how old an echo may be, in heartbeats, on a link that works. Views take turns.
+	// maxMissed is how many heartbeats an echo may be behind on a working link. In a large cluster, a heartbeat echoes
+	// only some of the members.
 	maxMissed = 20
 )
 
-// Lags returns whom each of the first MaxLagged members is behind, among these members. It leaves
-// out pairs in which nothing is missing, and members that have left.
+// Lags compares the first MaxLagged members with each other, and returns for each one the members that it is behind.
+// It omits members that have left, and pairs in which nothing is missing.
 func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	var peers []*peer
 	for _, m := range members[:min(len(members), MaxLagged)] {
@@ -39,12 +40,12 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	return lags
 }
 
-// lagIn compares a view of p's stream, which is zero if there is none, with what is known here.
+// lagIn compares another member's entry about p with what this node knows of p. v is zero if there is no entry.
 func (p *peer) lagIn(v VectorEntry) Lag {
 	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
 	switch {
 	case v.At.Epoch < p.epoch:
-		lag.Records, lag.Earlier, lag.Unheard = p.head, true, true
+		return Lag{Of: p.origin, Records: p.head, Earlier: true, Unheard: true}
 	case v.At.Epoch == p.epoch:
 		lag.Records = p.head - min(p.head, v.At.Seq)
 		lag.Unheard = lag.Unheard || p.heartbeatN-min(p.heartbeatN, v.Echo) > maxMissed

@@ -17,7 +17,7 @@ func TestFormerOriginIsRetiredByItsSuccessor(t *testing.T) {
 		Notes:      map[Origin]StoredPeer{named: {Name: "named"}},
 	}, r.now, r.wall)
 	r.pass(time.Second)
-	if got := r.answers(); !reflect.DeepEqual(got, []Answer{{Origin: ownFormer}}) {
+	if got := r.heartbeats.answers(); !reflect.DeepEqual(got, []Answer{{Origin: ownFormer}}) {
 		t.Errorf("heartbeats name %v as the former origin", got)
 	}
 	beat := &Heartbeat{N: 1, Name: "successor", Answers: []Answer{{Origin: former}, {Origin: named}}}
@@ -25,7 +25,7 @@ func TestFormerOriginIsRetiredByItsSuccessor(t *testing.T) {
 	if _, listed := r.listedNow(former); !listed {
 		t.Error("the former origin is retired before its successor counts")
 	}
-	beat.N, beat.Views = 2, []VectorEntry{{Origin: self, At: Position{Epoch: 20}, Echo: r.heartbeats}}
+	beat.N, beat.Views = 2, []VectorEntry{{Origin: self, At: Position{Epoch: 20}, Echo: r.heartbeats.sent()}}
 	r.say(successor, 0, beat)
 	for origin, want := range map[Origin]bool{ownFormer: false, former: false, named: true} {
 		if _, listed := r.listedNow(origin); listed != want {
@@ -65,7 +65,7 @@ func TestLegacyRecordsNeedFoundersThatReadThem(t *testing.T) {
 				}
 			}
 		}
-		if founded := cores[1].named.want.Whole; founded != reads {
+		if founded := cores[1].membership.(*staticMembership).pending.Whole; founded != reads {
 			t.Errorf("the others read legacy records: %v; the cluster is founded: %v", reads, founded)
 		}
 	}

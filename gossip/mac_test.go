@@ -30,7 +30,7 @@ func TestBatchesToMany(t *testing.T) {
 	a, b := twoWithKeys(t)
 	for i := range 150 {
 		public := identity.Of([identity.SeedSize]byte{9, byte(i)}).Public()
-		p := a.peer(Origin(identity.OriginOf(public)), 2*time.Second, false)
+		p := a.peers.add(2*time.Second, Origin(identity.OriginOf(public)), false)
 		p.keys.public, p.admitted = public, true
 	}
 	a.Ready(2 * time.Second)
@@ -145,10 +145,10 @@ func TestToldByAThirdMember(t *testing.T) {
 	}{"it is there": {0, 3}, "it is silent": {time.Minute, 5}} {
 		now := time.Hour
 		core := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour}, now, 0)
-		core.synced, core.antiEntropy.nextAt, core.antiEntropy.round.with = true, 2*now, 3 // 4 is next in turn
+		core.readiness.caughtUp, core.antiEntropy.nextAt, core.antiEntropy.round.with = true, 2*now, 3 // 4 is next in turn
 		for _, o := range []Origin{3, 4, 5} {
-			p := core.peer(o, now, false)
-			p.stream, p.based, p.echoes, p.spoken, p.admitted = stream{epoch: 5}, true, true, true, true
+			p := core.peers.add(now, o, false)
+			p.stream, p.hasPriorEpochs, p.echoes, p.epochConfirmed, p.admitted = stream{epoch: 5}, true, true, true, true
 		}
 		p := core.peers.get(3)
 		p.heardAt, p.head, p.stated, p.repair.gap.asked = now-c.silence, 2, 2, map[Origin]int{4: 2}

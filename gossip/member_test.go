@@ -45,7 +45,7 @@ func TestRemovedMember(t *testing.T) {
 	if err := c.Remove(now, "n2"); err != nil {
 		t.Fatal(err)
 	}
-	if v := c.views(now)[1]; v.Age != now || v.Left || v.At != (pos(5, 3)) {
+	if v := c.membership.vector(now)[1]; v.Age != now || v.Left || v.At != (pos(5, 3)) {
 		t.Errorf("others are told %+v", v)
 	}
 	c.MarkFirstNode()

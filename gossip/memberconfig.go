@@ -8,14 +8,14 @@ import (
 	"slices"
 )
 
-// MemberConfigState is what a named member keeps in its folder, beside records and
-// watermarks and in the same commits.
+// MemberConfigState is the durable state of a node with static membership. It is written in the same commits as records
+// and watermarks.
 type MemberConfigState struct {
 	Cluster ClusterID `json:"cluster"`
 
-	// List numbers Names, from 1 when the cluster was founded. Before is the list
-	// that Names replaced, until a majority of Names holds what a majority of
-	// Before had acknowledged. Both are sorted.
+	// List is the number of the member list Names. It is 1 after the bootstrap. Before is the list that Names replaced.
+	// It is kept until a majority of Names holds everything that a majority of Before acknowledged. Caught is true once
+	// this node holds that. Both lists are sorted.
 	List   uint64   `json:"list"`
 	Names  []string `json:"names"`
 	Before []string `json:"before,omitempty"`
@@ -25,18 +25,18 @@ type MemberConfigState struct {
 	Configured []string `json:"configured"`
 	Requested  bool     `json:"requested,omitempty"`
 
-	// Whole: the folder has not forgotten what it acknowledged, so it counts.
+	// Whole is true if the data directory is intact: it holds everything that was acknowledged under its name.
 	Whole bool `json:"whole"`
 
-	// Opened says that the folder held something before its members were named.
+	// Opened is true if the data directory has records from a time with dynamic membership.
 	Opened bool `json:"opened,omitempty"`
 
-	Number uint64                 `json:"number"` // of this folder's incarnation; 0: none yet
-	Vote   Origin                 `json:"vote,omitempty"`
-	Known  map[string]Incarnation `json:"known"`
+	Number uint64                 `json:"number"`         // this directory's incarnation number; 0 if it has none yet
+	Vote   Origin                 `json:"vote,omitempty"` // the node that this one elected to bootstrap the cluster
+	Known  map[string]Incarnation `json:"known"`          // the latest known incarnation of each name
 
-	// Stated is what each other member last said to hold durably. One that says
-	// less in the same folder has gone back to an older copy of it.
+	// Stated holds the last version vector of each other member. If the same data directory later reports less, it was
+	// restored from an older copy.
 	Stated map[string]map[Origin]Position `json:"stated,omitempty"`
 }
 
@@ -67,8 +67,7 @@ func (s MemberConfigState) clone() MemberConfigState {
 	return s
 }
 
-// CheckMembers returns what is wrong with a sorted list of names: one, or three to
-// nine, all different.
+// CheckMembers validates a member list. The list must be sorted, and must have one name or three to nine distinct names.
 func CheckMembers(names []string) error {
 	if len(names) != 1 && (len(names) < 3 || len(names) > MaxMembers) {
 		return fmt.Errorf("%d names; a list of members has 1, or 3 to %d", len(names), MaxMembers)

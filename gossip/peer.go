@@ -1,270 +1,276 @@
 package gossip
 
 import (
-	"cmp"
-	"slices"
 	"time"
+
+	"rescind/gossip/internal/wire"
 )
 
-// peer is another node and the current epoch of its stream.
+// peer is this node's state for one other origin. Each state machine keeps its part in one field.
+//
+// The embedded peerEpoch describes the origin's current epoch only. The other fields survive a restart of the
+// origin, except where their owner's peerRestarted method resets a part.
 type peer struct {
-	stream
 	origin Origin
-	name   string
+	name   string // from the latest heartbeat or from storage; empty if there was neither
 
-	// based says that everything the origin held before this epoch is held
-	// here, so that received is a watermark. It becomes true when past reaches
-	// previous, or by a transfer of the state.
-	based    bool
-	previous Position // the end of the epoch before, as the origin states it
-	known    bool     // previous has been stated
-	past     Position // what was held of earlier epochs
-	lost     bool     // nobody remembers the range that is missing: ask for the state
+	peerEpoch
+	watermarks
+	liveness
+	admission
 
-	durable    uint64   // records up to this one are committed here
-	committing Position // what the commit under way contains
-	committed  Position // the entry of the version vector that is stored; it never goes back
+	stored storedState    // owned by peerTable
+	bound  stalenessBound // advanced by proveEchoes and by Core.Vouch
 
-	acknowledged Position // up to where its origin has been told, in this epoch
-	owes         uint64   // the epoch in which its base turned out to be too little, until a transfer mends that; 0: none
+	// vectorProof is owned by staticMembership, and is nil until the peer has proven something. It outlives the
+	// epoch, because the records that it covers stay stored.
+	vectorProof *vectorProof
 
-	heartbeatN uint64                 // number of its last heartbeat
-	met        bool                   // a heartbeat of its has come since this node started, in whichever epoch
-	heardAt    time.Duration          // when that heartbeat came, here or at who tells of it
-	left       bool                   // in this epoch
-	removed    bool                   // by an administrator of this node, see Remove
-	greet      bool                   // owed a heartbeat, so that each proves itself to the other in one round trip
-	acked      uint64                 // our records that it has committed
-	views      map[Origin]VectorEntry // what it holds of others, as far as it has told
+	// leaveRelayedAt is owned by heartbeatRelay. It is when the peer's Leave was last relayed.
+	leaveRelayedAt time.Duration
 
-	// told is how much of the circle of origins its latest heartbeats have spoken of
-	// without a gap, up to toldUpTo; toldAll, whether it was once the whole.
-	told     uint64
-	toldUpTo Origin
-	toldAll  bool
-	ofUs     Position      // the furthest that it holds of our earlier epochs
-	synced   bool          // it has caught up with somebody
-	echoes   bool          // it has answered a heartbeat of ours
-	echoedAt time.Duration // when the latest of those was sent
-	countsUs bool          // it says that this node counts there
-	witness  bool          // it has said so in this life of ours, in whichever of its own
-
-	endedAt time.Duration // since when all that it had is here, and it has left; 0: it has not ended
-	guide   guide
-	noted   StoredPeer // what is stored of it
-	loaded  bool       // its entry is of an earlier life
-
-	fromDisk bool // known from an earlier life only: nobody has said when it was heard
-	logged   bool // in this epoch it writes its records into the shared log, see Vouch
-
-	// asOf is when this node sent the latest heartbeat of which it knows: all that
-	// the peer had acknowledged by then is held here.
-	asOf    time.Duration
-	proven  bool   // asOf has a meaning
-	pending []echo // echoes that wait for the watermark to reach their head
-
-	// See hearsay.go.
-	admitted  bool          // it counts: it has echoed us, or was stored in this folder
-	vouched   bool          // a member says that it counts there
-	spoken    bool          // its own word of the current epoch has been had in this life
-	enteredAt time.Duration // when its epoch was first heard of
-	// its latest word of an earlier epoch, and the number of that heartbeat, while only others speak of epoch
-	denies     Position
-	stated     uint64             // the length of its stream, by its own word
-	opened     uint64             // likewise, when it first echoed us
-	said       *Message           // its last heartbeat, to be handed on
-	leave      *Message           // likewise, its word that it left
-	leaveAt    time.Duration      // when that was last handed on
-	detours    map[Origin]*detour // of the members whose latest heartbeat it lacks, or has from this node
-	by         Origin             // who has told of it, before it spoke
-	introduced int                // how many that have not spoken are known by its word
-
-	named namedPeer // where members are named
-
-	// Each of these fields belongs to one state machine.
-	keys        peerKeys
-	clone       cloneReport
-	skew        skew
-	budget      sendBudget
-	batchSize   adaptiveBatchSize
-	repair      peerRepair
-	snapshot    peerSnapshot
-	antiEntropy peerAntiEntropy
+	keys        peerKeys          // owned by authenticator
+	clone       cloneReport       // owned by cloneDetector
+	skew        skew              // owned by wallClock
+	budget      sendBudget        // owned by replayGuard
+	batchSize   adaptiveBatchSize // shared by repair, snapshots and anti-entropy
+	snapshot    peerSnapshot      // owned by snapshotTransfer
+	antiEntropy peerAntiEntropy   // owned by antiEntropy
 }
 
-// peerTable holds the peers, by origin and in the order of their origins.
-type peerTable struct {
-	byOrigin map[Origin]*peer
-	list     []*peer // The order of a map would make simulations differ between runs.
+// peerEpoch holds everything that is valid for one epoch of a peer. Core.enter replaces it by a single assignment,
+// so a field that is added here cannot leak into the next epoch.
+type peerEpoch struct {
+	stream
+	ownClaims
+	echoState
+
+	// hasPriorEpochs is true if this node holds everything that the origin held before this epoch. Only then is
+	// received a watermark. It becomes true when past reaches previous, or through a snapshot.
+	hasPriorEpochs bool
+
+	known   bool   // the origin has stated watermarks.previous in this epoch
+	lost    bool   // no repair log has the missing range, so a snapshot is needed
+	logged  bool   // the origin writes its records to the shared log, see Core.Vouch
+	left    bool   // the origin has left, according to itself or to a third node
+	durable uint64 // the origin's records up to this number are committed here
+	acked   uint64 // the peer has committed this node's records up to this number
+
+	enteredAt time.Duration // when this node first learned of the epoch
+
+	// views is the peer's version vector, as far as its heartbeats have carried it. It is nil before the first one.
+	views    map[Origin]VectorEntry
+	coverage vectorCoverage
+
+	relays  map[Origin]*relayPath // owned by heartbeatRelay; the key is the author of the relayed heartbeats
+	dynamic dynamicPeer           // owned by dynamicMembership
+	static  staticPeer            // owned by staticMembership
+	repair  peerRepair            // owned by repairer
 }
 
-// get returns the peer with the given origin, or nil.
-func (t *peerTable) get(o Origin) *peer { return t.byOrigin[o] }
+// ownClaims is what a peer has signed in its current epoch. Indirect reports never change it.
+type ownClaims struct {
+	epochConfirmed bool     // a signed message of this epoch has arrived during this process run
+	heartbeatN     uint64   // the number of the latest heartbeat; 0 before the first
+	heartbeat      *Message // the latest heartbeat, kept for relaying
+	leave          *Message // the Leave, kept for relaying
+	stated         uint64   // the highest stream length that the peer has stated
+	synced         bool     // the peer has caught up with a member
 
-// all returns the peers in the order of their origins. The caller must not modify the slice.
-func (t *peerTable) all() []*peer { return t.list }
+	// disputed is the (epoch, number) of the peer's latest heartbeat from an earlier epoch. It is set only while the
+	// current epoch rests on indirect reports alone. See heartbeater.answers.
+	disputed Position
+}
 
-// echo says: once the watermark reaches head, asOf may become sent.
-type echo struct {
-	head uint64
-	sent time.Duration
+// watermarks records how much of an origin's streams this node holds across epochs.
+type watermarks struct {
+	previous Position // the end of the previous epoch, as the origin states it
+	past     Position // how much of the earlier epochs this node holds
+
+	// needsSnapshotEpoch is the epoch in which the origin turned out to have more earlier records than this node
+	// holds. A snapshot resets it to 0.
+	needsSnapshotEpoch uint64
+
+	committing   Position // the position in the commit that is in progress
+	committed    Position // the stored entry of the version vector; only retractEpoch lowers it
+	acknowledged Position // the last position that was acknowledged to the origin
+
+	// matchOfOurPriorEpochs points the other way: it is how much the peer holds of this node's earlier epochs.
+	matchOfOurPriorEpochs Position
+}
+
+// liveness records when a peer was last known to be running.
+type liveness struct {
+	// heardAt is when this node, or a peer that reported it, last received the peer's heartbeat.
+	heardAt time.Duration
+
+	fromDisk bool // the peer is known from storage only, so heardAt is a guess
+	met      bool // a fresh heartbeat of any epoch has arrived during this process run
+	removed  bool // an administrator has removed the peer, see Core.Remove
+}
+
+// heardDirectly records a heartbeat whose effective send time is at. echoed is true if the heartbeat echoes this node.
+// A replayed heartbeat neither undoes a removal nor makes the peer look alive.
+func (l *liveness) heardDirectly(now, at time.Duration, echoed bool) {
+	fresh := at == now
+	l.met = l.met || fresh
+	l.removed = l.removed && !echoed && !fresh
+	l.fromDisk = l.fromDisk && at < l.heardAt
+	l.heardAt = max(l.heardAt, at)
+}
+
+// heardIndirectly records a third node's report that the peer was heard age ago.
+func (l *liveness) heardIndirectly(now, age time.Duration) {
+	switch {
+	case age == wire.AgeUnknown:
+	case l.fromDisk:
+		l.heardAt, l.fromDisk = now-age, false
+	default:
+		l.heardAt = max(l.heardAt, now-age)
+	}
+}
+
+// admission records the evidence that a peer is a real member, and not an origin that another node invented.
+type admission struct {
+	admitted bool // the peer has echoed this node, or was loaded from storage; it never becomes false
+	vouched  bool // an admitted peer counts this peer as a member
+	witness  bool // the peer has counted this node as a member during this process run, see ackGate
+
+	introducer Origin // the peer whose indirect report created this entry, or 0
+	introduced int    // the number of entries that this peer's reports created, at most maxIntroduced
 }
 
 func (p *peer) at() Position { return Position{Epoch: p.epoch, Seq: p.received} }
 
 func (p *peer) alive(now time.Duration) bool { return !p.left && now-p.heardAt < aliveWithin }
 
-// peer returns the entry for o, making one if there is room. left: it is known only as
-// one that left.
-func (c *Core) peer(o Origin, now time.Duration, left bool) *peer {
-	p := c.peers.get(o)
-	if p == nil && c.hasRoom(left) {
-		p = &peer{origin: o, heardAt: now, enteredAt: now, detours: map[Origin]*detour{}}
-		c.recall(p)
-		c.peers.byOrigin[o] = p
-		at, _ := slices.BinarySearchFunc(c.peers.all(), o, func(q *peer, o Origin) int { return cmp.Compare(q.origin, o) })
-		c.peers.list = slices.Insert(c.peers.all(), at, p)
-	}
-	return p
+// isDirectlyReachable reports whether p is alive and has itself confirmed its current epoch.
+func (p *peer) isDirectlyReachable(now time.Duration) bool { return p.epochConfirmed && p.alive(now) }
+
+// isMember reports whether the staleness bound of a dynamic cluster must cover p. That is so if p is admitted or
+// writes to the shared log, or if another member vouches for p and p is directly reachable.
+func (p *peer) isMember(now time.Duration) bool {
+	return p.isEstablished() || p.vouched && p.isDirectlyReachable(now)
 }
 
-// enter notes that p was heard in an epoch, and reports whether it is its
-// current one. A newer epoch begins a new stream; what was held of the old one
-// may be the base of the new.
+// isEstablished reports whether p is a member even while it is unreachable.
+func (p *peer) isEstablished() bool { return p.admitted || p.logged }
+
+// holdsToHead reports whether this node holds all of p's records that it knows of.
+func (p *peer) holdsToHead() bool { return p.hasPriorEpochs && p.received >= p.head }
+
+// shown returns p's name for display, or its origin if the name is not known.
+func (p *peer) shown() string {
+	if p.name == "" {
+		return p.origin.String()
+	}
+	return p.name
+}
+
+// noHeartbeat stands for the heartbeat of a peer that has sent none. It is never changed.
+var noHeartbeat Heartbeat
+
+// latestHeartbeat returns p's latest heartbeat, or an empty one. The caller must not change it.
+func (p *peer) latestHeartbeat() *Heartbeat {
+	if p.heartbeat != nil {
+		if beat, ok := p.heartbeat.Body.(*Heartbeat); ok {
+			return beat
+		}
+	}
+	return &noHeartbeat
+}
+
+// enter moves p to an epoch if that epoch is newer, and reports whether it is now p's current one.
 func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
-	if epoch <= p.epoch {
-		return epoch == p.epoch
+	if epoch > p.epoch {
+		p.beginEpoch(now, epoch)
+		c.snapshot.peerRestarted(p)
+		c.antiEntropy.peerRestarted(p)
 	}
-	if p.based && p.past.Before(p.at()) {
-		p.past = p.at()
-	}
-	if p.past.Before(p.committed) {
-		p.past = p.committed // acknowledged, and since then the base was found to be too little
-	}
-	p.stream = stream{epoch: epoch}
-	p.spoken, p.enteredAt, p.denies, p.stated, p.opened, p.said, p.leave = false, now, Position{}, 0, 0, nil, nil
-	p.based, p.known, p.lost, p.left, p.greet = false, false, false, false, true
-	p.durable = 0
-	p.heartbeatN = 0
-	p.acked = 0
-	p.pending = nil
-	p.views = nil
-	clear(p.detours)
-	p.echoes = false
-	p.countsUs = false
-	p.synced = false
-	p.told, p.toldUpTo, p.toldAll, p.logged = 0, 0, false, false
-	p.endedAt, p.guide = 0, guide{}
-	c.snapshot.peerRestarted(p)
-	c.antiEntropy.peerRestarted(p)
-	p.named = namedPeer{proof: p.named.proof} // what it proved stays true
-	p.repair = peerRepair{}
-	return true
+	return epoch == p.epoch
 }
 
-// settle makes p's watermark count if what is held of its past suffices.
+// beginEpoch starts a new stream. The records held of the old stream may be what the new one builds on.
+func (p *peer) beginEpoch(now time.Duration, epoch uint64) {
+	if p.hasPriorEpochs {
+		p.past = later(p.past, p.at())
+	}
+	// committed is ahead if this node acknowledged records and later found earlier ones to be missing.
+	p.past = later(p.past, p.committed)
+	p.peerEpoch = peerEpoch{stream: stream{epoch: epoch}, enteredAt: now, echoState: echoState{greet: true}}
+}
+
+// resumeAt sets p's stream to a position that was stored earlier.
+func (p *peer) resumeAt(at Position) {
+	p.stream = stream{epoch: at.Epoch, received: at.Seq, head: at.Seq}
+	p.durable = at.Seq
+	p.committed, p.acknowledged = at, at
+}
+
+// settle sets hasPriorEpochs if this node holds everything up to the stated end of p's previous epoch.
 func (p *peer) settle() {
-	if !p.based && p.known && p.owes == 0 && !p.past.Before(p.previous) {
-		p.based = true
+	if p.known && p.needsSnapshotEpoch == 0 && !p.past.Before(p.previous) {
+		p.hasPriorEpochs = true
 	}
 }
 
-// learn notes that what v says of p's streams is held here as well.
-func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
-	if p.speaking(now) && v.At.Epoch > p.epoch {
-		return // only its own word begins an epoch
+// buildsOn records p's statement of where its previous epoch ended.
+func (p *peer) buildsOn(previous Position) {
+	if p.known && p.previous.Before(previous) && p.past.Before(previous) {
+		// p has recovered more of its earlier epochs than it stated before.
+		p.hasPriorEpochs, p.needsSnapshotEpoch = false, p.epoch
 	}
-	c.enter(now, p, v.At.Epoch)
-	if p.spoken {
-		v.At.Seq = min(v.At.Seq, p.reach())
-	}
-	past := v.Past
-	if v.Based && v.At.Epoch >= p.owes {
-		p.owes = 0
-	}
-	switch {
-	case v.At.Epoch == p.epoch:
-		p.based, p.lost = p.based || v.Based, false
-		p.skip(v.At.Seq)
-	case v.Based && past.Before(v.At):
-		past = v.At
-	}
-	if p.past.Before(past) {
-		p.past = past
-	}
+	p.previous, p.known = previous, true
 	p.settle()
 }
 
-// listed reports whether p still counts.
-func (c *Core) listed(now time.Duration, p *peer) bool {
-	return !p.removed && now-p.heardAt <= c.cfg.ForgetAfter
+// stateHead records p's signed statement of its stream's length. Records that arrived with higher numbers may be
+// forged. They stay applied, but are requested again if p later states such a length.
+func (p *peer) stateHead(head uint64) {
+	p.stated = max(p.stated, head)
+	p.endAt(p.stated)
 }
 
-// forgetSilent drops members that nobody has heard for longer than any of their
-// records can matter to a node that was away, and beyond maxForgotten those that
-// have been silent for longest.
-func (c *Core) forgetSilent(now time.Duration) {
-	var silent []*peer
-	for _, p := range slices.Clone(c.peers.all()) {
-		switch {
-		case c.unheardOf(now, p):
-			c.drop(p)
-		case now-p.heardAt > c.cfg.ForgetAfter: // not earlier for a removed one: hearsay would bring it back
-			silent = append(silent, p)
-		}
+// learn records that this node now holds everything that v covers of p's streams.
+func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
+	if p.isDirectlyReachable(now) && v.At.Epoch > p.epoch {
+		return // only a reachable peer itself can begin its next epoch
 	}
-	slices.SortStableFunc(silent, func(p, q *peer) int { return cmp.Compare(q.heardAt, p.heardAt) })
-	for i, p := range silent {
-		if c.named != nil {
-			break // W2: what a majority rests on is not forgotten, and there are few
-		}
-		if i >= maxForgotten || now-p.heardAt > max(rememberFor, c.cfg.ForgetAfter) {
-			if p.noted.Fate < Forgotten && p.committed.Epoch > 0 && !p.logged {
-				continue // once that is stored
-			}
-			c.dismiss(now, p)
-		}
+	c.enter(now, p, v.At.Epoch)
+	if p.epochConfirmed {
+		v.At.Seq = min(v.At.Seq, p.reach())
 	}
-}
-
-// sender returns the entry of the sender of a message that counts as of at, or nil
-// if there is no room. Of one that was recorded long ago, by whoever sends it again,
-// a node remembers as little as of any other member that is no longer listed.
-func (c *Core) sender(now, at time.Duration, o Origin) *peer {
-	p := c.peers.get(o)
+	past := v.Past
+	if v.Based && v.At.Epoch >= p.needsSnapshotEpoch {
+		p.needsSnapshotEpoch = 0
+	}
 	switch {
-	case p != nil:
-		return p
-	case now-at > c.cfg.ForgetAfter:
-		p = c.unheard(now, o)
-	case c.isComplete(now, o):
-		return nil
-	default:
-		if p = c.peer(o, now, false); p == nil && c.named == nil {
-			c.displace(now)
-			p = c.peer(o, now, false)
-		}
+	case v.At.Epoch == p.epoch:
+		p.hasPriorEpochs, p.lost = p.hasPriorEpochs || v.Based, false
+		p.skip(v.At.Seq)
+	case v.Based:
+		past = later(past, v.At)
 	}
-	if p != nil {
-		p.heardAt = at
-	}
-	return p
+	p.past = later(p.past, past)
+	p.settle()
 }
 
-// unheard returns a new peer that is not listed, or nil if there is no room.
-func (c *Core) unheard(now time.Duration, o Origin) *peer {
-	silent := 0
-	for _, p := range c.peers.all() {
-		if !c.listed(now, p) {
-			silent++
-		}
+// vectorEntry returns the entry for p in this node's version vector. It leaves Counts unset.
+func (p *peer) vectorEntry(now time.Duration) VectorEntry {
+	// A departure is reported only once all of p's records are durable, because the receiver stops counting p.
+	left := p.left && p.hasPriorEpochs && p.durable >= p.head
+	at, past, based := p.durableView()
+	v := VectorEntry{
+		Origin: p.origin, At: at, Past: past, Based: based, Left: left, Echo: p.heartbeatN, Age: max(0, now-p.heardAt),
 	}
-	if silent >= maxForgotten {
-		return nil
+	if p.fromDisk {
+		v.Age = wire.AgeUnknown
 	}
-	p := c.peer(o, now, false)
-	if p != nil {
-		p.heardAt = now - c.cfg.ForgetAfter - 1
+	if p.hasUnstoredReturn() {
+		v.Echo = 0
 	}
-	return p
+	return v
 }
+
+// claimsNothing reports whether v covers no records.
+func claimsNothing(v VectorEntry) bool { return v.At.Seq == 0 && !v.Based && v.Past == Position{} }

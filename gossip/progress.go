@@ -37,13 +37,13 @@ func (c *Core) Held() []StreamProgress {
 	held := make([]StreamProgress, 0, len(c.peers.all())+1)
 	for _, p := range c.peers.all() {
 		held = append(held, StreamProgress{
-			Origin: p.origin, At: p.at(), Based: p.based, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
+			Origin: p.origin, At: p.at(), Based: p.hasPriorEpochs, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
 		})
 	}
-	for _, d := range c.departed {
+	for _, d := range c.peers.allDeparted() {
 		held = append(held, StreamProgress{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
 	}
-	if len(c.departed) > 0 {
+	if len(c.peers.allDeparted()) > 0 {
 		slices.SortFunc(held, func(h, g StreamProgress) int { return cmp.Compare(h.Origin, g.Origin) })
 	}
 	own := StreamProgress{
@@ -61,7 +61,7 @@ func (c *Core) Held() []StreamProgress {
 // it runs from an old copy of its folder.
 func (p *peer) heldPast() Position {
 	switch {
-	case !p.based:
+	case !p.hasPriorEpochs:
 		return p.past
 	case !p.known:
 		return Position{}
@@ -81,7 +81,7 @@ func (c *Core) Gapless() bool {
 		return false
 	}
 	for _, p := range c.peers.all() {
-		if len(p.ahead) > 0 || p.lost || !p.based && p.received > 0 {
+		if len(p.ahead) > 0 || p.lost || !p.hasPriorEpochs && p.received > 0 {
 			return false
 		}
 	}

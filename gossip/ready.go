@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"cmp"
 	"time"
 
 	"rescind"
@@ -79,7 +78,7 @@ func (c *Core) Ready(now time.Duration) Ready {
 			continue // A relayed message keeps its sender's timestamp and signature.
 		}
 		m.Clock = max(c.wall.at(now), 1)
-		m.Older = c.writesOlder(now, r.Send[i].To)
+		m.Older = c.heartbeats.writesOlder(now, r.Send[i].To)
 		c.auth.sign(m)
 	}
 	return r
@@ -91,21 +90,20 @@ func (c *Core) nextCommit(now time.Duration) *Commit {
 		return nil
 	}
 	watermarks, awaited := c.advancedWatermarks()
-	founder := c.founder.unstored()
-	notes := c.changedNotes(now)
-	urgent := len(notes) > 0 || !c.named.settled(now)
-	if !urgent && !c.commits.hasWork(now, len(watermarks) > 0 || founder != 0, awaited) {
+	notes := c.peers.changedPeers(now, c.membership, c.wall)
+	urgent, lazy := c.membership.unsaved(now)
+	if !urgent && len(notes) == 0 && !c.commits.hasWork(now, len(watermarks) > 0 || lazy, awaited) {
 		return nil
 	}
-	if c.commits.delay(now, c.own.received, c.snapshot.isActive() && !c.synced) {
-		c.notedAt = 0 // The delayed commit must collect the notes again.
+	if c.commits.delay(now, c.own.received, c.snapshot.isActive() && !c.readiness.hasCaughtUp()) {
+		c.peers.rescan() // The delayed commit must collect the notes again.
 		return nil
 	}
-	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes, Founder: founder}
+	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes}
 	for _, p := range c.peers.all() {
 		p.committing = p.at()
 	}
-	commit.Roll = c.named.write(now)
+	c.membership.fillCommit(now, commit)
 	c.commits.start(now, commit)
 	return commit
 }
@@ -116,10 +114,11 @@ func (c *Core) Advance() {
 	if done == nil {
 		return
 	}
-	c.founder.noted = cmp.Or(done.Founder, c.founder.noted)
-	c.named.stored(done.Roll)
+	c.membership.committed(done)
 	c.watermarksStored(done.Watermarks)
-	c.keptNotes(done.Notes)
+	if c.peers.peersStored(done.Notes) {
+		c.heartbeats.sendBy(0) // A returning peer is waiting for its echo.
+	}
 }
 
 // Durable returns the sequence number of this node's last committed record.

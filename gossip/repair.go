@@ -190,7 +190,7 @@ func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply)
 		return p, trusted
 	}
 	g := &p.repair.gap
-	originMayAnswer := sender != p && p.speaking(now) && g.attempts < slowAttempts
+	originMayAnswer := sender != p && p.isDirectlyReachable(now) && g.attempts < slowAttempts
 	if trusted && !originMayAnswer && reply.From == p.received+1 {
 		p.lost = true
 	}
@@ -214,7 +214,7 @@ func (r *repairer) replyApplied(now time.Duration, p, sender *peer) {
 // batches determine the length of the stream.
 func trustsThirdParty(now time.Duration, p, sender *peer, reply *RangeReply) bool {
 	length := p.head
-	if p.speaking(now) {
+	if p.isDirectlyReachable(now) {
 		length = p.stated
 	}
 	inStream := reply.From <= length+1 && uint64(len(reply.Records)) <= length+1-reply.From

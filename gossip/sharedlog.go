@@ -32,7 +32,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 		}
 		p := c.peers.get(o)
 		if p == nil {
-			if p = c.unheard(now, o); p == nil {
+			if p = c.peers.addUnlisted(now, o); p == nil {
 				continue
 			}
 		}
@@ -42,7 +42,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 			continue // an origin of a data folder that has been opened again
 		}
 		p.logged = true
-		p.asOf, p.proven = max(p.asOf, asOf), true
+		p.bound.advance(asOf)
 	}
 	c.progress(now)
 }

@@ -174,7 +174,7 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 		}
 		// The source holds more of this node's earlier epochs than this node does. Either the data directory was
 		// rolled back, or a crash lost records that were sent but not yet synced.
-		if previous.Before(source.ofUs) {
+		if previous.Before(source.matchOfOurPriorEpochs) {
 			n++
 		}
 		if n > most {
@@ -188,7 +188,7 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 // origin's earlier epochs are missing.
 func (s *snapshotTransfer) needy() (peers []*peer) {
 	for _, p := range s.peers.all() {
-		if p.lost || !p.based && p.epoch != 0 {
+		if p.lost || !p.hasPriorEpochs && p.epoch != 0 {
 			peers = append(peers, p)
 		}
 	}
@@ -199,7 +199,7 @@ func (s *snapshotTransfer) needy() (peers []*peer) {
 func wouldAdvance(source, p *peer) bool {
 	v, ok := source.views[p.origin]
 	if source == p { // An origin holds all of its own stream, unless it may have been rolled back.
-		intact := source.named.roll == nil || source.named.roll.IsVoter()
+		intact := !source.static.mayLackOwnHistory()
 		v, ok = VectorEntry{At: Position{Epoch: p.epoch, Seq: p.head}, Based: intact}, true
 	}
 	switch {
@@ -207,7 +207,7 @@ func wouldAdvance(source, p *peer) bool {
 		return false
 	case v.At.Epoch == p.epoch && v.At.Seq > p.received:
 		return true
-	case p.based:
+	case p.hasPriorEpochs:
 		return false
 	case v.At.Epoch == p.epoch && v.Based:
 		return true

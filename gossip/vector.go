@@ -1,72 +1,43 @@
 package gossip
 
-import "slices"
-
-// The version vector of a node: for each other origin the position up to which
-// everything is held here, durably. Two rules hold for it, in every kind of cluster.
+// A node's version vector gives, for each other origin, the position up to which the node durably holds every record.
+// Two rules apply with both kinds of membership:
 //
-//   - W1: a position is acknowledged only once it is a watermark with a base that is
-//     stored in a commit with the records that it covers. What is held of an epoch
-//     whose base is missing is not a watermark; its origin's next epoch makes it a
-//     hole of which nobody knows.
-//   - W2: an entry never goes back: not with a new epoch of its origin, not when a
-//     base turns out to have been too little, not with a restart.
+//   - W1: a position is acknowledged only after it has been committed together with the records that it covers,
+//     including all earlier epochs. Records of an epoch whose predecessors are missing form no watermark. After the
+//     origin's next restart, no node would notice the gap.
+//   - W2: an entry never goes back, whether its origin starts a new epoch, earlier records turn out to be missing, or
+//     this node restarts.
 
-// entry returns up to where p's streams are held, durable or not. It never goes back
-// while this process lives; what of it is stored is committed.
+// entry returns the position up to which this node holds p's streams, in memory or on disk. The stored value is
+// p.committed.
 func (p *peer) entry() Position {
-	if p.based {
+	if p.hasPriorEpochs {
 		return p.at()
 	}
 	return p.past
 }
 
-// moved returns the entries that have moved on since they were stored, and whether
-// one of them is awaited: its origin's records are on this disk and, for want of
-// their base, have not been acknowledged.
+// advancedWatermarks returns the entries that have advanced since they were stored. awaited is true if an origin is
+// waiting for one of them: its records are on disk, but were not acknowledged while its earlier epochs were missing.
 func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) {
 	entries = map[Origin]Position{}
 	for _, p := range c.peers.all() {
 		at := p.entry()
-		if p.logged || !p.committed.Before(at) || c.isStranger(p) || c.commits.isForgetting(p.origin) {
-			continue // the folder tells of members that count: at the next start they do
+		advanced := !p.logged && p.committed.Before(at)
+		if !advanced || !c.membership.persists(p) || c.commits.isForgetting(p.origin) {
+			continue
 		}
 		entries[p.origin] = at
-		awaited = awaited || p.based && p.committed.Epoch < p.epoch && p.durable > 0
+		unacknowledged := p.committed.Epoch < p.epoch && p.durable > 0
+		awaited = awaited || p.hasPriorEpochs && unacknowledged
 	}
-	if n := c.named; n != nil && n.want.Whole && !n.kept {
-		// A whole folder without it passes for an older version's, and is believed about its last epoch.
-		entries[c.cfg.Origin] = n.entry
-	}
-	own := Position{Epoch: c.cfg.Epoch, Seq: c.own.received}
-	if c.named != nil && c.named.sure && c.named.entry.Before(own) {
-		entries[c.cfg.Origin] = own
-	}
+	c.membership.addOwnWatermark(entries)
 	return entries, awaited
 }
 
-// isStranger reports whether the folder keeps no entry of p: of one that does not count, so that
-// it does not count at the next start. Of named members it keeps whatever one of them
-// has an entry of, such as the streams of folders that were replaced.
-func (c *Core) isStranger(p *peer) bool {
-	if p.admitted || c.named.is(p) {
-		return false
-	}
-	if c.named == nil {
-		return !p.left
-	}
-	return !slices.ContainsFunc(c.peers.all(), func(q *peer) bool {
-		v := q.views[p.origin]
-		return c.named.is(q) && (v.Based || v.Past != Position{})
-	})
-}
-
-// stored notes that a commit with these entries is durable, and acknowledges those
-// of current epochs.
+// watermarksStored records that a commit with these entries is durable, and acknowledges those of current epochs.
 func (c *Core) watermarksStored(entries map[Origin]Position) {
-	if own, ok := entries[c.cfg.Origin]; ok {
-		c.named.entry, c.named.kept, c.named.moved = own, true, true
-	}
 	for _, p := range c.peers.all() {
 		if at, ok := entries[p.origin]; ok && p.committed.Before(at) {
 			p.committed = at
@@ -82,17 +53,22 @@ func (c *Core) watermarksStored(entries map[Origin]Position) {
 	}
 }
 
-// durableView states what is stored of p's streams: its entry, and of an epoch
-// without a base what is on this disk, which acknowledges nothing.
+// acknowledge notifies p that this node has committed p's records up to at.
+func (c *Core) acknowledge(p *peer, at Position) {
+	c.out.sendTo(p.origin, &Ack{At: at, Roll: c.membership.config()})
+}
+
+// durableView returns how much of p's streams is stored. If based is false, at covers only records of the current epoch
+// and acknowledges nothing.
 func (p *peer) durableView() (at, past Position, based bool) {
 	switch {
 	case p.logged:
-		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, p.based
-	case p.based && p.committed.Epoch == p.epoch:
+		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, p.hasPriorEpochs
+	case p.hasPriorEpochs && p.committed.Epoch == p.epoch:
 		return p.committed, p.past, true
 	case p.committed.Epoch < p.epoch:
 		return Position{Epoch: p.epoch, Seq: p.durable}, p.committed, false
-	default: // its base was too little, see stepHeartbeat
+	default: // earlier records turned out to be missing, see buildsOn
 		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, false
 	}
 }

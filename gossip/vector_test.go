@@ -46,7 +46,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	if at := acksIn(after, 1); at != (Position{}) {
 		t.Errorf("acknowledged %v of an epoch without a base", at)
 	}
-	for _, v := range c.views(time.Second) {
+	for _, v := range c.membership.vector(time.Second) {
 		if v.Origin == 1 && (v.Based || v.At != pos(5, 1)) {
 			t.Errorf("tells %+v", v)
 		}

@@ -20,7 +20,7 @@ func TestVersionIsNegotiatedPerPeer(t *testing.T) {
 		c.Step(now, Message{From: 3, Epoch: 1, Older: true, Body: &Heartbeat{N: n, Name: "n3", Newest: wire.Version}})
 		want, got := map[Origin]byte{0: newest, 2: newest, 3: wire.Version}, map[Origin]byte{}
 		for to := range want {
-			c.heartbeat(now, to)
+			c.heartbeats.send(now, to)
 		}
 		for _, out := range c.Ready(now).Send {
 			got[out.To] = out.Message.Append(nil)[0]
@@ -40,7 +40,7 @@ func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
 	for _, n := range []uint64{1, 2, 1} {
 		c.Step(0, Message{From: 2, Epoch: 1, Body: &Heartbeat{N: n, Name: "n2", Newest: wire.Version}})
 	}
-	if n := c.peers.get(2).said.Body.(*Heartbeat).N; n != 2 {
+	if n := c.peers.get(2).heartbeat.Body.(*Heartbeat).N; n != 2 {
 		t.Errorf("heartbeat %d is kept, want 2", n)
 	}
 }

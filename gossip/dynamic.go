@@ -1,0 +1,441 @@
+package gossip
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A peer whose stream has ended keeps its repair log for lingerFor, so that others can be repaired from it. At most
+// maxLinger peers do so.
+const (
+	lingerFor = 30 * time.Second
+	maxLinger = 64
+)
+
+// dynamicMembership is the membership of a cluster without a member list. Every node that echoes this node is a member.
+//
+// It guarantees that the staleness bound covers every listed member, reachable or not, because any member may
+// acknowledge a write on its own. A member stops counting in only three ways: it leaves and all of its records are
+// here, it is unreachable for Config.ForgetAfter, or an administrator removes it. A starting node has caught up once it
+// holds everything in the version vector of a member that has itself caught up.
+type dynamicMembership struct {
+	core  *Core
+	peers *peerTable
+
+	advertiser vectorAdvertiser
+	cluster    clusterIdentity
+
+	// rolledBack is true once a peer has turned out to hold more of this node's earlier epochs than this node does.
+	rolledBack bool
+
+	// staticNames is the member list that a node with static membership announced at staticAt. See namedElsewhere.
+	staticNames []string
+	staticAt    time.Duration
+}
+
+// dynamicPeer is the state that dynamicMembership keeps for one epoch of a peer.
+type dynamicPeer struct {
+	endedAt time.Duration // when the peer's stream ended; 0 if it has not
+
+	// guideUpTo is the origin at which the last range of the full vector for this peer ended. guideOwed is the number
+	// of entries that the peer is still owed after it was unreachable. See vectorAdvertiser.guide.
+	guideUpTo Origin
+	guideOwed int
+}
+
+func newDynamicMembership(c *Core) *dynamicMembership {
+	return &dynamicMembership{
+		core: c, peers: c.peers,
+		advertiser: vectorAdvertiser{core: c, peers: c.peers, reannounce: map[Origin]bool{}},
+		cluster:    clusterIdentity{id: c.cfg.Founder, stored: c.cfg.Founder},
+	}
+}
+
+// hasEnded reports whether p has left and all of its records are stored here. Such a stream cannot grow, so the
+// staleness bound does not depend on it, and periodic heartbeats may omit it.
+func (p *peer) hasEnded() bool {
+	if !p.left || !p.holdsToHead() {
+		return false
+	}
+	return p.logged || !p.committed.Before(Position{Epoch: p.epoch, Seq: p.head})
+}
+
+func (d *dynamicMembership) accepts(time.Duration, *peer, Message) bool { return true }
+
+// admit makes room for a node that has sent a signed message, if necessary by dropping a peer that has not.
+func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
+	if d.isAtMaxMembers(now, o) {
+		return nil
+	}
+	if p := d.peers.add(now, o, false); p != nil {
+		return p
+	}
+	for _, p := range d.peers.all() {
+		if !p.isEstablished() && p.committed == (Position{}) && !p.isDirectlyReachable(now) {
+			d.peers.drop(p)
+			break
+		}
+	}
+	return d.peers.add(now, o, false)
+}
+
+// isAtMaxMembers reports whether Config.MaxMembers keeps the unknown origin o out. The limit does not apply to former
+// members, nor to nodes that another member has admitted and reported, which are peers already. Only directly
+// reachable peers count towards it, because anyone can invent the others.
+func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
+	limit := d.core.cfg.MaxMembers
+	if _, known := d.peers.tombstoneOf(o); known || limit == 0 {
+		return false
+	}
+	alive := 1 // this node
+	for _, p := range d.peers.all() {
+		if p.isDirectlyReachable(now) {
+			alive++
+		}
+	}
+	return alive >= limit
+}
+
+func (d *dynamicMembership) capacity() int {
+	cfg := &d.core.cfg
+	if cfg.MaxMembers > 0 {
+		return min(cfg.MaxPeers, cfg.MaxMembers-1)
+	}
+	return cfg.MaxPeers
+}
+
+func (d *dynamicMembership) peerLeft(p *peer) { d.core.ackGate.peerLeft(d.core.tickedAt, p) }
+
+func (d *dynamicMembership) prune(now time.Duration) {
+	d.pruneUnreachable(now)
+	d.pruneEnded(now)
+	d.peers.tidy(now)
+}
+
+// pruneUnreachable drops unconfirmed peers. Of the peers that have been unreachable for Config.ForgetAfter, it keeps
+// the most recent maxForgotten and retires the rest.
+func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
+	var silent []*peer
+	for _, p := range slices.Clone(d.peers.all()) {
+		switch {
+		case p.isUnconfirmed(now):
+			d.peers.drop(p)
+		case now-p.heardAt > d.core.cfg.ForgetAfter: // a removed peer waits too, or a report would bring it back
+			silent = append(silent, p)
+		}
+	}
+	slices.SortStableFunc(silent, func(p, q *peer) int { return cmp.Compare(q.heardAt, p.heardAt) })
+	for i, p := range silent {
+		isDue := i >= maxForgotten || d.peers.isObsolete(now, p.heardAt)
+		awaitsCommit := p.stored.Fate < Forgotten && p.committed.Epoch > 0 && !p.logged
+		if isDue && !awaitsCommit {
+			d.peers.retire(now, p)
+		}
+	}
+}
+
+// pruneEnded retires peers whose streams have ended, once they have lingered.
+func (d *dynamicMembership) pruneEnded(now time.Duration) {
+	var lingering []*peer
+	for _, p := range d.peers.all() {
+		if !p.hasEnded() {
+			p.dynamic.endedAt = 0
+			continue
+		}
+		p.dynamic.endedAt = cmp.Or(p.dynamic.endedAt, now)
+		lingering = append(lingering, p)
+	}
+	slices.SortStableFunc(lingering, func(p, q *peer) int { return cmp.Compare(q.dynamic.endedAt, p.dynamic.endedAt) })
+	for i, p := range lingering {
+		switch {
+		case p.logged: // it gets no tombstone, so only the peer remembers that it left
+			if i >= maxDeparted {
+				d.peers.retire(now, p)
+			}
+		case p.stored.Fate == Left && (i >= maxLinger || now-p.dynamic.endedAt >= lingerFor):
+			d.peers.retire(now, p)
+		}
+	}
+}
+
+func (d *dynamicMembership) describe(b *Heartbeat) { b.Founder = d.cluster.current() }
+
+func (d *dynamicMembership) config() *MemberConfig { return nil }
+
+func (d *dynamicMembership) vector(now time.Duration) []VectorEntry {
+	return append([]VectorEntry{d.core.ownEntry()}, d.advertiser.entries(now)...)
+}
+
+func (d *dynamicMembership) fillVector(now time.Duration, to Origin, b *Heartbeat) {
+	if to == 0 {
+		d.advertiser.fillBroadcast(now, b)
+	} else {
+		b.Views = d.vector(now) // a joining node need not wait for the rotation
+	}
+}
+
+func (d *dynamicMembership) afterBroadcast(now time.Duration) { d.advertiser.guide(now) }
+
+func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
+
+func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
+
+// observeOwnEntry requires an anti-entropy round if this node's data directory has lost records of its earlier epochs.
+// Restarted members do not remember where those epochs ended, so their version vectors would not reveal the loss. They
+// still hold the records, so anti-entropy finds them.
+func (d *dynamicMembership) observeOwnEntry(now time.Duration, p *peer) {
+	c := d.core
+	if !c.readiness.hasCaughtUp() && !d.rolledBack && c.previous.Before(p.matchOfOurPriorEpochs) {
+		d.rolledBack = true
+		c.antiEntropy.requireVerification(now)
+	}
+}
+
+func (d *dynamicMembership) observeEntry(v VectorEntry) { d.advertiser.observeEntry(v) }
+
+func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
+	d.retireFormer(now, p, b.Heartbeat)
+	switch {
+	case b.Roll != nil:
+		d.staticNames, _ = b.Roll.Lists()
+		d.staticAt = now
+	case b.isRecent():
+		d.cluster.observe(now, p.name, b.Founder)
+	}
+}
+
+// formerOrigin returns the answer that names this node's origin under the first release, if it had one.
+//
+// Origins of the first release have no key, so a converted data directory gets a new origin. The peers still list the
+// former one, which would hold back their staleness bounds until Config.ForgetAfter. So each heartbeat names it in an
+// Answer without an epoch. Earlier releases ignore an answer to another origin.
+func formerOrigin(cfg *Config) []Answer {
+	if cfg.Former == 0 {
+		return nil
+	}
+	return []Answer{{Origin: cfg.Former}}
+}
+
+// retireFormer removes the former origins of p and of this node from the members. It does nothing until p is admitted,
+// because p's new stream builds on all records that its former origin acknowledged. An origin that has ever signed a
+// heartbeat has a name, and no member can retire it.
+func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
+	if !p.admitted {
+		return
+	}
+	for _, a := range slices.Concat(b.Answers, formerOrigin(&d.core.cfg)) {
+		q := d.peers.get(a.Origin)
+		neverSigned := q != nil && q.name == "" && !q.epochConfirmed
+		if a.Epoch == 0 && neverSigned && !q.removed {
+			d.peers.remove(now, q)
+		}
+	}
+}
+
+func (d *dynamicMembership) observeAck(*peer, uint64, *MemberConfig) bool { return true }
+
+func (d *dynamicMembership) advance(time.Duration) {}
+
+func (d *dynamicMembership) needsAdvance() bool { return !d.core.readiness.hasCaughtUp() }
+
+func (d *dynamicMembership) tick(now time.Duration) {
+	if d.isSynced() {
+		d.cluster.tick(now, d.core.cfg.Origin, d.peers.all())
+	}
+}
+
+// isCaughtUp reports whether this node holds the whole version vector of a member that has itself caught up. After a
+// cold start there is no such member, and this node must hold the vectors of all reachable members.
+func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
+	c := d.core
+	if d.namedElsewhere() != nil {
+		return false
+	}
+	if c.wall.isOff(now) || c.antiEntropy.isVerifying() || c.awaitsPeer(now) {
+		return false
+	}
+	heard, all := 0, true
+	for _, p := range d.peers.all() {
+		if !p.alive(now) || p.epoch == 0 {
+			continue
+		}
+		if p.heartbeatN == 0 && now-c.started >= knownByOthers {
+			continue // only third nodes reach p, so waiting for p is pointless
+		}
+		holds := d.holdsVectorOf(p)
+		if holds && p.synced && !p.lacksPriorEpochs() {
+			return true
+		}
+		heard++
+		all = all && holds
+	}
+	// A data directory that was never complete, and that needs a snapshot, lacks records that some node had. Peers that
+	// know no more cannot make up for that.
+	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
+	holdsAll := all && heard > 0
+	return holdsAll && now-c.started >= coldStart && !lacking
+}
+
+// awaitsPeer reports whether this node still lacks records that a peer had when it first echoed this node. The member
+// that this node catches up with may be cut off from that peer. Later records are left to the staleness bound, or a
+// busy cluster would never let a node become ready. The wait ends after knownByOthers, because the peer may not
+// receive this node's messages, or may announce records that no node has.
+func (c *Core) awaitsPeer(now time.Duration) bool {
+	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
+		lacks := !p.hasPriorEpochs || p.received < p.headAtFirstEcho
+		if p.left || p.heartbeatN == 0 {
+			return p.met && lacks // leaving or restarting does not retract what p has announced
+		}
+		return p.isDirectlyReachable(now) && (!p.echoes || lacks)
+	})
+}
+
+// lacksPriorEpochs reports whether p lacks the earlier epochs of a live member. p's version vector may then understate
+// what p once acknowledged.
+func (p *peer) lacksPriorEpochs() bool {
+	for _, v := range p.views {
+		isLive := !v.Left && v.Age < aliveWithin
+		if isLive && v.At.Epoch > 0 && !v.Based {
+			return true
+		}
+	}
+	return false
+}
+
+// holdsVectorOf reports whether p has echoed this node and sent its whole version vector, and this node holds every
+// record in that vector.
+func (d *dynamicMembership) holdsVectorOf(p *peer) bool {
+	if !p.bound.proven || !p.coverage.isFull() || d.core.previous.Before(p.matchOfOurPriorEpochs) {
+		return false
+	}
+	for _, v := range p.views {
+		if !d.peers.holds(v) {
+			return false
+		}
+	}
+	return true
+}
+
+func (d *dynamicMembership) catchesUpByAntiEntropy() bool { return d.namedElsewhere() == nil }
+
+func (d *dynamicMembership) isSynced() bool { return d.core.readiness.isInformed() }
+
+func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
+	asOf, known = now, true
+	counted := 0
+	uncovered := false              // a node may be acknowledging writes that the bound does not cover
+	gone := d.peers.hasTombstones() // a member has left or was removed
+	for _, p := range d.peers.all() {
+		switch {
+		case !p.isMember(now):
+			uncovered = uncovered || p.isDirectlyReachable(now)
+		case p.removed, p.left && p.holdsToHead():
+			gone = true
+		case !d.peers.isListed(now, p):
+			uncovered = uncovered || !p.left && !p.logged
+		default:
+			counted++
+			asOf = min(asOf, p.bound.asOf)
+			known = known && p.bound.proven
+		}
+	}
+	if counted > 0 {
+		return asOf, known
+	}
+	// A member that left may have returned while this node was down.
+	return now, !uncovered && (!gone || d.isSynced())
+}
+
+func (d *dynamicMembership) replicated() (majority, everywhere uint64) { return 0, 0 }
+
+func (d *dynamicMembership) restore(now time.Duration, o Origin, at Position, s StoredPeer) {
+	if s.Fate == Left {
+		heardAt := now - s.silence(d.core.cfg.Confirmed)
+		d.peers.bury(o, tombstone{at: at, heardAt: heardAt, name: s.Name, left: true, leave: s.leave()})
+	} else if p := d.peers.restore(now, o, at, s); p != nil {
+		p.removed = s.Fate == Removed
+	}
+}
+
+func (d *dynamicMembership) persists(p *peer) bool { return p.admitted || p.left }
+
+func (d *dynamicMembership) hasDeparted(p *peer) bool { return p.hasEnded() }
+
+func (d *dynamicMembership) addOwnWatermark(map[Origin]Position) {}
+
+func (d *dynamicMembership) unsaved(time.Duration) (urgent, lazy bool) {
+	return false, d.cluster.unsaved() != 0
+}
+
+func (d *dynamicMembership) fillCommit(_ time.Duration, commit *Commit) {
+	commit.Founder = d.cluster.unsaved()
+}
+
+func (d *dynamicMembership) committed(commit *Commit) { d.cluster.committed(commit) }
+
+func (d *dynamicMembership) members(now time.Duration) []Member {
+	members := make([]Member, 0, len(d.peers.all()))
+	for _, p := range d.peers.all() {
+		counts := p.isMember(now)
+		if d.peers.isListed(now, p) && (counts || p.isDirectlyReachable(now)) {
+			m := p.member(now)
+			m.Counts = counts
+			members = append(members, m)
+		}
+	}
+	for _, gone := range d.peers.allDeparted() {
+		if gone.shown && now-gone.heardAt <= d.core.cfg.ForgetAfter {
+			members = append(members, Member{
+				Origin: gone.origin, Name: gone.name, Epoch: gone.at.Epoch, Left: true, Heard: max(0, now-gone.heardAt),
+			})
+		}
+	}
+	slices.SortFunc(members, func(a, b Member) int {
+		return cmp.Or(strings.Compare(a.Name, b.Name), cmp.Compare(a.Origin, b.Origin))
+	})
+	return members
+}
+
+func (d *dynamicMembership) remove(now time.Duration, name string) error {
+	err := fmt.Errorf("%.80q is not an unreachable member of this node; 'rescind members' lists them", name)
+	for _, p := range d.peers.all() {
+		switch {
+		case p.shown() != name && p.origin.String() != name:
+		case p.fromDisk || !p.alive(now):
+			d.peers.remove(now, p)
+			err = nil
+		case err != nil:
+			err = fmt.Errorf("%.80q is reachable; stop it first", name)
+		}
+	}
+	return err
+}
+
+func (d *dynamicMembership) identity() string { return d.cluster.String() }
+
+func (d *dynamicMembership) meeting() (Meeting, time.Duration, bool) { return d.cluster.lastMeeting() }
+
+// namedElsewhere returns the announced member list while the announcing node is alive. The static members ignore this
+// node, so it cannot catch up with them.
+func (d *dynamicMembership) namedElsewhere() []string {
+	if d.core.tickedAt-d.staticAt >= aliveWithin {
+		return nil
+	}
+	return d.staticNames
+}
+
+func (d *dynamicMembership) quorum(time.Duration) (Quorum, bool) { return Quorum{}, false }
+
+func (d *dynamicMembership) replaced() bool { return false }
+
+func (d *dynamicMembership) setMembers(time.Duration, []string) error {
+	return errors.New("the node started without a list of members; restart it to give it one")
+}
+
+func (d *dynamicMembership) acceptLoss() error {
+	return errors.New("cluster.members is not set in this cluster")
+}

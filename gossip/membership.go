@@ -1,0 +1,146 @@
+package gossip
+
+import "time"
+
+// membership decides who belongs to the cluster, and with that, whose acknowledgements count and whom the staleness
+// bound must cover. New chooses one of two implementations, and no other code asks which one it is:
+//
+//   - dynamicMembership accepts every node that it can reach, and its bound covers all of them.
+//   - staticMembership has a configured list of names, and works with majorities of that list.
+//
+// The methods are grouped by their caller.
+type membership interface {
+	admissionPolicy
+	heartbeatPolicy
+	progressPolicy
+	storagePolicy
+	memberAdmin
+}
+
+// admissionPolicy decides which origins are peers.
+type admissionPolicy interface {
+	// accepts reports whether m is processed at all. p is the sender, or nil if the sender is not a peer.
+	accepts(now time.Duration, p *peer, m Message) bool
+
+	// admit creates the peer for the sender of a recent signed message. It returns nil if there is no capacity.
+	admit(now time.Duration, o Origin) *peer
+
+	// capacity returns the highest possible number of other members.
+	capacity() int
+
+	// peerLeft is called after p's signed Leave has been recorded.
+	peerLeft(p *peer)
+
+	// prune drops or retires the peers that are gone. Core.Tick calls it.
+	prune(now time.Duration)
+}
+
+// heartbeatPolicy writes and reads the parts of messages that depend on the kind of membership.
+type heartbeatPolicy interface {
+	// describe adds the cluster's identity or the member configuration to an outgoing heartbeat.
+	describe(b *Heartbeat)
+
+	// config returns the member configuration for an outgoing Ack, or nil.
+	config() *MemberConfig
+
+	// vector returns this node's whole version vector, with its own entry first.
+	vector(now time.Duration) []VectorEntry
+
+	// fillVector sets the version vector of a heartbeat to one peer or, if to is 0, to all.
+	fillVector(now time.Duration, to Origin, b *Heartbeat)
+
+	// afterBroadcast is called after each periodic heartbeat, and may send further ones.
+	afterBroadcast(now time.Duration)
+
+	// trustsPrevious reports whether b.Previous can be believed.
+	trustsPrevious(b *Heartbeat) bool
+
+	// peerResumed is called for the first fresh heartbeat after p was unreachable.
+	peerResumed(p *peer)
+
+	// observeOwnEntry is called after p has reported how much it holds of this node's earlier epochs.
+	observeOwnEntry(now time.Duration, p *peer)
+
+	// observeEntry is called for each entry about another origin in a fresh heartbeat.
+	observeEntry(v VectorEntry)
+
+	// observeHeartbeat is called last for each new heartbeat of p.
+	observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat)
+
+	// observeAck takes p's acknowledgement of this node's records up to seq, and reports whether it counts. config is
+	// the member configuration that came with it, or nil.
+	observeAck(p *peer, seq uint64, config *MemberConfig) bool
+}
+
+// progressPolicy decides when this node has caught up, and how stale it may be.
+type progressPolicy interface {
+	// advance draws the conclusions from watermarks that have moved.
+	advance(now time.Duration)
+
+	// needsAdvance reports whether advance must follow every message. Otherwise the next Tick is soon enough.
+	needsAdvance() bool
+
+	// tick is called at the end of Core.Tick.
+	tick(now time.Duration)
+
+	// isCaughtUp reports whether this node now holds enough to answer checks. The Core latches the result.
+	isCaughtUp(now time.Duration) bool
+
+	// catchesUpByAntiEntropy reports whether a clean anti-entropy round with one member can replace isCaughtUp.
+	catchesUpByAntiEntropy() bool
+
+	// isSynced implements Core.Synced.
+	isSynced() bool
+
+	// staleness implements Core.Staleness.
+	staleness(now time.Duration) (asOf time.Duration, known bool)
+
+	// replicated implements Core.Majority, without regard to this node's own disk.
+	replicated() (majority, everywhere uint64)
+}
+
+// storagePolicy connects the membership to commits.
+type storagePolicy interface {
+	// restore loads the stored state of another origin. New calls it.
+	restore(now time.Duration, o Origin, at Position, s StoredPeer)
+
+	// persists reports whether p's watermark may be stored. Storing it makes p a member after a restart.
+	persists(p *peer) bool
+
+	// hasDeparted reports whether p is to be stored with the status Left.
+	hasDeparted(p *peer) bool
+
+	// addOwnWatermark adds this node's own entry to the watermarks of a commit, if it must be stored.
+	addOwnWatermark(watermarks map[Origin]Position)
+
+	// unsaved reports whether there is state to commit. Urgent state forces a commit. Lazy state is written as often
+	// as watermarks are.
+	unsaved(now time.Duration) (urgent, lazy bool)
+
+	// fillCommit adds the unsaved state to a commit that is about to start.
+	fillCommit(now time.Duration, commit *Commit)
+
+	// committed is called when a commit is durable, before any acknowledgement for it is sent.
+	committed(commit *Commit)
+}
+
+// memberAdmin implements the exported methods of Core that have the same names. They are documented there.
+type memberAdmin interface {
+	members(now time.Duration) []Member
+	remove(now time.Duration, name string) error
+	identity() string
+	meeting() (m Meeting, at time.Duration, ok bool)
+	namedElsewhere() []string
+	quorum(now time.Duration) (q Quorum, ok bool)
+	replaced() bool
+	setMembers(now time.Duration, names []string) error
+	acceptLoss() error
+}
+
+// newMembership returns the membership that c's configuration asks for.
+func newMembership(c *Core) membership {
+	if c.cfg.Members != nil {
+		return newStaticMembership(c)
+	}
+	return newDynamicMembership(c)
+}

@@ -1,0 +1,320 @@
+package gossip
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/wire"
+)
+
+// Limits of the peer table.
+const (
+	maxDeparted   = 1000            // departed members that are still listed and are advertised to joining nodes
+	maxLeft       = 2 * maxDeparted // peers that have left and are not tombstones yet
+	maxShown      = 64              // departed members that Core.Members lists
+	maxTombstones = 1 << 16         // each takes about 300 bytes
+	tidyEvery     = 10 * time.Second
+
+	// sayFullEvery limits how often this node sends Full. Every heartbeat of a rejected node would trigger one.
+	sayFullEvery = 50 * time.Millisecond
+)
+
+// peerTable holds every other origin that this node knows, either as a peer with full state or as a tombstone.
+//
+// It guarantees that memory stays bounded however many origins appear, and that an entry of the version vector does
+// not go back when its peer is retired (rule W2 of docs/protocol.md). To that end, a retired peer leaves a tombstone
+// with its stored watermark, and an origin that returns resumes from that tombstone. A tombstone is deleted, on disk
+// too, only after rememberFor or when there are maxTombstones. The membership decides which peers to retire.
+type peerTable struct {
+	cfg     *Config // the Core's, so that SetForgetAfter takes effect
+	commits *commitQueue
+
+	// byOrigin and sorted hold the same peers. Loops use sorted, because map order would make runs differ.
+	byOrigin map[Origin]*peer
+	sorted   []*peer
+
+	// tombstones and byOrigin have no key in common.
+	tombstones map[Origin]tombstone
+
+	// departed holds copies of the tombstones of members that left and that are advertised, sorted by origin.
+	departed []departed
+	tidyAt   time.Duration // when tidy next rebuilds departed
+
+	scannedAt time.Duration // when changedPeers last looked for changes
+
+	crowded    Crowded
+	turnedAway uint64        // messages from nodes for which there was no capacity
+	saidFullAt time.Duration // when this node last sent Full; 0 means never
+}
+
+// tombstone is what remains of a peer that has left or has been unreachable for a long time.
+type tombstone struct {
+	at       Position // the stored watermark
+	heardAt  time.Duration
+	name     string
+	left     bool     // the peer left, and at is the end of its stream
+	admitted bool     // the peer is a member as soon as it returns; otherwise it must echo this node first
+	leave    *Message // the peer's signed Leave, or nil if this node does not have it
+}
+
+// departed is the tombstone of a member that left.
+type departed struct {
+	origin Origin
+	tombstone
+	shown bool // Core.Members lists it
+}
+
+func (d departed) vectorEntry(now time.Duration) VectorEntry {
+	age := min(max(0, now-d.heardAt), wire.AgeUnknown-1)
+	return VectorEntry{Origin: d.origin, At: d.at, Based: true, Left: true, Age: age}
+}
+
+// Crowded counts what a node had no capacity for.
+type Crowded struct {
+	Untold int    // departed members that are still listed, but are not advertised to joining nodes
+	Aside  uint64 // entries of the version vector that were dropped
+	Hidden uint64 // streams that other members reported and that this node could not track
+}
+
+// Crowded returns the counts since the Core was created.
+func (c *Core) Crowded() Crowded { return c.peers.crowded }
+
+// TurnedAway returns the number of messages from nodes for which there was no capacity.
+func (c *Core) TurnedAway() uint64 { return c.peers.turnedAway }
+
+func newPeerTable(cfg *Config, commits *commitQueue) *peerTable {
+	return &peerTable{cfg: cfg, commits: commits, byOrigin: map[Origin]*peer{}, tombstones: map[Origin]tombstone{}}
+}
+
+// get returns the peer with origin o, or nil.
+func (t *peerTable) get(o Origin) *peer { return t.byOrigin[o] }
+
+// all returns the peers, sorted by origin. The caller must not change the slice.
+func (t *peerTable) all() []*peer { return t.sorted }
+
+// rank returns the index in all of the first peer whose origin is at least o.
+func (t *peerTable) rank(o Origin) int {
+	i, _ := slices.BinarySearchFunc(t.sorted, o, func(p *peer, o Origin) int { return cmp.Compare(p.origin, o) })
+	return i
+}
+
+// tombstoneOf returns the tombstone of o. It is the zero value if there is none.
+func (t *peerTable) tombstoneOf(o Origin) (tombstone, bool) {
+	kept, ok := t.tombstones[o]
+	return kept, ok
+}
+
+func (t *peerTable) hasTombstones() bool { return len(t.tombstones) > 0 }
+
+// allDeparted returns the advertised tombstones, sorted by origin. The caller must not change the slice.
+func (t *peerTable) allDeparted() []departed { return t.departed }
+
+// findDeparted returns the index at which o is, or would be, in allDeparted.
+func (t *peerTable) findDeparted(o Origin) (int, bool) {
+	return slices.BinarySearchFunc(t.departed, o, func(d departed, o Origin) int { return cmp.Compare(d.origin, o) })
+}
+
+// isListed reports whether p was heard within Config.ForgetAfter and has not been removed.
+func (t *peerTable) isListed(now time.Duration, p *peer) bool {
+	return !p.removed && now-p.heardAt <= t.cfg.ForgetAfter
+}
+
+// isUnlistedFull reports whether the table has no capacity for another unlisted peer.
+func (t *peerTable) isUnlistedFull(now time.Duration) bool {
+	unlisted := 0
+	for _, p := range t.sorted {
+		if !t.isListed(now, p) {
+			unlisted++
+		}
+	}
+	return unlisted >= maxForgotten
+}
+
+// isObsolete reports whether an origin that was last heard at heardAt is too old to remember.
+func (t *peerTable) isObsolete(now, heardAt time.Duration) bool {
+	return now-heardAt > max(rememberFor, t.cfg.ForgetAfter)
+}
+
+// isOver reports whether a position of origin o lies in a stream that has ended. A message about it is late or
+// replayed.
+func (t *peerTable) isOver(o Origin, at Position) bool {
+	kept, ok := t.tombstones[o]
+	return ok && kept.left && !kept.at.Before(at)
+}
+
+// add returns the peer with origin o, and creates it if necessary. It returns nil if there is no capacity. Peers that
+// have left have a limit of their own, which left selects.
+func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
+	p := t.byOrigin[o]
+	if p == nil && t.hasCapacity(left) {
+		p = &peer{origin: o}
+		p.heardAt, p.enteredAt = now, now
+		t.revive(p)
+		t.byOrigin[o] = p
+		t.sorted = slices.Insert(t.sorted, t.rank(o), p)
+	}
+	return p
+}
+
+// addUnlisted creates a peer that is not listed. It returns nil if there is no capacity.
+func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
+	if t.isUnlistedFull(now) {
+		return nil
+	}
+	p := t.add(now, o, false)
+	if p != nil {
+		p.heardAt = now - t.cfg.ForgetAfter - 1
+	}
+	return p
+}
+
+func (t *peerTable) hasCapacity(left bool) bool {
+	n := 0
+	for _, p := range t.sorted {
+		if p.left == left {
+			n++
+		}
+	}
+	if left {
+		return n < maxLeft
+	}
+	return n < t.cfg.MaxPeers
+}
+
+// turnAway counts a message from a node for which there is no capacity, and reports whether to answer with Full.
+func (t *peerTable) turnAway(now time.Duration, m Message) bool {
+	t.turnedAway++
+	_, isFull := m.Body.(*Full)
+	if isFull || t.saidFullAt != 0 && now-t.saidFullAt < sayFullEvery {
+		return false
+	}
+	t.saidFullAt = now
+	return true
+}
+
+// countHidden counts a reported stream that this node has no capacity to track.
+func (t *peerTable) countHidden() { t.crowded.Hidden++ }
+
+// revive moves the tombstone of p's origin, if there is one, into the new peer p.
+func (t *peerTable) revive(p *peer) {
+	kept, ok := t.tombstones[p.origin]
+	if !ok {
+		return
+	}
+	delete(t.tombstones, p.origin)
+	if i, ok := t.findDeparted(p.origin); ok {
+		t.departed = slices.Delete(t.departed, i, i+1)
+	}
+	p.resumeAt(kept.at)
+	p.hasPriorEpochs = kept.at.Epoch > 0
+	p.name, p.admitted = kept.name, kept.admitted
+	p.left, p.leave = kept.left, kept.leave
+	p.stored.loaded = true
+	if kept.left {
+		p.stored.StoredPeer = StoredPeer{Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: encodeLeave(kept.leave)}
+	}
+}
+
+func (t *peerTable) unlink(p *peer) {
+	delete(t.byOrigin, p.origin)
+	t.sorted = slices.DeleteFunc(t.sorted, func(q *peer) bool { return q == p })
+}
+
+// drop forgets p and leaves no tombstone. Nothing of p may be stored.
+func (t *peerTable) drop(p *peer) {
+	if by := t.byOrigin[p.introducer]; by != nil && by.introduced > 0 {
+		by.introduced--
+	}
+	t.unlink(p)
+}
+
+// retire replaces p by a tombstone, or deletes p if its watermark is not worth keeping.
+func (t *peerTable) retire(now time.Duration, p *peer) {
+	t.unlink(p)
+	ended := p.hasEnded()
+	hasHistory := p.past.Epoch > 0 || p.previous.Epoch > 0 || p.stored.loaded
+	worthKeeping := ended || later(p.entry(), p.committed).Seq > 0 || hasHistory
+	switch {
+	case p.logged || !worthKeeping || t.isObsolete(now, p.heardAt):
+		t.commits.forget(p.origin)
+	case len(t.tombstones) >= maxTombstones:
+		t.crowded.Aside++
+		t.commits.forget(p.origin)
+	default:
+		t.bury(p.origin, tombstone{
+			at: p.committed, heardAt: p.heardAt, name: p.name, left: ended, admitted: p.admitted, leave: p.leave,
+		})
+	}
+}
+
+// bury adds a tombstone for an origin that is not a peer.
+func (t *peerTable) bury(o Origin, kept tombstone) {
+	t.tombstones[o] = kept
+	if kept.left {
+		i, _ := t.findDeparted(o)
+		t.departed = slices.Insert(t.departed, i, departed{origin: o, tombstone: kept, shown: true})
+	}
+}
+
+// tidy periodically deletes obsolete tombstones and chooses the departed members to advertise. These are the most
+// recent maxDeparted that are still listed, and the most recent maxForgotten that are not.
+func (t *peerTable) tidy(now time.Duration) {
+	if now < t.tidyAt && len(t.departed) < maxDeparted+maxForgotten {
+		return
+	}
+	if now < t.tidyAt-tidyEvery+time.Second && len(t.departed) < 2*maxDeparted {
+		return // slightly over the limit, which does not justify a rebuild more than once a second
+	}
+	t.tidyAt = now + tidyEvery
+	t.departed = t.departed[:0]
+	for _, o := range slices.Sorted(maps.Keys(t.tombstones)) {
+		kept := t.tombstones[o]
+		if t.isObsolete(now, kept.heardAt) {
+			delete(t.tombstones, o)
+			t.commits.forget(o)
+		} else if kept.left {
+			t.departed = append(t.departed, departed{origin: o, tombstone: kept})
+		}
+	}
+	slices.SortStableFunc(t.departed, func(d, e departed) int { return cmp.Compare(e.heardAt, d.heardAt) })
+	listed := 0
+	for listed < len(t.departed) && now-t.departed[listed].heardAt <= t.cfg.ForgetAfter {
+		t.departed[listed].shown = listed < maxShown
+		listed++
+	}
+	t.crowded.Untold = max(0, listed-maxDeparted)
+	unlisted := min(len(t.departed)-listed, maxForgotten)
+	t.departed = append(t.departed[:min(listed, maxDeparted)], t.departed[listed:listed+unlisted]...)
+	slices.SortFunc(t.departed, func(d, e departed) int { return cmp.Compare(d.origin, e.origin) })
+}
+
+// vectorEntry returns the entry for p in this node's version vector.
+func (t *peerTable) vectorEntry(now time.Duration, p *peer) VectorEntry {
+	v := p.vectorEntry(now)
+	v.Counts = !p.left && t.isListed(now, p) && p.isMember(now)
+	return v
+}
+
+// holds reports whether this node holds every record that v covers. v must not be about this node.
+func (t *peerTable) holds(v VectorEntry) bool {
+	p := t.byOrigin[v.Origin]
+	kept := t.tombstones[v.Origin].at
+	switch {
+	case v.At.Epoch == 0 || claimsNothing(v):
+		return true
+	case p == nil && kept.Epoch > 0:
+		coversOnlyPast := !v.Based && v.At.Seq == 0
+		return !kept.Before(v.At) || coversOnlyPast && !kept.Before(v.Past)
+	case p == nil || p.epoch < v.At.Epoch:
+		return false
+	case p.epoch == v.At.Epoch:
+		holdsPast := p.hasPriorEpochs || !v.Based && !p.past.Before(v.Past)
+		return p.received >= v.At.Seq && holdsPast
+	case v.Based:
+		return p.hasPriorEpochs || !p.past.Before(v.At)
+	default:
+		return p.hasPriorEpochs || !p.past.Before(v.Past)
+	}
+}

@@ -1,0 +1,127 @@
+package gossip
+
+import "time"
+
+// State is the reason why a node is ready or is not.
+type State uint8
+
+// The states, from least to most informed. A node is ready from StateOwnDisk on.
+const (
+	StateLooking       State = iota // the node is looking for a member
+	StateSynchronising              // the node has reached a member and has not caught up yet
+	StateFull                       // a member has no capacity for this node
+	StateForeign                    // another node is present, but uses a different key
+	StateEmpty                      // the data directory was never complete, and other members may exist
+	StateOwnDiskOnly                // the node has only its own disk, and may not answer from it
+	StateOwnDisk                    // the node has only its own disk, and answers from it
+	StateFirst                      // there is no other node
+	StateSynced                     // the node has caught up
+)
+
+// Ready reports whether a node in this state answers checks.
+func (s State) Ready() bool { return s >= StateOwnDisk }
+
+// ReadinessInput holds the facts for Core.Standing that only the caller knows.
+type ReadinessInput struct {
+	Waited    bool // the time to look for members has passed
+	Nobody    bool // every transport works and confirms that there is no other node
+	Foreign   bool // another node is present, but uses a different key
+	Bootstrap bool // the operator has declared this node the first of its cluster
+	OwnDisk   bool // a node that was once complete may answer from its own disk
+}
+
+// fullFor is how long a Full message stays in effect.
+const fullFor = 10 * time.Second
+
+// readiness tracks whether this node knows enough to answer checks.
+//
+// It guarantees that a timeout alone never makes a node ready. The node must have caught up with a member, or a
+// transport or the operator must confirm that it may run alone. The membership decides what catching up means, and
+// readiness latches the result. All boolean fields only change from false to true.
+type readiness struct {
+	commits *commitQueue // knows whether the data directory was ever complete
+
+	caughtUp  bool // this node has caught up during this process run
+	firstNode bool // the caller has called MarkFirstNode
+
+	met    bool          // another member has been heard during this process run
+	metAt  time.Duration // when the last fresh heartbeat or Full message arrived
+	echoed bool          // a member has echoed a heartbeat of this process run
+	fullAt time.Duration // when a member last sent Full; 0 means never
+}
+
+func (r *readiness) hasCaughtUp() bool { return r.caughtUp }
+
+// isInformed reports whether this node has caught up or is the first of its cluster.
+func (r *readiness) isInformed() bool { return r.caughtUp || r.firstNode }
+
+func (r *readiness) markCaughtUp() { r.caughtUp = true }
+
+func (r *readiness) markFirstNode() { r.firstNode = true }
+
+func (r *readiness) hasMet() bool { return r.met }
+
+// observeMember records a fresh message of another member.
+func (r *readiness) observeMember(now time.Duration) { r.met, r.metAt = true, now }
+
+// observeEcho records that a member has echoed this node.
+func (r *readiness) observeEcho() { r.met, r.echoed = true, true }
+
+// observeFull records a Full message, unless it may be a replay.
+func (r *readiness) observeFull(now time.Duration, fresh bool) {
+	if fresh {
+		r.fullAt = now
+		r.observeMember(now)
+	}
+}
+
+// awaitsMember reports whether this node must catch up with a member that it has heard. A sender that never echoes
+// could be anyone who has the cluster key. It delays a node that was once complete by knownByOthers at most.
+func (r *readiness) awaitsMember(now time.Duration) bool {
+	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= knownByOthers
+	return r.met && !mayGiveUp
+}
+
+// state returns the State of a node that is not synced. transferring is true during a snapshot transfer, and alone is
+// true if the node knows no other origin.
+func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, alone bool) State {
+	switch {
+	case r.fullAt != 0 && now-r.fullAt < fullFor:
+		return StateFull
+	case r.awaitsMember(now) || transferring:
+		return StateSynchronising
+	case in.Foreign:
+		return StateForeign
+	case !in.Waited:
+		return StateLooking
+	case alone && in.Nobody, in.Bootstrap && (alone || !r.commits.isComplete()):
+		return StateFirst
+	case !r.commits.isComplete():
+		return StateEmpty
+	case in.OwnDisk:
+		return StateOwnDisk
+	default:
+		return StateOwnDiskOnly
+	}
+}
+
+// Standing returns whether a node with dynamic membership is ready, and why. No timeout makes the node ready once a
+// member has echoed it or a snapshot transfer has begun, or while a node with a different key is present. A node whose
+// data directory was never complete may lack any record, so it is ready without a member only if it is the first node.
+func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
+	if c.Synced() {
+		return StateSynced
+	}
+	alone := len(c.peers.all()) == 0 && !c.peers.hasTombstones()
+	return c.readiness.state(now, s, c.snapshot.isActive(), alone)
+}
+
+// Met reports whether this node has heard another member since it started.
+func (c *Core) Met() bool { return c.readiness.hasMet() }
+
+// MarkFirstNode declares this node the first of its cluster. Its records are then all that exist, and joining nodes
+// can catch up with it. The next commit stores that.
+func (c *Core) MarkFirstNode() {
+	c.readiness.markFirstNode()
+	c.commits.markComplete()
+}

@@ -1,0 +1,192 @@
+package gossip
+
+import (
+	"cmp"
+	"maps"
+	"math/bits"
+	"slices"
+	"time"
+)
+
+const (
+	// relayAfter is the shortest wait before a heartbeat is relayed. The echoes before and after add half a second.
+	relayAfter = HeartbeatEvery / 2
+
+	// maxRelayed is how many messages are relayed in response to one heartbeat.
+	maxRelayed = 8
+
+	// probeEvery is the number of copies after which a relay path pauses. An echo does not show by which route a
+	// heartbeat arrived, so only a pause reveals whether the copies are still needed.
+	probeEvery = 16
+)
+
+// heartbeatRelay forwards signed heartbeats and Leave messages between peers that cannot reach each other.
+//
+// It guarantees that two such peers can still prove staleness bounds to each other, and that overload alone causes no
+// relaying. Each copy costs its receiver a signature check, and every member is a possible relay. If delay were taken
+// for a broken path, the copies would add delay, and an overloaded cluster would never recover. So a heartbeat counts
+// as missed only once its receiver has echoed a later heartbeat of this node, which the receiver's queues delay just
+// as much. Each path has one copy in flight, and stops when a newer heartbeat arrives by another route. Compare TCP's
+// self-clocking: Jacobson, "Congestion Avoidance and Control", 1988.
+//
+// Its state is in peer.relays and peer.leaveRelayedAt.
+type heartbeatRelay struct {
+	self  Origin
+	peers *peerTable
+	out   *outbox
+}
+
+// relayPath tracks how far the heartbeats of one peer, the author, have reached another peer, the receiver. Its
+// positions are pairs of an epoch and a heartbeat number.
+type relayPath struct {
+	// awaited is the heartbeat that must arrive by another route before due. An older one does not suffice, because a
+	// trickle of heartbeats could fall ever further behind.
+	awaited Position
+
+	relayed Position      // the latest heartbeat that this node has relayed; zero if there is none
+	due     time.Duration // the next copy is sent once the receiver echoes a heartbeat that this node sent after due
+	copies  int           // copies since the last pause
+	lost    int           // copies since the last one that was echoed
+
+	// next is the author's latest heartbeat whose version vector covers the receiver, or nil if none has arrived since
+	// the path was created. In a large cluster, the very latest heartbeat might never cover the receiver.
+	next *Message
+}
+
+// step sends q the signed messages that it has missed, according to its heartbeat b.
+func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
+	r.offer(q, b)
+	if !q.echoes {
+		return
+	}
+	budget := maxRelayed
+	send := func(m *Message) bool {
+		if budget == 0 {
+			return false
+		}
+		budget--
+		r.out.forward(q.origin, *m)
+		return true
+	}
+	for _, v := range b.Views {
+		if v.Left {
+			continue
+		}
+		if kept, _ := r.peers.tombstoneOf(v.Origin); kept.left && kept.leave != nil {
+			send(kept.leave)
+		} else if p := r.peers.get(v.Origin); p != q && isLeaveDue(now, p, v) && send(p.leave) {
+			p.leaveRelayedAt = now
+		}
+	}
+	for _, p := range r.advance(now, q, b) {
+		if path := q.relays[p.origin]; send(path.next) {
+			path.sent(now)
+		}
+	}
+}
+
+// isLeaveDue reports whether p's Leave is to be relayed to a peer whose entry v shows p as active. p may be nil.
+func isLeaveDue(now time.Duration, p *peer, v VectorEntry) bool {
+	hasLeft := p != nil && p.left && p.leave != nil
+	return hasLeft && v.At.Epoch <= p.epoch && now-p.leaveRelayedAt >= HeartbeatEvery
+}
+
+// offer gives the author's latest heartbeat b to the paths that carry its heartbeats.
+func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
+	for _, q := range r.peers.all() {
+		if path := q.relays[author.origin]; path != nil && covers(b, q.origin) {
+			path.next = author.heartbeat
+		}
+	}
+}
+
+// advance updates the paths to q from the echoes in its heartbeat b. It returns the authors of which q is due a copy,
+// the most overdue first.
+func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due []*peer) {
+	maps.DeleteFunc(q.relays, func(o Origin, _ *relayPath) bool { return r.peers.get(o) == nil })
+	for _, p := range r.peers.all() {
+		if p == q || !covers(b, p.origin) || !hasRelayableHeartbeat(now, p) {
+			continue
+		}
+		path, echo, latest := q.relays[p.origin], echoedIn(q.views[p.origin]), numberOf(p.heartbeat)
+		if !echo.Before(latest) && !path.delivered(echo) {
+			delete(q.relays, p.origin)
+			continue
+		}
+		if path == nil {
+			if q.relays == nil {
+				q.relays = map[Origin]*relayPath{}
+			}
+			path = new(relayPath)
+			q.relays[p.origin] = path
+		}
+		path.observe(now, r.patience(p, q), echo, latest)
+		if max(echo.Epoch, path.relayed.Epoch) < p.epoch {
+			// The first heartbeat of an epoch does not wait. Until it arrives, q may leave p out of its bound.
+			path.next, path.due = p.heartbeat, -1
+		}
+		isMissing := path.next != nil && echo.Before(numberOf(path.next))
+		if isMissing && (path.delivered(echo) || q.echoedAt > path.due) {
+			due = append(due, p)
+		}
+	}
+	slices.SortStableFunc(due, func(a, b *peer) int {
+		return cmp.Compare(q.relays[a.origin].due, q.relays[b.origin].due)
+	})
+	return due
+}
+
+func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
+	return p.heartbeat != nil && p.heartbeat.Epoch == p.epoch && p.alive(now)
+}
+
+// patience returns how long q may lack a heartbeat of p before this node relays it. The possible relays step in by
+// the order of their origins after p's: first one, then two, then four. So a few lost heartbeats do not involve all.
+func (r *heartbeatRelay) patience(p, q *peer) time.Duration {
+	n := len(r.peers.all())
+	between := (r.peers.rank(r.self) - r.peers.rank(p.origin) - 1 + n) % n
+	if q.origin-p.origin < r.self-p.origin {
+		between--
+	}
+	return relayAfter + time.Duration(bits.Len(uint(between+1))-1)*HeartbeatEvery
+}
+
+// delivered reports whether echo confirms the copy in flight. A nil path has none.
+func (r *relayPath) delivered(echo Position) bool {
+	return r != nil && r.copies > 0 && echo == r.relayed
+}
+
+// observe processes the receiver's echo. latest is the author's newest heartbeat at this node.
+func (r *relayPath) observe(now, patience time.Duration, echo, latest Position) {
+	switch {
+	case r.delivered(echo):
+		if r.lost = 0; r.copies >= probeEvery {
+			r.copies, r.due = 0, now
+		}
+	case !echo.Before(r.awaited):
+		r.awaited, r.due = latest, now+patience
+		r.copies, r.lost = 0, 0
+	}
+}
+
+// sent records that next was relayed. The interval between copies grows while the receiver echoes none of them.
+func (r *relayPath) sent(now time.Duration) {
+	r.relayed = numberOf(r.next)
+	r.awaited = Position{Epoch: r.relayed.Epoch, Seq: r.relayed.Seq + 1}
+	r.due = now + min(time.Duration(r.lost/2)*HeartbeatEvery, retryMost)
+	r.copies++
+	r.lost++
+}
+
+// numberOf returns the epoch and the number of a heartbeat.
+func numberOf(heartbeat *Message) Position {
+	return Position{Epoch: heartbeat.Epoch, Seq: heartbeat.Body.(*Heartbeat).N}
+}
+
+// echoedIn returns the epoch and the number of the heartbeat that v echoes, or zero.
+func echoedIn(v VectorEntry) Position {
+	if v.Echo == 0 {
+		return Position{}
+	}
+	return Position{Epoch: v.At.Epoch, Seq: v.Echo}
+}

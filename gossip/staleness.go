@@ -1,0 +1,88 @@
+package gossip
+
+import "time"
+
+// echoState records which of this node's heartbeats a peer has echoed in its current epoch.
+//
+// An echo becomes a staleness bound in two steps. recordEcho queues it with the length that the peer's stream had at
+// that moment. proveEchoes moves the bound once this node holds the stream up to that length. Core.Staleness explains
+// why that is sound.
+type echoState struct {
+	echoes   bool          // the peer has echoed a heartbeat of this process run
+	echoedAt time.Duration // when this node sent the heartbeat that was echoed last
+	countsUs bool          // the peer's staleness bound covers this node
+
+	// greet is true while this node owes the peer a heartbeat, so that each can echo the other in one round trip.
+	greet bool
+
+	// headAtFirstEcho is the peer's stream length up to and including its first echo. That echo is the first heartbeat
+	// that was certainly sent after this node started.
+	headAtFirstEcho uint64
+
+	pending []echo // the unproven echoes, oldest first, at most maxPending
+}
+
+// echo is a pending proof: once the watermark reaches head, this node is complete as of sent.
+type echo struct {
+	head uint64
+	sent time.Duration
+}
+
+// stalenessBound states that this node holds every record that a peer had acknowledged by the time asOf.
+type stalenessBound struct {
+	asOf   time.Duration // never decreases
+	proven bool          // asOf is meaningful
+}
+
+func (b *stalenessBound) advance(asOf time.Duration) { b.asOf, b.proven = max(b.asOf, asOf), true }
+
+func (s *echoState) recordEcho(e echo, countsUs bool) {
+	s.echoes, s.countsUs = true, countsUs
+	s.echoedAt = e.sent
+	s.pending = queueEcho(s.pending, e)
+}
+
+// queueEcho appends e to a queue. In a full queue, e replaces the newest element. If it replaced the oldest one, a
+// stream that grows faster than it is repaired would never prove anything.
+func queueEcho[E any](queue []E, e E) []E {
+	return append(queue[:min(len(queue), maxPending-1)], e)
+}
+
+// proveEchoes advances p's staleness bound by the echoes whose head the watermark has reached.
+func (p *peer) proveEchoes() {
+	if !p.hasPriorEpochs {
+		return
+	}
+	kept := p.pending[:0]
+	for _, e := range p.pending {
+		if p.received < e.head {
+			kept = append(kept, e)
+			continue
+		}
+		p.bound.advance(e.sent)
+	}
+	p.pending = kept
+}
+
+// progress draws the conclusions from all watermarks that have moved.
+func (c *Core) progress(now time.Duration) {
+	for _, p := range c.peers.all() {
+		p.proveEchoes()
+	}
+	c.membership.advance(now)
+	if c.readiness.hasCaughtUp() || c.membership.isCaughtUp(now) {
+		c.readiness.markCaughtUp()
+		c.commits.markComplete()
+	}
+}
+
+// progressOf is called after a message of p, which may be nil. If the membership allows it, only p is examined, and
+// the other peers wait for the next Tick. That keeps the cost of a message independent of the cluster's size.
+func (c *Core) progressOf(now time.Duration, p *peer) {
+	switch {
+	case c.membership.needsAdvance():
+		c.progress(now)
+	case p != nil:
+		p.proveEchoes()
+	}
+}

@@ -1,0 +1,214 @@
+package gossip
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/quorum"
+)
+
+// tally caches what staticMembership concludes from the votes of its peers. Evaluating majorities tries every subset
+// of the voters, so it is done only when an input has changed.
+type tally struct {
+	stale bool // an input has changed since the results were computed
+
+	bound   time.Duration // this node holds every record that a majority had acknowledged by then
+	bounded bool          // bound is meaningful
+
+	majority, everywhere uint64 // see Core.Majority
+	replaced             bool   // see Core.Replaced
+
+	// listAt is when the majorities last changed. Echoes of earlier heartbeats do not count. If hasEarlier is true,
+	// earlier is the bound at that time.
+	listAt     time.Duration
+	earlier    time.Duration
+	hasEarlier bool
+}
+
+// vectorEcho is a voter's heartbeat that echoes this node. It becomes a vectorProof once this node holds every record
+// in its version vector.
+type vectorEcho struct {
+	sent   time.Duration // when this node sent the echoed heartbeat
+	vector []VectorEntry
+	config *MemberConfig
+}
+
+// vectorProof states that this node holds every record that a peer had stored at the time asOf.
+type vectorProof struct {
+	asOf   time.Duration
+	config *MemberConfig // from the heartbeat that gave the proof
+}
+
+// recordAck records a voter's acknowledgement of this node's stream up to seq, and the configuration r that came with it.
+func (s *staticPeer) recordAck(r *MemberConfig, seq uint64) {
+	if s.knew == nil {
+		s.knew = map[string]Incarnation{}
+	}
+	for _, e := range r.Entries {
+		if s.knew[e.Name].Before(e.Known) {
+			s.knew[e.Name] = e.Known
+		}
+	}
+	s.acked, s.list = max(s.acked, seq), max(s.list, r.List)
+}
+
+func (s *staticMembership) advance(now time.Duration) {
+	for _, p := range s.peers.all() {
+		s.proveVector(p)
+	}
+	if !s.pending.Whole {
+		s.advanceRecovery(now)
+	}
+	if s.pending.Before != nil {
+		s.changeList(now)
+	}
+	s.proposeList(now)
+	t := &s.tally
+	if !t.stale {
+		return
+	}
+	t.stale = false
+	s.finishRollbackCheck(now)
+	t.replaced = s.isReplaced()
+	t.bound, t.bounded = s.bound(now)
+	t.majority, t.everywhere = s.confirmedUpTo()
+}
+
+func (s *staticMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
+	if s.tally.bounded && s.majorities.IsMajority(s.majorities.SetOf(s.self)) {
+		return now, true // this node is the only member
+	}
+	return s.tally.bound, s.tally.bounded
+}
+
+func (s *staticMembership) replicated() (majority, everywhere uint64) {
+	return s.tally.majority, s.tally.everywhere
+}
+
+func (s *staticMembership) replaced() bool { return s.tally.replaced }
+
+// proveVector turns p's echoes into a proof if this node holds their version vectors.
+func (s *staticMembership) proveVector(p *peer) {
+	kept := p.static.unproven[:0]
+	for _, e := range p.static.unproven {
+		if !s.holdsAll(e.vector) {
+			kept = append(kept, e)
+			continue
+		}
+		if p.vectorProof == nil || p.vectorProof.asOf < e.sent {
+			p.vectorProof, s.tally.stale = &vectorProof{e.sent, e.config}, true
+		}
+	}
+	clear(p.static.unproven[len(kept):])
+	p.static.unproven = kept
+}
+
+// holdsAll reports whether this node holds every record that the owner of a version vector may have acknowledged.
+func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
+	previous := s.core.previous
+	for _, v := range vector {
+		if v.Origin == s.origin {
+			endsLater := v.Based && v.At.Epoch < s.epoch && previous.Before(v.At)
+			if endsLater || previous.Before(v.Past) {
+				return false // the peer holds more of this node's earlier epochs than this node does
+			}
+			continue
+		}
+		if !v.Based {
+			v.At, v.Based = v.Past, true // no record of an epoch is acknowledged without the earlier epochs (W1)
+		}
+		if !s.peers.holds(v) {
+			return false
+		}
+	}
+	return true
+}
+
+// canVote reports whether p, whose configuration is r, can be part of a majority with this node.
+func (s *staticMembership) canVote(p *peer, r *MemberConfig) bool {
+	isOtherMember := s.isRecorded(p) && p.name != s.self
+	return r.IsVoter() && isOtherMember && s.hasCompatibleList(p, r)
+}
+
+// hasCompatibleList reports whether the majorities of p's list certainly intersect those of this node's list. They may
+// not if the lists differ by more than one name.
+func (s *staticMembership) hasCompatibleList(p *peer, r *MemberConfig) bool {
+	return p.static.list <= s.pending.List+1 && !s.conflictsWith(r)
+}
+
+// conflictsWith reports whether r has a different list under this node's list number, which happens if two
+// administrators change the list at once, or a next list that differs by more than one name.
+func (s *staticMembership) conflictsWith(r *MemberConfig) bool {
+	names, _ := r.Lists()
+	switch r.List {
+	case s.pending.List:
+		return !slices.Equal(names, s.pending.Names)
+	case s.pending.List + 1:
+		return quorum.CheckChange(s.pending.Names, names) != nil
+	}
+	return false
+}
+
+// voteOf returns p's vote for the value upTo. r is the configuration that p had when it voted.
+func voteOf(p *peer, r *MemberConfig, knows func(string) Incarnation, upTo uint64) quorum.Vote {
+	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: knows, UpTo: upTo}
+}
+
+func (s *staticMembership) ownVote() quorum.Vote {
+	return quorum.Vote{Name: s.self, Is: s.own(), Knows: func(name string) Incarnation { return s.pending.Known[name] }}
+}
+
+// bound returns the latest time T such that a majority, this node included, has echoed a heartbeat sent at or after T,
+// and this node holds all records in their version vectors (R1, R2).
+func (s *staticMembership) bound(now time.Duration) (asOf time.Duration, ok bool) {
+	if !s.isVoter() {
+		return 0, false
+	}
+	var votes []quorum.Vote
+	for _, p := range s.peers.all() {
+		if proof := p.vectorProof; proof != nil && s.canVote(p, proof.config) {
+			votes = append(votes, voteOf(p, proof.config, proof.config.Known, uint64(proof.asOf)))
+		}
+	}
+	upTo, ok := s.majorities.Best(s.ownVote(), votes, s.majorities.IsMajority)
+	if upTo > math.MaxInt64 {
+		return now, ok // this node is the only member
+	}
+	if !ok && s.tally.hasEarlier {
+		return s.tally.earlier, true
+	}
+	return time.Duration(upTo), ok
+}
+
+// confirmedUpTo returns the highest numbers of this node's stream that a majority and that all members have
+// acknowledged (W3). This node counts as having acknowledged every number.
+func (s *staticMembership) confirmedUpTo() (majority, everywhere uint64) {
+	if !s.isVoter() {
+		return 0, 0
+	}
+	var votes []quorum.Vote
+	for _, p := range s.peers.all() {
+		if p.static.acked > 0 && s.canVote(p, p.static.config) {
+			knows := func(name string) Incarnation { return p.static.knew[name] }
+			votes = append(votes, voteOf(p, p.static.config, knows, p.static.acked))
+		}
+	}
+	majority, _ = s.majorities.Best(s.ownVote(), votes, s.majorities.IsMajority)
+	everywhere, _ = s.majorities.Best(s.ownVote(), votes, s.majorities.IsAll)
+	return majority, everywhere
+}
+
+// isReplaced reports whether a majority has recorded another data directory under this node's name.
+func (s *staticMembership) isReplaced() bool {
+	if s.pending.Number == 0 {
+		return false
+	}
+	var agree quorum.Set
+	for _, p := range s.peers.all() {
+		if s.successorAt(p) != 0 {
+			agree |= s.majorities.SetOf(p.name)
+		}
+	}
+	return agree != 0 && s.majorities.IsMajority(agree)
+}

@@ -1,0 +1,104 @@
+package gossip
+
+import (
+	"fmt"
+	"time"
+)
+
+// A replacement machine uses the name of its predecessor. It differs from a second process that was given the name by
+// mistake only in that the predecessor is unreachable.
+
+// recordIncarnation records p's data directory under p's name if it is a later incarnation. Only an intact member does
+// so, and only if no live process has the name.
+func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
+	claimed, known := p.incarnation(), s.pending.Known[p.name]
+	isLater := claimed.Number != 0 && known.Before(claimed) && isPlausible(known.Number, claimed.Number)
+	isMember := p.static.echoed && s.isListed(p.name)
+	if !isLater || !isMember || !s.isIntact() {
+		return
+	}
+	tooSoon := known.Number > 0 && now-s.firstHeard < aliveWithin // the predecessor may not have been heard yet
+	if !s.isRecorded(p) && (tooSoon || s.competitor(now, p) != nil) {
+		return
+	}
+	delete(s.refused, p.name)
+	s.pending.Known[p.name] = claimed
+	delete(s.pending.Stated, p.name)
+	s.decided()
+}
+
+// competitor returns a live process that keeps p from getting its name, or nil. If p is intact, a majority has given it
+// the name, perhaps while this node was away. Only the recorded directory then competes with p.
+func (s *staticMembership) competitor(now time.Duration, p *peer) *peer {
+	for _, q := range s.peers.all() {
+		if q == p || q.name != p.name || !q.alive(now) {
+			continue
+		}
+		if q.static.hasConfig() && (s.isRecorded(q) || !p.static.isIntact()) {
+			return q
+		}
+	}
+	return nil
+}
+
+// incumbent returns another live process that has this node's name and an intact data directory, or nil.
+func (s *staticMembership) incumbent(now time.Duration) *peer {
+	for _, p := range s.peers.all() {
+		if p.name == s.self && p.alive(now) && p.static.isIntact() {
+			return p
+		}
+	}
+	return nil
+}
+
+// nameTakenBy returns the message for a process whose name q is using.
+func nameTakenBy(q *peer) string {
+	return fmt.Sprintf("another process with this name is running, with the data directory %v; stop one of "+
+		"them", q.origin)
+}
+
+// successorAt returns the later data directory that the member p has recorded under this node's name, or 0. If there is
+// one, no majority contains both p and this node (R2, W3).
+func (s *staticMembership) successorAt(p *peer) Origin {
+	if !p.static.isIntact() || p.name == s.self || !s.isRecorded(p) {
+		return 0
+	}
+	if known := p.static.config.Known(s.self); known.Origin != s.origin && s.own().Before(known) {
+		return known.Origin
+	}
+	return 0
+}
+
+// hasNameConflict reports whether this node and p are both intact, and one has recorded a later directory under the
+// other's name. That cannot be undone even if the later directory is gone, because it may have acknowledged records
+// that the earlier one lacks.
+func (s *staticMembership) hasNameConflict(p *peer) bool {
+	if !s.isIntact() || !p.static.isIntact() {
+		return false
+	}
+	known := s.pending.Known[p.name]
+	peerIsReplaced := known.Origin != 0 && !s.isRecorded(p) && p.incarnation().Before(known)
+	return peerIsReplaced || s.successorAt(p) != 0
+}
+
+// nameConflictNote explains why a name conflict keeps the live peer p from counting, and what to do. It returns "" if
+// there is no conflict.
+func (s *staticMembership) nameConflictNote(now time.Duration, p *peer) string {
+	const advice = "if that one is gone for good, and a majority of the other members count each other, " +
+		"start the node of the data directory %v with a new directory, and it joins again"
+	switch {
+	case !p.alive(now) || !p.static.hasConfig():
+	case s.hasNameConflict(p) && s.isRecorded(p):
+		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under this "+
+			"name; "+advice,
+			p.name, s.successorAt(p), s.origin)
+	case s.hasNameConflict(p):
+		return fmt.Sprintf("%s is not counted, because the later data directory %v is recorded under its name; "+advice,
+			p.name, s.pending.Known[p.name].Origin, p.origin)
+	case s.isImpostor(p):
+		if q := s.competitor(now, p); q != nil {
+			return fmt.Sprintf("a process called %q is not counted: %s", p.name, nameTakenBy(q))
+		}
+	}
+	return ""
+}

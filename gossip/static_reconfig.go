@@ -1,0 +1,241 @@
+package gossip
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/quorum"
+)
+
+// The setting cluster.members is a goal. Members move the list towards it one name at a time, and each step takes
+// effect before the next begins (see changeList). All members derive the same steps from the same setting.
+
+func (s *staticMembership) setMembers(now time.Duration, names []string) error {
+	if err := CheckMembers(names); err != nil {
+		return err
+	}
+	if !slices.Contains(names, s.self) {
+		return fmt.Errorf("the list does not name %s, this node", s.self)
+	}
+	if !slices.Equal(names, s.pending.Configured) {
+		s.configure(names)
+		s.advance(now)
+	}
+	return nil
+}
+
+// configure applies the setting. Only a setting that has changed requests a change of the list, so a node that starts
+// late with an older setting changes nothing.
+func (s *staticMembership) configure(names []string) {
+	if s.pending.Configured != nil && !slices.Equal(s.pending.Configured, names) {
+		s.pending.Requested = true
+	}
+	if s.hasNoCluster() {
+		s.pending.Names = slices.Clone(names)
+	}
+	s.pending.Requested = s.pending.Requested && !slices.Equal(s.pending.Names, names)
+	s.pending.Configured = slices.Clone(names)
+	clear(s.candidates)
+	s.decided()
+}
+
+// nextList returns the list that follows from on the way to goal, or nil if there is none. Names are added before any
+// is removed. They are added in ascending and removed in descending order, which is how a StatefulSet numbers its
+// pods. No list has two names, so a single member can only grow to exactly three, and no list shrinks to one.
+func nextList(from, goal []string) []string {
+	added, removed := quorum.Without(goal, from), quorum.Without(from, goal)
+	switch {
+	case len(goal) == 1, len(added)+len(removed) == 0:
+		return nil
+	case len(from) == 1:
+		if len(added) != 2 || len(removed) != 0 {
+			return nil
+		}
+		return slices.Clone(goal)
+	case len(added) > 0 && len(from) < MaxMembers:
+		return slices.Sorted(slices.Values(append(slices.Clone(from), added[0])))
+	}
+	return quorum.Without(from, removed[len(removed)-1:])
+}
+
+// asksFor reports whether names is this node's setting, or a step on the way there.
+func (s *staticMembership) asksFor(names []string) bool {
+	goal := s.pending.Configured
+	for step := nextList(s.pending.Names, goal); step != nil; step = nextList(step, goal) {
+		if slices.Equal(step, names) {
+			return true
+		}
+	}
+	return slices.Equal(names, goal)
+}
+
+// proposeList begins the next step of a requested change, once the previous step is in effect. A step that undoes the
+// previous step need not wait, because both steps need majorities of the same two lists.
+func (s *staticMembership) proposeList(now time.Duration) {
+	if !s.pending.Requested || !s.pending.Whole || !slices.Contains(s.pending.Names, s.self) {
+		return
+	}
+	next := nextList(s.pending.Names, s.pending.Configured)
+	if next == nil {
+		return
+	}
+	if slices.Equal(next, s.pending.Before) || s.pending.Before == nil && s.canGrowTo(now, next) {
+		s.setList(now, s.pending.List+1, next, s.pending.Names)
+	}
+}
+
+// canGrowTo reports whether the cluster would keep its majority with the list next. A longer list may need a larger
+// majority, and an added member counts only after such a majority has witnessed it.
+func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
+	if len(next) < len(s.pending.Names) {
+		return true
+	}
+	if len(s.pending.Names) == 1 {
+		return !slices.ContainsFunc(quorum.Without(next, s.pending.Names), func(name string) bool {
+			at, heard := s.candidates[name]
+			return !heard || now-at >= aliveWithin
+		})
+	}
+	voters := 1 // this node
+	for _, p := range s.peers.all() {
+		if s.canVote(p, p.static.config) && p.alive(now) && slices.Contains(next, p.name) {
+			voters++
+		}
+	}
+	return voters > len(next)/2
+}
+
+// learnList adopts a later list from r, or learns from r that a reconfiguration is complete. A single member may be
+// compromised. So a later list is adopted only if this node's own setting asks for it, or if a majority has it. Until
+// then, members that are one list ahead still count.
+func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
+	if r == nil || !r.Whole || s.isForeign(r) {
+		return
+	}
+	names, before := r.Lists()
+	switch {
+	case r.List > s.pending.List:
+		valid := CheckMembers(names) == nil && len(before) <= MaxMembers && isPlausible(s.pending.List, r.List)
+		if valid && (s.asksFor(names) || s.majorityHasList(r.List, names)) {
+			s.setList(now, r.List, names, before)
+		}
+	case r.List == s.pending.List && slices.Equal(names, s.pending.Names):
+		if before == nil && s.pending.Before != nil {
+			s.setList(now, r.List, names, nil)
+		}
+	}
+}
+
+// majorityHasList reports whether a majority of the members announces this list. A node with a new directory knows only
+// its setting, which may hold more names than the list that adds the node. For such a node, a majority of that shorter
+// list is enough.
+func (s *staticMembership) majorityHasList(number uint64, names []string) bool {
+	var agree quorum.Set
+	for _, p := range s.peers.all() {
+		r := p.static.config
+		isCredible := p.static.isIntact() && !s.isForeign(r) && !s.isImpostor(p)
+		if !isCredible || r.List != number {
+			continue
+		}
+		if theirs, _ := r.Lists(); slices.Equal(theirs, names) {
+			agree |= s.majorities.SetOf(p.name)
+		}
+	}
+	needed := s.majorities
+	if s.hasNoCluster() && slices.Contains(names, s.self) && len(quorum.Without(names, s.pending.Names)) == 0 {
+		needed = needed.Only(names)
+	}
+	return needed.IsMajority(agree) || s.lossSuffices(agree)
+}
+
+// isPlausible reports whether a list or incarnation number that a peer claims can follow the known one. The limit keeps
+// a faulty peer from exhausting the numbers.
+func isPlausible(known, claimed uint64) bool {
+	return claimed <= 1<<62 && (known == 0 || claimed <= known+maxLead)
+}
+
+// setList makes names the list. before is the list whose majority is needed too, or nil.
+//
+// Echoes of earlier heartbeats prove nothing under the new majorities, because their senders may not have caught up
+// yet. The bound that those echoes have proved stays true, and ages until new echoes arrive.
+func (s *staticMembership) setList(now time.Duration, number uint64, names, before []string) {
+	if asOf, known := s.staleness(now); known {
+		s.tally.earlier, s.tally.hasEarlier = asOf, true
+	}
+	s.tally.listAt = now
+	for _, p := range s.peers.all() {
+		p.vectorProof, p.static.unproven = nil, nil
+	}
+	s.pending.Caught = s.pending.Caught && number == s.pending.List
+	s.pending.List = number
+	s.pending.Names, s.pending.Before = names, before
+	s.pending.Requested = s.pending.Requested && !slices.Equal(names, s.pending.Configured)
+	s.decided()
+}
+
+// changeList completes a reconfiguration. The new list takes effect once a majority of its members has stored
+// everything reported by a majority of the old one. Only reports made after a member learned of the change count.
+func (s *staticMembership) changeList(now time.Duration) {
+	list := s.pending.List
+	if !s.pending.Caught && s.persisted.List == list && s.isVoter() {
+		reported := s.majorities.SetOf(s.self)
+		for _, p := range s.peers.all() {
+			if proof := p.vectorProof; proof != nil && proof.config.IsVoter() && proof.config.List == list {
+				reported |= s.majorities.SetOf(p.name)
+			}
+		}
+		if s.majorities.Outgoing().IsMajority(reported) {
+			s.pending.Caught = true // committed together with all records received so far
+			s.decided()
+		}
+	}
+	var caught quorum.Set
+	if s.persisted.Caught && s.persisted.List == list {
+		caught |= s.majorities.SetOf(s.self)
+	}
+	for _, p := range s.peers.all() {
+		if r := p.static.config; r.IsVoter() && r.List == list && r.Caught {
+			caught |= s.majorities.SetOf(p.name)
+		}
+	}
+	if after := s.majorities.Incoming(); after.IsMajority(caught) {
+		s.setList(now, list, s.pending.Names, nil)
+	}
+}
+
+// growsFromOne reports whether a list of one name is becoming a list of three, and each added member other than this
+// node reports that it is not a voter yet. The first member then holds every acknowledged record.
+func (s *staticMembership) growsFromOne(now time.Duration) bool {
+	if len(s.pending.Before) != 1 {
+		return false
+	}
+	for _, name := range quorum.Without(s.pending.Names, []string{s.pending.Before[0], s.self}) {
+		if p := s.peerNamed(name); !isResponsive(now, p) || p.static.isIntact() {
+			return false
+		}
+	}
+	return true
+}
+
+// firstSuffices reports whether set contains the first member of a list that grows from one name, and that member is
+// the only witness that this node needs (I4). In a list of three, no directory becomes a voter without the first member
+// as a witness. If the first member knows no earlier directory under this node's name, then no such directory has
+// acknowledged a record.
+func (s *staticMembership) firstSuffices(now time.Duration, set quorum.Set) bool {
+	known := s.pending.Known[s.self]
+	isFirstDirectory := known == Incarnation{} || known == Incarnation{Number: 1, Origin: s.origin}
+	return isFirstDirectory && s.growsFromOne(now) && set&s.majorities.SetOf(s.pending.Before...) != 0
+}
+
+// learnOutgrown makes a single member stop voting if p, which its setting names, has a later list of the same cluster.
+// Only the single member can have proposed that list, so its directory is a copy from before the change. No peer
+// checks a list of one for a rollback, and the member would remain a second majority beside the grown cluster.
+func (s *staticMembership) learnOutgrown(p *peer) {
+	r := p.static.config
+	isSingle := s.isIntact() && len(s.pending.Names) == 1
+	hasLaterList := r.Whole && r.Cluster == s.pending.Cluster && r.List > s.pending.List
+	if isSingle && hasLaterList && slices.Contains(s.pending.Configured, p.name) {
+		s.restartRecovery()
+	}
+}

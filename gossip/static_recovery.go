@@ -1,0 +1,196 @@
+package gossip
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/quorum"
+)
+
+// recovery makes a new or rolled-back data directory intact.
+//
+// It guarantees that the directory holds everything that its predecessor may have acknowledged as part of a majority
+// (I1 to I3). The directory first takes an incarnation number above all that a majority of the other members knows.
+// Then it collects witnesses in two rounds. Round 1 records a voter's version vector, once that voter knows the new
+// incarnation. Round 2 begins when this node holds the vectors of a majority, and confirms that those voters' own
+// incarnations have not changed. If all directories are new, the members bootstrap instead (static_bootstrap.go).
+type recovery struct {
+	witnesses map[string]*witness // by name
+
+	confirming   bool          // round 2 is in progress
+	confirmingAt time.Duration // when it began; only echoes of later heartbeats confirm a witness
+}
+
+// witness is a voter that has recorded the new incarnation of this data directory.
+type witness struct {
+	quorum.Vote
+	vector    []VectorEntry // what the witness had stored at that time
+	held      bool          // this node holds everything in vector
+	confirmed bool          // the witness has answered in round 2
+}
+
+// observe processes a heartbeat of the voter v that echoes this node's heartbeat of the time sent. A new witness, or a
+// new incarnation of one, restarts round 2.
+func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
+	if w := r.witnesses[v.Name]; w != nil && w.Is == v.Is {
+		w.Knows = v.Knows
+		w.confirmed = w.confirmed || r.confirming && sent >= r.confirmingAt
+		return
+	}
+	if r.witnesses == nil {
+		r.witnesses = map[string]*witness{}
+	}
+	r.witnesses[v.Name] = &witness{Vote: v, vector: vector}
+	r.confirming = false
+	for _, w := range r.witnesses {
+		w.confirmed = false
+	}
+}
+
+// markHeld marks the witnesses whose vectors this node holds.
+func (r *recovery) markHeld(holds func([]VectorEntry) bool) {
+	for _, w := range r.witnesses {
+		w.held = w.held || holds(w.vector)
+	}
+}
+
+// votes returns the witnesses that have completed the current round, sorted by name.
+func (r *recovery) votes() (votes []quorum.Vote) {
+	for _, name := range slices.Sorted(maps.Keys(r.witnesses)) {
+		if w := r.witnesses[name]; w.held && (w.confirmed || !r.confirming) {
+			votes = append(votes, w.Vote)
+		}
+	}
+	return votes
+}
+
+// finishRound is called when votes returns enough witnesses. It reports whether that was the last round.
+func (r *recovery) finishRound(now time.Duration) (done bool) {
+	if r.confirming {
+		return true
+	}
+	r.confirming, r.confirmingAt = true, now
+	return false
+}
+
+// advanceRecovery takes the next step towards an intact data directory.
+func (s *staticMembership) advanceRecovery(now time.Duration) {
+	s.recovery.markHeld(s.holdsAll)
+	switch {
+	case s.hasNoCluster() && s.tryBootstrap(now):
+	case s.pending.Number == 0 || s.hasNoCluster():
+		s.chooseIncarnation(now)
+	case s.isOutdated():
+		s.nextIncarnation()
+	case s.areEnoughWitnesses(now, s.recovery.votes()):
+		s.tally.stale = true
+		if s.recovery.finishRound(now) {
+			s.becomeIntact()
+		}
+	}
+}
+
+// restartRecovery gives up this directory's incarnation, because the directory was rolled back.
+func (s *staticMembership) restartRecovery() {
+	s.pending.Whole, s.pending.Number = false, 0
+	s.rollback.passed = false
+	s.recovery = recovery{}
+	s.decided()
+}
+
+// chooseIncarnation numbers this directory once it has heard which incarnations a majority of the other members knows
+// (I2). The setting may differ from the cluster's list, so the list must be learned first.
+func (s *staticMembership) chooseIncarnation(now time.Duration) {
+	var heard []string
+	for _, p := range s.peers.all() {
+		r := p.static.config
+		isSource := s.canRecoverFrom(r) && !s.isForeign(r)
+		if isSource && isResponsive(now, p) && p.name != s.self {
+			s.learnList(now, r)
+			s.adoptIncarnations(r)
+			s.adoptClusterID(r)
+			heard = append(heard, p.name)
+		}
+	}
+	if !s.hasNoCluster() && s.areEnoughOthers(now, s.majorities.SetOf(heard...)) {
+		s.nextIncarnation()
+	}
+}
+
+// canRecoverFrom reports whether the sender of r may be a witness. After an accepted loss, an intact member suffices
+// even if it is not a voter. It may have been restarted, with too few members left to check it for a rollback.
+func (s *staticMembership) canRecoverFrom(r *MemberConfig) bool {
+	isIntact := r != nil && r.Whole
+	return r.IsVoter() || s.lossAccepted && isIntact
+}
+
+// nextIncarnation makes this directory a later incarnation than any that is known.
+func (s *staticMembership) nextIncarnation() {
+	s.pending.Number = s.pending.Known[s.self].Number + 1
+	s.pending.Known[s.self] = s.own()
+	s.recovery = recovery{}
+	s.decided()
+}
+
+// adoptIncarnations takes over the later incarnations that the sender of r knows.
+func (s *staticMembership) adoptIncarnations(r *MemberConfig) {
+	for _, e := range r.Entries {
+		if known := s.pending.Known[e.Name]; known.Before(e.Known) && isPlausible(known.Number, e.Known.Number) {
+			s.pending.Known[e.Name] = e.Known
+			s.decided()
+		}
+	}
+}
+
+// observeWitness processes a heartbeat that echoes this node, from a peer that canRecoverFrom accepts.
+func (s *staticMembership) observeWitness(p *peer, b receivedHeartbeat) {
+	r := b.Roll
+	if s.pending.Whole || s.pending.Number == 0 || !s.hasCompatibleList(p, r) {
+		return
+	}
+	s.adoptIncarnations(r)
+	if s.isOutdated() || s.persisted.Number != s.pending.Number || r.Known(s.self) != s.own() {
+		return
+	}
+	s.recovery.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
+}
+
+// areEnoughWitnesses reports whether the witnesses contain a majority without this node, in which no member knows that
+// another has been replaced.
+func (s *staticMembership) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
+	self := s.majorities.SetOf(s.self)
+	_, ok := s.majorities.Best(s.ownVote(), witnesses, func(set quorum.Set) bool {
+		return s.areEnoughOthers(now, set&^self)
+	})
+	return ok
+}
+
+// areEnoughOthers reports whether a new directory may recover from this set of other members.
+func (s *staticMembership) areEnoughOthers(now time.Duration, set quorum.Set) bool {
+	return s.majorities.IsMajority(set) || s.lossSuffices(set) || s.firstSuffices(now, set)
+}
+
+// lossSuffices reports whether set replaces a majority, because an administrator has accepted a loss.
+func (s *staticMembership) lossSuffices(set quorum.Set) bool { return s.lossAccepted && set != 0 }
+
+// becomeIntact ends the recovery. The result is committed together with all records received so far, and peers learn
+// of it only then.
+func (s *staticMembership) becomeIntact() {
+	s.pending.Whole, s.rollback.passed = true, true
+	s.recovery, s.lossAccepted = recovery{}, false
+	s.tally.hasEarlier = false // if the directory was rolled back, that bound was wrong
+	s.decided()
+}
+
+func (s *staticMembership) acceptLoss() error {
+	if s.pending.Whole {
+		return errors.New("this node has lost nothing; run the command on a member whose data directory was lost")
+	}
+	if p := s.incumbent(s.core.tickedAt); p != nil {
+		return errors.New(nameTakenBy(p))
+	}
+	s.lossAccepted = true
+	return nil
+}

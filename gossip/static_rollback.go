@@ -1,0 +1,165 @@
+package gossip
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// rollbackCheck detects that this node's data directory was restored from an older copy.
+//
+// It guarantees that a rolled-back directory does not vote if a majority remembers a later state of it. Every member
+// stores the last version vector of every other member. After a restart, peers compare this node's vector with the one
+// that they stored. This node votes only after enough of them have done so to intersect every majority. A peer that
+// finds a rollback voids the incarnation, and the directory must then recover like a new one.
+type rollbackCheck struct {
+	clearedBy map[string]bool // the members that have found no rollback during this process run
+	passed    bool            // they are enough, or the directory has recovered during this process run
+	announced bool            // peers have been notified that this node may vote, or will be by the next heartbeat
+
+	// watermark is the stored watermark of this node's own stream. It enters the current epoch only after the check
+	// has passed. Otherwise new writes would hide, at the next start, what a rolled-back directory lacks.
+	watermark Position
+	isStored  bool // the data directory contains watermark, even if it is zero
+}
+
+func newRollbackCheck(cfg *Config) rollbackCheck {
+	r := rollbackCheck{clearedBy: map[string]bool{}}
+	r.watermark, r.isStored = cfg.Watermarks[cfg.Origin]
+	if state := &cfg.Members.State; !r.isStored && (state.Whole || len(state.Names) == 0) {
+		r.watermark = cfg.Previous // written by a release without this watermark, or with dynamic membership
+	}
+	return r
+}
+
+// isStoredFor reports whether a commit has recorded that the check passed in the given epoch.
+func (r *rollbackCheck) isStoredFor(epoch uint64) bool { return r.watermark.Epoch == epoch }
+
+// watermarkToStore returns this node's own watermark for the next commit, if there is one. own is the end of its stream.
+func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position, ok bool) {
+	if r.passed && r.watermark.Before(own) {
+		return own, true
+	}
+	// An intact directory without the watermark would pass for one of an older release, whose last epoch is believed.
+	return r.watermark, intact && !r.isStored
+}
+
+func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
+
+// finishRollbackCheck passes the check once enough peers have cleared this node. When that is durable, it sends a
+// heartbeat at once, because peers acknowledge no records of this epoch before then (see trustsPrevious).
+func (s *staticMembership) finishRollbackCheck(now time.Duration) {
+	r, c := &s.rollback, s.core
+	cleared := s.majorities.SetOf(s.self) | s.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
+	onlyVoter := slices.Equal(s.pending.Before, []string{s.self}) && s.growsFromOne(now) // no peer could check this node
+	enough := onlyVoter || s.majorities.IsMajority(cleared)
+	if s.pending.Whole && !r.passed && enough {
+		r.passed = true
+		s.decided()
+	}
+	if s.isVoter() && !r.announced {
+		r.announced = true
+		c.heartbeats.sendBy(0)
+		c.previous = later(c.previous, c.cfg.Previous)
+	}
+}
+
+// learnOwnRollback processes the incarnation that p has recorded under this node's name.
+//
+// Any intact member may report that this node was rolled back, unless that member has already cleared it during this
+// process run. Without that exception, one faulty member could send all others into recovery, and none would be left
+// to recover from. The claim that another directory has taken the name needs a majority, see isReplaced.
+func (s *staticMembership) learnOwnRollback(p *peer) {
+	known := p.static.config.Known(s.self)
+	mayReport := p.static.isIntact() && !s.rollback.clearedBy[p.name]
+	isLater := s.pending.Number != 0 && s.own().Before(known) && isPlausible(s.pending.Number, known.Number)
+	if !mayReport || !isLater {
+		return
+	}
+	if (known.Origin == 0 || known.Origin == s.origin) && s.pending.Known[s.self].Before(known) {
+		s.pending.Known[s.self] = known
+		s.restartRecovery()
+	}
+}
+
+// checkPeerRollback compares the version vector in p's heartbeat with the one that this node has stored for p. If the
+// vector went back, p's incarnation is void, and p must recover as a new one.
+func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
+	known := s.pending.Known[p.name]
+	if !s.isIntact() || known.Origin != p.origin {
+		return
+	}
+	before := s.pending.Stated[p.name]
+	lostState := p.incarnation().Before(known) || !p.static.isIntact() || baseLacks(b.Previous, before[p.origin], p.epoch)
+	rolledBack := len(before) > 0 && lostState || !statesAll(b.Views, before)
+	if rolledBack {
+		s.pending.Known[p.name] = Incarnation{Number: known.Number + 1}
+		delete(s.pending.Stated, p.name)
+		s.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has caught up "+
+			"with a majority")
+		s.decided()
+	} else if stated, changed := mergeStated(before, b.Views); changed && p.static.isIntact() {
+		s.pending.Stated[p.name], s.statedDirty = stated, true
+	}
+	p.static.checked = !rolledBack
+}
+
+// baseLacks reports whether an epoch that builds on previous lacks records up to the position at.
+func baseLacks(previous, at Position, epoch uint64) bool {
+	return at.Epoch < epoch && previous.Before(at)
+}
+
+// statesAll reports whether a version vector covers every position in before.
+func statesAll(vector []VectorEntry, before map[Origin]Position) bool {
+	for o, at := range before {
+		i := slices.IndexFunc(vector, func(v VectorEntry) bool { return v.Origin == o })
+		if at != (Position{}) && (i < 0 || !entryStates(vector[i], at)) {
+			return false
+		}
+	}
+	return true
+}
+
+// entryStates reports whether v covers the position at. Within one epoch it ignores Based, because a node that finds
+// earlier records to be missing has lost nothing.
+func entryStates(v VectorEntry, at Position) bool {
+	switch {
+	case at == Position{} || !v.Past.Before(at):
+		return true
+	case v.At.Epoch == at.Epoch:
+		return v.At.Seq >= at.Seq
+	default:
+		return v.At.Epoch > at.Epoch && v.Based
+	}
+}
+
+// mergeStated returns, for each origin in vector, the later of its watermark there and in before.
+func mergeStated(before map[Origin]Position, vector []VectorEntry) (stated map[Origin]Position, changed bool) {
+	stated = make(map[Origin]Position, len(vector))
+	changed = len(before) != len(vector)
+	for _, v := range vector {
+		at := v.At
+		if !v.Based {
+			at = v.Past
+		}
+		changed = changed || before[v.Origin].Before(at)
+		stated[v.Origin] = later(before[v.Origin], at)
+	}
+	return stated, changed
+}
+
+// lowerToStartup lowers a version vector to what the data directory held at startup. It is applied until the rollback
+// check has passed. Otherwise a rolled-back node could catch up with what one peer remembers, and hide that it lacks
+// more.
+func lowerToStartup(vector []VectorEntry, cfg *Config) {
+	for i := range vector {
+		switch v, stored := &vector[i], cfg.Watermarks[vector[i].Origin]; {
+		case v.Origin == cfg.Origin || !stored.Before(v.At):
+		case stored.Epoch == v.At.Epoch:
+			v.At, v.Left = stored, false
+		default:
+			v.At.Seq, v.Past = 0, stored
+			v.Based, v.Left = false, false
+		}
+	}
+}

@@ -1,0 +1,195 @@
+package gossip
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Quorum describes a cluster with static membership, as one member sees it.
+type Quorum struct {
+	List    uint64   // the number of the member list; it increases with each change
+	Names   []string // the member list
+	Before  []string // the previous list, while a reconfiguration is in progress
+	Size    int      // the length of Names
+	Need    int      // how many of Names form a majority
+	Reached int      // how many voters are alive and have echoed this node, including this node if it is a voter
+	Missing []string // the other members that Reached does not count
+	Whole   bool     // this node is a voter
+
+	Blocked string   // why this node cannot state a staleness bound; empty if it can
+	Notes   []string // further advice for an administrator
+}
+
+func (s *staticMembership) quorum(now time.Duration) (q Quorum, ok bool) {
+	q = Quorum{
+		List: s.pending.List, Names: slices.Clone(s.pending.Names), Before: slices.Clone(s.pending.Before),
+		Size: len(s.pending.Names), Need: len(s.pending.Names)/2 + 1, Whole: s.isVoter(),
+	}
+	if s.isVoter() {
+		q.Reached++
+	}
+	for _, name := range s.majorities.Names() {
+		if name == s.self {
+			continue
+		}
+		if p := s.peerNamed(name); isResponsive(now, p) && p.static.config.IsVoter() && !s.hasNameConflict(p) {
+			q.Reached++
+		} else {
+			q.Missing = append(q.Missing, name)
+		}
+	}
+	q.Blocked, q.Notes = s.blocked(now), s.notes(now)
+	return q, true
+}
+
+// blocked explains why this node is not a voter or has no staleness bound. It returns "" if neither is the case.
+func (s *staticMembership) blocked(now time.Duration) string {
+	names := strings.Join(s.pending.Names, ",")
+	switch {
+	case s.tally.replaced:
+		return fmt.Sprintf("a node with another data directory has taken the name %s, and a majority of the members "+
+			"counts that node", s.self)
+	case !s.isListed(s.self):
+		return fmt.Sprintf("%s is not one of the members %s any more; set cluster.follow", s.self, names)
+	case !s.pending.Whole && s.incumbent(now) != nil:
+		return nameTakenBy(s.incumbent(now))
+	case s.hasNoCluster():
+		return s.bootstrapReason(now)
+	case !s.pending.Whole:
+		return fmt.Sprintf("this data directory is new or was restored from an older copy: the node votes once it has "+
+			"caught up with %d other voting members; of %s, it has caught up with %d (if their data directories are "+
+			"permanently lost, run rescind members accept-loss)",
+			len(s.pending.Names)/2+1, names, len(s.recovery.witnesses))
+	case !s.isVoter():
+		return fmt.Sprintf("this node votes once %d of the other members of %s can confirm that its data directory is "+
+			"not an older copy",
+			len(s.pending.Names)/2, names)
+	case !s.tally.bounded:
+		return fmt.Sprintf("waiting for a majority of %s: %s", names, s.waitingFor(now))
+	}
+	return ""
+}
+
+// bootstrapReason explains what a node that has never been part of the cluster is waiting for.
+func (s *staticMembership) bootstrapReason(now time.Duration) string {
+	electors, intact := s.bootstrapPeers(now)
+	if p := s.establishedPeer(now); p != nil {
+		if p.static.config == nil {
+			return p.name + " is running without cluster.members: restart it with the same list as this node"
+		}
+		if names, _ := p.static.config.Lists(); !slices.Equal(names, s.pending.Names) {
+			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
+				"list is %s: set the same list on all members, and wait until they have loaded it",
+				strings.Join(s.pending.Names, ","), p.name, strings.Join(names, ","))
+		}
+	}
+	switch {
+	case len(intact) > 0:
+		return fmt.Sprintf("this data directory is new: the node votes once it has caught up with %d other voting "+
+			"members; it reaches %d (if their data directories are permanently lost, run rescind members accept-loss)",
+			len(s.pending.Names)/2+1, len(intact))
+	case s.pending.Vote != 0 && s.pending.Vote != s.origin:
+		return fmt.Sprintf("waiting for the member with the data directory %v to bootstrap the cluster; if that "+
+			"directory is lost, empty this node's data directory, which holds no revocations", s.pending.Vote)
+	}
+	for _, name := range s.pending.Names {
+		if p := s.peerNamed(name); p != nil && p.alive(now) && s.lacksLegacy(p) {
+			return name + " cannot look up this node's revocations of the first release; upgrade that member"
+		}
+	}
+	missing := slices.Clone(s.pending.Names)
+	missing = slices.DeleteFunc(missing, func(name string) bool {
+		return name == s.self || slices.ContainsFunc(electors, func(p *peer) bool { return p.name == name })
+	})
+	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before this node "+
+		"can join or bootstrap the cluster: start them with the same cluster.members, and check the network",
+		strings.Join(missing, ","))
+}
+
+// waitingFor explains, for each member that does not contribute to the staleness bound, why it does not.
+func (s *staticMembership) waitingFor(now time.Duration) string {
+	var reasons []string
+	for _, name := range s.majorities.Names() {
+		if name == s.self {
+			continue
+		}
+		p := s.peerNamed(name)
+		switch {
+		case p == nil || !p.alive(now):
+			reasons = append(reasons, name+" is unreachable")
+		case !p.static.echoed:
+			reasons = append(reasons, name+" does not receive this node's messages")
+		case !p.static.config.IsVoter():
+			reasons = append(reasons, name+" does not count yet")
+		case s.hasNameConflict(p):
+			reasons = append(reasons, s.nameConflictNote(now, p))
+		case s.conflictsWith(p.static.config):
+			reasons = append(reasons, name+" has another list of members with the same number: undo one of the two changes")
+		case p.vectorProof == nil:
+			reasons = append(reasons, name+" has revocations that have not arrived here yet")
+		}
+	}
+	return strings.Join(reasons, ", ")
+}
+
+// notes lists the problems that an administrator should fix.
+func (s *staticMembership) notes(now time.Duration) (notes []string) {
+	if s.pending.Before != nil {
+		notes = append(notes, s.changeNote(now))
+	}
+	if !slices.Equal(s.pending.Configured, s.pending.Names) && !s.hasNoCluster() {
+		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
+			"(number %d)%s",
+			strings.Join(s.pending.Configured, ","), strings.Join(s.pending.Names, ","), s.pending.List, s.settingNote()))
+	}
+	if s.bootstrap && s.pending.Whole {
+		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the setting, or "+
+			"a member that loses its data directory could bootstrap a second cluster")
+	}
+	for _, p := range s.peers.all() {
+		if note := s.nameConflictNote(now, p); note != "" && len(notes) < 2*MaxMembers {
+			notes = append(notes, note)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(s.refused)) {
+		notes = append(notes, fmt.Sprintf("a process called %q is not counted: %s", name, s.refused[name]))
+	}
+	return notes
+}
+
+// changeNote explains what a reconfiguration is waiting for. A removed member is needed until the new list is in
+// effect. Without a majority of the old list, records that it acknowledged could be missed, as gossip/model shows.
+func (s *staticMembership) changeNote(now time.Duration) string {
+	var absent []string
+	for _, name := range s.majorities.Names() {
+		if p := s.peerNamed(name); name != s.self && (p == nil || !p.alive(now)) {
+			absent = append(absent, name)
+		}
+	}
+	note := fmt.Sprintf("the list of members is changing from %s to %s: a majority of each list is needed until the "+
+		"change completes, so keep the removed members running",
+		strings.Join(s.pending.Before, ","), strings.Join(s.pending.Names, ","))
+	if len(absent) == 0 {
+		return note
+	}
+	return fmt.Sprintf("%s; %s cannot be reached: restart a removed member with its old data directory and its old "+
+		"setting, or, if so many data directories are permanently lost that no majority is left, run `rescind members "+
+		"accept-loss` on a member with a new data directory",
+		note, strings.Join(absent, ","))
+}
+
+// settingNote explains why the list differs from this node's setting.
+func (s *staticMembership) settingNote() string {
+	switch next := nextList(s.pending.Names, s.pending.Configured); {
+	case next == nil && len(s.pending.Names) == 1:
+		return "; a single member can only grow to three, so add exactly two names first"
+	case next == nil:
+		return "; a list cannot shrink to one name"
+	case s.pending.Requested && s.pending.Before == nil:
+		return "; the list grows once enough of its members are reachable to form the larger majority"
+	}
+	return ""
+}

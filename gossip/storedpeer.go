@@ -1,0 +1,181 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind"
+	"rescind/internal/identity"
+)
+
+// PeerStatus is the stored status of a member.
+type PeerStatus uint8
+
+// The statuses of a member. The numbers are part of the storage format.
+const (
+	Present   PeerStatus = iota // the member was reachable when the status was stored
+	Silent                      // the member has been unreachable for a while
+	Forgotten                   // the member has been unreachable for longer than Config.ForgetAfter
+	Left                        // the member left, and all of its records are stored
+	Removed                     // an administrator removed the member
+)
+
+// StoredPeer is what a node stores about a member beside its watermark. Without it, a restart would bring back members
+// that are gone, and would lose their names.
+type StoredPeer struct {
+	Name  string
+	Fate  PeerStatus
+	Epoch uint64         // the epoch in which the member was last heard
+	Heard rescind.Millis // when the member was last heard, by this node's wall clock
+	Leave string         // the member's signed Leave message, encoded; other nodes accept no other proof
+}
+
+// storedState mirrors what the data directory holds about a peer.
+type storedState struct {
+	StoredPeer
+	loaded bool // the peer's watermark came from storage or from a tombstone
+}
+
+// silentAfter is how long a member must be unreachable before that is stored. A lost heartbeat causes no write.
+const silentAfter = 10 * time.Second
+
+// differsFrom reports whether s is worth a write. A change of Heard alone is not.
+func (s StoredPeer) differsFrom(stored StoredPeer) bool {
+	s.Heard = stored.Heard
+	return s != stored
+}
+
+// leave returns the member's Leave message, or nil. Its signature was verified before it was stored.
+func (s StoredPeer) leave() *Message {
+	m, err := DecodeBy(
+		[]byte(s.Leave),
+		func([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool { return true },
+	)
+	if err != nil {
+		return nil
+	}
+	return &m
+}
+
+// encodeLeave returns the value of StoredPeer.Leave for a message, which may be nil.
+func encodeLeave(leave *Message) string {
+	if leave == nil {
+		return ""
+	}
+	return string(leave.Append(nil))
+}
+
+// silence estimates for how long the member has been unreachable when this node starts.
+//
+// It uses the confirmed clock, which a wrong clock at startup cannot move. That clock lags by the node's downtime, so
+// the member may be listed for longer than necessary. The upper limit keeps the watermark from being deleted if the
+// clock was wrong when s was stored.
+func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
+	return min(max(0, sinceEpoch(confirmed)-sinceEpoch(s.Heard)), rememberFor/2)
+}
+
+// hasUnstoredReturn reports whether p is back while storage still records it as gone. In a dynamic cluster, it is also
+// true while storage has an earlier epoch of p, because a relayed Leave of that epoch would end p after a restart.
+//
+// This node does not echo such a peer. Once echoed, p acknowledges writes, and this node's staleness bound must cover
+// these even after a restart.
+func (p *peer) hasUnstoredReturn() bool {
+	restarted := p.epoch > p.stored.Epoch
+	switch p.stored.Fate {
+	case Left:
+		return restarted || !p.left
+	case Forgotten, Removed:
+		return restarted || p.heartbeatN > 0
+	}
+	isDynamic := !p.logged && !p.static.hasConfig()
+	isStored := p.stored.Epoch > 0 && p.committed.Epoch > 0
+	isBack := restarted && p.heartbeatN > 0
+	return isDynamic && isStored && isBack
+}
+
+// restore creates the peer for a stored watermark. If there is no capacity, it keeps a tombstone and returns nil.
+func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPeer) *peer {
+	silence := s.silence(t.cfg.Confirmed)
+	if s.Fate == Forgotten {
+		silence = max(silence, t.cfg.ForgetAfter+time.Millisecond)
+	}
+	p := t.add(now, o, false)
+	if p == nil {
+		t.bury(o, tombstone{at: at, heardAt: now - silence, name: s.Name, admitted: true})
+		return nil
+	}
+	p.resumeAt(at)
+	p.hasPriorEpochs, p.admitted = true, true
+	p.name = s.Name
+	p.stored = storedState{StoredPeer: s, loaded: true}
+	if s.Fate == Present {
+		p.fromDisk = true // the time of the last contact is unknown
+	} else {
+		p.heardAt = now - silence
+	}
+	if s.Epoch > p.epoch {
+		p.beginEpoch(now, s.Epoch) // this node holds no records of that epoch
+		p.greet = false
+	}
+	return p
+}
+
+// remove stops listing p, and has the next commit store that.
+func (t *peerTable) remove(now time.Duration, p *peer) {
+	p.removed = true
+	t.scannedAt = now - persistView
+}
+
+// statusOf returns the status to store for a peer whose stream has not ended.
+func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
+	switch {
+	case p.removed:
+		return Removed
+	case !t.isListed(now, p):
+		return Forgotten
+	case p.left: // some of its records are still missing
+		return Silent
+	case now-p.heardAt > min(silentAfter, t.cfg.ForgetAfter/2):
+		return Silent
+	}
+	return Present
+}
+
+// changedPeers returns the StoredPeer values that the next commit must write. It looks for them once per persistView,
+// and at once if a peer waits for its return to be stored.
+func (t *peerTable) changedPeers(now time.Duration, m membership, wall *wallClock) map[Origin]StoredPeer {
+	if now < t.scannedAt+persistView && !slices.ContainsFunc(t.sorted, (*peer).hasUnstoredReturn) {
+		return nil
+	}
+	t.scannedAt = now
+	changed := map[Origin]StoredPeer{}
+	for _, p := range t.sorted {
+		if p.logged || p.committed.Epoch == 0 {
+			continue
+		}
+		s := StoredPeer{Name: p.name, Fate: t.statusOf(now, p), Epoch: p.epoch, Heard: wall.at(p.heardAt)}
+		if m.hasDeparted(p) {
+			s.Fate, s.Leave = Left, encodeLeave(p.leave)
+		}
+		if s.differsFrom(p.stored.StoredPeer) {
+			changed[p.origin] = s
+		}
+	}
+	return changed
+}
+
+// rescan makes the next call of changedPeers look again, because the last result was not written.
+func (t *peerTable) rescan() { t.scannedAt = 0 }
+
+// peersStored records that a result of changedPeers is durable. It reports whether a peer can now be echoed that
+// could not before.
+func (t *peerTable) peersStored(written map[Origin]StoredPeer) (canEcho bool) {
+	for o, s := range written {
+		if p := t.byOrigin[o]; p != nil {
+			waited := p.hasUnstoredReturn()
+			p.stored.StoredPeer = s
+			canEcho = canEcho || waited && !p.hasUnstoredReturn()
+		}
+	}
+	return canEcho
+}
