@@ -17,6 +17,8 @@ type authentic struct {
 	set    *jwks.Set // the key set that contained key
 	key    *jwks.Key // the key that verified the signature
 	claims claims
+
+	seenBefore bool // the signature was in the signatureCache
 }
 
 // current reports whether the issuer configuration and the key set that verified a are still in effect.
@@ -58,11 +60,30 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 	if alg == nil {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
-	key, set, err := t.verify(c, h, alg, cl.iat)
+	seenBefore := false
+	key, set, err := t.verify(h, alg, cl.iat, func(set *jwks.Set, key *jwks.Key) bool {
+		salt, cacheable := v.signatures.salt(t, set, key)
+		if !cacheable {
+			return c.signedBy(alg, key)
+		}
+		hash := salt.hash(raw)
+		if seenBefore = v.signatures.contains(hash); seenBefore {
+			return true
+		}
+		if !c.signedBy(alg, key) {
+			return false
+		}
+		v.signatures.add(hash, cl.exp, v.expiryCutoff())
+		return true
+	})
 	if err != nil {
 		return nil, err
 	}
-	return v.newAuthentic(c, h, cl, t, key, set)
+	a, err := v.newAuthentic(c, h, cl, t, key, set)
+	if err == nil {
+		a.seenBefore = seenBefore
+	}
+	return a, err
 }
 
 // newAuthentic makes the canonical token of claims that t has vouched for with key.

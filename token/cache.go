@@ -2,6 +2,7 @@ package token
 
 import (
 	"hash/maphash"
+	"math/rand/v2"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,6 +16,10 @@ const (
 	// expirySample is how many entries each new one makes its shard look at. In a steady stream of tokens,
 	// about one entry in so many has then expired. Redis expires its keys by samples, too.
 	expirySample = 4
+
+	// readmitEvery is how many hits in the signatureCache it takes, on average, to move a token back into a full
+	// cache. A busy token returns soon, while a million occasional ones do not pay for evicting each other.
+	readmitEvery = 32
 )
 
 // cache remembers authentic tokens. The whole token is the key, so that no two
@@ -47,11 +52,18 @@ type CacheStats struct {
 	Misses uint64 // lookups of a new or invalid token, or one whose issuer's keys have changed
 	Tokens int    // the number of cached tokens
 	Bytes  int    // the approximate memory that they use
+
+	// Signatures is the number of entries in the second cache; see VerifierConfig.CacheSignatures.
+	Signatures int
+
+	// SignatureHits counts the Misses that the second cache answered without a signature check.
+	SignatureHits uint64
 }
 
 // CacheStats returns the current cache statistics, which are all 0 if the cache is disabled. It is safe for
 // concurrent use.
 func (v *Verifier) CacheStats() (st CacheStats) {
+	st.Signatures, st.SignatureHits = v.signatures.stats()
 	if v.cache == nil {
 		return st
 	}
@@ -129,6 +141,23 @@ func (c *cache) put(raw string, a *authentic, cutoff rescind.Millis) {
 		s.seen[strings.Clone(raw)] = a
 		s.bytes += size(raw, a)
 	}
+}
+
+// readmits reports whether to put a token back whose signature is cached anyway.
+func (c *cache) readmits(raw string) bool {
+	if c == nil {
+		return false
+	}
+	s := c.shard(raw)
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	hasSpace := len(s.seen) < s.limit && s.bytes < s.maxBytes/10*9
+	return hasSpace || rand.IntN(readmitEvery) == 0
+}
+
+// expiryCutoff returns the latest exp of tokens that are expired now.
+func (v *Verifier) expiryCutoff() rescind.Millis {
+	return rescind.MillisOf(v.config.Now()).Add(-v.config.Leeway)
 }
 
 // drop forgets raw.

@@ -8,6 +8,7 @@ import (
 
 	"rescind"
 	"rescind/token/internal/strict"
+	"rescind/token/jwks"
 )
 
 // compact is a token in JWS Compact Serialization (RFC 7515 section 7.1), split
@@ -46,6 +47,11 @@ func wrongDots(n int) string {
 		return "encrypted tokens (JWE) are not accepted"
 	}
 	return "a token has exactly three parts"
+}
+
+// signedBy checks the signature.
+func (c compact) signedBy(alg *jwks.Algorithm, key *jwks.Key) bool {
+	return alg.Method.Verify(c.signingInput, c.signature, key.Public) == nil
 }
 
 // derivedID names a token that has no jti. The signature is left out: for ECDSA

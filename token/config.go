@@ -19,6 +19,8 @@ const (
 	DefaultMaxDepth      = 16
 	DefaultCacheTokens   = 10_000
 	DefaultCacheBytes    = 32 << 20
+
+	DefaultCacheSignatures = 1_200_000
 )
 
 // These are values of the JOSE header's typ, normalised as in Verified.Type.
@@ -284,6 +286,12 @@ type VerifierConfig struct {
 	// value disables the cache.
 	CacheBytes int
 
+	// CacheSignatures is the number of good signatures to remember, for nodes with more active tokens than
+	// CacheTokens. Such a token is parsed again but skips the public-key operation. An entry takes 25 to 50 bytes,
+	// allocated as tokens arrive. 0 means DefaultCacheSignatures, or none if CacheTokens or CacheBytes is set, so
+	// that their limit holds. A negative value means none.
+	CacheSignatures int
+
 	// Now is the clock. nil means time.Now.
 	Now func() time.Time
 
@@ -297,6 +305,14 @@ type VerifierConfig struct {
 
 	// Trace, if not nil, is called for each request that is checked; see [Verifier.Observe].
 	Trace Trace
+}
+
+// signatureCacheSize resolves CacheSignatures. Call it before the other defaults are filled in.
+func (c *VerifierConfig) signatureCacheSize() int {
+	if c.CacheSignatures == 0 && c.CacheTokens == 0 && c.CacheBytes == 0 {
+		return DefaultCacheSignatures
+	}
+	return c.CacheSignatures
 }
 
 // remote returns the settings for fetching key sets.

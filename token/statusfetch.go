@@ -13,6 +13,7 @@ import (
 	"rescind/internal/netpolicy"
 	"rescind/internal/retry"
 	"rescind/token/internal/strict"
+	"rescind/token/jwks"
 	"rescind/token/statuslist"
 )
 
@@ -305,7 +306,8 @@ func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
 	if alg == nil {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
-	if _, _, err := t.verify(c, h, alg, 0); err != nil {
+	signedBy := func(_ *jwks.Set, key *jwks.Key) bool { return c.signedBy(alg, key) }
+	if _, _, err := t.verify(h, alg, 0, signedBy); err != nil {
 		return nil, err
 	}
 	return c.payload, nil

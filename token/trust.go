@@ -32,6 +32,8 @@ type trusted struct {
 
 	seen *seen // what its access tokens have named; it survives SetIssuers
 
+	salts atomic.Pointer[keySalts] // kept for signatureCache
+
 	replaced atomic.Bool // by SetIssuers; what it vouched for must be judged anew
 }
 
@@ -177,20 +179,22 @@ func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Lo
 	return nil, nil
 }
 
-// verify returns the key that signed a token. It never waits: a kid that is not in a set
-// from a URL starts a refresh in the background, and so does a signature that does not
-// match, since some issuers give a new key the name of the old one. The error then is
-// ErrNotReady too, unless the token claims to be older than the set, which
-// would then have to have its key. That claim is not verified yet; who lies
-// only chooses between two refusals.
-func (t *trusted) verify(c compact, h header, a *jwks.Algorithm, issued rescind.Millis) (*jwks.Key, *jwks.Set, error) {
+// verify returns the first key in the current set that fits the header and for which signedBy is true.
+//
+// It never waits. If the keys come from a URL, an unknown kid starts a refresh in the background. So does a wrong
+// signature, because some issuers give a new key the name of the old one. The error is then ErrNotReady, unless the
+// token claims to be older than the set, which would then contain its key. That claim is not verified yet, but a false
+// one only chooses between two refusals.
+func (t *trusted) verify(
+	h header, a *jwks.Algorithm, issued rescind.Millis, signedBy func(*jwks.Set, *jwks.Key) bool,
+) (*jwks.Key, *jwks.Set, error) {
 	set := t.keys()
 	if set == nil {
 		return nil, nil, refuse(errKeysPending, "key", "the keys of the issuer have not been loaded yet")
 	}
 	candidates, err := set.Find(h.kid, h.alg, a)
 	for _, k := range candidates {
-		if a.Method.Verify(c.signingInput, c.signature, k.Public) == nil {
+		if signedBy(set, k) {
 			return k, set, nil
 		}
 	}

@@ -15,10 +15,11 @@ import (
 
 // Verifier checks the signature, claims and revocation status of tokens. It is safe for concurrent use.
 type Verifier struct {
-	config    VerifierConfig
-	following FollowingChecker // config.Checker if it is one, or nil
-	trust     atomic.Pointer[trust]
-	cache     *cache
+	config     VerifierConfig
+	following  FollowingChecker // config.Checker if it is one, or nil
+	trust      atomic.Pointer[trust]
+	cache      *cache
+	signatures *signatureCache
 
 	mu      sync.Mutex // held while the issuers are replaced
 	closed  bool
@@ -45,6 +46,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, fmt.Errorf("token: making a verifier: %w", err)
 	}
+	signatures := newSignatureCache(c.signatureCacheSize())
 	c, err := c.withDefaults()
 	if err != nil {
 		return nil, fmt.Errorf("token: VerifierConfig: %w", err)
@@ -52,6 +54,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 	issuers := c.Issuers
 	c.Issuers = nil // may hold secrets; the key sets hold them once
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
+	v.signatures = signatures
 	v.following, _ = c.Checker.(FollowingChecker)
 	v.trust.Store(&trust{})
 	if err := v.SetIssuers(issuers); err != nil {
@@ -292,7 +295,9 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		if a, err = v.authenticate(raw); err != nil {
 			return nil, err
 		}
-		v.cache.put(raw, a, rescind.MillisOf(v.config.Now()).Add(-v.config.Leeway))
+		if !a.seenBefore || v.cache.readmits(raw) {
+			v.cache.put(raw, a, v.expiryCutoff())
+		}
 	}
 	now := v.config.Now()
 	err := v.judge(a, r, rescind.MillisOf(now))

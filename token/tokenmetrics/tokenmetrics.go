@@ -100,6 +100,10 @@ var ofVerifier = []metric[*token.Verifier]{
 		func(s *token.Verifier, put put) { put(s.CacheStats().Tokens) }},
 	{"token_cache_bytes", "Approximate memory used by the cache of verified tokens.", "",
 		func(s *token.Verifier, put put) { put(s.CacheStats().Bytes) }},
+	{"signature_cache_hits_total", "Misses of the token cache whose signature was remembered.", "",
+		func(s *token.Verifier, put put) { put(s.CacheStats().SignatureHits) }},
+	{"signature_cache_entries", "Remembered signatures; tokens.signature-cache limits them.", "",
+		func(s *token.Verifier, put put) { put(s.CacheStats().Signatures) }},
 }
 
 // ofIssuer is made of nil where there is no issuer.

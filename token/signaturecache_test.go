@@ -1,0 +1,147 @@
+package token
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"rescind"
+)
+
+// signatureCacheOnly leaves every repeated token to the signature cache.
+func signatureCacheOnly(c *VerifierConfig) {
+	c.CacheTokens = -1
+	c.CacheSignatures = 160
+}
+
+func newECKey() *ecdsa.PrivateKey { return must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader)) }
+
+func ecIssuer(kid string, key *ecdsa.PrivateKey) TrustedIssuer {
+	return jwksIssuer(jwksOf(jwk(&key.PublicKey, kid, nil)), "ES256")
+}
+
+func ecToken(t *testing.T, key *ecdsa.PrivateKey, claims string) string {
+	return sign(t, "ES256", key, `{"alg":"ES256","kid":"a"}`, claims)
+}
+
+func TestRememberedSignatureGivesTheSameResult(t *testing.T) {
+	key, other := newECKey(), newECKey()
+	raw := ecToken(t, key, payload(`"jti":"1"`))
+	for name, c := range map[string]struct {
+		issuer TrustedIssuer
+		later  time.Duration
+		want   error
+	}{
+		"the same key is loaded again": {issuer: ecIssuer("a", key)},
+		"the key has left the set":     {issuer: ecIssuer("b", other), want: ErrUnknownKey},
+		"another key has its kid":      {issuer: ecIssuer("a", other), want: ErrSignature},
+		"its algorithm is withdrawn":   {issuer: hsIssuer(), want: ErrAlgorithm},
+		"the token has expired":        {issuer: ecIssuer("a", key), later: 2 * time.Hour, want: ErrExpired},
+	} {
+		t.Run(name, func(t *testing.T) {
+			now := epoch
+			v := newVerifier(t, nil, func(c *VerifierConfig) {
+				signatureCacheOnly(c)
+				c.Now = func() time.Time { return now }
+			}, ecIssuer("a", key))
+			first, again := must(v.Verify(raw)), must(v.Verify(raw))
+			if st := v.CacheStats(); first.Token != again.Token || st.Signatures != 1 || st.SignatureHits != 1 {
+				t.Fatalf("first %+v, again %+v, %+v", first.Token, again.Token, st)
+			}
+			now = now.Add(c.later)
+			wantError(t, v.SetIssuers([]TrustedIssuer{c.issuer}), nil)
+			_, err := v.Verify(raw)
+			wantError(t, err, c.want)
+			if st := v.CacheStats(); c.want == nil && st.SignatureHits != 2 {
+				t.Errorf("the reload has dropped the signature: %+v", st)
+			}
+		})
+	}
+}
+
+func TestRememberedSignatureOfARevokedKey(t *testing.T) {
+	key, n := newECKey(), newNode(atEpoch)
+	v := newVerifier(t, n, signatureCacheOnly, ecIssuer("a", key))
+	raw := ecToken(t, key, payload(""))
+	must(v.Verify(raw))
+	must(n.Revoke(t.Context(), rescind.Revocation{
+		Key: rescind.Key{Scope: rescind.ScopeKID, Issuer: testIssuer, ID: "a"},
+	}, rescind.AckLocal))
+	_, err := v.Verify(raw)
+	wantError(t, err, ErrRevoked)
+}
+
+func TestForgedSignaturesAreNotRemembered(t *testing.T) {
+	key := newECKey()
+	v := newVerifier(t, nil, signatureCacheOnly, ecIssuer("a", key))
+	good, byOther := ecToken(t, key, payload(`"jti":"1"`)), ecToken(t, newECKey(), payload(`"jti":"1"`))
+	otherClaims := ecToken(t, key, payload(`"jti":"2"`))
+	spliced := otherClaims[:strings.LastIndex(otherClaims, ".")] + good[strings.LastIndex(good, "."):]
+	must(v.Verify(good))
+	for _, forged := range []string{byOther, spliced, byOther, spliced} {
+		_, err := v.Verify(forged)
+		wantError(t, err, ErrSignature)
+	}
+	if st := v.CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
+		t.Errorf("%+v", st)
+	}
+}
+
+func TestSignatureCacheIsBounded(t *testing.T) {
+	const size, live = 6400, 400
+	full, expiring := newSignatureCache(size), newSignatureCache(size)
+	for i := range rescind.Millis(10 * size) {
+		h := keySalt{}.hash(fmt.Sprint(i))
+		full.add(h, 0, i*1000)
+		expiring.add(h, (i+live)*1000, i*1000)
+		if !full.contains(h) || !expiring.contains(h) {
+			t.Fatal("the newest entry is missing")
+		}
+	}
+	if n, _ := full.stats(); n != size {
+		t.Errorf("a cache for %d signatures holds %d", size, n)
+	}
+	if n, _ := expiring.stats(); n < live || n > 2*live {
+		t.Errorf("%d signatures are remembered, and %d are live", n, live)
+	}
+}
+
+func TestSignatureCacheRespectsOtherLimits(t *testing.T) {
+	key := newECKey()
+	for _, c := range []struct{ tokens, bytes, signatures, want int }{
+		{want: 1}, {signatures: -1}, {tokens: -1}, {bytes: 1 << 20}, {tokens: 100, signatures: 100, want: 1},
+	} {
+		v := newVerifier(t, nil, func(cfg *VerifierConfig) {
+			cfg.CacheTokens = c.tokens
+			cfg.CacheBytes = c.bytes
+			cfg.CacheSignatures = c.signatures
+		}, ecIssuer("a", key))
+		must(v.Verify(ecToken(t, key, payload(""))))
+		if got := v.CacheStats().Signatures; got != c.want {
+			t.Errorf("%+v: %d signatures", c, got)
+		}
+	}
+}
+
+func TestBusyTokenReturnsToAFullCache(t *testing.T) {
+	key := newECKey()
+	v := newVerifier(t, nil, func(c *VerifierConfig) {
+		c.CacheTokens = cacheShards
+		c.CacheSignatures = 10_000
+	}, ecIssuer("a", key))
+	busy := ecToken(t, key, payload(""))
+	must(v.Verify(busy))
+	for i := 0; v.cache.get(busy) != nil; i++ {
+		must(v.Verify(ecToken(t, key, payload(fmt.Sprintf(`"jti":"%d"`, i)))))
+	}
+	for range 50 * readmitEvery {
+		must(v.Verify(busy))
+	}
+	if v.cache.get(busy) == nil {
+		t.Error("a busy token is still parsed on every check")
+	}
+}
