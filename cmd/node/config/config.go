@@ -90,6 +90,8 @@ type Config struct {
 		Leeway      time.Duration // 0 to rescind.MaxLeeway
 		MaxLifetime time.Duration // 1m to rescind.MaxLifetimeLimit
 		Issuers     []Issuer      // each Issuer.Issuer once
+
+		SignatureCache int // the number of signatures to remember; 0 means none
 	}
 	Revocations struct {
 		Max      int         // positive

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -38,7 +39,10 @@ func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token
 	if leeway == 0 {
 		leeway = -1 // The verifier would read 0 as its default.
 	}
-	return token.VerifierConfig{Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log}
+	return token.VerifierConfig{
+		Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log,
+		CacheSignatures: cmp.Or(cfg.Tokens.SignatureCache, -1),
+	}
 }
 
 // TrustedIssuers returns the entries of tokens.issuers, and reads their decryption keys.
