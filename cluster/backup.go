@@ -8,7 +8,6 @@ import (
 
 	"rescind"
 	"rescind/follow/stream"
-	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/storage/sharedlog"
 )
@@ -32,13 +31,13 @@ type Restored struct {
 // Backup returns rescind.ErrClosed if the node is closed, because its set may be out of date. A node whose disk has
 // failed can still write a backup from memory.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error) {
-	if n.closing.Load() {
+	if n.life.isClosing() {
 		return 0, rescind.ErrClosed
 	}
-	if n.view.Load() == nil {
+	if n.state.latest() == nil {
 		return 0, rescind.ErrNotReady
 	}
-	sealer, check, err := n.backupSeal(false)
+	sealer, check, err := n.cfg.backupSeal(false)
 	if err != nil {
 		return 0, err
 	}
@@ -67,17 +66,17 @@ func (n *Node) RestoreRetired(ctx context.Context, r io.Reader) (Restored, error
 }
 
 func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored, error) {
-	if err := n.accepting(); err != nil {
+	if err := n.state.checkAccepting(); err != nil {
 		return Restored{}, err
 	}
-	sealer, check, err := n.backupSeal(retired)
+	sealer, check, err := n.cfg.backupSeal(retired)
 	if err != nil {
 		return Restored{}, err
 	}
 	in := bufio.NewReader(r)
 	fromFollower := backup.IsFromFollower(in)
 	if fromFollower {
-		if sealer.sealers, err = n.followerSealers(); err != nil {
+		if sealer.sealers, err = n.cfg.followerSealers(); err != nil {
 			return Restored{}, err
 		}
 	}
@@ -93,13 +92,13 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 			}
 			live, last = append(live, rec), rec
 		}
-		if err := n.checkRestorable(live); err != nil {
+		if err := checkRestorable(live, n.state.members()); err != nil {
 			return err
 		}
-		return n.readmit(ctx, live)
+		return n.writer.readmit(ctx, live)
 	})
 	if err == nil && last != (rescind.Record{}) {
-		err = n.confirmStream(ctx, last)
+		err = n.writer.confirmStream(ctx, last)
 	}
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
 }
@@ -107,66 +106,66 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 // confirmStream waits until this node's entire stream is stored on as many nodes as the default ack level requires.
 // To do so, it appends record, which is already in the set, to the stream again. Acknowledgements are cumulative,
 // so a node that acknowledges this record also has all earlier records.
-func (n *Node) confirmStream(ctx context.Context, record rescind.Record) error {
-	ack := n.replica.Ack(rescind.AckDefault)
+func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error {
+	ack := w.replica.Ack(rescind.AckDefault)
 	if ack == rescind.AckLocal {
 		return nil
 	}
-	_, err := n.commitRecord(ctx, time.Now(), record, true, ack)
+	_, err := w.replicate(ctx, time.Now(), record, true, ack)
 	return err
 }
 
 // readmit adds restored records to the set and to this node's stream, and waits until they are durable on this
 // node.
-func (n *Node) readmit(ctx context.Context, records []rescind.Record) error {
+func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
 	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
-		joined, err := n.readmitOne(rec)
+		joined, err := w.records.addRestored(rec)
 		if err != nil {
 			return err
 		}
-		w := newAckWaiter(time.Now(), rescind.AckLocal, nil)
-		if err := n.propose(ctx, joined, w); err != nil {
+		waiter := newAckWaiter(time.Now(), rescind.AckLocal, nil)
+		if err := w.propose(ctx, joined, waiter); err != nil {
 			return err
 		}
-		waiters = append(waiters, w)
+		waiters = append(waiters, waiter)
 	}
-	for _, w := range waiters {
-		if err := n.awaitDisk(ctx, w); err != nil {
+	for _, waiter := range waiters {
+		if err := w.awaitStored(ctx, waiter); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// readmitOne merges a restored record into the set, subject to the size limit. A consumed one-time token is exempt
+// addRestored merges a restored record into the set, subject to the size limit. A consumed one-time token is exempt
 // from the limit, because forgetting it would allow a second use. It is checked for a double use as if a peer had
 // sent it.
-func (n *Node) readmitOne(rec rescind.Record) (rescind.Record, error) {
-	if _, used := rec.Use(); used {
-		joined, _ := n.merge(rec)
+func (s *recordSet) addRestored(rec rescind.Record) (rescind.Record, error) {
+	if isUse(rec) {
+		joined, _ := s.merge(rec)
 		return joined, nil
 	}
-	return n.accept(rec)
+	return s.add(rec)
 }
 
 // backupSeal returns the keys for backups and the key check value that identifies this cluster. The keys decrypt
 // backups made with a retired key only if retired is true.
-func (n *Node) backupSeal(retired bool) (backupKeys, [16]byte, error) {
-	sealers, err := n.cfg.sealers("backup")
-	ring := n.cfg.ring()
+func (c Config) backupSeal(retired bool) (backupKeys, [16]byte, error) {
+	sealers, err := c.sealers("backup")
+	ring := c.ring()
 	k := backupKeys{sealers: sealers, current: ring.Current, refused: ring.Retired}
 	if retired {
 		k.refused = 0
 	}
-	return k, keyCheckOf(keys.OfDigests(n.cfg.Key, n.cfg.Cluster)), err
+	return k, c.keyCheck(), err
 }
 
 // followerSealers returns the ciphers for backups made by followers, one for each key that the cluster has had,
 // oldest first.
-func (n *Node) followerSealers() (all []sharedlog.Sealer, err error) {
-	for _, secret := range n.cfg.ring().Secrets {
-		s, err := backup.FollowerSealer(stream.DeriveKeys(secret, n.cfg.Cluster).BackupKey())
+func (c Config) followerSealers() (all []sharedlog.Sealer, err error) {
+	for _, secret := range c.ring().Secrets {
+		s, err := backup.FollowerSealer(stream.DeriveKeys(secret, c.Cluster).BackupKey())
 		if err != nil {
 			return nil, err
 		}

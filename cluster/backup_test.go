@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/backup"
+	"rescind/internal/testing/fixtures"
 )
 
 // backedUp returns a backup of a node and how many revocations are in it.
@@ -59,7 +60,7 @@ func TestRestoreIntoAnEmptyFolder(t *testing.T) {
 	check(r.nodes[0])
 	r.stop(0)
 	again := r.start(0)
-	await(t, "ready", func() bool { return again.ready.Load() })
+	fixtures.Eventually(t, "ready", again.life.isReady)
 	check(again)
 }
 
@@ -144,12 +145,12 @@ func TestBackupWhileRevoking(t *testing.T) {
 		}
 		acked <- n
 	}()
-	await(t, "some revocations", func() bool { return r.nodes[0].Status().Total > 20 })
+	fixtures.Eventually(t, "some revocations", func() bool { return r.nodes[0].Status().Total > 20 })
 	before := r.nodes[0].Status().Counters.Commits
 	var files [][]byte
 	var least []int
 	for r.nodes[0].Status().Counters.Commits < before+20 {
-		least = append(least, int(r.nodes[0].view.Load().durable))
+		least = append(least, int(r.nodes[0].state.latest().durable))
 		file, _ := backedUp(t, r.nodes[0])
 		files = append(files, file)
 	}

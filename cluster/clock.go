@@ -3,8 +3,58 @@ package cluster
 import (
 	"time"
 
+	"rescind"
 	"rescind/internal/replica"
 )
 
-// steady reads a clock that does not step and goes on while the machine is suspended.
+// steady reads a monotonic clock that keeps running while the machine is suspended.
 func steady() time.Duration { return replica.SteadyClock() }
+
+// KnowsTime reports whether this machine's wall clock can be trusted. That is the case if the node is ready, most
+// reachable members do not disagree with the clock, and the clock has not jumped since it was last compared with
+// theirs. Otherwise a decision that depends on the time, such as that a token has expired, is unreliable; see
+// token.ClockChecker. KnowsTime does no I/O and never waits.
+func (n *Node) KnowsTime() bool {
+	v := n.state.latest()
+	return v != nil && n.state.answersChecks() && !n.state.clockJumped(v)
+}
+
+// ClocksAhead returns how far the fastest member's wall clock is proven to be ahead of this machine's, up to
+// rescind.MaxClockSkew. Timestamps that members have already issued can be that far in the future; see
+// token.PeersChecker. The result is 0 if no member is known to be ahead. ClocksAhead never waits.
+func (n *Node) ClocksAhead() time.Duration {
+	v := n.state.latest()
+	if v == nil {
+		return 0
+	}
+	ahead := time.Duration(0)
+	for _, m := range v.members {
+		if !m.Left {
+			ahead = max(ahead, m.Skew-m.SkewError-n.state.clockStepSince(v))
+		}
+	}
+	return min(ahead, rescind.MaxClockSkew)
+}
+
+// wallAhead returns the wall clock minus the steady clock. The value changes only when the wall clock is adjusted.
+func (s *nodeState) wallAhead() time.Duration {
+	return time.Duration(s.now().UnixMilli())*time.Millisecond - steady()
+}
+
+// clockStepSince returns how far the wall clock has been set forward since v was made.
+func (s *nodeState) clockStepSince(v *view) time.Duration { return s.wallAhead() - v.wallAhead }
+
+// clockJumped reports whether the wall clock has been adjusted by more than the permitted skew since v was made.
+func (s *nodeState) clockJumped(v *view) bool {
+	return s.clockStepSince(v).Abs() > rescind.MaxClockSkew
+}
+
+// expiryTime returns the time against which records expire, and whether that time is reliable enough to delete
+// records by. It is reliable if the node has no peers, or if most members agree with this machine's clock.
+func (s *nodeState) expiryTime() (at rescind.Millis, trusted bool) {
+	v := s.latest()
+	if v == nil {
+		return 0, false
+	}
+	return v.expiryTime, v.expiryTrusted
+}

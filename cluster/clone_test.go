@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/keys"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestClonedFolderDoesNotFlap: of two processes that run from copies of one folder, the one
@@ -55,7 +55,7 @@ func TestClonedFolderDoesNotFlap(t *testing.T) {
 	case <-time.After(20 * time.Second):
 		t.Fatal("the first process goes on")
 	}
-	await(t, "the other member to name the conflict", func() bool {
+	fixtures.Eventually(t, "the other member to name the conflict", func() bool {
 		s := peer.Status()
 		copied := func(m Member) bool { return m.Name == "n1" && m.Copied }
 		return s.Counters.Copies > 0 && slices.ContainsFunc(s.Members, copied)
@@ -105,7 +105,7 @@ func TestRestoredWhileTheClockWasBehind(t *testing.T) {
 	}
 	counts := func(n *Node) {
 		t.Helper()
-		await(t, "n1 to count", func() bool {
+		fixtures.Eventually(t, "n1 to count", func() bool {
 			members := other.Status().Members
 			return n.Status().Ready && len(members) == 1 && members[0].State == MemberAlive
 		})
@@ -115,7 +115,7 @@ func TestRestoredWhileTheClockWasBehind(t *testing.T) {
 		t.Fatal(err)
 	}
 	tomorrow := func() time.Time { return time.Now().Add(24 * time.Hour) }
-	check := keyCheckOf(keys.OfDigests(other.cfg.Key, other.cfg.Cluster))
+	check := other.cfg.keyCheck()
 	s, err := diskstore.Open(dir, diskstore.Options{KeyCheck: check, Now: tomorrow, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)

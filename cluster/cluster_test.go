@@ -76,11 +76,13 @@ func newRigWith(t testing.TB, n int, gossip, nats bool, change func(*Config)) *r
 		r.start(i)
 	}
 	for _, n := range r.nodes {
-		await(t, "ready", func() bool { return n.ready.Load() })
+		fixtures.Eventually(t, "ready", n.life.isReady)
 	}
 	for _, n := range r.nodes {
 		// Each must count: one that was only heard of is not among "all" yet.
-		await(t, "everybody known", func() bool { return n.Staleness().Known && len(n.listed()) == len(r.nodes)-1 })
+		fixtures.Eventually(t, "everybody known", func() bool {
+			return n.Staleness().Known && len(n.state.ackMembers()) == len(r.nodes)-1
+		})
 	}
 	return r
 }
@@ -118,20 +120,6 @@ func (r *rig) stop(i int) {
 	}
 }
 
-// await polls until ok, or fails the test.
-func await(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(deadline)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("not within %v: %s", deadline, what)
-		}
-		<-poll.C
-	}
-}
-
 // throughout calls check again and again for as long as d. It is for what must not
 // happen: no event tells that something did not.
 func throughout(t testing.TB, d time.Duration, check func()) {
@@ -166,7 +154,7 @@ func (r *rig) refused(id string) {
 	r.t.Helper()
 	for i, n := range r.nodes {
 		if n != nil {
-			await(r.t, fmt.Sprintf("%s refused on node %d", id, i), func() bool {
+			fixtures.Eventually(r.t, fmt.Sprintf("%s refused on node %d", id, i), func() bool {
 				return n.Check(tokenOf(id)) == rescind.Revoked
 			})
 		}
@@ -225,7 +213,7 @@ func TestKillAllAndRestart(t *testing.T) {
 			r.start(i)
 		}
 		for _, n := range r.nodes {
-			await(t, "ready", func() bool { return n.ready.Load() })
+			fixtures.Eventually(t, "ready", n.life.isReady)
 		}
 		for i := range 30 {
 			r.refused(fmt.Sprint("token-", i))
@@ -255,9 +243,9 @@ func TestAbsentNodeCatchesUp(t *testing.T) {
 	}
 	wg.Wait()
 	back := r.start(2)
-	for end := time.Now().Add(4 * deadline); !back.ready.Load(); {
+	for end := time.Now().Add(4 * deadline); !back.life.isReady(); {
 		// asking all along takes a processor from those it waits for
-		if v := back.Check(tokenOf("nobody revoked this")); v == rescind.Valid && !back.ready.Load() {
+		if v := back.Check(tokenOf("nobody revoked this")); v == rescind.Valid && !back.life.isReady() {
 			t.Fatal("answered valid before it was ready")
 		}
 		if time.Now().After(end) {
@@ -283,8 +271,8 @@ func TestComparisonHealsWhatNumbersMiss(t *testing.T) {
 	})
 	r.stop(1)
 	back := r.start(1) // its first comparison begins at once
-	await(t, "healed", func() bool { return back.Check(tokenOf("skipped")) == rescind.Revoked })
-	await(t, "counted", func() bool { return back.Status().Counters.Healed > 0 })
+	fixtures.Eventually(t, "healed", func() bool { return back.Check(tokenOf("skipped")) == rescind.Revoked })
+	fixtures.Eventually(t, "counted", func() bool { return back.Status().Counters.Healed > 0 })
 	if s := back.Status(); s.Counters.Healed != 1 || s.Counters.StateRequests != 0 || s.Comparisons.Different == 0 {
 		t.Errorf("healed %d by %+v, %d requests for the state", s.Counters.Healed, s.Comparisons, s.Counters.StateRequests)
 	}
@@ -303,7 +291,7 @@ func TestNATSDiesInTheMiddle(t *testing.T) {
 	}
 	restartNATS(t, r, url[len("nats://"):])
 	for _, n := range r.nodes {
-		await(t, "reconnected to NATS", func() bool {
+		fixtures.Eventually(t, "reconnected to NATS", func() bool {
 			for _, c := range n.Status().Transports {
 				if c.Name == "nats" && c.Connected {
 					return true
@@ -436,21 +424,21 @@ func TestForeignMessagesAreIgnored(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, msg := range [][]byte{nil, {0}, []byte("hello"), other.Seal([]byte("x")), make([]byte, 1<<20)} {
-		n.receive("test", msg)
+		n.network.receive("test", msg)
 		if got := n.Status().Counters.Refused; got != uint64(i+1) {
 			t.Errorf("message %d: %d refused", i, got)
 		}
 	}
-	n.receive("test", n.sealer.Seal([]byte{1, 99, 0}))
+	n.network.receive("test", n.network.sealer.Seal([]byte{1, 99, 0}))
 	if got := n.Status().Counters.OtherVersion; got != 1 {
 		t.Errorf("%d of another version, want 1", got)
 	}
-	await(t, "an operator is told of another version", func() bool {
+	fixtures.Eventually(t, "an operator is told of another version", func() bool {
 		return Has(n.Status().Reasons, ReasonOtherVersion)
 	})
 	unknown := gossip.Message{From: 1, Epoch: 1, Body: &gossip.Leave{}}.Append(nil)
 	unknown[1] = 99
-	n.receive("test", n.sealer.Seal(unknown))
+	n.network.receive("test", n.network.sealer.Seal(unknown))
 	if got := n.Status().Counters.Malformed; got != 1 {
 		t.Errorf("%d malformed, want 1", got)
 	}

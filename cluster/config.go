@@ -1,23 +1,14 @@
 package cluster
 
 import (
-	"cmp"
 	"crypto/tls"
-	"errors"
-	"fmt"
 	"log/slog"
-	"math"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go"
 
 	"rescind"
-	"rescind/internal/keys"
 	"rescind/internal/natsconn"
-	"rescind/internal/replica"
-	"rescind/internal/storage/onetime"
 )
 
 // Config configures a node. Only DataDir is required, or SharedLog together with NATS. Numbers and durations must
@@ -231,135 +222,15 @@ func (n *NATS) login() natsconn.Login {
 	}
 }
 
-// Validate returns an error if c is invalid. Start runs the same checks before it uses the disk or the network.
-func (c Config) Validate() error {
-	c, err := c.withDefaults()
-	if err != nil {
-		return err
-	}
-	if err := c.checkLoopback(); err != nil || c.NATS == nil {
-		return err
-	}
-	if err := c.NATS.login().Check(c.NATS.URL); err != nil {
-		return fmt.Errorf("cluster: Config.NATS: %w", err)
-	}
-	return nil
+// isStandalone reports whether the node is configured without a transport, and therefore without peers.
+func (c Config) isStandalone() bool { return c.Gossip == nil && c.NATS == nil }
+
+// expectsPeers reports whether the configuration names somewhere to find peers: a NATS server or gossip seeds.
+func (c Config) expectsPeers() bool {
+	return c.NATS != nil || c.Gossip != nil && len(c.Gossip.Join) > 0
 }
 
-// withDefaults returns c with defaults in place of zero values, or an error if c is invalid.
-func (c Config) withDefaults() (Config, error) {
-	if c.NATS != nil && c.NATS.Conn != nil && c.NATS.URL == "" {
-		own := *c.NATS
-		own.URL, c.NATS = cmp.Or(strings.Join(own.Conn.Opts.Servers, ","), own.Conn.Opts.Url, nats.DefaultURL), &own
-	}
-	if err := c.checkSharedLog(); err != nil {
-		return c, err
-	}
-	if c.DataDir == "" && c.needsDataDir() {
-		return c, errors.New("cluster: Config.DataDir is empty; set a data directory for the node's revocations")
-	}
-	if _, encoded := keys.Decode(string(c.Key)); encoded {
-		return c, errors.New("cluster: Config.Key is still in base64; read the key file with LoadKey")
-	}
-	if len(c.ring().Secrets[0]) != 32 {
-		return c, fmt.Errorf("cluster: Config.Key has %d bytes; use 32 random bytes, or LoadKey", len(c.Key))
-	}
-	if len(c.TransportKeys) > 0 && len(c.Key) == 0 {
-		return c, errors.New("cluster: Config.TransportKeys is set without Config.Key; the digests need a key, too")
-	}
-	if err := CheckTransportKeys(c.Key, c.TransportKeys); err != nil {
-		return c, err
-	}
-	if c.Name == "" {
-		host, err := os.Hostname()
-		if err != nil {
-			return c, fmt.Errorf("cluster: Config.Name is empty and the host has no name: %w", err)
-		}
-		c.Name = host
-	}
-	if err := c.checkMembers(); err != nil {
-		return c, err
-	}
-	c.Members = sorted(c.Members)
-	if len(c.Members) > 0 {
-		setDefault(&c.Ack, rescind.AckMajority)
-	}
-	setDefault(&c.Cluster, "rescind")
-	setDefault(&c.JoinTimeout, 10*time.Second)
-	setDefault(&c.ForgetAfter, time.Hour)
-	setDefault(&c.MaxLifetime, 30*24*time.Hour)
-	setDefault(&c.MaxRevocations, 10_000_000)
-	setDefault(&c.MaxMembers, 64)
-	setDefault(&c.Ack, rescind.AckLocal)
-	setDefault(&c.MaxStaleness, replica.DefaultMaxStaleness)
-	setDefault(&c.VersionWait, replica.DefaultVersionWait)
-	if err := c.checkNumbers(); err != nil {
-		return c, err
-	}
-	if err := c.checkOneTime(); err != nil {
-		return c, err
-	}
-	if err := c.checkFollowers(); err != nil {
-		return c, err
-	}
-	if err := c.Ack.Validate(); err != nil {
-		return c, fmt.Errorf("cluster: Config.Ack: %w", err)
-	}
-	if c.Logger == nil {
-		c.Logger = slog.Default()
-	}
-	if c.Now == nil {
-		c.Now = time.Now
-	}
-	return c, nil
-}
-
-// checkNumbers returns an error if a number or a duration in c is negative or above its maximum.
-func (c Config) checkNumbers() error {
-	type bound struct {
-		field       string
-		value, most int64
-		shown       any
-	}
-	length := func(field string, d, most time.Duration) bound {
-		return bound{field, int64(d), int64(most), fmt.Sprintf("%v; use at most %v", d, most)}
-	}
-	number := func(field string, n, most int64) bound {
-		return bound{field, n, most, fmt.Sprintf("%d; use at most %d", n, most)}
-	}
-	bounds := []bound{
-		length("JoinTimeout", c.JoinTimeout, time.Hour),
-		length("ForgetAfter", c.ForgetAfter, rescind.MaxLifetimeLimit),
-		length("MaxLifetime", c.MaxLifetime, rescind.MaxLifetimeLimit),
-		length("MaxStaleness", c.MaxStaleness, rescind.MaxLifetimeLimit),
-		length("VersionWait", c.VersionWait, time.Minute),
-		number("MaxRevocations", int64(c.MaxRevocations), math.MaxInt64),
-		number("MaxBytes", int64(c.MaxBytes), math.MaxInt64),
-		number("IssuerShare", int64(c.IssuerShare), 100),
-		number("MaxMembers", int64(c.MaxMembers), 1000),
-	}
-	if c.OneTime != nil {
-		bounds = append(bounds, number("OneTime.Buckets", int64(c.OneTime.Buckets), onetime.MaxBuckets),
-			number("OneTime.Replicas", int64(c.OneTime.Replicas), 5))
-	}
-	if c.SharedLog != nil {
-		bounds = append(bounds, number("SharedLog.Replicas", int64(c.SharedLog.Replicas), 5),
-			number("SharedLog.MaxBytes", c.SharedLog.MaxBytes, math.MaxInt64))
-	}
-	if c.Gossip != nil {
-		bounds = append(bounds, number("Gossip.MaxStreamBytes", c.Gossip.MaxStreamBytes, math.MaxInt64))
-	}
-	for _, b := range bounds {
-		if b.value < 0 || b.value > b.most {
-			return fmt.Errorf("cluster: Config.%s is %v, and not a negative value", b.field, b.shown)
-		}
-	}
-	return nil
-}
-
-func setDefault[T comparable](field *T, value T) {
-	var zero T
-	if *field == zero {
-		*field = value
-	}
+// needsDataDir reports whether the node, or its embedded NATS server, stores anything on the local disk.
+func (c Config) needsDataDir() bool {
+	return c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil
 }

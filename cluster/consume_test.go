@@ -14,6 +14,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 )
 
 func oneTimeToken(id string) rescind.Token {
@@ -48,11 +49,11 @@ func TestUsedTokenIsRefused(t *testing.T) {
 	if v := r.nodes[0].Check(token); v != rescind.Revoked {
 		t.Errorf("a used token is %v", v)
 	}
-	await(t, "the use at the other node", func() bool { return r.nodes[1].Check(token) == rescind.Revoked })
+	fixtures.Eventually(t, "the use at the other node", func() bool { return r.nodes[1].Check(token) == rescind.Revoked })
 	refuses(t, r.nodes[1], token, rescind.Available, rescind.ErrConsumed)
 	r.stop(0)
 	again := r.start(0)
-	await(t, "ready", func() bool { return again.ready.Load() })
+	fixtures.Eventually(t, "ready", again.life.isReady)
 	refuses(t, again, token, rescind.Available, rescind.ErrConsumed)
 	for _, n := range r.nodes {
 		if d := n.Status().Counters.DoubleUses; d != 0 {
@@ -150,7 +151,7 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	r.nats.Shutdown()
 	token := oneTimeToken("double")
 	mustConsume(t, r.nodes[0], token, rescind.Available)
-	await(t, "a later millisecond", func() bool { return rescind.MillisOf(time.Now()) > token.IssuedAt+2 })
+	fixtures.Eventually(t, "a later millisecond", func() bool { return rescind.MillisOf(time.Now()) > token.IssuedAt+2 })
 	mustConsume(t, r.nodes[1], token, rescind.Available)
 	mustConsume(t, r.nodes[1], oneTimeToken("single"), rescind.Available)
 	restartNATS(t, r, address)
@@ -158,10 +159,12 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	sibling := oneTimeToken("sibling")
 	sibling.Session = token.Session
 	for i, n := range r.nodes {
-		await(t, "the session's end", func() bool { return n.Check(sibling) == rescind.Revoked })
-		await(t, "both uses", func() bool { return n.Check(oneTimeToken("single")) == rescind.Revoked || i == 1 })
+		fixtures.Eventually(t, "the session's end", func() bool { return n.Check(sibling) == rescind.Revoked })
+		fixtures.Eventually(t, "both uses", func() bool {
+			return n.Check(oneTimeToken("single")) == rescind.Revoked || i == 1
+		})
 	}
-	await(t, "both reports", func() bool { return len(reported.all()) >= 2 })
+	fixtures.Eventually(t, "both reports", func() bool { return len(reported.all()) >= 2 })
 	for _, e := range reported.all() {
 		if e.First.Node != "n0" || e.Second.Node != "n1" || !e.First.At.Before(e.Second.At) || !e.SessionEnded {
 			t.Errorf("reported %+v", e)
@@ -170,7 +173,7 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	// The same uses once more, as a repair or a transfer of the state brings them.
 	for _, n := range r.nodes {
 		for _, m := range r.nodes[:2] {
-			record, use, err := m.useOf(&token, reported.all()[0].First.At)
+			record, use, err := useOf(m, &token, reported.all()[0].First.At)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -178,16 +181,16 @@ func TestDoubleUseIsDetected(t *testing.T) {
 				use.At = rescind.MillisOf(reported.all()[0].Second.At)
 				record.IssuedBefore = use.IssuedBefore()
 			}
-			n.merge(record)
+			n.records.merge(record)
 		}
 	}
 	for i, n := range r.nodes {
-		n.uses.mu.Lock()
-		own := n.uses.own[must(n.digestOf(&token))]
-		if i < 2 && len(own.met) != 1 || i == 2 && own != nil {
+		n.records.uses.mu.Lock()
+		own := n.records.uses.own[must(digestOf(n, &token))]
+		if i < 2 && len(own.conflicts) != 1 || i == 2 && own != nil {
 			t.Errorf("node %d has met %+v", i, own)
 		}
-		n.uses.mu.Unlock()
+		n.records.uses.mu.Unlock()
 	}
 	var total uint64
 	for _, n := range r.nodes {
@@ -198,8 +201,15 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	}
 }
 
-func (n *Node) digestOf(token *rescind.Token) (rescind.Digest, error) {
-	record, _, err := n.useOf(token, time.Now())
+// useOf returns a use of token on n at the given time, and the record of that use.
+func useOf(n *Node, token *rescind.Token, at time.Time) (rescind.Record, rescind.Use, error) {
+	use := n.oneTime.useAt(at)
+	record, err := n.replica.UseRecord(token, use)
+	return record, use, err
+}
+
+func digestOf(n *Node, token *rescind.Token) (rescind.Digest, error) {
+	record, _, err := useOf(n, token, time.Now())
 	return record.Digest, err
 }
 
@@ -209,7 +219,7 @@ func restartNATS(t *testing.T, r *rig, address string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	await(t, "NATS at its old address", func() bool {
+	fixtures.Eventually(t, "NATS at its old address", func() bool {
 		r.nats, err = embedded.Start(embedded.Config{Listen: net.JoinHostPort(host, port), Logger: quiet})
 		return err == nil
 	})
@@ -231,14 +241,14 @@ func TestDoubleUseFromBeforeARestart(t *testing.T) {
 			r.start(0)
 		}
 	}
-	await(t, "ready", func() bool { return r.nodes[0].ready.Load() })
+	fixtures.Eventually(t, "ready", r.nodes[0].life.isReady)
 	mustConsume(t, r.nodes[0], token, rescind.Available)
 	r.stop(0)
 	alone := r.start(1)
-	await(t, "ready", func() bool { return alone.ready.Load() })
+	fixtures.Eventually(t, "ready", alone.life.isReady)
 	mustConsume(t, alone, token, rescind.Available)
 	r.start(0) // joins b
-	await(t, "a report", func() bool { return len(reported.all()) > 0 })
+	fixtures.Eventually(t, "a report", func() bool { return len(reported.all()) > 0 })
 	if e := reported.all()[0]; e.First.Node != "a" || e.Second.Node != "b" {
 		t.Errorf("reported %+v", e)
 	}
@@ -286,7 +296,7 @@ func TestStrictHasOneWinner(t *testing.T) {
 	}
 	for _, n := range r.nodes {
 		// and which store decides
-		await(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens+1 })
+		fixtures.Eventually(t, "all uses", func() bool { return n.Status().Revocations[rescind.ScopeJTI] == tokens+1 })
 		refuses(t, n, oneTimeToken("a"), rescind.Strict, rescind.ErrConsumed)
 		if d := n.Status().Counters.DoubleUses; d != 0 {
 			t.Errorf("%d double uses", d)
@@ -311,7 +321,9 @@ func TestTwoServersThatAreNoCluster(t *testing.T) {
 		c.NATS, c.OneTime = &NATS{URL: urls[0]}, &OneTime{}
 		urls = append(urls[1:], urls[0])
 	})
-	await(t, "members", func() bool { return len(r.nodes[0].listed()) == 1 && len(r.nodes[1].listed()) == 1 })
+	fixtures.Eventually(t, "members", func() bool {
+		return len(r.nodes[0].state.ackMembers()) == 1 && len(r.nodes[1].state.ackMembers()) == 1
+	})
 	told := false
 	for i := range 40 {
 		token, won := oneTimeToken(fmt.Sprint("token", i)), 0
@@ -408,7 +420,7 @@ func must[T any](v T, err error) T {
 // anotherUse is a use of the token on another node, as it arrives.
 func anotherUse(t *testing.T, n *Node, token rescind.Token) rescind.Record {
 	t.Helper()
-	record, use, err := n.useOf(&token, time.Now().Add(-time.Minute))
+	record, use, err := useOf(n, &token, time.Now().Add(-time.Minute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -443,10 +455,10 @@ func TestDoubleUsesInABurst(t *testing.T) {
 	}
 	uses.Wait()
 	for _, token := range tokens {
-		n.merge(anotherUse(t, n, token))
+		n.records.merge(anotherUse(t, n, token))
 	}
 	for _, token := range tokens {
-		await(t, "the session's end", func() bool { return n.Check(siblingOf(token)) == rescind.Revoked })
+		fixtures.Eventually(t, "the session's end", func() bool { return n.Check(siblingOf(token)) == rescind.Revoked })
 	}
 }
 
@@ -458,13 +470,13 @@ func TestDoubleUseOnAFullNode(t *testing.T) {
 	n := alone(t, func(c *Config) { c.RevokeDoubleUsed, c.MaxRevocations, c.OnDoubleUse = true, 1, reported.add })
 	token := oneTimeToken("double")
 	mustConsume(t, n, token, rescind.Available)
-	n.merge(anotherUse(t, n, token))
-	await(t, "the report", func() bool { return len(reported.all()) == 1 })
+	n.records.merge(anotherUse(t, n, token))
+	fixtures.Eventually(t, "the report", func() bool { return len(reported.all()) == 1 })
 	if reported.all()[0].SessionEnded || n.Check(siblingOf(token)) == rescind.Revoked {
 		t.Error("the session ended on a full node")
 	}
 	for turn := range uint64(256) {
 		n.set.Sweep(turn, rescind.Ever)
 	}
-	await(t, "the session's end", func() bool { return n.Check(siblingOf(token)) == rescind.Revoked })
+	fixtures.Eventually(t, "the session's end", func() bool { return n.Check(siblingOf(token)) == rescind.Revoked })
 }

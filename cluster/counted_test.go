@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestBackOutOfReach: a node that left gracefully and is started again where nobody
@@ -18,7 +19,9 @@ func TestBackOutOfReach(t *testing.T) {
 		r := newRigWith(t, 2, true, false, func(c *Config) { c.RefuseIsolated = refuse })
 		r.revoke(0, "before", rescind.AckAll)
 		r.revoke(1, "before too", rescind.AckAll)
-		await(t, "the watermark of the other is stored", func() bool { return r.nodes[1].view.Load().durable == 1 })
+		fixtures.Eventually(t, "the watermark of the other is stored", func() bool {
+			return r.nodes[1].state.latest().durable == 1
+		})
 		r.stop(1)
 		cfg := r.cfgs[1]
 		cfg.Gossip = &Gossip{Bind: "127.0.0.1:0", Join: []string{"127.0.0.1:1"}}
@@ -26,7 +29,7 @@ func TestBackOutOfReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		await(t, "loaded", func() bool { return n.view.Load() != nil })
+		fixtures.Eventually(t, "loaded", func() bool { return n.state.latest() != nil })
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		receipt, err := n.Revoke(ctx, rescind.Revocation{
 			Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
@@ -42,7 +45,7 @@ func TestBackOutOfReach(t *testing.T) {
 			t.Error(err)
 		}
 		r.start(1)
-		await(t, "ready", func() bool { return r.nodes[1].ready.Load() })
+		fixtures.Eventually(t, "ready", r.nodes[1].life.isReady)
 		r.revoke(1, "back", rescind.AckLocal)
 		r.refused("back")
 	}

@@ -15,7 +15,7 @@ func TestDiskDropsLater(t *testing.T) {
 	start := rescind.Millis(1_790_000_000_000)
 	run := func(c *diskClock, at rescind.Millis, d time.Duration) (end, dropped rescind.Millis) {
 		for end = at.Add(d); at < end; at = at.Add(dropEvery) {
-			dropped = max(dropped, c.turn(at, dropEvery))
+			dropped = max(dropped, c.advance(at, dropEvery))
 		}
 		return end, dropped
 	}
@@ -39,7 +39,7 @@ func TestDiskDropsLater(t *testing.T) {
 	if _, dropped = run(&c, before.Add(7*time.Hour), 2*diskLag); dropped > before.Add(7*time.Hour+2*diskLag) {
 		t.Error("after the clock was set right the disk drops by what it had shown before")
 	}
-	if c.turn(at, 72*time.Hour); c.Waited > diskLag {
+	if c.advance(at, 72*time.Hour); c.Waited > diskLag {
 		t.Error("a machine that was suspended for days counts them as running")
 	}
 }

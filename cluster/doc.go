@@ -1,26 +1,34 @@
-// Package cluster runs one node of Rescind: the revocations in memory, on disk
-// and on every other node.
+// Package cluster runs one member of a Rescind cluster. A member keeps the revocations in memory, stores them
+// durably, and replicates them to the other members.
 //
-// [Open] returns a node that has loaded its disk and synchronised with a peer.
-// [Node.Check] then answers from local memory, without I/O, waiting or
-// allocation. [Node.Revoke] returns once the revocation is on this node's disk
-// and on as many others as asked for.
+// [Open] returns a node that has loaded its storage and synchronised with a peer. [Node.Check] then answers from
+// local memory, without I/O, waiting or allocation. [Node.Revoke] returns once the revocation is in this node's
+// storage and on as many other nodes as the caller asked for. [Node.Consume] accepts a one-time token once.
 //
-// A node composes four parts that know nothing of each other. A filter.Set answers
-// checks. A gossip.Core decides what to send to whom. Transports (memberlist and NATS)
-// carry the core's encrypted messages. A store keeps records: a store.Store on disk, or a
-// sharedlog.Log in a JetStream stream that nodes without disks share. One goroutine, the
-// loop, owns the core:
+// # Design
 //
-//	Revoke ──► filter ──► loop ──► transports ──► other nodes
-//	                      │  ▲
-//	                      ▼  │ durable
-//	                     store (one goroutine, group commit)
+// A [Node] is composed of parts. Each part owns its fields, and the comment on its type states what it guarantees.
 //
-// Nothing in the loop waits for the disk or the network, so a revocation from
-// elsewhere refuses tokens here as soon as its message arrives, and is
-// acknowledged when it is on disk.
+//	part           file          job
+//	lifecycle      state.go      loading, ready, closed or failed
+//	nodeState      state.go      the latest view of the cluster, for any goroutine to read
+//	mode           mode.go       standalone, open cluster, static members or shared log; chosen by Start
+//	storage        storage.go    a data directory, or a JetStream stream (sharedlog.go)
+//	network        network.go    encrypted messages over memberlist and NATS
+//	recordSet      recordset.go  adds records to the in-memory set that answers checks
+//	writer         revoke.go     makes a record durable and waits for acknowledgements
+//	oneTimeTokens  onetime.go    Consume, with strict.go and doubleuse.go
+//	followerFeed   followers.go  serves followers
+//	monitor        monitor.go    measurements and warnings for Status
+//	loop           loop.go       the one goroutine that drives the protocol, a gossip.Core
 //
-// [Node.Consume] lets a one-time token be used once. In mode available, this node's set
-// decides alone. In mode strict, the node asks a onetime.Store first.
+// A revocation takes this path:
+//
+//	Revoke ──► recordSet ──► loop ──► network ──► other nodes
+//	                         │  ▲
+//	                         ▼  │ durable
+//	                        storage (one goroutine, group commit)
+//
+// The loop never waits for the storage or the network. A revocation from another node therefore takes effect as soon
+// as its message arrives, and this node acknowledges the revocation once it is stored.
 package cluster

@@ -2,86 +2,130 @@ package cluster
 
 import (
 	"context"
-	"fmt"
+	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/internal/recordfmt"
 )
 
-// DoubleUse says that two nodes have accepted the same one-time token, which
-// rescind.Available allows while neither has heard of the other's use. Each of
-// the two nodes reports it; again perhaps after a restart. Counters.DoubleUses
-// counts it at the node with the later use only, so that the sum over all nodes
-// is the number of uses too many.
+// DoubleUse reports that two nodes have accepted the same one-time token. With rescind.Available, that can happen
+// before the first use has replicated. Both nodes report the double use, and may report it again after a restart.
+// Only the node with the later use counts it in Counters.DoubleUses, so the sum over all nodes is the number of
+// excess uses.
 type DoubleUse struct {
-	Digest rescind.Digest // names the token without telling it
+	Digest rescind.Digest // The digest identifies the token without revealing it.
 
-	// First and Second are in the order of the nodes' clocks.
+	// First and Second are the two uses, ordered by the clocks of the nodes that accepted them.
 	First, Second NodeUse
 
-	// SessionEnded says that its session has been revoked, by
-	// Config.RevokeDoubleUsed. If that fails, it is tried again until it
-	// succeeds or the node is closed.
+	// SessionEnded is true if the node has revoked the token's session because of Config.RevokeDoubleUsed. If that
+	// revocation fails, the node retries until it succeeds or the node is closed.
 	SessionEnded bool
 }
 
 // NodeUse is one use of a one-time token.
 type NodeUse struct {
-	Node string // its name; "unknown" if this node does not list it
+	Node string // The name of the node that accepted the use, or "unknown" if this node does not list that node.
 	At   time.Time
 }
 
 const (
-	// maxOwnUses bounds the uses that a node remembers apart from the set. Older
-	// ones are still found in the set, if no later use has covered them there.
+	// maxOwnUses limits how many of its own uses a node remembers outside the set. An older use is still found in the
+	// set, unless another use of the same token has replaced it there.
 	maxOwnUses = 1 << 16
 
-	// maxMet bounds the other uses of one token that are told apart.
-	maxMet = 16
+	// maxConflicts limits how many other uses of one token a node reports.
+	maxConflicts = 16
 
-	// maxDoubles bounds the reports that wait: a partition that heals may bring
-	// one for each use of ours.
-	maxDoubles = maxOwnUses
+	// maxPendingReports limits the double uses that wait to be reported. When a network partition ends, every
+	// remembered use can turn out to be a double use at once.
+	maxPendingReports = maxOwnUses
 
-	// endSessionsEvery is how soon the end of a session that could not be
-	// revoked is tried again.
-	endSessionsEvery = time.Second
+	// sessionRetryEvery is the pause before the node retries a failed revocation of a session.
+	sessionRetryEvery = time.Second
 )
 
-// uses are the one-time tokens that this node has accepted lately.
-type uses struct {
-	mu    sync.Mutex // makes looking into the set and adding a use to it one step
-	own   map[rescind.Digest]*ownUse
-	order []rescind.Digest // a ring of what own holds, oldest at next
-	next  int
+// useLog remembers the one-time tokens that this node has accepted recently, and detects other uses of them.
+//
+// It guarantees that looking up a token in the set and adding a use to the set happen in one step, so that no
+// concurrent use goes unnoticed. A use is identified by its node and time, so duplicates of one use are not reported.
+// All methods are safe for concurrent use.
+type useLog struct {
+	node     uint32 // The number that identifies this node in the record of a use.
+	set      *filter.Set
+	counters *counters
+	log      *slog.Logger
+	detected chan struct{} // A signal on detected tells the reporter that pending is not empty.
 
-	doubles []double      // that wait for the reporter, at most maxDoubles
-	met     chan struct{} // tells it
+	mu      sync.Mutex
+	own     map[rescind.Digest]*ownUse
+	order   []rescind.Digest // A ring buffer of the keys of own. Once it is full, order[next] is the oldest.
+	next    int
+	pending []conflict // The double uses that have not been reported yet.
 }
 
-// ownUse is a use that this node accepted.
+// ownUse is a use that this node has accepted.
 type ownUse struct {
-	use     rescind.Use
-	session rescind.Record // to be revoked; without a digest: none
-	met     []rescind.Use  // others, each reported
-	counted bool
+	use       rescind.Use
+	session   rescind.Record // The record to submit after a double use. It is zero if there is none.
+	conflicts []rescind.Use  // The other uses of the token that have been queued for reporting.
+	counted   bool           // This use has been counted in Counters.DoubleUses.
 }
 
-// double is a report under way.
-type double struct {
+// conflict is a double use that waits to be reported.
+type conflict struct {
 	digest     rescind.Digest
 	own, other rescind.Use
 	session    rescind.Record
 }
 
-func (u *uses) enterLocked(d rescind.Digest, o *ownUse) {
-	if u.own == nil {
-		u.own = make(map[rescind.Digest]*ownUse)
+func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *useLog {
+	return &useLog{
+		node: node, set: set, counters: c, log: log,
+		detected: make(chan struct{}, 1), own: map[rescind.Digest]*ownUse{},
 	}
-	if _, again := u.own[d]; !again {
+}
+
+// accept calls add with the set's current record for the token d, and remembers own as this node's use if add
+// succeeds. No other use enters the set while add runs.
+func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Record, found bool) error) error {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	held, found := u.set.Lookup(d)
+	if err := add(held, found); err != nil {
+		return err
+	}
+	u.rememberLocked(d, own)
+	if other, used := held.Use(); used {
+		u.detectLocked(d, other)
+	}
+	return nil
+}
+
+// merge merges a record from another node into the set. If the record is another use of a token that this node has
+// accepted, merge queues a report.
+func (u *useLog) merge(r rescind.Record) (joined rescind.Record, changed bool) {
+	use, ok := r.Use()
+	if !ok {
+		return u.set.Merge(r)
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.own[r.Digest] == nil {
+		u.recallLocked(r.Digest)
+	}
+	joined, changed = u.set.Merge(r)
+	u.detectLocked(r.Digest, use)
+	return joined, changed
+}
+
+// rememberLocked adds one of this node's uses, and evicts the oldest one if the log is full.
+func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
+	if _, known := u.own[d]; !known {
 		if len(u.order) < maxOwnUses {
 			u.order = append(u.order, d)
 		} else {
@@ -90,150 +134,121 @@ func (u *uses) enterLocked(d rescind.Digest, o *ownUse) {
 			u.next = (u.next + 1) % maxOwnUses
 		}
 	}
-	u.own[d] = o
+	u.own[d] = own
 }
 
-// mergeUse joins a record and finds out whether it is another use of a token
-// that this node accepted. Neither the transport nor the number of times that it
-// arrives matters: one use always looks the same.
-func (n *Node) mergeUse(r rescind.Record) (rescind.Record, bool) {
-	use, ok := r.Use()
-	if !ok {
-		return n.set.Merge(r)
-	}
-	n.uses.mu.Lock()
-	defer n.uses.mu.Unlock()
-	if n.uses.own[r.Digest] == nil {
-		n.recallLocked(r.Digest)
-	}
-	joined, changed := n.set.Merge(r)
-	n.meetLocked(r, use)
-	return joined, changed
-}
-
-// recallLocked finds a use of ours from before a restart, or long ago, in the
-// set. Its session is no longer known here.
-func (n *Node) recallLocked(d rescind.Digest) {
-	held, _ := n.set.Lookup(d)
-	if use, ok := held.Use(); ok && use.Node == n.useNode() {
-		n.uses.enterLocked(d, &ownUse{use: use})
+// recallLocked restores from the set a use that this node accepted before a restart, or has evicted from the log.
+// The set does not record the token's session.
+func (u *useLog) recallLocked(d rescind.Digest) {
+	held, _ := u.set.Lookup(d)
+	if use, ok := held.Use(); ok && use.Node == u.node {
+		u.rememberLocked(d, &ownUse{use: use})
 	}
 }
 
-// meetLocked reports other, if it is not ours and new.
-func (n *Node) meetLocked(r rescind.Record, other rescind.Use) {
-	o := n.uses.own[r.Digest]
-	if o == nil || other == o.use || len(o.met) == maxMet || slices.Contains(o.met, other) {
+// detectLocked queues a report if this node has accepted the token d, and other is a different use that has not been
+// reported yet.
+func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
+	own := u.own[d]
+	if own == nil || other == own.use {
 		return
 	}
-	o.met = append(o.met, other)
-	if !o.counted && other.IssuedBefore() < o.use.IssuedBefore() {
-		o.counted = true
-		n.counters.DoubleUses.Add(1)
-	}
-	if len(n.uses.doubles) == maxDoubles {
-		o.met = o.met[:len(o.met)-1] // it is found again when it arrives again
-		n.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
+	if len(own.conflicts) == maxConflicts || slices.Contains(own.conflicts, other) {
 		return
 	}
-	n.uses.doubles = append(n.uses.doubles, double{r.Digest, o.use, other, o.session})
-	select {
-	case n.uses.met <- struct{}{}:
-	default: // the reporter has been told and has not looked yet
+	if !own.counted && other.IssuedBefore() < own.use.IssuedBefore() {
+		own.counted = true
+		u.counters.DoubleUses.Add(1)
 	}
+	if len(u.pending) == maxPendingReports { // The use can still be reported if its record arrives again.
+		u.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
+		return
+	}
+	own.conflicts = append(own.conflicts, other)
+	u.pending = append(u.pending, conflict{d, own.use, other, own.session})
+	signal(u.detected)
 }
 
-// reportDoubles tells of double uses until ctx ends, and ends sessions until it
-// has succeeded: a node that is full or cut off for a while forgets none.
-func (n *Node) reportDoubles(ctx context.Context) {
-	var unended []rescind.Record
-	var again <-chan time.Time // while there are such
+// takePending removes and returns the double uses that have not been reported yet.
+func (u *useLog) takePending() []conflict {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	pending := u.pending
+	u.pending = nil
+	return pending
+}
+
+// doubleUseReporter logs double uses, calls Config.OnDoubleUse, and revokes the affected sessions. It runs on its own
+// goroutine, so that none of this delays replication.
+type doubleUseReporter struct {
+	name        string // This node's name.
+	onDoubleUse func(DoubleUse)
+	uses        *useLog
+	state       *nodeState
+	writer      *writer
+	log         *slog.Logger
+}
+
+// run reports double uses until ctx ends. It retries each failed revocation of a session, because the node may be
+// full or isolated only temporarily.
+func (r *doubleUseReporter) run(ctx context.Context) {
+	var unrevoked []rescind.Record
+	var retryDue <-chan time.Time // This channel is nil while unrevoked is empty.
 	for {
-		if again == nil && len(unended) > 0 {
-			again = time.After(endSessionsEvery)
+		if retryDue == nil && len(unrevoked) > 0 {
+			retryDue = time.After(sessionRetryEvery)
 		}
 		select {
-		case <-n.uses.met:
-		case <-again:
-			again = nil
-			unended = slices.DeleteFunc(unended, func(session rescind.Record) bool { return n.endSession(ctx, session) == nil })
-			continue
 		case <-ctx.Done():
 			return
-		}
-		n.uses.mu.Lock()
-		doubles := n.uses.doubles
-		n.uses.doubles = nil
-		n.uses.mu.Unlock()
-		for _, d := range doubles {
-			if ended := n.report(ctx, d); !ended && len(unended) < maxDoubles {
-				unended = append(unended, d.session)
+		case <-retryDue:
+			retryDue = nil
+			unrevoked = slices.DeleteFunc(unrevoked, func(session rescind.Record) bool {
+				return r.writer.submitInternal(ctx, session) == nil
+			})
+		case <-r.uses.detected:
+			for _, c := range r.uses.takePending() {
+				if done := r.report(ctx, c); !done && len(unrevoked) < maxPendingReports {
+					unrevoked = append(unrevoked, c.session)
+				}
 			}
 		}
 	}
 }
 
-// report tells of d and reports false if its session is still to be ended.
-func (n *Node) report(ctx context.Context, d double) (ended bool) {
-	first, second := d.own, d.other
+// report handles one double use. It returns false if the session still has to be revoked.
+func (r *doubleUseReporter) report(ctx context.Context, c conflict) (done bool) {
+	first, second := c.own, c.other
 	if second.IssuedBefore() < first.IssuedBefore() {
 		first, second = second, first
 	}
-	event := DoubleUse{Digest: d.digest, First: n.nodeUse(first), Second: n.nodeUse(second)}
-	ended = true
-	if d.session.Digest != (rescind.Digest{}) {
-		if err := n.endSession(ctx, d.session); err != nil {
-			n.log.Error("could not revoke the session of a one-time token that was used twice; retrying",
-				"error", err)
-			ended = false
-		} else {
-			event.SessionEnded = true
+	event := DoubleUse{Digest: c.digest, First: r.describe(first), Second: r.describe(second)}
+	done = true
+	if c.session.Digest != (rescind.Digest{}) {
+		if err := r.writer.submitInternal(ctx, c.session); err != nil {
+			r.log.Error("could not revoke the session of a one-time token that was used twice; retrying", "error", err)
+			done = false
 		}
+		event.SessionEnded = done
 	}
-	n.log.Warn("a one-time token was used on two nodes", "digest", d.digest.String(),
+	r.log.Warn("a one-time token was used on two nodes", "digest", c.digest.String(),
 		"first", event.First.Node, "first-at", event.First.At, "second", event.Second.Node, "second-at", event.Second.At,
 		"session-ended", event.SessionEnded)
-	if n.cfg.OnDoubleUse != nil {
-		n.cfg.OnDoubleUse(event)
+	if r.onDoubleUse != nil {
+		r.onDoubleUse(event)
 	}
-	return ended
+	return done
 }
 
-func (n *Node) endSession(ctx context.Context, session rescind.Record) error {
-	if err := n.accepting(); err != nil {
-		return err
+// describe converts a use to its public form, which has the node's name instead of its number.
+func (r *doubleUseReporter) describe(u rescind.Use) NodeUse {
+	if u.Node == r.uses.node {
+		return NodeUse{Node: r.name, At: u.At.Time()}
 	}
-	var record rescind.Record
-	err := n.replica.Ledger.Begin(session, rescind.AckLocal, func() (err error) {
-		record, err = n.accept(session)
-		return err
-	})
-	if err != nil {
-		return fmt.Errorf("revoke a session: %w", err)
-	}
-	defer n.replica.Ledger.End(session.Digest)
-	if err := n.keepUse(ctx, time.Now(), record); err != nil {
-		return err
-	}
-	n.replica.Ledger.Confirm(record, rescind.AckLocal, rescind.Receipt{})
-	return nil
-}
-
-func (n *Node) nodeUse(u rescind.Use) NodeUse {
-	return NodeUse{Node: n.nameOf(u.Node), At: u.At.Time()}
-}
-
-// nameOf returns the name of the node whose uses carry this number.
-func (n *Node) nameOf(node uint32) string {
-	if node == n.useNode() {
-		return n.cfg.Name
-	}
-	if v := n.view.Load(); v != nil {
-		for _, m := range v.members {
-			if recordfmt.NodeOf(uint64(m.Origin)) == node {
-				return m.Name
-			}
+	for _, m := range r.state.members() {
+		if recordfmt.NodeOf(uint64(m.Origin)) == u.Node {
+			return NodeUse{Node: m.Name, At: u.At.Time()}
 		}
 	}
-	return "unknown"
+	return NodeUse{Node: "unknown", At: u.At.Time()}
 }

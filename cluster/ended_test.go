@@ -21,8 +21,8 @@ func TestOneTerminalState(t *testing.T) {
 		kind  ReasonKind
 	}{
 		"closed": {func(n *Node) { n.Close() }, rescind.ErrClosed, ReasonClosed},
-		"failed": {func(n *Node) { n.fail(broken) }, broken, ReasonFailed},
-		"both":   {func(n *Node) { n.fail(broken); n.Close() }, broken, ReasonFailed},
+		"failed": {func(n *Node) { n.life.fail(broken) }, broken, ReasonFailed},
+		"both":   {func(n *Node) { n.life.fail(broken); n.Close() }, broken, ReasonFailed},
 	} {
 		t.Run(name, func(t *testing.T) {
 			n, err := Open(t.Context(), Config{Name: "a", DataDir: t.TempDir(), Logger: quiet})
@@ -92,10 +92,9 @@ func TestOneTerminalState(t *testing.T) {
 			if cause := context.Cause(n.Alive()); !errors.Is(cause, end.cause) {
 				t.Errorf("alive ended for %v", cause)
 			}
-			n.terminate(errors.New("a later cause"))
-			l := &loop{node: n}
-			l.becomeReady()
-			if n.ready.Load() || !errors.Is(context.Cause(n.Alive()), end.cause) {
+			n.life.terminate(errors.New("a later cause"))
+			n.life.markReady()
+			if n.life.isReady() || !errors.Is(context.Cause(n.Alive()), end.cause) {
 				t.Error("it comes back to life, or forgets why it ended")
 			}
 			for e := range n.Watch(t.Context()) { // one that begins afterwards ends at once

@@ -2,63 +2,73 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"hash/fnv"
+	"log/slog"
 	"net"
-	"strings"
+	"slices"
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/gossip"
 	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
 )
 
-// Followers configures the feed, by which nodes that only check tokens hold the
-// revocations without being members. Zero values mean the defaults.
+// Followers configures the feed for followers. A follower keeps a copy of the revocations and checks tokens, but is
+// not a member of the cluster. Zero values select the defaults.
 type Followers struct {
-	Listen string // host:port of the feed, TCP; port 0 picks one
+	Listen string // The host:port on which the feed listens, over TCP. Port 0 picks a free port.
 	stream.Limits
 }
 
-func (c Config) checkFollowers() error {
-	f := c.Followers
-	switch {
-	case f == nil:
-		return nil
-	case f.Listen == "":
-		return errors.New("cluster: Config.Followers.Listen is empty; name the host:port that followers connect to")
-	}
-	if _, err := f.Resolved(); err != nil {
-		return fmt.Errorf("cluster: Config.Followers: %w", err)
-	}
-	return nil
+// FollowAddr returns the address that followers connect to, or "" if Config.Followers is nil.
+func (n *Node) FollowAddr() string { return n.feed.addr() }
+
+// Feed returns the feed that this node's followers read, and the tokens that allow programs to read it over HTTP
+// ([rescind/httpapi/feed]). The feed is nil if Config.Followers is nil.
+func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed, n.feed.readerTokens }
+
+// followerFeed streams this node's records to its followers.
+//
+// It guarantees that followers are never promised more than the feed holds: the loop appends records before it
+// publishes the positions and the staleness bound that cover them. Unless listen has been called, the feed is off and
+// its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+type followerFeed struct {
+	cfg    Config
+	origin uint64
+	state  *nodeState
+	mode   mode
+
+	streamID     func() uint64 // streamID identifies the shared log. It is nil if the node has a disk.
+	feed         *follow.Feed
+	server       *stream.Server
+	readerTokens []string
 }
 
-// listenToFollowers starts the feed, if there is to be one.
-func (n *Node) listenToFollowers() error {
-	f := n.cfg.Followers
-	if f == nil {
-		return nil
-	}
-	limits, err := f.Resolved()
+// listen turns the feed on and starts accepting followers.
+func (f *followerFeed) listen(set *filter.Set, store storage, requests followerRequests, log *slog.Logger) error {
+	limits, err := f.cfg.Followers.Resolved()
 	if err != nil {
 		return err
 	}
-	l, err := net.Listen("tcp", f.Listen)
+	l, err := net.Listen("tcp", f.cfg.Followers.Listen)
 	if err != nil {
 		return fmt.Errorf("listen for followers: %w", err)
 	}
-	n.feed = follow.NewFeed(follow.FeedConfig{
-		Name: n.cfg.Name, Tell: n.tellFollowers, Set: n.set, LegacyKey: n.set.LegacyKey, Snapshots: limits.Snapshots,
+	if remote, ok := store.(remoteStorage); ok {
+		f.streamID = remote.StreamID
+	}
+	f.feed = follow.NewFeed(follow.FeedConfig{
+		Name: f.cfg.Name, Tell: f.heartbeat, Set: set, LegacyKey: set.LegacyKey, Snapshots: limits.Snapshots,
 	})
-	keys := stream.DeriveKeys(n.cfg.Key, n.cfg.Cluster)
-	n.readerTokens = keys.ReaderTokens()
-	n.followers, err = stream.Serve(l, stream.ServerConfig{
-		Feed: n.feed, Keys: keys, Members: forFollowers{n},
-		Steady: steady, Wall: func() rescind.Millis { return rescind.MillisOf(n.cfg.Now()) },
-		Limits: limits, Logger: n.log,
+	keys := stream.DeriveKeys(f.cfg.Key, f.cfg.Cluster)
+	f.readerTokens = keys.ReaderTokens()
+	f.server, err = stream.Serve(l, stream.ServerConfig{
+		Feed: f.feed, Keys: keys, Members: requests, Steady: steady, Wall: f.state.nowMillis, Limits: limits, Logger: log,
 	})
 	if err != nil {
 		return fmt.Errorf("accept followers: %w", err)
@@ -66,121 +76,135 @@ func (n *Node) listenToFollowers() error {
 	return nil
 }
 
-func (n *Node) closeFollowers() error {
-	if n.followers == nil {
+func (f *followerFeed) enabled() bool { return f.feed != nil }
+
+func (f *followerFeed) close() error {
+	if !f.enabled() {
 		return nil
 	}
-	if err := n.followers.Close(); err != nil {
+	if err := f.server.Close(); err != nil {
 		return fmt.Errorf("redirect followers: %w", err)
 	}
 	return nil
 }
 
-// FollowAddr returns the address that followers connect to, or "" if none may.
-func (n *Node) FollowAddr() string {
-	if n.followers == nil {
+func (f *followerFeed) addr() string {
+	if !f.enabled() {
 		return ""
 	}
-	return n.followers.Addr().String()
+	return f.server.Addr().String()
 }
 
-// Feed returns the feed that followers of this node read, and the tokens that allow programs
-// to read it over HTTP ([rescind/httpapi/feed]). The feed is nil if the node takes no
-// followers.
-func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed, n.readerTokens }
-
-func (n *Node) followStats() *stream.Stats {
-	if n.followers == nil {
+func (f *followerFeed) stats() *FollowStats {
+	if !f.enabled() {
 		return nil
 	}
-	stats := n.followers.Stats()
+	stats := f.server.Stats()
 	return &stats
 }
 
-// passOn gives followers records that are in the set, whether that knew them or not: a
-// follower may lack what this node got twice.
-func (n *Node) passOn(records ...rescind.Record) {
-	if n.feed != nil {
-		n.feed.Append(records...)
+// outdatedReaders describes the followers and feed readers that are too old to enforce suspensions.
+func (f *followerFeed) outdatedReaders() []string {
+	if !f.enabled() {
+		return nil
+	}
+	return f.feed.Outdated(time.Now())
+}
+
+// append sends records that are already in the set to the followers. Callers also pass records that did not change
+// the set, because such a record may have entered the set without going through the feed.
+func (f *followerFeed) append(records ...rescind.Record) {
+	if f.enabled() {
+		f.feed.Append(records...)
 	}
 }
 
-// feedFollowers states what followers may take for held. All of it is in the feed:
-// work has put it there.
-func (l *loop) feedFollowers(v *view) {
-	if l.node.feed != nil && v.synced {
-		l.node.feed.Describe(l.node.describe(v))
-		// What the shared log brings has no order in which streams could be resumed.
-		l.node.feed.Publish(l.core.Held(), l.core.Gapless() && l.node.shared == nil)
+// publish tells the followers how far the feed covers each member's stream. Only the loop calls it.
+func (f *followerFeed) publish(core *gossip.Core, v *view) {
+	if !f.enabled() || !v.synced {
+		return
 	}
+	f.feed.Describe(f.describeCluster(v))
+	// Records from the shared log arrive in no particular order, so followers cannot resume from a position.
+	resumable := core.Gapless() && !f.state.traits.sharedStorage
+	f.feed.Publish(core.Held(), resumable)
 }
 
-// describe returns what followers take from this member: the cluster's identity and its limits.
-func (n *Node) describe(v *view) follow.Cluster {
+// describeCluster returns the cluster's identity and limits, which followers adopt.
+func (f *followerFeed) describeCluster(v *view) follow.Cluster {
 	c := follow.Cluster{
-		ID: v.identity, Named: n.named(), Traits: []uint64{n.store.Identity().Origin}, Reachable: 1,
-		MaxLifetime:    n.cfg.MaxLifetime,
-		MaxRevocations: uint64(n.policy.Load().MaxRevocations), // #nosec G115 -- positive
+		ID: v.clusterID, Named: f.mode.boundKind() == BoundMajority, Traits: []uint64{f.origin}, Reachable: 1,
+		MaxLifetime:    f.cfg.MaxLifetime,
+		MaxRevocations: uint64(f.state.currentPolicy().MaxRevocations), // #nosec G115 -- positive
 	}
-	if v.identity != "" {
-		id := fnv.New64a()
-		id.Write([]byte(v.identity))
-		c.Traits = append(c.Traits, id.Sum64())
+	if v.clusterID != "" {
+		c.Traits = append(c.Traits, hashOf(v.clusterID))
 	}
-	if n.shared != nil {
-		c.Traits = append(c.Traits, n.shared.StreamID())
+	if f.streamID != nil {
+		c.Traits = append(c.Traits, f.streamID())
 	}
 	for _, m := range v.members {
-		if m.Alive && !m.Left {
+		if stateOf(m) == MemberAlive {
 			c.Reachable++
 		}
 	}
 	return c
 }
 
-// tellFollowers returns what this node says of itself.
-func (n *Node) tellFollowers() follow.Told {
-	told := follow.Told{Members: []string{n.cfg.Name}}
-	s := n.Staleness() // what it speaks of is in the feed: the loop publishes it afterwards
-	told.Known, told.Bound = s.Known && n.ready.Load() && !n.clockOff.Load(), s.Bound
-	if at, trusted := n.lapsing(); trusted {
+// hashOf returns the 64-bit FNV-1a hash of s.
+func hashOf(s string) uint64 {
+	h := fnv.New64a()
+	h.Write([]byte(s))
+	return h.Sum64()
+}
+
+// heartbeat returns this node's staleness bound, expiry time and member list for the next heartbeat to its followers.
+func (f *followerFeed) heartbeat() (told follow.Told) {
+	bound, known := f.state.staleness()
+	told.Known, told.Bound = known && f.state.answersChecks(), bound
+	if at, trusted := f.state.expiryTime(); trusted {
 		told.Lapsing = at
 	}
-	if n.named() {
-		told.Members = n.cfg.Members
-		if v := n.view.Load(); v != nil && v.quorum != nil {
-			told.Members = v.quorum.Names
-		}
-		list := fnv.New64a()
-		list.Write([]byte(strings.Join(told.Members, "\x00")))
-		told.Kind = max(1, list.Sum64())
-		return told
-	}
-	if v := n.view.Load(); v != nil {
-		for _, m := range v.members {
-			if m.Counts && !m.Left {
-				told.Members = append(told.Members, m.Name)
-			}
-		}
-	}
+	told.Members, told.Kind = f.mode.memberList()
 	return told
 }
 
-// forFollowers makes durable what followers revoke and use up.
-type forFollowers struct{ n *Node }
+// followerRequests handles the revocations and the uses of one-time tokens that followers forward to this node.
+//
+// A follower sends finished records, so followerRequests checks that their times are within the limits that Revoke
+// and Consume would apply. It is safe for concurrent use.
+type followerRequests struct {
+	maxLifetime time.Duration
+	state       *nodeState
+	set         *filter.Set
+	replica     *replica.Replica
+	writer      *writer
+	suspensions *suspender
+	oneTime     *oneTimeTokens
+	counters    *counters
+}
 
-// Write makes a record durable. What its times may be is what Revoke allows.
-func (f forFollowers) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
-	receipt, err := f.write(ctx, w)
-	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
-		f.n.counters.revokeRefused.count(err)
+func (n *Node) followerRequests() followerRequests {
+	return followerRequests{
+		maxLifetime: n.cfg.MaxLifetime, state: n.state, set: n.set, replica: n.replica, writer: n.writer,
+		suspensions: n.suspensions, oneTime: n.oneTime, counters: n.counters,
 	}
+}
+
+// followersIssuer is the issuer whose quota all revocations from followers count towards. A record does not reveal
+// its real issuer.
+const followersIssuer = "followers"
+
+// Write stores a follower's record, and waits for the acknowledgements that the follower has asked for.
+func (f followerRequests) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
+	receipt, err := f.validateAndSubmit(ctx, w)
+	f.counters.countRevokeError(err)
 	return follow.ReceiptOf(receipt, err)
 }
 
-func (f forFollowers) write(ctx context.Context, w *follow.Write) (rescind.Receipt, error) {
+func (f followerRequests) validateAndSubmit(ctx context.Context, w *follow.Write) (rescind.Receipt, error) {
 	start := time.Now()
-	if err := f.n.accepting(); err != nil {
+	if err := f.state.checkAccepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
 	if err := w.Ack.Validate(); err != nil {
@@ -189,33 +213,35 @@ func (f forFollowers) write(ctx context.Context, w *follow.Write) (rescind.Recei
 	if w.Administrator {
 		ctx = rescind.AsAdministrator(ctx)
 	}
-	if recordfmt.IsDecision(w.Record) && !recordfmt.IsLegacy(w.Record) && !recordfmt.IsLegacy(recordfmt.DecisionOf(w.Record).Revocation()) {
-		return f.n.decide(ctx, fromFollowers, recordfmt.DecisionOf(w.Record), w.Ack)
+	if isValidDecision(w.Record) {
+		return f.suspensions.decide(ctx, followersIssuer, recordfmt.DecisionOf(w.Record), w.Ack)
 	}
-	if err := f.checkTimes(w.Record, f.n.cfg.Now()); err != nil {
+	if err := f.checkRecord(w.Record, f.state.now()); err != nil {
 		return rescind.Receipt{}, err
 	}
-	return f.n.keep(ctx, start, fromFollowers, w.Record, w.Ack)
+	return f.writer.submit(ctx, start, followersIssuer, w.Record, w.Ack)
 }
 
-// fromFollowers stands for the issuer of all that followers revoke: a record does not
-// tell whose it is, so they share the place of one.
-const fromFollowers = "followers"
+// isValidDecision reports whether r is a suspension or a reinstatement that involves no legacy digest.
+func isValidDecision(r rescind.Record) bool {
+	return recordfmt.IsDecision(r) && !recordfmt.IsLegacy(r) && !recordfmt.IsLegacy(recordfmt.DecisionOf(r).Revocation())
+}
 
-// checkTimes refuses what would live longer than any token, or cover those of tomorrow.
-func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
-	rounded := f.n.cfg.MaxLifetime * 721 / 720 // see layout.RoundExpiry
-	most := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
+// checkRecord refuses a record that this node does not support, that has expired, that would outlive every token, or
+// that would cover tokens issued in the future.
+func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
+	rounded := f.maxLifetime * 721 / 720 // recordfmt.RoundExpiry can extend a lifetime by this much.
+	latest := rescind.MillisOf(now.Add(rounded + 2*rescind.MaxLeeway + rescind.MaxClockSkew))
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
-	case recordfmt.IsLegacy(r): // storing a legacy record would shut out the nodes of earlier releases
+	case recordfmt.IsLegacy(r): // Storing a legacy record would lock out the nodes that cannot read one.
 		return &rescind.InvalidError{Field: "digest",
 			Problem: "has issuer bits that are reserved for the first release"}
-	case r.ExpiresAt > most:
+	case r.ExpiresAt > latest:
 		return &rescind.InvalidError{Field: "expires_at", Problem: fmt.Sprintf(
 			"lies more than the members' maximum token lifetime of %v ahead; set the same one on members and followers",
-			f.n.cfg.MaxLifetime,
+			f.maxLifetime,
 		)}
 	case r.Lapsed(rescind.MillisOf(now)):
 		return &rescind.InvalidError{
@@ -224,7 +250,7 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 		}
 	}
 	scope := r.Digest.Scope()
-	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // as an issuer that is withdrawn
+	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // A withdrawal of an issuer is an example.
 	if _, used := r.Use(); !used && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
@@ -234,61 +260,65 @@ func (f forFollowers) checkTimes(r rescind.Record, now time.Time) error {
 	return nil
 }
 
-// Use uses up a one-time token, as Node.Consume does.
-func (f forFollowers) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
-	record, err := f.use(ctx, u)
-	receipt := follow.Outcome(f.n.countUse(err))
-	receipt.Record = record // the follower needs it at once, to refuse the token itself
+// Use consumes a one-time token for a follower, as Node.Consume does for a local caller.
+func (f followerRequests) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
+	record, err := f.validateAndConsume(ctx, u)
+	receipt := follow.Outcome(f.oneTime.countResult(err))
+	receipt.Record = record // With the record, the follower can refuse the token before the feed delivers it.
 	return receipt
 }
 
-func (f forFollowers) use(ctx context.Context, u *follow.Use) (record rescind.Record, err error) {
-	n, start := f.n, time.Now()
-	switch {
-	case !u.Mode.Valid() || len(u.Digests) == 0 || u.Digests[0].Scope() != rescind.ScopeJTI:
-		return record, &rescind.InvalidError{
+func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use) (rescind.Record, error) {
+	p := pendingUse{start: time.Now(), mode: u.Mode, session: u.Session}
+	if !u.Mode.Valid() || len(u.Digests) == 0 || u.Digests[0].Scope() != rescind.ScopeJTI {
+		return rescind.Record{}, &rescind.InvalidError{
 			Field:   "mode",
 			Problem: "or the token's identifier is unknown to this member; upgrade it",
 		}
-	case u.Mode == rescind.Strict && n.onetime == nil:
-		return record, rescind.ErrStrictOff
 	}
-	if err := f.n.accepting(); err != nil {
-		return record, err
+	if err := f.oneTime.checkAccepting(u.Mode); err != nil {
+		return rescind.Record{}, err
 	}
-	use := rescind.Use{At: rescind.MillisOf(n.cfg.Now()), Node: n.useNode()}
-	used := rescind.Record{Digest: u.Digests[0], IssuedBefore: use.IssuedBefore(), ExpiresAt: u.ExpiresAt}
-	if err := f.checkTimes(used, f.n.cfg.Now()); err != nil {
-		return record, err
+	p.use, p.legacyDigest = f.oneTime.useAt(f.state.now()), legacyJTI(u.Digests)
+	p.record = rescind.Record{Digest: u.Digests[0], IssuedBefore: p.use.IssuedBefore(), ExpiresAt: u.ExpiresAt}
+	if err := f.checkRecord(p.record, f.state.now()); err != nil {
+		return rescind.Record{}, err
 	}
-	if err := f.usable(u); err != nil {
-		return record, err
+	if err := f.checkUsable(u); err != nil {
+		return rescind.Record{}, err
 	}
-	session := u.Session
-	if !n.cfg.RevokeDoubleUsed {
-		session = rescind.Record{}
+	if err := f.oneTime.commit(ctx, p); err != nil {
+		return rescind.Record{}, err
 	}
-	if err := n.useUp(ctx, start, used, legacyJTI(u.Digests), use, session, u.Mode); err != nil {
-		return record, err
-	}
-	return used, nil
+	return p.record, nil
 }
 
-// usable is Node.usable for a token of which only digests are known.
-func (f forFollowers) usable(u *follow.Use) error {
-	able := f.n.usable(rescind.Token{}, u.Digests[0]) // before the set is asked, see Check
+// checkUsable is the equivalent of Replica.Usable for a token of which only the digests are known.
+func (f followerRequests) checkUsable(u *follow.Use) error {
+	// Readiness and staleness must be read before the set, for the reason that Replica.Check explains.
+	nodeErr := f.replica.Usable(&rescind.Token{}, u.Digests[0])
 	for i, d := range u.Digests {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
 			d = recordfmt.ToLegacy(d)
 		}
-		held, found := f.n.set.InEffect(d)
+		held, found := f.set.InEffect(d)
 		if !found || !held.Covers(u.IssuedAt) {
 			continue
 		}
-		if _, used := held.Use(); used {
+		if isUse(held) {
 			return rescind.ErrConsumed
 		}
 		return rescind.ErrRevoked
 	}
-	return able
+	return nodeErr
+}
+
+// legacyJTI returns the token's legacy digest, which a follower sends as a second digest in scope jti. It returns
+// zero if there is none.
+func legacyJTI(digests []rescind.Digest) rescind.Digest {
+	i := slices.IndexFunc(digests[1:], func(d rescind.Digest) bool { return d.Scope() == rescind.ScopeJTI })
+	if i < 0 {
+		return rescind.Digest{}
+	}
+	return digests[1+i]
 }

@@ -17,9 +17,9 @@ func TestFollowersWriteWithinBounds(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	f := forFollowers{n}
+	f := n.followerRequests()
 	now := rescind.MillisOf(time.Now())
-	digest := f.n.set.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"})
+	digest := n.set.Digest(rescind.Key{Scope: rescind.ScopeSub, Issuer: iss, ID: "u"})
 	good := rescind.Record{Digest: digest, IssuedBefore: now, ExpiresAt: now.Add(time.Hour)}
 	for name, c := range map[string]struct {
 		change func(*rescind.Record)

@@ -42,7 +42,7 @@ func goldenRig(t *testing.T, dir string, n int, at time.Time) *rig {
 		r.start(i)
 	}
 	for _, n := range r.nodes {
-		await(t, "ready", n.ready.Load)
+		fixtures.Eventually(t, "ready", n.life.isReady)
 	}
 	return r
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestGossipFlood: whoever can reach the gossip port throws packets of one size,
@@ -53,7 +54,7 @@ func TestGossipFlood(t *testing.T) {
 		r.refused(id)
 	}
 	for i, n := range r.nodes {
-		await(t, fmt.Sprintf("node %d holds all for alive", i), func() bool {
+		fixtures.Eventually(t, fmt.Sprintf("node %d holds all for alive", i), func() bool {
 			return !slices.ContainsFunc(n.Status().Members, func(m Member) bool { return m.State != MemberAlive })
 		})
 	}
@@ -76,7 +77,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 			r.refused(id)
 		}
 		r.stop(1)
-		await(t, "one has left", func() bool {
+		fixtures.Eventually(t, "one has left", func() bool {
 			left := 0
 			for _, m := range r.nodes[0].Status().Members {
 				if m.State == MemberLeft {
@@ -86,7 +87,7 @@ func TestTwoNodesOfOneName(t *testing.T) {
 			return left == 1
 		})
 		back := r.start(1)
-		await(t, "back", func() bool { return back.Status().Ready })
+		fixtures.Eventually(t, "back", func() bool { return back.Status().Ready })
 		r.revoke(1, "again", rescind.AckAll)
 		r.refused("again")
 	})
@@ -105,7 +106,7 @@ func TestLoneNode(t *testing.T) {
 		})
 	}
 	first := r.start(0)
-	await(t, "loaded", func() bool { return first.accepting() == nil })
+	fixtures.Eventually(t, "loaded", func() bool { return first.state.checkAccepting() == nil })
 	if s := first.Staleness(); s.Known {
 		t.Errorf("it claims %+v; a member that nobody has reached may have been away for long", s)
 	}
@@ -121,7 +122,7 @@ func TestLoneNode(t *testing.T) {
 		}
 	}
 	second := r.start(1)
-	await(t, "the second is ready", func() bool { return second.Status().Ready && second.Staleness().Known })
+	fixtures.Eventually(t, "the second is ready", func() bool { return second.Status().Ready && second.Staleness().Known })
 	for _, id := range append(ids, "all", "majority") {
 		if second.Check(tokenOf(id)) != rescind.Revoked {
 			t.Fatalf("it is ready and accepts %s", id)

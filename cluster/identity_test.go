@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
 
@@ -31,19 +32,21 @@ func outlast(t *testing.T, r *rig, history func()) {
 	way.Silence() // unlike Break, this keeps the follower's pauses between attempts short
 	history()
 	send := func(to *Node) {
-		await(t, "the member is ready", to.ready.Load)
+		fixtures.Eventually(t, "the member is ready", to.life.isReady)
 		way.Lead(to.FollowAddr())
 		way.Break()
 		way.Mend()
 	}
 	send(r.nodes[0])
 	r.revoke(0, "later", rescind.AckLocal)
-	await(t, "the follower follows again", func() bool { return f.Check(tokenOf("later")) == rescind.Revoked })
+	fixtures.Eventually(t, "the follower follows again", func() bool {
+		return f.Check(tokenOf("later")) == rescind.Revoked
+	})
 	if other := f.Status().OtherCluster; other != "" {
 		t.Errorf("the follower says: %s", other)
 	}
 	send(newRigWith(t, 1, false, false, followed).nodes[0])
-	await(t, "the follower refuses another cluster", func() bool { return f.Status().Orphaned })
+	fixtures.Eventually(t, "the follower refuses another cluster", func() bool { return f.Status().Orphaned })
 }
 
 // replaceAll gives one member after the other an empty data directory.
@@ -53,7 +56,7 @@ func (r *rig) replaceAll() {
 		if err := os.RemoveAll(r.cfgs[i].DataDir); err != nil {
 			r.t.Fatal(err)
 		}
-		await(r.t, "the new member is ready", r.start(i).ready.Load)
+		fixtures.Eventually(r.t, "the new member is ready", r.start(i).life.isReady)
 	}
 }
 
@@ -92,7 +95,7 @@ func TestFollowersOutlastTheMembers(t *testing.T) {
 				r.start(1)
 				r.restartAll(func(c *Config) { c.Gossip = &Gossip{Bind: "127.0.0.1:0"} })
 				r.nodes[0], r.nodes[1] = r.nodes[1], r.nodes[0]
-				await(t, "they have met", func() bool { return r.nodes[0].Staleness().Bound > 0 })
+				fixtures.Eventually(t, "they have met", func() bool { return r.nodes[0].Staleness().Bound > 0 })
 			})
 		},
 		"all nodes of a shared log restart": func(t *testing.T) {

@@ -3,6 +3,7 @@ package cluster
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 
 	"rescind/gossip/transport"
@@ -46,12 +47,12 @@ func (c Config) keyStatus() KeyStatus {
 	return KeyStatus{Change: len(r.Secrets) - 1, Step: r.Taken()}
 }
 
-// logKey logs this node's progress in rotating the cluster key.
-func (n *Node) logKey() {
-	if r := n.cfg.ring(); len(r.Accepted()) > 1 {
-		n.log.Warn("a cluster key rotation is in progress; two keys are accepted", "next_step", r.Due())
+// logKeyRotation logs this node's progress in rotating the cluster key.
+func (c Config) logKeyRotation(log *slog.Logger) {
+	if r := c.ring(); len(r.Accepted()) > 1 {
+		log.Warn("a cluster key rotation is in progress; two keys are accepted", "next_step", r.Due())
 	} else if r.Retired > 0 {
-		n.log.Info("the cluster key has been changed", "retired_keys", r.Retired)
+		log.Info("the cluster key has been changed", "retired_keys", r.Retired)
 	}
 }
 
@@ -72,14 +73,7 @@ func (n *Node) SetTransportKeys(keys [][]byte) error {
 	if err := CheckTransportKeys(n.cfg.Key, keys); err != nil {
 		return err
 	}
-	n.setKeys.Lock()
-	defer n.setKeys.Unlock()
-	if n.gossip != nil {
-		if err := n.gossip.SetKeys(memberlistKeys(keys)); err != nil {
-			return fmt.Errorf("cluster: set the transport keys: %w", err)
-		}
-	}
-	if err := n.sealer.Set(sealKeys(keys)); err != nil {
+	if err := n.network.setKeys(keys); err != nil {
 		return fmt.Errorf("cluster: set the transport keys: %w", err)
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 )
 
 func transportKeys(ks ...byte) (keys [][]byte) {
@@ -84,7 +85,7 @@ func (r *rig) outdated(key []byte) {
 	late.Name, late.DataDir, late.Key, late.TransportKeys = "late", r.t.TempDir(), key, transportKeys(1)
 	r.nodes = append(r.nodes, nil)
 	n := r.start(len(r.nodes) - 1)
-	await(r.t, "the node with the removed key to have tried", func() bool {
+	fixtures.Eventually(r.t, "the node with the removed key to have tried", func() bool {
 		s := n.Status()
 		return s.Counters.Refused > 5 || s.Transports[0].Name == "gossip" && s.Transports[0].Errors > 2
 	})
@@ -139,7 +140,7 @@ func TestChangedKeyShutsOutTheOldOne(t *testing.T) {
 	r.stop(0)
 	r.cfgs[0].Key = changed(leaked, 3)
 	n := r.start(0)
-	await(t, "ready", n.ready.Load)
+	fixtures.Eventually(t, "ready", n.life.isReady)
 	r.refused("before")
 	refuses(t, n, oneTimeToken("once"), rescind.Available, rescind.ErrConsumed)
 
@@ -156,7 +157,8 @@ func TestChangedKeyShutsOutTheOldOne(t *testing.T) {
 	}
 	must(n.RestoreRetired(t.Context(), bytes.NewReader(file)))
 	r.refused("old")
-	if n.receive("test", thief.nodes[0].sealer.Seal([]byte("hello"))); n.lastForeign.Load() == 0 {
+	n.network.receive("test", thief.nodes[0].network.sealer.Seal([]byte("hello")))
+	if n.network.lastForeignKey.Load() == 0 {
 		t.Error("a message under the old key is opened")
 	}
 }
@@ -171,22 +173,22 @@ func TestChangedKeyAndTheSharedLog(t *testing.T) {
 		Key: leaked, Logger: quiet, NATS: &NATS{URL: r.nats.ClientURL()}, SharedLog: &SharedLog{MaxBytes: 64 << 20},
 	}}
 	old, written := r.ghost(), uint64(0)
-	must(old.store.Load(t.Context(), 0, func(rescind.Record) {}))
+	must(logOf(old).Load(t.Context(), 0, func(rescind.Record) {}))
 	write := func(id string) {
 		digest := old.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: id})
 		until := rescind.MillisOf(time.Now().Add(time.Hour))
 		written++
 		records := []rescind.Record{{Digest: digest, IssuedBefore: rescind.Ever, ExpiresAt: until}}
-		must(0, old.store.Commit(t.Context(), diskstore.Batch{Records: records, Own: written}))
+		must(0, old.store.commit(t.Context(), diskstore.Batch{Records: records, Own: written}))
 	}
 	write("before")
 	r.cfgs[0].Key = changed(leaked, 3)
 	n := r.start(0)
-	await(t, "the old key is refused", func() bool { write("probe"); return n.Status().Store.Strangers > 0 })
+	fixtures.Eventually(t, "the old key is refused", func() bool { write("probe"); return n.Status().Store.Strangers > 0 })
 	write("after")
 	r.stop(0)
 	n = r.start(0)
-	await(t, "the stream is read", func() bool { return n.view.Load() != nil })
+	fixtures.Eventually(t, "the stream is read", func() bool { return n.state.latest() != nil })
 	if r.refused("before"); n.Check(tokenOf("after")) == rescind.Revoked {
 		t.Error("the retired key has revoked a token")
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 	"rescind/token/signing"
@@ -40,7 +41,7 @@ func TestClockInDoubt(t *testing.T) {
 		if _, err := n.Revoke(t.Context(), everywhere, rescind.AckLocal); !errors.Is(err, rescind.ErrNotReady) {
 			t.Errorf("%v: right after the jump a revocation of all tokens until now is accepted: %v", by, err)
 		}
-		await(t, "doubt", func() bool {
+		fixtures.Eventually(t, "doubt", func() bool {
 			return n.Check(tokenOf("x")) == rescind.Unknown && !n.Status().Ready && Has(n.Status().Reasons, ReasonClockOff)
 		})
 		throughout(t, time.Second, func() {
@@ -57,7 +58,9 @@ func TestClockInDoubt(t *testing.T) {
 			t.Errorf("%v: a revocation is accepted: %v", by, err)
 		}
 		ahead.Store(0)
-		await(t, "trust", func() bool { return n.KnowsTime() && n.Check(tokenOf("x")) == rescind.Valid && n.Status().Ready })
+		fixtures.Eventually(t, "trust", func() bool {
+			return n.KnowsTime() && n.Check(tokenOf("x")) == rescind.Valid && n.Status().Ready
+		})
 	}
 }
 
@@ -72,7 +75,7 @@ func TestLogoutAtASlowNode(t *testing.T) {
 		}
 	})
 	slow, fast := r.nodes[0], r.nodes[1]
-	await(t, "the clocks are compared", func() bool { return slow.ClocksAhead() > 7*time.Second })
+	fixtures.Eventually(t, "the clocks are compared", func() bool { return slow.ClocksAhead() > 7*time.Second })
 	if d := fast.ClocksAhead(); d != 0 {
 		t.Errorf("the fast node takes another's clock to be %v ahead", d)
 	}

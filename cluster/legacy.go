@@ -1,28 +1,33 @@
 package cluster
 
 import (
+	"encoding/binary"
 	"fmt"
+	"log/slog"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
 	"rescind/internal/keys"
 	"rescind/internal/recordfmt"
 )
 
-// This file handles legacy records, which the first release stored under a different digest.
+// This file handles legacy records, which Rescind's first release stored under a different digest.
 // Members store and replicate them like other records, but not every release can look them up.
 
 // legacyKeyCheck returns the value that the first release stored to detect a wrong cluster key.
 func (c Config) legacyKeyCheck() [16]byte { return keys.Check(keys.OfLegacyDigests(c.Key, c.Cluster)) }
 
 // legacyBlindMembers returns the names of the members whose release cannot look up legacy records.
-func (n *Node) legacyBlindMembers() (names []string) {
-	if v := n.view.Load(); v != nil {
-		for _, m := range v.members {
-			if m.Protocol != 0 && !m.ReadsLegacy && !m.Left {
-				names = append(names, m.Name)
-			}
+func legacyBlindMembers(members []gossip.Member) (names []string) {
+	for _, m := range members {
+		if m.Protocol != 0 && !m.ReadsLegacy && !m.Left {
+			names = append(names, m.Name)
 		}
 	}
 	slices.Sort(names)
@@ -31,11 +36,11 @@ func (n *Node) legacyBlindMembers() (names []string) {
 
 // checkRestorable returns an error if records include legacy records and some member cannot look them up. That
 // member would keep accepting the revoked tokens.
-func (n *Node) checkRestorable(records []rescind.Record) error {
+func checkRestorable(records []rescind.Record, members []gossip.Member) error {
 	if !recordfmt.AnyLegacy(records) {
 		return nil
 	}
-	if names := n.legacyBlindMembers(); len(names) > 0 {
+	if names := legacyBlindMembers(members); len(names) > 0 {
 		return &rescind.InvalidError{Field: "backup", Problem: fmt.Sprintf(
 			"holds revocations of the first release, which the members %s cannot look up; "+
 				"upgrade those members, then restore again", strings.Join(names, ", "))}
@@ -49,23 +54,155 @@ type legacyReport struct {
 	blind []string
 }
 
-// reportLegacy logs any change in the state of legacy records since last, and then updates last.
-func (n *Node) reportLegacy(last *legacyReport) {
-	until := n.set.LegacyUntil()
+// update logs any change in the state of legacy records since the previous call.
+func (r *legacyReport) update(set *filter.Set, members []gossip.Member, log *slog.Logger) {
+	until := set.LegacyUntil()
 	now := legacyReport{held: until != 0}
 	if now.held {
-		now.blind = n.legacyBlindMembers()
+		now.blind = legacyBlindMembers(members)
 	}
 	switch {
-	case now.held && !last.held:
-		n.log.Info("holding revocations of the first release: tokens are looked up under two digests, "+
+	case now.held && !r.held:
+		log.Info("holding revocations of the first release: tokens are looked up under two digests, "+
 			"and nodes and feed readers that know only one are refused", "until", until.Time())
-	case !now.held && last.held:
-		n.log.Info("all revocations of the first release have expired")
+	case !now.held && r.held:
+		log.Info("all revocations of the first release have expired")
 	}
-	if len(now.blind) > 0 && !slices.Equal(now.blind, last.blind) {
-		n.log.Error("members cannot look up the revocations of the first release, so they cannot catch up; "+
+	if len(now.blind) > 0 && !slices.Equal(now.blind, r.blind) {
+		log.Error("members cannot look up the revocations of the first release, so they cannot catch up; "+
 			"upgrade them", "members", now.blind)
 	}
-	*last = now
+	*r = now
+}
+
+// Rescind's first release uses an incompatible protocol, so an upgrade from it requires stopping all nodes. If an
+// operator tries a rolling upgrade anyway, the outdated nodes hold revocations that this node cannot fetch, and this
+// node must not be ready. It reads just enough of their heartbeats to know who they are.
+//
+// Only a heartbeat that the cluster key authenticates, that carries the current time and that has not arrived before
+// has an effect. A replayed heartbeat therefore has no effect once it is older than rescind.MaxClockSkew.
+
+const (
+	outdatedProtocol  = 3 // Every message of the first release starts with this byte.
+	outdatedHeartbeat = 2 // A heartbeat of the first release has this second byte.
+
+	// outdatedRunsFor is how long an outdated node counts as running after its last heartbeat.
+	outdatedRunsFor = 12 * gossip.HeartbeatEvery
+
+	// listenForOutdated is how long a starting node listens after it has met its first peer. Two upgraded nodes catch
+	// up with each other in milliseconds, which is less than the time between the heartbeats of an outdated node.
+	listenForOutdated = 3 * gossip.HeartbeatEvery
+
+	maxOutdated = 1024 // A node remembers the names of at most this many outdated nodes.
+)
+
+// outdatedNodes tracks the nodes of the first release that this process has received a heartbeat from. It is safe for
+// concurrent use, and the zero value is empty.
+type outdatedNodes struct {
+	mu    sync.Mutex
+	heard map[string]time.Duration // The arrival time of each node's last heartbeat, on the steady clock.
+}
+
+func (o *outdatedNodes) note(name string, now time.Duration) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.heard == nil {
+		o.heard = map[string]time.Duration{}
+	}
+	if _, known := o.heard[name]; known || len(o.heard) < maxOutdated {
+		o.heard[name] = now
+	}
+}
+
+// remaining forgets the stopped nodes for which settled returns true, and returns the names of all others.
+func (o *outdatedNodes) remaining(
+	now time.Duration, settled func(name string, stoppedFor time.Duration) bool,
+) []string {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.heard) == 0 {
+		return nil
+	}
+	maps.DeleteFunc(o.heard, func(name string, at time.Duration) bool {
+		return now-at > outdatedRunsFor && settled(name, now-at)
+	})
+	return slices.Sorted(maps.Keys(o.heard))
+}
+
+// parseOutdatedHeartbeat reads the sender's name and wall clock from a heartbeat of the first release:
+//
+//	protocol 1 | kind 1 | origin 8 | epoch | number | length 1 | name |
+//	head | synced | previous epoch, seq | clock | ...
+//
+// The numbers without a size are unsigned varints.
+func parseOutdatedHeartbeat(b []byte) (name string, clock rescind.Millis, ok bool) {
+	if len(b) < 10 || b[0] != outdatedProtocol || b[1] != outdatedHeartbeat {
+		return "", 0, false
+	}
+	_, b, ok = lastUvarint(b[10:], 2)
+	if !ok || len(b) == 0 || len(b) <= int(b[0]) {
+		return "", 0, false
+	}
+	end := 1 + int(b[0])
+	millis, _, ok := lastUvarint(b[end:], 5)
+	return string(b[1:end]), rescind.Millis(millis), ok
+}
+
+// lastUvarint reads count varints, and returns the last one and the bytes after it.
+func lastUvarint(b []byte, count int) (last uint64, rest []byte, ok bool) {
+	for range count {
+		var size int
+		if last, size = binary.Uvarint(b); size <= 0 {
+			return 0, nil, false
+		}
+		b = b[size:]
+	}
+	return last, b, true
+}
+
+// upgradeGate keeps a node unready while nodes of the first release may hold revocations that it cannot fetch. Only
+// the loop uses it.
+type upgradeGate struct {
+	cfg      Config
+	state    *nodeState
+	set      *filter.Set
+	outdated *outdatedNodes
+
+	metPeerAt time.Duration // The time at which this node met its first peer, or 0.
+}
+
+// blockedBy returns a reason if nodes of the first release keep this node from being ready, or nil.
+//
+// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. A node
+// that has never been ready therefore waits until it has caught up with a member of that name, or until
+// Config.ForgetAfter has passed. With a shared log it need not wait, because the log holds those revocations.
+func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
+	names := g.outdated.remaining(v.at, func(name string, stoppedFor time.Duration) bool {
+		if wasReady || g.state.traits.sharedStorage || name == g.cfg.Name {
+			return true
+		}
+		caughtUp := func(m gossip.Member) bool { return m.Name == name && m.Known }
+		return slices.ContainsFunc(v.members, caughtUp) || stoppedFor > g.state.currentPolicy().ForgetAfter
+	})
+	if len(names) == 0 {
+		return nil
+	}
+	return []Reason{because(ReasonOtherVersion, "waiting for %.200q to be upgraded: this node cannot fetch "+
+		"revocations from protocol version %d. Stop all nodes of that version, and start them with this version and "+
+		"their data directories. If one is gone for good or has a new name, restart this node",
+		strings.Join(names, ", "), outdatedProtocol)}
+}
+
+// isListening reports whether this node has met its first peer too recently to be sure that no outdated node is
+// running. A node that holds revocations, none of them from the first release, is not part of such an upgrade and
+// does not listen.
+func (g *upgradeGate) isListening(v *view) bool {
+	if !v.metPeer {
+		return false
+	}
+	if g.metPeerAt == 0 {
+		g.metPeerAt = v.at
+	}
+	mayBeUpgrade := g.set.Len() == 0 || g.set.LegacyUntil() != 0
+	return mayBeUpgrade && v.at-g.metPeerAt < min(listenForOutdated, g.cfg.JoinTimeout)
 }

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/telemetry"
+	"rescind/internal/testing/fixtures"
 )
 
 func TestStatusMeasures(t *testing.T) {
@@ -35,7 +36,7 @@ func TestStatusMeasures(t *testing.T) {
 	if st.Store.Syncs.Count() == 0 || st.Store.Syncs.Sum <= 0 || st.Store.DiskBytes == 0 {
 		t.Errorf("store %+v", st.Store)
 	}
-	await(t, "staleness seen", func() bool { return r.nodes[0].Status().StalenessSeen.Count() > 2 })
+	fixtures.Eventually(t, "staleness seen", func() bool { return r.nodes[0].Status().StalenessSeen.Count() > 2 })
 	for _, q := range st.Queues {
 		if q.Limit == 0 || q.Length > q.Limit || q.Name == "" {
 			t.Errorf("queue %+v", q)
@@ -52,7 +53,7 @@ func TestGapsAreTimed(t *testing.T) {
 		if len(behind) > 1 {
 			members = append(members, gossip.Member{Origin: b, Behind: behind[1]})
 		}
-		g.look(at, members, ended)
+		g.update(at, members, ended)
 	}
 	look(time.Second, 0, 0)
 	look(2*time.Second, 5, 0)
@@ -91,7 +92,7 @@ func TestRefusedAndWhy(t *testing.T) {
 		t.Fatal(err)
 	}
 	revoke("f")
-	got := n.refused()
+	got := n.counters.refused()
 	for name, count := range got.Revocations {
 		if want := map[string]uint64{"invalid": 1, "full": 1, "closed": 1}[name]; count != want {
 			t.Errorf("revocations refused as %s: %d, want %d", name, count, want)

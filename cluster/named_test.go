@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 )
 
 var threeNames = []string{"n0", "n1", "n2"}
@@ -63,7 +64,9 @@ func TestNamedMajority(t *testing.T) {
 
 		r.stop(1)
 		began := time.Now()
-		await(t, "the last refuses checks", func() bool { return r.nodes[0].Check(tokenOf("live")) == rescind.Stale })
+		fixtures.Eventually(t, "the last refuses checks", func() bool {
+			return r.nodes[0].Check(tokenOf("live")) == rescind.Stale
+		})
 		if d := time.Since(began); d > 4*time.Second {
 			t.Errorf("it took %v", d)
 		}
@@ -81,7 +84,7 @@ func TestNamedMajority(t *testing.T) {
 		r.start(1)
 		began = time.Now()
 		for _, i := range []int{0, 1} {
-			await(t, "all is well", func() bool { return r.nodes[i].Check(tokenOf("live")) == rescind.Valid })
+			fixtures.Eventually(t, "all is well", func() bool { return r.nodes[i].Check(tokenOf("live")) == rescind.Valid })
 		}
 		if d := time.Since(began); d > 3*time.Second {
 			t.Errorf("it took %v", d)
@@ -102,7 +105,7 @@ func TestNamedRestartOfAll(t *testing.T) {
 		r.start(i)
 	}
 	for _, n := range r.nodes {
-		await(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+		fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 	}
 	r.refused("a")
 }
@@ -122,7 +125,7 @@ func TestNamedFolderLost(t *testing.T) {
 	r.cfgs[2].JoinTimeout = 100 * time.Millisecond
 	r.start(2)
 	r.start(0)
-	await(t, "the empty folder waits for both others", func() bool {
+	fixtures.Eventually(t, "the empty folder waits for both others", func() bool {
 		return slices.ContainsFunc(r.nodes[2].Status().Reasons, func(r Reason) bool {
 			return r.Kind == ReasonNoMajority && strings.Contains(r.Text, "accept-loss")
 		})
@@ -133,7 +136,7 @@ func TestNamedFolderLost(t *testing.T) {
 	}
 	r.start(1)
 	for _, n := range r.nodes {
-		await(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+		fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 	}
 	r.refused("a")
 	if q := r.nodes[2].Status().Quorum; !q.Whole {
@@ -167,7 +170,7 @@ func TestNamedAcceptLoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range r.nodes {
-		await(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+		fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 	}
 	r.refused("a")
 }
@@ -186,12 +189,12 @@ func TestNotNamed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	await(t, "it is told", func() bool {
+	fixtures.Eventually(t, "it is told", func() bool {
 		st := n.Status()
 		return Has(st.Reasons, ReasonNotNamed) && strings.Contains(fmt.Sprint(st.Reasons), "package follower")
 	})
 	always(t, time.Second, rescind.Unknown, n)
-	await(t, "the members say that it is not counted", func() bool {
+	fixtures.Eventually(t, "the members say that it is not counted", func() bool {
 		return strings.Contains(fmt.Sprint(r.nodes[0].Status().Reasons), `"n3"`)
 	})
 	if st := r.nodes[0].Status(); len(st.Members) != 2 || !st.Staleness.Known {
@@ -213,7 +216,9 @@ func TestOpenClusterGetsNames(t *testing.T) {
 		r.start(i)
 	}
 	for _, n := range r.nodes {
-		await(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid && n.Status().Quorum.Whole })
+		fixtures.Eventually(t, "ready", func() bool {
+			return n.Check(tokenOf("live")) == rescind.Valid && n.Status().Quorum.Whole
+		})
 	}
 	for i := range r.nodes {
 		r.refused(fmt.Sprint("a", i))
@@ -237,12 +242,12 @@ func TestNamedListGrowsAndShrinks(t *testing.T) {
 				r.stop(i)
 			}
 			r.start(i)
-			await(t, fmt.Sprintf("n%d ready with %v", i, names), func() bool {
+			fixtures.Eventually(t, fmt.Sprintf("n%d ready with %v", i, names), func() bool {
 				return r.nodes[i].Check(tokenOf("live")) == rescind.Valid
 			})
 		}
 		for _, i := range nodes {
-			await(t, "the list is in force", func() bool {
+			fixtures.Eventually(t, "the list is in force", func() bool {
 				q := r.nodes[i].Status().Quorum
 				return slices.Equal(q.Names, names) && q.Before == nil && len(q.Missing) == 0
 			})
@@ -274,9 +279,9 @@ func TestSetMembers(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "the list takes effect, and followers are sent it", func() bool {
+	fixtures.Eventually(t, "the list takes effect, and followers are sent it", func() bool {
 		q := r.nodes[0].Status().Quorum
-		return q.Size == 3 && q.Before == nil && slices.Equal(r.nodes[0].tellFollowers().Members, threeNames)
+		return q.Size == 3 && q.Before == nil && slices.Equal(r.nodes[0].feed.heartbeat().Members, threeNames)
 	})
 	r.stop(3)
 	r.revoke(0, "b", rescind.AckAll)
@@ -315,7 +320,7 @@ func TestMembersConfig(t *testing.T) {
 func TestNamedAlone(t *testing.T) {
 	t.Parallel()
 	n := alone(t, func(c *Config) { c.Name, c.Members = "a", []string{"a"} })
-	await(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+	fixtures.Eventually(t, "ready", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}
 	for _, ack := range []rescind.Ack{rescind.AckDefault, rescind.AckAll} {
 		if _, err := n.Revoke(t.Context(), rescind.Revocation{Key: key}, ack); err != nil {

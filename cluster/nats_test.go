@@ -15,6 +15,7 @@ import (
 	"rescind"
 	"rescind/gossip/transport"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
 )
@@ -111,7 +112,7 @@ func TestNATSWriteDeadline(t *testing.T) {
 
 	wire.Back.Set(netfault.Hold)
 	subject, block := "rescind.rescind.all", make([]byte, 256<<10)
-	await(t, "the server cuts it", func() bool {
+	fixtures.Eventually(t, "the server cuts it", func() bool {
 		if err := noise.Publish(subject, block); err != nil {
 			t.Fatal(err)
 		}
@@ -146,7 +147,7 @@ func TestNATSBlackHole(t *testing.T) {
 	began := time.Now()
 	ids := r.burst(0, 20, "unheard-")
 	acked := time.Now()
-	await(t, "the node notices", func() bool {
+	fixtures.Eventually(t, "the node notices", func() bool {
 		ago := time.Since(acked) // before the claim, and the check after it: neither helps the other
 		if s := r.nodes[1].Staleness(); s.Known && s.Bound < ago && r.nodes[1].Check(tokenOf(ids[0])) != rescind.Revoked {
 			t.Errorf("it claims to be at most %v behind and lacks what was acknowledged %v before", s.Bound, ago)
@@ -192,7 +193,7 @@ func TestLeafNodeFlaps(t *testing.T) {
 		ReconnectInterval: 50 * time.Millisecond,
 		Remotes:           []*server.RemoteLeafOpts{{URLs: []*url.URL{{Scheme: "nats-leaf", Host: wire.Addr()}}}},
 	}})
-	await(t, "the leaf node is connected", func() bool { return leaf.NumLeafNodes() == 1 })
+	fixtures.Eventually(t, "the leaf node is connected", func() bool { return leaf.NumLeafNodes() == 1 })
 	r := newRigWith(t, 2, false, false, func(c *Config) {
 		c.NATS = &NATS{URL: map[string]string{"n0": hub.ClientURL(), "n1": leaf.ClientURL()}[c.Name]}
 	})
@@ -200,7 +201,7 @@ func TestLeafNodeFlaps(t *testing.T) {
 		wire.Break()
 		ids := r.burst(0, 20, fmt.Sprint("flap-", round, "-"))
 		acked := time.Now()
-		await(t, "the node behind the leaf says that it is behind", func() bool {
+		fixtures.Eventually(t, "the node behind the leaf says that it is behind", func() bool {
 			ago := time.Since(acked)
 			s := r.nodes[1].Staleness()
 			if s.Known && s.Bound < ago && r.nodes[1].Check(tokenOf(ids[0])) != rescind.Revoked {
@@ -234,7 +235,7 @@ func TestSmallMaxPayload(t *testing.T) {
 		})
 	}
 	first := r.start(0)
-	await(t, "the first is ready", func() bool { return first.Status().Ready })
+	fixtures.Eventually(t, "the first is ready", func() bool { return first.Status().Ready })
 	for part := range 10 {
 		r.burst(0, live/10, fmt.Sprint("narrow-", part, "-"))
 	}
@@ -242,7 +243,7 @@ func TestSmallMaxPayload(t *testing.T) {
 		t.Errorf("the server takes %d bytes, says the transport", most)
 	}
 	second := r.start(1)
-	await(t, "the newcomer is ready", func() bool { return second.Status().Ready })
+	fixtures.Eventually(t, "the newcomer is ready", func() bool { return second.Status().Ready })
 	if n := second.Status().Total; n != live {
 		t.Errorf("it is ready with %d of %d", n, live)
 	}

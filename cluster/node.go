@@ -7,110 +7,55 @@ import (
 	"log/slog"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"rescind"
 	"rescind/filter"
-	"rescind/follow"
-	"rescind/follow/stream"
 	"rescind/gossip"
 	"rescind/gossip/transport"
 	"rescind/internal/keys"
+	"rescind/internal/recordfmt"
 	"rescind/internal/replica"
-	"rescind/internal/storage/onetime"
-	"rescind/internal/storage/sharedlog"
 )
 
-// Node is one member of the cluster. All its methods are safe for concurrent
-// use.
+// Node is one member of the cluster. All its methods are safe for concurrent use.
 type Node struct {
-	cfg     Config                 // of its policy, what the node started with
-	policy  atomic.Pointer[Policy] // never nil
-	log     *slog.Logger
-	started time.Duration // on the steady clock
+	cfg      Config // The policy fields hold the values at start; state holds the current policy.
+	log      *slog.Logger
+	started  time.Duration // The start time, on the steady clock.
+	counters *counters
+
+	life    *lifecycle
+	state   *nodeState
+	mode    mode
 	set     *filter.Set
-	replica *replica.Replica // wraps set
-	store   durable
-	sealer  *transport.Ring
-	guard   transport.Guard // lets each message in once
+	replica *replica.Replica // The replica wraps set, and implements what members and followers have in common.
+	records *recordSet
+	events  hub
 
-	embeddedURL  string // of the NATS server in this process
-	stopEmbedded func() // nil if there is none
+	natsServer  embeddedNATS
+	store       storage
+	network     *network
+	writer      *writer
+	suspensions *suspender
+	oneTime     *oneTimeTokens
+	feed        *followerFeed
+	monitor     *monitor
+	loop        *loop
 
-	gossip     *transport.Memberlist // nil if it is off
-	transports []mover
-	turn       atomic.Uint64 // which transport takes the next large message
-	connected  chan struct{} // a transport has gained or lost a member or its server
-
-	inbox     inbox
-	proposals chan proposal
-	orders    chan order // of an administrator
-	commits   chan *gossip.Commit
-	committed chan error
-	readers   readers
-
-	feed         *follow.Feed   // nil: nobody may follow this node
-	followers    *stream.Server // likewise
-	readerTokens []string       // see Feed
-
-	ready    atomic.Bool
-	clockOff atomic.Bool // most members being heard contradict this machine's clock
-	readyCh  chan struct{}
-	view     atomic.Pointer[view] // published by the loop; nil until loaded
-	acks     ackTracker
-	stored   stored // by how many of the named members
-	events   hub
-
-	counters  counters
-	measured  measured
-	lastOther atomic.Int64 // when a message of another version came, on the steady clock; 0: never
-
-	lastForeign atomic.Int64 // when a message came that another key seals, in Unix nanoseconds; 0: never
-	outdated    outdatedNodes
-
-	onetime   *onetime.Store // nil if strict one-time tokens are off
-	strict    strictHealth
-	storeTold atomic.Int64   // when others were told which store decides, on the steady clock; 0: not yet
-	storeTurn atomic.Uint64  // see storeRecord
-	shared    *sharedlog.Log // the store, if it is the shared log, or nil
-	vouched   chan struct{}  // the shared log has news to vouch for
-	uses      uses
-	shares    shares
-	repeats   repeats
-
-	setKeys  sync.Mutex // orders SetTransportKeys
-	closing  atomic.Bool
 	shutdown sync.Once
-	stop     context.CancelFunc
+	stop     context.CancelFunc // stop ends the node's goroutines, and running waits for them.
 	running  sync.WaitGroup
-	stopped  chan struct{} // closed when nothing is proposed any more
-
-	// alive ends when the node no longer learns what is revoked: it is closed, or
-	// has failed. Its cause says which. From then on nothing is Valid.
-	alive    context.Context
-	end      context.CancelCauseFunc
-	failOnce sync.Once
-	failed   chan struct{}
-	failure  error // set before failed is closed
 }
 
-// mover is a transport: it moves opaque messages, perhaps loses, doubles or
-// reorders them, and never blocks.
-type mover interface {
-	Name() string
-	Broadcast(msg []byte)
-	Send(to transport.Node, msg []byte) bool
-	Limit(to transport.Node) int // bytes of a message to a node, or with 0 to whomever; 0: none gets there now
-	Status() transport.Status
-	Close(ctx context.Context) error
-}
-
-// Open starts a node and returns when it is ready: its disk is loaded and it
-// has synchronised with a peer, or is alone by configuration, or is the first of its
-// cluster, or has reached none for Config.JoinTimeout, knows its own disk and may
-// serve from it. ctx governs the
-// opening only; if it ends first, the node is closed again and the error says what it was
+// Open starts a node and returns when the node is ready. A node is ready when it has loaded its storage and one of
+// the following is true:
+//
+//   - It has synchronised with a peer.
+//   - It is configured to have no peers, or it is the first node of its cluster.
+//   - It has reached no peer within Config.JoinTimeout, and may serve from its own complete data directory.
+//
+// ctx applies only to the wait. If ctx ends first, Open closes the node, and the error says what the node was
 // waiting for.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := Start(cfg)
@@ -118,10 +63,10 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return nil, inGoTerms{err}
 	}
 	select {
-	case <-n.readyCh:
+	case <-n.Ready():
 		return n, nil
-	case <-n.failed:
-		return nil, errors.Join(inGoTerms{n.failure}, n.Close())
+	case <-n.Failed():
+		return nil, errors.Join(inGoTerms{n.Err()}, n.Close())
 	case <-ctx.Done():
 		why := strings.Join(Words(n.Status().Reasons), "; ")
 		err := fmt.Errorf("wait until node %s is ready: %w: %s", n.cfg.Name, context.Cause(ctx), why)
@@ -129,9 +74,9 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 }
 
-// Start is Open without the wait, for a caller that has something to serve in
-// the meantime, such as "not ready". Until the node is ready, Check answers
-// rescind.Unknown for tokens that it does not know to be revoked.
+// Start is like [Open], but returns without waiting for the node to be ready. Use it to serve something in the
+// meantime, such as a readiness probe. Until the node is ready, Check returns rescind.Unknown for every token that
+// the node does not know to be revoked.
 func Start(cfg Config) (*Node, error) {
 	if err := cfg.Validate(); err != nil {
 		return nil, err
@@ -140,172 +85,241 @@ func Start(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, stop := context.WithCancel(context.Background())
 	n := &Node{
-		cfg:       cfg,
-		log:       cfg.Logger.With("component", "rescind", "node", cfg.Name),
-		started:   steady(),
-		inbox:     newInbox(),
-		proposals: make(chan proposal, 1024),
-		orders:    make(chan order),
-		commits:   make(chan *gossip.Commit, 1),
-		committed: make(chan error, 1),
-		connected: make(chan struct{}, 1),
-		vouched:   make(chan struct{}, 1),
-		readers:   newReaders(),
-		readyCh:   make(chan struct{}),
-		stopped:   make(chan struct{}),
-		failed:    make(chan struct{}),
-		measured:  newMeasured(),
-		uses:      uses{met: make(chan struct{}, 1)},
-		stop:      stop,
+		cfg: cfg, log: cfg.Logger.With("component", "rescind", "node", cfg.Name), started: steady(),
+		counters: new(counters),
 	}
-	n.alive, n.end = context.WithCancelCause(context.Background())
-	n.policy.Store(cfg.policy())
-	n.logKey()
-	digestKey := keys.OfDigests(cfg.Key, cfg.Cluster)
-	n.set = filter.New(filter.Options{Key: digestKey, Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true})
-	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
-	n.replica = replica.New(replica.Config{
-		Set: n.set, Alive: n.alive, Ready: n.answersChecks, Staleness: n.staleness, Changed: n.events.recordChanged,
-		MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(), StoreFailing: n.storeFailing,
-	})
-	if n.sealer, err = transport.NewRing(cfg.Cluster, sealKeys(cfg.transportKeys())); err != nil {
-		stop()
-		return nil, fmt.Errorf("prepare the encryption of cluster messages: %w", err)
-	}
-	if err := n.startEmbedded(); err != nil {
-		stop()
+	cfg.logKeyRotation(n.log)
+	if n.natsServer, err = startEmbeddedNATS(cfg, n.log); err != nil {
 		return nil, err
 	}
-	if err := n.openStore(keyCheckOf(digestKey)); err != nil {
-		stop()
-		return nil, errors.Join(err, n.closeTransports(context.Background()))
+	if n.store, err = openStorage(cfg, n.natsServer.clientURL(cfg), n.log); err != nil {
+		n.natsServer.close()
+		return nil, err
 	}
-	if err := n.startTransports(); err != nil {
-		stop()
-		return nil, errors.Join(err, n.closeTransports(context.Background()), n.store.Close())
+	n.assemble()
+	if err := n.connect(); err != nil {
+		return nil, errors.Join(err, n.release(context.Background()))
 	}
-	if err := n.listenToFollowers(); err != nil {
-		stop()
-		return nil, errors.Join(err, n.closeTransports(context.Background()), n.store.Close())
-	}
+	ctx, stop := context.WithCancel(context.Background())
+	n.stop = stop
 	n.running.Go(func() { n.run(ctx) })
 	n.running.Go(func() { n.replica.Watches.Run(ctx) })
-	n.running.Go(func() { n.reportDoubles(ctx) })
+	n.running.Go(func() { n.oneTime.reporter.run(ctx) })
 	return n, nil
 }
 
-// Check answers for a token whose signature and times have been verified. A
-// token that is known to be revoked is Revoked, even while this node is not
-// ready or stale. While most members contradict this machine's clock, nothing is
-// Valid: its times were judged by that clock. Check does no I/O, waits for nothing and does not
-// allocate, but to remember a client and key that come often. It keeps none of
-// t's strings: they may lie in a buffer that is used again.
-func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
-
-// answersChecks reports whether the node is ready and its clock is not known to be wrong.
-func (n *Node) answersChecks() bool { return n.ready.Load() && !n.clockOff.Load() }
-
-// GossipAddr returns the address that gossip listens on, for others to join,
-// or "" if gossip is off.
-func (n *Node) GossipAddr() string {
-	if n.gossip == nil {
-		return ""
+// assemble builds the node's parts on top of the open storage. It does no I/O.
+func (n *Node) assemble() {
+	cfg, origin := n.cfg, n.store.Identity().Origin
+	n.life = newLifecycle(n.log)
+	n.state = newNodeState(cfg, n.life)
+	n.set = filter.New(filter.Options{
+		Key: keys.OfDigests(cfg.Key, cfg.Cluster), Max: cfg.MaxRevocations, MaxBytes: cfg.MaxBytes, Loading: true,
+	})
+	n.set.SetLegacyKey(keys.OfLegacyDigests(cfg.Key, cfg.Cluster))
+	n.replica = replica.New(replica.Config{
+		Set: n.set, Alive: n.life.alive, Ready: n.state.answersChecks, Staleness: n.state.staleness,
+		Changed: n.events.recordChanged, MaxLifetime: cfg.MaxLifetime, Policy: cfg.policy().replicaPolicy(),
+		StoreFailing: func() bool { _, err := outageOf(n.store); return err != nil },
+	})
+	uses := newUseLog(recordfmt.NodeOf(origin), n.set, n.counters, n.log)
+	n.records = &recordSet{set: n.set, replica: n.replica, state: n.state, uses: uses, counters: n.counters, log: n.log}
+	n.network = newNetwork(cfg, n.records.mergeAll, n.counters, n.log)
+	n.mode = chooseMode(cfg, n.state, n.store, n.network, n.log)
+	n.writer = &writer{
+		name: cfg.Name, state: n.state, life: n.life, mode: n.mode, store: n.store, records: n.records,
+		replica: n.replica, gate: newAckGate(cfg, n.state), proposals: make(chan proposal, maxProposals),
 	}
-	return n.gossip.Addr()
+	n.feed = &followerFeed{cfg: cfg, origin: origin, state: n.state, mode: n.mode}
+	n.suspensions = &suspender{state: n.state, set: n.set, replica: n.replica, writer: n.writer, feed: n.feed}
+	n.oneTime = &oneTimeTokens{
+		state: n.state, set: n.set, replica: n.replica, records: n.records, writer: n.writer, counters: n.counters,
+		log: n.log, node: recordfmt.NodeOf(origin), revokeDoubleUsed: cfg.RevokeDoubleUsed,
+		reporter: &doubleUseReporter{
+			name: cfg.Name, onDoubleUse: cfg.OnDoubleUse, uses: uses, state: n.state, writer: n.writer, log: n.log,
+		},
+	}
+	n.monitor = newMonitor(n.state, n.store, n.network, n.oneTime, &n.events, n.log)
+	n.loop = &loop{
+		cfg: n.cfg, life: n.life, state: n.state, mode: n.mode, store: n.store, network: n.network,
+		records: n.records, writer: n.writer, feed: n.feed, monitor: n.monitor, counters: n.counters,
+		committer: newCommitter(n.store, n.set, n.life), readers: newReaders(n.set, cfg.Now, n.counters),
+		commands: make(chan command),
+		publisher: &publisher{
+			life: n.life, state: n.state, mode: n.mode, set: n.set, versions: &n.replica.Versions, acks: &n.writer.acks,
+			feed: n.feed, monitor: n.monitor, log: n.log,
+			upgrade: upgradeGate{cfg: cfg, state: n.state, set: n.set, outdated: &n.network.outdated},
+		},
+	}
 }
 
-// NATSURL returns the URL of the embedded NATS server, or "" if there is none.
-func (n *Node) NATSURL() string { return n.embeddedURL }
-
-// Alive returns a context that ends when the node is closed or fails, when it no
-// longer learns what is revoked: Check answers rescind.Unknown from then on, unless
-// the token is known to be revoked, and every Watch ends. context.Cause says why:
-// rescind.ErrClosed, or what Err returns.
-func (n *Node) Alive() context.Context { return n.alive }
-
-// MaxLifetime is Config.MaxLifetime: what may live longer than that could outlive its
-// revocation. Constructors of package token ask for it.
-func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
-
-// Ready is closed when the node first answers checks. The channel stays closed if a running node of the first
-// release later makes this node unready.
-func (n *Node) Ready() <-chan struct{} { return n.readyCh }
-
-// Failed is closed when the node can no longer keep revocations: its disk has
-// failed, or the cluster knows a later epoch of its data folder. Err says
-// why. It takes no more revocations then and is no longer ready; the process
-// should end.
-func (n *Node) Failed() <-chan struct{} { return n.failed }
-
-// Err returns why the node failed, or nil.
-func (n *Node) Err() error {
-	select {
-	case <-n.failed:
-		return n.failure
-	default:
+// connect opens the parts that use the network. After an error, the caller must call release.
+func (n *Node) connect() (err error) {
+	natsURL := n.natsServer.clientURL(n.cfg)
+	if err := n.network.open(transport.Node(n.store.Identity().Origin), natsURL); err != nil {
+		return err
+	}
+	if n.cfg.OneTime != nil {
+		if n.oneTime.strict, err = openStrictClaims(n.cfg, natsURL, n.set, n.records, n.writer, n.log); err != nil {
+			return err
+		}
+	}
+	if n.cfg.Followers == nil {
 		return nil
 	}
+	return n.feed.listen(n.set, n.store, n.followerRequests(), n.log)
 }
 
-func (n *Node) fail(err error) {
-	n.failOnce.Do(func() {
-		n.log.Error("the node has failed and accepts no more revocations", "error", err)
-		n.failure = err
-		close(n.failed)
-		n.terminate(err)
+// release closes the node's connections and its storage.
+func (n *Node) release(ctx context.Context) error {
+	err := n.network.close(ctx)
+	n.oneTime.close()
+	n.natsServer.close()
+	return errors.Join(err, n.store.Close())
+}
+
+// run loads the storage, and then runs the loop and its workers until ctx ends.
+func (n *Node) run(ctx context.Context) {
+	defer n.life.markStopped()
+	stored, err := n.store.load(ctx, n.set, n.replica.Watches.Fire)
+	if err != nil {
+		if ctx.Err() == nil {
+			n.life.fail(err)
+		}
+		return
+	}
+	if err := n.loop.start(stored, n.set, n.log); err != nil {
+		n.life.fail(err)
+		return
+	}
+	id := n.store.Identity()
+	n.log.Info("loaded", "revocations", n.set.Len(), "origin", gossip.Origin(id.Origin), "epoch", id.Epoch)
+
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() {
+		if err := n.store.maintain(ctx, storageHost{state: n.state, records: n.records, feed: n.feed}); err != nil {
+			n.life.fail(err)
+		}
 	})
+	workers.Go(func() { n.records.sweep(ctx) })
+	workers.Go(func() { n.oneTime.monitorStrictMode(ctx, n.Ready()) })
+	n.loop.run(ctx)
 }
 
-// terminate puts the node into its one terminal state. The first cause counts.
-func (n *Node) terminate(cause error) {
-	n.end(cause)
-	n.ready.Store(false) // after alive has ended: becomeReady looks at it last
+// Check returns the verdict on a token whose signature and times the caller has verified. A token that is known to
+// be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
+// with this machine's clock, because the token's times were verified against that clock.
+//
+// Check does no I/O and never waits. It allocates only to cache a client and key that occur often. It does not retain
+// the strings in t, so they may point into a buffer that the caller reuses.
+func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
+
+// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit: it returns Stale instead of
+// Valid if this node may be more than max behind. A node is usually less than 500 ms behind.
+func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
+	v, fresh := n.replica.CheckWithin(&t, max)
+	if !fresh {
+		n.counters.TooStale.Add(1)
+	}
+	return v
 }
 
-// handOver bounds how long Close waits for peers to take what they have not
-// acknowledged yet.
+// FreshWithin reports whether this node is known to be at most max behind. Call it before Check, so that the answer
+// also holds for the records that Check sees. It does no I/O and never waits.
+func (n *Node) FreshWithin(max time.Duration) bool {
+	if n.replica.FreshWithin(max) {
+		return true
+	}
+	n.counters.TooStale.Add(1)
+	return false
+}
+
+// Staleness returns how far this node may be behind the members that it lists.
+func (n *Node) Staleness() Staleness {
+	bound, known := n.state.staleness()
+	return Staleness{Known: known, Bound: bound}
+}
+
+// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. Like
+// Check, it reads only memory, but it is meant for diagnosis rather than for the request path.
+func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
+
+// Digest returns the keyed digest that identifies k in receipts, events and the audit log. It is the same on every
+// node of the cluster.
+func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
+
+// GossipAddr returns the address that other nodes can use to join this node, or "" if gossip is off.
+func (n *Node) GossipAddr() string { return n.network.gossipAddr() }
+
+// NATSURL returns the URL of the embedded NATS server, or "" if there is none.
+func (n *Node) NATSURL() string { return n.natsServer.url }
+
+// MaxLifetime returns Config.MaxLifetime. A token that lives longer could outlive its revocation, so the
+// constructors in package token check their settings against this value.
+func (n *Node) MaxLifetime() time.Duration { return n.cfg.MaxLifetime }
+
+// Alive returns a context that ends when the node is closed or fails. From then on the node learns of no more
+// revocations: Check returns rescind.Unknown unless the token is known to be revoked, and every Watch ends.
+// context.Cause returns rescind.ErrClosed or the error from [Node.Err].
+func (n *Node) Alive() context.Context { return n.life.alive }
+
+// Ready returns a channel that is closed when the node first becomes ready to answer checks. The channel stays
+// closed even if a peer that runs Rescind's first release later makes this node unready.
+func (n *Node) Ready() <-chan struct{} { return n.life.firstReady }
+
+// Failed returns a channel that is closed when the node can no longer store revocations, for example because its
+// disk has failed or another process runs from a copy of its data directory. [Node.Err] returns the cause. A failed
+// node is not ready and accepts no revocations, so the process should exit.
+func (n *Node) Failed() <-chan struct{} { return n.life.failed }
+
+// Err returns the error that made the node fail, or nil if the node has not failed.
+func (n *Node) Err() error { return n.life.err() }
+
+// handOver limits how long a closing node waits for its peers to acknowledge its remaining revocations.
 const handOver = 2 * time.Second
 
-// Close is Shutdown with a bound of five seconds.
+// Close calls [Node.Shutdown] with a timeout of five seconds.
 func (n *Node) Close() error {
 	ctx, cancel := context.WithTimeout(context.Background(), handOver+3*time.Second)
 	defer cancel()
 	return n.Shutdown(ctx)
 }
 
-// Shutdown refuses new revocations, waits up to two seconds for the peers to
-// acknowledge what they have not yet, tells them that this node leaves, and
-// releases everything. It may be called again, and then does nothing. After an
-// error the node is closed all the same; nothing that was acknowledged is
-// lost. What a closed node does not know to be revoked it calls rescind.Unknown.
+// Shutdown stops the node. It refuses new revocations, waits up to two seconds for the peers to acknowledge the
+// remaining ones, notifies the peers that this node is leaving, and releases all resources. Later calls do nothing.
+//
+// The node is closed even if Shutdown returns an error, and no acknowledged revocation is lost. On a closed node,
+// Check returns rescind.Unknown unless the token is known to be revoked.
 func (n *Node) Shutdown(ctx context.Context) (err error) {
 	n.shutdown.Do(func() {
-		n.closing.Store(true)
-		err = n.closeFollowers()
+		n.life.beginClosing()
+		err = n.feed.close()
 		n.awaitHandOver(ctx)
-		n.terminate(rescind.ErrClosed)
+		n.life.terminate(rescind.ErrClosed)
 		n.stop()
 		n.running.Wait()
-		err = errors.Join(err, n.closeTransports(ctx), n.store.Close())
+		err = errors.Join(err, n.release(ctx))
 	})
 	return err
 }
 
+// awaitHandOver waits until every reachable member has acknowledged this node's revocations, for at most handOver.
 func (n *Node) awaitHandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOver)
 	defer cancel()
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
 	began := steady()
-	if n.order(ctx, func(*gossip.Core) error { return nil }) != nil { // it publishes what it knows by now
+	// The empty command wakes the loop, which then publishes a fresh view.
+	if n.loop.do(ctx, func(*gossip.Core) error { return nil }) != nil {
 		return
 	}
-	for !n.handedOver(began) {
+	for !n.state.handedOver(began) {
 		select {
 		case <-poll.C:
-		case <-n.failed:
+		case <-n.Failed():
 			return
 		case <-ctx.Done():
 			n.log.Warn("leaving before every peer has acknowledged this node's revocations; they are on disk and will " +

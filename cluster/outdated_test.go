@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/gossip/transport"
+	"rescind/internal/testing/fixtures"
 )
 
 // heartbeatOfFirstRelease encodes a heartbeat as f5fbbc1 does. TestDrillRollingAttempt runs that release itself.
@@ -29,7 +30,7 @@ func runOutdated(t *testing.T, name string, to ...*Node) (stop func()) {
 		for tick := time.Tick(gossip.HeartbeatEvery); ctx.Err() == nil; {
 			<-tick
 			for _, n := range to {
-				n.receive("gossip", sealer.Seal(heartbeatOfFirstRelease(name, time.Now())))
+				n.network.receive("gossip", sealer.Seal(heartbeatOfFirstRelease(name, time.Now())))
 			}
 		}
 	})
@@ -65,7 +66,7 @@ func TestEmptyNodesWaitForAnOutdatedNode(t *testing.T) {
 				}
 			}
 			stop := runOutdated(t, threeNames[2], empty...)
-			await(t, "the reason names the outdated node", func() bool {
+			fixtures.Eventually(t, "the reason names the outdated node", func() bool {
 				neverValid()
 				s := empty[1].Status()
 				return Has(s.Reasons, ReasonOtherVersion) && strings.Contains(s.Reasons[0].Text, threeNames[2])
@@ -73,7 +74,10 @@ func TestEmptyNodesWaitForAnOutdatedNode(t *testing.T) {
 			stop()
 			throughout(t, outdatedRunsFor+time.Second, neverValid)
 			r.start(2)
-			await(t, "ready", func() bool { neverValid(); return empty[0].ready.Load() && empty[1].ready.Load() })
+			fixtures.Eventually(t, "ready", func() bool {
+				neverValid()
+				return empty[0].life.isReady() && empty[1].life.isReady()
+			})
 		})
 	}
 }
@@ -82,9 +86,9 @@ func TestReadyNodeWaitsWhileAnOutdatedNodeRuns(t *testing.T) {
 	t.Parallel()
 	n := alone(t, nil)
 	stop := runOutdated(t, "old", n)
-	await(t, "not ready", func() bool { return n.Check(tokenOf("x")) == rescind.Unknown })
+	fixtures.Eventually(t, "not ready", func() bool { return n.Check(tokenOf("x")) == rescind.Unknown })
 	stop()
-	await(t, "ready again", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
+	fixtures.Eventually(t, "ready again", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
 }
 
 // Without the cluster key, nobody can pose as an outdated node: neither with another key nor with a recording.
@@ -92,24 +96,25 @@ func TestOutdatedHeartbeatsMustBeAuthenticAndNew(t *testing.T) {
 	t.Parallel()
 	n := alone(t, nil)
 	noted := func() []string {
-		return n.outdated.remaining(steady()+time.Hour, func(string, time.Duration) bool { return false })
+		return n.network.outdated.remaining(steady()+time.Hour, func(string, time.Duration) bool { return false })
 	}
 	current := heartbeatOfFirstRelease("old", time.Now())
-	n.receive("gossip", current)
-	n.receive("gossip", must(transport.NewSealer([32]byte{1}, "rescind")).Seal(current))
-	n.receive("gossip", n.sealer.Seal(heartbeatOfFirstRelease("old", time.Now().Add(-2*rescind.MaxClockSkew))))
+	n.network.receive("gossip", current)
+	n.network.receive("gossip", must(transport.NewSealer([32]byte{1}, "rescind")).Seal(current))
+	replayed := heartbeatOfFirstRelease("old", time.Now().Add(-2*rescind.MaxClockSkew))
+	n.network.receive("gossip", n.network.sealer.Seal(replayed))
 	for cut := range len(current) - 17 {
-		n.receive("gossip", n.sealer.Seal(current[:cut]))
+		n.network.receive("gossip", n.network.sealer.Seal(current[:cut]))
 	}
 	if names := noted(); names != nil {
 		t.Fatalf("the node waits for %q", names)
 	}
-	sealed := n.sealer.Seal(current)
-	if n.receive("gossip", sealed); noted() == nil {
+	sealed := n.network.sealer.Seal(current)
+	if n.network.receive("gossip", sealed); noted() == nil {
 		t.Fatal("a current heartbeat has no effect")
 	}
-	n.outdated.remaining(steady()+time.Hour, func(string, time.Duration) bool { return true })
-	if n.receive("gossip", sealed); noted() != nil {
+	n.network.outdated.remaining(steady()+time.Hour, func(string, time.Duration) bool { return true })
+	if n.network.receive("gossip", sealed); noted() != nil {
 		t.Error("a replayed heartbeat has an effect")
 	}
 }
@@ -131,7 +136,7 @@ func TestEmptyNodesListenForOutdatedNodes(t *testing.T) {
 	r.stop(1)
 	r.cfgs[1].DataDir = t.TempDir()
 	began := time.Now()
-	await(t, "ready", r.start(1).ready.Load)
+	fixtures.Eventually(t, "ready", r.start(1).life.isReady)
 	if took := time.Since(began); took < listenForOutdated {
 		t.Errorf("an empty node is ready after %v", took)
 	}

@@ -60,7 +60,7 @@ func (n *Node) SetPolicy(p Policy) error {
 	if err != nil {
 		return err
 	}
-	n.policy.Store(c.policy())
+	n.state.setPolicy(c.policy())
 	n.replica.SetPolicy(c.policy().replicaPolicy())
 	n.set.SetLimits(c.MaxRevocations, c.MaxBytes)
 	return nil

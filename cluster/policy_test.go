@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestStaleNodeRejects: cut off from its peers, a node that is configured to
@@ -20,7 +21,7 @@ func TestStaleNodeRejects(t *testing.T) {
 	r.revoke(0, "known", rescind.AckAll)
 	r.nats.Shutdown()
 	for i, n := range r.nodes {
-		await(t, "stale", func() bool { return n.Check(tokenOf("x")) == rescind.Stale })
+		fixtures.Eventually(t, "stale", func() bool { return n.Check(tokenOf("x")) == rescind.Stale })
 		if v := n.Check(tokenOf("known")); v != rescind.Revoked {
 			t.Errorf("node %d says %v of a token that it knows to be revoked", i, v)
 		}
@@ -33,7 +34,7 @@ func TestStaleNodeRejects(t *testing.T) {
 	}
 	restartNATS(t, r, url[len("nats://"):])
 	for _, n := range r.nodes {
-		await(t, "fresh again", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
+		fixtures.Eventually(t, "fresh again", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
 	}
 }
 
@@ -44,14 +45,14 @@ func TestIsolatedNodeRefuses(t *testing.T) {
 	r := newRigWith(t, 2, false, true, func(c *Config) { c.ForgetAfter = time.Second })
 	r.revoke(0, "before", rescind.AckAll)
 	for _, n := range r.nodes {
-		p := *n.policy.Load()
+		p := *n.state.currentPolicy()
 		p.RefuseIsolated = true
 		if err := n.SetPolicy(p); err != nil {
 			t.Fatal(err)
 		}
 	}
 	r.nats.Shutdown()
-	await(t, "refused", func() bool {
+	fixtures.Eventually(t, "refused", func() bool {
 		_, err := r.nodes[0].Revoke(t.Context(),
 			rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, rescind.AckLocal)
 		return errors.Is(err, rescind.ErrIsolated)
@@ -70,7 +71,7 @@ func TestClonedFolderIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	original := r.start(0)
-	await(t, "ready", original.ready.Load)
+	fixtures.Eventually(t, "ready", original.life.isReady)
 	cfg := r.cfgs[0]
 	cfg.DataDir = clone
 	n, err := Start(cfg)
@@ -78,7 +79,7 @@ func TestClonedFolderIsNoticed(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	await(t, "the original stops", func() bool { return original.Err() != nil })
+	fixtures.Eventually(t, "the original stops", func() bool { return original.Err() != nil })
 	if _, err := original.Revoke(t.Context(), rescind.Revocation{
 		Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"},
 	}, rescind.AckLocal); !errors.Is(err, rescind.ErrUnavailable) {
@@ -102,7 +103,7 @@ func TestWipedNodeFillsItself(t *testing.T) {
 		t.Fatal(err)
 	}
 	back := r.start(1)
-	await(t, "ready", back.ready.Load)
+	fixtures.Eventually(t, "ready", back.life.isReady)
 	for i := range 30 {
 		if v := back.Check(tokenOf(string(rune('a' + i)))); v != rescind.Revoked {
 			t.Errorf("ready, and says %v of revocation %d", v, i)

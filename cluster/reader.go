@@ -2,95 +2,111 @@ package cluster
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/gossip"
 	"rescind/internal/recordfmt"
 )
 
-// maxReads is how many orders wait for the reader. Those that find no room are
-// dropped: whoever asked asks again.
-const maxReads = 32
+const (
+	// maxReads limits each queue of reads. A read that does not fit is dropped, and the peer repeats its request.
+	maxReads = 32
 
-// comparePause is how long the reader rests after a step of a comparison, in
-// times of what the step took: members that compare all day can't take more
-// than a fifth of one processor.
-const comparePause = 4
+	// comparePause is the ratio of rest to work for anti-entropy reads. It limits them to a fifth of one processor.
+	comparePause = 4
 
-// restOwed is how much rest a reader may put off. A step that waits goes stale: all that is revoked meanwhile
-// looks like a difference, and takes further steps.
-const restOwed = 8 * time.Second
+	// maxDeferredRest is how much rest a reader may postpone. Delaying an anti-entropy step makes more work, because
+	// every revocation that arrives in the meantime looks like a difference between the two nodes.
+	maxDeferredRest = 8 * time.Second
+)
 
-// read is an order of the core to read the set. take does it, and deliver then
-// tells the core, in the loop.
+// read is one request from the core to read the set.
 type read struct {
-	take    func()
-	deliver func()
+	execute func() // A reader's goroutine calls execute to do the read.
+	deliver func() // The loop then calls deliver to give the result to the core.
 }
 
-// readers read the set for other members, so that the loop goes on meanwhile.
+// readers reads the set for snapshot transfers and anti-entropy on two goroutines of its own, so that long reads do
+// not stall the loop. Its queues are bounded, and submit never blocks.
 type readers struct {
+	set      *filter.Set
+	now      func() time.Time
+	counters *counters
+
 	scans, compares chan *read
-	done            chan *read
+	done            chan *read // The loop receives finished reads from this channel.
 }
 
-func newReaders() readers {
-	return readers{scans: make(chan *read, maxReads), compares: make(chan *read, maxReads), done: make(chan *read)}
-}
-
-// orderReads hands what the core orders to the readers.
-func (l *loop) orderReads(r gossip.Ready) {
-	order := func(to chan *read, o *read) {
-		select {
-		case to <- o:
-		default:
-			l.node.counters.ReadsDropped.Add(1)
-		}
+func newReaders(set *filter.Set, now func() time.Time, c *counters) *readers {
+	return &readers{
+		set: set, now: now, counters: c,
+		scans: make(chan *read, maxReads), compares: make(chan *read, maxReads), done: make(chan *read),
 	}
-	for _, s := range r.Scans {
+}
+
+// submit queues the reads that the core has requested in ready.
+func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
+	for _, s := range ready.Scans {
 		var (
 			records []rescind.Record
 			next    rescind.Digest
 			done    bool
 		)
-		order(l.node.readers.scans, &read{
-			take:    func() { records, next, done = l.node.set.Scan(s.Cursor, s.Most) },
-			deliver: func() { l.core.Scanned(s, records, next, done) },
+		r.enqueue(r.scans, &read{
+			execute: func() { records, next, done = r.set.Scan(s.Cursor, s.Most) },
+			deliver: func() { core.Scanned(s, records, next, done) },
 		})
 	}
-	for _, c := range r.Compares {
+	for _, c := range ready.Compares {
 		var found gossip.Outcome
-		order(l.node.readers.compares, &read{
-			take: func() {
-				// By the wall clock, which nobody's lapsing is ahead of.
-				found = c.Against(l.node.set, recordfmt.FirstUnswept(rescind.MillisOf(l.node.cfg.Now()), gossip.CompareSpan))
+		r.enqueue(r.compares, &read{
+			execute: func() {
+				// Use the wall clock, because no node's expiry clock is ahead of it.
+				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},
-			deliver: func() { l.core.Compared(steady(), c, found) },
+			deliver: func() { core.Compared(steady(), c, found) },
 		})
 	}
 }
 
-// read takes orders one at a time and in the long run rests for so many times as long
-// as they took.
-func (r readers) read(ctx context.Context, orders chan *read, rest time.Duration) {
-	var rested time.Time // when no rest is owed any more
+func (r *readers) enqueue(queue chan *read, one *read) {
+	select {
+	case queue <- one:
+	default:
+		r.counters.ReadsDropped.Add(1)
+	}
+}
+
+// run serves both queues until ctx ends.
+func (r *readers) run(ctx context.Context) {
+	var scanner sync.WaitGroup
+	defer scanner.Wait()
+	scanner.Go(func() { r.serve(ctx, r.scans, 0) })
+	r.serve(ctx, r.compares, comparePause)
+}
+
+// serve executes the reads in queue one at a time. On average, it rests restRatio times as long as the reads take.
+func (r *readers) serve(ctx context.Context, queue chan *read, restRatio time.Duration) {
+	var restUntil time.Time // Resting until this time would make up for all postponed rest.
 	for {
-		var o *read
+		var one *read
 		select {
 		case <-ctx.Done():
 			return
-		case o = <-orders:
+		case one = <-queue:
 		}
 		start := time.Now()
-		o.take()
-		owed := max(0, rested.Sub(start)) + rest*time.Since(start)
-		rested = time.Now().Add(owed)
-		pause := time.NewTimer(owed - restOwed)
+		one.execute()
+		owed := max(0, restUntil.Sub(start)) + restRatio*time.Since(start)
+		restUntil = time.Now().Add(owed)
+		pause := time.NewTimer(owed - maxDeferredRest)
 		select {
 		case <-ctx.Done():
 			return
-		case r.done <- o:
+		case r.done <- one:
 		}
 		select {
 		case <-ctx.Done():

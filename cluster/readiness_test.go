@@ -10,6 +10,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 )
 
 // usedFolder returns a folder with which a node was ready once.
@@ -25,7 +26,7 @@ func usedFolder(t *testing.T) string {
 	}, rescind.AckLocal); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the folder is complete", func() bool { return n.view.Load().durable == 1 })
+	fixtures.Eventually(t, "the folder is complete", func() bool { return n.state.latest().durable == 1 })
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -79,8 +80,8 @@ func TestNobodyReached(t *testing.T) {
 				s := n.Status()
 				return s.Ready || !c.ready && len(s.Reasons) > 0 && strings.HasPrefix(s.Reasons[0].Text, "no peer reached")
 			}
-			await(t, "it has decided", decided)
-			await(t, "it knows its staleness", func() bool { return n.Staleness().Known == c.known })
+			fixtures.Eventually(t, "it has decided", decided)
+			fixtures.Eventually(t, "it knows its staleness", func() bool { return n.Staleness().Known == c.known })
 			s := n.Status()
 			if s.Ready != c.ready || c.reason == "" && len(s.Reasons) > 0 ||
 				c.reason != "" && !strings.HasPrefix(s.Reasons[0].Text, c.reason) {
@@ -129,7 +130,7 @@ func TestSeedThatIsOneself(t *testing.T) {
 		t.Skip("the port was taken meanwhile:", err)
 	}
 	t.Cleanup(func() { n.Close() })
-	await(t, "ready", n.ready.Load)
+	fixtures.Eventually(t, "ready", n.life.isReady)
 	if v := n.Check(tokenOf("x")); v != rescind.Valid {
 		t.Errorf("check: %v", v)
 	}
@@ -152,7 +153,7 @@ func TestFirstByNATS(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	await(t, "ready", n.ready.Load)
+	fixtures.Eventually(t, "ready", n.life.isReady)
 }
 
 // TestKeyThatDoesNotFit: a node with an empty folder and another key is never ready
@@ -177,14 +178,16 @@ func TestKeyThatDoesNotFit(t *testing.T) {
 		}
 		t.Cleanup(func() { n.Close() })
 		const want = "a peer uses a different key"
-		await(t, want, func() bool {
+		fixtures.Eventually(t, want, func() bool {
 			s := n.Status()
 			return len(s.Reasons) > 0 && strings.HasPrefix(s.Reasons[0].Text, want)
 		})
-		await(t, "counted on both sides", func() bool {
+		fixtures.Eventually(t, "counted on both sides", func() bool {
 			return n.Status().Counters.Refused > 0 && r.nodes[0].Status().Counters.Refused > 0
 		})
-		await(t, "the join timeout is over", func() bool { return steady()-n.started > cfg.JoinTimeout+time.Second })
+		fixtures.Eventually(t, "the join timeout is over", func() bool {
+			return steady()-n.started > cfg.JoinTimeout+time.Second
+		})
 		if v := n.Check(tokenOf("x")); v == rescind.Valid || n.Status().Ready {
 			t.Errorf("%v for a revoked token, ready: %v", v, n.Status().Ready)
 		}
@@ -209,9 +212,12 @@ func TestPeerMetIsNotAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { n.Close() })
-	await(t, "a peer is met", func() bool { v := n.view.Load(); return n.ready.Load() || v != nil && v.met })
+	fixtures.Eventually(t, "a peer is met", func() bool {
+		v := n.state.latest()
+		return n.life.isReady() || v != nil && v.metPeer
+	})
 	r.nodes[0].Close() // perhaps before the transfer, perhaps after it
-	await(t, "the join timeout is over", func() bool { return steady()-n.started > 4*cfg.JoinTimeout })
+	fixtures.Eventually(t, "the join timeout is over", func() bool { return steady()-n.started > 4*cfg.JoinTimeout })
 	for i := range 50 {
 		if v := n.Check(tokenOf(fmt.Sprint(i))); v == rescind.Valid {
 			t.Fatalf("revoked token %d: %v; reasons %q", i, v, n.Status().Reasons)

@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/testing/fixtures"
 )
 
 // recorded is what somebody on the network has recorded of a member that is gone.
@@ -19,7 +20,7 @@ func recorded(n *Node, from gossip.Origin, ago time.Duration, b gossip.Body) []b
 		Body:  b,
 	}
 	m.Sign(key)
-	return n.sealer.Seal(m.Append(nil))
+	return n.network.sealer.Seal(m.Append(nil))
 }
 
 // TestReplayedMessages: a recorded heartbeat of a member that is gone changes nothing on a node
@@ -35,11 +36,13 @@ func TestReplayedMessages(t *testing.T) {
 	for i, via := range []string{"gossip", "nats"} {
 		sealed := recorded(n, gossip.Origin(77+i), 3*time.Hour, &gossip.Heartbeat{N: 1, Name: "dead", Head: 5, Synced: true})
 		for range 3 {
-			n.receive(via, sealed)
+			n.network.receive(via, sealed)
 		}
 	}
-	n.receive("gossip", recorded(n, 77, 3*time.Hour, &gossip.StateRequest{}))
-	await(t, "the request to be counted", func() bool { return n.Status().Counters.Undated > before.Undated })
+	n.network.receive("gossip", recorded(n, 77, 3*time.Hour, &gossip.StateRequest{}))
+	fixtures.Eventually(t, "the request to be counted", func() bool {
+		return n.Status().Counters.Undated > before.Undated
+	})
 	throughout(t, 500*time.Millisecond, func() {
 		if st := n.Status(); len(st.Members) != 1 || !st.Staleness.Known || n.Check(tokenOf("x")) != rescind.Valid {
 			t.Fatalf("a recorded heartbeat makes %d members, a bound of %+v, and %v",
@@ -52,9 +55,9 @@ func TestReplayedMessages(t *testing.T) {
 
 	duplicates := n.Status().Counters.Duplicates
 	sealed := recorded(n, 79, 0, &gossip.Heartbeat{N: 1, Name: "new"})
-	n.receive("gossip", sealed)
-	n.receive("nats", sealed)
-	await(t, "a member that is heard now", func() bool { return len(n.Status().Members) == 2 })
+	n.network.receive("gossip", sealed)
+	n.network.receive("nats", sealed)
+	fixtures.Eventually(t, "a member that is heard now", func() bool { return len(n.Status().Members) == 2 })
 	if c := n.Status().Counters; c.Duplicates != duplicates+1 || c.Replayed != before.Replayed+4 {
 		t.Errorf("what two transports bring is counted as %d duplicates and %d replays",
 			c.Duplicates-duplicates, c.Replayed-before.Replayed-4)

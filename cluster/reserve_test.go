@@ -88,19 +88,19 @@ func TestOneIssuerTakesItsShareOnly(t *testing.T) {
 // A share counts what still lives.
 func TestAShareIsGivenBack(t *testing.T) {
 	t.Parallel()
-	var s shares
+	var s issuerQuota
 	now := rescind.MillisOf(time.Now())
 	s.count("i", now.Add(time.Hour))
-	if s.room("i", now, 1) {
+	if s.allows("i", now, 1) {
 		t.Error("there is room beside the one that it may have")
 	}
-	if !s.room("i", now.Add(3*time.Hour), 1) || len(s.issuer["i"].byHour) != 0 {
+	if !s.allows("i", now.Add(3*time.Hour), 1) || len(s.issuer["i"].byHour) != 0 {
 		t.Error("what has expired still counts")
 	}
-	for i := range 2 * maxShares {
+	for i := range 2 * maxQuotaIssuers {
 		s.count(fmt.Sprint(i), now)
 	}
-	if len(s.issuer) > maxShares {
+	if len(s.issuer) > maxQuotaIssuers {
 		t.Errorf("%d issuers are counted", len(s.issuer))
 	}
 }
@@ -152,17 +152,17 @@ func TestTheSameAgainIsNoNewRecord(t *testing.T) {
 }
 
 func TestRepeatsAreBounded(t *testing.T) {
-	var r repeats
+	var r dedupCache
 	record := func(i int) rescind.Record {
 		return rescind.Record{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i), 0)}
 	}
 	w := &ackWaiter{Need: func(*ackWaiter) bool { return true }}
-	for i := range 3*maxRepeats + 1 {
+	for i := range 3*dedupGeneration + 1 {
 		r.remember(record(i), w)
-		if oldest := max(0, i+1-maxRepeats); !r.answers(record(oldest), w) {
+		if oldest := max(0, i+1-dedupGeneration); !r.satisfies(record(oldest), w) {
 			t.Fatalf("after revocation %d, number %d is forgotten", i, oldest)
 		}
-		if n := len(r.recent) + len(r.older); n > 2*maxRepeats {
+		if n := len(r.recent) + len(r.older); n > 2*dedupGeneration {
 			t.Fatalf("%d are remembered", n)
 		}
 	}

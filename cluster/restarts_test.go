@@ -10,8 +10,8 @@ import (
 
 	"rescind"
 	"rescind/gossip"
-	"rescind/internal/keys"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 )
 
 // runFor opens a lone node, calls during, and ends the node after d of virtual time. It returns the data directory
@@ -91,7 +91,7 @@ func TestDiskIsPrunedAcrossRestarts(t *testing.T) {
 		for run := 1; run <= 16; run++ {
 			cfg.DataDir = runFor(t, cfg, 50*time.Minute, true, func(n *Node) {
 				stored := 0
-				if _, err := n.store.Load(t.Context(), 0, func(rescind.Record) { stored++ }); err != nil {
+				if _, err := n.store.(*diskStorage).Load(0, func(rescind.Record) { stored++ }); err != nil {
 					t.Fatal(err)
 				}
 				if run <= 7 && stored != 10 || run == 16 && stored != 0 {
@@ -141,9 +141,9 @@ func TestSharedLogCarriesTheClock(t *testing.T) {
 
 	n := r.start(0)
 	var stored gossip.ClockTrials
-	await(t, "ready", n.ready.Load)
-	await(t, "a mark with a longer trial", func() bool {
-		clock, _ := n.store.Clock()
+	fixtures.Eventually(t, "ready", n.life.isReady)
+	fixtures.Eventually(t, "a mark with a longer trial", func() bool {
+		clock, _ := logOf(n).Clock()
 		stored, _ = gossip.DecodeClockTrials([]byte(clock.Trials))
 		return len(stored) > 0 && stored[0].Ran > trial.Ran
 	})
@@ -155,8 +155,8 @@ func TestSharedLogCarriesTheClock(t *testing.T) {
 	stored[0].Ran = time.Hour - time.Second
 	storeInLog(t, r.cfgs[0], stored[0])
 	n = r.start(0)
-	await(t, "ready", n.ready.Load)
-	await(t, "capacity for a logout", func() bool { return revokeBriefly(t, n, "new") == nil })
+	fixtures.Eventually(t, "ready", n.life.isReady)
+	fixtures.Eventually(t, "capacity for a logout", func() bool { return revokeBriefly(t, n, "new") == nil })
 }
 
 // storeInLog writes a mark with a trial, as a node does.
@@ -166,15 +166,12 @@ func storeInLog(t *testing.T, cfg Config, trial gossip.ClockTrial) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n := &Node{cfg: cfg, log: quiet}
-	if err := n.openStore(keyCheckOf(keys.OfDigests(cfg.Key, cfg.Cluster))); err != nil {
+	log := must(openStorage(cfg, cfg.NATS.URL, quiet)).(*logStorage)
+	defer log.Close()
+	if err := log.KeepClock(diskstore.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
 		t.Fatal(err)
 	}
-	defer n.store.Close()
-	if err := n.store.KeepClock(diskstore.Clock{Trials: string(gossip.ClockTrials{trial}.Encode())}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := n.store.Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
+	if _, err := log.Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
+	"sync"
 	"time"
 
 	"rescind"
@@ -12,180 +14,201 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// ackTimeout bounds the wait for other nodes where the caller's context has no
-// deadline.
-const ackTimeout = 5 * time.Second
-
-// maxWithdrawn bounds how many issuers may be withdrawn at a time. Their records go with
-// each part of a transfer, and of the smallest part, which fits a datagram, they may be
-// half. Calls at the same time may exceed it by as many.
-const maxWithdrawn = 8
-
-// Revoke puts a revocation in force. It returns nil once the revocation is on
-// this node's disk and on those of as many others as ack asks for. From the
-// moment of the call, checks here refuse what it covers.
+// Revoke revokes the tokens that rev covers. This node refuses them from the moment of the call. Revoke returns nil
+// once the revocation is stored on this node and on as many other nodes as ack requires.
 //
-// Where ctx has no deadline, other nodes are awaited for five seconds.
-// If ctx ends while others are awaited, the error is rescind.ErrUnconfirmed and
-// the receipt says who has acknowledged; the revocation stands and goes on
-// spreading. With any other error it was not accepted, or, if ctx ended before
-// the local disk answered, its fate is unknown; revoking again is harmless.
-// Errors: *rescind.InvalidError, rescind.ErrFull, ErrNotReady (the disk is not
-// loaded yet, or the clock is off), ErrIsolated, ErrClosed, or ErrUnavailable with
-// the disk's failure; with Config.SharedLog also ErrUnavailable while the stream
-// does not answer, or ErrFull of the stream: then it is in force here and spreads,
-// and its fate is unknown.
+// Revoke waits for the other nodes until ctx ends, or for five seconds if ctx has no deadline. If that wait ends
+// early, the error is rescind.ErrUnconfirmed and the receipt lists the nodes that have acknowledged. The revocation
+// then stays in effect and keeps replicating.
 //
-// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again repeats
-// the work.
+// These errors mean that the revocation was not accepted:
+//
+//   - *rescind.InvalidError, rescind.ErrFull, rescind.ErrIsolated and rescind.ErrClosed.
+//   - rescind.ErrNotReady: the storage is still loading, or this machine's clock is wrong.
+//   - rescind.ErrUnavailable: the node's disk has failed.
+//
+// The outcome is unknown if ctx ends before this node has stored the revocation. It is also unknown if, with
+// Config.SharedLog, the stream is unreachable (rescind.ErrUnavailable) or full (rescind.ErrFull): the revocation is in
+// effect here and replicates, but may never be stored.
+//
+// Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again is always
+// safe, and repeats any work that is unfinished.
 func (n *Node) Revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	receipt, err := n.revoke(ctx, rev, ack)
-	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
-		n.counters.revokeRefused.count(err)
+	start := time.Now()
+	var record rescind.Record
+	var receipt rescind.Receipt
+	err := n.state.checkAccepting()
+	if err == nil {
+		record, err = n.replica.Record(rev, ack, n.cfg.Now())
 	}
+	if err == nil {
+		receipt, err = n.writer.submit(ctx, start, rev.Issuer, record, ack)
+	}
+	n.counters.countRevokeError(err)
 	receipt.Warnings = rev.Key.Warnings()
 	return receipt, err
 }
 
-func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.Ack) (rescind.Receipt, error) {
-	start := time.Now()
-	if err := n.accepting(); err != nil {
-		return rescind.Receipt{}, err
-	}
-	record, err := n.replica.Record(rev, ack, n.cfg.Now())
-	if err != nil {
-		return rescind.Receipt{}, err
-	}
-	return n.keep(ctx, start, rev.Issuer, record, ack)
+const (
+	// ackTimeout limits the wait for other nodes when the caller's context has no deadline.
+	ackTimeout = 5 * time.Second
+
+	// storageGrace is how long after the caller's deadline a writer still waits for this node's own storage.
+	storageGrace = time.Second
+
+	// maxProposals is the capacity of the queue between the callers and the loop.
+	maxProposals = 1024
+)
+
+// proposal is a record that waits for the loop to append it to this node's stream.
+type proposal struct {
+	record rescind.Record
+	waiter *ackWaiter
 }
 
-// keep puts a record in force and into this node's stream, and waits for whom ack names.
-// issuer is the one that it is counted for.
-func (n *Node) keep(
+// writer is the write path for every record that this node accepts. A write has three steps: add the record to the
+// set, propose it to the loop, and wait for the storage and then for the peers.
+//
+// It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
+// this node has stored the record. All methods are safe for concurrent use.
+type writer struct {
+	name    string // The node's name, which labels timing marks.
+	life    *lifecycle
+	state   *nodeState
+	mode    mode
+	gate    ackGate
+	store   storage
+	records *recordSet
+	replica *replica.Replica
+
+	proposals chan proposal // The loop receives from this channel.
+	acks      ackTracker    // The loop reports commits and acknowledgements to this tracker.
+	dedup     dedupCache
+}
+
+// submit adds a record to the set, and waits until the record is as durable as ack requires. The record counts towards
+// the quota of issuer. start is the time of the request, from which the propagation delay is measured.
+func (w *writer) submit(
 	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
 ) (rescind.Receipt, error) {
-	if n.withdrawsTooMany(record) {
+	if w.records.exceedsWithdrawals(record) {
 		return rescind.Receipt{}, fmt.Errorf(
 			"%w: %w (the limit is %d); revoke this issuer without withdrawing it, or wait for a withdrawal to expire",
 			rescind.ErrFull, rescind.ErrTooManyWithdrawals, maxWithdrawn)
 	}
-	ack = n.replica.Ack(ack)
+	ack = w.replica.Ack(ack)
 	var joined rescind.Record
 	var changed bool
-	err := n.replica.Ledger.Begin(record, ack, func() (err error) {
-		joined, changed, err = n.acceptFrom(issuer, record, rescind.ByAdministrator(ctx))
+	err := w.replica.Ledger.Begin(record, ack, func() (err error) {
+		joined, changed, err = w.records.addForIssuer(issuer, record, rescind.ByAdministrator(ctx))
 		return err
 	})
 	if err != nil {
 		return rescind.Receipt{}, err
 	}
-	defer n.replica.Ledger.End(record.Digest)
-	telemetry.MarkStage(n.cfg.Name, telemetry.Merged)
-	receipt, err := n.commitRecord(ctx, start, joined, changed, ack)
+	defer w.replica.Ledger.End(record.Digest)
+	telemetry.MarkStage(w.name, telemetry.Merged)
+	receipt, err := w.replicate(ctx, start, joined, changed, ack)
 	if err == nil {
-		n.replica.Ledger.Confirm(joined, ack, receipt)
+		w.replica.Ledger.Confirm(joined, ack, receipt)
 	}
 	return receipt, err
 }
 
-// commitRecord makes a record that is already in the set as durable as ack requires. changed is false if the set
-// held the record before the call.
-func (n *Node) commitRecord(
+// submitInternal is like submit for a revocation that the node itself has decided on. No issuer's quota applies, and
+// the call waits only for this node's storage.
+func (w *writer) submitInternal(ctx context.Context, record rescind.Record) error {
+	if err := w.state.checkAccepting(); err != nil {
+		return err
+	}
+	var joined rescind.Record
+	err := w.replica.Ledger.Begin(record, rescind.AckLocal, func() (err error) {
+		joined, err = w.records.add(record)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("revoke a session: %w", err)
+	}
+	defer w.replica.Ledger.End(record.Digest)
+	if err := w.persist(ctx, time.Now(), joined); err != nil {
+		return err
+	}
+	w.replica.Ledger.Confirm(joined, rescind.AckLocal, rescind.Receipt{})
+	return nil
+}
+
+// replicate makes a record that is already in the set as durable as ack requires. changed is false if the set held
+// the same record before this request.
+func (w *writer) replicate(
 	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
-	// A record that was known already is proposed again, unless this node knows
-	// that it is durable where it should be: whoever asks must learn that, and the
-	// first proposal may still be under way.
-	w := n.waiterFor(start, ack)
-	if changed || !n.repeats.answers(record, w) {
+	// Being in the set does not make a record durable, because its first proposal may still be in flight. An unchanged
+	// record is therefore proposed again, unless the cache shows that it has enough acknowledgements.
+	waiter := w.newWaiter(start, ack)
+	if changed || !w.dedup.satisfies(record, waiter) {
 		if !changed {
-			w = n.waiterFor(start, ack) // answers has written into the first
+			waiter = w.newWaiter(start, ack) // satisfies may have modified the first waiter.
 		}
-		if err := n.propose(ctx, record, w); err != nil {
+		if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
 		}
-		err = n.await(ctx, w)
+		err = w.await(ctx, waiter)
 		if err == nil || errors.Is(err, rescind.ErrUnconfirmed) {
-			n.repeats.remember(record, w)
+			w.dedup.remember(record, waiter)
 		}
 	}
-	receipt = w.Receipt()
+	receipt = waiter.Receipt()
 	if err != nil {
-		receipt.Reason = n.uncounted(ack)
+		receipt.Reason = w.gate.blockedBy(ack)
 	}
 	receipt.Digest = record.Digest
 	receipt.IssuedBefore, receipt.ExpiresAt = record.IssuedBefore.Time(), record.ExpiresAt.Time()
-	id := n.store.Identity()
+	id := w.store.Identity()
 	receipt.Version = replica.Version{
 		Origin: gossip.Origin(id.Origin),
-		At:     gossip.Position{Epoch: id.Epoch, Seq: w.Number()},
+		At:     gossip.Position{Epoch: id.Epoch, Seq: waiter.Number()},
 	}.String()
 	return receipt, err
 }
 
-// withdrawsTooMany reports whether r would withdraw one issuer more than may be.
-func (n *Node) withdrawsTooMany(r rescind.Record) bool {
-	if !r.Withdraws() {
-		return false
+// persist stores a record that is already in the set. The record replicates, but persist does not wait for the peers.
+func (w *writer) persist(ctx context.Context, start time.Time, record rescind.Record) error {
+	waiter := newAckWaiter(start, rescind.AckLocal, nil)
+	if err := w.propose(ctx, record, waiter); err != nil {
+		return err
 	}
-	held, _ := n.set.Lookup(r.Digest)
-	return !held.Withdraws() && len(n.set.Withdrawals()) >= maxWithdrawn
+	return w.await(ctx, waiter)
 }
 
-func (n *Node) waiterFor(start time.Time, ack rescind.Ack) *ackWaiter {
-	w := newAckWaiter(start, ack, n.listed())
-	if n.named() {
-		n.stored.concern(w, ack)
-		return w
-	}
-	if (ack == rescind.AckAll || ack == rescind.AckMajority) && !n.ready.Load() && !n.cfg.first() {
-		w.Need = n.onceReady(ack)
-	}
-	n.onceCounted(w, ack)
-	return w
+// newWaiter returns a waiter for the acknowledgements that ack requires in this node's mode.
+func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
+	waiter := newAckWaiter(start, ack, w.state.ackMembers())
+	w.mode.requireAcks(waiter, ack)
+	return waiter
 }
 
-// onceReady is what all and majority need where a node that looks for its peers is
-// asked. It may list nobody because it has met nobody yet, and nobody is not all:
-// they are counted when it is ready.
-func (n *Node) onceReady(ack rescind.Ack) func(*ackWaiter) bool {
-	return func(w *ackWaiter) bool {
-		if !n.ready.Load() {
-			return false
-		}
-		w.Missing = n.listed()
-		others := len(w.Missing)
-		for _, o := range w.Origins {
-			delete(w.Missing, o)
-		}
-		if ack == rescind.AckAll {
-			return len(w.Missing) == 0
-		}
-		return others-len(w.Missing) >= (others+1)/2
-	}
-}
-
-// propose puts a record that the set holds already into this node's stream. While
-// the store is in trouble, it does not wait for room there.
-func (n *Node) propose(ctx context.Context, record rescind.Record, w *ackWaiter) error {
-	p := proposal{record, w}
+// propose queues a record that is already in the set for the loop. If the queue is full, propose waits, except during
+// an outage of the storage.
+func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
+	p := proposal{record, waiter}
 	for {
+		// Try even if ctx has ended: the record is already in effect on this node, so it must replicate.
 		select {
-		case n.proposals <- p: // also where ctx has ended: the record is in force here, and must spread
+		case w.proposals <- p:
 			return nil
 		default:
 		}
-		changed, trouble := n.store.Trouble()
-		if trouble != nil {
-			return unavailable(trouble)
+		changed, outage := outageOf(w.store)
+		if outage != nil {
+			return outageError(outage)
 		}
 		select {
-		case n.proposals <- p:
+		case w.proposals <- p:
 			return nil
 		case <-changed:
-		case <-n.failed:
-			return n.unstored()
-		case <-n.stopped:
+		case <-w.life.failed:
+			return w.life.unavailable()
+		case <-w.life.stopped:
 			return rescind.ErrClosed
 		case <-ctx.Done():
 			return fmt.Errorf("put the revocation into the stream: %w", context.Cause(ctx))
@@ -193,67 +216,14 @@ func (n *Node) propose(ctx context.Context, record rescind.Record, w *ackWaiter)
 	}
 }
 
-// unstored is why a node that has failed accepts nothing, as its callers may see
-// it: another node can do what this one can't.
-func (n *Node) unstored() error {
-	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, n.failure)
-}
-
-// accept joins a record of this node's own into the set, within its limit, and
-// tells whoever watches.
-func (n *Node) accept(r rescind.Record) (joined rescind.Record, err error) {
-	joined, changed, err := n.set.Add(r)
-	if changed {
-		n.replica.Notify(joined, true)
-	}
-	return joined, err
-}
-
-func (n *Node) accepting() error {
-	v := n.view.Load()
-	switch {
-	case n.closing.Load():
-		return rescind.ErrClosed
-	case n.Err() != nil:
-		return n.unstored()
-	case v == nil:
-		return rescind.ErrNotReady
-	case v.clockOff: // "now" would be wrong
-		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
-			rescind.ErrNotReady, rescind.MaxClockSkew)
-	case n.hasJumped(v): // the others have not been asked yet whether that is right
-		return fmt.Errorf("%w: its clock has just jumped", rescind.ErrNotReady)
-	case n.isolated(), n.policy.Load().RefuseIsolated && !v.counted && !n.cfg.alone() && n.shared == nil:
-		return rescind.ErrIsolated
-	}
-	return nil
-}
-
-// listed returns the names of the members that count.
-func (n *Node) listed() map[gossip.Origin]string {
-	v := n.view.Load()
-	if len(v.members) == 0 {
-		return nil
-	}
-	listed := make(map[gossip.Origin]string, len(v.members))
-	for i, m := range v.members {
-		switch {
-		case m.Origin == 0:
-			listed[gossip.Origin(i+1)] = m.Name // a named member that has not been met
-		case n.named() || m.Counts && !m.Left:
-			listed[m.Origin] = m.Name
-		}
-	}
-	return listed
-}
-
-// await waits first for this node's disk, then for the others.
-func (n *Node) await(ctx context.Context, w *ackWaiter) error {
-	if err := n.awaitDisk(ctx, w); err != nil {
+// await waits until this node has stored a proposed record, and then until enough peers have acknowledged it.
+func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
+	if err := w.awaitStored(ctx, waiter); err != nil {
 		return err
 	}
+	// Checking first avoids creating a timer, and reports success even if ctx has already ended.
 	select {
-	case <-w.Confirmed: // spares a timer, and wins against a context that has ended
+	case <-waiter.Confirmed:
 		return nil
 	default:
 	}
@@ -263,61 +233,113 @@ func (n *Node) await(ctx context.Context, w *ackWaiter) error {
 		defer cancel()
 	}
 	select {
-	case <-w.Confirmed:
+	case <-waiter.Confirmed:
 		return nil
 	case <-ctx.Done():
-		n.acks.Leave(w)
+		w.acks.Leave(waiter)
 		return rescind.ErrUnconfirmed
 	}
 }
 
-// awaitDisk waits for this node's disk. A deadline is for the others: one that
-// ends before the disk has answered is overrun a little, since "not accepted"
-// would be wrong and "accepted" not yet true.
-func (n *Node) awaitDisk(ctx context.Context, w *ackWaiter) error {
-	done, cancel := ctx, context.CancelFunc(func() {})
+// awaitStored waits until this node has stored a proposed record. It waits up to storageGrace beyond the deadline of
+// ctx, because it cannot tell the caller the outcome until the storage has answered.
+func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 	if _, bounded := ctx.Deadline(); bounded {
-		done, cancel = afterDeadline(ctx, diskGrace)
+		var cancel context.CancelFunc
+		ctx, cancel = extendDeadline(ctx, storageGrace)
+		defer cancel()
 	}
-	defer cancel()
 	for {
-		changed, trouble := n.store.Trouble()
-		if trouble != nil {
+		changed, outage := outageOf(w.store)
+		if outage != nil {
 			select {
-			case <-w.Stored:
+			case <-waiter.Stored:
 				return nil
 			default:
-				n.acks.Leave(w)
-				return unavailable(trouble)
+				w.acks.Leave(waiter)
+				return outageError(outage)
 			}
 		}
 		select {
-		case <-w.Stored:
+		case <-waiter.Stored:
 			return nil
 		case <-changed:
-		case <-n.failed:
-			return n.unstored()
-		case <-n.stopped:
+		case <-w.life.failed:
+			return w.life.unavailable()
+		case <-w.life.stopped:
 			return rescind.ErrClosed
-		case <-done.Done():
-			n.acks.Leave(w)
-			return fmt.Errorf("wait for the disk: %w", context.Cause(done))
+		case <-ctx.Done():
+			w.acks.Leave(waiter)
+			return fmt.Errorf("wait for the disk: %w", context.Cause(ctx))
 		}
 	}
 }
 
-// diskGrace is how long a deadline is overrun for the local disk.
-const diskGrace = time.Second
-
-// afterDeadline returns a context that is cancelled with ctx, and whose deadline
-// is later.
-func afterDeadline(ctx context.Context, later time.Duration) (context.Context, context.CancelFunc) {
+// extendDeadline returns a context whose deadline is later than that of ctx by extra. Cancelling ctx still cancels
+// the returned context at once.
+func extendDeadline(ctx context.Context, extra time.Duration) (context.Context, context.CancelFunc) {
 	deadline, _ := ctx.Deadline()
-	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(later))
+	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(extra))
 	stop := context.AfterFunc(ctx, func() {
 		if errors.Is(ctx.Err(), context.Canceled) {
 			cancel()
 		}
 	})
 	return extended, func() { stop(); cancel() }
+}
+
+// dedupGeneration is the number of entries in one generation of a dedupCache. The cache holds up to two generations.
+const dedupGeneration = 1 << 14
+
+// dedupCache remembers the most recent revocations that this node has stored, and which peers acknowledged them. A
+// repeated request for the same record can then be answered without a write. A record that has changed, or that has
+// left the cache, is written again. The zero value is ready for concurrent use.
+type dedupCache struct {
+	mu sync.Mutex
+
+	// The cache evicts a whole generation at a time. A Go map keeps tombstones for entries that are deleted one by
+	// one, and would double in size after some days.
+	recent, older map[rescind.Digest]dedupEntry
+}
+
+type dedupEntry struct {
+	record  rescind.Record
+	seq     uint64            // The record's sequence number in this node's stream.
+	origins []gossip.Origin   // The peers that acknowledged the record.
+	by      []rescind.NodeAck // The acknowledgements, in the same order as origins.
+}
+
+// remember caches a stored record together with the acknowledgements that w has collected.
+func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
+	w.Mu.Lock()
+	entry := dedupEntry{record, w.Seq, slices.Clone(w.Origins), slices.Clone(w.By)}
+	w.Mu.Unlock()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.recent == nil || len(c.recent) == dedupGeneration {
+		c.recent, c.older = map[rescind.Digest]dedupEntry{}, c.recent
+	}
+	c.recent[record.Digest] = entry
+}
+
+// satisfies reports whether record is cached with all the acknowledgements that w needs. If the record is cached,
+// satisfies copies its acknowledgements into w, whatever the result.
+func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
+	c.mu.Lock()
+	entry, ok := c.recent[record.Digest]
+	if !ok {
+		entry, ok = c.older[record.Digest]
+	}
+	c.mu.Unlock()
+	if !ok || entry.record != record {
+		return false
+	}
+	w.Mu.Lock()
+	defer w.Mu.Unlock()
+	w.Seq = entry.seq
+	w.Origins, w.By = slices.Clone(entry.origins), slices.Clone(entry.by)
+	for _, o := range entry.origins {
+		delete(w.Missing, o)
+	}
+	return w.Need(w)
 }

@@ -9,6 +9,7 @@ import (
 	"rescind"
 	"rescind/gossip"
 	"rescind/internal/identity"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestRogueMessageStopsNobody: one message of somebody who has the cluster's key, to
@@ -17,7 +18,7 @@ import (
 func TestRogueMessageStopsNobody(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3, true, false)
-	await(t, "all to count", func() bool {
+	fixtures.Eventually(t, "all to count", func() bool {
 		for _, n := range r.nodes {
 			if st := n.Status(); len(st.Members) != 2 || !st.Staleness.Known {
 				return false
@@ -42,11 +43,11 @@ func TestRogueMessageStopsNobody(t *testing.T) {
 		m.Clock = rescind.MillisOf(time.Now())
 		m.Sign(rogue)
 		for _, n := range r.nodes {
-			n.receive("gossip", n.sealer.Seal(m.Append(nil)))
+			n.network.receive("gossip", n.network.sealer.Seal(m.Append(nil)))
 		}
 	}
 	for i, n := range r.nodes {
-		await(t, "the rogue to be forgotten", func() bool { return len(n.Status().Members) == 2 })
+		fixtures.Eventually(t, "the rogue to be forgotten", func() bool { return len(n.Status().Members) == 2 })
 		if err := n.Err(); err != nil {
 			t.Fatalf("n%d has stopped: %v", i, err)
 		}
@@ -80,7 +81,7 @@ func TestRogueNamesAStore(t *testing.T) {
 	now := time.Now()
 	for turn := range uint64(100) {
 		records = append(records, rescind.Record{
-			Digest: r.nodes[0].set.Digest(storeKey(turn)), IssuedBefore: 1 << 59,
+			Digest: r.nodes[0].set.Digest(announcementKey(turn)), IssuedBefore: 1 << 59,
 			ExpiresAt: rescind.MillisOf(now.Add(1000 * time.Hour)),
 		})
 	}
@@ -88,7 +89,7 @@ func TestRogueNamesAStore(t *testing.T) {
 		From: 1, Epoch: 1, Clock: rescind.MillisOf(now), Body: &gossip.Batch{First: 1, Head: 1, Records: records},
 	}
 	for _, n := range r.nodes {
-		n.receive("gossip", n.sealer.Seal(m.Append(nil)))
+		n.network.receive("gossip", n.network.sealer.Seal(m.Append(nil)))
 	}
 	for i := range 3 {
 		use(fmt.Sprint("after ", i))

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // Each part of a policy holds for the calls after SetPolicy.
@@ -64,7 +65,7 @@ func TestSetPolicy(t *testing.T) {
 	}
 	r.nats.Shutdown()
 	set(Policy{RefuseIsolated: true, ForgetAfter: time.Second})
-	await(t, "refused in isolation", func() bool { return errors.Is(revoke("4"), rescind.ErrIsolated) })
+	fixtures.Eventually(t, "refused in isolation", func() bool { return errors.Is(revoke("4"), rescind.ErrIsolated) })
 	set(Policy{})
 	if err := revoke("4"); err != nil {
 		t.Errorf("in isolation that does not matter: %v", err)
@@ -77,18 +78,20 @@ func TestAMemberIsRemoved(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, 3, false, true, func(c *Config) { c.RejectStale, c.MaxStaleness = true, 3*time.Second })
 	n := r.nodes[0]
-	await(t, "all are fresh", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
-	r.nodes[2].closeTransports(t.Context()) // as if it had been killed: it says no goodbye
-	await(t, "stale", func() bool { return n.Check(tokenOf("x")) == rescind.Stale })
+	fixtures.Eventually(t, "all are fresh", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
+	r.nodes[2].network.close(t.Context()) // as if it had been killed: it says no goodbye
+	fixtures.Eventually(t, "stale", func() bool { return n.Check(tokenOf("x")) == rescind.Stale })
 	if m := n.Status().Members; len(m) != 2 {
 		t.Fatalf("members %+v", m)
 	}
-	p := *n.policy.Load()
+	p := *n.state.currentPolicy()
 	p.ForgetAfter = 2 * time.Second
 	if err := n.SetPolicy(p); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "removed, and checks are answered", func() bool { return n.Check(tokenOf("x")) == rescind.Valid })
+	fixtures.Eventually(t, "removed, and checks are answered", func() bool {
+		return n.Check(tokenOf("x")) == rescind.Valid
+	})
 	if m := n.Status().Members; len(m) != 1 || m[0].Name != "n1" {
 		t.Errorf("members %+v", m)
 	}

@@ -4,137 +4,165 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"rescind"
-	"rescind/gossip"
+	"rescind/filter"
+	"rescind/internal/natsconn"
+	"rescind/internal/replica"
+	"rescind/internal/storage/diskstore"
 	"rescind/internal/storage/sharedlog"
 )
 
-// SharedLog configures a node without a disk: what is revoked is kept in one
-// JetStream stream, on the servers of Config.NATS, that all nodes of the cluster
-// share. Each start is a new member; nothing in Config.DataDir is used. All nodes
-// together may be gone and come back.
+// SharedLog configures a node without a disk. The revocations are stored in one JetStream stream on the servers of
+// Config.NATS, and all nodes of the cluster share that stream. The node joins as a new member at every start, and
+// stores no revocations in Config.DataDir. No revocation is lost if all nodes stop at the same time.
 //
-// A revocation is then durable when the stream has it, whoever else
-// acknowledges: write concern says how many nodes refuse what it covers.
+// A revocation is durable as soon as the stream has stored it. The ack level then only says how many nodes must
+// already enforce the revocation.
 type SharedLog struct {
-	Stream   string // its name; empty: rescind-log- and the cluster's
-	Domain   string // the JetStream domain that it is in; empty: the servers' own
-	Replicas int    // servers that hold it: 1, 3 or 5; 0 means 1. Counts when it is made
-	MaxBytes int64  // at which it refuses more; 0 means 1 GiB. Counts when it is made
+	Stream   string // The stream's name. Empty means "rescind-log-" followed by the cluster's name.
+	Domain   string // The stream's JetStream domain. Empty means the servers' own domain.
+	Replicas int    // The number of servers that hold a newly created stream: 1, 3 or 5. 0 means 1.
+	MaxBytes int64  // The size at which a newly created stream refuses more records. 0 means 1 GiB.
 
-	// DangerouslyAssumeSync is OneTime's, for the servers that hold the stream:
-	// without sync_interval: always a power failure can take acknowledged
-	// revocations.
+	// DangerouslyAssumeSync accepts NATS servers other than a node's embedded one. Each of them must be configured
+	// with sync_interval: always. Otherwise a power failure can lose acknowledged revocations.
 	DangerouslyAssumeSync bool
 }
 
-// checkSharedLog refuses settings under which nodes would write into several.
-func (c Config) checkSharedLog() error {
-	switch {
-	case c.SharedLog == nil:
+// logStorage stores records in the shared log, and reads from the log what the other nodes store there.
+//
+// The node is a new origin at every start, so the log keeps no epochs and no list of peers.
+type logStorage struct {
+	*sharedlog.Log
+	now func() time.Time
+	log *slog.Logger
+
+	progress chan struct{} // A signal on progress tells the loop that more of the log has been read.
+}
+
+var _ remoteStorage = (*logStorage)(nil)
+
+func openLogStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
+	sealers, err := cfg.sealers("shared log")
+	if err != nil {
+		return nil, err
+	}
+	c, ring := cfg.SharedLog, cfg.ring()
+	shared, err := sharedlog.Open(sharedlog.Config{
+		Cluster: cfg.Cluster, URL: natsURL, Login: cfg.NATS.login(),
+		Stream: c.Stream, Domain: c.Domain, Replicas: c.Replicas, MaxBytes: c.MaxBytes,
+		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
+		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(),
+		Keys: sealers, Current: ring.Current, Retired: ring.Retired, Steady: steady, Logger: log,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("open %w", err)
+	}
+	return &logStorage{Log: shared, now: cfg.Now, log: log, progress: make(chan struct{}, 1)}, nil
+}
+
+func (l *logStorage) load(
+	ctx context.Context, set *filter.Set, changed func(rescind.Record),
+) (s storedState, err error) {
+	loader := set.NewLoader(changed)
+	defer loader.Flush()
+	if s.clock, err = l.Clock(); err == nil {
+		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), loader.Add)
+	}
+	if err == nil {
+		s.clock, err = l.Clock() // The log learns the stored clock while it loads.
+	}
+	if err != nil {
+		return s, fmt.Errorf("load the revocations: %w", err)
+	}
+	return s, nil
+}
+
+func (l *logStorage) loadingReason() Reason {
+	if _, outage := l.Trouble(); outage != nil {
+		return because(outageKind(outage), "waiting for the stream of revocations: %v", outage)
+	}
+	return Reason{ReasonLoading, "reading the stream of revocations"}
+}
+
+func (l *logStorage) commit(ctx context.Context, b diskstore.Batch) error { return l.Commit(ctx, b) }
+
+// maintain reads the other nodes' records, shares the expiry clock, and deletes expired records. A failed deletion is
+// not fatal, because any node can repeat it later.
+func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	workers.Go(func() {
+		l.Follow(ctx, func(r rescind.Record) {
+			host.records.mergeFromLog(r)
+			host.feed.append(r)
+		}, host.records.all, func() { signal(l.progress) })
+	})
+	workers.Go(func() { l.shareClock(ctx, host.state) })
+	return dropPeriodically(ctx, func(time.Duration) error {
+		if cutoff, trusted := host.state.expiryTime(); trusted {
+			if err := l.Drop(ctx, cutoff); err != nil && ctx.Err() == nil {
+				l.log.Warn("could not delete expired revocations; retrying in a minute", "error", err)
+			}
+		}
 		return nil
-	case c.NATS == nil:
-		return errors.New("cluster: Config.SharedLog needs Config.NATS: the stream is on NATS servers that all nodes share")
-	case c.Gossip != nil && c.NATS.URL == "":
-		return errors.New("cluster: with Config.SharedLog, set Config.NATS.URL to the servers that all nodes share, " +
-			"even on a node that embeds one")
-	}
-	return nil
-}
-
-// needsDataDir reports whether anything is kept on this node's disk.
-func (c Config) needsDataDir() bool {
-	return c.SharedLog == nil || c.NATS != nil && c.NATS.Embed != nil
-}
-
-// vouchFor tells the core what the shared log has brought.
-func (l *loop) vouchFor() {
-	positions, asOf := l.node.shared.Held()
-	l.readAsOf = max(l.readAsOf, asOf)
-	held := make(map[gossip.Origin]gossip.Position, len(positions))
-	for o, at := range positions {
-		held[gossip.Origin(o)] = gossip.Position(at)
-	}
-	l.core.Vouch(steady(), asOf, held)
-}
-
-// follow merges what others write into the shared log.
-func (n *Node) follow(ctx context.Context) {
-	n.shared.Follow(ctx, func(r rescind.Record) {
-		if _, changed := n.merge(r); changed {
-			n.counters.Applied.Add(1)
-		}
-		n.passOn(r)
-	}, n.holding, func() {
-		select {
-		case n.vouched <- struct{}{}:
-		default: // there is news to be told already
-		}
 	})
 }
 
-// settle is for how long a node without peers reads on in the shared log before
-// it is ready: nodes that run would have written a mark meanwhile, and with it
-// whether the stream lacks something.
-const settle = 3 * sharedlog.DefaultMarkEvery
-
-// readFromLog reports whether this node knows all that was acknowledged by the
-// shared log alone: it has read a mark of its own there, and nobody is heard who
-// might know more. Where the stream is new, somebody with a disk may be about to
-// be heard.
-func (l *loop) readFromLog(v *view) bool {
-	wait := settle
-	if l.node.shared.Blank() {
-		wait = max(settle, l.node.cfg.JoinTimeout)
-	}
-	if !l.fromLog && l.readAsOf >= l.loaded+wait && !v.hearsPeer() && l.node.shared.Whole() {
-		l.fromLog = true
-		l.core.Found()
-	}
-	v.synced = v.synced || l.fromLog
-	return l.fromLog
-}
-
-// hearsPeer reports whether a peer is being heard that hears us.
-func (v *view) hearsPeer() bool {
-	for _, m := range v.members {
-		if m.Alive && m.Echoes {
-			return true
+// shareClock keeps the expiry clock in the shared log up to date until ctx ends. Any node may start from the stored
+// clock, so shareClock stores nothing while the clock is not trusted.
+func (l *logStorage) shareClock(ctx context.Context, state *nodeState) {
+	ticker := time.NewTicker(replica.SweepEvery)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
 		}
-	}
-	return false
-}
-
-// holding yields all that this node holds.
-func (n *Node) holding(yield func(rescind.Record) bool) {
-	const atATime = 8192
-	for cursor, done := (rescind.Digest{}), false; !done; {
-		var part []rescind.Record
-		part, cursor, done = n.set.Scan(cursor, atATime)
-		for _, r := range part {
-			if !yield(r) {
-				return
-			}
+		var c diskstore.Clock
+		if v := state.latest(); v.expiryTrusted {
+			c = diskstore.Clock{Confirmed: v.expiryTime, Trials: string(v.clockTrials.Encode())}
 		}
+		_ = l.KeepClock(c) // KeepClock does no I/O and never fails.
 	}
 }
 
-// unavailable is why a revocation is not acknowledged although this node and
-// others know it. The store keeps it once it can, unless all of them end before.
-func unavailable(cause error) error {
-	if errors.Is(cause, sharedlog.ErrFull) {
-		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, cause)
+func (l *logStorage) readWarnings(outageReported bool) (reasons []Reason) {
+	if err := l.ReadTrouble(); err != nil && !outageReported {
+		reasons = append(reasons, because(ReasonStoreUnread, "it cannot read the stream of revocations: %v", err))
 	}
-	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, cause)
+	s := l.Stats()
+	if n := s.Skipped + s.Duplicates; n > 0 {
+		reasons = append(reasons, because(ReasonStrangers,
+			"%d messages in the stream of revocations are unreadable: they are damaged, or this cluster did not write "+
+				"them", n))
+	}
+	if s.AllowsRollup {
+		reasons = append(reasons, because(ReasonStoreRollup,
+			"the stream of revocations allows roll-up headers, so anyone who may publish to it can erase it"))
+	}
+	return reasons
 }
 
-// troubleKind is the kind of what keeps the store from taking anything.
-func troubleKind(trouble error) ReasonKind {
+// outageError returns the error for a revocation that is in effect but cannot be stored during an outage of the
+// shared log. The revocation is stored when the outage ends, unless all nodes that know it stop first.
+func outageError(outage error) error {
+	if errors.Is(outage, sharedlog.ErrFull) {
+		return fmt.Errorf("%w: %w: %w", rescind.ErrFull, rescind.ErrStoreFull, outage)
+	}
+	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, outage)
+}
+
+// outageKind classifies an outage of the shared log for Status.
+func outageKind(outage error) ReasonKind {
 	is := func(errs ...error) bool {
-		return slices.ContainsFunc(errs, func(err error) bool { return errors.Is(trouble, err) })
+		return slices.ContainsFunc(errs, func(err error) bool { return errors.Is(outage, err) })
 	}
 	switch {
 	case is(sharedlog.ErrFull):
@@ -146,25 +174,4 @@ func troubleKind(trouble error) ReasonKind {
 		return ReasonStoreUnfit
 	}
 	return ReasonStoreAway
-}
-
-// lingering returns a context that ends some time after ctx.
-func lingering(ctx context.Context, later time.Duration) (context.Context, context.CancelFunc) {
-	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	stop := context.AfterFunc(ctx, func() {
-		t := time.NewTimer(later)
-		defer t.Stop()
-		select {
-		case <-t.C:
-			cancel()
-		case <-longer.Done():
-		}
-	})
-	return longer, func() { stop(); cancel() }
-}
-
-// storeFailing reports whether writes to the shared log are currently failing.
-func (n *Node) storeFailing() bool {
-	_, trouble := n.store.Trouble()
-	return trouble != nil
 }

@@ -16,6 +16,7 @@ import (
 	"rescind/gossip/transport/embedded"
 	"rescind/internal/keys"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -61,7 +62,7 @@ func (r *logRig) startAll() {
 		r.start(i)
 	}
 	for _, n := range r.nodes {
-		await(r.t, "ready", func() bool { return n.ready.Load() })
+		fixtures.Eventually(r.t, "ready", n.life.isReady)
 	}
 }
 
@@ -72,7 +73,7 @@ func (r *logRig) kill(i int) {
 	rand.Read(nobodys[:])
 	n := r.nodes[i]
 	r.nodes[i] = nil
-	if err := n.sealer.Set([][32]byte{nobodys}); err != nil {
+	if err := n.network.sealer.Set([][32]byte{nobodys}); err != nil {
 		r.t.Fatal(err)
 	}
 	n.stop()
@@ -104,7 +105,7 @@ func TestAllNodesGone(t *testing.T) {
 		r.start(i)
 	}
 	for i, n := range r.nodes {
-		await(t, "a reason", func() bool {
+		fixtures.Eventually(t, "a reason", func() bool {
 			return strings.Contains(strings.Join(Words(n.Status().Reasons), " "), "waiting for the stream")
 		})
 		if v := n.Check(rescind.Token{Issuer: iss, ID: ids[0]}); v != rescind.Unknown || n.Status().Ready {
@@ -118,7 +119,7 @@ func TestAllNodesGone(t *testing.T) {
 	}
 	r.serve()
 	for i, n := range r.nodes {
-		await(t, "ready", func() bool { return n.ready.Load() })
+		fixtures.Eventually(t, "ready", n.life.isReady)
 		for _, id := range ids {
 			if v := n.Check(rescind.Token{Issuer: iss, ID: id}); v != rescind.Revoked {
 				t.Errorf("node %d: %s is %v", i, id, v)
@@ -128,7 +129,9 @@ func TestAllNodesGone(t *testing.T) {
 		if before[s.Origin] || s.Total != len(ids) {
 			t.Errorf("node %d: origin %s, as before: %v; %d revocations", i, s.Origin, before[s.Origin], s.Total)
 		}
-		await(t, "two members and a bound", func() bool { return n.Staleness().Known && len(n.Status().Members) == 2 })
+		fixtures.Eventually(t, "two members and a bound", func() bool {
+			return n.Staleness().Known && len(n.Status().Members) == 2
+		})
 	}
 	r.revoke(0, "afterwards", rescind.AckAll)
 	r.refused("afterwards")
@@ -148,7 +151,7 @@ func TestOneCopyInTheLog(t *testing.T) {
 		for i := range 60 {
 			digests[ghost.set.Digest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: fmt.Sprint(prefix, i)})] = true
 		}
-		if _, err := ghost.store.Load(t.Context(), 0, func(rec rescind.Record) {
+		if _, err := logOf(ghost).Load(t.Context(), 0, func(rec rescind.Record) {
 			if digests[rec.Digest] {
 				n++
 			}
@@ -159,7 +162,7 @@ func TestOneCopyInTheLog(t *testing.T) {
 	}
 	// Before they have read each other's marks, they can't know who writes.
 	turn := 0
-	await(t, "one copy of each", func() bool { turn++; return copies(fmt.Sprint("first", turn)) == 60 })
+	fixtures.Eventually(t, "one copy of each", func() bool { turn++; return copies(fmt.Sprint("first", turn)) == 60 })
 	if n := copies("token"); n != 60 {
 		t.Errorf("%d copies of 60 revocations", n)
 	}
@@ -173,17 +176,15 @@ func (r *logRig) ghost() *Node {
 		r.t.Fatal(err)
 	}
 	n := &Node{cfg: cfg, log: quiet, set: filter.New(filter.Options{Key: keys.OfDigests(cfg.Key, "rescind"), Max: 1000})}
-	if err := n.openStore(r.keyCheck()); err != nil {
+	if n.store, err = openStorage(cfg, cfg.NATS.URL, quiet); err != nil {
 		r.t.Fatal(err)
 	}
 	r.t.Cleanup(func() { n.store.Close() })
 	return n
 }
 
-// keyCheck is what all nodes of the rig have.
-func (r *logRig) keyCheck() [16]byte {
-	return keyCheckOf(keys.OfDigests(r.cfgs[0].Key, "rescind"))
-}
+// logOf returns the shared log of n.
+func logOf(n *Node) *logStorage { return n.store.(*logStorage) }
 
 // TestLogReachesWhomGossipDoesNot: what a node has written before it died without
 // a word is in force on those that run, and it does not count among them.
@@ -191,7 +192,7 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 	t.Parallel()
 	r := newLogRig(t, 2, func(*Config) {})
 	ghost := r.ghost()
-	if _, err := ghost.store.Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
+	if _, err := logOf(ghost).Load(t.Context(), 0, func(rescind.Record) {}); err != nil {
 		t.Fatal(err)
 	}
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "last words"}
@@ -199,13 +200,13 @@ func TestLogReachesWhomGossipDoesNot(t *testing.T) {
 		Digest: r.nodes[0].set.Digest(key), IssuedBefore: rescind.Ever,
 		ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
 	}
-	if err := ghost.store.Commit(t.Context(), diskstore.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
+	if err := ghost.store.commit(t.Context(), diskstore.Batch{Records: []rescind.Record{rec}, Own: 1}); err != nil {
 		t.Fatal(err)
 	}
 	ghost.store.Close()
 	r.refused("last words")
 	for _, n := range r.nodes {
-		await(t, "a bound", func() bool { return n.Staleness().Known })
+		fixtures.Eventually(t, "a bound", func() bool { return n.Staleness().Known })
 		if len(n.Status().Members) != 1 {
 			t.Errorf("members %+v", n.Status().Members)
 		}
@@ -236,8 +237,9 @@ func TestStreamGoneForAWhile(t *testing.T) {
 			t.Errorf("a check without a server: %v", v)
 		}
 	}
-	await(t, "a reason", func() bool {
-		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) && r.nodes[1].storeFailing()
+	fixtures.Eventually(t, "a reason", func() bool {
+		_, outage := outageOf(r.nodes[1].store)
+		return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) && outage != nil
 	})
 	if err := revoke("retried elsewhere"); !errors.Is(err, rescind.ErrUnavailable) {
 		t.Errorf("revoke without a server: %v", err)
@@ -249,7 +251,7 @@ func TestStreamGoneForAWhile(t *testing.T) {
 		}
 	}
 	r.serve()
-	await(t, "revocations again", func() bool { return revoke("after") == nil })
+	fixtures.Eventually(t, "revocations again", func() bool { return revoke("after") == nil })
 	for i := range r.nodes {
 		r.kill(i)
 	}
@@ -306,7 +308,7 @@ func TestAloneWithTheLog(t *testing.T) {
 	r.nodes, r.cfgs = r.nodes[:1], r.cfgs[:1]
 	r.cfgs[0].JoinTimeout = time.Hour // no time-out makes it ready
 	n := r.start(0)
-	await(t, "ready", func() bool { return n.ready.Load() })
+	fixtures.Eventually(t, "ready", n.life.isReady)
 	r.refused("before")
 	if v := n.Check(rescind.Token{Issuer: iss, ID: "another"}); v != rescind.Valid {
 		t.Errorf("a check of a node that is alone: %v", v)
@@ -319,12 +321,15 @@ func TestAloneWithTheLog(t *testing.T) {
 	r.refused("after")
 
 	r.nats.Shutdown() // now nothing proves what others acknowledge
-	await(t, "a growing bound", func() bool { s := n.Staleness(); return !s.Known || s.Bound > 12*time.Second })
+	fixtures.Eventually(t, "a growing bound", func() bool {
+		s := n.Staleness()
+		return !s.Known || s.Bound > 12*time.Second
+	})
 	if v := n.Check(rescind.Token{Issuer: iss, ID: "another"}); v != rescind.Stale {
 		t.Errorf("a check without the stream for so long: %v", v)
 	}
 	r.serve()
-	await(t, "a small bound", func() bool { s := n.Staleness(); return s.Known && s.Bound < 10*time.Second })
+	fixtures.Eventually(t, "a small bound", func() bool { s := n.Staleness(); return s.Known && s.Bound < 10*time.Second })
 }
 
 // TestRestartBesideAPeerAfterAPurge: the stream is purged under two nodes, and one
@@ -341,13 +346,13 @@ func TestRestartBesideAPeerAfterAPurge(t *testing.T) {
 	r.kill(1)
 	purge(t, r.nats.ClientURL())
 	n := r.start(1)
-	await(t, "ready", func() bool { return n.ready.Load() })
+	fixtures.Eventually(t, "ready", n.life.isReady)
 	for _, id := range ids {
 		if v := n.Check(rescind.Token{Issuer: iss, ID: id}); v != rescind.Revoked {
 			t.Errorf("%s is %v on a node that says it is ready", id, v)
 		}
 	}
-	await(t, "written back", func() bool {
+	fixtures.Eventually(t, "written back", func() bool {
 		s := r.nodes[0].Status()
 		return s.Store.Losses > 0 && !Has(s.Reasons, ReasonStoreLost)
 	})
@@ -409,7 +414,7 @@ func TestLogWithoutQuorum(t *testing.T) {
 		t.Errorf("revoke without a quorum: %v", err)
 	}
 	r.refused("meanwhile")
-	await(t, "a reason", func() bool { return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) })
+	fixtures.Eventually(t, "a reason", func() bool { return Has(r.nodes[0].Status().Reasons, ReasonStoreAway) })
 	for i, n := range r.nodes {
 		if v := n.Check(tokenOf("another")); v != rescind.Valid {
 			t.Errorf("node %d answers %v without a quorum", i, v)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // These tests follow "Restore one member from a snapshot" in docs/backup.md.
@@ -53,7 +54,7 @@ func (r *rig) awaitServing() {
 	r.t.Helper()
 	for _, n := range r.nodes {
 		if n != nil {
-			await(r.t, n.cfg.Name+" serves", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
+			fixtures.Eventually(r.t, n.cfg.Name+" serves", func() bool { return n.Check(tokenOf("live")) == rescind.Valid })
 		}
 	}
 }
@@ -79,7 +80,7 @@ func TestSnapshotIsMovedAside(t *testing.T) {
 	moveAside(t, r.cfgs[2].DataDir)
 	r.start(1)
 	r.start(2)
-	await(t, "the two members meet", func() bool { return len(r.nodes[2].Status().Members) > 0 })
+	fixtures.Eventually(t, "the two members meet", func() bool { return len(r.nodes[2].Status().Members) > 0 })
 	neverValid := func() {
 		for _, n := range r.nodes {
 			if n != nil && n.Check(tokenOf("after")) == rescind.Valid {
@@ -90,7 +91,7 @@ func TestSnapshotIsMovedAside(t *testing.T) {
 	throughout(t, 2*time.Second, neverValid)
 	r.start(0)
 	for _, n := range r.nodes {
-		await(t, n.cfg.Name+" serves", func() bool {
+		fixtures.Eventually(t, n.cfg.Name+" serves", func() bool {
 			neverValid()
 			return n.Check(tokenOf("live")) == rescind.Valid
 		})

@@ -11,6 +11,7 @@ import (
 
 	"rescind"
 	"rescind/gossip/transport/embedded"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
 
@@ -113,7 +114,7 @@ func TestHealedSplit(t *testing.T) {
 	}
 	_, _, wrong := s.during(records, func() {
 		s.wire.Mend()
-		await(t, "both hold everything", func() bool { return s.whole(records) })
+		fixtures.Eventually(t, "both hold everything", func() bool { return s.whole(records) })
 	})
 	if wrong != 0 {
 		t.Errorf("%d wrong answers", wrong)

@@ -13,6 +13,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestNoValidWhileLoading: whoever asks while a node loads, and is held up between
@@ -31,7 +32,7 @@ func TestNoValidWhileLoading(t *testing.T) {
 			Digest: d, IssuedBefore: rescind.Ever, ExpiresAt: rescind.MillisOf(time.Now().Add(time.Hour)),
 		})
 	}
-	if err := n.store.Commit(t.Context(), b); err != nil {
+	if err := n.store.commit(t.Context(), b); err != nil {
 		t.Fatal(err)
 	}
 	n.Close()
@@ -45,7 +46,7 @@ func TestNoValidWhileLoading(t *testing.T) {
 		for g := range 64 {
 			tok := rescind.Token{Issuer: iss, ID: fmt.Sprint(g % many), Subject: "u", IssuedAt: 1}
 			wg.Go(func() {
-				for !n.ready.Load() {
+				for !n.life.isReady() {
 					for range 100 {
 						if n.Check(tok) == rescind.Valid {
 							wrong.Add(1)
@@ -75,7 +76,7 @@ func TestNobodyIsNotAll(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer n.Close()
-	await(t, "loaded", func() bool { return n.accepting() == nil })
+	fixtures.Eventually(t, "loaded", func() bool { return n.state.checkAccepting() == nil })
 	for _, ack := range []rescind.Ack{rescind.AckAll, rescind.AckMajority} {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		_, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}}, ack)
@@ -108,12 +109,12 @@ func TestAllOfAJoiningNode(t *testing.T) {
 	}
 	for i := range 4 {
 		n := start(fmt.Sprint("old", i))
-		await(t, "ready", func() bool { return n.ready.Load() || seeds == nil })
+		fixtures.Eventually(t, "ready", func() bool { return n.life.isReady() || seeds == nil })
 		seeds = []string{n.GossipAddr()}
 	}
 	for i := range 3 {
 		n := start(fmt.Sprint("new", i))
-		await(t, "loaded", func() bool { return n.accepting() == nil })
+		fixtures.Eventually(t, "loaded", func() bool { return n.state.checkAccepting() == nil })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		r, err := n.Revoke(ctx, rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: iss, ID: "x"}},
 			rescind.AckAll)

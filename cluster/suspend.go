@@ -2,33 +2,46 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"rescind"
+	"rescind/filter"
 	"rescind/internal/recordfmt"
+	"rescind/internal/replica"
 )
 
-// Suspend refuses all tokens of a subject, also those that are issued later, until the suspension ends or Reinstate
-// lifts it. It waits for ack as Revoke does. The receipt's IssuedBefore is when the suspension ends.
+// Suspend refuses all tokens of a subject, including those that are issued later, until the suspension ends or
+// [Node.Reinstate] lifts it. It waits for ack as Revoke does. The receipt's IssuedBefore is the end of the suspension.
 //
-// The errors are those of Revoke, and rescind.ErrMemberTooOld while a member would not enforce the suspension. A
-// node that is not ready does not know its members yet, and returns rescind.ErrNotReady. The receipt has a warning
-// while a follower or a feed reader would not enforce the suspension.
+// Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member is too old to enforce
+// suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. The receipt
+// has a warning if a follower or a feed reader is too old to enforce suspensions.
 func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ack) (rescind.Receipt, error) {
+	var receipt rescind.Receipt
 	request, err := n.replica.Suspension(s, ack, n.cfg.Now())
-	return n.decideAbout(ctx, s.Key(), request, ack, err)
+	if err == nil {
+		receipt, err = n.suspensions.decide(ctx, s.Key().Issuer, request, ack)
+	}
+	n.counters.countRevokeError(err)
+	receipt.Warnings = append(s.Key().Warnings(), receipt.Warnings...)
+	return receipt, err
 }
 
 // Reinstate lifts the suspension of a subject. It waits for ack and fails as Revoke does. Tokens that were issued up
-// to the receipt's IssuedBefore stay refused. If the subject is not suspended, Reinstate ends no token, and the
+// to the receipt's IssuedBefore stay refused. If the subject is not suspended, Reinstate revokes no token, and the
 // receipt has a warning.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
+	var receipt rescind.Receipt
 	request, err := n.replica.Reinstatement(r, ack, n.cfg.Now())
-	return n.decideAbout(ctx, r.Key(), request, ack, err)
+	if err == nil {
+		receipt, err = n.suspensions.decide(ctx, r.Key().Issuer, request, ack)
+	}
+	n.counters.countRevokeError(err)
+	receipt.Warnings = append(r.Key().Warnings(), receipt.Warnings...)
+	return receipt, err
 }
 
 // SuspendedUntil returns when the suspension of a subject ends. ok is false if this node knows of no suspension that
@@ -37,41 +50,47 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 	return n.replica.SuspendedUntil(issuer, subject, n.cfg.Now())
 }
 
-// decideAbout carries out a caller's request, unless err says that it is invalid.
-func (n *Node) decideAbout(
-	ctx context.Context, key rescind.Key, request recordfmt.Decision, ack rescind.Ack, err error,
-) (receipt rescind.Receipt, _ error) {
-	if err == nil {
-		receipt, err = n.decide(ctx, key.Issuer, request, ack)
-	}
-	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
-		n.counters.revokeRefused.count(err)
-	}
-	receipt.Warnings = append(key.Warnings(), receipt.Warnings...)
-	return receipt, err
+// NotEnforcing names the nodes that are too old to enforce suspensions. Such a node refuses the tokens that a subject
+// had when it was suspended, but accepts newer ones.
+type NotEnforcing struct {
+	Members []string
+
+	// Followers describes each outdated follower and feed reader of this member. Other members report only that they
+	// have at least one, so their entries name the member.
+	Followers []string
 }
 
-// decide carries out a request of a caller or a follower. The records count towards the share of issuer.
-func (n *Node) decide(
+// suspender suspends and reinstates subjects. It guarantees that no suspension is accepted while a known member is
+// too old to enforce it. All methods are safe for concurrent use.
+type suspender struct {
+	state   *nodeState
+	set     *filter.Set
+	replica *replica.Replica
+	writer  *writer
+	feed    *followerFeed
+}
+
+// decide carries out a suspension or a reinstatement. The resulting records count towards the quota of issuer.
+func (s *suspender) decide(
 	ctx context.Context, issuer string, request recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {
 	start := time.Now()
-	if err := n.accepting(); err != nil {
+	if err := s.state.checkAccepting(); err != nil {
 		return rescind.Receipt{}, err
 	}
 	suspends := request.Kind == recordfmt.Suspend
-	if suspends && !n.ready.Load() {
+	if suspends && !s.state.isReady() {
 		return rescind.Receipt{}, fmt.Errorf("%w: this node does not know yet whether all members enforce suspensions",
 			rescind.ErrNotReady)
 	}
-	outdated := n.notEnforcing()
+	outdated := s.outdatedNodes()
 	if suspends && len(outdated.Members) > 0 {
 		return rescind.Receipt{}, fmt.Errorf("%w: upgrade %s first", rescind.ErrMemberTooOld, listNames(outdated.Members))
 	}
-	store := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
-		return n.keep(ctx, start, issuer, r, ack)
+	submit := func(r rescind.Record, ack rescind.Ack) (rescind.Receipt, error) {
+		return s.writer.submit(ctx, start, issuer, r, ack)
 	}
-	receipt, err := n.replica.Decide(request, ack, n.cfg.Now(), store)
+	receipt, err := s.replica.Decide(request, ack, s.state.now(), submit)
 	if suspends && len(outdated.Followers) > 0 {
 		receipt.Warnings = append(receipt.Warnings, fmt.Sprintf("Some followers or feed readers are too old to enforce "+
 			"suspensions, and accept the tokens that the subject gets from now on. Upgrade %s.",
@@ -80,28 +99,17 @@ func (n *Node) decide(
 	return receipt, err
 }
 
-// NotEnforcing names the nodes whose release does not enforce suspensions. They refuse the tokens that a subject had
-// when it was suspended, but accept newer ones.
-type NotEnforcing struct {
-	Members []string
-
-	// Followers describes each follower and feed reader of this member. Other members report only that they have
-	// one, so their entries name the member.
-	Followers []string
-}
-
-func (n *Node) notEnforcing() (found NotEnforcing) {
-	if n.feed != nil {
-		found.Followers = n.feed.Outdated(time.Now())
-	}
-	v := n.view.Load()
+// outdatedNodes returns the nodes that are too old to enforce suspensions.
+func (s *suspender) outdatedNodes() (found NotEnforcing) {
+	found.Followers = s.feed.outdatedReaders()
+	v := s.state.latest()
 	if v == nil {
 		return found
 	}
 	for _, m := range v.members {
 		switch {
-		case m.Protocol == 0: // this process has had no heartbeat of the member
-		case m.Left && v.quorum == nil: // the member is gone; a named member that has stopped will come back
+		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
+		case m.Left && v.quorum == nil: // The member is gone. A static member that has stopped is expected back.
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:
@@ -112,19 +120,17 @@ func (n *Node) notEnforcing() (found NotEnforcing) {
 	return found
 }
 
-// unenforced returns the nodes that do not enforce a suspension which is in effect, or nil.
-func (n *Node) unenforced() *NotEnforcing {
-	found := n.notEnforcing()
-	if len(found.Members)+len(found.Followers) == 0 || !n.set.AnySuspended(rescind.MillisOf(n.cfg.Now())) {
+// notEnforcing returns the nodes that are too old to enforce suspensions. It returns nil if there are none, or if no
+// subject is currently suspended.
+func (s *suspender) notEnforcing() *NotEnforcing {
+	found := s.outdatedNodes()
+	if len(found.Members)+len(found.Followers) == 0 || !s.set.AnySuspended(s.state.nowMillis()) {
 		return nil
 	}
 	return &found
 }
 
-// feedsOutdated reports whether a follower or feed reader of this member does not enforce suspensions.
-func (n *Node) feedsOutdated() bool { return n.feed != nil && len(n.feed.Outdated(time.Now())) > 0 }
-
-// listNames joins the first few names for a message.
+// listNames joins the first five names for use in a message, and counts the rest.
 func listNames(names []string) string {
 	const most = 5
 	if len(names) <= most {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestReadYourRevocation: whoever presents the version of a revocation is never
@@ -39,7 +40,7 @@ func TestVersionsOutliveRestarts(t *testing.T) {
 	for i := range r.nodes {
 		r.stop(i)
 		r.start(i)
-		await(t, "ready", r.nodes[i].ready.Load)
+		fixtures.Eventually(t, "ready", r.nodes[i].life.isReady)
 	}
 	during := r.revoke(0, "during", rescind.AckLocal).Version
 	for i, n := range r.nodes {
@@ -50,7 +51,7 @@ func TestVersionsOutliveRestarts(t *testing.T) {
 	r.stop(1)
 	r.cfgs[1].DataDir = t.TempDir()
 	fresh := r.start(1)
-	await(t, "ready", fresh.ready.Load)
+	fixtures.Eventually(t, "ready", fresh.life.isReady)
 	if err := fresh.WaitFor(t.Context(), before+","+during); err != nil {
 		t.Errorf("with an empty folder: %v", err)
 	}
@@ -67,7 +68,7 @@ func TestCheckWithin(t *testing.T) {
 		}
 	}
 	r.nats.Shutdown()
-	await(t, "stale", func() bool { return n.CheckWithin(tokenOf("other"), time.Second) == rescind.Stale })
+	fixtures.Eventually(t, "stale", func() bool { return n.CheckWithin(tokenOf("other"), time.Second) == rescind.Stale })
 	for _, max := range []time.Duration{time.Second, 0, -1} {
 		if v := n.CheckWithin(tokenOf("known"), max); v != rescind.Revoked {
 			t.Errorf("revoked, within %v: %v", max, v)
@@ -101,7 +102,7 @@ func TestUnknownStalenessMeetsNoBound(t *testing.T) {
 	if v := n.CheckWithin(tokenOf("x"), time.Hour); v == rescind.Valid {
 		t.Errorf("not ready, and says %v", v)
 	}
-	await(t, "ready", n.ready.Load)
+	fixtures.Eventually(t, "ready", n.life.isReady)
 	if v := n.CheckWithin(tokenOf("x"), time.Hour); v != rescind.Stale {
 		t.Errorf("unknown staleness: %v", v)
 	}

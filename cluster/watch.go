@@ -58,10 +58,10 @@ const MemberRemoved MemberState = "forgotten"
 //
 // The node never waits for a slow reader. It drops events instead, and reports their number in Event.Lost.
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
-	return n.events.Watch(ctx, n.alive, func(e Event, lost int) Event {
+	return n.events.Watch(ctx, n.Alive(), func(e Event, lost int) Event {
 		e.Lost = lost
 		return e
-	}, func() Event { return Event{Kind: EventEnded, At: time.Now(), Cause: context.Cause(n.alive)} })
+	}, func() Event { return Event{Kind: EventEnded, At: time.Now(), Cause: context.Cause(n.Alive())} })
 }
 
 // hub delivers events to watchers. Its zero value is ready for use.
@@ -90,11 +90,11 @@ func (h *hub) recordChanged(r rescind.Record, here bool) {
 	h.publish(Event{Kind: EventRevoked, Record: r, Here: here})
 }
 
-// states holds the state of each member that was last reported to watchers.
-type states map[gossip.Origin]Member
+// memberStates holds the state of each member that was last reported to watchers.
+type memberStates map[gossip.Origin]Member
 
-// tell publishes an event for each member whose state has changed or that has been removed, and updates s.
-func (s states) tell(h *hub, members []gossip.Member) {
+// publishChanges publishes an event for each member whose state has changed or that has been removed, and updates s.
+func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 	for _, m := range members {
 		if state := stateOf(m); s[m.Origin].State != state {
 			s[m.Origin] = Member{Name: m.Name, State: state}

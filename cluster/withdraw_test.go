@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/internal/problem"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestAWithdrawnIssuerMakesRoom: an issuer has filled the nodes and is withdrawn. All
@@ -38,7 +39,7 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 	check := func(i int) {
 		t.Helper()
 		n := r.nodes[i]
-		await(t, fmt.Sprintf("room on node %d", i), func() bool { return n.set.Len() < most/2 })
+		fixtures.Eventually(t, fmt.Sprintf("room on node %d", i), func() bool { return n.set.Len() < most/2 })
 		future := rescind.MillisOf(time.Now().Add(time.Minute))
 		for _, token := range []rescind.Token{
 			{Issuer: rogue, ID: "x", Session: "3"}, {Issuer: rogue, ID: "never named", IssuedAt: future},
@@ -56,13 +57,13 @@ func TestAWithdrawnIssuerMakesRoom(t *testing.T) {
 	r.revoke(1, "ours", rescind.AckAll)
 	r.stop(1)
 	r.start(1)
-	await(t, "node 1 to be ready again", func() bool { return r.nodes[1].Status().Ready })
+	fixtures.Eventually(t, "node 1 to be ready again", func() bool { return r.nodes[1].Status().Ready })
 	check(1)
 	r.cfgs = append(r.cfgs, r.cfgs[1])
 	r.cfgs[2].Name, r.cfgs[2].DataDir = "late", t.TempDir()
 	r.nodes = append(r.nodes, nil)
 	r.start(2)
-	await(t, "the newcomer to be ready", func() bool { return r.nodes[2].Status().Ready })
+	fixtures.Eventually(t, "the newcomer to be ready", func() bool { return r.nodes[2].Status().Ready })
 	check(2)
 	r.refused("ours")
 	// Withdrawn again, and revoked again, it takes no place.

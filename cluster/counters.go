@@ -3,10 +3,70 @@ package cluster
 import (
 	"context"
 	"errors"
+	"reflect"
 	"sync/atomic"
 
 	"rescind"
+	"rescind/gossip"
+	"rescind/internal/recordfmt"
 )
+
+// counters counts events since the node started. All parts of the node share it, and it is safe for concurrent use.
+type counters struct {
+	Counts[atomic.Uint64]
+	nextVersion atomic.Uint64 // Messages in the next protocol version. The count only limits how often they are logged.
+
+	accepted [recordfmt.NumScopes]atomic.Uint64 // This array breaks Revoked down by scope.
+
+	revokeRefused, consumeDenied refusals
+}
+
+// countRevokeError counts a refused revocation. It ignores nil, and also rescind.ErrUnconfirmed, because an
+// unconfirmed revocation is in effect.
+func (c *counters) countRevokeError(err error) {
+	if err != nil && !errors.Is(err, rescind.ErrUnconfirmed) {
+		c.revokeRefused.count(err)
+	}
+}
+
+// countFirstDelivery counts records that reached this node first over the transport named via.
+func (c *counters) countFirstDelivery(via string, records int) {
+	if via == "gossip" {
+		c.FirstByGossip.Add(uint64(records))
+	} else {
+		c.FirstByNATS.Add(uint64(records))
+	}
+}
+
+// acceptedByScope returns the number of revocations that this node has accepted in each scope.
+func (c *counters) acceptedByScope() map[rescind.Scope]uint64 {
+	accepted := make(map[rescind.Scope]uint64, recordfmt.NumScopes)
+	for _, scope := range rescind.Scopes() {
+		accepted[scope] = c.accepted[scope].Load()
+	}
+	return accepted
+}
+
+// countSent counts an outgoing repair request, snapshot request or anti-entropy message.
+func (c *counters) countSent(b gossip.Body, bytes int) {
+	switch b.(type) {
+	case *gossip.RangeRequest:
+		c.Repairs.Add(1)
+	case *gossip.StateRequest:
+		c.StateRequests.Add(1)
+	case *gossip.Compare, *gossip.Supply:
+		c.CompareBytes.Add(uint64(bytes))
+	}
+}
+
+// snapshot returns the current value of every counter in Counts.
+func (c *counters) snapshot() (now Counters) {
+	from, to := reflect.ValueOf(&c.Counts).Elem(), reflect.ValueOf(&now).Elem()
+	for i := range from.NumField() {
+		to.Field(i).SetUint(from.Field(i).Addr().Interface().(*atomic.Uint64).Load())
+	}
+	return now
+}
 
 // reason classifies why a revocation or a use of a one-time token was rejected.
 type reason uint8
@@ -74,8 +134,8 @@ func (r *refusals) snapshot(which ...reason) map[string]uint64 {
 	return counts
 }
 
-func (n *Node) refused() Refused {
-	c := &n.counters
+// refused returns the refusals of revocations and of one-time tokens, by reason.
+func (c *counters) refused() Refused {
 	return Refused{
 		Revocations: c.revokeRefused.snapshot(reasonInvalid, reasonFull, reasonNotReady, reasonIsolated, reasonClosed,
 			reasonTimeout, reasonFailed),

@@ -6,18 +6,19 @@ import (
 	"strings"
 )
 
-// inGoTerms is an error that names fields of Config where the one inside names settings of
-// 'rescind serve'.
+// inGoTerms wraps an error for programs that embed a node. Where the wrapped error's text names a setting of
+// 'rescind serve', the wrapper's text names the corresponding field of Config.
 type inGoTerms struct{ error }
 
 func (e inGoTerms) Error() string { return withFieldNames(e.error.Error()) }
 func (e inGoTerms) Unwrap() error { return e.error }
 
-// String returns Text for whoever has embedded the node: it names fields of Config where Text
-// names settings of 'rescind serve'.
+// String returns Text in the form for programs that embed a node: each setting of 'rescind serve' is replaced by the
+// corresponding field of Config.
 func (r Reason) String() string { return withFieldNames(r.Text) }
 
-// withFieldNames replaces whole words only: a host may be called nats.users.svc.
+// withFieldNames replaces the names of settings in text by the names of fields. It replaces only whole words, so that
+// a host name such as nats.users.svc stays intact.
 func withFieldNames(text string) string {
 	return word.ReplaceAllStringFunc(phrases.Replace(text), func(w string) string { return cmp.Or(fieldNames[w], w) })
 }

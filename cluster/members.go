@@ -1,0 +1,203 @@
+package cluster
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+)
+
+// staticMode is the mode of a cluster whose members are listed in Config.Members.
+//
+// It guarantees that only a majority of the list makes a node ready or satisfies ack=majority. No timeout does.
+type staticMode struct {
+	cfg   Config
+	state *nodeState
+	disk  *diskStorage
+
+	// A majority of the members has stored this node's records up to the sequence number storedByMajority, and all
+	// members have stored them up to storedByAll. Only the loop writes these two fields.
+	storedByMajority, storedByAll atomic.Uint64
+
+	quorum   *gossip.Quorum // The cached result of Core.Quorum.
+	quorumAt time.Duration  // The time at which quorum was computed.
+}
+
+// quorumEvery is how often a ready node recomputes the quorum state that Status shows.
+const quorumEvery = 100 * time.Millisecond
+
+func (*staticMode) boundKind() BoundKind { return BoundMajority }
+
+func (m *staticMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
+	w.Named = true
+	switch ack {
+	case rescind.AckMajority:
+		w.Need = func(w *ackWaiter) bool { return m.storedByMajority.Load() >= w.Seq }
+	case rescind.AckAll:
+		w.Need = func(w *ackWaiter) bool { return m.storedByAll.Load() >= w.Seq }
+	}
+}
+
+func (m *staticMode) memberList() (names []string, listID uint64) {
+	names = m.cfg.Members
+	if v := m.state.latest(); v != nil && v.quorum != nil {
+		names = v.quorum.Names
+	}
+	return names, max(1, hashOf(strings.Join(names, "\x00")))
+}
+
+// newCore starts the core from the configured members and from the member configuration in the data directory.
+func (m *staticMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
+	members := &gossip.Membership{Names: m.cfg.Members, Bootstrap: m.cfg.Bootstrap}
+	rand.Read(members.Fresh[:]) // rand.Read never fails.
+	stored, err := m.disk.Roll()
+	if err != nil {
+		return nil, err
+	}
+	if stored == nil {
+		members.Holds = len(cfg.Watermarks) > 0 || set.Len() > 0 || cfg.Previous.Seq > 0
+	} else if members.State, err = gossip.DecodeMemberConfigState(stored); err != nil {
+		return nil, err
+	}
+	cfg.Members = members
+	return gossip.New(cfg, steady(), m.state.nowMillis()), nil
+}
+
+func (*staticMode) completeAsOf(core *gossip.Core, now time.Duration) (time.Duration, bool) {
+	return core.Staleness(now)
+}
+
+func (*staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready bool) {
+	switch q := v.quorum; {
+	case q.Blocked != "":
+		reasons = []Reason{{ReasonNoMajority, q.Blocked}}
+	case !v.synced:
+		reasons = []Reason{{ReasonSynchronising, "synchronising with a majority of the members"}}
+	case q.Reached < q.Need:
+		reasons = []Reason{because(ReasonNoMajority,
+			"no majority: of %d members, this node reaches %d and needs %d; missing: %s",
+			q.Size, q.Reached, q.Need, strings.Join(q.Missing, ", "))}
+	}
+	return reasons, v.synced
+}
+
+// trackStored reads from the core how far the members have stored this node's records, and reports whether that has
+// changed.
+func (m *staticMode) trackStored(core *gossip.Core) (changed bool) {
+	majority, all := core.Majority()
+	changed = m.storedByMajority.Swap(majority) != majority
+	return m.storedByAll.Swap(all) != all || changed
+}
+
+// currentQuorum returns the quorum state. While the node is ready, the result can be up to quorumEvery old.
+func (m *staticMode) currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum {
+	if m.quorum == nil || now-m.quorumAt >= quorumEvery || !m.state.isReady() {
+		q, _ := core.Quorum(now)
+		m.quorum, m.quorumAt = &q, now
+	}
+	return m.quorum
+}
+
+// quorumTracker is implemented by the mode whose acknowledgements depend on majorities of a fixed list. Only the loop
+// calls its methods.
+type quorumTracker interface {
+	trackStored(core *gossip.Core) (changed bool)
+	currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum
+}
+
+// Quorum is a node's view of the members that Config.Members lists.
+type Quorum struct {
+	List    uint64   // The version number of the member list, starting at 1.
+	Names   []string // The names in the list.
+	Before  []string // The previous list, while a change of members is in progress.
+	Size    int      // The number of members in the list.
+	Need    int      // The number of members that make a majority.
+	Reached int      // The number of voting members that have answered this node recently, including this node.
+	Missing []string // The members that Reached does not include.
+	Whole   bool     // This node's data directory is intact, so the node counts towards majorities.
+}
+
+func quorumOf(q *gossip.Quorum) *Quorum {
+	if q == nil {
+		return nil
+	}
+	return &Quorum{
+		List: q.List, Names: q.Names, Before: q.Before, Size: q.Size, Need: q.Need,
+		Reached: q.Reached, Missing: q.Missing, Whole: q.Whole,
+	}
+}
+
+// BoundKind says which revocations a staleness bound covers.
+type BoundKind string
+
+const (
+	BoundMajority BoundKind = "majority" // The bound covers what a majority of Config.Members has acknowledged.
+	BoundListed   BoundKind = "listed"   // The bound covers what any member that this node lists has acknowledged.
+)
+
+// AcceptLoss recovers a cluster with Config.Members that has lost a majority of its disks. It gives up the
+// revocations that only the lost data directories held. Call it on a node that cannot vote because its data directory
+// is new or incomplete. The node becomes a voter once it has caught up with the reachable members. If all their data
+// directories are new, the node bootstraps the cluster together with a majority of them.
+//
+// AcceptLoss fails if the node is already a voter, if Config.Members is empty, or if another process with this node's
+// name and an intact data directory is reachable. If such a process appears later, the call is undone.
+func (n *Node) AcceptLoss(ctx context.Context) error {
+	var refused error
+	err := n.loop.do(ctx, func(c *gossip.Core) error {
+		refused = c.AcceptLoss()
+		return nil
+	})
+	switch {
+	case err != nil:
+		return fmt.Errorf("accept the loss: %w", err)
+	case refused != nil:
+		return &rescind.InvalidError{Field: "accept-loss", Problem: refused.Error()}
+	}
+	n.log.Warn("an administrator accepted the loss of the revocations that only the lost data directories held")
+	return nil
+}
+
+// SetMembers changes Config.Members while the node runs. Call it on all members that stay, with the same names. They
+// then move the list towards names, one name at a time, and Status().Quorum shows the progress. Each step needs a
+// majority of the list before it and of the list after it, so the members that stay must be a majority of the old list.
+//
+// names must include this node. A node that started without Config.Members needs a restart to get them.
+func (n *Node) SetMembers(ctx context.Context, names []string) error {
+	changed := n.cfg
+	changed.Members = sorted(names)
+	if err := changed.checkMembers(); err != nil {
+		return err
+	}
+	if err := n.loop.do(ctx, func(c *gossip.Core) error { return c.SetMembers(steady(), changed.Members) }); err != nil {
+		return fmt.Errorf("cluster: change the members: %w", err)
+	}
+	return nil
+}
+
+// Forget removes an unreachable member of an open cluster without waiting for Config.ForgetAfter. The member then
+// stops counting in this node's staleness bound and in the ack levels "all" and "majority". name is the member's name
+// or its origin. Call Forget on every node, because the removal is not replicated.
+//
+// The removal is stored with the next commit, and ends when the member becomes reachable again. Until then this node
+// lacks any revocations that only the removed member holds, and the staleness bound does not show that.
+//
+// The error is a *rescind.InvalidError if the member is unknown or reachable, or if Config.Members is set.
+func (n *Node) Forget(ctx context.Context, name string) error {
+	err := n.loop.do(ctx, func(c *gossip.Core) error {
+		if err := c.Remove(steady(), name); err != nil {
+			return &rescind.InvalidError{Field: "member", Problem: err.Error()}
+		}
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("remove a member: %w", err)
+	}
+	return nil
+}

@@ -1,0 +1,270 @@
+package cluster
+
+import (
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/storage/sharedlog"
+)
+
+// mode is the behaviour that depends on how the cluster is organised. Start chooses one of four implementations, and
+// the choice never changes:
+//
+//   - standaloneMode: the node has no transport, and therefore no peers.
+//   - openMode: every node that has the cluster key and can be reached is a member.
+//   - staticMode: Config.Members lists the members, and majorities of that list decide.
+//   - sharedLogMode: an open cluster whose nodes all store their records in one JetStream stream.
+type mode interface {
+	// The methods in this first group are safe for concurrent use.
+
+	// boundKind returns which acknowledged revocations the staleness bound covers.
+	boundKind() BoundKind
+
+	// requireAcks sets the condition under which w has enough acknowledgements for ack.
+	requireAcks(w *ackWaiter, ack rescind.Ack)
+
+	// memberList returns the member names to send to followers, including this node's. listID identifies a static
+	// list, and is 0 in the other modes.
+	memberList() (names []string, listID uint64)
+
+	// Only the loop calls the remaining methods.
+
+	// newCore adds the mode's own settings to cfg, and creates the protocol core.
+	newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error)
+
+	// decideReady reports whether the node may be ready, and returns the reasons to show in Status. It sets v.synced
+	// if the node turns out to have no peer to catch up with.
+	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
+
+	// completeAsOf returns the time by which the set holds every acknowledged record, if that time is known.
+	completeAsOf(core *gossip.Core, now time.Duration) (asOf time.Duration, known bool)
+}
+
+// modeTraits are the fixed facts about the mode that hot paths such as Check need without a call through an
+// interface.
+type modeTraits struct {
+	hasPeers      bool // The node has a transport.
+	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
+	acksNeedEcho  bool // Other nodes learn of this node's records only from this node, so a peer must know it first.
+}
+
+func traitsOf(cfg Config) modeTraits {
+	hasPeers, shared := !cfg.isStandalone(), cfg.SharedLog != nil
+	return modeTraits{hasPeers: hasPeers, sharedStorage: shared, acksNeedEcho: hasPeers && !shared}
+}
+
+// chooseMode returns the mode for a valid configuration and the storage that was opened for it.
+func chooseMode(cfg Config, state *nodeState, store storage, network *network, log *slog.Logger) mode {
+	open := &openMode{cfg: cfg, state: state, gate: newAckGate(cfg, state), network: network, log: log}
+	if shared, ok := store.(*logStorage); ok {
+		return &sharedLogMode{openMode: open, stream: shared}
+	}
+	switch {
+	case len(cfg.Members) > 0:
+		return &staticMode{cfg: cfg, state: state, disk: store.(*diskStorage)}
+	case cfg.isStandalone():
+		return standaloneMode{open}
+	}
+	return open
+}
+
+// standaloneMode is the mode of a node without peers. The node is ready as soon as its storage is loaded.
+type standaloneMode struct{ *openMode }
+
+func (standaloneMode) decideReady(core *gossip.Core, _ *view) ([]Reason, bool) {
+	core.MarkFirstNode()
+	return nil, true
+}
+
+// openMode is the mode of a cluster whose members are the nodes that can reach each other.
+//
+// It guarantees that a node becomes ready only after it has caught up with a peer, has established that it is the
+// first node, or has waited for Config.JoinTimeout with a complete data directory.
+type openMode struct {
+	cfg     Config
+	state   *nodeState
+	gate    ackGate
+	network *network
+	log     *slog.Logger
+
+	loadedAt     time.Duration // The time at which the storage was loaded, which starts the join timeout.
+	warnedNoPeer bool          // The node has logged that it serves without having reached a peer.
+}
+
+func (*openMode) boundKind() BoundKind { return BoundListed }
+
+func (m *openMode) requireAcks(w *ackWaiter, ack rescind.Ack) { m.gate.guard(w, ack) }
+
+func (m *openMode) memberList() (names []string, listID uint64) {
+	names = []string{m.cfg.Name}
+	for _, member := range m.state.members() {
+		if member.Counts && !member.Left {
+			names = append(names, member.Name)
+		}
+	}
+	return names, 0
+}
+
+func (m *openMode) newCore(cfg gossip.Config, _ *filter.Set) (*gossip.Core, error) {
+	core := gossip.New(cfg, steady(), m.state.nowMillis())
+	m.loadedAt = steady()
+	return core, nil
+}
+
+func (*openMode) completeAsOf(core *gossip.Core, now time.Duration) (time.Duration, bool) {
+	return core.Staleness(now)
+}
+
+func (m *openMode) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
+	if reasons := m.excluded(core); reasons != nil {
+		return reasons, m.state.isReady()
+	}
+	state := core.Standing(v.at, m.readinessInput(v))
+	if state == gossip.StateFirst && !m.state.isReady() {
+		core.MarkFirstNode()
+		v.synced = true
+		m.log.Info("no other node was found: this is the first node of its cluster", "bootstrap", m.cfg.Bootstrap)
+	}
+	if state == gossip.StateOwnDisk && !m.warnedNoPeer {
+		m.warnedNoPeer = true
+		m.log.Warn("no peer reached within the join timeout: serving from this node's own disk, "+
+			"with unknown staleness", "timeout", m.cfg.JoinTimeout)
+	}
+	if reason := m.reasonFor(state); reason.Kind != "" {
+		reasons = []Reason{reason}
+	}
+	return reasons, state.Ready()
+}
+
+// excluded returns a reason if the peers have a static member list that does not include this node, or nil.
+func (m *openMode) excluded(core *gossip.Core) []Reason {
+	others := core.NamedElsewhere()
+	if others == nil {
+		return nil
+	}
+	return []Reason{because(ReasonNotNamed,
+		"the members of this cluster are %s, and %s is not one of them: set cluster.follow",
+		strings.Join(others, ","), m.cfg.Name)}
+}
+
+// readinessInput collects the facts that the core needs to decide readiness but cannot learn from messages.
+func (m *openMode) readinessInput(v *view) gossip.ReadinessInput {
+	input := gossip.ReadinessInput{
+		Waited:    v.at-m.loadedAt >= m.cfg.JoinTimeout && m.network.seedsTried(),
+		Bootstrap: m.cfg.Bootstrap,
+		OwnDisk:   !m.state.currentPolicy().RejectStale,
+	}
+	input.Nobody, input.Foreign = m.network.survey()
+	return input
+}
+
+// reasonFor describes a readiness state to the operator. It returns the zero Reason if there is nothing to report.
+func (m *openMode) reasonFor(s gossip.State) Reason {
+	switch s {
+	case gossip.StateSynced, gossip.StateFirst:
+		return Reason{}
+	case gossip.StateSynchronising:
+		if m.state.isReady() {
+			return because(ReasonSynchronising, "synchronising with a peer that was met after this node became ready")
+		}
+		return because(ReasonSynchronising, "synchronising with a peer; the node stays unready until this completes")
+	case gossip.StateFull:
+		return because(ReasonNoRoom, "the cluster has reached cluster.max-members and ignores this node: run it as a "+
+			"follower with cluster.follow, or start fewer members")
+	case gossip.StateForeign:
+		return because(ReasonForeignKey,
+			"a peer uses a different key: compare cluster.key-file, cluster.transport-keys-file and cluster.name on all "+
+				"nodes")
+	case gossip.StateLooking:
+		return because(ReasonLooking, "looking for a peer")
+	case gossip.StateEmpty:
+		return because(ReasonEmpty,
+			"no peer reached, and this node's data directory is empty or incomplete; an unreachable seed may hold "+
+				"revocations that are missing here. If this is the first node of a new cluster, set cluster.bootstrap: true")
+	case gossip.StateOwnDiskOnly:
+		return because(ReasonNoPeer, "no peer reached; this node has only the revocations on its own disk, and "+
+			"checks.on-stale is reject")
+	default:
+		return because(ReasonNoPeer,
+			"no peer reached; this node has only the revocations on its own disk, its staleness is unknown, and it "+
+				"deletes no expired revocation until a peer confirms its clock")
+	}
+}
+
+// sharedLogMode is the mode of an open cluster whose nodes have no disks and share one JetStream stream.
+//
+// The stream holds every acknowledged record, so a node may become ready by reading the stream even if no peer is
+// running. The staleness bound never claims more than the node has read from the stream.
+type sharedLogMode struct {
+	*openMode
+	stream *logStorage
+
+	readAsOf     time.Duration // The node has read every record that the stream had acknowledged by this time.
+	readyFromLog bool          // The node has caught up from the stream alone, without a peer.
+}
+
+// logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this
+// time every running node writes a mark, and the marks reveal whether the stream has lost records.
+const logSettleTime = 3 * sharedlog.DefaultMarkEvery
+
+func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
+	cfg.Complete = true
+	core, err := m.openMode.newCore(cfg, set)
+	if err == nil {
+		m.reportProgress(core)
+	}
+	return core, err
+}
+
+// reportProgress passes to the core how far the node has read each origin's records from the shared log.
+func (m *sharedLogMode) reportProgress(core *gossip.Core) {
+	positions, asOf := m.stream.Held()
+	m.readAsOf = max(m.readAsOf, asOf)
+	held := make(map[gossip.Origin]gossip.Position, len(positions))
+	for o, at := range positions {
+		held[gossip.Origin(o)] = gossip.Position(at)
+	}
+	core.Vouch(steady(), asOf, held)
+}
+
+func (m *sharedLogMode) completeAsOf(core *gossip.Core, now time.Duration) (time.Duration, bool) {
+	asOf, known := core.Staleness(now)
+	asOf = min(asOf, m.readAsOf)
+	return asOf, known && asOf > 0
+}
+
+func (m *sharedLogMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool) {
+	if reasons := m.excluded(core); reasons != nil {
+		return reasons, m.state.isReady()
+	}
+	if !m.readyFromLog && m.logSuffices(v) {
+		m.readyFromLog = true
+		core.MarkFirstNode()
+	}
+	switch {
+	case m.readyFromLog:
+		v.synced = true
+		return nil, true
+	case !v.synced && !m.stream.Whole():
+		return []Reason{{ReasonStoreLost, "the stream of revocations has lost records that running nodes wrote; " +
+			"one of those nodes is writing them back"}}, false
+	}
+	return m.openMode.decideReady(core, v)
+}
+
+// logSuffices reports whether the shared log alone has given this node every acknowledged record: the node has read
+// for long enough, the stream has lost nothing, and no reachable peer could know more. With a new stream the node
+// waits for the join timeout as well, because a peer with a disk may be about to appear.
+func (m *sharedLogMode) logSuffices(v *view) bool {
+	wait := logSettleTime
+	if m.stream.Blank() {
+		wait = max(wait, m.cfg.JoinTimeout)
+	}
+	reachesPeer := slices.ContainsFunc(v.members, func(p gossip.Member) bool { return p.Alive && p.Echoes })
+	return m.readAsOf >= m.loadedAt+wait && !reachesPeer && m.stream.Whole()
+}

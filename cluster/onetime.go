@@ -1,0 +1,167 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/replica"
+	"rescind/internal/telemetry"
+)
+
+// Consume accepts a one-time token whose signature and times the caller has verified. For the first use, it returns
+// nil once this node has stored the use. The use then replicates, and each node refuses the token as soon as the use
+// arrives there. A token without a jti is identified in the same way as for Revoke.
+//
+// With rescind.Available, a use is the first if this node knows of no other. Two nodes can therefore each accept the
+// token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. With rescind.Strict, at
+// most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable. Use the same mode for
+// all tokens of one kind, because a strict use sees an available use only after it has replicated.
+//
+// The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
+// *rescind.InvalidError, and those of Revoke. After ErrUndecided, the end of ctx or a disk failure, the token may be
+// consumed although no call succeeded, and that cannot be undone. If the error also matches rescind.ErrNotConsumed,
+// the token is still unused.
+func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
+	return n.oneTime.countResult(n.oneTime.consume(ctx, t, mode))
+}
+
+// oneTimeTokens decides whether a use of a one-time token is the first.
+//
+// It guarantees that this node accepts each token at most once, and reports success only after it has stored the use.
+// In strict mode, strictClaims extends the guarantee to the whole cluster. All methods are safe for concurrent use.
+type oneTimeTokens struct {
+	state    *nodeState
+	set      *filter.Set
+	replica  *replica.Replica
+	records  *recordSet
+	writer   *writer
+	counters *counters
+	log      *slog.Logger
+
+	node             uint32 // The number that identifies this node in the record of a use.
+	revokeDoubleUsed bool   // A copy of Config.RevokeDoubleUsed.
+
+	strict   *strictClaims // This is nil if strict mode is off.
+	reporter *doubleUseReporter
+}
+
+// pendingUse is a validated request to consume a token.
+type pendingUse struct {
+	start  time.Time // The time of the request.
+	mode   rescind.Mode
+	use    rescind.Use
+	record rescind.Record // The record that marks the token as consumed.
+
+	// legacyDigest is the token's digest as Rescind's first release computed it. Only strict mode needs it. It is zero
+	// if a follower has not sent it.
+	legacyDigest rescind.Digest
+
+	// session is the record to submit if the token turns out to have been used twice. It is zero if there is none.
+	session rescind.Record
+}
+
+// checkAccepting returns nil if the node may accept a use in the given mode now.
+func (o *oneTimeTokens) checkAccepting(mode rescind.Mode) error {
+	if mode == rescind.Strict && o.strict == nil {
+		return rescind.ErrStrictOff
+	}
+	return o.state.checkAccepting()
+}
+
+// useAt returns a use on this node at the given time.
+func (o *oneTimeTokens) useAt(now time.Time) rescind.Use {
+	return rescind.Use{At: rescind.MillisOf(now), Node: o.node}
+}
+
+func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode rescind.Mode) (err error) {
+	if !mode.Valid() {
+		return &rescind.InvalidError{Field: "mode", Problem: "must be available or strict"}
+	}
+	if err := o.checkAccepting(mode); err != nil {
+		return err
+	}
+	p := pendingUse{start: time.Now(), mode: mode, use: o.useAt(o.state.now())}
+	if p.record, err = o.replica.UseRecord(&t, p.use); err != nil {
+		return err
+	}
+	if err := o.replica.Usable(&t, p.record.Digest); err != nil {
+		return err
+	}
+	if o.revokeDoubleUsed {
+		p.session = o.replica.SessionRecord(&t, o.state.now())
+	}
+	if mode == rescind.Strict {
+		p.legacyDigest, _ = o.set.LegacyDigest(rescind.Key{Scope: rescind.ScopeJTI, Issuer: t.Issuer, ID: t.ID})
+	}
+	return o.commit(ctx, p)
+}
+
+// commit makes p the token's first use, or fails if another use came first. In strict mode it claims the token in
+// JetStream. It then adds the use to the set and stores it.
+func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
+	if p.mode == rescind.Strict {
+		if err := o.strict.claim(ctx, p); err != nil {
+			return err
+		}
+	}
+	own := &ownUse{use: p.use}
+	if o.revokeDoubleUsed {
+		own.session = p.session
+	}
+	if err := o.records.addUse(p.record, own, p.mode); err != nil {
+		return err
+	}
+	return o.writer.persist(ctx, p.start, p.record)
+}
+
+// countResult updates the counters for the result of a use, and returns err unchanged.
+func (o *oneTimeTokens) countResult(err error) error {
+	if err != nil {
+		o.counters.consumeDenied.count(err)
+	}
+	switch {
+	case err == nil:
+		o.counters.Consumed.Add(1)
+	case errors.Is(err, rescind.ErrConsumed), errors.Is(err, rescind.ErrRevoked):
+		o.counters.ConsumeRefused.Add(1)
+	case errors.Is(err, rescind.ErrUndecided):
+		if o.strict != nil {
+			o.strict.probeSoon()
+		}
+		if c := o.counters.ConsumeUndecided.Add(1); telemetry.ShouldLog(c) {
+			o.log.Warn("could not decide whether a strict one-time token was already used", "error", err, "so_far", c)
+		}
+	}
+	return err
+}
+
+// monitorStrictMode waits for ready to be closed, and then probes the JetStream buckets until ctx ends. It returns at
+// once if strict mode is off.
+func (o *oneTimeTokens) monitorStrictMode(ctx context.Context, ready <-chan struct{}) {
+	if o.strict == nil {
+		return
+	}
+	select {
+	case <-ready:
+		o.strict.probeContinuously(ctx)
+	case <-ctx.Done():
+	}
+}
+
+// warnings returns a reason if strict mode is configured but does not work.
+func (o *oneTimeTokens) warnings() []Reason {
+	if o.strict == nil {
+		return nil
+	}
+	return o.strict.warnings()
+}
+
+func (o *oneTimeTokens) close() {
+	if o.strict != nil {
+		o.strict.buckets.Close()
+	}
+}

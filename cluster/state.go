@@ -1,0 +1,271 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/gossip"
+)
+
+// lifecycle tracks whether a node is starting, ready, closing, closed or failed.
+//
+// It guarantees that closed and failed are final: once alive has ended, the node never becomes ready again, and the
+// first cause is the one that callers see. Only the loop calls markReady and markUnready. All other methods are safe
+// for concurrent use.
+type lifecycle struct {
+	log *slog.Logger
+
+	ready      atomic.Bool
+	firstReady chan struct{} // This channel is closed when the node first becomes ready.
+	closing    atomic.Bool   // Shutdown has begun, so the node refuses new work.
+	stopped    chan struct{} // This channel is closed once the loop has stopped taking proposals and commands.
+
+	// alive ends when the node is closed or fails, and its cause says which. From then on, no token is Valid.
+	alive context.Context
+	end   context.CancelCauseFunc
+
+	failOnce sync.Once
+	failed   chan struct{}
+	failure  error // fail sets failure before it closes failed.
+}
+
+func newLifecycle(log *slog.Logger) *lifecycle {
+	l := &lifecycle{log: log, firstReady: make(chan struct{}), stopped: make(chan struct{}), failed: make(chan struct{})}
+	l.alive, l.end = context.WithCancelCause(context.Background())
+	return l
+}
+
+func (l *lifecycle) isReady() bool   { return l.ready.Load() }
+func (l *lifecycle) isClosing() bool { return l.closing.Load() }
+func (l *lifecycle) beginClosing()   { l.closing.Store(true) }
+func (l *lifecycle) markStopped()    { close(l.stopped) }
+
+// hasBeenReady reports whether the node has been ready at any time since it started.
+func (l *lifecycle) hasBeenReady() bool {
+	select {
+	case <-l.firstReady:
+		return true
+	default:
+		return false
+	}
+}
+
+// markReady makes the node ready unless it is closed or has failed, and reports whether that was a change.
+func (l *lifecycle) markReady() bool {
+	if l.ready.Load() || l.alive.Err() != nil {
+		return false
+	}
+	l.ready.Store(true)
+	if l.alive.Err() != nil { // terminate ran concurrently, and may have cleared ready before it was set above.
+		l.ready.Store(false)
+		return false
+	}
+	if !l.hasBeenReady() {
+		close(l.firstReady)
+	}
+	return true
+}
+
+// markUnready makes the node unready, and reports whether that was a change.
+func (l *lifecycle) markUnready() bool { return l.ready.Swap(false) }
+
+// fail puts the node into the failed state. Only the first call has an effect.
+func (l *lifecycle) fail(err error) {
+	l.failOnce.Do(func() {
+		l.log.Error("the node has failed and accepts no more revocations", "error", err)
+		l.failure = err
+		close(l.failed)
+		l.terminate(err)
+	})
+}
+
+// terminate ends alive and makes the node unready for good.
+func (l *lifecycle) terminate(cause error) {
+	l.end(cause)
+	l.ready.Store(false) // This must come second, because markReady checks alive after it sets ready.
+}
+
+// err returns the error that made the node fail, or nil.
+func (l *lifecycle) err() error {
+	select {
+	case <-l.failed:
+		return l.failure
+	default:
+		return nil
+	}
+}
+
+// unavailable returns the error for requests to a failed node. It wraps rescind.ErrUnavailable, which tells callers
+// to try another node.
+func (l *lifecycle) unavailable() error {
+	return fmt.Errorf("%w: %w", rescind.ErrUnavailable, l.err())
+}
+
+// endReasons returns the reason that Status shows for a closed or failed node, or nil while the node runs.
+func (l *lifecycle) endReasons() []Reason {
+	cause := context.Cause(l.alive)
+	switch {
+	case cause == nil:
+		return nil
+	case errors.Is(cause, rescind.ErrClosed):
+		return []Reason{{ReasonClosed, cause.Error()}}
+	}
+	return []Reason{{ReasonFailed, cause.Error()}}
+}
+
+// view is a snapshot of the protocol's state. The loop publishes views so that other goroutines never touch the
+// core. A published view is immutable. All its times, except expiryTime, are on the steady clock.
+type view struct {
+	at        time.Duration // The time at which the view was made.
+	wallAhead time.Duration // The wall clock minus the steady clock at that time.
+
+	clusterID string
+	members   []gossip.Member
+	quorum    *gossip.Quorum // The state of the static members; nil if the members are not static.
+	durable   uint64         // This node's own records are stored up to this sequence number.
+	reasons   []Reason
+
+	synced    bool          // The node has caught up with the cluster, or has no peers to catch up with.
+	asOf      time.Duration // The set holds every record that the members had acknowledged by this time.
+	asOfKnown bool          // If false, asOf is meaningless and the node has no staleness bound.
+	lastEcho  time.Duration // The last time at which a peer is known to have received this node's heartbeat.
+	metPeer   bool          // The node has heard from another member since it started.
+	counted   bool          // The other members' staleness bounds cover the records that this node acknowledges.
+
+	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
+	expiryTime    rescind.Millis // The time against which records expire.
+	expiryTrusted bool           // expiryTime is reliable enough to delete records by.
+	clockTrials   gossip.ClockTrials
+
+	stats coreStats
+}
+
+// counts reports whether m is one of the members that the ack levels "all" and "majority" refer to. A static member
+// always is, even after it has stopped.
+func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
+
+// nodeState holds the latest view and the current policy, and answers the questions that requests ask about them:
+// whether the node may answer checks, how stale it is, and whether it may accept a revocation.
+//
+// All methods are safe for concurrent use and lock-free, so Check can call them. The loop is the only writer of the
+// view.
+type nodeState struct {
+	life   *lifecycle
+	traits modeTraits
+	now    func() time.Time // The wall clock.
+
+	policy   atomic.Pointer[Policy] // The pointer is never nil.
+	view     atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
+	clockOff atomic.Bool            // A copy of view.clockOff, which Check can read without a nil test.
+}
+
+func newNodeState(cfg Config, life *lifecycle) *nodeState {
+	s := &nodeState{life: life, traits: traitsOf(cfg), now: cfg.Now}
+	s.setPolicy(cfg.policy())
+	return s
+}
+
+func (s *nodeState) currentPolicy() *Policy    { return s.policy.Load() }
+func (s *nodeState) setPolicy(p *Policy)       { s.policy.Store(p) }
+func (s *nodeState) isReady() bool             { return s.life.isReady() }
+func (s *nodeState) nowMillis() rescind.Millis { return rescind.MillisOf(s.now()) }
+
+// latest returns the latest view, or nil while the storage is loading.
+func (s *nodeState) latest() *view { return s.view.Load() }
+
+// publish makes v the latest view, and returns the previous one.
+func (s *nodeState) publish(v *view) (previous *view) {
+	s.clockOff.Store(v.clockOff)
+	return s.view.Swap(v)
+}
+
+// members returns the other members in the latest view.
+func (s *nodeState) members() []gossip.Member {
+	if v := s.latest(); v != nil {
+		return v.members
+	}
+	return nil
+}
+
+// answersChecks reports whether the node is ready and its clock is not known to be wrong.
+func (s *nodeState) answersChecks() bool { return s.life.isReady() && !s.clockOff.Load() }
+
+// staleness returns how far the set may be behind the cluster. known is false if the node cannot state a bound.
+func (s *nodeState) staleness() (bound time.Duration, known bool) {
+	v := s.latest()
+	if v == nil || !v.asOfKnown || s.life.alive.Err() != nil {
+		return 0, false
+	}
+	onlyWriter := len(v.members) == 0 && !s.traits.sharedStorage
+	if !s.traits.hasPeers || onlyWriter {
+		return 0, true
+	}
+	return steady() - v.asOf, true
+}
+
+// checkAccepting returns nil if the node may accept a new record now, and otherwise the error for the caller.
+func (s *nodeState) checkAccepting() error {
+	v := s.latest()
+	switch {
+	case s.life.isClosing():
+		return rescind.ErrClosed
+	case s.life.err() != nil:
+		return s.life.unavailable()
+	case v == nil:
+		return rescind.ErrNotReady
+	case v.clockOff: // The record would get wrong timestamps.
+		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
+			rescind.ErrNotReady, rescind.MaxClockSkew)
+	case s.clockJumped(v): // The new time has not been compared with the peers' clocks yet.
+		return fmt.Errorf("%w: its clock has just jumped", rescind.ErrNotReady)
+	case s.currentPolicy().RefuseIsolated && s.isIsolated(v):
+		return rescind.ErrIsolated
+	}
+	return nil
+}
+
+// isIsolated reports whether the peers' staleness bounds may not cover this node: either no peer has echoed this
+// node since it started, or the last echo is so old that the peers may have removed this node.
+func (s *nodeState) isIsolated(v *view) bool {
+	if s.traits.acksNeedEcho && !v.counted {
+		return true
+	}
+	return s.traits.hasPeers && steady()-v.lastEcho > s.currentPolicy().ForgetAfter
+}
+
+// ackMembers returns the names, by origin, of the members that the ack levels "all" and "majority" refer to.
+func (s *nodeState) ackMembers() map[gossip.Origin]string {
+	v := s.latest()
+	if len(v.members) == 0 {
+		return nil
+	}
+	names := make(map[gossip.Origin]string, len(v.members))
+	for i, m := range v.members {
+		switch {
+		case m.Origin == 0: // This static member has not been met yet, so it gets a placeholder origin.
+			names[gossip.Origin(i+1)] = m.Name
+		case v.counts(m):
+			names[m.Origin] = m.Name
+		}
+	}
+	return names
+}
+
+// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It ignores
+// views made at or before since, because they may predate the last revocation.
+func (s *nodeState) handedOver(since time.Duration) bool {
+	v := s.latest()
+	if v == nil {
+		return true
+	}
+	return v.at > since && !slices.ContainsFunc(v.members, func(m gossip.Member) bool {
+		return stateOf(m) == MemberAlive && v.counts(m) && m.Acked < v.durable
+	})
+}

@@ -1,0 +1,304 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/gossip"
+	"rescind/internal/keys"
+	"rescind/internal/storage/diskstore"
+)
+
+// storage keeps a node's records durably, either in a data directory (diskStorage) or in a JetStream stream
+// (logStorage).
+//
+// It guarantees that once commit has returned nil, load returns the batch's records until they expire, even if every
+// node is killed in between.
+type storage interface {
+	Identity() diskstore.Identity
+	Stats() diskstore.Stats
+	Close() error
+
+	// load merges the stored records into set, and returns the rest of the stored state. It calls changed for each
+	// record that changes the set, because a caller may already be watching the record's token.
+	load(ctx context.Context, set *filter.Set, changed func(rescind.Record)) (storedState, error)
+
+	// loadingReason describes to the operator what load is doing or waiting for.
+	loadingReason() Reason
+
+	// commit stores a batch durably.
+	commit(ctx context.Context, b diskstore.Batch) error
+
+	// maintain does the storage's background work, such as deleting expired records, until ctx ends. Call it after
+	// load. An error means that the storage has failed for good.
+	maintain(ctx context.Context, host storageHost) error
+}
+
+// epochStorage is a storage whose identity survives restarts, so that a copy of it can conflict with the original.
+type epochStorage interface {
+	// Supersede records durably that another process is running from a copy of this storage.
+	Supersede() error
+
+	// BeginAbove makes the next start use an epoch greater than epoch.
+	BeginAbove(epoch uint64) error
+}
+
+// remoteStorage is a storage on other machines. Unlike a disk, it can be unavailable for a while and then recover.
+type remoteStorage interface {
+	// Trouble returns why commits are currently stalled, or nil. changed is closed when the answer may have changed.
+	Trouble() (changed <-chan struct{}, err error)
+
+	// StreamID identifies the stream that all nodes of the cluster share.
+	StreamID() uint64
+
+	// readWarnings returns the problems that the node has found while reading the storage. outageReported says that
+	// Status already reports the storage as unreachable.
+	readWarnings(outageReported bool) []Reason
+}
+
+// outageOf returns why commits to s are currently stalled, or nil. changed is closed when the answer may have
+// changed. It is nil for a disk, which has no temporary outages.
+func outageOf(s storage) (changed <-chan struct{}, err error) {
+	if remote, ok := s.(remoteStorage); ok {
+		return remote.Trouble()
+	}
+	return nil, nil
+}
+
+// storedState is what a storage holds besides the records.
+type storedState struct {
+	watermarks []diskstore.Watermark
+	peers      []diskstore.Note
+	clock      diskstore.Clock
+}
+
+// storageHost is what a storage needs from the node for its background work.
+type storageHost struct {
+	state   *nodeState
+	records *recordSet
+	feed    *followerFeed
+}
+
+// keyCheck returns the fingerprint of the digest key. Stores and backups record it, so that a node with another key
+// or cluster name refuses to open them.
+func (c Config) keyCheck() [16]byte { return keys.Check(keys.OfDigests(c.Key, c.Cluster)) }
+
+// openStorage opens the storage that cfg selects. Only the shared log uses natsURL.
+func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) {
+	if cfg.SharedLog != nil {
+		return openLogStorage(cfg, natsURL, log)
+	}
+	s, err := diskstore.Open(cfg.DataDir, diskstore.Options{
+		KeyCheck: cfg.keyCheck(), LegacyKeyCheck: cfg.legacyKeyCheck(), Logger: log,
+	})
+	if err != nil {
+		return nil, fmt.Errorf("open the revocations in %s: %w", cfg.DataDir, err)
+	}
+	return &diskStorage{Store: s, now: cfg.Now}, nil
+}
+
+// loadCutoff returns the time before which load treats records as expired. At start the node cannot tell yet whether
+// its wall clock is right, so it goes no further than the last confirmed time. Records that expired in an earlier run
+// stay stored for a while, and come back only if the clock has been set back since.
+func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
+	return min(stored.Confirmed, rescind.MillisOf(now))
+}
+
+// The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery. A disk stores
+// the expiry clock at the same times, so a crash loses at most about half of a run's time from the clock trials.
+const (
+	firstDrop = time.Second
+	dropEvery = time.Minute
+)
+
+// dropPeriodically calls drop, with the time since the previous call, until drop fails or ctx ends. When ctx ends,
+// it calls drop one last time.
+func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) error) error {
+	interval := firstDrop
+	ticker := time.NewTicker(interval)
+	defer ticker.Stop()
+	for last := steady(); ; {
+		select {
+		case <-ctx.Done():
+			_ = drop(steady() - last) // Close reports a failed disk.
+			return nil
+		case <-ticker.C:
+		}
+		now := steady()
+		if err := drop(now - last); err != nil {
+			return err
+		}
+		last = now
+		interval = min(2*interval, dropEvery)
+		ticker.Reset(interval)
+	}
+}
+
+// diskStorage stores records in the node's data directory. Its reads and writes ignore contexts, because a write that
+// has begun cannot be cancelled.
+type diskStorage struct {
+	*diskstore.Store
+	now   func() time.Time
+	clock diskClock // load sets the clock, and afterwards only maintain uses it.
+}
+
+var _ epochStorage = (*diskStorage)(nil)
+
+func (d *diskStorage) load(
+	_ context.Context, set *filter.Set, changed func(rescind.Record),
+) (s storedState, err error) {
+	if s.clock, err = d.Clock(); err == nil {
+		s.watermarks, err = d.LoadShards(loadCutoff(s.clock, d.now()), func(shard []rescind.Record) {
+			set.MergeAll(shard, changed)
+		})
+	}
+	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
+		// The store loads withdrawals of issuers first. Rewriting them extends that to those an older release wrote.
+		err = d.Commit(diskstore.Batch{Records: withdrawals})
+	}
+	if err != nil {
+		return s, fmt.Errorf("load the revocations: %w", err)
+	}
+	d.clock = diskClock{s.clock}
+	s.peers, err = d.Notes()
+	return s, err
+}
+
+func (*diskStorage) loadingReason() Reason {
+	return Reason{ReasonLoading, "loading revocations from disk"}
+}
+
+func (d *diskStorage) commit(_ context.Context, b diskstore.Batch) error { return d.Commit(b) }
+
+// maintain periodically stores the expiry clock and, if that clock is trusted, deletes the records that expired long
+// enough ago.
+func (d *diskStorage) maintain(ctx context.Context, host storageHost) error {
+	return dropPeriodically(ctx, func(elapsed time.Duration) error {
+		v := host.state.latest()
+		d.clock.Trials = string(v.clockTrials.Encode())
+		var cutoff rescind.Millis
+		if v.expiryTrusted {
+			cutoff = d.clock.advance(v.expiryTime, elapsed)
+		}
+		if err := d.KeepClock(d.clock.Clock); err != nil {
+			return fmt.Errorf("store the expiry clock: %w", err)
+		}
+		if cutoff == 0 {
+			return nil
+		}
+		if err := d.Drop(cutoff); err != nil && ctx.Err() == nil {
+			return fmt.Errorf("delete expired revocations from disk: %w", err)
+		}
+		return nil
+	})
+}
+
+// diskLag is the minimum running time for which the disk keeps a record after memory has dropped it. The maximum is
+// twice as long. If a wrong clock made the node drop records early, correcting the clock and restarting the node
+// within this time brings the records back.
+const diskLag = 6 * time.Hour
+
+// diskClock delays the deletion of expired records from disk by diskLag.
+type diskClock struct{ diskstore.Clock }
+
+// advance records that memory now expires records at expiryTime, and that the node has run for elapsed since the
+// previous call. It returns the time up to which the disk may delete expired records, or 0 to delete nothing.
+func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (cutoff rescind.Millis) {
+	c.Confirmed = expiryTime
+	c.Waiting = min(c.Waiting, expiryTime) // If the clock was set back, the pending cutoff moves back with it.
+	c.Waited += min(elapsed, 2*dropEvery)
+	if c.Waited < diskLag {
+		return 0
+	}
+	cutoff = c.Waiting
+	c.Waiting, c.Waited = expiryTime, 0
+	return cutoff
+}
+
+// committer writes the core's commits to the storage on its own goroutine, so that the loop never waits for I/O.
+//
+// The core has at most one commit in flight. Records that arrive in the meantime form the next commit, which makes
+// this a group commit.
+type committer struct {
+	store storage
+	set   *filter.Set
+	life  *lifecycle
+
+	commits chan *gossip.Commit
+	results chan error // The committer sends one result for each commit.
+}
+
+func newCommitter(s storage, set *filter.Set, life *lifecycle) *committer {
+	return &committer{store: s, set: set, life: life, commits: make(chan *gossip.Commit, 1), results: make(chan error, 1)}
+}
+
+// submit starts writing commit. It never blocks, because the previous commit has finished.
+func (c *committer) submit(commit *gossip.Commit) { c.commits <- commit }
+
+// finish makes run return once the last commit is written.
+func (c *committer) finish() { close(c.commits) }
+
+// run writes commits until finish is called. After ctx ends, writes get a grace period of handOver.
+func (c *committer) run(ctx context.Context) {
+	ctx, cancel := withGracePeriod(ctx, handOver)
+	defer cancel()
+	for commit := range c.commits {
+		c.results <- c.write(ctx, c.batchOf(commit))
+	}
+}
+
+// write stores b, in several parts if it exceeds the store's batch limit. The sequence numbers and watermarks go in
+// the last part, so that they never cover records that are not stored yet.
+func (c *committer) write(ctx context.Context, b diskstore.Batch) error {
+	for len(b.Records) > diskstore.MaxBatch {
+		if err := c.store.commit(ctx, diskstore.Batch{Records: b.Records[:diskstore.MaxBatch]}); err != nil {
+			return err
+		}
+		b.Records = b.Records[diskstore.MaxBatch:]
+	}
+	return c.store.commit(ctx, b)
+}
+
+// batchOf converts a commit to a batch. It merges each record with the set's current record for the same digest, so
+// that the storage ends up with the merged times whatever the order of writes.
+func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
+	b := diskstore.Batch{
+		Own: commit.Own, Records: commit.Records, Complete: commit.Complete, Founder: uint64(commit.Founder),
+		Filling: !c.life.isReady() && !commit.Complete,
+	}
+	c.set.JoinAll(b.Records)
+	for o, at := range commit.Watermarks {
+		b.Watermarks = append(b.Watermarks, diskstore.Watermark{Origin: uint64(o), Position: diskstore.Position(at)})
+	}
+	for o, m := range commit.Notes {
+		b.Notes = append(b.Notes, diskstore.Note{
+			Origin: uint64(o), Name: m.Name, Fate: uint8(m.Fate), Epoch: m.Epoch, Heard: m.Heard, Leave: m.Leave,
+		})
+	}
+	if commit.Roll != nil {
+		b.Roll = commit.Roll.Encode()
+	}
+	for _, o := range commit.Forget {
+		b.Forget = append(b.Forget, uint64(o))
+	}
+	return b
+}
+
+// withGracePeriod returns a context that is cancelled when grace has passed after the end of ctx.
+func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
+	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	stop := context.AfterFunc(ctx, func() {
+		t := time.NewTimer(grace)
+		defer t.Stop()
+		select {
+		case <-t.C:
+			cancel()
+		case <-longer.Done():
+		}
+	})
+	return longer, func() { stop(); cancel() }
+}

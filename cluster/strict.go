@@ -1,0 +1,282 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"rescind"
+	"rescind/filter"
+	"rescind/internal/natsconn"
+	"rescind/internal/recordfmt"
+	"rescind/internal/retry"
+	"rescind/internal/storage/onetime"
+)
+
+// strictClaims decides strict uses of one-time tokens by claiming each token in JetStream buckets that all nodes
+// share. It guarantees that at most one claim of a token succeeds. All methods are safe for concurrent use.
+//
+// The guarantee needs all nodes to use the same buckets. If nats.url names two servers that are not clustered, each
+// server would allow one use. Every node therefore announces the identity of its buckets in an ordinary replicated
+// record, under a key that no token has. A node that finds another identity in that record refuses all strict uses
+// until the record expires.
+//
+// A node whose buckets do not work reports that, but stays ready. Checks do not need the buckets, and all nodes share
+// them, so reporting not ready would turn a fault of NATS into an outage of every check.
+type strictClaims struct {
+	buckets      *onetime.Store
+	set          *filter.Set
+	records      *recordSet
+	writer       *writer
+	now          func() time.Time
+	log          *slog.Logger
+	hasFollowers bool
+
+	announcedAt atomic.Int64  // When this node last announced its buckets, on the steady clock, or 0.
+	keyIndex    atomic.Uint64 // The index of the key that announcements currently use; see announcementDigest.
+
+	problem  atomic.Pointer[Reason] // Why the probes fail. It is nil while they succeed, and before the first probe.
+	probeNow chan struct{}          // A signal on probeNow cuts the pause between two probes short.
+}
+
+func openStrictClaims(
+	cfg Config, natsURL string, set *filter.Set, records *recordSet, w *writer, log *slog.Logger,
+) (*strictClaims, error) {
+	c := cfg.OneTime
+	domain := c.Domain
+	if domain == "" && cfg.SharedLog != nil {
+		domain = cfg.SharedLog.Domain
+	}
+	buckets, err := onetime.Open(onetime.Config{
+		Cluster: cfg.Cluster, URL: natsURL, Login: cfg.NATS.login(),
+		Domain: domain, Buckets: c.Buckets, Replicas: c.Replicas,
+		SyncingServer: natsconn.SyncingServer, DangerouslyAssumeSync: c.DangerouslyAssumeSync,
+		KeyCheck: cfg.keyCheck(), Now: cfg.Now, Logger: log,
+		Knows: func(d rescind.Digest) bool { _, found := set.Lookup(d); return found },
+	})
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	return &strictClaims{
+		buckets: buckets, set: set, records: records, writer: w, now: cfg.Now, log: log,
+		hasFollowers: cfg.Followers != nil, probeNow: make(chan struct{}, 1),
+	}, nil
+}
+
+// claim returns nil if p is the token's first use in the cluster. If another use came first, claim records that use
+// locally, because the node that accepted it may have crashed before replicating it.
+func (s *strictClaims) claim(ctx context.Context, p pendingUse) error {
+	if err := s.confirmSameBuckets(ctx); err != nil {
+		return err
+	}
+	out, err := s.claimDigests(ctx, p)
+	if err != nil || out.Won {
+		return err
+	}
+	if out.Use != (rescind.Use{}) {
+		winner := p.record
+		winner.IssuedBefore = out.Use.IssuedBefore()
+		if _, changed := s.records.merge(winner); changed {
+			if err := s.writer.persist(ctx, time.Now(), winner); err != nil {
+				s.log.Warn("could not store locally that a one-time token was used on another node; JetStream still has the "+
+					"record", "error", err)
+			}
+		}
+	}
+	return rescind.ErrConsumed
+}
+
+// claimDigests claims a token under its digest. While the buckets may hold claims that Rescind's first release made,
+// it also claims the token under the digest that that release used.
+func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.Outcome, error) {
+	bounded, cancel := context.WithTimeout(ctx, ackTimeout)
+	defer cancel()
+	both, err := s.hasLegacyClaims(bounded)
+	if err != nil {
+		return onetime.Outcome{}, notConsumed(err)
+	}
+	if both && p.legacyDigest == (rescind.Digest{}) {
+		return onetime.Outcome{}, fmt.Errorf("%w: the buckets hold tokens that the first release consumed, and the "+
+			"follower has not sent the digest of that release; try again, and upgrade the follower if this goes on",
+			rescind.ErrNotConsumed)
+	}
+	out, err := s.buckets.Claim(ctx, p.record.Digest, p.use, p.record.ExpiresAt)
+	if err != nil || !out.Won || !both {
+		return out, err
+	}
+	// Reading the legacy digest would not be enough, because a lagging JetStream replica may answer a read.
+	out, err = s.buckets.Claim(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
+	if errors.Is(err, rescind.ErrNotConsumed) { // The first claim has consumed the token, so this error would mislead.
+		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
+		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
+	}
+	return out, err
+}
+
+// notConsumed wraps an error that occurred before the token was claimed.
+func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err) }
+
+// legacyClaimsKey is the key of a placeholder record in the first release's format. The record covers no token.
+// Followers receive the key for legacy digests only while the member holds such a record. They need that key because
+// the member cannot derive a token's legacy digest from the digest that a follower sends.
+var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
+
+// hasLegacyClaims reports whether the buckets may hold claims that Rescind's first release made. The buckets can
+// outlive the data directories, so the set cannot answer this. If the result is true and the node has followers,
+// hasLegacyClaims also stores the placeholder record; see legacyClaimsKey.
+func (s *strictClaims) hasLegacyClaims(ctx context.Context) (bool, error) {
+	until, err := s.buckets.LegacyUntil(ctx)
+	if err != nil || until == 0 || recordfmt.LegacyOver(until, rescind.MillisOf(s.now())) {
+		return false, err
+	}
+	if !s.hasFollowers || s.set.LegacyUntil() >= until {
+		return true, nil
+	}
+	record := rescind.Record{Digest: recordfmt.ToLegacy(s.set.Digest(legacyClaimsKey)), ExpiresAt: until}
+	record, _ = s.records.merge(record)
+	return true, s.writer.persist(ctx, time.Now(), record)
+}
+
+const (
+	announcementLifetime = 10 * time.Minute // An announcement of the buckets expires after this time.
+	announceEvery        = time.Minute      // A node that handles strict uses renews its announcement this often.
+)
+
+// announcementKey returns one of the keys under which nodes announce their buckets. No real issuer has a name in the
+// reserved domain "invalid".
+func announcementKey(index uint64) rescind.Key {
+	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "store"}
+	if index > 0 {
+		key.ID += fmt.Sprint(" ", index)
+	}
+	return key
+}
+
+// announcementDigest returns the digest of the current announcement. A holder of the cluster key could write an
+// announcement with a distant expiry, and records cannot be withdrawn. The node skips such a record and moves on to
+// the next key, so that strict mode is not blocked for good.
+func (s *strictClaims) announcementDigest() rescind.Digest {
+	for {
+		index := s.keyIndex.Load()
+		d := s.set.Digest(announcementKey(index))
+		held, found := s.set.Lookup(d)
+		if !found || held.ExpiresAt <= rescind.MillisOf(s.now().Add(announcementLifetime+rescind.MaxClockSkew)) {
+			return d
+		}
+		if s.keyIndex.CompareAndSwap(index, index+1) {
+			s.announcedAt.Store(0) // Announce again under the new key.
+		}
+	}
+}
+
+// confirmSameBuckets returns nil if no node has recently announced other buckets than this node's, and a majority has
+// acknowledged this node's announcement. It renews the announcement if that is due.
+func (s *strictClaims) confirmSameBuckets(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
+	defer cancel()
+	id, err := s.buckets.Identity(ctx)
+	if err != nil {
+		return notConsumed(err)
+	}
+	if err := s.checkAnnounced(id); err != nil {
+		return notConsumed(err)
+	}
+	now := steady()
+	if last := time.Duration(s.announcedAt.Load()); last != 0 && now-last < announceEvery {
+		return nil
+	}
+	// The announcement bypasses the set's size limit, because it is only one record.
+	until := rescind.MillisOf(s.now().Add(announcementLifetime))
+	record, _ := s.set.Merge(rescind.Record{Digest: s.announcementDigest(), IssuedBefore: id, ExpiresAt: until})
+	w := newAckWaiter(time.Now(), rescind.AckMajority, s.writer.state.ackMembers())
+	if err := s.writer.propose(ctx, record, w); err != nil {
+		return err
+	}
+	if err := s.writer.await(ctx, w); err != nil {
+		return fmt.Errorf("%w: too few nodes have confirmed which JetStream store decides on one-time tokens: "+
+			"%w", rescind.ErrNotConsumed, err)
+	}
+	s.announcedAt.Store(int64(now))
+	if err := s.checkAnnounced(id); err != nil {
+		return notConsumed(err)
+	}
+	return nil
+}
+
+// checkAnnounced returns an error if an unexpired announcement names other buckets than those with identity id.
+func (s *strictClaims) checkAnnounced(id rescind.Millis) error {
+	held, found := s.set.Lookup(s.announcementDigest())
+	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(s.now()) {
+		return nil
+	}
+	return fmt.Errorf("another node uses a different JetStream store (%x; this node uses %x): nats.url must name "+
+		"the same server or NATS cluster on all nodes; if the buckets were recreated, wait for %v",
+		held.IssuedBefore, id, announcementLifetime)
+}
+
+const (
+	probeEvery = 30 * time.Second // The pause between two probes while strict mode works.
+	probeRetry = time.Second      // The shortest pause between two probes.
+
+	// probePatience is how long probes may fail for a temporary reason, such as a JetStream leader election, before
+	// the node reports the problem.
+	probePatience = 4 * time.Second
+)
+
+// probeSoon makes the next probe start early, because a use has just failed.
+func (s *strictClaims) probeSoon() { signal(s.probeNow) }
+
+// warnings returns a reason while the probes fail.
+func (s *strictClaims) warnings() []Reason {
+	if problem := s.problem.Load(); problem != nil {
+		return []Reason{*problem}
+	}
+	return nil
+}
+
+// probeContinuously checks that the buckets work, until ctx ends. It does not wait for the first strict use, because
+// the first read of old buckets can take longer than a request may wait, and because followers need the key for
+// legacy digests in advance.
+func (s *strictClaims) probeContinuously(ctx context.Context) {
+	for lastWorked := steady(); ; {
+		err := s.probe(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return
+		case err == nil:
+			if s.problem.Swap(nil) != nil {
+				s.log.Info("strict one-time tokens work again")
+			}
+		case onetime.NeedsOperator(err) || steady()-lastWorked >= probePatience:
+			reason := because(ReasonStrictUnusable, "strict one-time tokens cannot be used: %v", err)
+			if s.problem.Swap(&reason) == nil {
+				s.log.Warn("strict one-time tokens cannot be used; the node keeps trying", "error", err)
+			}
+		}
+		retry.Pause(ctx, probeRetry)
+		if err == nil {
+			retry.PauseUnless(ctx, retry.Jitter(probeEvery), s.probeNow)
+			lastWorked = steady()
+		}
+	}
+}
+
+func (s *strictClaims) probe(ctx context.Context) error {
+	if err := s.buckets.Probe(ctx); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
+	defer cancel()
+	if _, err := s.hasLegacyClaims(ctx); err != nil {
+		return err
+	}
+	id, err := s.buckets.Identity(ctx)
+	if err != nil {
+		return err
+	}
+	return s.checkAnnounced(id)
+}
