@@ -481,7 +481,7 @@ func (c *Child) ClockAhead() time.Duration { return max(0, c.skew[0]) }
 
 // Held returns how far the members' streams are held, and whether nothing is held
 // beyond it: for Feed.Publish. Nobody may change it.
-func (c *Child) Held() (held []gossip.Held, whole bool) { return c.vector, c.whole }
+func (c *Child) Held() (held []gossip.StreamProgress, whole bool) { return c.vector, c.whole }
 
 // State returns what the child is about.
 func (c *Child) State() State { return c.state }

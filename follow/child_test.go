@@ -19,7 +19,7 @@ func at(d time.Duration) Now {
 func followed(t *testing.T) *Child {
 	t.Helper()
 	c := NewChild(ChildConfig{Name: "c", Instance: 1})
-	held := []gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
+	held := []gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
 	c.Connected(at(0))
 	for _, f := range []Frame{
 		&Welcome{Version: Version, Name: "p"}, &Mark{Loaded: true, Held: held},
@@ -101,7 +101,7 @@ func TestVectorDoesNotGrowForEver(t *testing.T) {
 	c := followed(t)
 	mark := &Mark{}
 	for o := range gossip.Origin(maxHeld + 1) {
-		mark.Held = append(mark.Held, gossip.Held{Origin: o + 1, At: gossip.Position{Epoch: 1}, Based: true})
+		mark.Held = append(mark.Held, gossip.StreamProgress{Origin: o + 1, At: gossip.Position{Epoch: 1}, Based: true})
 	}
 	if err := c.Step(at(0), mark); err != nil {
 		t.Fatal(err)

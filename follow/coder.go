@@ -86,7 +86,7 @@ func (f *Hello) code(c *coder) {
 	c.number(&f.Oldest)
 	c.number(&f.Instance)
 	c.text(&f.Name)
-	c.held((*[]gossip.Held)(&f.Vector))
+	c.held((*[]gossip.StreamProgress)(&f.Vector))
 }
 
 func (f *Welcome) code(c *coder) {
@@ -319,9 +319,9 @@ func (c *coder) position(v *gossip.Position) {
 }
 
 // held are in ascending order of their origins, each of which occurs once.
-func (c *coder) held(all *[]gossip.Held) {
+func (c *coder) held(all *[]gossip.StreamProgress) {
 	last := gossip.Origin(0)
-	each(c, all, maxHeld, 6, func(h *gossip.Held) {
+	each(c, all, maxHeld, 6, func(h *gossip.StreamProgress) {
 		c.number((*uint64)(&h.Origin))
 		c.position(&h.At)
 		c.flag(&h.Based)

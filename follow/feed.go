@@ -110,7 +110,7 @@ func (f *Feed) Append(records ...rescind.Record) {
 // and what has come since the last call has been given to Append. held is by origin.
 // whole says that the node has given nothing to Append that lies beyond held and that
 // it may come to hold without being given it again. The first call opens the feed.
-func (f *Feed) Publish(held []gossip.Held, whole bool) {
+func (f *Feed) Publish(held []gossip.StreamProgress, whole bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if !f.open || whole != f.whole || !sameHeld(f.held, held) {
@@ -134,8 +134,8 @@ const sendCost = 40 * time.Microsecond
 // flushLocked returns how long records are gathered: the longer, the more children there are.
 func (f *Feed) flushLocked() time.Duration { return min(time.Duration(f.taken)*sendCost, f.cfg.Flush) }
 
-func sameHeld(v Vector, held []gossip.Held) bool {
-	return slices.EqualFunc(v, held, func(a, b gossip.Held) bool { b.Entry = gossip.Position{}; return a == b })
+func sameHeld(v Vector, held []gossip.StreamProgress) bool {
+	return slices.EqualFunc(v, held, func(a, b gossip.StreamProgress) bool { b.Entry = gossip.Position{}; return a == b })
 }
 
 // noteLocked remembers the place. Older ones become rarer.

@@ -54,7 +54,7 @@ type Records struct{ Records []rescind.Record }
 type Mark struct {
 	Loaded bool // the whole set has been sent
 	Whole  bool // and nothing beyond what all marks state, see gossip.Core.Gapless
-	Held   []gossip.Held
+	Held   []gossip.StreamProgress
 }
 
 // Probe asks for an Echo with its number.

@@ -17,7 +17,7 @@ var (
 	someRecord = rescind.Record{
 		Digest: recordfmt.MakeDigest(rescind.ScopeSID, 7, 1<<60), IssuedBefore: rescind.Ever, ExpiresAt: 99,
 	}
-	someHeld = gossip.Held{
+	someHeld = gossip.StreamProgress{
 		Origin: 5, At: gossip.Position{Epoch: 3, Seq: 4}, Based: true, Past: gossip.Position{Epoch: 2, Seq: 9},
 	}
 	someFrames = []Frame{
@@ -25,7 +25,7 @@ var (
 		&Welcome{Version: 1, Name: "a", Resumed: true, Path: []uint64{1, 2}},
 		&Busy{After: time.Second, Reason: "full"},
 		&Records{[]rescind.Record{someRecord}},
-		&Mark{Loaded: true, Whole: true, Held: []gossip.Held{someHeld}},
+		&Mark{Loaded: true, Whole: true, Held: []gossip.StreamProgress{someHeld}},
 		&Probe{N: 7, Followers: 3},
 		&Echo{
 			N: 7, Clock: 88, Told: Told{

@@ -11,9 +11,9 @@ import (
 // feedOf returns an open feed of a cluster that knows the streams of origins.
 func feedOf(c Cluster, origins ...gossip.Origin) *Feed {
 	f := NewFeed(FeedConfig{Name: "p", Set: newSet(), Snapshots: 9, Tell: func() Told { return Told{Known: true} }})
-	var held []gossip.Held
+	var held []gossip.StreamProgress
 	for _, o := range origins {
-		held = append(held, gossip.Held{Origin: o, At: gossip.Position{Epoch: 1}, Based: true})
+		held = append(held, gossip.StreamProgress{Origin: o, At: gossip.Position{Epoch: 1}, Based: true})
 	}
 	f.Describe(c)
 	f.Publish(held, true)

@@ -70,7 +70,7 @@ func (p *cursor) code(c *coder) {
 	c.number(&p.feed)
 	c.number(&p.life)
 	c.number(&p.at)
-	c.held((*[]gossip.Held)(&p.held))
+	c.held((*[]gossip.StreamProgress)(&p.held))
 }
 
 func (p cursor) String() string {
@@ -78,7 +78,7 @@ func (p cursor) String() string {
 		p.held = held
 		for _, trait := range p.traits {
 			if _, known := p.held.find(gossip.Origin(trait)); !known && trait != 0 {
-				p.held = p.held.join([]gossip.Held{{Origin: gossip.Origin(trait)}})
+				p.held = p.held.join([]gossip.StreamProgress{{Origin: gossip.Origin(trait)}})
 			}
 		}
 		c := &coder{writes: true}

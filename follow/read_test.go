@@ -20,7 +20,7 @@ func TestReadInParts(t *testing.T) {
 		Tell: func() Told { return Told{} },
 		Set:  newSet(),
 	})
-	f.Publish([]gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	f.Publish([]gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}, true)
 	read := func(after string) *Reading {
 		t.Helper()
 		r, err := f.Read(context.Background(), after)

@@ -138,7 +138,7 @@ type simMember struct {
 type simDisk struct {
 	records    map[rescind.Digest]rescind.Record
 	watermarks map[gossip.Origin]gossip.Position
-	notes      map[gossip.Origin]gossip.Note
+	notes      map[gossip.Origin]gossip.StoredPeer
 	own        gossip.Position
 	complete   bool
 }
@@ -169,7 +169,7 @@ func newWorld(seed uint64, plant mistake) *world {
 func (w *world) newStub(name string, origin gossip.Origin, tell func() Told) *simNode {
 	n := &simNode{name: name, set: newSet()}
 	n.feed = NewFeed(FeedConfig{Name: name, Set: n, Snapshots: 100, Tell: tell})
-	n.feed.Publish([]gossip.Held{{Origin: origin, At: gossip.Position{Epoch: 1}, Based: true}}, true)
+	n.feed.Publish([]gossip.StreamProgress{{Origin: origin, At: gossip.Position{Epoch: 1}, Based: true}}, true)
 	return n
 }
 
@@ -183,7 +183,7 @@ func newVersion2World(seed uint64, plant mistake) *world {
 		m := &simMember{origin: gossip.Origin(i + 1)}
 		m.name = fmt.Sprint("m", i+1)
 		m.disk.records, m.disk.watermarks = map[rescind.Digest]rescind.Record{}, map[gossip.Origin]gossip.Position{}
-		m.disk.notes = map[gossip.Origin]gossip.Note{}
+		m.disk.notes = map[gossip.Origin]gossip.StoredPeer{}
 		w.members, w.all = append(w.members, m), append(w.all, &m.simNode)
 		w.start(m)
 	}

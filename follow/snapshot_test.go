@@ -35,7 +35,8 @@ func (n busyNode) revoke(count int) {
 		n.set.Merge(r)
 		n.feed.Append(r)
 	}
-	n.feed.Publish([]gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1, Seq: uint64(n.set.Len())}, Based: true}}, true)
+	at := gossip.Position{Epoch: 1, Seq: uint64(n.set.Len())}
+	n.feed.Publish([]gossip.StreamProgress{{Origin: 1, At: at, Based: true}}, true)
 }
 
 // sent copies records. While a snapshot is under way, that takes as long as 20 revocations.

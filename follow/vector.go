@@ -9,17 +9,19 @@ import (
 
 // Vector says how far the streams of the members are held, by origin. It means the
 // same on every node of a cluster, so a version of a receipt does, too.
-type Vector []gossip.Held
+type Vector []gossip.StreamProgress
 
 func (v Vector) find(o gossip.Origin) (int, bool) {
-	return slices.BinarySearchFunc(v, o, func(h gossip.Held, o gossip.Origin) int { return cmp.Compare(h.Origin, o) })
+	return slices.BinarySearchFunc(v, o, func(h gossip.StreamProgress, o gossip.Origin) int {
+		return cmp.Compare(h.Origin, o)
+	})
 }
 
 // Holds reports whether whoever holds v holds all that w says.
 func (v Vector) Holds(w Vector) bool {
 	for _, h := range w {
 		i, known := v.find(h.Origin)
-		var own gossip.Held
+		var own gossip.StreamProgress
 		if known {
 			own = v[i]
 		}
@@ -30,7 +32,7 @@ func (v Vector) Holds(w Vector) bool {
 	return true
 }
 
-func holds(own, h gossip.Held) bool {
+func holds(own, h gossip.StreamProgress) bool {
 	if h.Past == (gossip.Position{}) {
 		return !h.Based && h.At.Seq == 0 || own.Covers(h.At)
 	}
@@ -38,7 +40,7 @@ func holds(own, h gossip.Held) bool {
 }
 
 // join returns v with what h says. v is not changed: others may read it.
-func (v Vector) join(news []gossip.Held) Vector {
+func (v Vector) join(news []gossip.StreamProgress) Vector {
 	joined := slices.Clone(v)
 	for _, h := range news {
 		if i, known := joined.find(h.Origin); known {
@@ -52,7 +54,7 @@ func (v Vector) join(news []gossip.Held) Vector {
 
 // joinHeld returns what is held by whoever holds both. Whether an epoch has a base
 // is as the latest word says: it may have turned out that it has none.
-func joinHeld(old, h gossip.Held) gossip.Held {
+func joinHeld(old, h gossip.StreamProgress) gossip.StreamProgress {
 	switch {
 	case h.At.Epoch < old.At.Epoch:
 		// To leave h out is not the safe side: a relay would let a child go on that lacks it.
@@ -72,7 +74,7 @@ func joinHeld(old, h gossip.Held) gossip.Held {
 }
 
 // pastOf returns what h is worth once a later epoch has begun.
-func pastOf(h gossip.Held) gossip.Position {
+func pastOf(h gossip.StreamProgress) gossip.Position {
 	if h.Based {
 		return later(h.Past, h.At)
 	}
@@ -87,8 +89,8 @@ func later(p, q gossip.Position) gossip.Position {
 }
 
 // without returns what w says and v does not say in the same words.
-func (w Vector) without(v Vector) []gossip.Held {
-	var news []gossip.Held
+func (w Vector) without(v Vector) []gossip.StreamProgress {
+	var news []gossip.StreamProgress
 	for _, h := range w {
 		if i, known := v.find(h.Origin); !known || v[i] != h {
 			news = append(news, h)

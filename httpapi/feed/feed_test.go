@@ -46,7 +46,7 @@ func (n *node) add(ids ...string) {
 
 // holds states that the node holds the first so many records of the only member.
 func (n *node) holds(seq uint64) {
-	n.feed.Publish([]gossip.Held{{Origin: 7, At: gossip.Position{Epoch: 1, Seq: seq}, Based: true}}, true)
+	n.feed.Publish([]gossip.StreamProgress{{Origin: 7, At: gossip.Position{Epoch: 1, Seq: seq}, Based: true}}, true)
 }
 
 func ask(n Node, query, token string) *httptest.ResponseRecorder {
@@ -102,7 +102,7 @@ func TestReaderLearnsOfItsCluster(t *testing.T) {
 	blue, green := newNode(follow.Told{}), newNode(follow.Told{})
 	blue.feed.Describe(follow.Cluster{MaxLifetime: time.Hour})
 	blue.holds(0)
-	green.feed.Publish([]gossip.Held{{Origin: 99}}, true)
+	green.feed.Publish([]gossip.StreamProgress{{Origin: 99}}, true)
 	h := ask(blue, "", secret).Header()
 	if got := h.Get(MaxLifetime); got != "3600" {
 		t.Errorf("the lifetime is %q", got)

@@ -114,8 +114,8 @@ func parseVersions(list string) ([]Version, error) {
 
 // reach is how far each origin's stream is held here.
 type reach struct {
-	held   []gossip.Held // by origin
-	passed chan struct{} // closed when there is a later reach
+	held   []gossip.StreamProgress // by origin
+	passed chan struct{}           // closed when there is a later reach
 }
 
 // Versions lets callers wait for versions. Its zero value holds nothing, not even the
@@ -129,7 +129,7 @@ type Versions struct {
 
 // Publish says how far each origin's stream is held, by origin. It wakes who waits, if
 // anything has moved. It is for one goroutine.
-func (v *Versions) Publish(held []gossip.Held) {
+func (v *Versions) Publish(held []gossip.StreamProgress) {
 	last := v.reach.Load()
 	if last != nil && slices.Equal(last.held, held) {
 		return
@@ -148,7 +148,7 @@ func (r *reach) covers(versions []Version) bool {
 		i, known := slices.BinarySearchFunc(
 			r.held,
 			v.Origin,
-			func(h gossip.Held, o gossip.Origin) int { return cmp.Compare(h.Origin, o) },
+			func(h gossip.StreamProgress, o gossip.Origin) int { return cmp.Compare(h.Origin, o) },
 		)
 		if !known || !r.held[i].Covers(v.At) {
 			return false

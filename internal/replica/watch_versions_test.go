@@ -52,7 +52,7 @@ type waitingNode struct{ Versions }
 
 func newWaitingNode() *waitingNode {
 	n := new(waitingNode)
-	n.Publish([]gossip.Held{heldTo(1, 5, 10)})
+	n.Publish([]gossip.StreamProgress{heldTo(1, 5, 10)})
 	return n
 }
 
@@ -60,8 +60,8 @@ func (n *waitingNode) WaitFor(ctx context.Context, version string) error {
 	return n.Versions.WaitFor(ctx, version, time.Second, context.Background())
 }
 
-func heldTo(o gossip.Origin, epoch, seq uint64) gossip.Held {
-	return gossip.Held{Origin: o, At: gossip.Position{Epoch: epoch, Seq: seq}, Based: true}
+func heldTo(o gossip.Origin, epoch, seq uint64) gossip.StreamProgress {
+	return gossip.StreamProgress{Origin: o, At: gossip.Position{Epoch: epoch, Seq: seq}, Based: true}
 }
 
 func versionOf(o gossip.Origin, epoch, seq uint64) string {
@@ -105,7 +105,7 @@ func TestWaitEndsWhenTheVersionIsHeld(t *testing.T) {
 		}
 		done := make(chan error, 1)
 		go func() { done <- n.WaitFor(t.Context(), versionOf(1, 5, 12)+","+versionOf(2, 1, 1)) }()
-		for _, held := range [][]gossip.Held{
+		for _, held := range [][]gossip.StreamProgress{
 			{heldTo(1, 5, 10)}, {heldTo(1, 5, 12)}, {heldTo(1, 5, 11), heldTo(2, 1, 1)},
 			{heldTo(1, 5, 12), {Origin: 2, At: gossip.Position{Epoch: 1, Seq: 1}}},
 		} {
@@ -117,7 +117,7 @@ func TestWaitEndsWhenTheVersionIsHeld(t *testing.T) {
 			default:
 			}
 		}
-		n.Publish([]gossip.Held{heldTo(1, 6, 0), heldTo(2, 1, 3)})
+		n.Publish([]gossip.StreamProgress{heldTo(1, 6, 0), heldTo(2, 1, 3)})
 		if err := <-done; err != nil {
 			t.Error(err)
 		}
@@ -179,7 +179,7 @@ func TestOneCallerWaitsWithinItsPart(t *testing.T) {
 			})
 		}
 		synctest.Wait()
-		n.Publish([]gossip.Held{heldTo(1, 5, 11)})
+		n.Publish([]gossip.StreamProgress{heldTo(1, 5, 11)})
 		wg.Wait()
 		if n.waiting.len() != 0 || len(n.waiting.by) != 0 {
 			t.Errorf("%d wait, of %d callers", n.waiting.len(), len(n.waiting.by))

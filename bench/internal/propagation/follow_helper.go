@@ -130,7 +130,7 @@ func (o *Helper) Listen(kind string, addr *string) (err error) {
 	feed := follow.NewFeed(follow.FeedConfig{
 		Set: o.set, Snapshots: limits.Snapshots, Tell: func() follow.Told { return follow.Told{Known: true} },
 	})
-	held := []gossip.Held{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
+	held := []gossip.StreamProgress{{Origin: 1, At: gossip.Position{Epoch: 1}, Based: true}}
 	feed.Publish(held, true)
 	o.send = func(r rescind.Record) {
 		o.set.Merge(r)

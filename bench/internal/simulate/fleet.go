@@ -202,7 +202,7 @@ func (f *fleet) revoke() {
 // publish states what a member holds, as if it were one stream.
 func (f *fleet) publish(m *station) {
 	m.feed.Publish(
-		[]gossip.Held{{Origin: fleetOrigin, At: gossip.Position{Epoch: 1, Seq: m.received}, Based: true}},
+		[]gossip.StreamProgress{{Origin: fleetOrigin, At: gossip.Position{Epoch: 1, Seq: m.received}, Based: true}},
 		true,
 	)
 	f.tellAll(m)
