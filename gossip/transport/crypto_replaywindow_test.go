@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestGuard: each message is let in once, and once more by each other transport as a
-// duplicate that is no cause for alarm; what is older than the window is not.
+// A Guard admits each message once. It reports a copy from the other transport as a duplicate, and rejects messages
+// below the window.
 func TestGuard(t *testing.T) {
 	var g Guard
 	s := newSealer(t, 1, "prod")
@@ -21,7 +21,7 @@ func TestGuard(t *testing.T) {
 	}{
 		{10, 0, nil}, {10, 0, ErrReplayed}, {10, 1, ErrDuplicate}, {10, 1, ErrReplayed},
 		{12, 1, nil}, {11, 0, nil}, {12, 0, ErrDuplicate}, {11, 0, ErrReplayed},
-		{5, 0, nil}, {5, 0, ErrReplayed}, // dated as of now
+		{5, 0, nil}, {5, 0, ErrReplayed}, // The timestamp is current.
 		{guardWindow + 50, 0, nil}, {49, 0, ErrReplayed}, {60, 0, nil}, {60, 1, ErrDuplicate}, {12, 0, ErrReplayed},
 	} {
 		if seen := g.Seen(c.path, all[c.n]); seen != nil && !errors.Is(seen, c.want) {
@@ -33,8 +33,7 @@ func TestGuard(t *testing.T) {
 	}
 }
 
-// TestGuardAgainstAModel: in whatever order messages come, the guard says what a set
-// would say that remembers everything.
+// For any order of arrival, a Guard agrees with a set that remembers every message.
 func TestGuardAgainstAModel(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	p := &process{}
@@ -66,8 +65,8 @@ func TestGuardAgainstAModel(t *testing.T) {
 	}
 }
 
-// TestGuardIsBounded: whoever sends what it has recorded of many processes displaces none that
-// is sending now, and what was recorded of one before it was first seen is not let in.
+// Recordings of many processes cannot evict the window of a current sender, and a recording from before a process
+// was first seen is rejected.
 func TestGuardIsBounded(t *testing.T) {
 	var g Guard
 	live := newSealer(t, 1, "prod")
@@ -100,7 +99,7 @@ func TestGuardIsBounded(t *testing.T) {
 	}
 }
 
-// A guarded message is one that is opened and let in; a second copy is not opened.
+// BenchmarkGuard decrypts and admits each message. A second copy is rejected without decryption.
 func BenchmarkGuard(b *testing.B) {
 	s, msg := newSealer(b, 1, "prod"), big(100)
 	b.Run("new", func(b *testing.B) {

@@ -22,8 +22,7 @@ func ringKeys(keys ...byte) (all [][32]byte) {
 	return all
 }
 
-// Members that are one step of a rotation apart open each other's messages; a
-// key that was left out opens nothing any more.
+// Members that are one step of a rotation apart can read each other's messages. A removed key decrypts nothing.
 func TestRingRotates(t *testing.T) {
 	a, b := newRing(t, 1), newRing(t, 1)
 	msg := []byte("log out alice")
@@ -58,7 +57,7 @@ func TestRingRotates(t *testing.T) {
 	}
 }
 
-// A key that stays keeps its counter: a nonce must not come again.
+// A key that stays in the ring keeps its counter, so that no nonce repeats.
 func TestRingKeepsCounters(t *testing.T) {
 	r := newRing(t, 1)
 	first := r.Seal(nil)

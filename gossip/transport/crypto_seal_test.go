@@ -28,7 +28,7 @@ func TestSealOpens(t *testing.T) {
 		if len(sealed) != size+Overhead {
 			t.Fatalf("%d bytes become %d; want %d more", size, len(sealed), Overhead)
 		}
-		for range 2 { // a replay opens: that is promised to be harmless above
+		for range 2 { // A replay decrypts too. Rejecting it is the job of Guard.
 			if got, err := b.Open(sealed); err != nil || !bytes.Equal(got, msg) {
 				t.Fatalf("open %d bytes: %v", size, err)
 			}
@@ -94,7 +94,7 @@ func TestSealTampered(t *testing.T) {
 func TestSealNeverRepeatsANonce(t *testing.T) {
 	const goroutines, each = 8, 2000
 	one := newSealer(t, 1, "prod")
-	twin := newSealer(t, 1, "prod") // same key, as after a restart or on a cloned folder
+	twin := newSealer(t, 1, "prod") // the same key, as after a restart or with a cloned data directory
 	var mu sync.Mutex
 	seen := make(map[string]bool)
 	var running sync.WaitGroup
@@ -153,8 +153,8 @@ func manySealers(t *testing.T, n int) []*Sealer {
 	return all
 }
 
-// The sealed form is spoken between versions; this one was made by version 1,
-// and checked with another implementation of HKDF and AES-GCM.
+// The encrypted format must not change between releases. This sample was made by version 1, and verified with
+// another implementation of HKDF and AES-GCM.
 func TestSealForm(t *testing.T) {
 	const golden = "5201000102030405060708090a0b0c0d0e0f0000000000000007" +
 		"2c9c8da4a72b1f0e68daf9c8d994227da1d7eb9a62"
@@ -198,7 +198,8 @@ func TestNewSealerRefusesNames(t *testing.T) {
 }
 
 func FuzzOpen(f *testing.F) {
-	s := fixedSealer(f) // fuzzing runs in several processes, which must agree on what is not a forgery
+	// Fuzzing runs in several processes, which must agree on the one authentic message.
+	s := fixedSealer(f)
 	sealed := s.Seal([]byte("hello"))
 	f.Add(sealed)
 	f.Add(sealed[:Overhead])
@@ -243,7 +244,7 @@ func BenchmarkOpen(b *testing.B) {
 			}
 		})
 	}
-	b.Run("flood", func(b *testing.B) { // what an attacker's message costs
+	b.Run("flood", func(b *testing.B) { // the cost of rejecting a forged message
 		forged := s.Seal(big(100))
 		for i := 0; b.Loop(); i++ {
 			forged[2], forged[3], forged[4] = byte(i), byte(i>>8), byte(i>>16)

@@ -15,7 +15,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// fuzzed is a member whose peers send what they like, and what its handler was given.
+// fuzzed is a member that receives arbitrary input, together with the messages that reached its handler.
 type fuzzed struct {
 	*Memberlist
 	got chan []byte
@@ -59,16 +59,15 @@ func (m fuzzed) stream(raw []byte) {
 	sent := make(chan struct{})
 	go func() {
 		defer close(sent)
-		here.Write(raw) // fails where the other side has had enough
+		here.Write(raw) // This fails if the member has already closed the connection.
 		here.Close()
 	}()
 	io.Copy(io.Discard, here)
 	<-sent
 }
 
-// FuzzMemberSays gives the delegate what a member that has the key may have memberlist
-// deliver: its messages, and itself as a member. What comes of it is within bounds, and
-// whoever goes away again is not sent to.
+// FuzzMemberSays passes arbitrary frames and member announcements to the delegate. The results must stay within
+// bounds, and a member that has gone must receive nothing.
 func FuzzMemberSays(f *testing.F) {
 	many := binary.AppendUvarint([]byte{frameMany}, 3)
 	f.Add(frame(frameData, []byte("message")), "a", []byte{127, 0, 0, 1})
@@ -106,9 +105,9 @@ func FuzzMemberSays(f *testing.F) {
 	})
 }
 
-// FuzzBytesOfGossip sends raw datagrams and streams to a member of a cluster without a key:
-// memberlist parses them all, as it does what a member with the key sends. None ends the
-// process or holds it up: a message that comes behind them is delivered. The known exception is ext32.
+// FuzzBytesOfGossip sends raw datagrams and streams to a member without a key, so that memberlist parses all of
+// them. No input may crash or block the member: a later message must still be delivered. The known exception is
+// ext32.
 func FuzzBytesOfGossip(f *testing.F) {
 	const ping, indirect, ack, user, compound, compressed, withSum = 0, 1, 2, 8, 7, 9, 12 // of memberlist
 	for _, seed := range [][]byte{
@@ -131,12 +130,12 @@ func FuzzBytesOfGossip(f *testing.F) {
 		if len(raw) == 0 || bytes.IndexByte(raw, ext32) >= 0 {
 			return
 		}
-		m.transport.packet(raw, isReplaced)
+		m.transport.packet(raw, elsewhere)
 		m.stream(raw)
 
 		n++
 		mark := binary.BigEndian.AppendUint64([]byte("mark"), n)
-		m.transport.packet(append(bytes.Clone(last), mark...), isReplaced)
+		m.transport.packet(append(bytes.Clone(last), mark...), elsewhere)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:
@@ -154,19 +153,19 @@ func FuzzBytesOfGossip(f *testing.F) {
 // length before it reads, up to 4 GiB; see docs/threat-model.md.
 const ext32 = 0xc9
 
-// Only the key leads to that decoder. The ping is one that FuzzBytesOfGossip found.
+// Only a holder of the key can reach that decoder. FuzzBytesOfGossip found this ping.
 func TestAttackHugeExtension(t *testing.T) {
 	a := startGossip(t, 1, nil)
 	ping := []byte("\xf4\x04prod\x00\x82\xa5S\xc9\xc9\xc9\xc9\xc9\xc9\xc9\xc9d\xff\xff\xff\x80z")
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	a.transport.packet(ping, isReplaced)
-	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), isReplaced) // under another key, which is counted
+	a.transport.packet(ping, elsewhere)
+	a.transport.packet(append([]byte("\xf4\x04prod\x01"), big(100)...), elsewhere) // under another key, which is counted
 	fixtures.Eventually(t, "both are done with", func() bool { return a.Status().Foreign > 0 })
 	here, there := net.Pipe()
 	a.transport.admit(there)
 	here.Write(ping)
-	io.Copy(io.Discard, here) // until it is refused
+	io.Copy(io.Discard, here) // Wait until the member closes the connection.
 	runtime.ReadMemStats(&after)
 	if took := after.TotalAlloc - before.TotalAlloc; took > 100<<20 {
 		t.Errorf("it took %d MiB", took>>20)

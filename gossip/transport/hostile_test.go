@@ -19,9 +19,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestAttackStrangersStreams: streams that announce 20 MiB and bring nearly all of it,
-// from somebody who has no key. What they take together is bounded, and it is given
-// back. They used to take 20 MiB each.
+// Unauthenticated streams that announce 20 MiB and send several use a bounded amount of memory in total, which is
+// released afterwards.
 func TestAttackStrangersStreams(t *testing.T) {
 	m, err := NewMemberlist(MemberlistConfig{
 		Cluster: "test", Name: "a", Node: 1, Bind: "127.0.0.1:0", Keys: [][]byte{make([]byte, 32)},
@@ -39,7 +38,7 @@ func TestAttackStrangersStreams(t *testing.T) {
 	}
 	begin := append([]byte{244, 4}, "test"...)       // the label
 	begin = append(begin, 10, 1, 0x40-1, 0, 0, 1)    // encrypted, 20 MiB long, version 1
-	begin = append(begin, make([]byte, 3900<<10)...) // within what one connection may bring
+	begin = append(begin, make([]byte, 3900<<10)...) // This is within the limit of one connection.
 	before := heap()
 	var sending sync.WaitGroup
 	var open []net.Conn
@@ -72,8 +71,8 @@ func TestAttackStrangersStreams(t *testing.T) {
 	}
 }
 
-// TestSaidToBeGone: whoever has the key and says in another member's place that it leaves, or that it has died, in an
-// incarnation that it can't refute, keeps nobody from reaching it for long.
+// A false report that a member has left or died interrupts its traffic only briefly, even if the report has an
+// incarnation that the member cannot refute.
 func TestSaidToBeGone(t *testing.T) {
 	t.Parallel()
 	plain := func(c *MemberlistConfig) { c.Keys = nil } // so that the test need not encrypt
@@ -81,7 +80,7 @@ func TestSaidToBeGone(t *testing.T) {
 	b := startGossip(t, 2, plain, a.Addr())
 	awaitMembers(t, 1, a, b)
 	to, victim := a.roster.reachable()[0], b.present.Load().name
-	// What memberlist says of the dead: the kind 5, and a map with the names of its fields.
+	// This is memberlist's "dead" message: kind 5, then a map of named fields.
 	dead := append([]byte{5, 0x83, 0xab}, "Incarnation"...)
 	dead = append(append(dead, 0xce, 0xff, 0xff, 0xff, 0xff, 0xa4), "Node"...)
 	dead = append(append(dead, 0xda, 0, byte(len(victim))), victim...)
@@ -110,8 +109,7 @@ func TestSaidToBeGone(t *testing.T) {
 	fixtures.Eventually(t, "its true end", func() bool { return a.roster.find(2) == nil })
 }
 
-// TestRestartedIsNotBack: a process that has gone is not taken for there because another one
-// of its node answers at its address.
+// A dead process is not revived because its successor answers at the same address.
 func TestRestartedIsNotBack(t *testing.T) {
 	r, now := newRoster(), time.Unix(1000, 0)
 	r.join(listed("first", 1, 1), now)
@@ -130,7 +128,7 @@ func TestRestartedIsNotBack(t *testing.T) {
 	}
 }
 
-// TestInventedMembers: members that somebody tells of take no memory beyond a bound.
+// Announcements of invented members use a bounded amount of memory.
 func TestInventedMembers(t *testing.T) {
 	r, refused := newRoster(), 0
 	for i := range 5000 {
@@ -170,19 +168,19 @@ func impostor(t *testing.T, serve func(net.Conn)) string {
 	return l.Addr().String()
 }
 
-// saying gives every connection the same answer.
+// saying returns a server that sends the same answer on every connection.
 func saying(answer []byte) func(net.Conn) {
 	return func(conn net.Conn) {
-		conn.Write(answer) // fails where the other side has had enough
+		conn.Write(answer) // This fails if the member has already closed the connection.
 		io.Copy(io.Discard, conn)
 	}
 }
 
-// Whoever has got a seed's address answers with 20 MiB, which used to take 100.
+// A response of 20 MiB from a seed's address is rejected by the memory limit.
 func TestAttackHugeAnswer(t *testing.T) {
 	a, seed := startGossip(t, 1, nil), impostor(t, saying(answerOf(make([]byte, 20<<20-emptyEncrypted))))
 	_, err := a.present.Load().list.Join([]string{seed})
-	if err == nil || !strings.Contains(err.Error(), errMemoryLimit.Error()) { // memberlist's error wraps none
+	if err == nil || !strings.Contains(err.Error(), errMemoryLimit.Error()) { // Memberlist does not wrap errors.
 		t.Errorf("the error is %v", err)
 	}
 	if used := a.transport.answers.Stats().Used; used != 0 {
@@ -190,7 +188,7 @@ func TestAttackHugeAnswer(t *testing.T) {
 	}
 }
 
-// What a member has sealed for another check, or as another step of this one, does not show that it is there.
+// A recorded message from another check, or from another step of this check, does not prove that a member is alive.
 func TestAttackRecordedReport(t *testing.T) {
 	a, ask := startGossip(t, 1, nil), pathMessage{Nonce: 7, Node: 1}
 	for recorded, counts := range map[pathMessage]bool{
@@ -211,7 +209,7 @@ func announced(name string, node Node, port uint16) *memberlist.Node {
 	return &memberlist.Node{Name: name, Addr: net.IPv4(127, 0, 0, 1), Port: port, Meta: appendMetadata(nil, node, "n")}
 }
 
-// A process is taken for dead, answers a check that was meant for its predecessor, and then refutes its death.
+// A process is declared dead, answers a check that was meant for its predecessor, and then refutes its death.
 func TestRefutationEndsAFoundPredecessor(t *testing.T) {
 	r, now, before, running := newRoster(), time.Now(), announced("before", 2, 1), announced("running", 2, 1)
 	for _, p := range []*memberlist.Node{before, running} {
@@ -225,8 +223,8 @@ func TestRefutationEndsAFoundPredecessor(t *testing.T) {
 	}
 }
 
-// Memberlist does not probe a member that was found, so junk from its address must not keep it. But a busy
-// member does not answer either, so one such check must not end it.
+// Memberlist does not probe a revived member, so invalid responses from its address must end it. A single failed
+// check must not, because the member may only be busy.
 func TestFoundMemberEndsWithJunk(t *testing.T) {
 	a, now := startGossip(t, 1, nil), time.Now()
 	p := announced("found", 2, netip.MustParseAddrPort(impostor(t, saying([]byte{0, 1, 0}))).Port())
@@ -242,7 +240,7 @@ func TestFoundMemberEndsWithJunk(t *testing.T) {
 	awaitState(t, a, 2, PeerDead)
 }
 
-// Only checks in a row end a member that was found.
+// Only consecutive inconclusive checks end a revived member.
 func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 	a, b, now := startGossip(t, 1, nil), startGossip(t, 2, nil), time.Now()
 	p := announced("found", 2, netip.MustParseAddrPort(b.Advertised()).Port())
@@ -256,7 +254,7 @@ func TestAnswerMakesUpForChecksWithoutResult(t *testing.T) {
 	}
 }
 
-// Where more members are due than can be checked, a death that may be untrue does not wait, and all get their turn.
+// When more members are due than can be checked, those just reported dead come first, and no member starves.
 func TestOrderOfChecks(t *testing.T) {
 	r, now := newRoster(), time.Now()
 	for i, name := range []string{"late", "not yet", "later", "never", "gone", "gone first"} {
@@ -276,7 +274,7 @@ func TestOrderOfChecks(t *testing.T) {
 	}
 }
 
-// Memberlist never ends a member that was found, so its successor does, and only one that is alive.
+// Memberlist never ends a revived member, so a live successor must.
 func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 	for _, c := range []struct {
 		next *memberlist.Node
@@ -303,7 +301,7 @@ func TestFoundMemberEndsWithItsSuccessor(t *testing.T) {
 	}
 }
 
-// A recording does not displace a process that was found after others had it for gone.
+// A replayed announcement does not displace a revived member.
 func TestAttackRecordingAgainstAFoundMember(t *testing.T) {
 	r, now, running, earlier := newRoster(), time.Now(), announced("running", 2, 1), announced("earlier", 2, 2)
 	r.join(earlier, now)
@@ -316,8 +314,8 @@ func TestAttackRecordingAgainstAFoundMember(t *testing.T) {
 	}
 }
 
-// A recorded list names an earlier process. It takes the place of the one that runs until it is found
-// dead, and when the list is played again, it does not.
+// A replayed member list names an earlier process. That process displaces the running one until it is detected as
+// dead, but a second replay has no effect.
 func TestAttackRecordedMember(t *testing.T) {
 	for _, earlier := range []*memberlist.Node{announced("moved", 2, 2), announced("replaced", 3, 1)} {
 		r, now, running := newRoster(), time.Now(), announced("running", 2, 1)

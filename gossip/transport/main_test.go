@@ -14,8 +14,7 @@ import (
 	"go.uber.org/goleak"
 )
 
-// patience is how long a test waits for what should happen. Tests end as soon
-// as it has; only a failing one waits so long.
+// patience is how long a test waits for an expected event. Only a failing test waits that long.
 const patience = 30 * time.Second
 
 // TestMain checks that no goroutine is left. memberlist.Shutdown does not wait
@@ -35,7 +34,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// inbox is a handler that keeps what it gets.
+// inbox is a handler that stores the messages that it receives.
 type inbox chan []byte
 
 func newInbox() inbox { return make(inbox, 1<<14) }
@@ -47,7 +46,7 @@ func (in inbox) handle(_ string, msg []byte) {
 	}
 }
 
-// await returns when want has arrived, whatever comes before it.
+// await discards messages until want arrives.
 func (in inbox) await(t *testing.T, want []byte) {
 	t.Helper()
 	timeout := time.After(patience)

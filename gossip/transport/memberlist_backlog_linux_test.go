@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// A node that is behind with its socket is not a firewall, whichever end of the check it is.
+// A backlog in the socket of either node is not mistaken for a blocked path.
 func TestBacklogIsNotABlockedPath(t *testing.T) {
 	t.Parallel()
 	stalled, resume := make(chan struct{}), make(chan struct{})

@@ -15,7 +15,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// olderMember is a member as releases made it that take large messages only from memberlist.
+// olderMember is a member of a release that accepts large messages only through memberlist.
 type olderMember struct {
 	delegate
 	in inbox
@@ -47,7 +47,7 @@ func TestLargeMessagesWithAnOlderMember(t *testing.T) {
 	a.in.await(t, msg)
 }
 
-// What would go to a member of this release goes to a plain listener here.
+// A plain listener stands in for a member of this release.
 func TestLargeMessagesPassMemberlistBy(t *testing.T) {
 	a := startGossip(t, 1, nil)
 	awaitMembers(t, 1, a, startGossip(t, 2, nil, a.Addr()))
@@ -73,7 +73,7 @@ func TestLargeMessagesPassMemberlistBy(t *testing.T) {
 	}
 }
 
-// The memory of one message serves the next, while the handlers of others still read theirs.
+// Buffers are reused, but never while a handler is still reading them.
 func TestStreamsShareNoMemoryAtOneTime(t *testing.T) {
 	const streams, each = 8, 20
 	a := startGossip(t, 1, nil)
@@ -99,7 +99,7 @@ func TestStreamsShareNoMemoryAtOneTime(t *testing.T) {
 	sending.Wait()
 }
 
-// announce begins a direct stream of so many bytes.
+// announce opens a direct connection and sends only the length of a message.
 func announce(t *testing.T, to peerNode, size uint32) net.Conn {
 	t.Helper()
 	conn, err := net.Dial("tcp", to.Addr())
@@ -124,7 +124,7 @@ func TestMalformedDirectStreams(t *testing.T) {
 	}
 }
 
-// A length alone makes a member set no memory aside.
+// A length alone does not make a member allocate the buffer.
 func TestAttackLengthsAlone(t *testing.T) {
 	const streams = 20
 	a := startGossip(t, 1, nil)
@@ -142,14 +142,14 @@ func TestAttackLengthsAlone(t *testing.T) {
 	}
 }
 
-// The beginning of a message makes a member set memory aside, so it must count as the whole.
+// The start of a message makes a member allocate the whole buffer, so the whole must be charged to the budget.
 func TestAttackAnnouncedStreams(t *testing.T) {
 	const room, streams = 24 << 20, 12
 	a := startGossip(t, 1, func(c *MemberlistConfig) { c.MaxStreamBytes = room })
 	var open []net.Conn
 	for range streams {
 		conn := announce(t, a, MaxMessage)
-		conn.Write(big(MaxMessage / 16)) // fails where it is refused
+		conn.Write(big(MaxMessage / 16)) // This fails if the connection was refused.
 		open = append(open, conn)
 	}
 	fixtures.Eventually(t, "those beyond the room are refused", func() bool {

@@ -16,10 +16,10 @@ import (
 )
 
 var (
-	prodLabel  = []byte("\xf4\x04prod")
-	isReplaced = netip.MustParseAddrPort("127.0.0.1:9")
+	prodLabel = []byte("\xf4\x04prod")
+	elsewhere = netip.MustParseAddrPort("127.0.0.1:9")
 
-	// badlyPadded is a message for the delegate whose last byte is more than its length.
+	// badlyPadded is a message for the delegate whose last byte, read as a padding length, exceeds its size.
 	badlyPadded = slices.Concat([]byte{8, frameData}, bytes.Repeat([]byte{255}, 20))
 )
 
@@ -40,7 +40,7 @@ func answerOf(content []byte) []byte {
 	return slices.Concat(head, encrypted(content, slices.Concat(head, []byte("prod"))))
 }
 
-// ask sends a stream, as a stranger can, and returns the answer.
+// ask sends a stream as an unauthenticated client, and returns the response.
 func ask(t *testing.T, to *Memberlist, stream []byte) []byte {
 	t.Helper()
 	conn, err := net.Dial("tcp", to.Addr())
@@ -48,13 +48,13 @@ func ask(t *testing.T, to *Memberlist, stream []byte) []byte {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	conn.Write(stream) // fails where the other side has had enough
+	conn.Write(stream) // This fails if the member has already closed the connection.
 	conn.(*net.TCPConn).CloseWrite()
 	answer, _ := io.ReadAll(conn)
 	return answer
 }
 
-// Each of these ended the process. Only the last needs the key.
+// Each of these inputs would crash memberlist. Only the last one needs the key.
 func TestAttackAlteredEnvelope(t *testing.T) {
 	for name, attack := range map[string]func(*testing.T, peerNode){
 		"its own complaint, sent back": func(t *testing.T, a peerNode) {
@@ -64,10 +64,10 @@ func TestAttackAlteredEnvelope(t *testing.T) {
 		},
 		"a recorded packet": func(t *testing.T, a peerNode) {
 			packet := packetOf(badlyPadded)
-			a.transport.packet(packet, isReplaced)
+			a.transport.packet(packet, elsewhere)
 			a.in.await(t, badlyPadded[2:])
 			packet[len(prodLabel)] = paddedVersion
-			a.transport.packet(packet, isReplaced)
+			a.transport.packet(packet, elsewhere)
 		},
 		"the answer of a seed": func(t *testing.T, a peerNode) {
 			answer := answerOf(badlyPadded)
@@ -89,7 +89,7 @@ func TestAttackAlteredEnvelope(t *testing.T) {
 	}
 }
 
-// readerConn is a connection that only brings something.
+// readerConn is a connection that can only be read.
 type readerConn struct {
 	net.Conn
 	io.Reader
@@ -118,8 +118,8 @@ func TestEnvelopeInPieces(t *testing.T) {
 	}
 }
 
-// FuzzAlteredGossip is somebody without the key who has recorded a packet and a stream, changes them, and
-// sends them to a member that has one. Nothing but what was recorded is delivered, and the member goes on.
+// FuzzAlteredGossip modifies a recorded packet and stream, and sends them to a member with a key. The member must
+// deliver nothing but the recorded messages, and must keep running.
 func FuzzAlteredGossip(f *testing.F) {
 	for at := range uint8(len(prodLabel) + streamEnvelope + 1) {
 		f.Add(at, []byte{1}, uint8(0), []byte(nil))
@@ -135,13 +135,13 @@ func FuzzAlteredGossip(f *testing.F) {
 			}
 			return b
 		}
-		if p := alter(packet); p[0] != dataMark { // which the handler refuses: see FuzzOpen
-			m.transport.packet(p, isReplaced)
+		if p := alter(packet); p[0] != dataMark { // The handler rejects application messages. See FuzzOpen.
+			m.transport.packet(p, elsewhere)
 		}
 		if s := alter(stream); s[0] != dataMark {
 			m.stream(s)
 		}
-		m.transport.packet(mark, isReplaced)
+		m.transport.packet(mark, elsewhere)
 		for end := time.After(time.Minute); ; {
 			select {
 			case msg := <-m.got:

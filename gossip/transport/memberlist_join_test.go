@@ -24,9 +24,7 @@ func useResolver(t *testing.T, dial func(ctx context.Context) (net.Conn, error))
 	t.Cleanup(func() { net.DefaultResolver = before })
 }
 
-// TestSeedsHoldUpNoOther: names for which no resolver answers stand before a good
-// address. That one is joined while the names are still being looked up, and the
-// seeds count as tried once those have failed, too.
+// Seeds whose DNS lookups hang do not delay a working seed. SeedsTried becomes true once those lookups have failed.
 func TestSeedsHoldUpNoOther(t *testing.T) {
 	release := make(chan struct{})
 	useResolver(t, func(ctx context.Context) (net.Conn, error) {
@@ -46,7 +44,7 @@ func TestSeedsHoldUpNoOther(t *testing.T) {
 	fixtures.Eventually(t, "each seed has been tried", node.SeedsTried)
 }
 
-// TestSeedsBySRV: SRV records tell host and port of each member.
+// SRV records supply the host and port of each member.
 func TestSeedsBySRV(t *testing.T) {
 	good := startGossip(t, 1, nil)
 	at := netip.MustParseAddrPort(good.Addr())
@@ -99,8 +97,7 @@ func answerDNS(conn net.Conn, at netip.AddrPort) {
 	}
 }
 
-// TestOtherClusterName: a seed whose cluster has another name ends the connection without a
-// word. The node says what that may mean.
+// A seed with another cluster name closes the connection without a response. The node's error suggests the cause.
 func TestOtherClusterName(t *testing.T) {
 	seed := startGossip(t, 1, func(c *MemberlistConfig) { c.Cluster = "another" })
 	node := startGossip(t, 2, nil, seed.Addr())

@@ -7,8 +7,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestPathsAreChecked: between members on an open network everything gets through,
-// and both say so.
+// On an open network, both members report that all paths work.
 func TestPathsAreChecked(t *testing.T) {
 	t.Parallel()
 	a := startGossip(t, 1, nil)
@@ -25,9 +24,7 @@ func TestPathsAreChecked(t *testing.T) {
 	}
 }
 
-// TestUnreachableMemberDoesNotJoin: a node that advertises an address at which
-// nobody reaches it, or at which another member answers, stays outside and says why:
-// as a member it would be waited for in vain.
+// A node does not join if its advertised address is unreachable or belongs to another member, and it reports why.
 func TestUnreachableMemberDoesNotJoin(t *testing.T) {
 	t.Parallel()
 	nowhere := freeAddr(t)
@@ -47,9 +44,8 @@ func TestUnreachableMemberDoesNotJoin(t *testing.T) {
 	}
 }
 
-// TestStreamsCarryWhatDatagramsDoNot: where datagrams to a member are lost, small
-// messages go by streams, several by one connection; where streams are, large ones
-// are refused so that another transport, or smaller parts, take over.
+// If UDP to a member is blocked, small messages share TCP connections. If TCP is blocked, Send refuses large
+// messages, so that the caller can use another transport or smaller messages.
 func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 	t.Parallel()
 	a := startGossip(t, 1, nil)
@@ -64,7 +60,7 @@ func TestStreamsCarryWhatDatagramsDoNot(t *testing.T) {
 	for i := range 200 {
 		a.Broadcast(big(20 + i))
 	}
-	// In any order: a check may find meanwhile that datagrams get through after all.
+	// Accept any order, because a path check may meanwhile find that UDP works.
 	arrived := make(map[int]bool)
 	fixtures.Eventually(t, "all have arrived", func() bool {
 		for _, msg := range b.in.drain() {

@@ -16,7 +16,7 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// addressOfPods has every name lead to one address, which is says.
+// addressOfPods makes every name resolve to one address, which the returned function sets.
 func addressOfPods(t *testing.T) (is func(addr string)) {
 	var at atomic.Pointer[netip.AddrPort]
 	useResolver(t, func(context.Context) (net.Conn, error) {
@@ -27,8 +27,7 @@ func addressOfPods(t *testing.T) (is func(addr string)) {
 	return func(addr string) { at.Store(new(netip.AddrPortFrom(netip.MustParseAddr(addr), 0))) }
 }
 
-// TestAddressChanges: a member whose address becomes another one while it runs is a member
-// there, and what is sent to it arrives, also where nobody is named as a seed.
+// A member whose address changes rejoins at the new address and receives messages there, even without seeds.
 func TestAddressChanges(t *testing.T) {
 	is := addressOfPods(t)
 	is("127.0.0.2")
@@ -53,8 +52,7 @@ func TestAddressChanges(t *testing.T) {
 	}
 }
 
-// TestAddressBeforeTheWay: a member that nobody reaches at its new address at first is a member
-// again once somebody does, also where no seed is left.
+// A member that is initially unreachable at its new address rejoins once it becomes reachable, even without seeds.
 func TestAddressBeforeTheWay(t *testing.T) {
 	is := addressOfPods(t)
 	is("127.0.0.2")
@@ -73,7 +71,7 @@ func TestAddressBeforeTheWay(t *testing.T) {
 	awaitMembers(t, 1, moves, stays)
 }
 
-// TestCloseWaitsForNoResolver: a member is closed while its own name is looked up in vain.
+// Close does not wait for a hanging DNS lookup of the member's own name.
 func TestCloseWaitsForNoResolver(t *testing.T) {
 	looksUp, ended := make(chan struct{}, 100), make(chan error, 100)
 	var hangs atomic.Bool
@@ -103,7 +101,7 @@ func TestCloseWaitsForNoResolver(t *testing.T) {
 	}
 }
 
-// TestClosedMemberJoinsNobody: a member that is being closed does not wait for an address that may not answer.
+// A member that is closing does not wait for an address that may never answer.
 func TestClosedMemberJoinsNobody(t *testing.T) {
 	m, other := startGossip(t, 1, nil), startGossip(t, 2, nil)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -113,8 +111,7 @@ func TestClosedMemberJoinsNobody(t *testing.T) {
 	}
 }
 
-// TestOldAddressThatStillLeadsHere: a member that has moved does not take itself for another one
-// where it still answers at the address that it had before.
+// A member that still answers at its old address does not mistake itself for a peer.
 func TestOldAddressThatStillLeadsHere(t *testing.T) {
 	m := startGossip(t, 1, nil)
 	if _, _, err := m.roster.join(listed("before", 1, m.bound.Port()), time.Now()); err != nil {
@@ -128,8 +125,7 @@ func TestOldAddressThatStillLeadsHere(t *testing.T) {
 	}
 }
 
-// TestOtherFamily: an address that a host can't reach because it has none of that family
-// is named as that.
+// The error for an address in an IP family that this host lacks names that cause.
 func TestOtherFamily(t *testing.T) {
 	v4, v6 := candidate{"eth0", netip.MustParseAddr("10.0.0.5")}, candidate{"eth0", netip.MustParseAddr("fd00::5")}
 	for _, c := range []struct {

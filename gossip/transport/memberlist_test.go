@@ -36,7 +36,7 @@ func startGossip(t *testing.T, id Node, change func(*MemberlistConfig), join ...
 	if err != nil {
 		t.Fatal(err)
 	}
-	// A test that ends by a crash or a failure has nobody left to take leave of.
+	// After a simulated crash or a failure, there may be no peers left to notify.
 	t.Cleanup(func() {
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -95,8 +95,7 @@ func TestMemberlistDelivers(t *testing.T) {
 	}
 }
 
-// TestMemberlistStartsAtOnce: of members that start together with one seed each
-// soon knows all, also where the news of one missed another.
+// Members that start simultaneously with one seed soon all know each other, even if some gossip is missed.
 func TestMemberlistStartsAtOnce(t *testing.T) {
 	t.Parallel()
 	seed := startGossip(t, 1, nil)
@@ -149,10 +148,10 @@ func TestMemberlistKilled(t *testing.T) {
 	b := startGossip(t, 2, nil, a.Addr())
 	c := startGossip(t, 3, nil, a.Addr())
 	awaitMembers(t, 2, a, b, c)
-	if err := c.halt(); err != nil { // as a crash: nothing is said
+	if err := c.halt(); err != nil { // Simulate a crash.
 		t.Fatal(err)
 	}
-	for _, size := range []int{10, 5000} { // before anybody has noticed
+	for _, size := range []int{10, 5000} { // The crash has not been detected yet.
 		a.Broadcast(big(size))
 		b.in.await(t, big(size))
 	}
@@ -164,8 +163,7 @@ func TestMemberlistKilled(t *testing.T) {
 	}
 }
 
-// A node that crashed and is back before anybody noticed, at another address,
-// must be reached at once.
+// A node that restarts at another address before its crash is detected must be reachable immediately.
 func TestMemberlistRestartsElsewhere(t *testing.T) {
 	t.Parallel()
 	a := startGossip(t, 1, nil)
@@ -226,7 +224,7 @@ func TestMemberlistRefusesStrangers(t *testing.T) {
 	a.Broadcast([]byte("for friends"))
 	b.in.await(t, []byte("for friends"))
 	b.Broadcast([]byte("and back"))
-	a.in.await(t, []byte("and back")) // had the forgery been taken, a would have got it before
+	a.in.await(t, []byte("and back")) // An accepted forgery would have arrived before this message.
 	for _, s := range strangers {
 		if s.Status().Members != 0 || len(s.in.drain()) != 0 {
 			t.Error("a stranger became a member or got a message")
@@ -296,9 +294,8 @@ func TestMemberlistConfig(t *testing.T) {
 	}
 }
 
-// Bound to every interface, a node either knows which address to tell the
-// others, or says which setting is missing; which of the two depends on the
-// host that the test runs on.
+// A node bound to all interfaces either derives its advertised address or names the missing setting. The outcome
+// depends on the host that runs the test.
 func TestMemberlistEveryInterface(t *testing.T) {
 	m, err := NewMemberlist(MemberlistConfig{
 		Cluster: "prod", Name: "n", Node: 1, Bind: ":0", Keys: [][]byte{testKey}, Handler: newInbox().handle, Logger: quiet,
@@ -315,7 +312,7 @@ func TestMemberlistEveryInterface(t *testing.T) {
 	}
 }
 
-// The values for networks other than loopback hold together too.
+// The settings for networks other than loopback are valid too.
 func TestMemberlistLANValues(t *testing.T) {
 	m := &Memberlist{bound: netip.MustParseAddrPort("10.0.0.5:7946"), roster: newRoster()}
 	cfg := m.memberlistConfig(&presence{name: "n1", advertise: m.bound})
@@ -357,7 +354,8 @@ func TestMemberlistCloseEndsHandling(t *testing.T) {
 	select {
 	case <-closed:
 		t.Error("closed while the handler ran")
-	case <-time.After(20 * time.Millisecond): // a bound on what the test can notice; it can't fail by being slow
+	// A slow machine can make this check miss a bug, but cannot make it fail.
+	case <-time.After(20 * time.Millisecond):
 	}
 	close(release)
 	<-closed

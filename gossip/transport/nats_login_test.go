@@ -34,11 +34,9 @@ func (b *lockedBuffer) String() string {
 	return b.buf.String()
 }
 
-// TestNATSLogin: in each way to log in, a node that shows what the server accepts is
-// connected and its subjects work. A wrong secret is told under the name of its
-// setting, and so is one that is refused while the node is connected; once the file
-// holds what the server accepts, all is well, without a restart. No text holds a
-// secret.
+// With each authentication method, a node with valid credentials connects and its subjects work. Invalid or revoked
+// credentials are reported with the name of their setting. The node recovers without a restart once the file is
+// corrected, and no error text contains a secret.
 func TestNATSLogin(t *testing.T) {
 	for _, d := range natstest.Doors(t, nil) {
 		t.Run(d.Name, func(t *testing.T) {
@@ -97,8 +95,7 @@ func TestNATSLogin(t *testing.T) {
 	}
 }
 
-// TestNATSCredentialsExpire: a user's JWT that expires while the node is connected is
-// told as that, and a file that is renewed in time never gets so far.
+// A JWT that expires while the node is connected is reported as expired, unless its file is renewed in time.
 func TestNATSCredentialsExpire(t *testing.T) {
 	t.Parallel()
 	d := natstest.CredsDoor(t, 3*time.Second, nil)
@@ -116,8 +113,7 @@ func TestNATSCredentialsExpire(t *testing.T) {
 	})
 }
 
-// TestNATSWithoutLogin: a server that asks who the node is, and TLS that does not fit,
-// are told with the setting that is missing.
+// Missing credentials and mismatched TLS are reported with the name of the missing setting.
 func TestNATSWithoutLogin(t *testing.T) {
 	for _, d := range natstest.Doors(t, nil) {
 		for name, c := range map[string]struct {
@@ -141,7 +137,7 @@ func TestNATSWithoutLogin(t *testing.T) {
 				n := startNATS(t, d.URL(), 1, c.change)
 				var s Status
 				fixtures.Eventually(t, "it is told", func() bool {
-					s = n.Status() // where the server's words are lost, the setting is told as a possible cause
+					s = n.Status() // If the server's error is lost, the setting is named as a possible cause.
 					return s.Refusal != "" || strings.Contains(s.LastError, c.want)
 				})
 				if s.Connected || !strings.Contains(s.Refusal+s.LastError, c.want) {
@@ -152,8 +148,7 @@ func TestNATSWithoutLogin(t *testing.T) {
 	}
 }
 
-// TestNATSWantsTLS: where the node believes an authority of its own, it does not speak
-// to a server without TLS.
+// A node that is configured with a certificate authority refuses a server without TLS.
 func TestNATSWantsTLS(t *testing.T) {
 	var ca string
 	for _, d := range natstest.Doors(t, nil) {

@@ -10,9 +10,8 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// TestNATSProvesItsSubjects: a server that lets a node publish and not subscribe, or
-// only on the subject to all, has it connected, and does not carry its messages. That
-// is "not connected", with the permissions to grant.
+// If a server denies a subscription or a subject, the transport reports that it is not connected, and lists the
+// permissions to grant.
 func TestNATSProvesItsSubjects(t *testing.T) {
 	t.Parallel()
 	all := []string{"rescind.prod.all"}
@@ -31,6 +30,7 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 		"everything that is in": nil,
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			s, err := server.NewServer(&server.Options{
 				Host: "127.0.0.1", Port: server.RANDOM_PORT, NoLog: true, NoSigs: true,
 				Users: []*server.User{{Username: "node", Password: "secret", Permissions: p}},
@@ -64,8 +64,7 @@ func TestNATSProvesItsSubjects(t *testing.T) {
 	}
 }
 
-// TestNATSRights: with the rights that Grants lists and no others, nodes prove their
-// subjects and hear each other on both.
+// The permissions that Grants lists suffice for the probes and for messages on both subjects.
 func TestNATSRights(t *testing.T) {
 	user := func(node Node) *server.User {
 		return &server.User{Username: node.String(), Password: "secret", Permissions: &server.Permissions{

@@ -47,7 +47,7 @@ func startNATS(t *testing.T, url string, id Node, change func(*NATSConfig)) nats
 func TestNATSDelivers(t *testing.T) {
 	url := startServer(t, "127.0.0.1:0").ClientURL()
 	a, b, c := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil), startNATS(t, url, 3, nil)
-	countUnknownKey := startNATS(t, url, 2, func(c *NATSConfig) { c.Cluster = "prod.all" })
+	outsider := startNATS(t, url, 2, func(c *NATSConfig) { c.Cluster = "prod.all" })
 	for _, size := range []int{1, 1200, MaxMessage} {
 		msg := big(size)
 		a.Broadcast(msg)
@@ -58,7 +58,7 @@ func TestNATSDelivers(t *testing.T) {
 		}
 		c.in.await(t, msg)
 	}
-	for name, in := range map[string]inbox{"sender": a.in, "bystander": b.in, "other cluster": countUnknownKey.in} {
+	for name, in := range map[string]inbox{"sender": a.in, "bystander": b.in, "other cluster": outsider.in} {
 		if got := in.drain(); len(got) != 0 {
 			t.Errorf("%s got %d messages", name, len(got))
 		}
@@ -85,8 +85,9 @@ func TestNATSInProcess(t *testing.T) {
 }
 
 func TestNATSReconnects(t *testing.T) {
+	t.Parallel()
 	var changes atomic.Int64
-	server := startServer(t, "127.0.0.1:0")
+	server := startServer(t, freeAddr(t))
 	url := server.ClientURL()
 	a := startNATS(t, url, 1, func(c *NATSConfig) { c.OnChange = func() { changes.Add(1) } })
 	b := startNATS(t, url, 2, nil)
@@ -112,11 +113,10 @@ func TestNATSReconnects(t *testing.T) {
 	}
 }
 
-// TestNATSSendsNothingLate: what is given to a transport without a connection is
-// dropped, and not kept and sent at the next one, when it is old news: a heartbeat that
-// comes late claims to be a heartbeat of now.
+// Messages sent without a connection are dropped, not delivered after reconnecting, when they would be stale.
 func TestNATSSendsNothingLate(t *testing.T) {
-	server := startServer(t, "127.0.0.1:0")
+	t.Parallel()
+	server := startServer(t, freeAddr(t))
 	url := server.ClientURL()
 	a, b := startNATS(t, url, 1, nil), startNATS(t, url, 2, nil)
 	server.Shutdown()
@@ -191,7 +191,7 @@ func TestNATSTooLarge(t *testing.T) {
 		c.OnChange = func() { connected <- struct{}{} }
 	})
 	<-connected                   // the limit is not read again after that
-	a.link.maxPayload.Store(1000) // as a server with a lower limit says
+	a.link.maxPayload.Store(1000) // Simulate a server with a lower limit.
 	if a.Send(2, big(1001)) || a.Send(2, nil) {
 		t.Error("took what the server would refuse")
 	}
@@ -220,7 +220,7 @@ func TestNATSCloseSendsWhatIsQueued(t *testing.T) {
 	}
 }
 
-// Close does not wait for a server that is away.
+// Close does not wait for an unreachable server.
 func TestNATSCloseWithoutServer(t *testing.T) {
 	a := startNATS(t, "nats://127.0.0.1:1", 1, nil)
 	ctx, cancel := context.WithCancel(context.Background())

@@ -15,8 +15,7 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// TestEverywhere: ":7946" is every interface of the kind that the host has, so that an
-// address of IPv6 can be advertised where there is no other.
+// ":7946" means all interfaces of the host's IP family, so that an IPv6-only host can advertise its address.
 func TestEverywhere(t *testing.T) {
 	for want, found := range map[string][]string{
 		"[::]":    {"fd00::7"},
@@ -153,8 +152,7 @@ func TestRosterOnePerAddress(t *testing.T) {
 	}
 }
 
-// One member that does not answer holds up nobody else, its queue is bounded,
-// and a failure empties it.
+// An unresponsive member does not delay the others. Its queue is bounded, and a failure empties it.
 func TestStreamsKeepMembersApart(t *testing.T) {
 	ctx, stop := context.WithCancel(context.Background())
 	began, stuck, sent := make(chan struct{}, 1), make(chan struct{}), make(chan string, 100)
@@ -171,7 +169,7 @@ func TestStreamsKeepMembersApart(t *testing.T) {
 	}
 	bad, good := &member{node: listed("stuck", 1, 1)}, &member{node: listed("good", 2, 2)}
 	s.push(bad, []byte("x"))
-	<-began // it is under way, so the lane is empty
+	<-began // The transfer has started, so the lane is empty.
 	accepted := 0
 	for range 2 * maxLaneMessages {
 		if s.push(bad, []byte("x")) {
@@ -209,8 +207,7 @@ func fill(s *streams, m *member, msg []byte) (n int) {
 	return n
 }
 
-// A peer that accepts connections and then reads nothing must not hold a sender
-// beyond the transport's life.
+// A peer that accepts connections and never reads must not block a sender after the transport stops.
 func TestTransportGivesUpOnHungPeer(t *testing.T) {
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

@@ -9,8 +9,7 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// An embedded server with JetStream syncs every write, says so by its name, and
-// is the only one of that name.
+// An embedded server with JetStream syncs every write, and only such a server has the name that signals this.
 func TestEmbeddedJetStreamSyncs(t *testing.T) {
 	for dir, name := range map[string]string{"": "rescind-embedded", t.TempDir(): natsconn.SyncingServer} {
 		e, err := Start(Config{Listen: "127.0.0.1:0", StoreDir: dir, Logger: slog.New(slog.DiscardHandler)})
