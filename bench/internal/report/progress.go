@@ -5,14 +5,16 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"sync"
 	"time"
+
+	"rescind/internal/telemetry"
 )
 
 // Progress is the progress of one measurement. It is safe for concurrent use.
 type Progress struct {
 	w        io.Writer
+	bar      *telemetry.Bar // on w; used only if w is a terminal
 	now      func() time.Time
 	terminal bool
 	began    time.Time
@@ -29,7 +31,7 @@ type Progress struct {
 // NewProgress starts a bar of steps whose weights sum up to total, for example their
 // seconds. Close it.
 func NewProgress(f *os.File, total float64) *Progress {
-	b := newProgress(f, isTerminal(f) && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb", total, time.Now)
+	b := newProgress(f, telemetry.IsTerminal(f) && os.Getenv("NO_COLOR") == "", total, time.Now)
 	if b.terminal {
 		ctx, cancel := context.WithCancel(context.Background())
 		var redrawing sync.WaitGroup
@@ -57,7 +59,10 @@ func (b *Progress) redraw(ctx context.Context) {
 }
 
 func newProgress(w io.Writer, terminal bool, total float64, now func() time.Time) *Progress {
-	return &Progress{w: w, terminal: terminal, total: total, now: now, began: now(), since: now(), stop: func() {}}
+	return &Progress{
+		w: w, bar: telemetry.NewBar(w), terminal: terminal, total: total, now: now, began: now(), since: now(),
+		stop: func() {},
+	}
 }
 
 // Step says that what was under way has ended and that something of a weight
@@ -77,9 +82,7 @@ func (b *Progress) Step(weight float64, format string, args ...any) {
 // Close removes the bar. It may be called twice, but not during Step.
 func (b *Progress) Close() {
 	b.stop()
-	if b.terminal {
-		fmt.Fprint(b.w, "\r\x1b[K")
-	}
+	b.bar.Erase()
 }
 
 // progressWidth of the bar in columns, without the text behind it.
@@ -91,9 +94,8 @@ func (b *Progress) drawLocked() {
 	if len(what) > 34 {
 		what = append(what[:33], '…')
 	}
-	fmt.Fprintf(b.w, "\r\x1b[K%s%s %3.0f %%  %s%s",
-		strings.Repeat("█", full), strings.Repeat("░", progressWidth-full), 100*b.shareLocked(), string(what),
-		b.leftLocked(", ", " left"))
+	b.bar.Draw(fmt.Sprintf("%s %3.0f %%  %s%s",
+		telemetry.Gauge(full, progressWidth, "█", "░"), 100*b.shareLocked(), string(what), b.leftLocked(", ", " left")))
 }
 
 // shareLocked is what is done, 0 to 1. The step under way counts by the pace of
@@ -122,15 +124,4 @@ func (b *Progress) leftLocked(before, after string) string {
 	}
 	left := time.Duration((1 - b.shareLocked()) * b.total * pace * float64(time.Second)).Round(time.Second)
 	return before + left.String() + after
-}
-
-// isTerminal reports whether f is a character device other than the one that
-// swallows everything.
-func isTerminal(f *os.File) bool {
-	info, err := f.Stat()
-	if err != nil || info.Mode()&os.ModeCharDevice == 0 {
-		return false
-	}
-	null, err := os.Stat(os.DevNull)
-	return err != nil || !os.SameFile(info, null)
 }

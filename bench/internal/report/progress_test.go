@@ -2,7 +2,6 @@ package report
 
 import (
 	"bytes"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -35,7 +34,7 @@ func TestProgressBar(t *testing.T) {
 	b.Step(1, "one")
 	c.at = c.at.Add(10 * time.Second)
 	b.Step(1, "two")
-	if got := out.String(); !strings.HasSuffix(got, " 50 %  two, 10s left") {
+	if got := out.String(); !strings.HasSuffix(got, " 50 %  two, 10s left\x1b[K") {
 		t.Errorf("half way: %q", got)
 	}
 	out.Reset()
@@ -47,21 +46,5 @@ func TestProgressBar(t *testing.T) {
 	b.Close()
 	if got := out.String(); !strings.HasSuffix(got, "\r\x1b[K") {
 		t.Errorf("the bar is left behind: %q", got)
-	}
-}
-
-func TestNeitherAFileNorTheNullDeviceIsATerminal(t *testing.T) {
-	file, err := os.Create(t.TempDir() + "/x")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer null.Close()
-	if isTerminal(file) || isTerminal(null) {
-		t.Error("taken for a terminal")
 	}
 }

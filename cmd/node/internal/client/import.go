@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"rescind/internal/blacklist"
+	"rescind/internal/telemetry"
 )
 
 // fileFlags are the flags of `revoke` that only --file takes.
@@ -52,7 +53,8 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 		return err
 	}
 	dryRun, _ := flags.GetBool("dry-run")
-	in, bar := e.Stdin, (*bar)(nil)
+	in, bar := e.Stdin, telemetry.NewBar(io.Discard)
+	hasBar := false
 	if *flags.file != "-" {
 		f, err := os.Open(*flags.file)
 		if err != nil {
@@ -60,16 +62,15 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 		}
 		defer f.Close()
 		if in = f; !dryRun {
-			bar = newBar(e.Stderr, f)
-			in = bar.reading(f)
+			in, bar, hasBar = withProgress(f, e.Stderr)
 		}
 	}
-	defer bar.end()
+	defer bar.End()
 	rows, err := blacklist.Open(in, opts)
 	if err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	log := bar.around(e.Stderr)
+	log := bar.Around(e.Stderr)
 	for _, note := range rows.Notes {
 		fmt.Fprintf(log, "note: %s\n", note)
 	}
@@ -77,7 +78,7 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 		fmt.Fprintf(log, "warning: %s\n", rows.Warning)
 	}
 	report := &blacklist.Report{
-		Out: bar.around(e.Stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: bar == nil && !dryRun,
+		Out: bar.Around(e.Stdout), Log: log, Unit: rows.Unit, JSON: c.json, Progress: !hasBar && !dryRun,
 	}
 	if dryRun {
 		return previewRows(ctx, rows, report)
@@ -85,7 +86,7 @@ func (c *apiClient) revokeFile(ctx context.Context, e Env, flags revokeFlags, qu
 	upload := blacklist.NewUpload(rows, report.Unsent)
 	done, err := c.sendRows(ctx, query, upload, report)
 	readErr := upload.Finish()
-	bar.end()
+	bar.End()
 	if err != nil {
 		report.PrintHidden()
 		return err

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"rescind/httpapi/admin"
+	"rescind/internal/telemetry"
 )
 
 // RestoreCommand returns 'rescind restore'.
@@ -40,7 +41,7 @@ requires. Run the command again.`}
 
 // restore merges a backup into the node.
 func (c *apiClient) restore(ctx context.Context, e Env, path string, retired bool) error {
-	in, bar := e.Stdin, (*bar)(nil)
+	in, bar := e.Stdin, telemetry.NewBar(io.Discard)
 	if path != "-" {
 		f, err := os.Open(path)
 		if err != nil {
@@ -50,15 +51,14 @@ func (c *apiClient) restore(ctx context.Context, e Env, path string, retired boo
 		if info, err := f.Stat(); err == nil && info.IsDir() {
 			return Usage("restore: %s is a directory, not a backup file", path)
 		}
-		bar = newBar(e.Stderr, f)
-		in = bar.reading(f)
+		in, bar, _ = withProgress(f, e.Stderr)
 	}
 	endpoint := "/v1/restore"
 	if retired {
 		endpoint += "?allow_retired_key=true"
 	}
 	answer, err := c.stream(ctx, http.MethodPost, endpoint, io.NopCloser(in), "application/octet-stream")
-	bar.end()
+	bar.End()
 	if err != nil {
 		return err
 	}
