@@ -37,19 +37,22 @@ type browser struct {
 	wrong []string // violations of the policy, errors, requests to elsewhere
 }
 
+// findBrowser returns the path of a browser, or skips the test where there is none.
+func findBrowser(t *testing.T) string {
+	t.Helper()
+	for _, name := range browserNames {
+		if path, err := exec.LookPath(name); err == nil {
+			return path
+		}
+	}
+	t.Skipf("there is no %s on the PATH", strings.Join(browserNames, ", "))
+	return ""
+}
+
 // newBrowser starts a browser, or skips the test where there is none.
 func newBrowser(t *testing.T, base string) *browser {
 	t.Helper()
-	path := ""
-	for _, name := range browserNames {
-		if found, err := exec.LookPath(name); err == nil {
-			path = found
-			break
-		}
-	}
-	if path == "" {
-		t.Skipf("there is no %s on the PATH", strings.Join(browserNames, ", "))
-	}
+	path := findBrowser(t)
 	options := append(chromedp.DefaultExecAllocatorOptions[:], chromedp.ExecPath(path), chromedp.NoSandbox,
 		chromedp.WindowSize(1280, 900))
 	allocated, stop := chromedp.NewExecAllocator(t.Context(), options...)

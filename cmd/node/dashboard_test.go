@@ -16,10 +16,11 @@ import (
 
 	"rescind"
 	"rescind/httpapi/dashboard"
+	"rescind/internal/testing/fixtures"
 	"rescind/token/issuer"
 )
 
-// devSite is a cluster of 'node dev' in this process.
+// devSite is a cluster of 'rescind dev' in this process, for tests with a browser.
 type devSite struct {
 	*dev
 	t *testing.T
@@ -27,6 +28,7 @@ type devSite struct {
 
 func newDevSite(t *testing.T) *devSite {
 	t.Helper()
+	findBrowser(t) // Skip before the cluster starts.
 	listeners, err := listenInRow("127.0.0.1:0", 3)
 	if err != nil {
 		t.Fatal(err)
@@ -47,7 +49,7 @@ func newDevSite(t *testing.T) *devSite {
 	for _, f := range d.services {
 		select {
 		case <-f.Node().Ready():
-		case <-time.After(20 * time.Second):
+		case <-time.After(fixtures.Patience):
 			t.Fatal("a node does not become ready")
 		}
 	}

@@ -15,6 +15,7 @@ import (
 // TestServeFollows: beside an API a node without a folder and without the cluster's key
 // follows a member, through a relay. What is revoked at any of the three is refused by all.
 func TestServeFollows(t *testing.T) {
+	t.Parallel()
 	dir, addrs := t.TempDir(), freePorts(t, 5)
 	file := func(name string) string { return filepath.Join(dir, name) }
 	command := func(args ...string) string {

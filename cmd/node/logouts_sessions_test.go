@@ -106,7 +106,7 @@ func (n *logoutNode) expectAccess(s userSession, accepted bool) error {
 // everywhere waits until ask returns nil for each running node.
 func (c *logoutCluster) everywhere(ask func(*logoutNode) error) error {
 	for _, n := range c.running() {
-		if err := eventually(func() error { return ask(n) }); err != nil {
+		if err := untilSuccess(func() error { return ask(n) }); err != nil {
 			return err
 		}
 	}
@@ -132,7 +132,7 @@ func (c *logoutCluster) expectEnded(s userSession) error {
 
 // expectRefresh expects that the session can be refreshed.
 func (c *logoutCluster) expectRefresh(s userSession) error {
-	return eventually(func() error {
+	return untilSuccess(func() error {
 		if got := s.issuer.refreshAt(c.members[1], s); got.status != http.StatusOK {
 			return fmt.Errorf("the refresh gets %v; want 200", got)
 		}
@@ -226,7 +226,7 @@ func (b *backendIssuing) logInWith(
 		return userSession{}, err
 	}
 	var p issuer.Pair
-	err = eventually(func() (err error) {
+	err = untilSuccess(func() (err error) {
 		p, err = sessions.Login(b.c.t.Context(), user, o)
 		return err
 	})
@@ -262,7 +262,7 @@ func (tr *trial) refreshTwice() error {
 	tr.usedRefresh = tr.target.Refresh
 	for range 2 {
 		var p issuer.Pair
-		if err := eventually(func() (err error) { // A retry gets the same successor.
+		if err := untilSuccess(func() (err error) { // A retry gets the same successor.
 			p, err = sessions.Refresh(tr.t.Context(), tr.target.Refresh)
 			return err
 		}); err != nil {
@@ -308,7 +308,7 @@ func (tr *trial) makeBackup() (err error) {
 	}
 	defer func() { err = errors.Join(err, earlier.Close()) }()
 	var backup bytes.Buffer
-	err = eventually(func() error { // until the node is ready
+	err = untilSuccess(func() error { // until the node is ready
 		backup.Reset()
 		if _, err := earlier.Revoke(tr.t.Context(), tr.target.revocation(), rescind.AckLocal); err != nil {
 			return err

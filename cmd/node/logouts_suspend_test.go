@@ -58,7 +58,7 @@ func (tr *trial) liftSuspension() error {
 }
 
 func (tr *trial) decideAtMember(action string) error {
-	return eventually(func() error {
+	return untilSuccess(func() error {
 		got := tr.decideAt(tr.members[1], "/v1/subjects/"+tr.user+"/"+action, asAdmin)
 		if got.status != http.StatusCreated {
 			return fmt.Errorf("%s gets %v", action, got)

@@ -2,13 +2,18 @@ package main
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"runtime/debug"
 	"slices"
 	"sync"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
+
+var allLogouts = flag.Bool("logouts.all", false, "run TestLogouts for every pair of role and condition")
 
 // TestLogouts checks that a logout which reports success has ended the token, for every entrance, role and condition.
 //
@@ -20,7 +25,7 @@ import (
 //  4. The node that accepted the logout is removed with its disk.
 //  5. All other nodes must refuse what the logout meant, and accept everything else.
 //
-// The rows are in logouts_entrances_test.go. One cluster runs with -run 'TestLogouts/follower/full'.
+// The rows are in logouts_entrances_test.go. One cluster runs with -logouts.all -run 'TestLogouts/follower/full'.
 func TestLogouts(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts many clusters")
@@ -30,6 +35,9 @@ func TestLogouts(t *testing.T) {
 	slots := make(chan struct{}, clustersAtOnce())
 	for _, condition := range logoutConditions {
 		for _, role := range logoutRoles {
+			if !*allLogouts && !runsByDefault(role, condition) {
+				continue
+			}
 			slots <- struct{}{}
 			clusters.Go(func() {
 				defer func() { <-slots }()
@@ -40,6 +48,13 @@ func TestLogouts(t *testing.T) {
 	clusters.Wait()
 }
 
+// runsByDefault selects the clusters that run without -logouts.all, which .ci/nightly passes. Every condition meets a
+// member, and a leaf whose logouts pass through a relay. Every role meets the absence of the members, where the roles
+// differ most.
+func runsByDefault(role logoutRole, condition logoutCondition) bool {
+	return role == atMember || role == behindRelay || condition.name == "members away"
+}
+
 // clustersAtOnce is more than t.Parallel would allow, because a cluster with a fault mostly waits for timeouts. With
 // the race detector a cluster mostly computes, and many at once would make each other's requests time out.
 func clustersAtOnce() int {
@@ -47,7 +62,7 @@ func clustersAtOnce() int {
 	if ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
 		return 2
 	}
-	return 12
+	return 14
 }
 
 // logoutRole is the role of the node that receives the logouts.
@@ -289,7 +304,7 @@ func (tr *trial) succeed(recovering bool) error {
 	// An earlier attempt may have become durable since. Its credential is then refused, which also claims success.
 	mayBeDurable := recovering && tr.entrance.endsCredential
 	var wrong error
-	err := eventually(func() error {
+	err := untilSuccess(func() error {
 		began := time.Now()
 		got := tr.entrance.logOut(tr)
 		slow := time.Since(began) >= timedOut
@@ -364,15 +379,11 @@ func (tr *trial) logInAgain() error {
 	return tr.expectAlive(next)
 }
 
-// eventually calls try until it returns nil. After a generous deadline it returns the last error.
-func eventually(try func() error) error {
-	deadline := time.Now().Add(30 * time.Second)
-	poll := time.NewTicker(100 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		if err := try(); err == nil || time.Now().After(deadline) {
-			return err
-		}
-		<-poll.C
-	}
+// untilSuccess calls try until it returns nil. If [fixtures.Poll] gives up, it returns the last error.
+func untilSuccess(try func() error) (err error) {
+	fixtures.Poll(func() bool {
+		err = try()
+		return err == nil
+	})
+	return err
 }

@@ -18,48 +18,53 @@ import (
 	"testing"
 	"time"
 
-	"rescind/internal/testing/proc"
-
+	"rescind/cmd/node/internal/client"
 	"rescind/internal/testing/fixtures"
+	"rescind/internal/testing/proc"
 )
 
 // These tests run the real binary as processes, as users do, and a real
 // nats-server.
 
-var built struct {
-	sync.Once
-	dir string
-	err error
+// binaryDir holds the programs that the tests build.
+var binaryDir string
+
+// builds has a function for each program, which builds it at the first call.
+var builds = map[string]func() error{
+	"rescind":     buildOnce("rescind", "."),
+	"nats-server": buildOnce("nats-server", "github.com/nats-io/nats-server/v2"),
+}
+
+func buildOnce(name, pkg string) func() error {
+	return sync.OnceValue(func() error {
+		build := exec.Command("go", "build", "-ldflags=-s -w", "-o", filepath.Join(binaryDir, name), pkg)
+		if out, err := build.CombinedOutput(); err != nil {
+			return fmt.Errorf("build %s: %w\n%s", pkg, err, out)
+		}
+		return nil
+	})
 }
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(3)
-	code := m.Run()
-	os.RemoveAll(built.dir) // "" if nothing was built
-	os.Exit(code)
+	fixtures.RunInParallel(6) // These tests mostly wait for heartbeats and timeouts.
+	var err error
+	if binaryDir, err = os.MkdirTemp("", "rescind-test-"); err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(binaryDir)
+	m.Run()
 }
 
-// binary builds a command of this module, or one that it requires, once.
+// binary returns the path of a program in builds.
 func binary(t *testing.T, name string) string {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("builds binaries and starts processes")
 	}
-	built.Do(func() {
-		if built.dir, built.err = os.MkdirTemp("", "rescind-test-"); built.err != nil {
-			return
-		}
-		for out, pkg := range map[string]string{"rescind": ".", "nats-server": "github.com/nats-io/nats-server/v2"} {
-			if text, err := exec.Command("go", "build", "-ldflags=-s -w",
-				"-o", filepath.Join(built.dir, out), pkg).CombinedOutput(); err != nil {
-				built.err = fmt.Errorf("build %s: %w\n%s", pkg, err, text)
-			}
-		}
-	})
-	if built.err != nil {
-		t.Fatal(built.err)
+	if err := builds[name](); err != nil {
+		t.Fatal(err)
 	}
-	return filepath.Join(built.dir, name)
+	return filepath.Join(binaryDir, name)
 }
 
 // Nearly every test here reads and writes files, so those two fixtures get short names.
@@ -120,7 +125,7 @@ func (p *process) end(t *testing.T, s os.Signal) error {
 	case err := <-p.exit:
 		p.exit <- err
 		return err
-	case <-time.After(20 * time.Second):
+	case <-time.After(fixtures.Patience):
 		t.Fatalf("still running after %v", s)
 		return nil
 	}
@@ -235,12 +240,12 @@ func (s *site) ready() {
 
 func (s *site) mint(user, device string) string {
 	s.t.Helper()
-	out, err := exec.Command(binary(s.t, "rescind"), "keys", "token", "--dir", filepath.Join(s.dir, "keys"),
-		"--user", user, "--device", device).Output()
-	if err != nil {
-		s.t.Fatalf("keys token: %v", err)
+	var out, errs strings.Builder
+	args := []string{"keys", "token", "--dir", filepath.Join(s.dir, "keys"), "--user", user, "--device", device}
+	if run(s.t.Context(), args, nil, &out, &errs) != client.ExitOK {
+		s.t.Fatalf("keys token: %s", &errs)
 	}
-	return strings.TrimSpace(string(out))
+	return strings.TrimSpace(out.String())
 }
 
 func (s *site) expect(want int, token string) {
@@ -267,6 +272,7 @@ func TestServe(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"both", "gossip", "nats", "embedded"} {
 		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
 			s := newSite(t, mode)
 			phone, laptop, tablet := s.mint("ada", "phone"), s.mint("ada", "laptop"), s.mint("ada", "tablet")
 			s.expect(200, phone)

@@ -20,6 +20,7 @@ func thisProgram(ctx context.Context, out io.Writer, args ...string) int {
 
 // TestReleasedNamesStillWork holds this source tree against the list of each commit of .ci/releases.
 func TestReleasedNamesStillWork(t *testing.T) {
+	t.Parallel()
 	today := newSurface(t, "../..", thisProgram)
 	today.listDeclared(".")
 	commits := matches(`^[ \t]*([^#\s]+)`, string(today.read(".ci/releases")))

@@ -316,6 +316,7 @@ func TestServeReloadsUnderLoad(t *testing.T) {
 
 // A SIGHUP that comes while a node starts does not end it.
 func TestHangupWhileStarting(t *testing.T) {
+	t.Parallel()
 	dir, addr := t.TempDir(), freePorts(t, 1)[0]
 	key := filepath.Join(dir, "cluster.key")
 	if err := syscall.Mkfifo(key, 0o600); err != nil { // reading it waits for who writes
