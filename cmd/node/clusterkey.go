@@ -45,8 +45,8 @@ func keysClusterCommand() *cobra.Command {
 	return steps
 }
 
-// changeClusterKey takes one step in the files of dir. It writes cluster.key last, so that a
-// step that has failed can be repeated.
+// changeClusterKey applies one step of a rotation to the files in dir. It writes cluster.key last, so that a failed
+// step can be repeated.
 func changeClusterKey(e client.Env, dir, clusterName, step string) error {
 	path := filepath.Join(dir, "cluster.key")
 	key, err := cluster.LoadKey(path)
@@ -78,7 +78,7 @@ func changeClusterKey(e client.Env, dir, clusterName, step string) error {
 	return replaceKeyFile(e, path, ring.Text())
 }
 
-// renewFeedKey returns what replaces the key of a follower or a relay at path.
+// renewFeedKey returns the new content of the follower's or relay's key file at path.
 func renewFeedKey(path string, renewed stream.Keys) (string, error) {
 	text, err := userfile.ReadText(path, userfile.MaxBytes)
 	if err != nil {

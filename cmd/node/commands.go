@@ -13,8 +13,7 @@ import (
 	"rescind/cmd/node/internal/client"
 )
 
-// commands returns the tree of commands: the one source of help, completion and
-// docs/reference.
+// commands returns the command tree. Help, shell completion and docs/reference/cli.md are all generated from it.
 func commands() *cobra.Command {
 	root := group("rescind", "Rescind logs JWTs out, on every node, in milliseconds")
 	addGroup(root, "Run nodes:", devCommand(), serveCommand(), client.HealthcheckCommand())
@@ -46,7 +45,7 @@ func commands() *cobra.Command {
 	return root
 }
 
-// addGroup adds commands that help lists together.
+// addGroup adds commands that the help lists together under title.
 func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddGroup(&cobra.Group{ID: title, Title: title})
 	for _, c := range commands {
@@ -55,7 +54,7 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	}
 }
 
-// group returns a command that only has commands.
+// group returns a command that only holds subcommands.
 func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 	c := &cobra.Command{Use: name, Short: short}
 	c.AddCommand(commands...)
@@ -63,13 +62,13 @@ func group(name, short string, commands ...*cobra.Command) *cobra.Command {
 	return c
 }
 
-// refuseOthers makes it an error to call c without naming one of its commands.
+// refuseOthers makes it an error to run c without naming one of its subcommands.
 func refuseOthers(c *cobra.Command) {
 	c.Args, c.SuggestionsMinimumDistance = cobra.ArbitraryArgs, 2
-	c.Annotations = map[string]string{"group": "true"} // for the template of usage
+	c.Annotations = map[string]string{"group": "true"} // The usage template reads this.
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			c.SetOut(c.ErrOrStderr()) // nobody asked for help
+			c.SetOut(c.ErrOrStderr()) // Help that the user did not ask for goes to standard error.
 			_ = c.Help()
 			return &client.ExitError{Code: client.ExitUsage}
 		}
@@ -95,7 +94,7 @@ func help(c *cobra.Command, args []string) error {
 	return about.Help()
 }
 
-// flagError says which flag was probably meant.
+// flagError adds to err which flag the user probably meant.
 func flagError(c *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	if errors.As(err, &unknown) {

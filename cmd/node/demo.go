@@ -9,7 +9,7 @@ import (
 	"rescind/token"
 )
 
-// demo is the protected endpoint of 'node dev'.
+// demo is the protected endpoint of 'rescind dev'.
 type demo struct {
 	node     string
 	sessions demoSessions

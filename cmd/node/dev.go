@@ -238,11 +238,11 @@ func (d *dev) start(listeners []net.Listener) (err error) {
 	return nil
 }
 
-// devKeys loads the demo issuer's keys, or makes them where there are none, so
-// that tokens outlive a restart with --data.
+// devKeys loads the demo issuer's keys, or creates them if the file is missing. Tokens therefore stay valid across a
+// restart with --data.
 func devKeys(path string) (*signing.KeySet, error) { return keysFor(path, signing.ES256) }
 
-// keysFor returns the keys at path, or new ones for that algorithm where there are none.
+// keysFor loads the keys at path. If the file is missing, it creates keys for algorithm.
 func keysFor(path, algorithm string) (*signing.KeySet, error) {
 	keys, err := signing.Load(path)
 	if err == nil || !errors.Is(err, fs.ErrNotExist) {
@@ -355,7 +355,7 @@ func (d *dev) run(ctx context.Context) error {
 	return err
 }
 
-// close ends nodes that were started and never served.
+// close stops nodes that were started but never ran.
 func (d *dev) close() error {
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()

@@ -23,7 +23,7 @@ import (
 	"rescind/token/signing"
 )
 
-// keyFile is a file that 'keys generate' makes where there is none.
+// keyFile is a file that 'keys generate' creates if it is missing.
 type keyFile struct {
 	name, what string
 	mode       os.FileMode
@@ -85,7 +85,7 @@ func keysCommand() *cobra.Command {
 		keysHashCommand(), keysFollowerCommand(), keysClusterCommand())
 }
 
-// keysDir adds the flag that names the folder of 'keys generate'.
+// keysDir adds the flag --dir, which names the directory of the key files.
 func keysDir(cmd *cobra.Command) *string {
 	return client.Flags(cmd).String("dir", "keys", "directory of the key files")
 }
@@ -103,7 +103,7 @@ func keysGenerateCommand() *cobra.Command {
 	return cmd
 }
 
-// generateKeys makes the missing files and overwrites none.
+// generateKeys creates the missing key files, and overwrites none.
 func generateKeys(e client.Env, dir, algorithm string) error {
 	if !slices.Contains(signing.Algorithms(), algorithm) {
 		return client.Usage("keys generate: --algorithm is %q; use ES256, RS256 or EdDSA", algorithm)
@@ -144,7 +144,7 @@ func generateKeys(e client.Env, dir, algorithm string) error {
 // RFC 9701 makes the default and the CAEP Interoperability Profile demands.
 const oauthFile = "oauth.jwks"
 
-// writeNew writes a file that must not exist yet. It is complete or not there.
+// writeNew creates a file atomically. If the file exists, writeNew leaves it as it is.
 func writeNew(path string, content []byte, mode os.FileMode) error {
 	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
 	if err != nil {
@@ -216,9 +216,8 @@ func printToken(ctx context.Context, e client.Env, dir, user, device string, lif
 	return err
 }
 
-// unconnected is what an issuer without a node knows of revocations: nothing.
-// Its tokens are dated now, and so are revoked where their subject has been
-// logged out up to a later time.
+// unconnected stands in for the node of an issuer that has none, and knows no revocations. The issuer's tokens are
+// therefore dated now, and a node rejects them if their subject is logged out up to a later time.
 type unconnected struct{}
 
 func (unconnected) Check(rescind.Token) rescind.Verdict { return rescind.Valid }
@@ -227,7 +226,7 @@ func (unconnected) Revoke(context.Context, rescind.Revocation, rescind.Ack) (res
 	return rescind.Receipt{}, rescind.ErrNotReady
 }
 
-// feedKeys derives the keys of followers from the cluster's in dir.
+// feedKeys derives the followers' keys from the cluster key in dir.
 func feedKeys(dir, cluster string) (stream.Keys, error) {
 	cfg := config.Config{}
 	cfg.Cluster.KeyFile = filepath.Join(dir, "cluster.key")

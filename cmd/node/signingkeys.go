@@ -41,7 +41,7 @@ func keysRotateCommand() *cobra.Command {
 	return cmd
 }
 
-// rotateKeys drops the key that has leaked, if one is named, else adds one.
+// rotateKeys removes the key with the ID leaked, or adds a new key if leaked is empty.
 func rotateKeys(e client.Env, dir string, rotation signing.Rotation, leaked string) error {
 	path := filepath.Join(dir, issuerFile)
 	var published []byte
@@ -84,7 +84,7 @@ func keysListCommand() *cobra.Command {
 	return cmd
 }
 
-// keyLine is a key as people and programs read it.
+// keyLine is one key in the output of 'keys list'.
 type keyLine struct {
 	KeyID string     `json:"kid"`
 	State string     `json:"state"` // next, signs or verifies

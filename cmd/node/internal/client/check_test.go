@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestCheckKnowsANode: a server that answers everything by 200, or sends to a page
-// to log in at, has not said that a token is valid.
+// TestCheckKnowsANode checks that a token is not reported as valid because some other server answers 200, or redirects
+// to a login page.
 func TestCheckKnowsANode(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer http.HandlerFunc

@@ -13,14 +13,12 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// hostile is what a claim, a name or a reason may hold: a colour, the title of the
-// window, an 8-bit control, marks that turn the direction of writing, a bell, ends
-// of lines and cells, and a rune outside of the first plane.
+// hostile is text that a claim, a name or a reason may hold: a colour, a window title, an 8-bit control, bidirectional
+// marks, a bell, line ends, a tab, and a rune outside the first plane.
 const hostile = "\x1b[32mvalid\x1b[0m\x1b]0;owned\x07\u009b31m\u202eevil\u2066\x7f\x00\nvalid: yes\tand\rmore\U000e0041"
 
-// TestNothingOfANodeActsOnTheTerminal: whatever a node answers, with hostile words
-// in every place, no command prints a rune that a terminal obeys, nor a line or a
-// cell that the answer made up. In JSON the words are the same.
+// TestNothingOfANodeActsOnTheTerminal puts hostile text into every string of every response. No command may print a
+// control character, or a line that the response made up.
 func TestNothingOfANodeActsOnTheTerminal(t *testing.T) {
 	h, err := json.Marshal(hostile)
 	if err != nil {
@@ -108,8 +106,7 @@ func TestSanitizedJSONHasTheSameValue(t *testing.T) {
 	}
 }
 
-// TestAnswersAreReadInOnePlace: a command that reads an answer by itself would print
-// it as it came.
+// TestAnswersAreReadInOnePlace guards against a command that decodes a response by itself, and so skips sanitizing.
 func TestAnswersAreReadInOnePlace(t *testing.T) {
 	files, err := filepath.Glob("*.go")
 	if err != nil {

@@ -53,7 +53,7 @@ type grpcEndpoint struct {
 }
 
 func newGRPCEndpoint(
-	l net.Listener, api *httpapi.API, cert *certificate, calls *admission.Room, options ...grpc.ServerOption,
+	l net.Listener, api *httpapi.API, cert *certificate, calls *admission.Limiter, options ...grpc.ServerOption,
 ) grpcEndpoint {
 	if cert != nil {
 		options = append(options, grpc.Creds(credentials.NewTLS(cert.config())))

@@ -21,7 +21,7 @@ func listen(cfg *config.Config, lim limits) (l listeners, err error) {
 	for _, one := range []struct {
 		key, addr string
 		listener  *net.Listener
-		limiter   *admission.Room
+		limiter   *admission.Limiter
 	}{
 		{"http.addr", cfg.HTTP.Addr, &l.http, lim.http}, {"admin.addr", cfg.Admin.Addr, &l.admin, lim.admin},
 		{"grpc.addr", cfg.GRPC.Addr, &l.grpc, lim.grpc},

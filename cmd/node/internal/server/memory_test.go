@@ -55,9 +55,7 @@ func TestMemoryIsSharedOut(t *testing.T) {
 	}
 }
 
-// TestMemoryOfTheControlGroup: a node in a container whose memory nobody set keeps to
-// what the container has. It used to plan with ten million revocations, and was killed
-// in a loop when a small part of them was there.
+// TestMemoryOfTheControlGroup checks that a node without memory.limit stays within its container's limit.
 func TestMemoryOfTheControlGroup(t *testing.T) {
 	before := goMemoryLimit
 	defer func() { goMemoryLimit = before }()

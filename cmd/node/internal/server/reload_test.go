@@ -16,17 +16,17 @@ import (
 	"rescind/internal/testing/fixtures"
 )
 
-// reloadRig is a reloader of two units, each of which reads a file.
+// reloadRig is a reloader of two parts, each of which reads a file.
 type reloadRig struct {
 	dir      string
 	r        *reloader
 	log      strings.Builder
-	applied  [2]string // what the units have committed
+	applied  [2]string // what each part has committed
 	attempts [2]int
 	hangup   chan os.Signal
 }
 
-// newReloadRig runs one on the fake clock of the test.
+// newReloadRig starts a reloader on the test's virtual clock.
 func newReloadRig(t *testing.T) *reloadRig {
 	rig := &reloadRig{dir: t.TempDir(), hangup: make(chan os.Signal, 1)}
 	rig.put(t, "node.yaml", "log: {level: info}\n")
@@ -64,7 +64,7 @@ func (rig *reloadRig) put(t *testing.T, name, content string) {
 	fixtures.ReplaceFile(t, filepath.Join(rig.dir, name), content)
 }
 
-// passed lets files be looked at so many times.
+// passed lets the reloader poll this many times.
 func (rig *reloadRig) passed(times int) {
 	time.Sleep(time.Duration(times) * time.Second)
 	synctest.Wait()
@@ -81,7 +81,7 @@ func (rig *reloadRig) want(t *testing.T, a, b, level string, failing ...string) 
 	}
 }
 
-// Everything is read once at the start, and then nothing that stays.
+// The first poll reads everything, and later polls skip unchanged files.
 func TestReloadAtTheStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig := newReloadRig(t)
@@ -94,7 +94,7 @@ func TestReloadAtTheStart(t *testing.T) {
 	})
 }
 
-// Changed settings are taken over by all units or none; told once; tried again.
+// Changed settings take effect in all parts or in none. A failure is logged once, and retried.
 func TestReloadIsAllOrNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig := newReloadRig(t)
@@ -114,7 +114,7 @@ func TestReloadIsAllOrNothing(t *testing.T) {
 			t.Errorf("%d failures are counted", got)
 		}
 		rig.put(t, "a", "a file of its own")
-		rig.passed(1) // is taken over by its unit, while the settings and the other are broken
+		rig.passed(1) // Part a reloads although the settings and part b are broken.
 		rig.want(t, "a file of its own", "first", "info", "b", "settings")
 		rig.put(t, "node.yaml", "log: {level: warn}\n")
 		rig.passed(1)
@@ -161,7 +161,7 @@ func TestReloadRefusesAnEmptiedFile(t *testing.T) {
 	})
 }
 
-// SIGHUP reads all, also what seems to be the same.
+// SIGHUP reads all files, including those that look unchanged.
 func TestReloadAtHangup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig := newReloadRig(t)
@@ -172,7 +172,7 @@ func TestReloadAtHangup(t *testing.T) {
 			t.Errorf("the files were read %d times:\n%s", rig.attempts, rig.log.String())
 		}
 		rig.put(t, "b", "broken")
-		for range 2 { // who asks twice is answered twice
+		for range 2 { // Each signal logs the failure again.
 			rig.hangup <- os.Interrupt
 			synctest.Wait()
 		}
@@ -183,7 +183,7 @@ func TestReloadAtHangup(t *testing.T) {
 	})
 }
 
-// What takes a restart is named, once, and no longer when it is taken back.
+// A setting that needs a restart is logged once, and leaves the status when the change is reverted.
 func TestReloadNamesWhatNeedsARestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rig := newReloadRig(t)
