@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// TestLags: member 2 has 10 records and 100 heartbeats, and member 1 says what it has of them.
+// TestLags varies member 1's entry about member 2, which has sent 10 records and 100 heartbeats.
 func TestLags(t *testing.T) {
 	for name, c := range map[string]struct {
 		said VectorEntry

@@ -7,8 +7,8 @@ import (
 	"rescind"
 )
 
-// TestNoMemberIsNameless: of a member that is known from the disk and has not said its
-// name, people are told the origin; of one that is known by hearsay only, nothing.
+// TestNoMemberIsNameless checks that a stored member without a name is listed by its origin, and that a peer which
+// was only reported is not listed.
 func TestNoMemberIsNameless(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 9, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{2: pos(5, 3)}}, 0, 0)
 	c.Step(0, Message{
@@ -25,8 +25,8 @@ func TestNoMemberIsNameless(t *testing.T) {
 	}
 }
 
-// TestRemovedMember: neither hearsay, nor an old heartbeat, nor a restart lists it again; its own
-// word does. Others are told how long it has really been unreachable, so they go on listing it.
+// TestRemovedMember checks that only a fresh heartbeat lists a removed member again. A report, an old heartbeat or a
+// restart does not. The version vector still has its true age, so other nodes keep listing it.
 func TestRemovedMember(t *testing.T) {
 	const wall = rescind.Millis(1_790_000_000_000)
 	cfg := Config{
@@ -70,7 +70,7 @@ func TestRemovedMember(t *testing.T) {
 	}
 }
 
-// A starting node that has met nobody greets whom a transport newly reaches. Later nothing hastens its heartbeats.
+// TestGreetsOnceConnected checks that a new route triggers a heartbeat only while the node has met no peer.
 func TestGreetsOnceConnected(t *testing.T) {
 	const wall = 1_790_000_000_000
 	c := New(Config{Origin: 1, Epoch: 1, Name: "new", ForgetAfter: time.Hour}, time.Second, wall)

@@ -67,7 +67,7 @@ func (s MemberConfigState) clone() MemberConfigState {
 	return s
 }
 
-// CheckMembers validates a member list. The list must be sorted, and must have one name or three to nine distinct names.
+// CheckMembers validates a member list. It must be sorted, and must have one name or three to nine distinct names.
 func CheckMembers(names []string) error {
 	if len(names) != 1 && (len(names) < 3 || len(names) > MaxMembers) {
 		return fmt.Errorf("%d names; a list of members has 1, or 3 to %d", len(names), MaxMembers)

@@ -213,7 +213,9 @@ func (t *peerTable) revive(p *peer) {
 	p.left, p.leave = kept.left, kept.leave
 	p.stored.loaded = true
 	if kept.left {
-		p.stored.StoredPeer = StoredPeer{Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: encodeLeave(kept.leave)}
+		p.stored.StoredPeer = StoredPeer{
+			Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: encodeLeave(kept.leave),
+		}
 	}
 }
 

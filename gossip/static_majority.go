@@ -40,7 +40,7 @@ type vectorProof struct {
 	config *MemberConfig // from the heartbeat that gave the proof
 }
 
-// recordAck records a voter's acknowledgement of this node's stream up to seq, and the configuration r that came with it.
+// recordAck records a voter's acknowledgement of this node's stream up to seq. r came with the acknowledgement.
 func (s *staticPeer) recordAck(r *MemberConfig, seq uint64) {
 	if s.knew == nil {
 		s.knew = map[string]Incarnation{}

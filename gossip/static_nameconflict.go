@@ -89,9 +89,8 @@ func (s *staticMembership) nameConflictNote(now time.Duration, p *peer) string {
 	switch {
 	case !p.alive(now) || !p.static.hasConfig():
 	case s.hasNameConflict(p) && s.isRecorded(p):
-		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under this "+
-			"name; "+advice,
-			p.name, s.successorAt(p), s.origin)
+		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under "+
+			"this name; "+advice, p.name, s.successorAt(p), s.origin)
 	case s.hasNameConflict(p):
 		return fmt.Sprintf("%s is not counted, because the later data directory %v is recorded under its name; "+advice,
 			p.name, s.pending.Known[p.name].Origin, p.origin)

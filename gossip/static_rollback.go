@@ -35,7 +35,7 @@ func newRollbackCheck(cfg *Config) rollbackCheck {
 // isStoredFor reports whether a commit has recorded that the check passed in the given epoch.
 func (r *rollbackCheck) isStoredFor(epoch uint64) bool { return r.watermark.Epoch == epoch }
 
-// watermarkToStore returns this node's own watermark for the next commit, if there is one. own is the end of its stream.
+// watermarkToStore returns this node's own watermark for the next commit, if any. own is the end of its stream.
 func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position, ok bool) {
 	if r.passed && r.watermark.Before(own) {
 		return own, true
@@ -51,7 +51,8 @@ func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored =
 func (s *staticMembership) finishRollbackCheck(now time.Duration) {
 	r, c := &s.rollback, s.core
 	cleared := s.majorities.SetOf(s.self) | s.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
-	onlyVoter := slices.Equal(s.pending.Before, []string{s.self}) && s.growsFromOne(now) // no peer could check this node
+	// No peer could check the first member of a list that grows from one name.
+	onlyVoter := slices.Equal(s.pending.Before, []string{s.self}) && s.growsFromOne(now)
 	enough := onlyVoter || s.majorities.IsMajority(cleared)
 	if s.pending.Whole && !r.passed && enough {
 		r.passed = true
@@ -90,7 +91,8 @@ func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
 		return
 	}
 	before := s.pending.Stated[p.name]
-	lostState := p.incarnation().Before(known) || !p.static.isIntact() || baseLacks(b.Previous, before[p.origin], p.epoch)
+	lostOwnRecords := baseLacks(b.Previous, before[p.origin], p.epoch)
+	lostState := p.incarnation().Before(known) || !p.static.isIntact() || lostOwnRecords
 	rolledBack := len(before) > 0 && lostState || !statesAll(b.Views, before)
 	if rolledBack {
 		s.pending.Known[p.name] = Incarnation{Number: known.Number + 1}

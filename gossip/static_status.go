@@ -127,7 +127,8 @@ func (s *staticMembership) waitingFor(now time.Duration) string {
 		case s.hasNameConflict(p):
 			reasons = append(reasons, s.nameConflictNote(now, p))
 		case s.conflictsWith(p.static.config):
-			reasons = append(reasons, name+" has another list of members with the same number: undo one of the two changes")
+			reasons = append(reasons,
+				name+" has another list of members with the same number: undo one of the two changes")
 		case p.vectorProof == nil:
 			reasons = append(reasons, name+" has revocations that have not arrived here yet")
 		}
@@ -143,11 +144,12 @@ func (s *staticMembership) notes(now time.Duration) (notes []string) {
 	if !slices.Equal(s.pending.Configured, s.pending.Names) && !s.hasNoCluster() {
 		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
 			"(number %d)%s",
-			strings.Join(s.pending.Configured, ","), strings.Join(s.pending.Names, ","), s.pending.List, s.settingNote()))
+			strings.Join(s.pending.Configured, ","), strings.Join(s.pending.Names, ","), s.pending.List,
+			s.settingNote()))
 	}
 	if s.bootstrap && s.pending.Whole {
-		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the setting, or "+
-			"a member that loses its data directory could bootstrap a second cluster")
+		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the "+
+			"setting, or a member that loses its data directory could bootstrap a second cluster")
 	}
 	for _, p := range s.peers.all() {
 		if note := s.nameConflictNote(now, p); note != "" && len(notes) < 2*MaxMembers {

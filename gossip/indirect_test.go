@@ -10,7 +10,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// twoWithKeys are two cores that know each other's keys and have echoed each other.
+// twoWithKeys returns two cores that know each other's keys and have echoed each other.
 func twoWithKeys(t testing.TB) (a, b *Core) {
 	t.Helper()
 	core := func(i byte) *Core {
@@ -28,7 +28,7 @@ func twoWithKeys(t testing.TB) (a, b *Core) {
 	return a, b
 }
 
-// exchange brings what a has to say to b, through the codec.
+// exchange delivers a's pending messages to b, through the codec.
 func exchange(t testing.TB, now time.Duration, a, b *Core) (acks []*Ack) {
 	t.Helper()
 	r := a.Ready(now)
@@ -48,8 +48,8 @@ func exchange(t testing.TB, now time.Duration, a, b *Core) (acks []*Ack) {
 	return acks
 }
 
-// TestForgedAcknowledgements: an acknowledgement counts if the member in whose name it
-// is has made it, of this position, in this epoch, for this node.
+// TestForgedAcknowledgements checks that an acknowledgement counts only if its sender created it for this position,
+// this epoch and this node.
 func TestForgedAcknowledgements(t *testing.T) {
 	a, b := twoWithKeys(t)
 	a.Propose(
@@ -90,9 +90,8 @@ func TestForgedAcknowledgements(t *testing.T) {
 	}
 }
 
-// TestEpochByHearsay: an epoch that others tell of is given up once its origin, in a
-// lower one, answers what this node sent since; also on the disk. A word of its that may be
-// from before is not an answer.
+// TestEpochByHearsay checks that a reported epoch is retracted, on disk too, once its origin echoes a later heartbeat
+// from a lower epoch. A message that may be older than the report retracts nothing.
 func TestEpochByHearsay(t *testing.T) {
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, Watermarks: map[Origin]Position{3: pos(1<<62, 7)}}, 1, 0)
 	says := func(now time.Duration, echo uint64) {
@@ -123,7 +122,7 @@ func TestEpochByHearsay(t *testing.T) {
 		t.Errorf("the disk goes on saying so: %+v", r.Commit)
 	}
 
-	// Of a member that has spoken, hearsay moves nothing.
+	// A report cannot change an epoch that the member itself has confirmed.
 	c.Step(2*time.Second, Message{From: 4, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
 		{Origin: 3, At: pos(1<<62, 1<<60), Past: pos(1<<61, 1), Based: true, Left: true}}}})
 	if h := heldOf(t, c, 3); h.At.Epoch != 5 {
@@ -136,7 +135,7 @@ func TestEpochByHearsay(t *testing.T) {
 	}
 }
 
-// invention is the word of member 3, which tells of eight others that there are not.
+// invention returns a heartbeat of member 3 that reports eight origins which do not exist.
 func invention() Message {
 	var views []VectorEntry
 	for o := range Origin(8) {
@@ -145,7 +144,7 @@ func invention() Message {
 	return Message{From: 3, Epoch: 5, Body: &Heartbeat{N: 1, Views: views}}
 }
 
-// TestMembersDisplaceTheInvented: who speaks for himself finds room where others are only told of.
+// TestMembersDisplaceTheInvented checks that a node with a signed heartbeat displaces peers that were only reported.
 func TestMembersDisplaceTheInvented(t *testing.T) {
 	now := time.Second
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, MaxPeers: 4}, now, 0)
@@ -164,7 +163,7 @@ func TestMembersDisplaceTheInvented(t *testing.T) {
 	}
 }
 
-// TestTheInventedTakeNoPlace: members of which one only tells do not make the cluster complete.
+// TestTheInventedTakeNoPlace checks that peers which were only reported do not count towards Config.MaxMembers.
 func TestTheInventedTakeNoPlace(t *testing.T) {
 	now := time.Second
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour, MaxMembers: 4}, now, 0)

@@ -7,7 +7,7 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// TestCrowdedOutIsCounted: what there is no room to remember of other members is counted, so that people are told.
+// TestCrowdedOutIsCounted checks that state which exceeds the capacity is counted, so that operators can see the loss.
 func TestCrowdedOutIsCounted(t *testing.T) {
 	now := time.Second
 	tellsOf := func(streams Origin) Message {
@@ -59,7 +59,7 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 }
 
-// TestMembersAreChecked: a list of members has one name, or three to nine that differ.
+// TestMembersAreChecked checks that a member list has one name, or three to nine distinct names.
 func TestMembersAreChecked(t *testing.T) {
 	names := []string{"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"}
 	for n := range names {
@@ -69,5 +69,26 @@ func TestMembersAreChecked(t *testing.T) {
 	}
 	if CheckMembers(names) == nil || CheckMembers([]string{"a", "a", "b"}) == nil {
 		t.Error("a list of ten, or one with a name twice, is accepted")
+	}
+}
+
+func TestRetiredPeerResumesFromItsWatermark(t *testing.T) {
+	peers := emptyPeerTable(1)
+	p := peers.restore(0, 1, pos(5, 7), StoredPeer{Name: "n1", Epoch: 5})
+	if peers.add(0, 2, false) != nil {
+		t.Fatal("the table took a peer beyond MaxPeers")
+	}
+	peers.retire(time.Minute, p)
+	held := VectorEntry{Origin: 1, At: pos(5, 7), Based: true}
+	if peers.get(1) != nil || !peers.holds(held) || peers.commits.isForgetting(1) {
+		t.Fatal("the peer must be gone, and its watermark kept")
+	}
+	if p = peers.add(time.Hour, 1, false); p.entry() != pos(5, 7) || p.name != "n1" || !p.admitted {
+		t.Errorf("the peer returned as %q at %v, admitted: %v", p.name, p.entry(), p.admitted)
+	}
+
+	peers.retire(time.Hour, p)
+	if peers.tidy(2 * rememberFor); peers.hasTombstones() || !peers.commits.isForgetting(1) {
+		t.Error("an obsolete tombstone must be deleted, on disk too")
 	}
 }
