@@ -1,57 +1,70 @@
-// Package gossip is the replication core: a state machine that makes every
-// node of a cluster hold the same records. It is sans-I/O, in the manner of
-// etcd's raft: no goroutine, socket, disk or clock inside. Messages and clock
-// readings go in, messages and work orders come out, and so a simulator can
-// drive thousands of nodes through a bad day in a second.
+// Package gossip is the replication core: a state machine that makes every node of a cluster hold the same records.
+// Like etcd's raft, it does no I/O and contains no goroutine, socket, disk or clock. Messages and clock readings go
+// in, and messages and work for the caller come out. A simulator can therefore run a cluster through faults
+// deterministically.
 //
-// # What it guarantees
+// # Guarantees
 //
-// Provided that its caller keeps the contract below, and whatever the network
-// loses, duplicates, reorders or delays:
+// If the caller keeps the contract below, the following holds however the network loses, duplicates, reorders or
+// delays messages:
 //
-//   - A record that its origin committed reaches every node that can exchange
-//     messages with a node that holds it.
+//   - A record that its origin has committed reaches every node that can exchange messages with a node that holds it.
 //   - A node acknowledges a record only after the caller has committed it.
-//   - Staleness never claims less than the truth: see [Core.Staleness].
+//   - A node never understates how stale it is. See [Core.Staleness].
 //
 // # How it works
 //
-// Every data folder has a random [Origin]. Each time it is opened it begins an
-// epoch, and the records that it accepts in this epoch form a stream, numbered
-// 1, 2, 3, ... A [Batch] carries some of them to everybody at once. A [Heartbeat],
-// a few times a second, says how long the stream is, so that a receiver notices
-// a gap; it asks the origin for the missing range, then others that have it,
-// and if nobody remembers it, for the whole state ([StateRequest]).
+// Every data directory has a random [Origin]. Each time the directory is opened, a new epoch starts. The records that
+// the node accepts in that epoch form a stream, with the sequence numbers 1, 2, 3 and so on. A [Batch] broadcasts new
+// records. Four times a second, a [Heartbeat] states the length of the stream, so that a receiver notices a gap. The
+// receiver requests the missing range from the origin, and then from other nodes that hold it ([RangeRequest]). If
+// the range has left their repair logs, the receiver downloads a snapshot ([StateRequest]).
 //
-// A node's watermark in a stream is the number up to which it holds every
-// record. A watermark only counts when its base is known: a new epoch builds on
-// everything that the origin held before, so its heartbeat names the end of its
-// previous epoch, and whoever had not followed to that end asks for the state.
-// A donor states its watermarks before it scans its records; the receiver of the
-// whole scan may therefore take these watermarks over.
+// A node's watermark in a stream is the sequence number up to which it holds every record. The watermarks of all
+// origins form its version vector. A new epoch builds on everything that the origin held before, so a watermark is
+// valid only once the node also holds the origin's earlier epochs. Heartbeats state where the previous epoch ended,
+// and a node that has not reached that point downloads a snapshot. The source notes its version vector before it
+// reads its records, so the receiver of a complete snapshot can adopt that vector.
 //
-// What numbers can't tell shows in sums: every half minute a node compares with
-// another one ([Compare]), and each brings the other what it lacks.
+// Anti-entropy finds the differences that sequence numbers cannot reveal. About every 30 seconds, a node compares
+// checksums with one peer ([Compare]), and each supplies the records that the other lacks.
 //
-// # The caller's part
+// # The caller's contract
 //
-// The caller owns one Core and calls it from one goroutine. It calls Step for
-// each message, Propose for new records, Tick soon after these and at Next, and then
-// takes Ready, and must do, in this order:
+// The caller owns one [Core] and calls it from one goroutine. It calls Step for each message and Propose for new
+// records. It calls Tick soon after these, and at the time that Next returns. It then calls Ready and does the
+// following, in this order:
 //
-//  1. merge Ready.Apply into the set that checks are answered from, and of
-//     Ready.Heal what has not lapsed;
-//  2. send Ready.Send (this may run beside the commit: a revocation that is
-//     known too early harms nobody, an acknowledgement too early does). A
-//     [StateRequest] claims nothing, and may go before the merge;
-//  3. start Ready.Commit, if any, and call Advance once it is durable. One
-//     commit is under way at a time; if it fails, the Core must not be used
-//     again. Its records are reused after Advance. At Ready.Due, if set, take
-//     Ready again;
-//  4. for each of Ready.Scans scan the set and return the outcome to Scanned,
-//     for each of Ready.Compares call Against and return it to Compared. Both
-//     read the set only and may run beside the rest.
+//  1. Merge Ready.Apply, and the unexpired records of Ready.Heal, into the set that answers checks.
+//  2. Send Ready.Send. Sending may overlap with the commit: an early revocation is harmless, and the Core creates
+//     acknowledgements only after Advance. A [StateRequest] claims nothing, so it may even be sent before the merge.
+//  3. Start writing Ready.Commit, if there is one, and call Advance once it is durable. Only one commit is in flight at
+//     a time, and the Core reuses its records after Advance. If the commit fails, stop using the Core. If Ready.Due is
+//     set, call Ready again at that time.
+//  4. For each of Ready.Scans, read the set and pass the result to Scanned. For each of Ready.Compares, call Against
+//     and pass the result to Compared. The reads may run on other goroutines.
 //
-// It forgets what has lapsed by Core.Lapsing, and only if that is trusted. Where
-// nodes share one durable log, it also calls Vouch with what it has read there.
+// The caller deletes expired records by the time that [Core.Lapsing] returns, and only while that time is trusted.
+// If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch].
+//
+// # Map of the source
+//
+// Core routes each input to one of these state machines. Each machine owns its fields, including its part of the
+// state for each peer, and its type's comment states what it guarantees.
+//
+//	file            type              job
+//	outbox.go       outbox            collects the work that Ready returns
+//	commitqueue.go  commitQueue       decides when to commit, and tracks what is durable
+//	mac.go          authenticator     pins the peers' keys, and adds and verifies MACs
+//	replay.go       replayGuard       limits the effect of replayed messages
+//	clone.go        cloneDetector     notices another process with this node's data directory
+//	wallclock.go    wallClock         measures clock skew against the peers
+//	expiryclock.go  expiryClock       decides by which time records expire
+//	stream.go       stream            tracks the watermark and the gaps of one epoch
+//	repair.go       repairer          requests and serves missing ranges
+//	snapshot.go     snapshotTransfer  downloads and serves the whole set
+//	antientropy.go  antiEntropy       schedules and runs rounds; reconcile.go computes one step
+//	batchsize.go    adaptiveBatchSize adapts message sizes to the path to one peer
+//
+// Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.
 package gossip

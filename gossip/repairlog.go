@@ -2,22 +2,21 @@ package gossip
 
 import "rescind"
 
-// Bounds of what a node remembers of streams, to repair others from.
+// These constants bound the memory of the repair logs.
 const (
-	logChunk = 1 << 8  // records: 8 KiB, which a stream of few takes
-	maxLog   = 1 << 16 // records of one stream: 2 MiB
-	// maxLogs bounds the records of all streams together, 32 MiB, which a node's
-	// memory has as a fixed part: see memoryReserve of cmd/node. Beyond it the longest
-	// logs give way, and who asks for what they had is sent the state.
+	logChunk = 1 << 8  // records in one chunk: 8 KiB, the least that a non-empty log uses
+	maxLog   = 1 << 16 // records in one log: 2 MiB
+	// maxLogs bounds the records in all logs together, at 32 MiB. The node's fixed memory reserve includes this
+	// amount. Beyond it the longest logs are trimmed, and a peer that needs the trimmed records downloads a snapshot.
 	maxLogs = 1 << 20
 )
 
-// repairLog is the last records of a stream, in chunks, so that it grows by what
-// comes and forgets without copying. Its zero value is empty.
+// repairLog holds the most recent records of a stream, so that this node can answer range requests. It stores them in
+// chunks, and therefore grows on demand and drops old records without copying. The zero value is an empty log.
 type repairLog struct {
 	chunks []*[logChunk]rescind.Record
-	start  int // of the first record, in the first chunk
-	n      int
+	start  int // the index of the oldest record in the first chunk
+	n      int // the number of records; at most maxLog
 }
 
 func (l *repairLog) append(records []rescind.Record) {
@@ -33,23 +32,23 @@ func (l *repairLog) append(records []rescind.Record) {
 	}
 }
 
-// trim forgets the oldest records beyond n.
+// trim drops the oldest records until at most n remain.
 func (l *repairLog) trim(n int) {
 	if l.n <= n {
 		return
 	}
 	l.start += l.n - n
 	l.n = n
-	whole := l.start / logChunk
-	clear(l.chunks[:whole])
-	l.chunks = l.chunks[whole:]
+	emptied := l.start / logChunk
+	clear(l.chunks[:emptied])
+	l.chunks = l.chunks[emptied:]
 	l.start %= logChunk
 	if n == 0 {
 		*l = repairLog{}
 	}
 }
 
-// from returns a copy of count records from the i-th on.
+// from returns a copy of count records, starting at index i. The oldest record has index 0.
 func (l *repairLog) from(i, count int) []rescind.Record {
 	records := make([]rescind.Record, 0, count)
 	for at := l.start + i; len(records) < count; at = l.start + i + len(records) {

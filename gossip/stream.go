@@ -8,44 +8,48 @@ import (
 	"rescind/gossip/internal/wire"
 )
 
-// Bounds of what a node remembers of one stream.
+// These constants bound the memory that one stream uses.
 const (
-	maxAhead   = 1 << 15 // records beyond a gap that are kept for the log
-	maxAheads  = 64      // stretches of them
-	maxPending = 8       // echoes that wait for the watermark
+	maxAhead   = 1 << 15 // out-of-order records that are kept for the repair log
+	maxAheads  = 64      // out-of-order runs
+	maxPending = 8       // echoes that wait for the watermark to advance
 )
 
-// stream is one epoch of one origin as far as it is known here.
-//
-// Invariants: records 1..received have all been handed out for application.
-// log holds the last of them, up to number received. ahead holds disjoint
-// stretches in ascending order, no two adjacent, each beginning beyond received+1. head is at
-// least every number seen.
+// stream tracks which records of one origin's epoch have arrived. Records may arrive in any order and more than once.
+// The watermark advances only over records that have arrived, or that skip declares to be held.
 type stream struct {
-	epoch    uint64
+	epoch uint64
+
+	// received is the watermark: the records 1..received have all been passed to the caller.
 	received uint64
-	head     uint64
-	log      repairLog
-	ahead    []stretch
+
+	// head is the known length of the stream. Invariant: it is at least received, and at least the end of every run.
+	head uint64
+
+	// log holds the most recent records, ending at sequence number received.
+	log repairLog
+
+	// ahead holds the runs that arrived out of order. Invariant: the runs are in ascending order, they neither
+	// overlap nor touch, and the first starts after received+1.
+	ahead []run
 }
 
-// stretch is a run of consecutive numbers whose records have been handed out for application.
-type stretch struct {
+// run is a range of consecutive sequence numbers whose records have been passed to the caller.
+type run struct {
 	first, last uint64
-	records     []rescind.Record // all of them, or none where there was no room
+	records     []rescind.Record // all records of the run, or nil if they would exceed maxAhead
 }
 
-// followedBy returns s together with the stretch that begins right behind it.
-func (s stretch) followedBy(next stretch) stretch {
+// followedBy returns the concatenation of s and next, which must start right after s.
+func (s run) followedBy(next run) run {
 	if s.records == nil || next.records == nil {
-		return stretch{first: s.first, last: next.last}
+		return run{first: s.first, last: next.last}
 	}
-	return stretch{s.first, next.last, append(s.records, next.records...)}
+	return run{s.first, next.last, append(s.records, next.records...)}
 }
 
-// add takes the records first, first+1, ... and returns those not seen before.
-// Where there is no room to remember them beyond a gap, they are still
-// returned, and the gap is larger than it need be.
+// add takes records that start at sequence number first, and returns those that are new. If there are too many runs to
+// remember a new one, add still returns its records, and repair fetches them again later.
 func (s *stream) add(first uint64, records []rescind.Record) (fresh []rescind.Record) {
 	if first == 0 || first+uint64(len(records)) < first {
 		return nil
@@ -57,16 +61,17 @@ func (s *stream) add(first uint64, records []rescind.Record) (fresh []rescind.Re
 		n := s.seen(first)
 		if n == 0 {
 			n = min(s.unseen(first), uint64(len(records)))
-			s.remember(stretch{first, first + n - 1, records[:n]})
+			s.remember(run{first, first + n - 1, records[:n]})
 			fresh = append(fresh, records[:n]...)
 		}
 		n = min(n, uint64(len(records)))
-		first, records = first+n, records[n:]
+		first += n
+		records = records[n:]
 	}
 	return fresh
 }
 
-// seen returns how many records from number first on are already here.
+// seen returns how many consecutive records have arrived, starting at sequence number first.
 func (s *stream) seen(first uint64) uint64 {
 	if first <= s.received {
 		return s.received - first + 1
@@ -79,7 +84,7 @@ func (s *stream) seen(first uint64) uint64 {
 	return 0
 }
 
-// unseen returns how many records from number first on are not here.
+// unseen returns the distance from sequence number first to the next run, or the largest uint64 if no run follows.
 func (s *stream) unseen(first uint64) uint64 {
 	for _, a := range s.ahead {
 		if a.first > first {
@@ -89,7 +94,8 @@ func (s *stream) unseen(first uint64) uint64 {
 	return ^uint64(0)
 }
 
-func (s *stream) remember(a stretch) {
+// remember adds a run of new records, and merges it with the watermark or with adjacent runs.
+func (s *stream) remember(a run) {
 	if a.first == s.received+1 {
 		s.extend(a.records)
 		s.join()
@@ -103,10 +109,10 @@ func (s *stream) remember(a stretch) {
 		a.records = nil
 	}
 	a.records = slices.Clone(a.records)
-	from, _ := slices.BinarySearchFunc(s.ahead, a.first, func(b stretch, first uint64) int {
+	from, _ := slices.BinarySearchFunc(s.ahead, a.first, func(b run, first uint64) int {
 		return cmp.Compare(b.first, first)
 	})
-	to := from // a replaces s.ahead[from:to]
+	to := from // The merged run replaces s.ahead[from:to].
 	if from > 0 && s.ahead[from-1].last+1 == a.first {
 		from--
 		a = s.ahead[from].followedBy(a)
@@ -119,7 +125,7 @@ func (s *stream) remember(a stretch) {
 	s.ahead = slices.Delete(s.ahead, min(len(s.ahead), maxAheads), len(s.ahead))
 }
 
-// join moves stretches that have become contiguous behind the watermark.
+// join advances the watermark over the runs that it has reached.
 func (s *stream) join() {
 	for len(s.ahead) > 0 && s.ahead[0].first <= s.received+1 {
 		a := s.ahead[0]
@@ -134,10 +140,10 @@ func (s *stream) join() {
 	}
 }
 
-// endAt makes head the length of the stream, and forgets what has come from further on.
+// endAt sets the length of the stream to head, but not below the watermark, and forgets records beyond that length.
 func (s *stream) endAt(head uint64) {
 	s.head = max(head, s.received)
-	s.ahead = slices.DeleteFunc(s.ahead, func(a stretch) bool { return a.first > s.head })
+	s.ahead = slices.DeleteFunc(s.ahead, func(a run) bool { return a.first > s.head })
 	if n := len(s.ahead); n > 0 {
 		a := &s.ahead[n-1]
 		if a.last = min(a.last, s.head); a.records != nil {
@@ -146,15 +152,14 @@ func (s *stream) endAt(head uint64) {
 	}
 }
 
-// extend appends records right after the watermark.
+// extend appends records directly after the watermark.
 func (s *stream) extend(records []rescind.Record) {
 	s.received += uint64(len(records))
 	s.head = max(s.head, s.received)
 	s.log.append(records)
 }
 
-// skip moves the watermark to seq because everything up to there is held by
-// other means.
+// skip advances the watermark to seq, because a snapshot or the shared log has supplied the records up to there.
 func (s *stream) skip(seq uint64) {
 	if seq <= s.received {
 		return
@@ -165,8 +170,8 @@ func (s *stream) skip(seq uint64) {
 	s.join()
 }
 
-// gap returns the first and the last number beyond after that are missing. One request for all between
-// them mends many losses in one round trip.
+// gap returns the first and the last missing sequence number above after. One request for that whole range repairs
+// many losses in a single round trip.
 func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	if after >= s.head {
 		return 0, 0, false
@@ -178,8 +183,8 @@ func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	return from, to, from <= to
 }
 
-// slice returns the records from number from on, to number to or as many as
-// fit a message; ok is false if they are no longer remembered.
+// slice returns the records from..to, or as many of them as have arrived and fit in a message. ok is false if the
+// range is empty or its start has left the repair log.
 func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 	first := s.received + 1 - uint64(s.log.n)
 	if from < first || from > to {
@@ -196,6 +201,6 @@ func (s *stream) slice(from, to uint64) (records []rescind.Record, ok bool) {
 // runs is in use.
 func (s *stream) dropRunsIfCrowded(seq uint64) {
 	if len(s.ahead) > maxAheads/2 {
-		s.ahead = slices.DeleteFunc(s.ahead, func(a stretch) bool { return a.last <= seq })
+		s.ahead = slices.DeleteFunc(s.ahead, func(a run) bool { return a.last <= seq })
 	}
 }
