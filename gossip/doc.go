@@ -65,6 +65,14 @@
 //	snapshot.go     snapshotTransfer  downloads and serves the whole set
 //	antientropy.go  antiEntropy       schedules and runs rounds; reconcile.go computes one step
 //	batchsize.go    adaptiveBatchSize adapts message sizes to the path to one peer
+//	peertable.go    peerTable         holds the peers, and the tombstones of former peers
+//	heartbeat.go    heartbeater       sends and processes heartbeats; staleness.go derives the bound
+//	relay.go        heartbeatRelay    forwards heartbeats around broken links
+//	readiness.go    readiness         tracks whether this node has caught up
+//	ackgate.go      ackGate           decides whether this node may acknowledge writes
+//	membership.go   membership        is the interface of the two kinds of membership
+//	dynamic.go      dynamicMembership admits every node that can be reached
+//	static.go       staticMembership  admits a configured list, and works with majorities
 //
 // Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.
 package gossip

@@ -9,9 +9,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Two nodes in one loop: what the caller of a Core does, without a network and a
-// disk. The record is known at once where its message arrives, and acknowledged
-// when it is committed there.
+// This example drives two nodes from one loop, without a network or a disk. The second node knows the record as soon
+// as the message arrives, and acknowledges it after its commit.
 func ExampleCore() {
 	now, wall := time.Duration(0), rescind.MillisOf(time.Now())
 	cores := map[gossip.Origin]*gossip.Core{

@@ -24,8 +24,8 @@ func freshRecords(from, n int) []rescind.Record {
 	return records
 }
 
-// TestBatchesToMany: where there are more members than codes in a batch, each finds its
-// own in one of the copies, and none takes the others for forged.
+// With more peers than MACs in a batch, each peer finds its MAC in one copy, and no peer counts the other copies as
+// forged.
 func TestBatchesToMany(t *testing.T) {
 	a, b := twoWithKeys(t)
 	for i := range 150 {
@@ -51,8 +51,7 @@ func TestBatchesToMany(t *testing.T) {
 	}
 }
 
-// TestForgedBatch: records count under their numbers only as their origin has sent them,
-// whoever sends them otherwise, and that is noticed.
+// Records get sequence numbers only from a batch that their origin authenticated. A forged batch is counted.
 func TestForgedBatch(t *testing.T) {
 	a, b := twoWithKeys(t)
 	p := b.peers.get(a.cfg.Origin)
@@ -81,8 +80,8 @@ func TestForgedBatch(t *testing.T) {
 	}
 }
 
-// TestAnswersOfThirdMembers: of another's stream a member is believed what it was asked
-// for, and never more than there is by that one's own word.
+// A third party's records are trusted only if they were requested, and only within the length that the origin has
+// stated.
 func TestAnswersOfThirdMembers(t *testing.T) {
 	now := time.Second
 	c := New(Config{Origin: 9, Epoch: 20, ForgetAfter: time.Hour}, now, 0)
@@ -115,8 +114,7 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 	}
 }
 
-// BenchmarkBatch is what it costs to send a batch to one member and to take it in there,
-// without the network.
+// BenchmarkBatch measures sending a batch to one peer and processing it there, without the network.
 func BenchmarkBatch(b *testing.B) {
 	for _, n := range []int{1, 64, 4096} {
 		b.Run(fmt.Sprint(n), func(b *testing.B) {
@@ -136,8 +134,8 @@ func BenchmarkBatch(b *testing.B) {
 	}
 }
 
-// TestToldByAThirdMember: what a member says that another has revoked is believed, since nobody signs single records.
-// So the next comparison is at once, and with the one that it concerns, or, while that is silent, with a third one.
+// Single records are not signed, so this node cannot verify records that a third party supplies. It starts
+// anti-entropy at once with their origin, or with another peer if the origin is unreachable.
 func TestToldByAThirdMember(t *testing.T) {
 	for name, c := range map[string]struct {
 		silence time.Duration

@@ -5,17 +5,26 @@ import (
 	"slices"
 )
 
-// StreamProgress is how far the streams of one origin are held here, in memory: what
-// checks know, durable or not.
+// StreamProgress states how much of one origin's streams this node holds in memory. Checks see these records, whether
+// or not they are durable yet.
 type StreamProgress struct {
 	Origin Origin
-	At     Position // its epoch as far as known, and the watermark in it
-	Based  bool     // what it held before that epoch is held, too
-	Past   Position // what is held of earlier epochs; zero: where it ends has not been stated
-	Entry  Position // that of the version vector, durable or not
+
+	// At is the origin's latest known epoch, and this node's watermark in that epoch.
+	At Position
+
+	// Based is true if this node also holds all of the origin's earlier epochs.
+	Based bool
+
+	// Past is the position up to which this node holds the earlier epochs. If Based is true, zero means that their
+	// end is unknown.
+	Past Position
+
+	// Entry is the origin's entry in this node's version vector, including progress that is not durable yet.
+	Entry Position
 }
 
-// Covers reports whether all of the origin's streams up to p is held.
+// Covers reports whether this node holds all of the origin's records up to p.
 func (h StreamProgress) Covers(p Position) bool {
 	switch {
 	case p.Epoch > h.At.Epoch:
@@ -27,17 +36,18 @@ func (h StreamProgress) Covers(p Position) bool {
 	}
 }
 
-// Says reports whether the version vector has p: all up to p was held, by what the
-// origin had said then. Unlike Covers it never goes back, see W2.
+// Says reports whether this node's version vector has reached p. Unlike Covers, it never becomes false again, even if
+// the origin later reports that its earlier epochs were longer.
 func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
 
-// Held lists what is held of every origin, this node included, by origin. It
-// counts what Step has taken, so the caller first does what Ready orders.
+// Held returns the progress of every origin, including this node, in the order of the origins. The result covers
+// everything that Step has accepted, so the caller must first merge the records that Ready returns.
 func (c *Core) Held() []StreamProgress {
 	held := make([]StreamProgress, 0, len(c.peers.all())+1)
 	for _, p := range c.peers.all() {
 		held = append(held, StreamProgress{
-			Origin: p.origin, At: p.at(), Based: p.hasPriorEpochs, Past: p.heldPast(), Entry: later(p.entry(), p.committed),
+			Origin: p.origin, At: p.at(), Based: p.hasPriorEpochs, Past: p.heldPast(),
+			Entry: later(p.entry(), p.committed),
 		})
 	}
 	for _, d := range c.peers.allDeparted() {
@@ -56,9 +66,8 @@ func (c *Core) Held() []StreamProgress {
 	return slices.Insert(held, at, own)
 }
 
-// heldPast says up to where the earlier epochs are held. With a base that is
-// to where the origin says they end, which is less than it acknowledged while
-// it runs from an old copy of its folder.
+// heldPast returns the position up to which this node holds p's earlier epochs. If p runs from an old copy of its data
+// directory, this node may hold more than the end that p reports, and the result is the later of the two.
 func (p *peer) heldPast() Position {
 	switch {
 	case !p.hasPriorEpochs:
@@ -72,16 +81,16 @@ func (p *peer) heldPast() Position {
 	}
 }
 
-// Gapless reports whether no record was handed out for application that lies beyond
-// what Held states: none beyond a gap, of an epoch without its base, or of a transfer
-// that is under way. Whoever holds as much as Held says at such a moment lacks nothing
-// but what is handed out later.
+// Gapless reports whether Held accounts for every record that the Core has passed to the caller. It is false while
+// there are records beyond a gap or from an epoch whose predecessors are missing, and during a snapshot download. If
+// it is true, a reader that has reached the positions in Held lacks only records that arrive later.
 func (c *Core) Gapless() bool {
 	if c.snapshot.isActive() {
 		return false
 	}
 	for _, p := range c.peers.all() {
-		if len(p.ahead) > 0 || p.lost || !p.hasPriorEpochs && p.received > 0 {
+		lacksPriorEpochs := !p.hasPriorEpochs && p.received > 0
+		if len(p.ahead) > 0 || p.lost || lacksPriorEpochs {
 			return false
 		}
 	}

@@ -110,7 +110,9 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 			g.asked = map[Origin]int{}
 		}
 		g.asked[g.awaited] = n
-		r.out.sendTo(holder.origin, &RangeRequest{Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1})
+		r.out.sendTo(holder.origin, &RangeRequest{
+			Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1,
+		})
 	}
 	g.due = now + min(retryFirst<<min(g.attempts, 10), retryMost)
 	g.attempts++
@@ -163,7 +165,8 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, en
 		other := r.peers.get(req.Origin)
 		if other == nil {
 			if ended {
-				r.replay.reply(p.origin, &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: true}, 0)
+				gone := &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: true}
+				r.replay.reply(p.origin, gone, 0)
 			}
 			return
 		}

@@ -48,8 +48,7 @@ func TestRepairLogModel(t *testing.T) {
 	}
 }
 
-// TestLogsOfAllStreamsAreBounded: however many streams are busy, what is kept of them
-// for others stays within one bound, and no stream is left without any.
+// The repair logs of many busy streams share one bound, and no log is emptied completely.
 func TestLogsOfAllStreamsAreBounded(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
 	c.repair.logLimit = 40 << 10

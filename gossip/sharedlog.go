@@ -7,22 +7,21 @@ import (
 	"time"
 )
 
-// A cluster may keep its records in one durable log that its nodes share, where
-// each writes what it accepted itself. A node follows that log beside the
-// messages. What it reads there it merges by itself; Vouch tells the Core what
-// that amounts to.
+// The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node
+// follows that log in addition to receiving messages. The caller merges what it reads there, and reports its progress
+// with Vouch.
 //
-// Of a member that writes into the log nothing is committed here once more. Its
-// records are acknowledged as soon as they are held in memory: whoever waits for
-// that waits for the log, too.
+// This node does not commit the records of a peer that writes to the shared log. It acknowledges them as soon as they
+// are in memory, because a client that waits for the acknowledgement also waits for the log.
 
-// Vouch says that these origins write their records into the shared log, that
-// all up to these positions is in the set, and that all which any of them
-// acknowledged before asOf is. An origin that has not been heard otherwise is
-// remembered, so that nobody need transfer what it wrote, and not listed: it can't
-// acknowledge what the log does not tell.
+// Vouch reports the caller's progress in a log that the nodes share. The caller asserts that the given origins write
+// their records to that log, that its set holds their records up to the given positions, and that the set holds every
+// record that those origins acknowledged before asOf.
+//
+// An origin that is known only from the log is remembered, so that its records need no snapshot. It is not listed as a
+// member, because it cannot acknowledge anything that the log does not contain.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
-	// The latest first: of those others may still tell.
+	// The peer table may fill up. The newest epochs go first, because peers are most likely to still report those.
 	latest := func(a, b Origin) int {
 		return cmp.Or(cmp.Compare(positions[b].Epoch, positions[a].Epoch), cmp.Compare(a, b))
 	}
@@ -39,7 +38,7 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 		at := positions[o]
 		c.learn(now, p, VectorEntry{Origin: o, At: at, Based: true})
 		if p.epoch != at.Epoch {
-			continue // an origin of a data folder that has been opened again
+			continue // The position is not in the epoch that this node knows for the origin.
 		}
 		p.logged = true
 		p.bound.advance(asOf)
@@ -47,14 +46,14 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	c.progress(now)
 }
 
-// acknowledgeSharedLog notes that what is held of members that write into the shared log
-// needs no commit, and acknowledges it.
+// acknowledgeSharedLog marks the records received from writers of the shared log as durable, and acknowledges them.
 func (c *Core) acknowledgeSharedLog() {
 	for _, p := range c.peers.all() {
 		if !p.logged || p.durable == p.received {
 			continue
 		}
-		p.durable, p.committing, p.committed = p.received, p.at(), p.at()
+		p.durable = p.received
+		p.committing, p.committed = p.at(), p.at()
 		c.acknowledge(p, p.at())
 	}
 }

@@ -9,9 +9,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// TestStreamModel compares stream with a plain set: whatever arrives in
-// whatever order, each record is handed out once, the watermark never passes a
-// hole, and everything up to it is remembered.
+// TestStreamModel compares stream with a plain set. In any order of arrival, each record is returned once, the
+// watermark never passes a gap, and the log holds the records up to the watermark.
 func TestStreamModel(t *testing.T) {
 	for seed := range uint64(300) {
 		rng := rand.New(rand.NewPCG(seed, 0))

@@ -8,7 +8,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// acksIn returns up to where r acknowledges a member's stream, zero if it does not.
+// acksIn returns the position up to which r acknowledges a peer's stream, or zero.
 func acksIn(r Ready, to Origin) (at Position) {
 	for _, out := range r.Send {
 		if a, ok := out.Message.Body.(*Ack); ok && out.To == to {
@@ -18,7 +18,7 @@ func acksIn(r Ready, to Origin) (at Position) {
 	return at
 }
 
-// committed makes everything durable that waits.
+// committed makes all waiting state durable.
 func committed(c *Core, now time.Duration) (*Commit, Ready) {
 	commit := c.Ready(now).Commit
 	for i := time.Duration(1); i < 3 && commit == nil; i++ { // records of others are gathered first
@@ -28,16 +28,15 @@ func committed(c *Core, now time.Duration) (*Commit, Ready) {
 	return commit, c.Ready(now + 3*gather)
 }
 
-// TestNoAcknowledgementWithoutABase (W1): of an epoch whose base is missing nothing
-// is acknowledged, though its records are on the disk; once the base is there, the
-// watermark is stored first.
+// Rule W1: records are not acknowledged while the earlier epochs of their origin are missing, even if the records are
+// on disk. Once those epochs arrive, the watermark is stored before it is acknowledged.
 func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}, 0, 0)
 	rec := []rescind.Record{
 		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 	}
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: pos(4, 9)}})
-	c.peers.get(1).admitted = true // as if it had echoed us
+	c.peers.get(1).admitted = true // as if the peer had echoed this node
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: rec}})
 	commit, after := committed(c, time.Second)
 	if commit == nil || len(commit.Records) != 1 || len(commit.Watermarks) != 0 {
@@ -61,8 +60,8 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 	}
 }
 
-// TestVectorNeverGoesBack (W2): not when the origin gets back more of its past than it
-// had, nor with its next epoch after that, nor with a restart in between.
+// Rule W2: an entry does not go back when the origin recovers more of its earlier epochs, when it then starts a new
+// epoch, or when this node restarts in between.
 func TestVectorNeverGoesBack(t *testing.T) {
 	for _, restart := range []bool{false, true} {
 		cfg := Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}
@@ -74,7 +73,7 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		if at := acksIn(after, 1); at != (pos(5, 3)) {
 			t.Fatalf("acknowledged %v", at)
 		}
-		// it was rolled back, and has its past again
+		// The origin was rolled back, and has recovered its earlier epochs.
 		c.Step(time.Second, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 2, Head: 3, Previous: pos(4, 7)}})
 		if restart {
 			cfg.Epoch, cfg.Watermarks = 21, map[Origin]Position{1: pos(5, 3)}

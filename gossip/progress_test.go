@@ -63,8 +63,7 @@ func TestHeldFollowsAStream(t *testing.T) {
 	}
 }
 
-// TestHeldFromDisk: what was stored covers its epoch up to there, and all
-// before.
+// A stored watermark covers its epoch up to that position, and all earlier epochs.
 func TestHeldFromDisk(t *testing.T) {
 	c := New(Config{
 		Origin: 2, Epoch: 20, Watermarks: map[Origin]Position{1: pos(5, 4), 3: pos(6, 1)}, ForgetAfter: time.Hour,

@@ -7,8 +7,8 @@ import (
 	"rescind"
 )
 
-// TestLapse: a lead is believed after an even hour of it, whatever came before; a
-// clock that goes back is believed at once.
+// A lead of the wall clock is confirmed after one steady hour, whatever came before. A clock that goes back is
+// accepted at once.
 func TestLapse(t *testing.T) {
 	const day = 24 * time.Hour
 	wall := func(ahead time.Duration) rescind.Millis { return rescind.Millis(1_790_000_000_000).Add(ahead) }
@@ -57,9 +57,8 @@ func TestLapse(t *testing.T) {
 	}
 }
 
-// TestLapseAfterAStart: what was believed in the life before holds until the clock
-// has gone for an hour, however long the node was off; a new folder forgets
-// nothing for that long.
+// After a restart, the stored time applies until the clock has run for an hour, however long the node was off. A new
+// data directory expires nothing during that hour.
 func TestLapseAfterAStart(t *testing.T) {
 	now := rescind.Millis(1_790_000_000_000)
 	for name, confirmed := range map[string]rescind.Millis{

@@ -7,9 +7,8 @@ import (
 	"rescind"
 )
 
-// TestVouch: of a member that writes into the shared log nothing is committed
-// here, and all of it is acknowledged at once; of others everything is committed
-// as ever.
+// The records of a peer that writes to the shared log are acknowledged at once and never committed. The records of
+// other peers are committed.
 func TestVouch(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	c.Vouch(time.Second, 900*time.Millisecond, map[Origin]Position{1: pos(5, 3), 2: pos(20, 9)})
@@ -47,7 +46,7 @@ func TestVouch(t *testing.T) {
 	}
 
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Head: 1}})
-	c.peers.get(3).admitted = true // as if it had echoed us
+	c.peers.get(3).admitted = true // as if the peer had echoed this node
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
 	if r := c.Ready(now + gather); r.Commit != nil {
 		t.Errorf("commit %+v before others were gathered", r.Commit)
@@ -59,7 +58,7 @@ func TestVouch(t *testing.T) {
 	}
 	c.Advance()
 
-	// In a later epoch, of a data folder, it is a member like any other.
+	// In a later epoch with its own disk, the peer is an ordinary member.
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Heartbeat{N: 1}})
 	c.Step(now, Message{From: 1, Epoch: 6, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
 	c.Vouch(now, now, map[Origin]Position{1: pos(5, 9)})
@@ -69,7 +68,7 @@ func TestVouch(t *testing.T) {
 	}
 }
 
-// TestVouchFillsGaps: what the log brings needs no repair.
+// Records that the shared log supplies need no repair.
 func TestVouchFillsGaps(t *testing.T) {
 	c := New(Config{Origin: 2, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Name: "one", Head: 9}})
@@ -83,8 +82,8 @@ func TestVouchFillsGaps(t *testing.T) {
 	}
 }
 
-// TestVouchForMany: the dead of many restarts are not all remembered, and those
-// that are forgotten do not come back for every reading of the log.
+// Only a bounded number of former origins is remembered, and a forgotten origin does not return with each read of the
+// log.
 func TestVouchForMany(t *testing.T) {
 	c := New(Config{Origin: 2000, Epoch: 20, ForgetAfter: time.Minute}, 0, 0)
 	dead := map[Origin]Position{}
