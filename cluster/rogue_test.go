@@ -28,11 +28,11 @@ func TestRogueMessageStopsNobody(t *testing.T) {
 	})
 	const huge = 1 << 62
 	victim, rogue := r.nodes[2].store.Identity(), identity.New()
-	var views []gossip.View
+	var views []gossip.VectorEntry
 	for i := range gossip.Origin(500) {
-		views = append(views, gossip.View{Origin: 1 + i, At: gossip.Position{Epoch: huge, Seq: 1}, Counts: true})
+		views = append(views, gossip.VectorEntry{Origin: 1 + i, At: gossip.Position{Epoch: huge, Seq: 1}, Counts: true})
 	}
-	views = append(views, gossip.View{
+	views = append(views, gossip.VectorEntry{
 		Origin: gossip.Origin(victim.Origin), At: gossip.Position{Epoch: huge, Seq: huge}, Based: true, Left: true,
 	})
 	for _, m := range []gossip.Message{

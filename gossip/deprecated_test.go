@@ -9,3 +9,15 @@ func TestDeprecatedConfig(t *testing.T) {
 		t.Errorf("HeartbeatViews is %d, and Watermarks is %v", c.cfg.HeartbeatViews, c.cfg.Watermarks)
 	}
 }
+
+func TestDeprecatedNames(t *testing.T) {
+	stored := RollState{List: 3, Names: []string{"a"}}.Encode()
+	if got, err := DecodeRollState(stored); err != nil || got.List != 3 {
+		t.Errorf("DecodeRollState returns %+v, %v", got, err)
+	}
+	c := New(Config{Origin: 1, Epoch: 1}, 0, 1)
+	c.Found()
+	if state := c.Standing(0, Surroundings{}); !state.Ready() {
+		t.Errorf("the state after Found is %v", state)
+	}
+}

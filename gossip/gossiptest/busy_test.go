@@ -10,12 +10,12 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// load is how busy a cluster is. Rate times latency is how many records are on their way at any time, each of
-// which looks like a difference to a comparison.
+// load describes how busy a cluster is. Rate times latency is the number of records in transit, each of which looks
+// like a difference to anti-entropy.
 type load struct {
 	perSecond int
 	latency   time.Duration
-	within    time.Duration // a pass ends
+	within    time.Duration // the time within which an anti-entropy pass must end
 }
 
 var loads = []load{
@@ -27,7 +27,8 @@ var loads = []load{
 
 func (l load) String() string { return fmt.Sprintf("%d a second over %v", l.perSecond, l.latency) }
 
-// stock gives nodes the same 100,000 records, and returns one more that a pass reaches last.
+// stock gives the nodes the same 100,000 records, and returns another record that an anti-entropy pass reaches
+// last.
 func (s scenario) stock(nodes []*node) (last rescind.Record) {
 	for range 100_000 {
 		r := rescind.Record{
@@ -45,7 +46,7 @@ func (s scenario) stock(nodes []*node) (last rescind.Record) {
 
 func (n *node) synced() bool { return n.core != nil && n.core.Synced() }
 
-// busyUntil lets n0 and n1 revoke until done says so, and fails if that takes too long.
+// busyUntil lets n0 and n1 revoke until done returns true, and fails if that takes too long in virtual time.
 func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
 	s.t.Helper()
 	began, written := s.now, s.next
@@ -63,7 +64,7 @@ func (s scenario) busyUntil(l load, within time.Duration, done func() bool) {
 	s.t.Logf("after %v and %d KB of comparisons", s.now-began, s.compared/1000)
 }
 
-// A busy cluster neither keeps a starting node unready, nor hides from it what its transfer has left out.
+// In a busy cluster, a starting node becomes ready, and still finds the records that its snapshot omitted.
 func TestReadyWhileOthersWrite(t *testing.T) {
 	for _, l := range loads {
 		t.Run(l.String(), func(t *testing.T) {
@@ -94,7 +95,7 @@ func TestHealedWhileOthersWrite(t *testing.T) {
 	}
 }
 
-// Each stream grows by more during this transfer than anybody remembers of it, and some batches are lost.
+// During this snapshot transfer, each stream grows by more than the repair logs hold, and some batches are lost.
 func TestTransferOutlastsTheLogs(t *testing.T) {
 	s, l := behindAfterRestart(t), load{perSecond: 20_000, latency: 40 * time.Millisecond}
 	s.busyUntil(l, time.Minute, func() bool { return s.next > 140_000 })
@@ -119,7 +120,7 @@ func TestTransferOutlastsTheLogs(t *testing.T) {
 	}
 }
 
-// What arrives while a repair is under way must not need the next one, however slow the answer is.
+// Records that arrive during a repair must not need another repair, however slow the reply is.
 func TestRepairEndsWhileOthersWrite(t *testing.T) {
 	for _, l := range append(loads, load{perSecond: 2_000, latency: 300 * time.Millisecond}) {
 		t.Run(l.String(), func(t *testing.T) {
@@ -138,7 +139,7 @@ func TestRepairEndsWhileOthersWrite(t *testing.T) {
 	}
 }
 
-// A member that never lets a pass advance does not keep a starting node from asking another.
+// If a member never lets an anti-entropy pass advance, a starting node tries another member.
 func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
 	for cutter := range 2 {
 		s := behindAfterRestart(t)
@@ -152,10 +153,10 @@ func TestReadyBesideAMemberThatCutsEveryRound(t *testing.T) {
 	}
 }
 
-// Nor does one that answers a round without end.
+// An anti-entropy round ends even if the peer keeps replying forever.
 func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 	s := newScenario(t, 2)
-	s.run(3 * time.Second) // the rounds of the start end for other reasons
+	s.run(3 * time.Second) // Let the initial rounds finish.
 	var first *gossip.Compare
 	s.alter = func(from int, b gossip.Body) {
 		if c, is := b.(*gossip.Compare); is && from == 0 && first == nil {
@@ -177,8 +178,9 @@ func TestRoundEndsWhateverIsAnswered(t *testing.T) {
 	}
 }
 
-// Heartbeats are forwarded and comparisons are not. Members that are heard only that way can't verify a transfer,
-// and must not keep the starting node from one that can, even if yet another cuts every round.
+// Heartbeats are relayed, but anti-entropy messages are not. Members that are reachable only through a relay cannot
+// verify a snapshot. They must not keep a starting node from a member that can, even if another member truncates
+// every round.
 func TestReadyBehindCutLinks(t *testing.T) {
 	for _, c := range []struct {
 		nodes, cutter int
@@ -197,13 +199,14 @@ func TestReadyBehindCutLinks(t *testing.T) {
 			s.down(late)
 			s.writes(0, 500)
 			s.run(time.Second)
-			s.down(0) // its log goes, so that a transfer is needed
+			s.down(0) // A restart discards the repair log, so that a snapshot is needed.
 			s.up(0)
 			s.run(3 * time.Second)
 			for _, i := range c.unreachable {
 				s.cut[[2]int{i, late}], s.cut[[2]int{late, i}] = never, never
 			}
-			s.scanPart, s.latency = 20, 40*time.Millisecond // so that all are heard before the transfer ends
+			// Slow the transfer down, so that all members are heard before it ends.
+			s.scanPart, s.latency = 20, 40*time.Millisecond
 			s.alter = func(from int, b gossip.Body) {
 				if step, is := b.(*gossip.Compare); is && from == c.cutter {
 					step.Cut = true
@@ -215,8 +218,8 @@ func TestReadyBehindCutLinks(t *testing.T) {
 	}
 }
 
-// A member that says that it has caught up makes a pass with it begin anew. One that says so again and again, and
-// answers nothing, must not be asked for ever.
+// An anti-entropy pass restarts when the peer reports that it has caught up. A peer that reports this repeatedly
+// and never replies must not be asked forever.
 func TestReadyBesideAMemberThatKeepsCatchingUp(t *testing.T) {
 	s := behindAfterRestart(t)
 	s.scanPart, s.latency = 20, 40*time.Millisecond

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// TestClockTenMinutesOff: a node that starts with such a clock, ahead or behind,
-// does not become ready until it is set right, and then holds everything. The
-// others go on, and nobody drops anything early or sees it return.
+// A node whose clock is ten minutes ahead or behind becomes ready only after the clock is corrected, and then holds
+// everything. The other nodes keep working, and no record is dropped early or resurrected.
 func TestClockTenMinutesOff(t *testing.T) {
 	for _, off := range []time.Duration{10 * time.Minute, -10 * time.Minute, 24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
@@ -18,7 +17,7 @@ func TestClockTenMinutesOff(t *testing.T) {
 		s.writes(1, 20)
 		s.run(time.Second)
 		s.up(2)
-		s.run(10 * time.Second) // steps check that nothing is dropped early
+		s.run(10 * time.Second) // Each step checks that nothing is dropped early.
 		if s.nodes[2].core.Synced() {
 			t.Errorf("%v off: the node has synchronised", off)
 		}
@@ -35,9 +34,8 @@ func TestClockTenMinutesOff(t *testing.T) {
 	}
 }
 
-// TestClockJumpsWhileRunning: a node whose clock jumps by a day and stays there
-// drops nothing, and comparisons do not bring back and forth what only some
-// hold for expired.
+// A node whose clock jumps by a day drops nothing, and anti-entropy does not keep exchanging records that only some
+// nodes consider expired.
 func TestClockJumpsWhileRunning(t *testing.T) {
 	for _, jump := range []time.Duration{24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
@@ -46,7 +44,7 @@ func TestClockJumpsWhileRunning(t *testing.T) {
 		}
 		s.run(2 * time.Second)
 		s.nodes[1].skew = jump
-		s.run(20 * time.Second) // steps check that nothing is dropped early
+		s.run(20 * time.Second) // Each step checks that nothing is dropped early.
 		before := s.compared
 		s.run(10 * time.Second)
 		if grown := s.compared - before; grown > 10_000 {
@@ -58,9 +56,8 @@ func TestClockJumpsWhileRunning(t *testing.T) {
 	}
 }
 
-// TestClocksJumpTogether: the clocks of all nodes jump, as those of containers of one host
-// do, and are set right after a minute; meanwhile some are restarted, and at the end all.
-// Nothing is lost, in memory and on disk.
+// All clocks jump together and are corrected after a minute, while nodes restart. No record is lost in memory or on
+// disk.
 func TestClocksJumpTogether(t *testing.T) {
 	for _, jump := range []time.Duration{2 * time.Hour, 24 * time.Hour, 3 * 366 * 24 * time.Hour, -24 * time.Hour} {
 		s := newScenario(t, 3)
@@ -71,7 +68,7 @@ func TestClocksJumpTogether(t *testing.T) {
 		for _, n := range s.nodes {
 			n.skew = jump
 		}
-		s.run(15 * time.Second) // steps check that nothing is dropped early
+		s.run(15 * time.Second) // Each step checks that nothing is dropped early.
 		s.down(1)
 		s.up(1)
 		s.run(15 * time.Second)
@@ -93,8 +90,7 @@ func TestClocksJumpTogether(t *testing.T) {
 	}
 }
 
-// TestClocksThatStayAheadAreBelieved: what is the time now is for nobody in the cluster to
-// know better, and memory must be given back.
+// If all clocks stay ahead, the nodes eventually accept that time and release the memory of expired records.
 func TestClocksThatStayAheadAreBelieved(t *testing.T) {
 	s := scenario{
 		New(1, Options{Nodes: 3, Commit: 4 * time.Millisecond, ForgetAfter: 5 * time.Second, Believe: 5 * time.Second}), t,

@@ -8,8 +8,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// compareSets has two nodes hold the given records beside many that both hold,
-// lets them compare until both hold the same, and returns the bytes sent for it.
+// compareSets gives two nodes many common records plus the given ones, runs anti-entropy until they agree, and
+// returns the bytes that it sent.
 func compareSets(t *testing.T, first, second []rescind.Record) (bytes int) {
 	t.Helper()
 	n := 1_000_000
@@ -66,7 +66,7 @@ func TestComparisonFindsOneDifference(t *testing.T) {
 	}
 }
 
-// TestComparisonFindsNeighbours: 100 records that differ, close to each other.
+// Anti-entropy finds 100 differing records with neighbouring digests.
 func TestComparisonFindsNeighbours(t *testing.T) {
 	var first, second []rescind.Record
 	for i := range uint64(50) {
@@ -80,8 +80,7 @@ func TestComparisonFindsNeighbours(t *testing.T) {
 	}
 }
 
-// TestComparisonFindsTwoAnswers: the same revocation with other times on either
-// side ends as the join of both.
+// If two nodes hold the same revocation with different times, both end up with the merged record.
 func TestComparisonFindsTwoAnswers(t *testing.T) {
 	older, newer := extra(1, 1<<63), extra(1, 1<<63)
 	older.IssuedBefore, newer.IssuedBefore = dawn, dawn+1

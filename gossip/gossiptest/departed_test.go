@@ -9,14 +9,13 @@ import (
 	"rescind/internal/identity"
 )
 
-// passers are members of which only the messages exist: each comes, revokes once, and
-// leaves, as pods do.
+// passers simulates short-lived members, such as pods, by their messages only. Each joins, revokes once and leaves.
 type passers struct {
 	scenario
 	next int
 }
 
-// pass lets one come and go. Nodes for which except is true hear nothing of it.
+// pass lets one member join and leave. Nodes for which except returns true receive none of its messages.
 func (p *passers) pass(except func(i int) bool) {
 	p.next++
 	record := extra(uint64(p.next), uint64(p.next)<<8)
@@ -41,8 +40,7 @@ func (p *passers) pass(except func(i int) bool) {
 	}
 }
 
-// proposed returns what the owner of a key tells the nodes when it revokes something, who
-// has heard them.
+// proposed returns the batch that the owner of key sends for a revocation, after it has heard the nodes.
 func (p *passers) proposed(key identity.Key, r rescind.Record) (batch gossip.Body) {
 	heard := map[gossip.Origin]gossip.Position{}
 	for _, n := range p.nodes {
@@ -73,8 +71,8 @@ func newPassers(t *testing.T, opt Options) *passers {
 	return p
 }
 
-// worstBound runs on and returns the largest bound of the nodes meanwhile; -1 if one
-// could not state any.
+// worstBound runs for d and returns the largest staleness bound of the given nodes, or -1 if one of them had no
+// bound.
 func (p *passers) worstBound(d time.Duration, nodes ...int) (worst time.Duration) {
 	for end := p.now + d; p.now < end; {
 		p.run(tick)
@@ -89,13 +87,12 @@ func (p *passers) worstBound(d time.Duration, nodes ...int) (worst time.Duration
 	return worst
 }
 
-// TestLeaversDoNotSlowTheLiving: the bound of three members that stay is the same after
-// a thousand others have come and left. A newcomer is ready all the same only with all
-// that those had revoked.
+// The staleness bound of three permanent members does not grow after a thousand others have joined and left. A
+// joining node still becomes ready only with all of their revocations.
 func TestLeaversDoNotSlowTheLiving(t *testing.T) {
 	t.Parallel()
 	leavers := 1000
-	if testing.Short() { // with the race detector a thousand take many minutes
+	if testing.Short() { // A thousand take many minutes with the race detector.
 		leavers = 100
 	}
 	p := newPassers(t, Options{Nodes: 4})
@@ -114,14 +111,13 @@ func TestLeaversDoNotSlowTheLiving(t *testing.T) {
 	if held := p.nodes[3].set.Len(); held < leavers {
 		t.Errorf("the newcomer is ready with %d records of %d", held, leavers)
 	}
-	p.run(35 * time.Second) // until nothing but entries is left of them
+	p.run(35 * time.Second) // Wait until only their vector entries remain.
 	if worst := p.worstBound(5*time.Second, 0, 1, 2, 3); worst < 0 || worst > 500*time.Millisecond {
 		t.Errorf("the bound goes up to %v with the newcomer", worst)
 	}
 }
 
-// TestLeaversTakeNoPlace: where there is room for ten, a hundred have come and left, and a
-// newcomer is heard at once.
+// Departed members do not count towards the member limit, so a joining node is accepted immediately.
 func TestLeaversTakeNoPlace(t *testing.T) {
 	t.Parallel()
 	p := newPassers(t, Options{Nodes: 3, MaxPeers: 10})
@@ -143,9 +139,8 @@ func TestLeaversTakeNoPlace(t *testing.T) {
 	}
 }
 
-// TestWhoLeftStaysGone: a member that left, and one that died and was forgotten long ago,
-// do not count again after all others were started anew together; the one that was
-// away when the member left is told so.
+// A member that left, and one that died and was forgotten, do not count again after all others restart. A node that
+// missed the departure learns of it.
 func TestWhoLeftStaysGone(t *testing.T) {
 	t.Parallel()
 	for name, wait := range map[string]time.Duration{"soon": 2 * time.Second, "after it was forgotten": time.Minute} {
@@ -156,7 +151,7 @@ func TestWhoLeftStaysGone(t *testing.T) {
 				p.writes(i, 2)
 			}
 			p.run(2 * time.Second)
-			p.down(2) // it will not hear the farewell
+			p.down(2) // It misses the leave message.
 			p.leave(p.nodes[3])
 			p.nodes[3].upAt = never
 			p.down(4)
@@ -178,7 +173,7 @@ func TestWhoLeftStaysGone(t *testing.T) {
 				}
 			}
 			if wait < 20*time.Second {
-				return // the dead one counts, as it must
+				return // The dead member must still count.
 			}
 			if worst := p.worstBound(3*time.Second, 0, 1, 2); worst < 0 || worst > time.Second {
 				t.Errorf("the bound goes up to %v", worst)
@@ -196,8 +191,7 @@ func TestWhoLeftStaysGone(t *testing.T) {
 	}
 }
 
-// TestPassedWhileCutOff: a member that was cut off while another came, revoked and left gets
-// all that it revoked.
+// A member that was partitioned while another joined, revoked and left receives all of that member's records.
 func TestPassedWhileCutOff(t *testing.T) {
 	t.Parallel()
 	p := newPassers(t, Options{Nodes: 3, HeartbeatViews: 2})
@@ -210,9 +204,9 @@ func TestPassedWhileCutOff(t *testing.T) {
 		p.pass(func(i int) bool { return i == 2 })
 		p.run(50 * time.Millisecond)
 	}
-	p.run(time.Minute) // nobody remembers its streams one by one
+	p.run(time.Minute) // Wait until the repair logs have dropped its streams.
 	clear(p.cut)
-	p.lose = func(b gossip.Body) bool { // a comparison would bring it, too
+	p.lose = func(b gossip.Body) bool { // Block anti-entropy, which would also repair the loss.
 		switch b.(type) {
 		case *gossip.Compare, *gossip.Supply:
 			return true

@@ -10,7 +10,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// behindAfterRestart returns three members, of which n2 is down and will need a transfer of the state.
+// behindAfterRestart returns three members, of which n2 is down and will need a snapshot.
 func behindAfterRestart(t *testing.T) scenario {
 	s := scenario{New(1, Options{Nodes: 3}), t}
 	s.scanPart, s.lasting = 16384, true
@@ -24,8 +24,8 @@ func behindAfterRestart(t *testing.T) scenario {
 	return s
 }
 
-// A node sweeps nothing before it is ready, so it holds records that its peers have swept. That difference
-// can't be healed, and must not keep it from becoming ready.
+// A node sweeps nothing before it is ready, so it holds records that its peers have swept. That difference cannot
+// be repaired, and must not keep the node from becoming ready.
 func TestReadyWhileRecordsExpire(t *testing.T) {
 	s := behindAfterRestart(t)
 	for range 40_000 {
@@ -49,11 +49,12 @@ func TestReadyWhileRecordsExpire(t *testing.T) {
 	}
 }
 
-// Once a node is ready, it no longer compares records that expire soon. So it must find all of them before.
+// A ready node excludes records that expire soon from anti-entropy, so it must find them all before it becomes
+// ready.
 func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 	s := behindAfterRestart(t)
 	var missed []rescind.Record
-	s.lose = func(b gossip.Body) bool { // as if the transfer had left them out
+	s.lose = func(b gossip.Body) bool { // Simulate a snapshot that omits these records.
 		for r, is := b.(*gossip.StateReply); is && r.Done && len(missed) < 20_000; {
 			one := rescind.Record{
 				Digest: recordfmt.MakeDigest(rescind.ScopeJTI, s.rng.Uint64(), s.rng.Uint64()), IssuedBefore: rescind.Ever,
@@ -78,8 +79,8 @@ func TestExpiringRecordsAreHealedFirst(t *testing.T) {
 	}
 }
 
-// Whoever asks for the state says how large a part may be. That the donor's own requests once went
-// unanswered must not turn a transfer into thousands of round trips.
+// The requester decides the size of a snapshot page. Earlier timeouts of the source's own requests must not turn a
+// transfer into thousands of round trips.
 func TestDonorSendsWhatIsAskedFor(t *testing.T) {
 	s := newScenario(t, 2)
 	s.scanPart, s.lasting = 16384, true

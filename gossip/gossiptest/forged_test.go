@@ -9,9 +9,8 @@ import (
 	"rescind/gossip"
 )
 
-// TestForgedNumbers: whoever sends records under the next numbers of a member's stream
-// revokes something, and no more. What that member revokes under them arrives, and is
-// acknowledged only by who holds it, also where no comparison ever finds a difference.
+// Forged records with the next sequence numbers of a member's stream are merged, but do not occupy those numbers.
+// The member's real records still arrive without anti-entropy, and only nodes that hold them acknowledge them.
 func TestForgedNumbers(t *testing.T) {
 	for i, lie := range lies {
 		if !strings.Contains(lie.name, "records") {
@@ -34,7 +33,7 @@ func TestForgedNumbers(t *testing.T) {
 	}
 }
 
-// TestForgedTransfer: nobody but the member that was asked for its state ends its transfer.
+// Only the source of a snapshot transfer can complete it.
 func TestForgedTransfer(t *testing.T) {
 	s := newScenario(t, 3)
 	s.down(1)
@@ -42,7 +41,7 @@ func TestForgedTransfer(t *testing.T) {
 	s.writes(0, 500)
 	s.run(time.Second)
 	s.down(0)
-	s.up(0) // a second epoch, so that newcomers need its base
+	s.up(0) // Start a second epoch, so that joining nodes need its base.
 	s.run(time.Second)
 	s.up(1)
 	which := slices.IndexFunc(lies, func(l lie) bool { return strings.HasPrefix(l.name, "the end of a transfer") })

@@ -5,9 +5,8 @@ import (
 	"time"
 )
 
-// TestFullClusterTellsNewcomers: who comes when there are as many members as there may be
-// is told so and is not ready; a place becomes free as soon as one member is silent, which
-// is let in again when it comes back: others count on what it has revoked.
+// A node that joins a full cluster is notified and does not become ready. An unreachable member frees its place,
+// but is admitted again when it returns, because others depend on its revocations.
 func TestFullClusterTellsNewcomers(t *testing.T) {
 	t.Parallel()
 	s := scenario{New(1, Options{Nodes: 4, MaxMembers: 3, Commit: 4 * time.Millisecond}), t}

@@ -15,8 +15,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// victim is a node of which messages are made that no honest member sends. It does
-// what package cluster does with what the core orders.
+// victim is a node that receives messages that no correct member would send. It processes the core's output as
+// package cluster does.
 type victim struct {
 	core *gossip.Core
 	set  *filter.Set
@@ -30,7 +30,7 @@ func newVictim() *victim {
 	v := &victim{set: filter.New(filter.Options{}), now: time.Hour, wall: 1_790_000_000_000}
 	v.core = gossip.New(gossip.Config{Origin: victimOrigin, Epoch: 5, Name: "victim", ForgetAfter: time.Hour},
 		v.now, v.wall)
-	for i := range 500 { // in few buckets, so that ranges begin and end amid records
+	for i := range 500 { // Use few buckets, so that range bounds fall between records.
 		r := rescind.Record{
 			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, uint64(i)*0x9e3779b97f4a7c15, uint64(i)<<32),
 			IssuedBefore: rescind.Ever, ExpiresAt: v.wall + rescind.Millis(i%7)*600_000,
@@ -43,7 +43,7 @@ func newVictim() *victim {
 	return v
 }
 
-// take steps one message and does what follows from it.
+// take passes one message to the core, and processes the output.
 func (v *victim) take(m gossip.Message) {
 	v.core.Step(v.now, m)
 	v.now += time.Millisecond
@@ -68,22 +68,21 @@ func (v *victim) work() {
 	}
 }
 
-// ends fails if f does not return. Whatever is stuck can't be stopped, so this
-// ends the test run.
+// ends aborts the test run if f does not return, because a stuck goroutine cannot be stopped.
 func ends(what func() string, f func()) {
 	watchdog := time.AfterFunc(30*time.Second, func() { panic("this is never done with: " + what()) })
 	defer watchdog.Stop()
 	f()
 }
 
-// extremes are numbers with which loops and sums go wrong.
+// extremes holds numbers that tend to break loops and sums.
 var extremes = []uint64{
 	0, 1, 2, 5, 500, 501, 1 << 16, math.MaxUint32, 1 << 40, 2_983_333, 2_983_334,
 	uint64(recordfmt.BucketOf(math.MaxInt64)),
 	math.MaxInt64 - 1, math.MaxInt64, math.MaxInt64 + 1, math.MaxUint64 - 1, math.MaxUint64,
 }
 
-// strange fills a message, of whatever kind, with extremes.
+// strange fills a message of any kind with values from extremes.
 func strange(rng *rand.Rand, v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Uint64:
@@ -116,29 +115,28 @@ func strange(rng *rand.Rand, v reflect.Value) {
 		*o = []gossip.Origin{origin(0), origin(1), origin(2), victimOrigin}[rng.IntN(4)]
 	}
 	if r, ok := v.Addr().Interface().(*rescind.Record); ok && rng.IntN(4) > 0 {
-		r.Digest = recordfmt.MakeDigest(rescind.ScopeSID, r.Digest.Hi, r.Digest.Lo) // else it is refused nearly always
+		// Use a valid scope, or the record would almost always be rejected.
+		r.Digest = recordfmt.MakeDigest(rescind.ScopeSID, r.Digest.Hi, r.Digest.Lo)
 		r.IssuedBefore, r.ExpiresAt = max(r.IssuedBefore, 0), max(r.ExpiresAt, 0)
 	}
 }
 
-// unseen takes any signature: what is in a message is to be tried, and fuzzers sign
-// nothing.
+// unseen accepts every signature, because these tests target the content of messages.
 func unseen([identity.PublicSize]byte, []byte, [identity.SigSize]byte) bool { return true }
 
-// signedAs makes m the word of the i-th member, as far as unseen looks.
+// signedAs makes member i the sender of m, with a proof that unseen accepts.
 func signedAs(m gossip.Message, i int) gossip.Message {
 	m.From, m.Proof = origin(i), &gossip.Proof{Public: keyOf(i, 0).Public()}
 	return m
 }
 
-// bodies has one of each kind.
+// bodies holds one body of each kind.
 var bodies = []gossip.Body{
 	new(gossip.Batch), new(gossip.Heartbeat), new(gossip.Ack), new(gossip.RangeRequest), new(gossip.RangeReply),
 	new(gossip.StateRequest), new(gossip.StateReply), new(gossip.Leave), new(gossip.Compare), new(gossip.Supply),
 }
 
-// TestEveryMessageIsDoneWith: whatever numbers a member puts into a message, its
-// handling ends, and so does the reading of the set that it asks for.
+// Handling a message terminates whatever numbers it contains, and so do the scans of the set that it triggers.
 func TestEveryMessageIsDoneWith(t *testing.T) {
 	taken := map[string]int{}
 	for seed := range uint64(40) {
@@ -163,7 +161,7 @@ func TestEveryMessageIsDoneWith(t *testing.T) {
 	}
 }
 
-// encoded returns the wire form of m, or nil if what strange has made has none.
+// encoded returns the encoding of m, or nil if m cannot be encoded.
 func encoded(m gossip.Message) (wire []byte) {
 	defer func() {
 		if recover() != nil {
@@ -173,8 +171,7 @@ func encoded(m gossip.Message) (wire []byte) {
 	return m.Append(nil)
 }
 
-// TestCompareOfTheLastBuckets is the message with which a member kept a node's
-// reader busy for ever, and a part of its set locked.
+// A Compare for the last buckets must not make the scan loop forever while it holds a lock on the set.
 func TestCompareOfTheLastBuckets(t *testing.T) {
 	part := func(from, to recordfmt.Bound) gossip.Message {
 		p := recordfmt.Part{Range: recordfmt.Range{From: from, To: to}, Sum: recordfmt.Sum{Hi: 1, Lo: 2, Count: 3}}
@@ -188,7 +185,8 @@ func TestCompareOfTheLastBuckets(t *testing.T) {
 		if _, err := gossip.Decode(m.Append(nil)); err == nil {
 			t.Errorf("%+v is accepted: no time reaches its buckets", m.Body)
 		}
-		ends(func() string { return fmt.Sprintf("%+v", m.Body) }, func() { newVictim().take(m) }) // also if it were
+		// Handling must terminate even if Decode accepted the message.
+		ends(func() string { return fmt.Sprintf("%+v", m.Body) }, func() { newVictim().take(m) })
 	}
 	if _, err := gossip.Decode(part(recordfmt.Bound{Bucket: last}, recordfmt.End).Append(nil)); err != nil {
 		t.Errorf("the last bucket of all: %v", err)
@@ -201,7 +199,7 @@ func TestCompareOfTheLastBuckets(t *testing.T) {
 	}
 }
 
-// FuzzEveryMessageIsDoneWith is the same with whatever bytes the fuzzer finds.
+// FuzzEveryMessageIsDoneWith checks that handling terminates for arbitrary bytes.
 func FuzzEveryMessageIsDoneWith(f *testing.F) {
 	rng := rand.New(rand.NewPCG(1, 9))
 	for range 20 * len(bodies) {

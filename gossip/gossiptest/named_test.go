@@ -16,7 +16,7 @@ var namedFrom = flag.Uint64("sim.namedfrom", 0, "the first of them")
 var namedBack = flag.Float64("sim.namedback", 0.3,
 	"how many crashes replace a folder by an older copy that a majority knows to be older")
 
-// namedDay varies the trouble of named members with the seed.
+// namedDay returns the options for a seed, for a cluster of named members.
 func namedDay(seed uint64) Options {
 	opt := Day(seed)
 	opt.Named, opt.Store, opt.HeartbeatViews, opt.Night, opt.ForgetAfter = true, false, 0, 0, 0
@@ -29,22 +29,20 @@ func namedDay(seed uint64) Options {
 	opt.Day = 8 * time.Second
 	opt.Wipe = []float64{0, 0.001, 0.002}[seed%3]
 	opt.Ghost = 0.5
-	opt.HeartbeatViews = 1 // a vector is stated as a whole all the same
+	opt.HeartbeatViews = 1 // Named members must send the full vector anyway.
 	if seed%5 == 4 {
 		opt.Nodes, opt.Change, opt.Rollback = 4+int(seed/5%2), 0.001*float64(1+seed/10%3), 0
 	}
 	return opt
 }
 
-// onceBroken are days on which a recorded part of a transfer hid what a folder lacked, a new
-// folder kept no entries of replaced ones, a copy from before the founding counted at once, and a new
-// folder with another setting never learned the list. On the last two a folder that had stated more
-// than it had stored was taken for an older copy after a crash, and a member that had just started gave the
-// name of a live one away.
+// onceBroken holds regression seeds. In order, they cover: a replayed snapshot page that hides a gap, a new
+// directory that keeps no entries for replaced ones, a copy from before the bootstrap that votes immediately, a new
+// directory with another setting that never learns the list, a crash that is mistaken for a rollback, and a
+// restarted member that gives away the name of a live one.
 var onceBroken = []uint64{522, 1664, 1845, 2089, 8750, 512300}
 
-// TestSimNamed: days with named members, whose folders are wiped and whose replaced
-// processes live on.
+// TestSimNamed simulates named members whose data directories are wiped while the old processes keep running.
 func TestSimNamed(t *testing.T) {
 	days := int(*namedSeeds)
 	if testing.Short() {
@@ -53,18 +51,19 @@ func TestSimNamed(t *testing.T) {
 	runSeeds(t, append(seedsFrom(*namedFrom, days), onceBroken...), namedDay)
 }
 
-// TestFolderThatWentBack: a member whose folder was replaced by an older copy hears only
-// one that knows so. It does not count itself before that one has said what it knows.
+// A rolled-back member reaches only one peer, which knows of the rollback. The member must not vote before that
+// peer has checked it.
 func TestFolderThatWentBack(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
 	old := s.nodes[2].disk.clone()
-	for _, cut := range [][2]int{{0, 1}, {1, 0}, {1, 2}} { // n1 hears what n2 states, and can't get it
+	// n1 receives the vector of n2, but cannot fetch the records.
+	for _, cut := range [][2]int{{0, 1}, {1, 0}, {1, 2}} {
 		s.cut[cut] = never
 	}
 	before := len(s.acked)
 	s.writes(0, 3)
-	s.run(2500 * time.Millisecond) // what is stated is stored up to a second late
+	s.run(2500 * time.Millisecond) // A peer's vector is stored up to a second late.
 	if len(s.acked) == before {
 		t.Fatal("n0 and n2 acknowledge nothing")
 	}
@@ -72,9 +71,9 @@ func TestFolderThatWentBack(t *testing.T) {
 	s.down(2)
 	s.nodes[2].disk = old
 	clear(s.cut)
-	s.run(100 * time.Millisecond) // its first heartbeat is answered before it has heard one
+	s.run(100 * time.Millisecond) // Its first heartbeat is answered before it has received any.
 	s.up(2)
-	s.run(3 * time.Second) // steps check that nobody understates
+	s.run(3 * time.Second) // Each step checks the staleness bounds.
 	if s.known(2) {
 		t.Error("a folder that went back counts itself")
 	}
@@ -82,10 +81,9 @@ func TestFolderThatWentBack(t *testing.T) {
 	s.complete(2)
 }
 
-// TestRemovedMemberIsStoppedEarly: of four members one is taken from the list and stopped at once, while
-// the folder of another is lost. Two are left, and every majority of four has one of them, but they are
-// not enough: gossip/model shows what they would miss. So they wait, say for whom, and go on
-// as soon as the one that was stopped is back or an administrator accepts the loss.
+// One of four members is removed and stopped immediately, while another loses its data directory. The remaining two
+// intersect every majority of four, but gossip/model shows that they could still miss a record. They must wait and
+// report for whom, and continue once the stopped member returns or an administrator accepts the loss.
 func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 	for name, mend := range map[string]func(scenario){
 		"it is started again": func(s scenario) { s.apart = 0; s.up(3) },
@@ -128,9 +126,8 @@ func TestRemovedMemberIsStoppedEarly(t *testing.T) {
 	}
 }
 
-// TestTwoChanges: two of five members are taken from the list, one after the other, on one side of a
-// partition. Three are left on the other, who know nothing of it and are a majority of five. So the two
-// must not become a majority of a list of three.
+// On one side of a partition, two of five members are removed in turn. The three members on the other side are
+// still a majority of five, so the two on the first side must not become a majority of a list of three.
 func TestTwoChanges(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 5, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
@@ -148,14 +145,14 @@ func TestTwoChanges(t *testing.T) {
 	}
 	s.apart = 2
 	s.writes(0, 3)
-	s.run(2 * time.Second) // steps check what the three claim
+	s.run(2 * time.Second) // Each step checks the bounds of the three.
 	if q, _ := s.nodes[0].core.Quorum(s.now); q.Before == nil {
 		t.Errorf("two of five have brought a list into force: %+v", q)
 	}
 }
 
-// TestCopyFromTheFounding: a folder goes back to when it was whole and did not count yet. A life in which
-// nobody hears it must not hide that.
+// A data directory is rolled back to when it was intact but not yet a voter. A process run during which the member
+// is unreachable must not hide the rollback.
 func TestCopyFromTheFounding(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	for !s.nodes[1].disk.roll.Whole {
@@ -165,7 +162,8 @@ func TestCopyFromTheFounding(t *testing.T) {
 	s.run(time.Second)
 	s.writes(1, 3)
 	s.run(3 * time.Second)
-	old.watermarks[origin(0)] = s.nodes[1].disk.watermarks[origin(0)] // so that only its own stream tells
+	// Leave its own stream as the only evidence of the rollback.
+	old.watermarks[origin(0)] = s.nodes[1].disk.watermarks[origin(0)]
 	old.watermarks[origin(2)] = s.nodes[1].disk.watermarks[origin(2)]
 	s.down(1)
 	s.nodes[1].disk = old
@@ -178,8 +176,8 @@ func TestCopyFromTheFounding(t *testing.T) {
 	s.complete(1)
 }
 
-// TestCopyCatchesUpWithItsChecker: a folder that went back gets all that its checker remembers of it before
-// that one hears its echo. It still lacks what it had acknowledged to the third.
+// A rolled-back member fetches everything that its checker remembers before the checker receives its echo. It still
+// lacks records that it had acknowledged to the third member.
 func TestCopyCatchesUpWithItsChecker(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.lasting = true
@@ -198,7 +196,7 @@ func TestCopyCatchesUpWithItsChecker(t *testing.T) {
 	s.up(2)
 	s.run(time.Second)
 	s.lose = nil
-	s.run(3 * time.Second) // steps check that nobody understates
+	s.run(3 * time.Second) // Each step checks the staleness bounds.
 	s.up(0)
 	s.complete(2)
 }

@@ -8,18 +8,18 @@ import (
 	"rescind/gossip"
 )
 
-// datagram is what gets through where large messages do not: a firewall that
-// passes UDP alone, or a tunnel that swallows full segments.
+// datagram is the largest message that passes a firewall that allows only UDP, or a tunnel that drops full
+// segments.
 const datagram = 1100
 
-// newNarrow returns nodes of which the first holds many records and the last is
-// down and empty, and paths between them that carry datagrams only. With restarted, the
-// one that holds them has begun a new epoch, so that the state must be transferred.
+// newNarrow returns nodes whose links carry only datagrams. The first node holds many records, and the last is
+// empty and down. If restarted is set, the first node has begun a new epoch, so that a snapshot is needed.
 func newNarrow(t *testing.T, nodes, records int, restarted bool) scenario {
 	s := newScenario(t, nodes)
 	last := nodes - 1
 	s.narrow, s.scanPart = datagram, 16384
-	s.lasting = true // a newcomer keeps what the others have swept, so the two differ until its bucket has passed
+	// A joining node would keep records that the others have swept, and differ from them until the bucket expires.
+	s.lasting = true
 	s.down(last)
 	s.wipe(last)
 	s.writes(0, records)
@@ -32,8 +32,7 @@ func newNarrow(t *testing.T, nodes, records int, restarted bool) scenario {
 	return s
 }
 
-// TestNarrowPath: a newcomer behind a path that carries no large message gets all
-// the same everything, because it asks for less with each try.
+// A joining node behind a link that drops large messages receives everything, because each retry requests less.
 func TestNarrowPath(t *testing.T) {
 	t.Parallel()
 	for name, restarted := range map[string]bool{"by ranges": false, "by the state": true} {
@@ -52,8 +51,7 @@ func TestNarrowPath(t *testing.T) {
 	}
 }
 
-// TestNarrowLimitIsTold: where the transports know the limit, nothing is lost by
-// trying, and a batch is divided before it is sent.
+// If the transports know the size limit, batches are split before they are sent, and no message is lost.
 func TestNarrowLimitIsTold(t *testing.T) {
 	t.Parallel()
 	s := newNarrow(t, 2, 800, true)
@@ -81,13 +79,13 @@ func TestNarrowLimitIsTold(t *testing.T) {
 	}
 }
 
-// TestReconciliationMakesReady: where the transfer of the state never ends, a
-// comparison with a synchronised member that finds nothing missing proves as much.
+// If a snapshot transfer never ends, a node becomes ready through an anti-entropy pass that finds nothing missing
+// against a member that has caught up.
 func TestReconciliationMakesReady(t *testing.T) {
 	t.Parallel()
 	s := newNarrow(t, 3, 300, true)
 	s.lose = func(b gossip.Body) bool { _, state := b.(*gossip.StateReply); return state }
-	s.run(2 * time.Second) // the two of them catch up with each other
+	s.run(2 * time.Second) // The first two nodes catch up with each other.
 	third := s.nodes[2]
 	s.up(2)
 	for end := s.now + 2*time.Minute; third.core == nil || !third.core.Synced(); {
@@ -100,15 +98,14 @@ func TestReconciliationMakesReady(t *testing.T) {
 	s.holdsAll(2)
 }
 
-// TestNarrowPathIsReconciled: what is missing on either side of a path that carries
-// datagrams only is found within some rounds, though each step has room for little.
+// Anti-entropy repairs both sides of a link that carries only datagrams within a few rounds.
 func TestNarrowPathIsReconciled(t *testing.T) {
 	t.Parallel()
 	s := newNarrow(t, 2, 800, true)
 	s.up(1)
 	s.complete(1)
 	s.run(5 * time.Second)
-	for i := range 120 { // what a comparison alone can find
+	for i := range 120 { // Only anti-entropy can find these records.
 		r := extra(uint64(i), s.rng.Uint64())
 		s.written[r.Digest] = r
 		s.nodes[i%2].set.Merge(r)

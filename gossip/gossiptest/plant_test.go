@@ -13,8 +13,7 @@ import (
 
 var plant = flag.Bool("sim.plant", false, "plant bugs and see whether TestSim finds them; some ten seconds each")
 
-// namedBugs are changes of one line that each break a rule of named members, which
-// docs/protocol.md states by their names.
+// namedBugs holds one-line bugs that each break a rule of named members. docs/protocol.md defines the rules.
 var namedBugs = []bug{
 	{"no W1", "gossip/vector.go", "func (p *peer) entry() Position {\n\tif p.hasPriorEpochs {",
 		"func (p *peer) entry() Position {\n\tif p.epoch > 0 {"},
@@ -51,7 +50,7 @@ var namedBugs = []bug{
 
 type bug struct{ name, file, right, wrong string }
 
-// bugs are changes of one line that each break a promise.
+// bugs holds one-line bugs that each break an invariant of an open cluster.
 var bugs = []bug{
 	{"what was recorded long ago counts as of now", "gossip/replay.go", "now-forgetAfter-1), false", "now), true"},
 	{"an acknowledgement counts whoever has made it", "gossip/core.go", "is && !c.auth.verifyMAC(p, m, b) {",
@@ -89,10 +88,11 @@ var bugs = []bug{
 	{"the disk drops a bucket too early", "internal/storage/diskstore/commit.go", "end := firstLive(now)",
 		"end := firstLive(now.Add(2*BucketWidth+rescind.RetentionMargin))"},
 	{"an epoch keeps the number of the one before",
-		"internal/storage/diskstore/identity.go", "b.Set(keyOwn, make([]byte, 8), nil)", "b.Merge(keyOwn, make([]byte, 8), nil)"},
+		"internal/storage/diskstore/identity.go", "b.Set(keyOwn, make([]byte, 8), nil)",
+		"b.Merge(keyOwn, make([]byte, 8), nil)"},
 }
 
-// planted returns the file with the bug in it.
+// planted returns the source of the bug's file, with the bug injected.
 func (b bug) planted(t *testing.T, root string) string {
 	t.Helper()
 	source, err := os.ReadFile(filepath.Join(root, b.file))
@@ -105,14 +105,14 @@ func (b bug) planted(t *testing.T, root string) string {
 	return strings.Replace(string(source), b.right, b.wrong, 1)
 }
 
-// TestBugsCanBePlanted: the code has not moved away from under them.
+// Every injected bug must match exactly one place in the current code.
 func TestBugsCanBePlanted(t *testing.T) {
 	for _, bug := range append(slices.Clone(bugs), namedBugs...) {
 		bug.planted(t, "../..")
 	}
 }
 
-// TestSimFindsPlantedBugs: each of them fails a scenario that is written for its rule, or else a random day.
+// Every injected bug must fail either the scenario for its rule or a random simulation.
 func TestSimFindsPlantedBugs(t *testing.T) {
 	if !*plant {
 		t.Skip("takes minutes; run it with -sim.plant")
@@ -149,8 +149,7 @@ func TestSimFindsPlantedBugs(t *testing.T) {
 	}
 }
 
-// overlay returns the name of a file that makes the go command read other text
-// where it would read a file.
+// overlay writes a file for the -overlay flag of the go command, which replaces the content of path with text.
 func overlay(t *testing.T, path, text string) string {
 	t.Helper()
 	dir := t.TempDir()

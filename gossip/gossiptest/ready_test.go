@@ -8,20 +8,19 @@ import (
 	"rescind/gossip"
 )
 
-// joinTimeout is after which the nodes of TestReadyHoldsAll stop waiting for a member.
+// joinTimeout is how long the nodes of TestReadyHoldsAll wait for a member.
 const joinTimeout = time.Second
 
-// isReady reports whether node i answers checks, as package cluster decides it.
+// isReady reports whether node i would answer checks, by the rule of package cluster.
 func (s scenario) isReady(i int, since time.Duration) bool {
 	n := s.nodes[i]
 	return n.core != nil &&
 		n.core.Standing(s.now, gossip.ReadinessInput{Waited: s.now-since >= joinTimeout, OwnDisk: true}).Ready()
 }
 
-// TestReadyHoldsAll: two empty newcomers, which get only a fifth of the time, take the state
-// of the only donor, which is paused, started again or killed at each step of that. None
-// of them is ever ready without all that was acknowledged before; where the donor is gone
-// for good none is ready, and else both become so.
+// Two empty, throttled nodes fetch a snapshot from the only source, which is paused, restarted or killed at each
+// step of the transfer. Neither ever becomes ready without all acknowledged records. Both become ready unless the
+// source is gone permanently.
 func TestReadyHoldsAll(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []string{"paused", "started again", "killed"} {
@@ -37,7 +36,7 @@ func TestReadyHoldsAll(t *testing.T) {
 				s.writes(0, 60)
 				s.run(500 * time.Millisecond)
 				s.down(0)
-				s.up(0) // a second epoch, so that newcomers need its base
+				s.up(0) // Start a second epoch, so that joining nodes need its base.
 				s.run(500 * time.Millisecond)
 				replies := 0
 				s.lose = func(b gossip.Body) bool {
@@ -80,7 +79,7 @@ func TestReadyHoldsAll(t *testing.T) {
 	}
 }
 
-// throttle lets messages to the newcomers through in 20 of each 100 ms.
+// throttle delivers messages to the joining nodes during only 20 of every 100 ms.
 func throttle(s scenario, since time.Duration) {
 	if (s.now-since)%(100*time.Millisecond) < 20*time.Millisecond {
 		return

@@ -50,7 +50,7 @@ func (s scenario) awaitResized() {
 	}
 }
 
-// confirms revokes at node i, and demands that a majority acknowledges.
+// confirms revokes at node i, and fails unless a majority acknowledges the record.
 func (s scenario) confirms(i int) {
 	s.t.Helper()
 	s.writes(i, 2)

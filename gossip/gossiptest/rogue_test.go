@@ -8,9 +8,8 @@ import (
 	"rescind/gossip"
 )
 
-// TestOneRogueMessage: whatever one message says of a member, nobody stops, every
-// member goes on counting, and the bound stays what it is; a member that starts in
-// that moment gets ready, and what members acknowledge to each other is what they hold.
+// No single false message about a member stops a node, removes a member or changes a staleness bound. A member that
+// starts at that moment becomes ready, and acknowledgements stay truthful.
 func TestOneRogueMessage(t *testing.T) {
 	for i, lie := range lies {
 		t.Run(strings.ReplaceAll(lie.name, " ", "_"), func(t *testing.T) {
@@ -20,9 +19,9 @@ func TestOneRogueMessage(t *testing.T) {
 			s.run(time.Second)
 			s.down(4)
 			s.wipe(4)
-			s.nodes[4].key = keyOf(4, 7) // a newcomer
+			s.nodes[4].key = keyOf(4, 7) // Node 4 joins as a new member.
 			s.nodes[4].origin = gossip.Origin(s.nodes[4].key.Origin())
-			s.run(6 * time.Second) // it is forgotten
+			s.run(6 * time.Second) // Wait until it is forgotten.
 			s.lie(i, s.nodes[2])
 			s.run(3 * tick)
 			s.up(4)
@@ -43,10 +42,10 @@ func TestOneRogueMessage(t *testing.T) {
 			}
 			s.complete(4)
 			s.down(2)
-			s.up(2) // what was said of it is not for good
+			s.up(2) // The false report must not outlast a restart.
 			s.writes(0, 5)
 			s.complete(2)
-			s.run(11 * time.Second) // what nobody speaks for is forgotten by itself
+			s.run(11 * time.Second) // Origins that never send a heartbeat are forgotten.
 			for j, n := range s.nodes {
 				for _, h := range n.core.Held() {
 					if s.byOrigin(h.Origin) == nil && h.Origin != origin(4) && h.Origin != gossip.Origin(rogueKey.Origin()) {
@@ -58,7 +57,7 @@ func TestOneRogueMessage(t *testing.T) {
 	}
 }
 
-// countsAt reports whether n counts at another, and has not left.
+// countsAt reports whether the node at counts n as a member that has not left.
 func countsAt(now time.Duration, n, at *node) bool {
 	for _, m := range at.core.Members(now) {
 		if m.Origin == n.origin {
@@ -68,9 +67,8 @@ func countsAt(now time.Duration, n, at *node) bool {
 	return false
 }
 
-// TestFalseEpochsOfTwo: two nodes that start and are told false epochs of each other
-// before they hear each other get ready all the same. Each could wait for the other to
-// echo it first.
+// Two starting nodes become ready even if each first receives a false epoch for the other. They must not each wait
+// for the other's echo.
 func TestFalseEpochsOfTwo(t *testing.T) {
 	s := newScenario(t, 2)
 	s.run(2 * time.Second)
@@ -87,7 +85,7 @@ func TestFalseEpochsOfTwo(t *testing.T) {
 	s.run(3 * tick)
 	const falseEpoch = 3
 	s.lie(falseEpoch, s.nodes[0])
-	s.run(tick) // its next heartbeat
+	s.run(tick) // Wait for its next heartbeat.
 	s.lie(falseEpoch, s.nodes[1])
 	s.run(3 * tick)
 	s.lose = nil

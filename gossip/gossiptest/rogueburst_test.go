@@ -9,7 +9,7 @@ import (
 	"rescind/gossip"
 )
 
-// tell has every node hear these messages, in order.
+// tell delivers the messages to every node, in order.
 func (s scenario) tell(said ...gossip.Message) {
 	for _, m := range said {
 		for _, to := range s.nodes {
@@ -26,7 +26,7 @@ func rollOf(list uint64, known gossip.Incarnation, names ...string) *gossip.Memb
 	return r
 }
 
-// TestRogueNamesMembers: that somebody says once that the members are others keeps no node from getting ready.
+// A single message that claims a list of named members keeps no node from becoming ready.
 func TestRogueNamesMembers(t *testing.T) {
 	s := newScenario(t, 3)
 	s.writes(0, 5)
@@ -45,7 +45,7 @@ func TestRogueNamesMembers(t *testing.T) {
 	}
 }
 
-// TestRogueMeetsALoneNode: a node that answers from its own disk, since nobody else is there, goes on.
+// A lone node that serves from its own disk stays ready after a rogue's message.
 func TestRogueMeetsALoneNode(t *testing.T) {
 	for name, say := range map[string]func(s scenario) gossip.Message{
 		"no room":   func(s scenario) gossip.Message { return s.forged(s.nodes[0], 5, &gossip.Full{Limit: 1}) },
@@ -72,7 +72,7 @@ func TestRogueMeetsALoneNode(t *testing.T) {
 	}
 }
 
-// TestRogueRecordsFarAhead: a member of whose stream somebody has sent a record far ahead leaves like any other.
+// A member can leave normally after a rogue has sent a record far ahead in its stream.
 func TestRogueRecordsFarAhead(t *testing.T) {
 	s := newScenario(t, 4)
 	s.writes(2, 5)
@@ -96,7 +96,7 @@ func TestRogueRecordsFarAhead(t *testing.T) {
 	}
 }
 
-// TestRogueSaysGone: nobody takes what he holds for lost.
+// A forged reply that records are gone does not make a node wait for records that do not exist.
 func TestRogueSaysGone(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
@@ -115,7 +115,7 @@ func TestRogueSaysGone(t *testing.T) {
 	}
 }
 
-// TestRogueAmongNamed: one message changes neither the list of the members nor who counts.
+// A single message changes neither the list of members nor the voters.
 func TestRogueAmongNamed(t *testing.T) {
 	for name, say := range map[string]func(s scenario) *gossip.MemberConfig{
 		"a later list": func(s scenario) *gossip.MemberConfig { return rollOf(huge, gossip.Incarnation{}, "rogue") },
@@ -143,7 +143,7 @@ func TestRogueAmongNamed(t *testing.T) {
 	}
 }
 
-// TestRogueReplacesNobody: whoever speaks in the names of a majority makes no member take itself for replaced.
+// A rogue that uses the names of a majority cannot convince a member that it was replaced.
 func TestRogueReplacesNobody(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
@@ -161,8 +161,7 @@ func TestRogueReplacesNobody(t *testing.T) {
 	}
 }
 
-// TestRogueUnderANameThatIsDown: a member under whose name somebody has spoken while it was down
-// counts when it is back.
+// A member is a voter again after a restart, even if a rogue used its name while it was down.
 func TestRogueUnderANameThatIsDown(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
 	s.run(3 * time.Second)
@@ -179,11 +178,10 @@ func TestRogueUnderANameThatIsDown(t *testing.T) {
 	}
 }
 
-// TestInventedFoldersOfNamed: folders that somebody invents under a member's name take no
-// place for longer than those of an open cluster.
+// Origins that a rogue invents under a member's name are forgotten as quickly as in an open cluster.
 func TestInventedFoldersOfNamed(t *testing.T) {
 	s := scenario{New(1, Options{Nodes: 3, Named: true, Commit: 4 * time.Millisecond}), t}
-	for i := range 3 { // so that they speak at different times
+	for i := range 3 { // Stagger their heartbeats.
 		s.run(time.Second + 80*time.Millisecond)
 		s.down(i)
 		s.up(i)
@@ -192,7 +190,9 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 	for i := range 20 {
 		r := rollOf(1, gossip.Incarnation{}, "n0", "n1", "n2")
 		m := s.signed(keyOf(i, 1<<13), &gossip.Heartbeat{N: 1, Name: "n1", Roll: r})
-		for to := range 3 { // one after the other, so that who forgets is told again by who has not yet
+		// Deliver to one node after another, so that a node that forgets an origin hears of it again from the
+		// others.
+		for to := range 3 {
 			at := s.now + time.Duration(1+100*to)*tick
 			s.queue[at] = append(s.queue[at], delivery{to, to, m.Append(nil)})
 		}
@@ -208,8 +208,8 @@ func TestInventedFoldersOfNamed(t *testing.T) {
 	}
 }
 
-// TestCompromisedMemberOnce: what a member says once that is itself in a stranger's hands, with the key of its own
-// folder, stops none of the others, and changes no list. It is replaced by an empty folder afterwards.
+// A single false message that is signed with a real member's key stops no other member and changes no list. The
+// member is then replaced with an empty data directory.
 func TestCompromisedMemberOnce(t *testing.T) {
 	names := []string{"n0", "n1", "n2"}
 	for name, roll := range map[string]*gossip.MemberConfig{

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// These tests replay the counterexamples of package model on the code. Random simulations reach them too seldom.
-// Each step checks what the nodes claim.
+// These tests replay the counterexamples of package model on the real code, because random simulations rarely reach
+// them. Each step checks the invariants.
 
 func founded(t *testing.T, members int) scenario {
 	s := scenario{New(1, Options{Nodes: members, Named: true, Commit: 4 * time.Millisecond}), t}
@@ -14,15 +14,15 @@ func founded(t *testing.T, members int) scenario {
 	return s
 }
 
-// sever lets nothing pass between i and each of the others.
+// sever cuts the links between node i and each of the others, in both directions.
 func (s scenario) sever(i int, others ...int) {
 	for _, j := range others {
 		s.cut[[2]int{i, j}], s.cut[[2]int{j, i}] = never, never
 	}
 }
 
-// TestRuleOfWitnesses (I1, I3): of two holders one loses its folder, and the other is cut off at
-// each moment of what follows. The new folder and the third member are not a majority without the records.
+// Rules I1 and I3: one of two holders of a record loses its data directory, and the other is partitioned at each
+// step of the recovery. The new directory and the third member must not form a majority without the records.
 func TestRuleOfWitnesses(t *testing.T) {
 	t.Parallel()
 	for after := time.Duration(0); after < 30*tick; after += tick {
@@ -42,9 +42,8 @@ func TestRuleOfWitnesses(t *testing.T) {
 	}
 }
 
-// TestRuleOfTheReplaced (W3, R2, I2): a process whose folder was replaced comes back, and hears two
-// of five members. These are not a majority, also where their own folders are new and have never
-// heard its successor.
+// Rules W3, R2 and I2: a replaced process returns and reaches two of five members. The three must not form a
+// majority, even if the two have new data directories and have never heard its successor.
 func TestRuleOfTheReplaced(t *testing.T) {
 	t.Parallel()
 	const old = 5
@@ -56,7 +55,7 @@ func TestRuleOfTheReplaced(t *testing.T) {
 		s.sever(old, 0, 1, 2, 3, 4)
 		s.run(6 * time.Second)
 		for _, i := range alsoNew {
-			s.down(0) // else its word is handed on
+			s.down(0) // Otherwise its heartbeats would be relayed.
 			s.run(2 * time.Second)
 			s.replaceFolder(s.nodes[i])
 			s.run(6 * time.Second)
@@ -77,8 +76,7 @@ func TestRuleOfTheReplaced(t *testing.T) {
 	}
 }
 
-// TestRuleOfAllStreams: a node that comes back is not ready before the only member that is left has
-// told it of every stream, one in each heartbeat.
+// A returning node is not ready until the only remaining member has reported every stream, one in each heartbeat.
 func TestRuleOfAllStreams(t *testing.T) {
 	t.Parallel()
 	for writer := 2; writer < 6; writer++ {
@@ -91,7 +89,8 @@ func TestRuleOfAllStreams(t *testing.T) {
 			s.down(i)
 		}
 		s.run(3 * time.Second)
-		s.cut[[2]int{0, 1}] = s.now + 100*time.Millisecond // the greeting, which tells of all, is lost
+		// Drop the first heartbeat, which has the full vector.
+		s.cut[[2]int{0, 1}] = s.now + 100*time.Millisecond
 		s.up(1)
 		s.complete(1)
 	}

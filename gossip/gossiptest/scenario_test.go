@@ -10,7 +10,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Scenarios that random days rarely hit, on a calm network.
+// These scenarios run on a network without random faults. Random simulations rarely produce them.
 
 const never = 1000 * time.Hour
 
@@ -45,8 +45,7 @@ func (s scenario) writes(i, n int) {
 	}
 }
 
-// complete waits until node i has synchronised and then demands that it holds
-// everything.
+// complete waits until node i has caught up, and then fails unless it holds everything.
 func (s scenario) complete(i int) {
 	s.t.Helper()
 	for end := s.now + 20*time.Second; s.nodes[i].core == nil || !s.nodes[i].core.Synced(); {
@@ -65,7 +64,7 @@ func (s scenario) holdsAll(i int) {
 	}
 }
 
-// lacks counts what was acknowledged and is needed and not held by node i.
+// lacks counts the acknowledged, unexpired records that node i does not hold.
 func (s scenario) lacks(i int) (n int) {
 	for _, a := range s.acked {
 		if s.required(a.record) && !s.nodes[i].refuses(a.record) {
@@ -80,8 +79,7 @@ func (s scenario) known(i int) bool {
 	return known
 }
 
-// TestNewcomersDoNotVouchForEachOther: two empty nodes that start together are
-// not ready before they have what an older one holds.
+// Two empty nodes that start together are not ready until they hold the records of an existing member.
 func TestNewcomersDoNotVouchForEachOther(t *testing.T) {
 	s := newScenario(t, 3)
 	s.down(1)
@@ -91,7 +89,7 @@ func TestNewcomersDoNotVouchForEachOther(t *testing.T) {
 	s.writes(0, 500)
 	s.run(time.Second)
 	s.down(0)
-	s.up(0) // a second epoch, so that newcomers need its base
+	s.up(0) // Start a second epoch, so that joining nodes need its base.
 	s.run(time.Second)
 	s.up(1)
 	s.up(2)
@@ -112,8 +110,7 @@ func TestColdStart(t *testing.T) {
 	}
 }
 
-// TestForgottenMember: what a member acknowledged before it went for good
-// reaches a node that was away all the while, by a restart or a partition.
+// The records of a member that is gone permanently reach a node that was down or partitioned the whole time.
 func TestForgottenMember(t *testing.T) {
 	for _, partition := range []bool{false, true} {
 		s := newScenario(t, 3)
@@ -145,8 +142,7 @@ func TestForgottenMember(t *testing.T) {
 	}
 }
 
-// TestRestartRevivesNobody: a node that comes back and remembers a dead member
-// does not make the others list it again.
+// A restarted node that remembers a dead member does not make the others list that member again.
 func TestRestartRevivesNobody(t *testing.T) {
 	s := newScenario(t, 4)
 	s.writes(3, 2)
@@ -167,8 +163,8 @@ func TestRestartRevivesNobody(t *testing.T) {
 	}
 }
 
-// TestRolledBackFolder: a node whose disk was replaced by an old copy is not
-// ready before it has what it had acknowledged.
+// A node that restarts from an old copy of its disk is not ready until it holds everything that it had
+// acknowledged.
 func TestRolledBackFolder(t *testing.T) {
 	for _, away := range []time.Duration{
 		0, 50 * time.Millisecond, 100 * time.Millisecond, 150 * time.Millisecond, 200 * time.Millisecond,
@@ -185,7 +181,8 @@ func TestRolledBackFolder(t *testing.T) {
 		s.run(time.Second)
 		s.down(0)
 		for d := range s.nodes[0].disk.records {
-			s.lost[d] = true // steps don't demand what the disk no longer has; complete does
+			// Exempt the lost records from the checks of each step. complete still requires them.
+			s.lost[d] = true
 		}
 		s.nodes[0].disk = old.clone()
 		s.run(away)
@@ -194,8 +191,7 @@ func TestRolledBackFolder(t *testing.T) {
 	}
 }
 
-// TestLeaverWithAGap: a member that leaves before others have all that it
-// acknowledged goes on counting.
+// A departed member still counts until the others hold all records that it acknowledged.
 func TestLeaverWithAGap(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(time.Second)
@@ -208,15 +204,14 @@ func TestLeaverWithAGap(t *testing.T) {
 	}
 	s.run(20 * time.Millisecond)
 	s.down(0)
-	s.run(3 * time.Second) // steps check that nobody understates
+	s.run(3 * time.Second) // Each step checks the staleness bounds.
 	s.holdsAll(1)
 	if !s.known(1) {
 		t.Error("the staleness of n1 is unknown after the leaver's records arrived")
 	}
 }
 
-// TestTransferLeavesADeadDonor: every donor has timed out once, and the last
-// one dies.
+// A snapshot transfer completes after every source has timed out once and the current source has died.
 func TestTransferLeavesADeadDonor(t *testing.T) {
 	s := newScenario(t, 3)
 	s.down(2)
@@ -231,7 +226,7 @@ func TestTransferLeavesADeadDonor(t *testing.T) {
 	s.run(2 * time.Second)
 	s.up(2)
 	s.run(300 * time.Millisecond)
-	for i := range 2 { // heard, but deaf
+	for i := range 2 { // The sources send heartbeats, but receive no requests.
 		s.cut[[2]int{2, i}] = s.now + 4*time.Second
 	}
 	s.run(4 * time.Second)
@@ -239,9 +234,8 @@ func TestTransferLeavesADeadDonor(t *testing.T) {
 	s.complete(2)
 }
 
-// TestManyForgottenMembers: where every restart makes a new folder, what is told of
-// those that went stays bounded, what was acknowledged to them is remembered (W2), and
-// nobody asks for the state again and again.
+// If every restart creates a new data directory, heartbeats stay bounded, acknowledged positions are remembered
+// (W2), and no node requests snapshots repeatedly.
 func TestManyForgottenMembers(t *testing.T) {
 	s := newScenario(t, 40)
 	for i := range 38 {
@@ -282,8 +276,7 @@ func TestManyForgottenMembers(t *testing.T) {
 	}
 }
 
-// TestAcknowledgedAndDeadBeforeSending: what a node acknowledged while it was
-// cut off, before it crashed, reaches the others when it is back much later.
+// Records that a partitioned node acknowledged before it crashed reach the others when it returns much later.
 func TestAcknowledgedAndDeadBeforeSending(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(time.Second)
@@ -296,7 +289,7 @@ func TestAcknowledgedAndDeadBeforeSending(t *testing.T) {
 	s.down(0)
 	clear(s.cut)
 	s.writes(1, 10)
-	s.run(time.Minute) // longer than members are listed
+	s.run(time.Minute) // This is longer than members stay listed.
 	if told == 0 {
 		t.Fatal("nothing was acknowledged")
 	}
@@ -308,8 +301,7 @@ func TestAcknowledgedAndDeadBeforeSending(t *testing.T) {
 	}
 }
 
-// TestLastMessageBeforeSilence: the last record that a node sent was lost, and it
-// sends no more records: its heartbeats tell.
+// If a node's last batch is lost, its heartbeats reveal the gap.
 func TestLastMessageBeforeSilence(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(time.Second)
@@ -323,7 +315,7 @@ func TestLastMessageBeforeSilence(t *testing.T) {
 	}
 }
 
-// TestHeartbeatsHeldBack: heartbeats that arrive a minute late, and again, prove nothing.
+// Heartbeats that arrive a minute late, or twice, do not lower a staleness bound.
 func TestHeartbeatsHeldBack(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(time.Second)
@@ -345,14 +337,13 @@ func TestHeartbeatsHeldBack(t *testing.T) {
 	for at, queue := range held {
 		s.queue[at] = append(s.queue[at], queue...)
 	}
-	s.run(65 * time.Second) // steps check that nobody understates
+	s.run(65 * time.Second) // Each step checks the staleness bounds.
 	if asOf, known := s.nodes[1].core.Staleness(s.now); known && s.now-asOf < time.Minute {
 		t.Errorf("n1 hears nobody but a minute's old messages and states a bound of %v", s.now-asOf)
 	}
 }
 
-// TestPausedNode: a node that stood still for ten seconds knows that it is ten
-// seconds behind, until it has caught up.
+// A node that was paused for ten seconds reports that staleness until it has caught up.
 func TestPausedNode(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
@@ -372,8 +363,8 @@ func TestPausedNode(t *testing.T) {
 	}
 }
 
-// TestLeaverWithAGapByHearsay: who hears from another that a member has left
-// counts it until it has all that the member had, though the teller has not.
+// A node that learns indirectly of a departure counts the departed member until it holds all of that member's
+// records, even if the reporting peer lacks some.
 func TestLeaverWithAGapByHearsay(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(time.Second)
@@ -382,14 +373,14 @@ func TestLeaverWithAGapByHearsay(t *testing.T) {
 	}
 	s.writes(0, 3)
 	s.run(300 * time.Millisecond)
-	s.cut[[2]int{0, 2}] = never // n2 will not hear the farewell
+	s.cut[[2]int{0, 2}] = never // n2 misses the leave message.
 	s.nodes[0].core.Leave()
 	if err := s.ready(s.nodes[0]); err != nil {
 		t.Fatal(err)
 	}
 	s.run(10 * time.Millisecond)
-	s.down(0)              // before n1 can ask for what it missed
-	s.run(3 * time.Second) // steps check that nobody understates
+	s.down(0)              // Stop n0 before n1 can request the missing records.
+	s.run(3 * time.Second) // Each step checks the staleness bounds.
 	for i := 1; i < 3; i++ {
 		if asOf, known := s.nodes[i].core.Staleness(s.now); known && s.now-asOf < time.Second && s.lacks(i) > 0 {
 			t.Errorf("n%d lacks %d and claims to be fresh", i, s.lacks(i))
@@ -397,8 +388,7 @@ func TestLeaverWithAGapByHearsay(t *testing.T) {
 	}
 }
 
-// TestColdStartOfAPartialMesh: nodes that start at once, each of which does not
-// hear one of the others, come up all the same.
+// Nodes that start simultaneously become ready even if each cannot reach one of the others.
 func TestColdStartOfAPartialMesh(t *testing.T) {
 	s := newScenario(t, 4)
 	s.writes(0, 5)
@@ -417,30 +407,30 @@ func TestColdStartOfAPartialMesh(t *testing.T) {
 	}
 }
 
-// TestTransferIsVerified: a record that a transfer has missed is there when the
-// node is ready.
+// A record that a snapshot omitted is present by the time the node is ready.
 func TestTransferIsVerified(t *testing.T) {
-	for _, writes := range []int{10, 30, 100, 300, 1000} { // who lists whose records depends on how many there are
+	// The number of records determines which side of the anti-entropy round lists them.
+	for _, writes := range []int{10, 30, 100, 300, 1000} {
 		s := newScenario(t, 2)
 		s.down(1)
 		s.wipe(1)
 		s.writes(0, writes)
 		s.run(time.Second)
 		s.down(0)
-		s.up(0) // a second epoch, so that the newcomer needs its base
+		s.up(0) // Start a second epoch, so that the joining node needs its base.
 		s.run(time.Second)
 		long := slices.IndexFunc(s.acked, func(a acked) bool {
 			return a.record.ExpiresAt > s.trueTime().Add(recordfmt.BucketWidth)
 		})
 		s.hidden = s.acked[long].record.Digest
-		s.skipped[s.hidden] = true // steps excuse it; complete does not
+		s.skipped[s.hidden] = true // Each step exempts the record, but complete requires it.
 		s.up(1)
 		s.complete(1)
 	}
 }
 
-// TestClockSteppedBackBringsNothingBack: a node whose clock stepped back a day
-// no longer forgets, and does not give back to others what they have forgotten.
+// A node whose clock stepped back by a day keeps its records, but does not resurrect them on nodes that have
+// dropped them.
 func TestClockSteppedBackBringsNothingBack(t *testing.T) {
 	s := newScenario(t, 3)
 	for range 300 {
@@ -448,7 +438,7 @@ func TestClockSteppedBackBringsNothingBack(t *testing.T) {
 	}
 	s.run(2 * time.Second)
 	s.nodes[1].skew = -24 * time.Hour
-	s.run(rescind.RetentionMargin / 2) // what was revoked for a short time lapses at the others
+	s.run(rescind.RetentionMargin / 2) // The short-lived revocations expire on the other nodes.
 	before := s.compared
 	s.run(10 * time.Second)
 	if grown := s.compared - before; grown > 10_000 {

@@ -15,7 +15,7 @@ var (
 	first = flag.Uint64("sim.first", 1, "the first of them; a failing seed replays with -sim.first=N -sim.seeds=1")
 )
 
-// TestSim runs each seed by itself.
+// TestSim simulates an open cluster once for each seed.
 func TestSim(t *testing.T) {
 	n := *seeds
 	if testing.Short() {
@@ -24,16 +24,16 @@ func TestSim(t *testing.T) {
 	runSeeds(t, append(seedsFrom(*first, n), onceBrokenOpen...), Day)
 }
 
-// onceBrokenOpen are days on which a promise of an open cluster was once broken.
+// onceBrokenOpen holds regression seeds for open clusters, with the violation that each has found.
 var onceBrokenOpen = []uint64{
-	2683,  // a node became ready without the records of a member that left while it started
-	2956,  // a node that had never caught up stated a bound, since the only member it knew had left
-	15043, // a rogue said of a member that did not count yet that it had left, and was believed for good
-	17281, // a node echoed a new epoch, was restarted, and took the leave of the epoch before for the latest
-	31465, // a node went on acknowledging after the only member that counted it had left
+	2683,  // A node became ready without the records of a member that left during its start.
+	2956,  // A node that had never caught up stated a bound after its only known member left.
+	15043, // A false report that a member had left, before it was counted, was accepted permanently.
+	17281, // A restarted node treated the leave message of an earlier epoch as current.
+	31465, // A node kept acknowledging after the only member that counted it had left.
 }
 
-// seedsFrom returns n seeds, one after the other.
+// seedsFrom returns n consecutive seeds.
 func seedsFrom(first uint64, n int) []uint64 {
 	run := make([]uint64, n)
 	for i := range run {
@@ -42,9 +42,9 @@ func seedsFrom(first uint64, n int) []uint64 {
 	return run
 }
 
-// runSeeds runs a day for each seed, as many at once as there are processors.
+// runSeeds runs one simulation for each seed, using all processors.
 func runSeeds(t *testing.T, run []uint64, day func(seed uint64) Options) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // a run is short, and makes much garbage
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // Runs are short and allocate heavily.
 	var next, failed atomic.Int64
 	var running sync.WaitGroup
 	for range runtime.GOMAXPROCS(0) {
@@ -64,9 +64,8 @@ func runSeeds(t *testing.T, run []uint64, day func(seed uint64) Options) {
 	}
 }
 
-// TestSeedsReplay: the same seed gives the same day, or the story of a failure would be
-// that of another. Days with real folders are left out: those drop what has lapsed in
-// their own time.
+// The same seed must produce the same run, or a failure could not be replayed. The test disables the real store,
+// which drops expired records asynchronously.
 func TestSeedsReplay(t *testing.T) {
 	days := uint64(8)
 	if testing.Short() {

@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestSpread: by either transport and with loss, every revocation reaches every
-// node, and without loss within milliseconds.
+// Over either transport, every revocation reaches every node despite loss, and within milliseconds without loss.
 func TestSpread(t *testing.T) {
 	for name, s := range map[string]Spread{
 		"memberlist": {Gossip: true, Network: LAN(0)},

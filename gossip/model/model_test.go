@@ -11,7 +11,8 @@ var (
 	most = flag.Int("model.most", 40_000_000, "states of a configuration at most: 19 bytes each, 250 while it waits")
 )
 
-// The lists that change: one more name, one less, two at once, one after the other.
+// These are the reconfigurations to explore: adding a member, removing one, and two concurrent or consecutive
+// changes.
 var (
 	grow    = []List{{0b0111, 0, 0}, {0b1111, 1, 0}}
 	shrink  = []List{{0b1111, 0, 0}, {0b0111, 1, 0}}
@@ -23,13 +24,13 @@ var (
 	chain   = []List{{0b1111, 0, 0}, {0b0111, 1, 0}, {0b0011, 2, 1}}
 )
 
-// size says what is expected of the exploration of a configuration.
+// size classifies how long a configuration takes to explore.
 type size int
 
 const (
-	fast size = iota // it ends, in every run of the tests
-	slow             // it ends, with -model.full
-	huge             // like slow, but it is not known to end within -model.most
+	fast size = iota // explored completely in every test run
+	slow             // explored completely with -model.full
+	huge             // explored with -model.full, but may exceed -model.most
 )
 
 // configurations keep every rule, and must have no violation.
@@ -105,7 +106,7 @@ func TestHolds(t *testing.T) {
 	}
 }
 
-// plants leave a rule out, each where that shows.
+// plants holds configurations that omit a rule, and must therefore have a violation.
 var plants = []struct {
 	name string
 	slow bool
@@ -182,7 +183,7 @@ func TestPlants(t *testing.T) {
 	}
 }
 
-// TestStreamsHold does not explore to the end. With -model.full it goes deeper than every plant.
+// TestStreamsHold does not explore all states. With -model.full, it searches deeper than any counterexample lies.
 func TestStreamsHold(t *testing.T) {
 	sys, limit := &Streams{Crashes: 1}, *most
 	if !*full {

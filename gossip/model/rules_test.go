@@ -9,14 +9,14 @@ import (
 // This file models four rules of docs/protocol.md, each apart from all others and from the code.
 // A message, once sent, may arrive at any later time, any number of times, or never.
 
-// machine is a System that is given by its events.
+// machine is a System that is defined by a list of events.
 type machine[S comparable] struct {
 	start  S
 	events func(s S, may events[S])
 	wrong  func(s S) bool
 }
 
-// events takes an event that can happen if possible is true.
+// events declares an event, which can happen if possible is true.
 type events[S any] func(name string, number int, possible bool, change func(*S))
 
 func (m machine[S]) Start() S                   { return m.start }
@@ -43,7 +43,7 @@ func (m machine[S]) Tell(s *S, step Step) (told string) {
 	return told
 }
 
-// holdsUnlessPlanted explores a rule to the end, and then once with each mistake.
+// holdsUnlessPlanted checks that a rule holds in all states, and that each injected bug violates it.
 func holdsUnlessPlanted[S comparable](t *testing.T, with func(plant string) machine[S], plants ...string) {
 	for _, plant := range append([]string{""}, plants...) {
 		r := Explore(with(plant), 1<<22)
@@ -53,16 +53,16 @@ func holdsUnlessPlanted[S comparable](t *testing.T, with func(plant string) mach
 	}
 }
 
-// Staleness: a reader that is complete as of its heartbeat n holds all that a peer had
-// acknowledged before it sent n.
+// A reader whose staleness bound is the time of its heartbeat n holds everything that a peer had acknowledged
+// before the reader sent n.
 func TestStaleness(t *testing.T) {
 	const beats, records = 3, 3
 	const byReceipt, withoutHead, overGaps = "an echo counts as of its receipt", "the head is ignored", "gaps are ignored"
 	type state struct {
 		sent, heard, head, asOf int
-		ackedAfter              [records]int // which heartbeat of the reader's
+		ackedAfter              [records]int // the reader's latest heartbeat at that time
 		held                    [records]bool
-		said                    [beats + 1][records + 1]bool // by the peer: an echo and a head
+		said                    [beats + 1][records + 1]bool // the peer's heartbeats, by echo and head
 	}
 	holdsUnlessPlanted(t, func(plant string) machine[state] {
 		return machine[state]{events: func(s state, may events[state]) {
@@ -100,8 +100,8 @@ func TestStaleness(t *testing.T) {
 	}, byReceipt, withoutHead, overGaps)
 }
 
-// Staleness of followers: below a truthful member, a relay and a leaf that each add their parent's
-// bound to the age of their probe are truthful, too.
+// If a member's bound is correct, so are those of a relay and a leaf that each add the age of their probe to their
+// parent's bound.
 func TestStalenessOfFollowers(t *testing.T) {
 	const end, never = 4, 99
 	const noBound, byReceipt, overtakes = "no bound is added", "an echo counts as of its receipt", "echoes overtake"
@@ -146,18 +146,18 @@ func TestStalenessOfFollowers(t *testing.T) {
 	}, noBound, byReceipt, overtakes)
 }
 
-// Ready: three nodes that hear each other start cold, two of them with a record each on their
-// disks. None is ready before it holds both.
+// Three connected nodes start together, and two of them each have one record on disk. No node becomes ready before
+// it holds both records.
 func TestReady(t *testing.T) {
-	const all, ready = 0b011, 0b100 // of what a node is, and says in a heartbeat
+	const all, ready = 0b011, 0b100 // the bits of a node's state, which heartbeats report
 	const anybody, unechoed, unheld = "any node can vouch", "old heartbeats count", "what is said need not be held"
 	type state struct {
 		is   [3]uint8
-		said [3][8]bool // with an echo of this life
+		said [3][8]bool // the states reported with an echo from this process run
 	}
 	holdsUnlessPlanted(t, func(plant string) machine[state] {
 		start := state{is: [3]uint8{0b01, 0b10, 0}}
-		start.said[0][ready] = plant == unechoed // from before it had its record
+		start.said[0][ready] = plant == unechoed // a heartbeat from before the node had its record
 		return machine[state]{start, func(s state, may events[state]) {
 			for i, is := range s.is {
 				may("a heartbeat leaves node", i, true, func(s *state) { s.said[i][is] = true })
@@ -182,8 +182,8 @@ func TestReady(t *testing.T) {
 	}, anybody, unechoed, unheld)
 }
 
-// Replay: each message is let in once, by whichever transport, and one within the window is not
-// refused the first time.
+// Each message is admitted once, over whichever transport, and the first copy of a message within the window is
+// never rejected.
 func TestReplay(t *testing.T) {
 	const messages, window = 9, 3
 	const tooOld, onePath, uncleared = "the window has no end", "each transport counts apart", "old marks stay"

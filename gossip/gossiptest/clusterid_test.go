@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// apart runs pairs of nodes of which only the two hear each other.
+// apart runs pairs of nodes that are isolated from all other pairs.
 func apart(t *testing.T, pairs int, d time.Duration) scenario {
 	s := newScenario(t, 2*pairs)
 	for i := range s.nodes {
@@ -28,8 +28,8 @@ func (s scenario) identities() (all []string) {
 	return all
 }
 
-// TestClustersMeet: two clusters that were founded apart become one when they meet, and
-// each member says so, once. A restart of all changes nothing of it.
+// Two clusters that were bootstrapped separately merge when they meet, and each member reports this once.
+// Restarting all members changes nothing.
 func TestClustersMeet(t *testing.T) {
 	s := apart(t, 2, 15*time.Second)
 	s.writes(0, 3)
@@ -66,8 +66,8 @@ func TestClustersMeet(t *testing.T) {
 	}
 }
 
-// TestManyClustersMeet: where more than two meet at once, they settle for one identity, and
-// each member says at a rate that people can read which ones it has met.
+// When several clusters meet at once, they agree on one identity, and each member reports the merges at a limited
+// rate.
 func TestManyClustersMeet(t *testing.T) {
 	s := apart(t, 4, 15*time.Second)
 	one := slices.Min(s.identities())
@@ -87,8 +87,7 @@ func TestManyClustersMeet(t *testing.T) {
 	}
 }
 
-// TestSplitAtTheStart: halves of one cluster that do not hear each other in their first
-// seconds are one cluster, and nothing needs to be said of it.
+// Halves of a cluster that are partitioned during their first seconds form one cluster, and report no merge.
 func TestSplitAtTheStart(t *testing.T) {
 	s := apart(t, 2, 5*time.Second)
 	clear(s.cut)

@@ -9,7 +9,7 @@ import (
 	"rescind/gossip"
 )
 
-// namesake starts a further process with a new folder under the name n0, and returns its index.
+// namesake starts a second process named n0 with a new data directory, and returns its index.
 func (s scenario) namesake() int {
 	n := &node{index: len(s.nodes), name: "n0", ghost: true}
 	s.nodes = append(s.nodes, n)
@@ -24,7 +24,7 @@ func (s scenario) quorum(i int) gossip.Quorum {
 	return q
 }
 
-// Whatever else happens, no witness gives the name of a live member to a namesake, and all say that there is one.
+// No witness gives the name of a live member to a second process, and all members report the conflict.
 func TestNameOfALiveMember(t *testing.T) {
 	for name, happen := range map[string]func(s scenario){
 		"the witnesses start again, and hear the namesake first": func(s scenario) {
@@ -33,7 +33,7 @@ func TestNameOfALiveMember(t *testing.T) {
 				s.down(i)
 				s.up(i)
 				for from := range s.nodes {
-					s.cut[[2]int{from, i}] = s.now + 1500*time.Millisecond // joining takes a while
+					s.cut[[2]int{from, i}] = s.now + 1500*time.Millisecond // Joining takes a while.
 				}
 				s.lag = map[[2]int]time.Duration{{0, i}: 800 * time.Millisecond}
 				s.run(5 * time.Second)
@@ -87,7 +87,8 @@ func (s scenario) allWell() {
 	}
 }
 
-// A namesake that accepted a loss would count with one witness, and each side of a partition have a majority.
+// A second process with a member's name must not accept a loss. It would then need only one witness, and each side
+// of a partition could have a majority.
 func TestNamesakeAcceptsNoLoss(t *testing.T) {
 	for _, hearsHolder := range []bool{true, false} {
 		s := founded(t, 3)
@@ -107,7 +108,7 @@ func TestNamesakeAcceptsNoLoss(t *testing.T) {
 		s.sever(1, 2, x)
 		s.run(3 * time.Second)
 		s.writes(0, 3)
-		s.run(2 * time.Second) // steps check the bound
+		s.run(2 * time.Second) // Each step checks the staleness bounds.
 	}
 }
 
@@ -116,7 +117,7 @@ func TestFolderReplacedBeforeTheFounding(t *testing.T) {
 	s.down(2)
 	s.run(time.Second)
 	s.down(0)
-	x := s.namesake() // its origin is lower than that of the dead one
+	x := s.namesake() // Its origin is lower than that of the dead process.
 	s.up(2)
 	s.run(5 * time.Second)
 	for _, i := range []int{1, 2, x} {
@@ -126,15 +127,15 @@ func TestFolderReplacedBeforeTheFounding(t *testing.T) {
 	}
 }
 
-// One witness has noted a namesake, which is then stopped. It can't count the holder of the name any more: for
-// all that it knows, the namesake became whole and acknowledged records with the third member. Both must say
-// so, since the cluster no longer survives the loss of that third.
+// One witness has recorded a second process with a member's name, which is then stopped. The witness cannot count
+// the original member any more, because the second process may have become a voter and acknowledged records with
+// the third member. Both must report this, because the cluster cannot survive the loss of the third member.
 func TestNamesakeThatWasNoted(t *testing.T) {
 	noted := func(t *testing.T) scenario {
 		s := founded(t, 3)
 		x := s.namesake()
 		s.sever(0, 2, x)
-		s.sever(1, 2, x) // or it would hand on heartbeats
+		s.sever(1, 2, x) // Otherwise it would relay heartbeats.
 		s.run(3 * time.Second)
 		s.down(x)
 		clear(s.cut)
@@ -148,7 +149,7 @@ func TestNamesakeThatWasNoted(t *testing.T) {
 	}
 	t.Run("both say so", func(t *testing.T) {
 		s := noted(t)
-		s.down(2) // so that all it knows of the namesake is on its disk
+		s.down(2) // Restart it, so that it knows the second process only from its disk.
 		s.up(2)
 		s.run(3 * time.Second)
 		for i, other := range map[int]string{0: "n2", 2: "n0"} {

@@ -20,7 +20,7 @@ func staggered(t *testing.T, opt Options, latency time.Duration) scenario {
 	return s
 }
 
-// copies returns how many messages are handed on for each heartbeat that goes directly.
+// copies returns the number of relayed messages for each direct heartbeat.
 func (s scenario) copies() float64 {
 	const beats = 20
 	before, n := s.relayed, len(s.nodes)
@@ -28,7 +28,7 @@ func (s scenario) copies() float64 {
 	return float64(s.relayed-before) / float64(beats*n*(n-1))
 }
 
-// Overload shows as delay. If delay made members send more, the overload would feed itself.
+// Overload causes delay. If delay made members send more, the overload would reinforce itself.
 func TestDelayIsNotAmplified(t *testing.T) {
 	for _, latency := range []time.Duration{0, 20, 80, 120, 300, 1000} {
 		latency *= time.Millisecond
@@ -48,7 +48,7 @@ func TestDelayIsNotAmplified(t *testing.T) {
 	}
 }
 
-// bridge parts the odd nodes from the even ones until a time. Only n0 reaches all.
+// bridge separates the odd nodes from the even ones until the given time. Only n0 reaches all nodes.
 func (s scenario) bridge(until time.Duration) {
 	for i := 1; i < len(s.nodes); i += 2 {
 		for j := 2; j < len(s.nodes); j += 2 {
@@ -57,7 +57,7 @@ func (s scenario) bridge(until time.Duration) {
 	}
 }
 
-// Detours keep the bounds small for as long as paths are cut.
+// Relaying keeps the staleness bounds small for as long as the links are down.
 func TestDetoursLast(t *testing.T) {
 	bridge := func(s scenario) { s.bridge(never) }
 	pair := func(s scenario) { s.cut[[2]int{1, 2}], s.cut[[2]int{2, 1}] = never, never }
@@ -100,7 +100,7 @@ func TestDetoursLast(t *testing.T) {
 	}
 }
 
-// Overload also shows as loss.
+// Overload also causes loss, which must not increase traffic either.
 func TestLossIsNotAmplified(t *testing.T) {
 	s := staggered(t, Options{Nodes: 20, Loss: 0.3}, 0)
 	if copies := s.copies(); copies > 0.1 {
@@ -108,7 +108,7 @@ func TestLossIsNotAmplified(t *testing.T) {
 	}
 }
 
-// The first word of a newcomer goes before the copies for which a third has no room anyway.
+// A busy relay forwards a joining node's first heartbeat before other heartbeats.
 func TestNewcomerBehindABusyThird(t *testing.T) {
 	const newcomer = 20
 	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
@@ -123,7 +123,7 @@ func TestNewcomerBehindABusyThird(t *testing.T) {
 	}
 }
 
-// Every answer comes after its time-out, by when another donor has been asked.
+// Every reply arrives after its timeout, when the node has already asked another source.
 func TestTransferFromSlowDonors(t *testing.T) {
 	const newcomer = 5
 	s := scenario{New(1, Options{Nodes: newcomer + 1}), t}
@@ -133,7 +133,7 @@ func TestTransferFromSlowDonors(t *testing.T) {
 	s.writes(0, 40)
 	s.run(time.Second)
 	s.down(0)
-	s.up(0) // a second epoch, so that the newcomer needs the state
+	s.up(0) // Start a second epoch, so that the joining node needs a snapshot.
 	s.run(2 * time.Second)
 	s.latency = 600 * time.Millisecond
 	s.up(newcomer)

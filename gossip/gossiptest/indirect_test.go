@@ -5,8 +5,7 @@ import (
 	"time"
 )
 
-// TestThroughAThird: where only the path between two members is cut, each states a bound
-// by what the third one says and hands on.
+// If only the link between two members is down, both still state a bound, using the heartbeats that a third relays.
 func TestThroughAThird(t *testing.T) {
 	s := newScenario(t, 3)
 	s.run(2 * time.Second)
@@ -17,7 +16,7 @@ func TestThroughAThird(t *testing.T) {
 			s.writes(0, 1)
 			s.writes(2, 1)
 		}
-		s.run(tick) // steps check that nobody understates
+		s.run(tick) // Each step checks the staleness bounds.
 		for _, i := range []int{0, 2} {
 			asOf, known := s.nodes[i].core.Staleness(s.now)
 			if !known {
@@ -31,8 +30,8 @@ func TestThroughAThird(t *testing.T) {
 	}
 }
 
-// TestNewcomersThatAreNotHeard: two empty nodes do not vouch for each other beside a third
-// that has data and does not hear them, whoever of them hears it.
+// Two empty nodes do not make each other ready while either of them hears a third node that has data, even if that
+// node cannot hear them.
 func TestNewcomersThatAreNotHeard(t *testing.T) {
 	for _, both := range []bool{true, false} {
 		s := newScenario(t, 3)
