@@ -11,6 +11,7 @@ import (
 	"rescind"
 	"rescind/bench/internal/fixture"
 	"rescind/cluster"
+	"rescind/internal/testing/proc"
 	"rescind/token"
 )
 
@@ -69,6 +70,9 @@ func (c *comparison) startRescind(ctx context.Context) error {
 	}
 	remotes := [2]*fixture.RemoteNode{members.Processes[0].RemoteNode, members.Processes[1].RemoteNode}
 	sidecars := []*fixture.Service{members.Processes[0].Service, members.Processes[1].Service}
+	for _, s := range sidecars { // after an outage, a restart must wait for readiness and not only for the listener
+		s.Ready = func(ctx context.Context, addr string) bool { return proc.ReadyAt(http.DefaultClient, addr)(ctx) }
+	}
 	var cached, first [2]api
 	for i, node := range members.Nodes {
 		with, err1 := c.f.Verifier(node, c.pool.Trust, 0)
