@@ -98,8 +98,15 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if !bytes.Contains(html, []byte("<svg")) || bytes.Contains(html, []byte("NaN")) {
-				t.Error("the page has no plot, or one of what is not a number")
+			if bytes.Contains(html, []byte("NaN")) {
+				t.Error("the page shows a value that is not a number")
+			}
+			if !slices.ContainsFunc(r.Blocks, func(b report.Block) bool { return b.Table != nil }) {
+				t.Error("the page has no table")
+			}
+			wantPlot := c.args[0] == "propagation" || c.args[0] == "simulate"
+			if wantPlot && !bytes.Contains(html, []byte("<svg")) {
+				t.Error("the page has no plot")
 			}
 		})
 	}

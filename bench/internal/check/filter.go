@@ -150,19 +150,20 @@ func (r *filterBench) contest(n int, names ...string) (sets []filledSet, prefix 
 		if n == mainSize && set.note != "" {
 			one.Caption += set.name + ": " + set.note + ". "
 		}
-		if bar := r.Bar(set.name, name+".ns"); slices.Contains(curveNames, set.name) {
-			l := r.curve.Add(set.name, float64(n), bar.Value)
-			l.Low, l.High, l.Dashed = append(l.Low, bar.Low), append(l.High, bar.High), !bar.Ours
+		if slices.Contains(curveNames, set.name) {
+			s := r.Summary(name + ".ns")
+			l := r.curve.Add(set.name, float64(n), s.Value)
+			l.Low = append(l.Low, s.Low)
+			l.High = append(l.High, s.High)
+			l.Dashed = set.key != "rescind"
 		}
 	}
 	if n < mainSize {
 		r.Grid(one)
 		return sets, prefix
 	}
-	one.Bars = report.Axis{Label: "Time of one check", Unit: "ns"}
-	two := one
-	two.Title, two.Caption, two.Prefix, two.Columns = one.Title+", two goroutines", "", one.Prefix+"g2.",
-		one.Columns[:2]
+	two := report.Grid{Title: one.Title + ", two goroutines", Prefix: one.Prefix + "g2.", Rows: one.Rows}
+	two.Columns = one.Columns[:2]
 	r.Grid(one)
 	r.Grid(two)
 	return sets, prefix

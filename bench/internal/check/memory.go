@@ -21,8 +21,8 @@ func RunMemory(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("memory", flag.ContinueOnError)
 	n := fs.Int("entries", bigSize, "live entries")
 	percent := fs.Int("gogc", 50, "Go's garbage collection target, in percent")
-	most := fs.Int("curve", hugeSize, "the largest set of the plot, which begins at 1,000; 0: no plot")
-	r.Quick(fs, "1 M entries, and a plot up to 1 M", func() { *n, *most = million, million })
+	most := fs.Int("curve", hugeSize, "the largest set of the table, which begins at 1,000; 0: no table")
+	r.Quick(fs, "1 M entries, and a table up to 1 M", func() { *n, *most = million, million })
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
@@ -95,14 +95,12 @@ func fitsInMemory(r *report.Result, n int) bool {
 // memoryCurve shows the heap for each entry against the size of the set. Rivals go up to bigSize: beyond it a map
 // of strings takes more than most machines have.
 func memoryCurve(ctx context.Context, most int, r *report.Result) error {
-	plot := report.Lines{
-		Title: "Heap for each entry by the size of the set, in bytes",
-		X:     report.Axis{Label: "Entries", Log: true},
-		Y:     report.Axis{Label: "Heap for each entry", Unit: "bytes"},
+	g := report.Grid{
+		Title:  "Heap for each entry by the size of the set, in bytes",
+		Prefix: "memory.curve.*.",
 		Caption: "Rescind holds a digest, two times and the Bloom filter's bits; the maps hold the identifier (36 " +
 			"bytes) and one time. A small set of ours keeps room for its shards.",
 	}
-	g := report.Grid{Title: plot.Title, Prefix: "memory.curve.*."}
 	for _, name := range []string{"rescind", plainMapDesign, "map", "sync.Map"} {
 		g.Columns = append(g.Columns, report.Label{name, figureName(name) + ".bytes_per_entry"})
 	}
@@ -112,15 +110,13 @@ func memoryCurve(ctx context.Context, most int, r *report.Result) error {
 		steps.Add(fmt.Sprint(n, " entries"), func() error {
 			for i, column := range g.Columns {
 				if name := column[0]; i == 0 || n <= bigSize {
-					bytes := r.Set(fmt.Sprint("memory.curve.", n, ".", column[1]), fill(n, name)[0].bytes)
-					plot.Add(name, float64(n), bytes).Dashed = i > 0
+					r.Set(fmt.Sprint("memory.curve.", n, ".", column[1]), fill(n, name)[0].bytes)
 				}
 			}
 			return nil
 		})
 	}
 	err := steps.Run(ctx)
-	r.Lines(plot)
 	r.Grid(g)
 	return err
 }

@@ -62,7 +62,6 @@ func (s verifyBench) verifiers(ctx context.Context, r *report.Result) error {
 			"golang-jwt the first time, and golang-jwt divided by ours after that.",
 		Prefix:  "verify.*.",
 		Columns: []report.Label{{"ns", "ns"}, {"allocations", "allocs"}, {"ratio", "ratio.golang_jwt"}},
-		Bars:    report.Axis{Label: "Time", Unit: "ns", Log: true},
 	}
 	var steps report.Steps
 	for _, alg := range []string{"ES256", "RS256", "EdDSA", "HS256"} {

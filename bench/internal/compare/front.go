@@ -118,9 +118,7 @@ func (b *frontBench) measureFronts(ctx context.Context) (err error) {
 		Title: fmt.Sprintf("%d keep-alive connections, 1,000 tokens (ES256)", b.callers),
 		Caption: "Load and servers share the processors. Each connection sends its next request when it has the " +
 			"answer (closed loop), so this is throughput, not the latency at a given rate.",
-		Prefix: "front.*.", Rows: b.rows, Columns: measure.ThroughputColumns, Bars: report.Axis{
-			Label: "Requests", Unit: "1/s",
-		},
+		Prefix: "front.*.", Rows: b.rows, Columns: measure.ThroughputColumns,
 	}
 	for _, other := range []string{"nginx", "rival"} {
 		g.Columns = append(g.Columns, report.Label{"times " + other, "ratio." + other})

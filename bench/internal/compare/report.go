@@ -36,7 +36,7 @@ func (c *comparison) show(context.Context) (err error) {
 
 // speed shows the times of one question, and enters how many times longer each takes than each of ours.
 func (c *comparison) speed(title, part string) {
-	g := report.Grid{Title: title, Prefix: "compare.", Bars: report.Axis{Label: "Time", Unit: "ns", Log: true}}
+	g := report.Grid{Title: title, Prefix: "compare."}
 	g.Columns = []report.Label{
 		{"ns", "*" + part + "ns"}, {"p50 ns", "*" + part + "p50_ns"}, {"p99 ns", "*" + part + "p99_ns"},
 		{"per core and second", "*" + part + "per_core_per_second"}, {"times ours", "inprocess" + part + "ratio.*"},

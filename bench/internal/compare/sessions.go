@@ -78,7 +78,6 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 		return err
 	}
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
-	g.Bars = report.Axis{Label: "Operations a second"}
 	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
 	for _, rival := range b.rivals {
 		bytes := b.r.Set("sessions."+rival.key+".bytes_per_session", rival.perSession)

@@ -173,24 +173,22 @@ var roleNames = []struct {
 
 // showAnswers shows what users got for a live token, or for a revoked one, and enters the answer that hurts.
 func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
-	plot, figure, hurts := report.Shares{Title: "What checks of a live token got"}, ".live_withheld", 2
+	t := report.Table{Title: "What checks of a live token got", Columns: []string{"", "node"}}
+	figure, hurts := ".live_withheld", 2
 	if revoked {
-		plot.Title = fmt.Sprintf("What checks of a token got that another node had revoked in the last %v", recentLogout)
+		t.Title = fmt.Sprintf("What checks of a token got that another node had revoked in the last %v", recentLogout)
 		figure, hurts = ".revoked_accepted", 0
 	}
 	for _, a := range answers {
-		plot.Parts = append(plot.Parts, a.name)
+		t.Columns = append(t.Columns, a.name)
 	}
-	t := report.Table{Title: plot.Title, Columns: append([]string{"", "node"}, plot.Parts...)}
 	t.Caption = fmt.Sprintf("While a node is behind, serve accepts and reject answers 503. Users wait for %v.", userTimeout)
 	for _, p := range append([]period{{fault: fault{key: phaseCalm, name: "calm"}}}, r.periods...) {
 		for _, role := range roleNames {
 			counts := r.counts(p.key, revoked, role.nodes...)
 			out.Set("faults."+p.key+"."+role.key+figure, counts[hurts])
 			t.Row(p.name, role.name, counts[0], counts[1], counts[2], counts[3])
-			plot.Rows = append(plot.Rows, report.ShareRow{Name: p.name + ": " + role.name, Counts: counts})
 		}
 	}
 	out.Table(t)
-	out.Shares(plot)
 }

@@ -78,13 +78,8 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 	if err := steps.Rounds(gapRounds).Run(ctx); err != nil {
 		return err
 	}
-	plot := report.Lines{
-		Title: "Mode available: tokens used twice, by the time between their uses on two nodes",
-		X:     report.Axis{Label: "Time between the uses (median)", Unit: "ms", Log: true},
-		Y:     report.Axis{Label: "Used twice", Unit: "%"},
-	}
 	t := report.Table{
-		Title:   plot.Title,
+		Title:   "Mode available: tokens used twice, by the time between their uses on two nodes",
 		Columns: []string{"gap", "measured, p50 ms", "p99 ms", "used twice", "per million", "found out"},
 		Caption: "What falls into the propagation delay is used twice, and found out when the two uses meet.",
 	}
@@ -96,11 +91,9 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 			r.Set(name+"doubles", float64(d.doubles)),
 			r.Set(name+"doubles_per_million", 1e6*share),
 			r.Set(name+"detected", float64(d.detected)))
-		plot.Add("used on both nodes", report.Median(d.measured), 100*share)
 		unnoticed += d.doubles - d.detected
 	}
 	r.HighlightZero(unnoticed, "double uses that the nodes did not find out")
-	r.Lines(plot)
 	r.Table(t)
 	return nil
 }

@@ -73,7 +73,6 @@ func showDurable(r *report.Result, writers int) {
 	rates := report.Grid{
 		Title: fmt.Sprintf("%d writers of %d bytes each", writers, recordfmt.Size), Prefix: "durable.*.",
 		Columns: append(measure.ThroughputColumns, report.Label{"writes a sync", "batch"}),
-		Bars:    report.Axis{Label: "Acknowledged", Unit: "1/s"},
 		Caption: "JetStream is one server in this process that syncs every message, for the shared log as well.",
 	}
 	ratios := report.Grid{

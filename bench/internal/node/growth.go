@@ -131,25 +131,22 @@ func (r *growthBench) show(transport string) {
 	r.Grid(g)
 	laws := report.Table{Title: "The laws: a + b × nodes", Columns: []string{"", "a", "b", "R²", "points"}}
 	for _, cost := range nodeCosts {
-		plot := report.Lines{
-			Title: "One node: " + cost[0], X: report.Axis{Label: "Nodes"}, Y: report.Axis{Label: cost[0]},
-		}
 		for _, rate := range r.rates {
-			line := new(report.Line)
+			var x, y []float64
 			for _, n := range r.sizes {
 				name := figurePrefix(transport, n, rate)
 				if _, measured := r.Figures[name+"cpu"]; measured && !r.saturated(transport, n, rate) {
-					line = plot.Add(rateLabel(rate)[0], float64(n), r.Figures[name+cost[1]])
+					x = append(x, float64(n))
+					y = append(y, r.Figures[name+cost[1]])
 				}
 			}
-			if len(line.X) > 2 { // any two points lie on a line
-				a, b, r2 := fitLine(line.X, line.Y)
+			if len(x) > 2 { // any two points lie on a line
+				a, b, r2 := fitLine(x, y)
 				name := transportPrefixes[transport] + "law." + rateLabel(rate)[1] + "." + cost[1]
-				laws.Row(cost[0]+", "+line.Name, r.Set(name+".base", a), r.Set(name+".per_node", b),
-					r.Set(name+".r2", r2), len(line.X))
+				laws.Row(cost[0]+", "+rateLabel(rate)[0], r.Set(name+".base", a), r.Set(name+".per_node", b),
+					r.Set(name+".r2", r2), len(x))
 			}
 		}
-		r.Lines(plot)
 	}
 	r.Table(laws)
 }
@@ -164,7 +161,9 @@ func fitLine(x, y []float64) (a, b, r2 float64) {
 	}
 	for i := range x {
 		dx, dy := x[i]-meanX, y[i]-meanY
-		xx, xy, yy = xx+dx*dx, xy+dx*dy, yy+dy*dy
+		xx += dx * dx
+		xy += dx * dy
+		yy += dy * dy
 	}
 	if yy == 0 {
 		return meanY, 0, 1

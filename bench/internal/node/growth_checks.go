@@ -55,7 +55,6 @@ func (r *growthBench) checks(ctx context.Context, f *fixture.Fixture) error {
 		Columns: []report.Label{
 			{"p99", "p99_ns"}, {"p99.9", "p999_ns"}, {"p50", "p50_ns"}, {"revoked/s", "per_second"},
 		},
-		Bars: report.Axis{Label: "p99", Unit: "ns"},
 	}
 	var steps report.Steps
 	var written atomic.Uint64

@@ -72,7 +72,6 @@ func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) err
 		size = fmt.Sprint(n/1_000_000, "M")
 	}
 	g := report.Grid{Title: report.Number(float64(n)) + " live revocations", Prefix: "*."}
-	g.Bars = report.Axis{Label: "Until ready", Unit: "s"}
 	g.Columns = []report.Label{
 		{"s", "s"}, {"times merging", "ratio.merge"}, {"CPU s", "cpu_s"},
 		{"set, MB", "set_mb"}, {"peak, MB", "peak_mb"}, {"times the set", "peak.ratio.set"},

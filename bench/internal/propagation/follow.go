@@ -83,7 +83,7 @@ func (r *followBench) show() {
 		Title: fmt.Sprintf("Until the last of %d knows, at %d revocations a second", r.followers, r.rate),
 		Caption: fmt.Sprintf("All share this machine, so only %d followers keep a set; the rest decrypt, decode and "+
 			"probe. The parent is a feed without a member: a cluster's own staleness comes on top.", r.whole),
-		Prefix: "followers.*.", Bars: report.Axis{Label: "p50", Unit: "ms", Log: true},
+		Prefix: "followers.*.",
 		Rows: []report.Label{
 			{"Rescind", "spread"}, {"bare TCP", "tcp"}, {"raw NATS", "nats"},
 			{fmt.Sprintf("Rescind, by a relay %v away", r.delay), "region"},

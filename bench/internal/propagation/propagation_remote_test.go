@@ -74,17 +74,9 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 		if n := len(r.Samples["window.remote.refused.p50_ms"]); n != 2 {
 			t.Errorf("%d rounds", n)
 		}
-		var maps, shares int
-		for _, b := range r.Blocks {
-			if b.HeatMap != nil && len(b.HeatMap.Rows) == 3 && len(b.HeatMap.Columns) == 3 {
-				maps++
-			}
-			if b.Shares != nil {
-				shares++
-			}
-		}
-		if maps != 1 || shares != 1 {
-			t.Errorf("%d maps of pairs, %d plots of transports", maps, shares)
+		pairs, transports := tableRows(r, "All pairs of nodes"), tableRows(r, "Which transport was first")
+		if pairs != 3*2 || transports != 1 {
+			t.Errorf("the tables have %d rows of pairs and %d of transports, want 6 and 1", pairs, transports)
 		}
 	})
 	t.Run("acknowledgements alone, of a node without URL too", func(t *testing.T) {
@@ -99,10 +91,8 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 		if _, there := r.Figures["window.remote.refused.p50_ms"]; there {
 			t.Error("refusals were measured without tokens")
 		}
-		for _, b := range r.Blocks {
-			if b.HeatMap != nil && (len(b.HeatMap.Rows) != 2 || len(b.HeatMap.Columns) != 3) {
-				t.Errorf("the map is %d by %d", len(b.HeatMap.Rows), len(b.HeatMap.Columns))
-			}
+		if pairs := tableRows(r, "All pairs of nodes"); pairs != 2*2 {
+			t.Errorf("the table has %d pairs, want 4: two origins, each with two other nodes", pairs)
 		}
 	})
 	t.Run("tokens that nobody trusts", func(t *testing.T) {
@@ -129,4 +119,14 @@ func TestPropagationOfARunningCluster(t *testing.T) {
 			t.Errorf("error: %v", err)
 		}
 	})
+}
+
+// tableRows counts the rows of all tables whose title has the prefix.
+func tableRows(r *report.Result, prefix string) (rows int) {
+	for _, b := range r.Blocks {
+		if b.Table != nil && strings.HasPrefix(b.Table.Title, prefix) {
+			rows += len(b.Table.Rows)
+		}
+	}
+	return rows
 }

@@ -2,7 +2,6 @@ package propagation
 
 import (
 	"fmt"
-	"slices"
 
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
@@ -49,8 +48,6 @@ func showWindows(r *report.Result, what string, subjects ...Series) {
 		}
 		plot.Caption = "Lower is better. At 99, one in a hundred takes longer than this. Both axes are logarithmic."
 		r.Percentiles(plot)
-		plot.Title, plot.Caption = fmt.Sprintf("Share that has arrived (%s node)", to), "Further left is better."
-		r.CDF(report.CDF(plot))
 	}
 	spread := report.Lines{
 		Title:   "Share of the other nodes that know, against time",
@@ -65,32 +62,24 @@ func showWindows(r *report.Result, what string, subjects ...Series) {
 	r.Lines(spread)
 }
 
-// showPairs draws the pairs of nodes as a map of their p99, and lists them in full. The first nodes are origins.
+// showPairs lists the delays of every pair of nodes. Only the first origins nodes made revocations.
 func showPairs(r *report.Result, s Series, names []string, origins int) {
-	h := report.HeatMap{
-		Title: "p99 of the window by pair of nodes, " + s.Name, Unit: "ms",
-		RowLabel: "revoked on", ColumnLabel: "refused on", Rows: names[:origins], Columns: names,
-		Caption: "One strong row is a node that sends late, and one strong column is a node that hears late.",
-	}
 	var pairs []Series
 	for from := range origins {
-		row := slices.Repeat([]float64{-1}, len(names))
 		for to := range names {
 			if to != from {
 				pair := s.Between(from, to)
 				pair.Name = names[from] + ", " + names[to]
-				pairs, row[to] = append(pairs, pair), P99.Of(pair.Distribution(ToEach))[0]
+				pairs = append(pairs, pair)
 			}
 		}
-		h.Values = append(h.Values, row)
 	}
-	r.HeatMap(h)
 	t := delayTable("All pairs of nodes, "+s.Name+", in ms", pairs, ToEach)
 	t.Folded = true
 	r.Table(t)
 }
 
-// showFirsts draws which transport was first.
+// showFirsts shows how often each transport delivered a revocation first.
 func showFirsts(r *report.Result, s Series) {
 	var byGossip, byNATS float64
 	for _, c := range s.Rounds {
@@ -100,12 +89,13 @@ func showFirsts(r *report.Result, s Series) {
 		return
 	}
 	r.Set(s.Prefix+"first_by_gossip_share", byGossip/(byGossip+byNATS))
-	r.Shares(report.Shares{
+	t := report.Table{
 		Title:   "Which transport was first",
-		Parts:   []string{"memberlist", "NATS"},
-		Rows:    []report.ShareRow{{Name: s.Name, Counts: []float64{byGossip, byNATS}}},
+		Columns: []string{"", "memberlist", "NATS"},
 		Caption: "A node takes the first copy and drops the second. What only a repair brought counts for neither.",
-	})
+	}
+	t.Row(s.Name, int(byGossip), int(byNATS))
+	r.Table(t)
 }
 
 // bothClocks returns the same revocations by their acknowledgements and by their refusals.

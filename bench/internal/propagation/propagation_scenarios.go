@@ -91,7 +91,7 @@ func (p *localBench) repaired(ctx context.Context) error {
 		add("until the refusal, p50, ms", "p50_ms", report.Median(took))
 		add("at most, ms", "max_ms", slices.Max(took))
 		all := report.FromValues("repaired by the next heartbeat that tells of the gap", took, 0, 0)
-		p.r.CDF(report.CDF{Title: title, Unit: "ms", Distributions: []report.Distribution{all}})
+		p.r.Percentiles(report.Percentiles{Title: title, Unit: "ms", Distributions: []report.Distribution{all}})
 		return nil
 	})
 }

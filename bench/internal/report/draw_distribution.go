@@ -26,32 +26,10 @@ func (p Percentiles) chart() (chart, error) {
 		out := newPlot(Axis{Label: "Percentile"}, Axis{Label: "Time", Unit: p.Unit, Log: true}, s)
 		out.X.Tick.Marker = nines(max(most, nine(0.9)))
 		for i, d := range p.Distributions {
-			addDistribution(out, i, d, func(rank float64) float64 { return nine((rank - 0.5) / float64(d.Total())) },
-				false)
+			addDistribution(out, i, d)
 		}
 		y.limit(&out.Y)
 		out.X.Min, out.X.Max = 0, max(most, nine(0.9))
-		return out, s
-	})
-}
-
-// chart draws the shares.
-func (p CDF) chart() (chart, error) {
-	c := chart{Title: p.Title, Caption: p.Caption, Legend: legendOf(p.Distributions)}
-	return c.draw(func(s size) (*plot.Plot, size) {
-		x := noBounds()
-		for _, d := range p.Distributions {
-			see(&x, d)
-		}
-		if x.empty() {
-			return nil, s
-		}
-		out := newPlot(Axis{Label: "Time", Unit: p.Unit, Log: true}, Axis{Label: "Done within it", Unit: "%"}, s)
-		for i, d := range p.Distributions {
-			addDistribution(out, i, d, func(rank float64) float64 { return 100 * rank / float64(d.Total()) }, true)
-		}
-		x.limit(&out.X)
-		out.Y.Min, out.Y.Max = 0, 100
 		return out, s
 	})
 }
@@ -67,13 +45,10 @@ func see(b *bounds, d Distribution) {
 
 // addDistribution draws the samples as steps by rank, 1 to the total. Those
 // that never arrived are dashed, up to a mark at the time they were given.
-func addDistribution(p *plot.Plot, i int, d Distribution, place func(rank float64) float64, flip bool) {
+func addDistribution(p *plot.Plot, i int, d Distribution) {
 	var arrived, lost plotter.XYs
 	at := func(rank, value float64) plotter.XY {
-		if flip {
-			return plotter.XY{X: value, Y: place(rank)}
-		}
-		return plotter.XY{X: place(rank), Y: value}
+		return plotter.XY{X: nine((rank - 0.5) / float64(d.Total())), Y: value}
 	}
 	seen, total := 0.0, float64(d.Total())
 	known := total - float64(d.Lost)

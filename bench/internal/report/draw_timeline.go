@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"image/color"
 	"math"
 	"slices"
 
@@ -92,4 +93,11 @@ func (m moments) labels() []Mark {
 	all = append(all, m.Marks...)
 	slices.SortStableFunc(all, func(a, b Mark) int { return cmp.Compare(a.At, b.At) })
 	return all
+}
+
+// fill draws a rectangle, unless it has no width.
+func fill(c draw.Canvas, with color.Color, left, right, low, high vg.Length) {
+	if right > left {
+		c.FillPolygon(with, []vg.Point{{X: left, Y: low}, {X: right, Y: low}, {X: right, Y: high}, {X: left, Y: high}})
+	}
 }

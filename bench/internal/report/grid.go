@@ -14,7 +14,6 @@ type Grid struct {
 	Title, Caption string
 	Prefix         string // "compare.*."
 	Rows, Columns  []Label
-	Bars           Axis // with a label, the first column is drawn as well
 	Folded         bool // as in Table
 }
 
@@ -28,7 +27,6 @@ func (r *Result) Grid(g Grid) {
 	for _, column := range g.Columns {
 		t.Columns = append(t.Columns, column[0])
 	}
-	bars := Bars{Title: g.Title, Value: g.Bars, Caption: "Half of the rounds lie within the whiskers."}
 	for _, row := range g.Rows {
 		figure := func(column Label) string { return strings.ReplaceAll(g.Prefix+column[1], "*", row[1]) }
 		cells := []string{row[0]}
@@ -38,14 +36,10 @@ func (r *Result) Grid(g Grid) {
 		if cells[1] == missing {
 			continue
 		}
-		bar := r.Bar(row[0], figure(g.Columns[0]))
-		if bar.High > bar.Low {
-			cells[1] += fmt.Sprintf(" (%s to %s)", Number(bar.Low), Number(bar.High))
+		if s := r.Summary(figure(g.Columns[0])); s.High > s.Low {
+			cells[1] += fmt.Sprintf(" (%s to %s)", Number(s.Low), Number(s.High))
 		}
-		t.Rows, bars.Bars = append(t.Rows, cells), append(bars.Bars, bar)
-	}
-	if g.Bars.Label != "" {
-		r.Bars(bars)
+		t.Rows = append(t.Rows, cells)
 	}
 	r.Table(t)
 }
@@ -60,11 +54,13 @@ func (r *Result) Number(figure string) string {
 	return missing
 }
 
-// Bar returns a figure with the quartiles of its rounds. It stands out if its name begins with Rescind.
-func (r *Result) Bar(name, figure string) Bar {
+// Summary is the value of a figure with the lower and upper quartiles of its rounds.
+type Summary struct{ Value, Low, High float64 }
+
+// Summary summarizes a figure. The quartiles are 0 if the figure has no rounds.
+func (r *Result) Summary(figure string) Summary {
 	rounds := r.Samples[figure]
-	ours := strings.HasPrefix(strings.ToLower(name), "rescind")
-	return Bar{name, r.Figures[figure], Quantile(rounds, 0.25), Quantile(rounds, 0.75), ours}
+	return Summary{r.Figures[figure], Quantile(rounds, 0.25), Quantile(rounds, 0.75)}
 }
 
 // List adds a table of figures that were measured once. The function that it returns enters one, as prefix and

@@ -69,7 +69,8 @@ type part struct {
 
 // measuredFigure is one line of the table of all figures.
 type measuredFigure struct {
-	Bar
+	Name string
+	Summary
 	Rounds int
 }
 
@@ -90,7 +91,7 @@ func sectionOf(id string, r *Result) (section, error) {
 		s.Parts = append(s.Parts, p)
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Figures)) {
-		s.Measured = append(s.Measured, measuredFigure{r.Bar(name, name), len(r.Samples[name])})
+		s.Measured = append(s.Measured, measuredFigure{name, r.Summary(name), len(r.Samples[name])})
 	}
 	return s, nil
 }
@@ -103,16 +104,8 @@ func (b Block) drawable() drawable {
 	switch {
 	case b.Percentiles != nil:
 		return b.Percentiles
-	case b.CDF != nil:
-		return b.CDF
-	case b.HeatMap != nil:
-		return b.HeatMap
 	case b.Lines != nil:
 		return b.Lines
-	case b.Bars != nil:
-		return b.Bars
-	case b.Shares != nil:
-		return b.Shares
 	case b.Timeline != nil:
 		return b.Timeline
 	}

@@ -20,7 +20,6 @@ const (
 	inkText uint8 = iota
 	inkMuted
 	inkGrid
-	inkPaper
 	inkSeries // and those after it
 )
 
@@ -61,8 +60,6 @@ func variable(code uint8) string {
 		return "--muted"
 	case inkGrid:
 		return "--grid"
-	case inkPaper:
-		return "--paper"
 	default:
 		return fmt.Sprint("--series", code-inkSeries)
 	}

@@ -18,21 +18,6 @@ type Percentiles struct {
 	Distributions []Distribution `json:"distributions"`
 }
 
-// CDF shows which share of the samples is done within a time (logarithmic).
-type CDF Percentiles
-
-// HeatMap shows a value for each row and column as a shade and as a number.
-type HeatMap struct {
-	Title       string      `json:"title"`
-	Caption     string      `json:"caption,omitempty"`
-	Unit        string      `json:"unit"`
-	RowLabel    string      `json:"row_label"`    // "from"
-	ColumnLabel string      `json:"column_label"` // "to"
-	Rows        []string    `json:"rows"`
-	Columns     []string    `json:"columns"`
-	Values      [][]float64 `json:"values"` // by row, then column; below 0 there is none
-}
-
 // Lines shows one or more lines.
 type Lines struct {
 	Title   string `json:"title"`
@@ -67,38 +52,6 @@ type Line struct {
 	Dashed bool `json:"dashed,omitempty"` // a goal, a model, a rival
 	Points bool `json:"points,omitempty"` // marks where the values are
 	Steps  bool `json:"steps,omitempty"`  // each value holds until the next
-}
-
-// Bars shows values beside each other, one bar a row.
-type Bars struct {
-	Title   string `json:"title"`
-	Caption string `json:"caption,omitempty"`
-	Value   Axis   `json:"value"`
-	Bars    []Bar  `json:"bars"`
-}
-
-// Bar is one bar. Low and High, if they differ, are drawn as its spread.
-type Bar struct {
-	Name  string  `json:"name"`
-	Value float64 `json:"value"`
-	Low   float64 `json:"low"`
-	High  float64 `json:"high"`
-	Ours  bool    `json:"ours,omitempty"` // stands out
-}
-
-// Shares shows, for each row, what share of it each part is: which transport was
-// first, what checks answered.
-type Shares struct {
-	Title   string     `json:"title"`
-	Caption string     `json:"caption,omitempty"`
-	Parts   []string   `json:"parts"`
-	Rows    []ShareRow `json:"rows"`
-}
-
-// ShareRow is one whole. Counts are as long as the plot's Parts.
-type ShareRow struct {
-	Name   string    `json:"name"`
-	Counts []float64 `json:"counts"`
 }
 
 // Timeline shows what happened when, with lines of values above: the staleness

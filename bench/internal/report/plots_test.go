@@ -17,7 +17,7 @@ func TestPlotsOfLittle(t *testing.T) {
 	lost := FromValues("lost", []float64{3000, 3000}, 2, 3000)
 	same := FromValues("same", []float64{2, 2, 2}, 0, 0)
 	many := func(d ...Distribution) []drawable {
-		return []drawable{&Percentiles{Distributions: d}, &CDF{Distributions: d}}
+		return []drawable{&Percentiles{Distributions: d}}
 	}
 	cases := []struct {
 		what  string
@@ -31,18 +31,11 @@ func TestPlotsOfLittle(t *testing.T) {
 		{"none arrived", many(lost), false},
 		{"the same each time", many(same), false},
 		{"all of these", many(none, one, zero, lost, same), false},
-		{
-			"empty others", []drawable{&HeatMap{}, &Lines{}, &Bars{}, &Shares{}, &Timeline{},
-				&Lines{Lines: []Line{Spread("", nil)}},
-				&HeatMap{Rows: []string{"a"}, Columns: []string{"a"}, Values: [][]float64{{-1}}}}, true,
-		},
+		{"empty others", []drawable{&Lines{}, &Timeline{}, &Lines{Lines: []Line{Spread("", nil)}}}, true},
 		{"one value", []drawable{
-			&HeatMap{Rows: []string{"a"}, Columns: []string{"a"}, Values: [][]float64{{1}}},
 			&Lines{Lines: []Line{Spread("", [][]float64{{1}})}},
 			&Lines{Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
 			&Lines{X: Axis{Log: true}, Y: Axis{Log: true}, Lines: []Line{{X: []float64{1}, Y: []float64{1}}}},
-			&Bars{Bars: []Bar{{Value: 1}}}, &Bars{Value: Axis{Log: true}, Bars: []Bar{{Value: 1}, {Value: 0}}},
-			&Shares{Parts: []string{"a"}, Rows: []ShareRow{{"x", []float64{0}}}},
 			&Timeline{Lines: []Line{{X: []float64{1}, Y: []float64{0}}}, Marks: []Mark{{"m", 1}}},
 		}, false},
 		{

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"math"
 	"math/rand/v2"
 )
@@ -44,16 +43,6 @@ func sample() *Result {
 	r.Percentiles(Percentiles{
 		Title: "Window by percentile", Unit: "ms", Distributions: all, Caption: "Lower is better.",
 	})
-	r.CDF(CDF{Title: "Share that has arrived", Unit: "ms", Distributions: all})
-	h := HeatMap{Title: "p99 by pair of nodes", Unit: "ms", RowLabel: "from", ColumnLabel: "to"}
-	for i := range 5 {
-		h.Rows = append(h.Rows, fmt.Sprint("n", i))
-		h.Columns = append(h.Columns, fmt.Sprint("n", i))
-		row := draw(5, 1, 0.4)
-		row[i] = -1
-		h.Values = append(h.Values, row)
-	}
-	r.HeatMap(h)
 	var arrivals [][]float64
 	for range 300 {
 		arrivals = append(arrivals, draw(19, 0.6, 0.5))
@@ -70,17 +59,6 @@ func sample() *Result {
 				Dashed: true,
 			},
 		}})
-	r.Bars(Bars{Title: "Latency of a check", Value: Axis{Label: "Time", Unit: "ns", Log: true}, Bars: []Bar{
-		{Name: "rescind, in process", Value: 61, Low: 55, High: 70, Ours: true},
-		{Name: "golang-jwt + Redis EXISTS", Value: 48000, Low: 41000, High: 70000}, {
-			Name: "introspection over HTTP", Value: 180000, Low: 150000, High: 260000,
-		},
-	}})
-	r.Shares(Shares{
-		Title: "Which transport was first", Parts: []string{"memberlist", "NATS"}, Rows: []ShareRow{
-			{"5 nodes, both", []float64{812, 188}}, {"20 nodes, both", []float64{999, 1}},
-		},
-	})
 	tl := Timeline{
 		Title: "Claimed staleness over true lag", Value: Axis{Label: "Staleness", Unit: "ms", Log: true},
 		Periods: []Period{{"n2 is paused", 5, 11}, {"partition", 18, 27}}, Marks: []Mark{
