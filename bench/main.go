@@ -6,6 +6,10 @@
 //
 // Every command takes --out report.html for a page and --json FILE for figures.
 //
+// The commands live in the packages check, compare, faults, node, propagation and simulate below internal. They share
+// fixture, which starts clusters and servers, measure, which generates load and times it, and report, which writes
+// the results.
+//
 // # Method
 //
 //   - The systems that are compared take turns within each round, so that noise affects them all. Ratios are taken
@@ -40,8 +44,8 @@ import (
 	"rescind/bench/internal/simulate"
 )
 
-// command measures something. It fills the result, also when it returns an
-// error because a promise was broken. It prints nothing but its progress.
+// command is a subcommand of bench. run fills the result even if it returns an error because a guarantee was broken.
+// It prints only its progress.
 type command struct {
 	name  string
 	run   func(ctx context.Context, args []string, r *report.Result) error
@@ -49,7 +53,7 @@ type command struct {
 	about string // one line; empty for a command that only others start
 }
 
-// part says whether bench all runs a command.
+// part selects when bench all runs a command.
 type part int
 
 const (
@@ -114,7 +118,7 @@ func main() {
 }
 
 // measure runs the command, prints its result and writes the files that its flags name, also where
-// a promise was broken, so that the page shows what happened.
+// a guarantee was broken, so that the page shows what happened.
 func (c command) measure(ctx context.Context, args []string) error {
 	r := report.New(c.name)
 	r.Command = strings.Join(append([]string{"bench", c.name}, args...), " ")

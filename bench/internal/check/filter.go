@@ -20,21 +20,21 @@ import (
 type filterBench struct {
 	*report.Result
 	rounds int
-	slice  time.Duration // how long each rival is measured in each round
+	slice  time.Duration // how long each alternative is measured in each round
 	missed int           // revoked identifiers that were not found, in all measurements
 	curve  report.Lines  // of the time by the size of the set
 }
 
 const (
 	million        = 1_000_000
-	mainSize       = million      // where all rivals are compared
+	mainSize       = million      // where all alternatives are compared
 	bigSize        = 10 * million // where memory is measured
 	hugeSize       = 100 * million
 	hugeMemory     = 8 << 30 // free bytes without which hugeSize is left out
 	plainMapDesign = "bloom+rwmutex+map"
 )
 
-// RunCheck compares the filter with what a user would take instead.
+// RunCheck runs bench check, which compares the revocation set with its alternatives.
 func RunCheck(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("check", flag.ContinueOnError)
 	r, small, large := &filterBench{Result: result}, []int{1_000, 10_000, 100_000}, true
@@ -90,17 +90,17 @@ func (r *filterBench) steps(small []int, large bool) (steps report.Steps) {
 	return steps
 }
 
-// curveNames are the rivals of the plot.
+// curveNames are the alternatives of the plot.
 var curveNames = []string{"rescind", "floor", plainMapDesign}
 
-// filledSet is a rival that holds the identifiers 0 to n-1.
+// filledSet is an alternative that holds the identifiers 0 to n-1.
 type filledSet struct {
-	rival
+	idSet
 	name, key, note string  // in tables; in figures; what it is
 	bytes           float64 // of heap for each entry
 }
 
-// fill makes the rivals of these names, or all.
+// fill makes the alternatives of these names, or all.
 func fill(n int, names ...string) (all []filledSet) {
 	for _, x := range setKinds {
 		if len(names) > 0 && !slices.Contains(names, x.name) {
@@ -117,13 +117,13 @@ func fill(n int, names ...string) (all []filledSet) {
 	return all
 }
 
-// figureName is what figures call a rival.
-func figureName(rival string) string { return strings.ReplaceAll(rival, "+", "_") }
+// figureName is what figures call an alternative.
+func figureName(name string) string { return strings.ReplaceAll(name, "+", "_") }
 
-// sample enters one round of the time of a check by one goroutine, and by two.
+// sample records one round of the time of a check by one goroutine, and by two.
 func (r *filterBench) sample(set filledSet, n int, oneFigure, twoFigure string) {
 	for i, figure := range []string{oneFigure, twoFigure} {
-		ns, missed := measureChecks(set.rival, n, i+1, r.slice)
+		ns, missed := measureChecks(set.idSet, n, i+1, r.slice)
 		r.Sample(figure, ns)
 		if set.key == "rescind" {
 			r.missed += missed
@@ -131,7 +131,7 @@ func (r *filterBench) sample(set filledSet, n int, oneFigure, twoFigure string) 
 	}
 }
 
-// contest measures and shows rivals of one size, ours first. It returns them, and how their figures begin.
+// contest measures and shows sets of one size, Rescind's first. It returns the sets and the prefix of their figures.
 func (r *filterBench) contest(n int, names ...string) (sets []filledSet, prefix string) {
 	sets, prefix = fill(n, names...), fmt.Sprintf("check.curve.%d.", n)
 	for range r.rounds {
@@ -169,7 +169,7 @@ func (r *filterBench) contest(n int, names ...string) (sets []filledSet, prefix 
 	return sets, prefix
 }
 
-// goals enters what the goals speak of, from the figures of a contest that end with suffix.
+// goals records the headline figures under name. It derives them from the figures of a contest that end with suffix.
 func (r *filterBench) goals(name, prefix, suffix string) {
 	ours := prefix + "rescind" + suffix
 	r.Rounds(name+"ns", r.Samples[ours])
@@ -177,7 +177,7 @@ func (r *filterBench) goals(name, prefix, suffix string) {
 	r.Ratio(name+"ratio.bloom_rwmutex_map", prefix+"bloom_rwmutex_map"+suffix, ours, report.Higher)
 }
 
-// oneMillion compares all rivals.
+// oneMillion compares all alternatives.
 func (r *filterBench) oneMillion() {
 	sets, prefix := r.contest(mainSize)
 	r.goals("check.1M.g1.", prefix, ".ns")
@@ -210,7 +210,7 @@ func (r *filterBench) tenMillion() {
 
 // measureChecks lets goroutines check identifiers for d. Making them takes a tenth of the time and is not counted.
 // It returns the wall time per check, and how many revoked identifiers were not found.
-func measureChecks(r rival, n, goroutines int, d time.Duration) (ns float64, missed int) {
+func measureChecks(r idSet, n, goroutines int, d time.Duration) (ns float64, missed int) {
 	var wg sync.WaitGroup
 	var mu sync.Mutex // guards busy, checks and missed
 	busy, checks := time.Duration(0), 0

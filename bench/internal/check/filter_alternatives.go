@@ -17,34 +17,34 @@ import (
 	"rescind/filter"
 )
 
-// rival is a set of revoked identifiers. It loops over many in check, so that
-// the call through the interface costs nothing.
-type rival interface {
+// idSet is a set of revoked identifiers. check takes many identifiers at once, so that the cost of the interface call
+// is negligible.
+type idSet interface {
 	Add(id string)
 	check(ids []string) (found int)
 }
 
-// setKinds lists what is compared, ours first. make returns an empty set for n
+// setKinds lists the sets that are compared, Rescind's first. make returns an empty set with capacity for n
 // identifiers.
 var setKinds = []struct {
 	name string
 	note string
-	make func(n int) rival
+	make func(n int) idSet
 }{
-	{"rescind", "exact, expiry, lock-free", func(int) rival { return newRescindSet() }},
-	{"floor", "SipHash-2-4-128 and one cache line of 2 bytes per entry", func(n int) rival { return newFloor(n) }},
-	{"bloom", "bits-and-blooms 0.1 %, no lock: no writer, no expiry", func(n int) rival {
+	{"rescind", "exact, expiry, lock-free", func(int) idSet { return newRescindSet() }},
+	{"floor", "SipHash-2-4-128 and one cache line of 2 bytes per entry", func(n int) idSet { return newFloor(n) }},
+	{"bloom", "bits-and-blooms 0.1 %, no lock: no writer, no expiry", func(n int) idSet {
 		return &bloomOnly{bloom.NewWithEstimates(uint(n), 0.001)}
 	}},
-	{"bloom+rwmutex+map", "what most teams would write", func(n int) rival { return NewBloomMap(n) }},
-	{"rwmutex+map", "", func(n int) rival { return &lockedMap{expires: make(map[string]int64, n)} }},
-	{"map", "no lock: no writer", func(n int) rival { return plainMap(make(map[string]int64, n)) }},
-	{"sync.Map", "", func(int) rival { return new(SyncMap) }},
-	{"xsync.Map", "", func(n int) rival {
+	{"bloom+rwmutex+map", "what most teams would write", func(n int) idSet { return NewBloomMap(n) }},
+	{"rwmutex+map", "", func(n int) idSet { return &lockedMap{expires: make(map[string]int64, n)} }},
+	{"map", "no lock: no writer", func(n int) idSet { return plainMap(make(map[string]int64, n)) }},
+	{"sync.Map", "", func(int) idSet { return new(SyncMap) }},
+	{"xsync.Map", "", func(n int) idSet {
 		return xsyncMap{xsync.NewMap[string, int64](xsync.WithPresize(n))}
 	}},
 	{
-		"xorfilter", "BinaryFuse8, 0.4 %: no adds once built", func(int) rival {
+		"xorfilter", "BinaryFuse8, 0.4 %: no adds once built", func(int) idSet {
 			return &xorFilter{seed: maphash.MakeSeed()}
 		},
 	},
@@ -84,9 +84,8 @@ func (o rescindSet) check(ids []string) (found int) {
 	return found
 }
 
-// floor does the least that a set could do which hashes with a standard
-// library under a secret key and lives in memory: it reads one cache line. It
-// answers nothing.
+// floor is the lower bound for an in-memory set with a keyed hash from a standard library. It hashes the identifier and
+// reads one cache line, and its answer is meaningless.
 type floor struct{ lines [][8]uint64 }
 
 func newFloor(n int) *floor { return &floor{make([][8]uint64, max(1, n*2/64))} }
@@ -125,7 +124,7 @@ type BloomMap struct {
 	expires map[string]int64
 }
 
-// NewBloomMap has room for n identifiers at 0.1 % of false positives.
+// NewBloomMap returns a set for n identifiers, with a false-positive rate of 0.1 % in the Bloom filter.
 func NewBloomMap(n int) *BloomMap {
 	return &BloomMap{bloom: bloom.NewWithEstimates(uint(n), 0.001), expires: make(map[string]int64, n)}
 }

@@ -22,13 +22,13 @@ func (r *filterBench) underWrites() {
 	var quiet, busy [2]measure.Latencies
 	for i, set := range sets {
 		quiet[i], busy[i] = measure.NewLatencies(), measure.NewLatencies()
-		timeChecks(set.rival, r.slice, quiet[i])
+		timeChecks(set.idSet, r.slice, quiet[i])
 	}
 	for round := range r.rounds {
 		for i, set := range sets {
-			stop := writeInto(set.rival, round)
+			stop := writeInto(set.idSet, round)
 			r.sample(set, mainSize, prefixes[i]+"g1.ns", prefixes[i]+"g2.ns")
-			timeChecks(set.rival, r.slice, busy[i])
+			timeChecks(set.idSet, r.slice, busy[i])
 			stop()
 		}
 	}
@@ -63,7 +63,7 @@ func (r *filterBench) underWrites() {
 
 // writeInto adds to set, and sweeps it if it can be swept, until stop is
 // called.
-func writeInto(set rival, round int) (stop func()) {
+func writeInto(set idSet, round int) (stop func()) {
 	o, sweeps := set.(rescindSet)
 	next, turn := uint64(1<<50)+uint64(round)<<32, uint64(0)
 	stopAdding := measure.Every(tick, func() {
@@ -96,7 +96,7 @@ const (
 )
 
 // timeChecks times single checks.
-func timeChecks(set rival, d time.Duration, into measure.Latencies) {
+func timeChecks(set idSet, d time.Duration, into measure.Latencies) {
 	src := measure.NewIDSource(mainSize, uint64(time.Now().UnixNano()))
 	for start := time.Now(); time.Since(start) < d; {
 		src.Next()
@@ -110,7 +110,7 @@ func timeChecks(set rival, d time.Duration, into measure.Latencies) {
 
 // adds measures how fast one goroutine applies records.
 func (r *filterBench) adds() {
-	o := fill(mainSize, "rescind")[0].rival.(rescindSet)
+	o := fill(mainSize, "rescind")[0].idSet.(rescindSet)
 	records := make([]rescind.Record, mainSize)
 	for i := range records {
 		records[i] = o.record(rescind.ScopeJTI, measure.Identifier(measure.FirstUnrevokedID+uint64(i)))

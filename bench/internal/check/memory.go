@@ -14,9 +14,8 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// RunMemory fills a set and shows what it takes, and what is left when nine
-// tenths have lapsed; then sets of other sizes, beside what one would use
-// instead.
+// RunMemory runs bench memory. It measures the heap of a full set, and again after nine tenths have expired. It then
+// measures sets of other sizes beside the alternatives.
 func RunMemory(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("memory", flag.ContinueOnError)
 	n := fs.Int("entries", bigSize, "live entries")
@@ -45,7 +44,7 @@ func RunMemory(ctx context.Context, args []string, r *report.Result) error {
 }
 
 // measureMemory shows the heap of a set of n entries, of which nine tenths
-// then lapse.
+// then expire.
 func measureMemory(r *report.Result, n int, prefix string) {
 	before := measure.LiveHeap()
 	o := newRescindSet()
@@ -82,7 +81,7 @@ func timed(f func()) float64 {
 	return measure.Millis(time.Since(began))
 }
 
-// fitsInMemory reports whether there is memory for a set of n entries, and says so if not.
+// fitsInMemory reports whether there is enough free memory for a set of n entries, and adds a note if not.
 func fitsInMemory(r *report.Result, n int) bool {
 	free := report.ProcBytes("meminfo", "MemAvailable")
 	if n < hugeSize || free >= hugeMemory {

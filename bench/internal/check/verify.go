@@ -20,7 +20,7 @@ import (
 	"rescind/token"
 )
 
-// verifyBench of one run of 'bench verify'.
+// verifyBench is one run of bench verify.
 type verifyBench struct {
 	rounds  int
 	tokens  int // different tokens; each is verified once per round as first-seen
@@ -120,7 +120,7 @@ func (s verifyBench) round(ctx context.Context, r *report.Result, p *fixture.Sig
 	}
 	defer v.Close()
 	key := p.Key
-	rival := &cost{verify: func(raw string) error {
+	baseline := &cost{verify: func(raw string) error {
 		_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, key)
 		return err
 	}}
@@ -129,11 +129,11 @@ func (s verifyBench) round(ctx context.Context, r *report.Result, p *fixture.Sig
 		return err
 	}}
 	cached := &cost{verify: first.verify}
-	if err := cmp.Or(alternate(tokens, rival, first), cached.add(tokens, s.repeats)); err != nil {
+	if err := cmp.Or(alternate(tokens, baseline, first), cached.add(tokens, s.repeats)); err != nil {
 		return err
 	}
 	alg := strings.ToLower(p.Alg)
-	theirs := rival.sample(r, "verify.golang_jwt."+alg)
+	theirs := baseline.sample(r, "verify.golang_jwt."+alg)
 	slower, faster := "verify.first."+alg+".ratio.golang_jwt", "verify.cached."+alg+".ratio.golang_jwt"
 	r.Sample(slower, first.sample(r, "verify.first."+alg)/theirs)
 	r.Sample(faster, theirs/cached.sample(r, "verify.cached."+alg))
@@ -141,7 +141,7 @@ func (s verifyBench) round(ctx context.Context, r *report.Result, p *fixture.Sig
 	return nil
 }
 
-// alternate has both verify all tokens, a few at a time.
+// alternate makes a and b verify all tokens, taking turns after every chunkTokens.
 func alternate(tokens []string, a, b *cost) error {
 	runtime.GC() // no round pays for another's garbage
 	for some := range slices.Chunk(tokens, chunkTokens) {
@@ -157,7 +157,7 @@ func alternate(tokens []string, a, b *cost) error {
 // other's turn.
 const chunkTokens = 20
 
-// cost is what some verifications cost in all.
+// cost accumulates the time and the allocations of verifications.
 type cost struct {
 	verify    func(raw string) error
 	n, allocs uint64
@@ -183,7 +183,7 @@ func (c *cost) add(tokens []string, repeats int) error {
 	return nil
 }
 
-// sample enters one round of the time and the allocations of a verification, and returns the time in ns.
+// sample records one round of the time and the allocations of a verification, and returns the time in ns.
 func (c *cost) sample(r *report.Result, name string) float64 {
 	ns := float64(c.took) / float64(c.n)
 	r.Sample(name+".ns", ns)

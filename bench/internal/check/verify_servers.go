@@ -82,7 +82,7 @@ func (s verifyBench) servers(ctx context.Context, f *fixture.Fixture, r *report.
 // client asks about a token, and fails unless it is accepted.
 type client func(raw string) error
 
-// sampleServers enters one round of both.
+// sampleServers records one round of both.
 func sampleServers(r *report.Result, name string, tokens []string, ours, empty client) error {
 	a, b := &cost{verify: ours}, &cost{verify: empty}
 	if err := alternate(tokens, a, b); err != nil {

@@ -26,7 +26,7 @@ type api struct {
 // question reports whether a token is refused as revoked. An error means that the API can't know.
 type question func(ctx context.Context, t *fixture.Token) (refused bool, err error)
 
-// denylist is where a rival keeps the revoked identifiers.
+// denylist is where an alternative keeps the revoked identifiers.
 type denylist interface {
 	revoked(ctx context.Context, id string) (bool, error)
 	revoke(ctx context.Context, id string) error
@@ -57,25 +57,25 @@ type noDenylist struct{}
 func (noDenylist) revoked(context.Context, string) (bool, error) { return false, nil }
 func (noDenylist) revoke(context.Context, string) error          { return nil }
 
-// rivalDenylist is a set in the memory of one process.
-type rivalDenylist struct {
+// localDenylist is a set in the memory of one process.
+type localDenylist struct {
 	add   func(id string)
 	found func(id string) bool
 }
 
-func (r rivalDenylist) revoked(_ context.Context, id string) (bool, error) { return r.found(id), nil }
+func (r localDenylist) revoked(_ context.Context, id string) (bool, error) { return r.found(id), nil }
 
-func (r rivalDenylist) revoke(_ context.Context, id string) error {
+func (r localDenylist) revoke(_ context.Context, id string) error {
 	r.add(id)
 	return nil
 }
 
-func newBloomMapDenylist(n int) rivalDenylist {
+func newBloomMapDenylist(n int) localDenylist {
 	m := check.NewBloomMap(n)
-	return rivalDenylist{m.Add, m.Revoked}
+	return localDenylist{m.Add, m.Revoked}
 }
 
-func newSyncMapDenylist(int) rivalDenylist {
+func newSyncMapDenylist(int) localDenylist {
 	m := new(check.SyncMap)
-	return rivalDenylist{m.Add, func(id string) bool { _, ok := m.Load(id); return ok }}
+	return localDenylist{m.Add, func(id string) bool { _, ok := m.Load(id); return ok }}
 }

@@ -17,22 +17,22 @@ import (
 
 // settings of one run of bench compare.
 type settings struct {
-	rounds  int
-	slice   time.Duration // of each measurement
-	revoked int           // beforehand
-	tokens  int           // that are checked in turn
-	callers int           // at once, for the throughput
-	window  time.Duration // within which a logout must hold everywhere
-	leak    time.Duration // how long tokens are logged out while checks run
-	patient time.Duration // for an answer while a store is down
-	alg     string
-	program string // rescind
+	rounds      int
+	slice       time.Duration // of each measurement
+	revoked     int           // beforehand
+	tokens      int           // that are checked in turn
+	callers     int           // at once, for the throughput
+	window      time.Duration // within which a logout must hold everywhere
+	leak        time.Duration // how long tokens are logged out while checks run
+	userTimeout time.Duration // for an answer while a store is down
+	alg         string
+	program     string // rescind
 }
 
 // Run compares ways to refuse logged-out tokens.
 func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("compare", flag.ContinueOnError)
-	s := settings{leak: 5 * time.Second, patient: 8 * time.Second}
+	s := settings{leak: 5 * time.Second, userTimeout: 8 * time.Second}
 	fs.IntVar(&s.rounds, "rounds", 9, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&s.slice, "slice", 500*time.Millisecond, "how long each is measured, three times in each round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "tokens that are revoked beforehand")
@@ -43,7 +43,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
 	r.Quick(fs, "5 short rounds, within a minute", func() {
 		s.rounds, s.slice, s.revoked = 5, 60*time.Millisecond, 20_000
-		s.leak, s.patient = 2*time.Second, 1500*time.Millisecond
+		s.leak, s.userTimeout = 2*time.Second, 1500*time.Millisecond
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -68,7 +68,7 @@ type comparison struct {
 	subjects []*contender
 }
 
-// run takes the stages with one fixture below dir. A rival whose program is missing is left out and named.
+// run takes the stages with one fixture below dir. An alternative whose program is missing is left out and named.
 func (c *comparison) run(ctx context.Context, dir string, stages ...func(context.Context) error) (err error) {
 	if c.pool, err = fixture.NewSigner(cmp.Or(c.alg, "ES256")); err != nil {
 		return err
@@ -120,7 +120,7 @@ func (c *comparison) startLocal(context.Context) error {
 		key: "golang_jwt", name: "golang-jwt alone", apis: [2]api{alone, alone},
 		setup: "jwt.NewParser with valid methods, issuer, audience and expiry; fixed key; no revocation",
 	})
-	add := func(key, name, setup string, newList func(int) rivalDenylist) {
+	add := func(key, name, setup string, newList func(int) localDenylist) {
 		s := &contender{key: key, name: "golang-jwt + " + name, setup: setup, inBytes: "heap", volatile: true}
 		before := measure.LiveHeap()
 		for k := range s.apis {

@@ -38,7 +38,7 @@ func poolOf(t *testing.T) *fixture.Signer {
 
 // forgetful knows some logouts and is unsure about others.
 type forgetful struct {
-	rivalDenylist
+	localDenylist
 	unsure bool
 }
 
@@ -46,7 +46,7 @@ func (f forgetful) revoked(ctx context.Context, id string) (bool, error) {
 	if f.unsure {
 		return false, errors.New("no answer")
 	}
-	return f.rivalDenylist.revoked(ctx, id)
+	return f.localDenylist.revoked(ctx, id)
 }
 
 // What gets through is counted: nothing with one set for both APIs, what the other
@@ -55,7 +55,7 @@ func TestLeaks(t *testing.T) {
 	p := poolOf(t)
 	shared := withGolangJWT(p, newSyncMapDenylist(0))
 	none := withGolangJWT(p, noDenylist{})
-	all := withGolangJWT(p, rivalDenylist{add: func(string) {}, found: func(string) bool { return true }})
+	all := withGolangJWT(p, localDenylist{add: func(string) {}, found: func(string) bool { return true }})
 	unsure := withGolangJWT(p, forgetful{newSyncMapDenylist(0), true})
 	for name, c := range map[string]struct {
 		apis [2]api
@@ -102,11 +102,11 @@ func TestOutageAnswers(t *testing.T) {
 	}{
 		"there": {known, outageAnswers{refused: outageTokens}},
 		"forgot": {
-			rivalDenylist{known.add, func(string) bool { return false }}, outageAnswers{accepted: outageTokens},
+			localDenylist{known.add, func(string) bool { return false }}, outageAnswers{accepted: outageTokens},
 		},
 		"errors": {forgetful{known, true}, outageAnswers{unsure: 2 * outageTokens}},
 		"hanging": {
-			rivalDenylist{known.add, func(string) bool { <-hanging; return false }},
+			localDenylist{known.add, func(string) bool { <-hanging; return false }},
 			outageAnswers{late: 2 * outageTokens},
 		},
 	} {
@@ -115,11 +115,11 @@ func TestOutageAnswers(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		patient := time.Minute
+		userTimeout := time.Minute
 		if name == "hanging" {
-			patient = 50 * time.Millisecond
+			userTimeout = 50 * time.Millisecond
 		}
-		got := trial.ask(t.Context(), patient)
+		got := trial.ask(t.Context(), userTimeout)
 		if (len(got.times) > 0) != (name == "errors") {
 			t.Errorf("%s: %d times", name, len(got.times))
 		}
@@ -205,7 +205,7 @@ func TestRedis(t *testing.T) {
 
 func TestPostgres(t *testing.T) {
 	installed(t, "initdb")
-	err := fixture.With("", func(f *fixture.Fixture) error { // the user of PostgreSQL can't enter t.TempDir
+	err := fixture.With("", func(f *fixture.Fixture) error { // the user of PostgreSQL can't record t.TempDir
 		s, err := newPostgres(t.Context(), f)
 		if err != nil {
 			return err

@@ -131,8 +131,8 @@ func (b *frontBench) measureFronts(ctx context.Context) (err error) {
 	return nil
 }
 
-// ServeFront is a server of bench front. Its arguments are its address, the keys that it trusts, a folder, and for
-// the rival the address of Redis.
+// ServeFront is a server of bench front. Its arguments are its address, the keys that it trusts, a directory, and for
+// the alternative the address of Redis.
 func ServeFront(ctx context.Context, args []string, _ *report.Result) error {
 	var keys jose.JSONWebKeySet
 	if len(args) < 3 || json.Unmarshal([]byte(args[1]), &keys) != nil || len(keys.Keys) != 1 {
@@ -174,10 +174,10 @@ func frontOurs(ctx context.Context, f *fixture.Fixture, jwks []byte) (http.Handl
 // frontRival verifies with golang-jwt, and then asks Redis whether the jti is on the denylist.
 func frontRival(ctx context.Context, list redisKeys, key any) (http.Handler, error) {
 	_, err := list.fill(ctx, frontRevoked)
-	rival := withGolangJWT(&fixture.Signer{Alg: "ES256", Public: key}, list)
+	alternative := withGolangJWT(&fixture.Signer{Alg: "ES256", Public: key}, list)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		t := &fixture.Token{Raw: strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")}
-		if refused, err := rival.check(r.Context(), t); refused || err != nil {
+		if refused, err := alternative.check(r.Context(), t); refused || err != nil {
 			w.WriteHeader(http.StatusUnauthorized)
 		}
 	}), err

@@ -57,7 +57,7 @@ type watchedToken struct {
 	*fixture.Token
 	end    measure.Logout
 	truth  measure.TokenHistory
-	wrongs [5]atomic.Bool // by oracle.Verdict
+	wrongs [5]atomic.Bool // by measure.Verdict
 }
 
 func newLeakTrial(s *contender, p *fixture.Signer, window time.Duration, logouts int) (*leakTrial, error) {
@@ -68,7 +68,7 @@ func newLeakTrial(s *contender, p *fixture.Signer, window time.Duration, logouts
 	t := &leakTrial{subject: s, window: window, clock: measure.NewClock(), logouts: logouts}
 	for _, raw := range tokens {
 		w := &watchedToken{Token: raw}
-		w.truth.Ends = []*measure.Logout{&w.end}
+		w.truth.Logouts = []*measure.Logout{&w.end}
 		t.all = append(t.all, w)
 	}
 	return t, nil

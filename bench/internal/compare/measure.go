@@ -16,7 +16,7 @@ import (
 // oneIn is of how many timed tokens one is revoked.
 const oneIn = 100
 
-// measure times all subjects by turns, on the same tokens.
+// measure times all subjects in turn, on the same tokens.
 func (c *comparison) measure(ctx context.Context) error {
 	tokens, err := c.pool.Fresh(c.tokens)
 	for i := 0; i < len(tokens) && err == nil; i += oneIn {
@@ -48,7 +48,7 @@ const (
 	quickCall = 2 * time.Microsecond
 )
 
-// sample enters one round of one question. Its time is a median, which other work on the machine moves least.
+// sample records one round of one question. Its time is a median, which other work on the machine moves least.
 func (c *comparison) sample(ctx context.Context, s *contender, part string, ask question, all []*fixture.Token) error {
 	runtime.GC() // no subject pays for another's garbage
 	size := 1

@@ -37,7 +37,7 @@ func (c *comparison) measureOutages(ctx context.Context) error {
 	for _, s := range c.subjects {
 		if service := s.dependency(); service != nil && !slices.Contains(done, service) {
 			done = append(done, service)
-			steps.Add("without "+service.Name, func() error { return c.takeAway(ctx, service) })
+			steps.Add("without "+service.Name, func() error { return c.measureOutage(ctx, service) })
 		}
 	}
 	return steps.Run(ctx)
@@ -51,7 +51,7 @@ func (s *contender) dependency() *fixture.Service {
 	return s.services[len(s.services)-1]
 }
 
-func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) error {
+func (c *comparison) measureOutage(ctx context.Context, service *fixture.Service) error {
 	var trials []*outageTrial
 	for _, s := range c.subjects {
 		if s.dependency() == service {
@@ -66,7 +66,7 @@ func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) err
 	ask := func(into func(*outageTrial) *outageAnswers) {
 		var asking sync.WaitGroup
 		for _, t := range trials {
-			asking.Go(func() { *into(t) = t.ask(ctx, c.patient) })
+			asking.Go(func() { *into(t) = t.ask(ctx, c.userTimeout) })
 		}
 		asking.Wait()
 	}
@@ -83,7 +83,7 @@ func (c *comparison) takeAway(ctx context.Context, service *fixture.Service) err
 	}
 	for _, t := range trials {
 		t.late.Wait() // those that nobody waited for
-		if err := t.again(ctx); err != nil {
+		if err := t.countLost(ctx); err != nil {
 			return fmt.Errorf("%s, with its store back: %w", t.subject.name, err)
 		}
 	}
@@ -112,14 +112,14 @@ func (c *comparison) newOutageTrial(ctx context.Context, s *contender) (*outageT
 }
 
 // ask checks all tokens at once, as users do who don't wait for each other.
-func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageAnswers) {
+func (t *outageTrial) ask(ctx context.Context, userTimeout time.Duration) (a outageAnswers) {
 	type answer struct {
 		revoked, refused bool
 		err              error
 		took             time.Duration
 	}
 	answers := make(chan answer, 2*outageTokens) // late ones don't block
-	ctx, cancel := context.WithTimeout(ctx, patient)
+	ctx, cancel := context.WithTimeout(ctx, userTimeout)
 	defer cancel()
 	began := time.Now()
 	for i, token := range slices.Concat(t.revoked, t.live) {
@@ -128,7 +128,7 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 			answers <- answer{i < len(t.revoked), refused, err, time.Since(began)}
 		})
 	}
-	enough := time.After(patient)
+	enough := time.After(userTimeout)
 	for n := range 2 * outageTokens {
 		select {
 		case got := <-answers:
@@ -137,7 +137,7 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 				a.refused++
 			case got.err == nil && got.revoked:
 				a.accepted++
-			case got.err != nil && got.took >= patient:
+			case got.err != nil && got.took >= userTimeout:
 				a.late++
 			case got.err != nil || got.refused:
 				a.unsure++
@@ -151,8 +151,8 @@ func (t *outageTrial) ask(ctx context.Context, patient time.Duration) (a outageA
 	return a
 }
 
-// again waits until the API answers, and counts the revoked tokens that it accepts.
-func (t *outageTrial) again(ctx context.Context) error {
+// countLost waits until the API answers, and counts the revoked tokens that it accepts.
+func (t *outageTrial) countLost(ctx context.Context) error {
 	live := func() bool {
 		_, err := t.subject.apis[1].check(ctx, t.live[0])
 		return err == nil

@@ -39,7 +39,7 @@ func newPostgres(ctx context.Context, f *fixture.Fixture) (*fixture.Service, err
 		return nil, err
 	}
 	dir := filepath.Join(f.Dir, "postgres")
-	// #nosec G302 -- another user must pass through the fixture's folder
+	// #nosec G302 -- another user must pass through the fixture's directory
 	if err := cmp.Or(os.Chmod(f.Dir, 0o711), os.Mkdir(dir, 0o700), os.Chown(dir, uid, gid)); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func (c *comparison) show(context.Context) (err error) {
 	return err
 }
 
-// speed shows the times of one question, and enters how many times longer each takes than each of ours.
+// speed shows the times of one question, and records how many times longer each takes than each of ours.
 func (c *comparison) speed(title, part string) {
 	g := report.Grid{Title: title, Prefix: "compare."}
 	g.Columns = []report.Label{
@@ -89,7 +89,7 @@ func (c *comparison) outages() {
 			"failing closed makes it 503 for everybody, failing open lets it pass, and then the revoked tokens with "+
 			"it. "+
 			"No answer: not within %v. Lost for good: accepted after a restart of what was killed; what is in the "+
-			"memory of one process is lost with it.", outageTokens, outageTokens, c.patient),
+			"memory of one process is lost with it.", outageTokens, outageTokens, c.userTimeout),
 	}
 	for _, s := range c.subjects {
 		switch {

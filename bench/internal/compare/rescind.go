@@ -26,7 +26,7 @@ func inProcess(node *cluster.Node, v *token.Verifier) api {
 			return false, err
 		},
 		revoked: func(_ context.Context, t *fixture.Token) (bool, error) {
-			verdict := node.Check(t.Said)
+			verdict := node.Check(t.Claims)
 			if verdict != rescind.Valid && verdict != rescind.Revoked {
 				return false, fmt.Errorf("the node answers %v", verdict)
 			}

@@ -32,8 +32,8 @@ type sessionStore interface {
 // userSession is what a client has of its session.
 type userSession struct{ id, access, refresh string }
 
-// sessionRival is one of them, set up.
-type sessionRival struct {
+// sessionContender is one of them, set up.
+type sessionContender struct {
 	key, name, setup string
 	store            sessionStore
 	services         []*fixture.Service // that work for it
@@ -42,7 +42,7 @@ type sessionRival struct {
 
 type sessionBench struct {
 	comparison
-	rivals []*sessionRival
+	contenders []*sessionContender
 }
 
 // Sessions is bench sessions: logins, refreshes and logouts by Rescind, and by the same
@@ -66,25 +66,25 @@ func Sessions(ctx context.Context, args []string, r *report.Result) error {
 }
 
 func (b *sessionBench) measureSessions(ctx context.Context) error {
-	b.rivals = append(b.rivals, &sessionRival{
+	b.contenders = append(b.contenders, &sessionContender{
 		key: "signatures", name: "signatures alone", store: signatures{b.pool},
 		setup: "golang-jwt signs and verifies what Rescind does, and stores nothing: the most that signed tokens allow",
 	})
 	var steps report.Steps
-	for _, rival := range b.rivals {
-		steps.Add(rival.name, func() error { return b.round(ctx, rival) })
+	for _, alt := range b.contenders {
+		steps.Add(alt.name, func() error { return b.round(ctx, alt) })
 	}
 	if err := b.r.Interleave(ctx, b.rounds, steps); err != nil {
 		return err
 	}
 	g := report.Grid{Title: fmt.Sprint(b.callers, " users at once; all share the processors"), Prefix: "*"}
 	g.Columns = append(measure.ThroughputColumns, report.Label{"one node makes times as many per core", "ratio.n1"})
-	for _, rival := range b.rivals {
-		bytes := b.r.Set("sessions."+rival.key+".bytes_per_session", rival.perSession)
-		b.r.Notef("%s: %s. A live session takes %.0f bytes.", rival.name, rival.setup, bytes)
+	for _, alt := range b.contenders {
+		bytes := b.r.Set("sessions."+alt.key+".bytes_per_session", alt.perSession)
+		b.r.Notef("%s: %s. A live session takes %.0f bytes.", alt.name, alt.setup, bytes)
 		for _, operation := range []string{"login", "refresh", "logout"} {
-			prefix := "sessions." + rival.key + "." + operation + "."
-			g.Row(rival.name+", "+operation, prefix)
+			prefix := "sessions." + alt.key + "." + operation + "."
+			g.Row(alt.name+", "+operation, prefix)
 			b.r.Ratio(prefix+"ratio.n1", "sessions.n1."+operation+".per_core", prefix+"per_core", report.Higher)
 		}
 	}
@@ -93,7 +93,7 @@ func (b *sessionBench) measureSessions(ctx context.Context) error {
 }
 
 // round measures each operation once.
-func (b *sessionBench) round(ctx context.Context, r *sessionRival) error {
+func (b *sessionBench) round(ctx context.Context, r *sessionContender) error {
 	runtime.GC() // nobody pays for another's garbage
 	loop, prefix, open := b.loop(r.services...), "sessions."+r.key, make([][]*userSession, b.callers)
 	before, err1 := r.store.bytes(ctx)

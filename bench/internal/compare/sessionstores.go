@@ -56,7 +56,7 @@ func (b *sessionBench) startIssuers(ctx context.Context) error {
 			own.issuers = append(own.issuers, sessions)
 			own.verifiers = append(own.verifiers, v)
 		}
-		b.rivals = append(b.rivals, &sessionRival{
+		b.contenders = append(b.contenders, &sessionContender{
 			key:   fmt.Sprintf("n%d", c.Nodes),
 			name:  fmt.Sprintf("Rescind, nodes: %d", c.Nodes),
 			store: own,
@@ -120,7 +120,7 @@ func (b *sessionBench) startSessionTable(ctx context.Context) error {
 	if _, err := pool.Exec(ctx, sessionSchema); err != nil {
 		return err
 	}
-	b.rivals = append(b.rivals, &sessionRival{
+	b.contenders = append(b.contenders, &sessionContender{
 		key:      "postgres",
 		name:     "PostgreSQL",
 		store:    sessionTable{pool, b.pool},
@@ -195,7 +195,7 @@ func (b *sessionBench) startSessionKeys(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.rivals = append(b.rivals, &sessionRival{
+	b.contenders = append(b.contenders, &sessionContender{
 		key:      "redis",
 		name:     "Redis",
 		store:    sessionKeys{redisKeys{newRedisClient(b.f, s.Addr)}, b.pool},

@@ -13,19 +13,18 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// faultSettings of one run of bench faults.
+// faultSettings holds the flags of bench faults.
 type faultSettings struct {
 	hold    time.Duration // how long each fault lasts
-	calm    time.Duration // before the first
-	every   time.Duration // how often each node is looked at
-	probes  int           // a second, revoked at each node
+	calm    time.Duration // the quiet time before the first fault
+	every   time.Duration // how often each node is observed
+	probes  int           // revocations per second at each node
 	reject  time.Duration // the staleness at which the second node rejects
-	recover time.Duration // how long a cluster may take to be equal again
+	recover time.Duration // how long the cluster may take to recover
 	program string        // rescind
 }
 
-// RunFaults draws what nodes claim of their staleness over what is true, while
-// things go wrong.
+// RunFaults runs bench faults. It injects faults and compares the staleness that nodes report with their real lag.
 func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("faults", flag.ContinueOnError)
 	s := faultSettings{calm: 5 * time.Second, recover: 30 * time.Second}
@@ -53,12 +52,12 @@ func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	})
 }
 
-// fault is one thing that goes wrong for a while.
+// fault is a failure that lasts from begin to end.
 type fault struct {
 	key, name string
 	begin     func(*faultCluster) error
 	end       func(context.Context, *faultCluster) error
-	links     bool // it needs a network of namespaces
+	links     bool // the fault needs network namespaces
 }
 
 var faultScript = []fault{
@@ -87,20 +86,20 @@ var faultScript = []fault{
 	}, false},
 }
 
-// suffer makes one fault, and waits until the nodes are equal again.
-func (r *faultRun) suffer(ctx context.Context, f fault) error {
+// inject injects one fault, ends it, and waits until the cluster has recovered.
+func (r *faultRun) inject(ctx context.Context, f fault) error {
 	r.enter(f.key)
-	p := period{fault: f, from: r.watch.clock.Now()}
+	p := period{fault: f, from: r.observer.clock.Now()}
 	if err := f.begin(r.cluster); err != nil {
 		return err
 	}
 	measure.Sleep(ctx, r.hold)
-	p.to = r.watch.clock.Now()
+	p.to = r.observer.clock.Now()
 	r.enter(phaseAfter)
 	if err := f.end(ctx, r.cluster); err != nil {
 		return fmt.Errorf("put it right: %w", err)
 	}
-	if err := r.recovered(ctx, &p); err != nil {
+	if err := r.awaitRecovery(ctx, &p); err != nil {
 		return err
 	}
 	r.periods = append(r.periods, p)
@@ -109,21 +108,21 @@ func (r *faultRun) suffer(ctx context.Context, f fault) error {
 	return nil
 }
 
-// recovered waits until every node refuses whatever had been acknowledged when the
-// fault ended, and until every node says again that it is hardly behind.
-func (r *faultRun) recovered(ctx context.Context, p *period) error {
+// awaitRecovery waits until every node refuses all tokens that were acknowledged before the fault ended, and reports a
+// staleness below freshBound.
+func (r *faultRun) awaitRecovery(ctx context.Context, p *period) error {
 	ctx, cancel := context.WithTimeout(ctx, r.recover)
 	defer cancel()
-	for p.equal == 0 || p.said == 0 {
-		now := r.watch.clock.Now()
-		if p.equal == 0 && len(r.watch.missing(p.to)) == 0 {
-			p.equal = now
+	for p.converged == 0 || p.reportedFresh == 0 {
+		now := r.observer.clock.Now()
+		if p.converged == 0 && len(r.observer.missing(p.to)) == 0 {
+			p.converged = now
 		}
-		if p.said == 0 && len(r.stale(p.to)) == 0 {
-			p.said = now
+		if p.reportedFresh == 0 && len(r.stale(p.to)) == 0 {
+			p.reportedFresh = now
 		}
 		if measure.Sleep(ctx, 10*time.Millisecond); ctx.Err() != nil {
-			why := append(r.watch.missing(p.to), r.stale(p.to)...)
+			why := append(r.observer.missing(p.to), r.stale(p.to)...)
 			return fmt.Errorf("the nodes are not equal again after %v: %s", r.recover, strings.Join(why, "; "))
 		}
 	}

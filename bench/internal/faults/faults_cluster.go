@@ -59,8 +59,8 @@ func (r *faultRun) startCluster(ctx context.Context, f *fixture.Fixture) error {
 		nodes = append(nodes, processNode{p.RemoteNode})
 	}
 	r.cluster = c
-	r.pool = signer
-	r.watch = newObserver(nodes, nodeNames[:], live[0], r.current, r.take)
+	r.signer = signer
+	r.observer = newObserver(nodes, nodeNames[:], live[0], r.current, r.take)
 	return nil
 }
 

@@ -12,40 +12,40 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// observedNode is a node as an observer sees it.
+// observedNode is the observer's view of a node.
 type observedNode interface {
-	// claims returns what it says of its staleness against each member that it
-	// lists, by name, and against all of them together.
+	// claims returns the staleness that the node reports relative to each member,
+	// by name, and relative to all members.
 	claims(ctx context.Context) (each map[string]measure.Claim, all measure.Claim, err error)
 
 	// check returns the status of a check, 0 if there was no answer.
 	check(ctx context.Context, token string) int
 }
 
-// observer revokes probes at every node and watches every other for them.
+// observer tracks the probes that each node has acknowledged, and checks them at every other node.
 type observer struct {
 	nodes  []observedNode
 	names  []string
 	clock  measure.Clock
 	live   string // a token that nobody revokes
 	phase  func() string
-	sample func(observation) // is told of every sample; called by several at once
+	sample func(observation) // receives every observation, concurrently
 
-	streams []*measure.ProbeLog  // by node
-	seen    [][]*measure.Auditor // by node, then stream
+	probes   []*measure.ProbeLog  // by node
+	auditors [][]*measure.Auditor // by the audited node, then by the origin of the probes
 
 	mu      sync.Mutex // guards answers
 	answers map[answerKey]int
 }
 
-// observation is what one look at one node brought.
+// observation is the result of querying one node once.
 type observation struct {
-	node    int
-	moments map[int]measure.Audit // by the node that it is about
-	all     measure.Audit         // what it says of all, and the worst of the truth
+	node   int
+	audits map[int]measure.Audit // by the origin of the probes
+	all    measure.Audit         // the claim about all members, with the largest lag
 }
 
-// answerKey says what a check was about and what it answered.
+// answerKey groups the responses to checks for counting.
 type answerKey struct {
 	phase   string
 	node    int
@@ -59,25 +59,25 @@ func newObserver(nodes []observedNode, names []string, live string, phase func()
 		answers: map[answerKey]int{},
 	}
 	for range nodes {
-		o.streams = append(o.streams, new(measure.ProbeLog))
+		o.probes = append(o.probes, new(measure.ProbeLog))
 	}
 	for range nodes {
 		var row []*measure.Auditor
 		for k := range nodes {
-			row = append(row, measure.NewAuditor(o.streams[k]))
+			row = append(row, measure.NewAuditor(o.probes[k]))
 		}
-		o.seen = append(o.seen, row)
+		o.auditors = append(o.auditors, row)
 	}
 	return o
 }
 
-// look takes one sample of one node.
-func (o *observer) look(ctx context.Context, i int) {
+// observe queries node i once.
+func (o *observer) observe(ctx context.Context, i int) {
 	phase := o.phase()
 	asked := o.clock.Now()
 	each, all, err := o.nodes[i].claims(ctx)
 	answered := o.clock.Now()
-	s := observation{node: i, moments: map[int]measure.Audit{}}
+	s := observation{node: i, audits: map[int]measure.Audit{}}
 	if err == nil {
 		stamp := func(c measure.Claim) measure.Claim {
 			c.Asked, c.Answered = asked, answered
@@ -89,13 +89,13 @@ func (o *observer) look(ctx context.Context, i int) {
 			if k == i || !listed {
 				continue
 			}
-			m, ok := o.seen[i][k].Compare(stamp(claim), o.clock.Now, func(p measure.Probe) measure.ProbeResult {
+			m, ok := o.auditors[i][k].Compare(stamp(claim), o.clock.Now, func(p measure.Probe) measure.ProbeResult {
 				return answerOf(o.nodes[i].check(ctx, p.Token))
 			})
 			if !ok {
 				continue
 			}
-			s.moments[k] = m
+			s.audits[k] = m
 			s.all.True, s.all.Slack = max(s.all.True, m.True), max(s.all.Slack, m.Slack)
 		}
 	}
@@ -116,21 +116,21 @@ func answerOf(status int) measure.ProbeResult {
 	}
 }
 
-// userTimeout is how long a user waits for an answer.
+// userTimeout is how long a simulated user waits for a response.
 const userTimeout = time.Second
 
-// recentLogout is how old a logout is at the most that users are asked about.
+// recentLogout is the maximum age of the revoked tokens that simulated users present.
 const recentLogout = 5 * time.Second
 
-// userChecks asks as a user would: about a live token, and about one that was
-// revoked lately somewhere else.
+// userChecks makes the checks of a simulated user: one of a live token, and one of a token that another node revoked
+// recently.
 func (o *observer) userChecks(ctx context.Context, i int, phase string) {
 	o.count(ctx, answerKey{phase: phase, node: i}, o.live)
 	k := (i + 1 + rand.N(len(o.nodes)-1)) % len(o.nodes)
 	now := o.clock.Now()
-	last, first := o.streams[k].Before(now), o.streams[k].Before(now-recentLogout)
+	last, first := o.probes[k].Before(now), o.probes[k].Before(now-recentLogout)
 	if last > first {
-		p, _ := o.streams[k].At(first + rand.N(last-first))
+		p, _ := o.probes[k].At(first + rand.N(last-first))
 		o.count(ctx, answerKey{phase: phase, node: i, revoked: true}, p.Token)
 	}
 }
@@ -149,21 +149,20 @@ func (o *observer) count(ctx context.Context, k answerKey, token string) {
 	o.answers[k]++
 }
 
-// missing names the nodes that aren't known to refuse every probe that another had
-// acknowledged by then.
+// missing describes the nodes that are not known to refuse every probe that another node had acknowledged by then.
 func (o *observer) missing(then time.Duration) (who []string) {
 	for i := range o.nodes {
 		for k := range o.nodes {
-			if seen, told := o.seen[i][k].Refused(), o.streams[k].Before(then); i != k && seen < told {
+			if refused, acked := o.auditors[i][k].Refused(), o.probes[k].Before(then); i != k && refused < acked {
 				who = append(who, fmt.Sprintf("%s is not seen to refuse %d of %d tokens revoked at %s",
-					o.names[i], told-seen, told, o.names[k]))
+					o.names[i], acked-refused, acked, o.names[k]))
 			}
 		}
 	}
 	return who
 }
 
-// processNode asks a node of a site.
+// processNode observes a node through its HTTP API.
 type processNode struct{ *fixture.RemoteNode }
 
 func (p processNode) claims(ctx context.Context) (each map[string]measure.Claim, all measure.Claim, err error) {

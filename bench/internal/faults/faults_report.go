@@ -11,8 +11,8 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// show enters figures and makes tables and plots. It returns an error if a claim
-// was below the truth.
+// show records the figures and adds the tables and plots. It fails if a node understated its staleness, or if no claim
+// could be audited.
 func (r *faultRun) show(out *report.Result) error {
 	slices.SortFunc(r.samples, func(a, b observation) int { return cmp.Compare(a.all.Asked, b.all.Asked) })
 	if r.whyNoNetwork != "" {
@@ -30,8 +30,8 @@ func (r *faultRun) show(out *report.Result) error {
 	r.showAnswers(out, false)
 	r.showAnswers(out, true)
 	add := out.List("Claims, held against the truth", "faults.")
-	add("claims", "moments", float64(r.moments))
-	add("of them below the truth", "understated", float64(r.wrongs))
+	add("claims", "moments", float64(r.audits))
+	add("of them below the truth", "understated", float64(r.numUnderstated))
 	add("by how much one could have been too low unseen, p50, ms", "slack_p50_ms", report.Quantile(r.slack, 0.5))
 	add("p99, ms", "slack_p99_ms", report.Quantile(r.slack, 0.99))
 	add(fmt.Sprintf("tokens revoked (%d more calls failed)", r.failed), "probes", float64(r.probesAcked()))
@@ -42,11 +42,11 @@ func (r *faultRun) show(out *report.Result) error {
 	for _, u := range r.understated {
 		out.Note("UNDERSTATED " + u)
 	}
-	if r.wrongs > 0 {
-		return fmt.Errorf("%d of %d claims of staleness were below the truth", r.wrongs, r.moments)
+	if r.numUnderstated > 0 {
+		return fmt.Errorf("%d of %d claims of staleness were below the truth", r.numUnderstated, r.audits)
 	}
 	for _, p := range r.periods {
-		if r.looked(p) == 0 {
+		if r.auditsDuring(p) == 0 {
 			return fmt.Errorf("no claim could be held against the truth during: %s", p.name)
 		}
 	}
@@ -54,24 +54,23 @@ func (r *faultRun) show(out *report.Result) error {
 }
 
 func (r *faultRun) probesAcked() (n int) {
-	for _, s := range r.watch.streams {
-		n += s.Before(r.watch.clock.Now())
+	for _, s := range r.observer.probes {
+		n += s.Before(r.observer.clock.Now())
 	}
 	return n
 }
 
-// looked returns how many claims were held against the truth from when the fault
-// began until it was over for all.
-func (r *faultRun) looked(p period) (n int) {
+// auditsDuring returns how many claims were audited between the start of a fault and the cluster's recovery.
+func (r *faultRun) auditsDuring(p period) (n int) {
 	for _, s := range r.samples {
-		if s.all.Answered >= p.from && s.all.Answered <= max(p.equal, p.said) {
-			n += len(s.moments)
+		if s.all.Answered >= p.from && s.all.Answered <= max(p.converged, p.reportedFresh) {
+			n += len(s.audits)
 		}
 	}
 	return n
 }
 
-// timeline draws what node i says over what is true.
+// timeline plots the staleness that node i reported, and its real lag.
 func (r *faultRun) timeline(i int) report.Timeline {
 	t := report.Timeline{
 		Title: fmt.Sprintf("What %s says of how far it may be behind, over how far it is", nodeNames[i]),
@@ -82,7 +81,7 @@ func (r *faultRun) timeline(i int) report.Timeline {
 	}
 	claimed, truth := report.Line{Name: "claimed"}, report.Line{Name: "true", Steps: true}
 	for _, s := range r.samples {
-		if s.node != i || len(s.moments) == 0 || s.all.Answered-s.all.Asked > userTimeout {
+		if s.node != i || len(s.audits) == 0 || s.all.Answered-s.all.Asked > userTimeout {
 			continue // what was asked before a pause and answered after it belongs to no moment
 		}
 		at := s.all.Answered.Seconds()
@@ -94,13 +93,13 @@ func (r *faultRun) timeline(i int) report.Timeline {
 	t.Lines = []report.Line{claimed, truth}
 	for _, p := range r.periods {
 		t.Periods = append(t.Periods, report.Period{Name: p.name, From: p.from.Seconds(), To: p.to.Seconds()})
-		t.Marks = append(t.Marks, report.Mark{Name: "equal", At: p.equal.Seconds()})
+		t.Marks = append(t.Marks, report.Mark{Name: "equal", At: p.converged.Seconds()})
 	}
 	return t
 }
 
-// most returns the largest claim and the largest truth of a node in a period.
-func (r *faultRun) most(node int, from, to time.Duration) (claimed, truth time.Duration) {
+// maxima returns the largest reported staleness and the largest real lag of a node between from and to.
+func (r *faultRun) maxima(node int, from, to time.Duration) (claimed, truth time.Duration) {
 	for _, s := range r.samples {
 		if s.node != node || s.all.Answered < from || s.all.Answered > to {
 			continue
@@ -125,16 +124,16 @@ func (r *faultRun) whatFaultsDid(out *report.Result) {
 			"as after its start, claims nothing.",
 	}
 	for _, p := range r.periods {
-		until := max(p.equal, p.said)
-		c1, t1 := r.most(serving, p.from, until)
-		c4, t4 := r.most(faultNodes-1, p.from, until)
-		equal, said := (p.equal - p.to).Seconds(), (p.said - p.to).Seconds()
-		t.Row(p.name, (p.to - p.from).Seconds(), c1.Seconds(), t1.Seconds(), c4.Seconds(), t4.Seconds(), equal, said)
+		until := max(p.converged, p.reportedFresh)
+		c1, t1 := r.maxima(serving, p.from, until)
+		c4, t4 := r.maxima(faultNodes-1, p.from, until)
+		converged, reportedFresh := (p.converged - p.to).Seconds(), (p.reportedFresh - p.to).Seconds()
+		t.Row(p.name, (p.to - p.from).Seconds(), c1.Seconds(), t1.Seconds(), c4.Seconds(), t4.Seconds(), converged, reportedFresh)
 		name := "faults." + p.key + "."
 		out.Set(name+"claimed_max_s", max(c1, c4).Seconds())
 		out.Set(name+"true_max_s", max(t1, t4).Seconds())
-		out.Set(name+"equal_after_s", equal)
-		out.Set(name+"fresh_after_s", said)
+		out.Set(name+"equal_after_s", converged)
+		out.Set(name+"fresh_after_s", reportedFresh)
 	}
 	out.Table(t)
 }
@@ -150,18 +149,18 @@ var answers = []struct {
 
 // counts returns what was answered, in the order of answers.
 func (r *faultRun) counts(phase string, revoked bool, nodes ...int) []float64 {
-	r.watch.mu.Lock()
-	defer r.watch.mu.Unlock()
+	r.observer.mu.Lock()
+	defer r.observer.mu.Unlock()
 	counts := make([]float64, len(answers))
 	for i, a := range answers {
 		for _, n := range nodes {
-			counts[i] += float64(r.watch.answers[answerKey{phase, n, revoked, a.status}])
+			counts[i] += float64(r.observer.answers[answerKey{phase, n, revoked, a.status}])
 		}
 	}
 	return counts
 }
 
-// roleNames are the nodes by what checks get there.
+// roleNames groups the nodes by how they answer while stale.
 var roleNames = []struct {
 	key, name string
 	nodes     []int
@@ -171,13 +170,14 @@ var roleNames = []struct {
 	},
 }
 
-// showAnswers shows what users got for a live token, or for a revoked one, and enters the answer that hurts.
+// showAnswers tabulates the responses to live tokens or to revoked tokens. It records the harmful response as a figure:
+// 503 for a live token, 200 for a revoked one.
 func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
 	t := report.Table{Title: "What checks of a live token got", Columns: []string{"", "node"}}
-	figure, hurts := ".live_withheld", 2
+	figure, harmful := ".live_withheld", 2
 	if revoked {
 		t.Title = fmt.Sprintf("What checks of a token got that another node had revoked in the last %v", recentLogout)
-		figure, hurts = ".revoked_accepted", 0
+		figure, harmful = ".revoked_accepted", 0
 	}
 	for _, a := range answers {
 		t.Columns = append(t.Columns, a.name)
@@ -186,7 +186,7 @@ func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
 	for _, p := range append([]period{{fault: fault{key: phaseCalm, name: "calm"}}}, r.periods...) {
 		for _, role := range roleNames {
 			counts := r.counts(p.key, revoked, role.nodes...)
-			out.Set("faults."+p.key+"."+role.key+figure, counts[hurts])
+			out.Set("faults."+p.key+"."+role.key+figure, counts[harmful])
 			t.Row(p.name, role.name, counts[0], counts[1], counts[2], counts[3])
 		}
 	}

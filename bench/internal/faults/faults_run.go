@@ -14,37 +14,37 @@ import (
 // Phases besides those of the faults.
 const (
 	phaseCalm  = "calm"
-	phaseAfter = "after" // a fault has been put right, and not everything is equal yet
+	phaseAfter = "after" // a fault has ended, and the cluster has not recovered yet
 )
 
-// freshBound is how little a node must say that it is behind to have recovered.
+// freshBound is the staleness below which a node counts as recovered.
 const freshBound = time.Second
 
-// period is one fault on the observer's clock.
+// period records the times of one fault on the observer's clock.
 type period struct {
 	fault
-	from, to    time.Duration
-	equal, said time.Duration // when all were equal again, and said that they are hardly behind
+	from, to                 time.Duration
+	converged, reportedFresh time.Duration // when all nodes had caught up, and when all reported being fresh
 }
 
 // faultRun is one run of bench faults.
 type faultRun struct {
 	faultSettings
 	cluster      *faultCluster
-	pool         *fixture.Signer
-	watch        *observer
-	whyNoNetwork string // why no network of namespaces can be made here, or ""
+	signer       *fixture.Signer
+	observer     *observer
+	whyNoNetwork string // why network namespaces are unavailable, or ""
 	periods      []period
 
-	mu          sync.Mutex // guards the fields below
-	phase       string
-	samples     []observation
-	moments     int // claims that were held against the truth
-	understated []string
-	wrongs      int
-	freshAt     [faultNodes]time.Duration // when each last said that it is hardly behind
-	slack       []float64                 // ms, of each moment that spans no pause
-	failed      int                       // probes that were not acknowledged
+	mu             sync.Mutex // guards the fields below
+	phase          string
+	samples        []observation
+	audits         int // the number of audited claims
+	understated    []string
+	numUnderstated int
+	freshAt        [faultNodes]time.Duration // when each node last reported less than freshBound
+	slack          []float64                 // in ms, for each audit that spans no pause
+	failed         int                       // probes that were not acknowledged
 }
 
 func (r *faultRun) current() string {
@@ -59,8 +59,8 @@ func (r *faultRun) enter(phase string) {
 	r.phase = phase
 }
 
-// all revokes at every node and looks at it while the script runs, whatever the answers take. A node that hangs is
-// asked all the same: what it says when it wakes was asked for just before.
+// all runs the fault script while it revokes tokens at every node and observes every node in an open loop. A paused
+// node is still queried, so that the answer it gives on waking belongs to a recent request.
 func (r *faultRun) all(ctx context.Context) error {
 	var calls sync.WaitGroup
 	defer calls.Wait()
@@ -68,26 +68,26 @@ func (r *faultRun) all(ctx context.Context) error {
 	defer stop()
 	for i := range faultNodes {
 		defer measure.Every(time.Second/time.Duration(r.probes), func() { calls.Go(func() { r.revokeOne(ctx, i) }) })()
-		defer measure.Every(r.every, func() { calls.Go(func() { r.watch.look(ctx, i) }) })()
+		defer measure.Every(r.every, func() { calls.Go(func() { r.observer.observe(ctx, i) }) })()
 	}
 	measure.Sleep(ctx, r.calm)
 	var steps report.Steps
 	for _, f := range faultScript {
 		if !f.links || r.cluster.network != nil {
-			steps.Add(f.name, func() error { return r.suffer(ctx, f) })
+			steps.Add(f.name, func() error { return r.inject(ctx, f) })
 		}
 	}
 	return steps.Run(ctx)
 }
 
 func (r *faultRun) revokeOne(ctx context.Context, i int) {
-	tokens, err := r.pool.Fresh(1)
+	tokens, err := r.signer.Fresh(1)
 	if err != nil {
 		return // only for a key of the wrong type
 	}
-	p := measure.Probe{Token: tokens[0].Raw, Called: r.watch.clock.Now()}
+	p := measure.Probe{Token: tokens[0].Raw, Called: r.observer.clock.Now()}
 	if fixture.Revoke(ctx, r.cluster.Processes[i], tokens[0].ID()) == nil {
-		r.watch.streams[i].Add(p, r.watch.clock.Now)
+		r.observer.probes[i].Add(p, r.observer.clock.Now)
 		return
 	}
 	r.mu.Lock()
@@ -95,45 +95,45 @@ func (r *faultRun) revokeOne(ctx context.Context, i int) {
 	r.failed++
 }
 
-// take keeps a sample and judges it.
+// take stores an observation and audits its claims.
 func (r *faultRun) take(s observation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.samples = append(r.samples, s)
-	for k, m := range s.moments {
-		r.judge(m, nodeNames[s.node]+" against "+nodeNames[k])
+	for k, m := range s.audits {
+		r.judgeLocked(m, nodeNames[s.node]+" against "+nodeNames[k])
 	}
-	if len(s.moments) > 0 {
-		r.judge(s.all, nodeNames[s.node]+" against all")
+	if len(s.audits) > 0 {
+		r.judgeLocked(s.all, nodeNames[s.node]+" against all")
 	}
 	if s.all.Known && s.all.Bound < freshBound {
 		r.freshAt[s.node] = max(r.freshAt[s.node], s.all.Asked)
 	}
 }
 
-// maxUnderstated bounds the words.
+// maxUnderstated limits the number of understated claims that are described.
 const maxUnderstated = 10
 
-// judge counts a moment. The caller holds mu.
-func (r *faultRun) judge(m measure.Audit, who string) {
+// judgeLocked counts one audited claim.
+func (r *faultRun) judgeLocked(m measure.Audit, who string) {
 	if !m.Known {
 		return
 	}
-	r.moments++
+	r.audits++
 	if m.Answered-m.Asked <= userTimeout { // else it spans a pause
 		r.slack = append(r.slack, measure.Millis(m.Slack))
 	}
 	if !m.Understated() {
 		return
 	}
-	r.wrongs++
+	r.numUnderstated++
 	if len(r.understated) < maxUnderstated {
 		r.understated = append(r.understated, fmt.Sprintf("at %.3f s (%s) %s: claims %v, is at least %v behind",
 			m.Asked.Seconds(), r.phase, who, m.Bound, m.True))
 	}
 }
 
-// stale names the nodes that have not said since then that they are hardly behind.
+// stale describes the nodes that have not reported a staleness below freshBound since then.
 func (r *faultRun) stale(then time.Duration) (who []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -44,16 +44,16 @@ func (n *fakeNode) check(_ context.Context, token string) int {
 	}
 }
 
-// A planted understatement is counted, whether the node serves or rejects; a true
+// An injected understatement is counted, whether the node serves or rejects; a true
 // claim, one of not knowing and no answer are not.
 func TestFaultsSeeAClaimBelowTheTruth(t *testing.T) { synctest.Test(t, seeAClaimBelowTheTruth) }
 
 func seeAClaimBelowTheTruth(t *testing.T) {
 	const behind = 50 * time.Millisecond
 	for name, c := range map[string]struct {
-		node    *fakeNode
-		wrongs  bool
-		moments bool
+		node           *fakeNode
+		numUnderstated bool
+		audits         bool
 	}{
 		"serves and says too little": {
 			&fakeNode{deaf: 200, claim: measure.Claim{Known: true, Bound: behind / 2}}, true, true,
@@ -72,22 +72,22 @@ func seeAClaimBelowTheTruth(t *testing.T) {
 	} {
 		r := &faultRun{phase: "parted"}
 		nodes := []observedNode{&fakeNode{deaf: 200}, c.node}
-		r.watch = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, r.take)
-		r.watch.streams[0].Add(measure.Probe{Token: "probe", Called: r.watch.clock.Now()}, r.watch.clock.Now)
+		r.observer = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, r.take)
+		r.observer.probes[0].Add(measure.Probe{Token: "probe", Called: r.observer.clock.Now()}, r.observer.clock.Now)
 		time.Sleep(behind) // in virtual time
-		r.watch.look(t.Context(), 1)
-		if r.wrongs > 0 != c.wrongs || r.moments > 0 != c.moments {
-			t.Errorf("%s: %d of %d claims are called too low: %v", name, r.wrongs, r.moments, r.understated)
+		r.observer.observe(t.Context(), 1)
+		if r.numUnderstated > 0 != c.numUnderstated || r.audits > 0 != c.audits {
+			t.Errorf("%s: %d of %d claims are called too low: %v", name, r.numUnderstated, r.audits, r.understated)
 		}
-		if name == "does not answer" || !c.moments {
+		if name == "does not answer" || !c.audits {
 			continue
 		}
 		result := report.New("faults")
 		err := r.show(result)
-		if (err != nil) != c.wrongs || result.Figures["faults.understated"] != float64(r.wrongs) {
+		if (err != nil) != c.numUnderstated || result.Figures["faults.understated"] != float64(r.numUnderstated) {
 			t.Errorf("%s: the run ends with %v and %v", name, err, result.Figures["faults.understated"])
 		}
-		if known := name == "knows everything"; (len(r.watch.missing(r.watch.clock.Now())) == 0) != known {
+		if known := name == "knows everything"; (len(r.observer.missing(r.observer.clock.Now())) == 0) != known {
 			t.Errorf("%s: caught up: %v", name, !known)
 		}
 	}
@@ -97,18 +97,18 @@ func seeAClaimBelowTheTruth(t *testing.T) {
 func TestFaultsCountAnswers(t *testing.T) {
 	r := &faultRun{phase: "parted"}
 	nodes := []observedNode{&fakeNode{known: map[string]bool{"probe": true}, deaf: 200}, &fakeNode{deaf: 503}}
-	r.watch = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, func(observation) {})
+	r.observer = newObserver(nodes, []string{"n1", "n2"}, "live", r.current, func(observation) {})
 	for k := range nodes {
-		r.watch.streams[k].Add(measure.Probe{Token: "probe"}, r.watch.clock.Now)
+		r.observer.probes[k].Add(measure.Probe{Token: "probe"}, r.observer.clock.Now)
 	}
 	for i := range nodes {
-		r.watch.userChecks(t.Context(), i, "parted")
+		r.observer.userChecks(t.Context(), i, "parted")
 	}
 	for key, want := range map[answerKey]int{
 		{"parted", 0, false, 200}: 1, {"parted", 0, true, 401}: 1, {"parted", 1, false, 503}: 1,
 		{"parted", 1, true, 503}: 1,
 	} {
-		if got := r.watch.answers[key]; got != want {
+		if got := r.observer.answers[key]; got != want {
 			t.Errorf("%+v: %d, want %d", key, got, want)
 		}
 	}

@@ -17,7 +17,7 @@ import (
 	"rescind/token/signing"
 )
 
-// loadSettings of one run of bench load.
+// loadSettings holds the flags of bench load.
 type loadSettings struct {
 	rate       int
 	duration   time.Duration
@@ -31,7 +31,7 @@ type loadSettings struct {
 
 const standardMix = "check=95,login=1.4,refresh=2,logout=1.2,everywhere=0.4"
 
-// RunLoad puts an API under load and verifies every answer.
+// RunLoad runs bench load. It puts an API under load and verifies every response.
 func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
 	fs := flag.NewFlagSet("load", flag.ContinueOnError)
 	s := loadSettings{access: fixture.RemoteAccess{Issuer: demoIssuer}}
@@ -115,7 +115,7 @@ func parseLoadMix(text string) (map[string]float64, error) {
 	return mix, nil
 }
 
-// requestLabels are of the requests that are not called by their own name.
+// requestLabels has the labels of the requests that are not shown under their own name.
 var requestLabels = map[string]report.Label{
 	checkPath:      {"GET " + checkPath + ", the HTTP interface", "face"},
 	middlewarePath: {"GET " + middlewarePath + ", a handler behind the middleware", "middleware"},
@@ -123,7 +123,7 @@ var requestLabels = map[string]report.Label{
 	opEverywhere:   {"log out everywhere", opEverywhere},
 }
 
-// show enters figures and makes tables. It returns an error if an answer was
+// show records figures and makes tables. It returns an error if an answer was
 // wrong.
 func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) error {
 	t := report.Table{
@@ -170,7 +170,7 @@ func (s loadSettings) show(d *driver, took time.Duration, r *report.Result) erro
 	return nil
 }
 
-// showTruth says what the oracle found.
+// showTruth shows the verdicts on all responses.
 func (s loadSettings) showTruth(d *driver, r *report.Result) {
 	t := report.Table{
 		Title:   "Every answer, held against what must be true",
@@ -183,8 +183,8 @@ func (s loadSettings) showTruth(d *driver, r *report.Result) {
 		t.Row(v.String(), d.tally.Of(v))
 	}
 	t.Row("latest acceptance after a logout, ms", r.Set("load.accepted_after_max_ms", measure.Millis(d.lag.Get())))
-	if most := d.stale.Get(); most > 0 {
-		t.Row("staleness that a node stated at most, ms", r.Set("load.stated_staleness_max_ms", measure.Millis(most)))
+	if maxima := d.stale.Get(); maxima > 0 {
+		t.Row("staleness that a node stated at most, ms", r.Set("load.stated_staleness_max_ms", measure.Millis(maxima)))
 	}
 	t.Row("requests that found no user or token to act for", r.Set("load.skipped", float64(d.idle.Load())))
 	r.Table(t)

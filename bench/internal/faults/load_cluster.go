@@ -15,8 +15,7 @@ import (
 	"rescind/token/signing"
 )
 
-// loadSite is a cluster under load: the HTTP interfaces of its nodes, and for each an
-// issuer that logs in and refreshes there.
+// loadSite is a cluster under load. It has an HTTP client and a token issuer for each node.
 type loadSite struct {
 	remotes []*fixture.RemoteNode
 	paths   []string // paths that take a token: of the HTTP interface, of the middleware
@@ -31,7 +30,7 @@ const (
 	middlewarePath = "/app/hello"
 )
 
-// requestTimeout is when an answer counts as missing.
+// requestTimeout is the time after which a response counts as missing.
 const requestTimeout = 10 * time.Second
 
 // localCluster describes a cluster in this process.
@@ -42,7 +41,7 @@ type localCluster struct {
 	tamper func(i int, h http.Handler) http.Handler // changes what node i serves; nil: nothing
 }
 
-// site starts it, with a server for each node.
+// site starts the cluster and an HTTP server for each node.
 func (c localCluster) site(ctx context.Context, f *fixture.Fixture) (*loadSite, error) {
 	started, err := f.StartCluster(ctx, c.ClusterConfig)
 	if err != nil {
@@ -94,8 +93,8 @@ func withHello(api http.Handler, v *token.Verifier) http.Handler {
 // demoIssuer is the issuer of 'rescind keys generate'.
 const demoIssuer = "https://demo.rescind.invalid"
 
-// runningSite returns a cluster that runs already, once it is ready. Its tokens are made here, by the issuer's
-// keys; what the issuer revokes goes to the nodes by HTTP.
+// runningSite connects to a cluster that the user has started, and waits until it is ready. Tokens are signed locally
+// with the issuer's keys, and revocations go to the nodes over HTTP.
 func runningSite(ctx context.Context, f *fixture.Fixture, access fixture.RemoteAccess, urls string) (*loadSite, error) {
 	nodes, err := access.Nodes(urls)
 	if err != nil {

@@ -30,22 +30,22 @@ type driver struct {
 	mix    map[string]float64 // shares
 	users  []*user
 	clock  measure.Clock
-	book   *tokenPool
+	tokens *tokenPool
 
 	tally measure.Tally
 	lag   measure.Peak[time.Duration] // how long after its logout a token was still accepted
-	stale measure.Peak[time.Duration] // what the nodes stated at most
+	stale measure.Peak[time.Duration] // the largest staleness that a node reported
 	idle  atomic.Int64                // operations that found nobody to act for
 
 	mu     sync.Mutex                   // guards the fields below
 	times  map[string]measure.Latencies // by operation, or path of a check, from when it was due
 	failed map[string]int
-	first  error // of the failures
+	first  error // the first failure
 }
 
 func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users int) *driver {
 	d := &driver{
-		site: s, window: window, mix: mix, clock: measure.NewClock(), book: newTokenPool(),
+		site: s, window: window, mix: mix, clock: measure.NewClock(), tokens: newTokenPool(),
 		times: map[string]measure.Latencies{}, failed: map[string]int{},
 	}
 	for i := range users {
@@ -54,7 +54,7 @@ func newDriver(s *loadSite, window time.Duration, mix map[string]float64, users 
 	return d
 }
 
-// maxDevices is how many devices a user is logged in on at the most.
+// maxDevices is the most sessions that one user has.
 const maxDevices = 3
 
 // logInAll gives every user a session, before the load begins.
@@ -64,12 +64,12 @@ func (d *driver) logInAll(ctx context.Context) error {
 	})
 }
 
-// run sends n requests at a rate, each when it is due, whatever the answers take.
+// run sends n requests at the given rate in an open loop.
 func (d *driver) run(ctx context.Context, rate, n int) (took time.Duration, err error) {
 	defer measure.Every(20*time.Millisecond, func() {
 		for _, node := range d.site.nodes {
 			if s := node.Staleness(); s.Known {
-				d.stale.See(s.Bound)
+				d.stale.Observe(s.Bound)
 			}
 		}
 	})()
@@ -78,11 +78,10 @@ func (d *driver) run(ctx context.Context, rate, n int) (took time.Duration, err 
 	return time.Since(began), err
 }
 
-// sweep asks every node, by every path, about every token, once all of it is older
-// than the window.
+// sweep waits until the window has passed, and then checks every token on every node, each time by a random path.
 func (d *driver) sweep(ctx context.Context) error {
 	measure.Sleep(ctx, d.window+50*time.Millisecond)
-	tokens := d.book.all()
+	tokens := d.tokens.all()
 	return measure.Parallel(ctx, 16, len(tokens), func(i int) error {
 		for node := range d.site.remotes {
 			d.check(ctx, node, d.site.paths[rand.N(len(d.site.paths))], tokens[i])
@@ -101,11 +100,11 @@ func (d *driver) pickOp() string {
 	return opCheck
 }
 
-// one does one operation that was due then.
+// one performs one operation of the mix, which was due at the given time.
 func (d *driver) one(ctx context.Context, due time.Time) {
 	op, node := d.pickOp(), rand.N(len(d.site.remotes))
 	if op == opCheck {
-		t := d.book.pick()
+		t := d.tokens.pick()
 		if t == nil {
 			d.idle.Add(1)
 			return
@@ -114,7 +113,7 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 		d.took(path, due, d.check(ctx, node, path, t))
 		return
 	}
-	u := d.free(op)
+	u := d.lockUser(op)
 	if u == nil {
 		d.idle.Add(1)
 		return
@@ -124,7 +123,7 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 	var ended []*accessToken
 	switch op {
 	case opLogin:
-		node = d.afresh(u, node)
+		node = d.prepareLogin(u, node)
 		err = d.logIn(ctx, u, node)
 	case opRefresh:
 		err = d.refresh(ctx, u.sessions[rand.N(len(u.sessions))], node)
@@ -141,11 +140,10 @@ func (d *driver) one(ctx context.Context, due time.Time) {
 	}
 }
 
-// afresh prepares u, which is locked, for a login, and returns the node for it.
-// After a logout everywhere that is the one that logged out, whose issuer dates
-// the login later than that. An issuer here knows nothing of it, and its clock may
-// be behind: there it is somebody else who logs in.
-func (d *driver) afresh(u *user, node int) int {
+// prepareLogin prepares the locked user u for a login, and returns the node to log in at. After a logout everywhere,
+// that is the node that handled the logout, because its issuer dates the login after the logout. The local issuer of a
+// remote cluster does not know of the logout and its clock may be behind, so there the user gets a new name.
+func (d *driver) prepareLogin(u *user, node int) int {
 	if !u.everywhere.Called() {
 		return node
 	}
@@ -156,8 +154,8 @@ func (d *driver) afresh(u *user, node int) int {
 	return u.home
 }
 
-// free returns a user that op makes sense for, locked; nil if none is found soon.
-func (d *driver) free(op string) *user {
+// lockUser returns a locked user to which op applies, or nil if a few random tries find none.
+func (d *driver) lockUser(op string) *user {
 	for range 20 {
 		u := d.users[rand.N(len(d.users))]
 		if !u.mu.TryLock() {
@@ -180,7 +178,7 @@ func (d *driver) took(what string, due time.Time, err error) {
 		d.times[what] = measure.NewLatencies()
 	}
 	if err != nil {
-		took = measure.MaxLatency // it never came: drawn as such, and not left out
+		took = measure.MaxLatency // a failed request counts as the maximum
 		d.failed[what]++
 		d.first = cmp.Or(d.first, fmt.Errorf("%s: %w", what, err))
 	}

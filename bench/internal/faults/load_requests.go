@@ -13,8 +13,7 @@ import (
 	"rescind/token/issuer"
 )
 
-// check asks one node about one token and judges the answer. It errs if there was
-// none.
+// check checks one token at one node and judges the response. It returns an error if there was no response.
 func (d *driver) check(ctx context.Context, node int, path string, t *accessToken) error {
 	a := measure.Response{Node: node, Asked: d.clock.Now()}
 	var err error
@@ -24,7 +23,7 @@ func (d *driver) check(ctx context.Context, node int, path string, t *accessToke
 		return nil // cut short by us
 	}
 	if a.Status == http.StatusOK {
-		d.lag.See(t.truth.Overdue(a))
+		d.lag.Observe(t.truth.Overdue(a))
 	}
 	d.tally.Count(t.truth.Judge(a, d.window), a, path)
 	return err
@@ -45,13 +44,12 @@ func (d *driver) logIn(ctx context.Context, u *user, node int) error {
 // give adds the access token of a pair to its session.
 func (d *driver) give(s *session, pair issuer.Pair) {
 	t := &accessToken{raw: pair.AccessToken}
-	t.truth.Ends = []*measure.Logout{s.end, s.user.everywhere}
+	t.truth.Logouts = []*measure.Logout{s.end, s.user.everywhere}
 	s.tokens = append(s.tokens, t)
-	d.book.begin(t)
+	d.tokens.begin(t)
 }
 
-// refresh uses up the refresh token of a session that nobody has ended. That it is
-// refused would be a wrong answer.
+// refresh consumes the refresh token of a live session. A refusal counts as a wrong response.
 func (d *driver) refresh(ctx context.Context, s *session, node int) error {
 	a := measure.Response{Node: node, Asked: d.clock.Now(), Status: http.StatusOK}
 	pair, err := d.site.issuers[node].Refresh(ctx, s.refresh)
@@ -90,7 +88,7 @@ func (d *driver) logOutEverywhere(ctx context.Context, u *user, node int) ([]*ac
 // endTokens calls a logout with the latest of the tokens that it ends.
 func (d *driver) endTokens(ctx context.Context, node int, path string, e *measure.Logout, tokens []*accessToken) error {
 	e.Call(d.clock.Now())
-	d.book.end(tokens...)
+	d.tokens.end(tokens...)
 	status, err := d.site.remotes[node].Do(ctx, http.MethodDelete, path, tokens[len(tokens)-1].raw, "", nil)
 	if err != nil {
 		return err

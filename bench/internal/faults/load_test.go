@@ -81,7 +81,7 @@ func TestLoadOfAHealthyCluster(t *testing.T) {
 	if d.tally.Wrong() != 0 || d.first != nil {
 		t.Errorf("%d wrong answers: %v; first failure: %v", d.tally.Wrong(), d.tally.Examples(), d.first)
 	}
-	if n := len(d.book.over); n < 5 {
+	if n := len(d.tokens.ended); n < 5 {
 		t.Errorf("only %d tokens were logged out", n)
 	}
 }

@@ -7,15 +7,14 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// user is one account. Whoever logs it in or out, or refreshes, holds mu, so
-// that it is certain which of its tokens a logout ends.
+// user is one account. Logins, logouts and refreshes hold mu, so that it is certain which tokens a logout ends.
 type user struct {
 	name string
 	mu   sync.Mutex
 
 	everywhere *measure.Logout // the logout everywhere that ends what is logged in now
 	sessions   []*session
-	home       int // the node that logged it out everywhere, where a login right afterwards is sure to be later
+	home       int // the node that handled the last logout everywhere
 }
 
 // session is one device that is logged in, or was.
@@ -32,12 +31,12 @@ type accessToken struct {
 	truth measure.TokenHistory
 }
 
-// tokenPool is the tokens to check. Safe for concurrent use.
+// tokenPool holds the tokens to check. It is safe for concurrent use.
 type tokenPool struct {
 	mu    sync.Mutex // guards the fields below
 	live  []*accessToken
-	place map[*accessToken]int // in live
-	over  []*accessToken       // the order in which they were logged out
+	place map[*accessToken]int // the index in live
+	ended []*accessToken       // in the order of logout
 }
 
 // Tokens that were logged out lately are where the mistakes are.
@@ -48,7 +47,7 @@ const (
 
 func newTokenPool() *tokenPool { return &tokenPool{place: map[*accessToken]int{}} }
 
-// begin adds a token that is good.
+// begin adds a live token.
 func (b *tokenPool) begin(t *accessToken) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -56,7 +55,7 @@ func (b *tokenPool) begin(t *accessToken) {
 	b.live = append(b.live, t)
 }
 
-// end moves tokens to those that are logged out.
+// end marks tokens as logged out.
 func (b *tokenPool) end(tokens ...*accessToken) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -70,28 +69,28 @@ func (b *tokenPool) end(tokens ...*accessToken) {
 		b.place[b.live[i]] = i
 		b.live = b.live[:last]
 		delete(b.place, t)
-		if len(b.over) < maxEnded {
-			b.over = append(b.over, t)
+		if len(b.ended) < maxEnded {
+			b.ended = append(b.ended, t)
 		}
 	}
 }
 
-// pick returns a token to check: half of the time one that is live, a third one
-// that was logged out lately, else any that was. nil if there is none at all.
+// pick returns a token to check: a live token half of the time, a recently logged-out token a third of the time, and
+// otherwise any logged-out token. It returns nil if it finds none.
 func (b *tokenPool) pick() *accessToken {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	k := rand.N(6)
-	switch n := len(b.over); {
+	switch n := len(b.ended); {
 	case n == 0 || k < 3:
 		if len(b.live) == 0 {
 			return nil
 		}
 		return b.live[rand.N(len(b.live))]
 	case k < 5:
-		return b.over[n-1-rand.N(min(n, recentlyEnded))]
+		return b.ended[n-1-rand.N(min(n, recentlyEnded))]
 	default:
-		return b.over[rand.N(n)]
+		return b.ended[rand.N(n)]
 	}
 }
 
@@ -99,5 +98,5 @@ func (b *tokenPool) pick() *accessToken {
 func (b *tokenPool) all() []*accessToken {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return append(append([]*accessToken{}, b.over...), b.live...)
+	return append(append([]*accessToken{}, b.ended...), b.live...)
 }

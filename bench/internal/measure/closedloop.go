@@ -11,16 +11,16 @@ import (
 	"rescind/internal/testing/proc"
 )
 
-// MaxLatency is what a call counts as at the most.
+// MaxLatency is the longest latency that can be recorded. Longer calls count as MaxLatency.
 const MaxLatency = time.Minute
 
-// Latencies are how long calls took, to three digits. They are not safe for concurrent use.
+// Latencies is a histogram of call durations with three significant digits. It is not safe for concurrent use.
 type Latencies struct{ *hdrhistogram.Histogram }
 
-// NewLatencies returns times without any.
+// NewLatencies returns an empty histogram.
 func NewLatencies() Latencies { return Latencies{hdrhistogram.New(1, int64(MaxLatency), 3)} }
 
-// Add notes one call.
+// Add records the duration of one call.
 func (t Latencies) Add(d time.Duration) { _ = t.RecordValue(int64(min(max(d, 1), MaxLatency))) } // it fits
 
 // NS returns a percentile in nanoseconds.
@@ -29,28 +29,29 @@ func (t Latencies) NS(percent float64) float64 { return float64(t.ValueAtPercent
 // MS returns a percentile in milliseconds.
 func (t Latencies) MS(percent float64) float64 { return t.NS(percent) / 1e6 }
 
-// ClosedLoop is a closed loop: each caller makes its next call when it has the answer. It measures throughput, and not
-// the latency at a given rate.
+// ClosedLoop runs callers that each make their next call as soon as the previous one has returned. It measures
+// throughput, not the latency at a given rate.
 type ClosedLoop struct {
 	Callers  int
 	Duration time.Duration
-	Helpers  []int // ids of the processes that work for the calls, besides this one
+	Helpers  []int // other processes whose CPU time counts, by process ID
 }
 
-// ErrDone is returned by a caller that has nothing left to do.
+// ErrDone ends a caller of a ClosedLoop early, without failing the loop.
 var ErrDone = errors.New("nothing is left to do")
 
-// Throughput is what a Loop has measured.
+// Throughput is the result of a ClosedLoop.
 type Throughput struct {
 	Latencies
 	PerSecond float64
 
-	// PerCore is the calls for each second of processor time, which does not fall when the machine has other work
-	// to do. It is 0 where the system does not tell.
+	// PerCore is the number of calls per second of CPU time. Other load on the machine does not lower it.
+	// It is 0 if the system does not report CPU time.
 	PerCore float64
 }
 
-// Run tells each caller its number and how many calls it has made. Each makes at least one.
+// Run runs the loop. It passes call the caller's number and the count of that caller's earlier calls. Every caller
+// makes at least one call.
 func (l ClosedLoop) Run(ctx context.Context, call func(caller, i int) error) (Throughput, error) {
 	times := make([]Latencies, l.Callers)
 	for caller := range times {
@@ -80,7 +81,7 @@ func (l ClosedLoop) Run(ctx context.Context, call func(caller, i int) error) (Th
 	return t, err
 }
 
-// Sample runs the loop and enters one round of the LoopColumns, whose names begin with prefix.
+// Sample runs the loop and records one round of the ThroughputColumns, with prefix before each figure's name.
 func (l ClosedLoop) Sample(ctx context.Context, r *report.Result, prefix string, call func(caller, i int) error) error {
 	t, err := l.Run(ctx, call)
 	if err != nil {
@@ -92,13 +93,13 @@ func (l ClosedLoop) Sample(ctx context.Context, r *report.Result, prefix string,
 	return nil
 }
 
-// ThroughputColumns are the figures of Loop.Sample.
+// ThroughputColumns lists the figures that ClosedLoop.Sample records.
 var ThroughputColumns = []report.Label{
 	{"per second", "per_second"}, {"per core and second", "per_core"}, {"p50 ms", "p50_ms"}, {"p99 ms", "p99_ms"},
 }
 
-// CPUTime returns the processor time of this process, without its children, and of others with theirs. It is 0 where
-// the system does not tell.
+// CPUTime returns the CPU time of this process, excluding its children, plus that of the other processes, including
+// their children. It returns 0 if the system does not report CPU time.
 func CPUTime(others ...int) time.Duration {
 	own, _ := proc.Own()
 	theirs, _ := proc.CPU(others...)

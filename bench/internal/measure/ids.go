@@ -5,10 +5,10 @@ import (
 	"unsafe"
 )
 
-// The shape of identifiers and of those that a Source makes.
+// These constants describe the generated identifiers.
 const (
-	IDLen            = 36      // as a UUID
-	RevokedOneIn     = 128     // of so many identifiers that are checked, one is revoked
+	IDLen            = 36      // the length of a UUID
+	RevokedOneIn     = 128     // one in this many checked identifiers is revoked
 	FirstUnrevokedID = 1 << 40 // identifiers from here on are not in the sets at first
 )
 
@@ -21,7 +21,7 @@ func Identifier(i uint64) string {
 
 var idTemplate = [IDLen]byte([]byte("3f2c9a1e-77d0-4b--------1c6d2e9fb0a4"))
 
-const idOffset = 16 // where the bytes begin that differ
+const idOffset = 16 // the position of the eight bytes that vary
 
 // Scramble is a bijection (splitmix64; Steele, Lea and Flood, 2014).
 func Scramble(x uint64) uint64 {
@@ -30,22 +30,21 @@ func Scramble(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-// IDSource makes identifiers to check, a chunk at a time: like those of a token
-// that has just been parsed they are in the processor's cache, and like those
-// of strangers no two are the same, so what a set must read for them is not.
+// IDSource generates identifiers to check, a chunk at a time. The identifiers are in the CPU cache, as those of a token
+// that was just parsed are. They do not repeat, so the memory that a set must read for them is not in the cache.
 type IDSource struct {
 	n       uint64 // identifiers 0 to n-1 are revoked
 	state   uint64
 	IDs     [IDChunk]string
 	texts   [IDChunk][IDLen]byte
-	Revoked int // how many of IDs are
+	Revoked int // the number of revoked identifiers in IDs
 	OneIn   uint64
 }
 
-// IDChunk is how many a Source makes at once.
+// IDChunk is the number of identifiers that an IDSource generates at once.
 const IDChunk = 256
 
-// NewIDSource returns a Source for sets that hold the identifiers 0 to n-1.
+// NewIDSource returns a source for sets that hold the identifiers 0 to n-1.
 func NewIDSource(n int, seed uint64) *IDSource {
 	s := &IDSource{n: uint64(n), state: Scramble(seed), OneIn: RevokedOneIn}
 	for i := range s.texts {
@@ -55,7 +54,7 @@ func NewIDSource(n int, seed uint64) *IDSource {
 	return s
 }
 
-// Next makes the next chunk in IDs. The last one is gone.
+// Next overwrites IDs with the next chunk.
 func (s *IDSource) Next() {
 	s.Revoked = 0
 	for k := range s.texts {

@@ -8,13 +8,13 @@ import (
 	"time"
 )
 
-// Logout is an event that ends tokens: a logout, of which the answer says that it
-// holds. The zero value has not been called. Safe for concurrent use.
+// Logout records when a logout was called and when it was acknowledged. The zero value has not been called. It is safe
+// for concurrent use.
 type Logout struct {
 	called, acked atomic.Int64 // nanoseconds of the Clock; 0: not yet
 }
 
-// Clock counts from its start, so that instants fit an atomic integer.
+// Clock measures the time since its creation, so that an instant fits into an atomic integer.
 type Clock struct{ start time.Time }
 
 // NewClock returns a clock that starts now.
@@ -23,41 +23,44 @@ func NewClock() Clock { return Clock{time.Now().Add(-1)} }
 // Now returns the time since the start, which is above 0.
 func (c Clock) Now() time.Duration { return time.Since(c.start) }
 
-// Call notes that the call leaves now.
+// Call records that the logout request is about to be sent.
 func (e *Logout) Call(now time.Duration) { e.called.CompareAndSwap(0, int64(now)) }
 
-// Ack notes that the call has been acknowledged. Without it the fate of what it
-// ends is unknown.
+// Ack records that the logout was acknowledged. Until then, its tokens may be accepted or refused.
 func (e *Logout) Ack(now time.Duration) { e.acked.CompareAndSwap(0, int64(now)) }
 
-// Called reports whether the call has left.
+// Called reports whether Call has been called.
 func (e *Logout) Called() bool { return e.called.Load() != 0 }
 
-// TokenHistory is what the oracle knows of one token. Safe for concurrent use once its
-// Ends are complete.
+// TokenHistory is a test oracle for one token. It is safe for concurrent use once Logouts is complete.
+//
+// Every node must refuse the token once a logout has been acknowledged for longer than the window. Before that, or if
+// the acknowledgement never arrives, both answers are correct. A token that nobody logged out must be accepted. Calls
+// are timed before they are sent and responses after they arrive, so a correct answer never looks wrong. A node can be
+// late unnoticed by at most the travel time of a message.
 type TokenHistory struct {
-	Ends []*Logout // each of them ends it
+	Logouts []*Logout // any one of these revokes the token
 
 	mu      sync.Mutex // guards refused
 	refused map[int]time.Duration
 }
 
-// Response is one answer about a token. Status is that of HTTP, 0 if no answer came.
+// Response is a node's response to one check. Status is the HTTP status, or 0 if there was no response.
 type Response struct {
 	Node            int
 	Asked, Answered time.Duration
 	Status          int
 }
 
-// Verdict says what is wrong with an answer.
+// Verdict classifies a response as correct or as one kind of error.
 type Verdict uint8
 
 const (
 	Correct         Verdict = iota
-	WronglyAccepted         // a token got through that had been revoked longer ago than the window
-	WronglyRefused          // a token was refused that nobody had revoked
-	AcceptedAgain           // a node accepted what it had refused before
-	Unanswered              // neither 200 nor 401, where one of them was due
+	WronglyAccepted         // the token was accepted although its logout was older than the window
+	WronglyRefused          // the token was refused although nobody had revoked it
+	AcceptedAgain           // the node accepted a token that it had refused before
+	Unanswered              // the status was neither 200 nor 401
 	numVerdicts
 )
 
@@ -66,8 +69,7 @@ func (v Verdict) String() string {
 		"neither accepted nor refused"}[v]
 }
 
-// Judge says what is wrong with a, given the window within which every node must
-// obey.
+// Judge classifies a response. window is the time within which every node must apply a logout.
 func (t *TokenHistory) Judge(a Response, window time.Duration) Verdict {
 	must, may := t.ended(a, window)
 	switch a.Status {
@@ -91,7 +93,7 @@ func (t *TokenHistory) Judge(a Response, window time.Duration) Verdict {
 
 // ended reports whether the token must be refused, and whether it may be.
 func (t *TokenHistory) ended(a Response, window time.Duration) (must, may bool) {
-	for _, e := range t.Ends {
+	for _, e := range t.Logouts {
 		called, acked := time.Duration(e.called.Load()), time.Duration(e.acked.Load())
 		must = must || acked != 0 && acked+window < a.Asked
 		may = may || called != 0 && called <= a.Answered
@@ -99,10 +101,9 @@ func (t *TokenHistory) ended(a Response, window time.Duration) (must, may bool) 
 	return must, may
 }
 
-// Overdue returns for how long a's node should have known that the token has
-// ended, at the least; 0 if it need not have.
+// Overdue returns how long before the request the token's first logout was acknowledged, or 0 if none was by then.
 func (t *TokenHistory) Overdue(a Response) (since time.Duration) {
-	for _, e := range t.Ends {
+	for _, e := range t.Logouts {
 		if acked := time.Duration(e.acked.Load()); acked != 0 {
 			since = max(since, a.Asked-acked)
 		}
@@ -128,18 +129,18 @@ func (t *TokenHistory) noteRefusal(a Response) {
 	}
 }
 
-// Tally counts verdicts and keeps the first wrong ones in words. The zero value
-// is ready. Safe for concurrent use.
+// Tally counts verdicts and describes the first wrong responses. The zero value is ready to use. It is safe for
+// concurrent use.
 type Tally struct {
 	mu       sync.Mutex // guards the fields below
 	counts   [numVerdicts]int
 	examples []string
 }
 
-// maxExamples bounds the words: one fault makes thousands of wrong answers.
+// maxExamples limits the descriptions, because one fault causes thousands of wrong responses.
 const maxExamples = 10
 
-// Count adds a verdict on an answer about what.
+// Count adds a verdict. what names the request in the description of a wrong response.
 func (t *Tally) Count(v Verdict, a Response, what string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -167,10 +168,10 @@ func (t *Tally) Total() (n int) {
 	return n
 }
 
-// Wrong returns how many answers were not right.
+// Wrong returns how many responses were not correct.
 func (t *Tally) Wrong() int { return t.Total() - t.Of(Correct) }
 
-// Examples returns the first wrong answers in words.
+// Examples returns descriptions of the first wrong responses.
 func (t *Tally) Examples() []string {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -44,7 +44,7 @@ func TestJudge(t *testing.T) {
 		"one end of two":                {[]*Logout{end(0, 0), end(1*s, 1*s)}, 9 * s, 0, 200, WronglyAccepted},
 	} {
 		a := Response{Asked: c.asked, Answered: c.asked + c.took, Status: c.code}
-		token := TokenHistory{Ends: c.ends}
+		token := TokenHistory{Logouts: c.ends}
 		if got := token.Judge(a, s); got != c.want {
 			t.Errorf("%s: %v, want %v", name, got, c.want)
 		}
@@ -54,7 +54,7 @@ func TestJudge(t *testing.T) {
 // What a node has refused it never accepts again, window or not; another node
 // may.
 func TestJudgeMonotone(t *testing.T) {
-	token := TokenHistory{Ends: []*Logout{end(1*s, 0)}}
+	token := TokenHistory{Logouts: []*Logout{end(1*s, 0)}}
 	for _, step := range []struct {
 		answer Response
 		want   Verdict
@@ -87,7 +87,7 @@ func TestTally(t *testing.T) {
 }
 
 func TestOverdue(t *testing.T) {
-	token := TokenHistory{Ends: []*Logout{end(1*s, 2*s), end(1*s, 3*s), end(1*s, 0)}}
+	token := TokenHistory{Logouts: []*Logout{end(1*s, 2*s), end(1*s, 3*s), end(1*s, 0)}}
 	for asked, want := range map[time.Duration]time.Duration{1 * s: 0, 2 * s: 0, 5 * s: 3 * s} {
 		if got := token.Overdue(Response{Asked: asked}); got != want {
 			t.Errorf("asked at %v: %v, want %v", asked, got, want)

@@ -10,10 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// OpenLoop calls f for 0 to n-1 at a fixed rate, each in a goroutine of its own, and
-// returns when all have returned. It waits for none before it starts the next
-// (open loop): a system that is slow does not get less to do. f is told when
-// the call was due. If ctx ends, started is how many there were.
+// OpenLoop calls f for 0 to n-1 at a fixed rate, each call in its own goroutine, and returns when all calls have
+// returned. A call starts on schedule even if earlier calls are still running, so a slow system does not get less load.
+// f receives the time at which its call was due. If ctx ends early, started is the number of calls made.
 func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (started int, err error) {
 	clock, err := newPreciseTimer()
 	if err != nil {
@@ -25,7 +24,7 @@ func OpenLoop(ctx context.Context, rate, n int, f func(i int, due time.Time)) (s
 	start := time.Now()
 	for i := range n {
 		due := start.Add(time.Duration(i) * time.Second / time.Duration(rate))
-		clock.nap(time.Until(due))
+		clock.sleep(time.Until(due))
 		if ctx.Err() != nil {
 			return i, ctx.Err()
 		}
@@ -44,7 +43,7 @@ func Sleep(ctx context.Context, d time.Duration) {
 	}
 }
 
-// WaitUntil polls until ok, for a minute at most.
+// WaitUntil polls until ok returns true. It fails after a minute, or when ctx ends.
 func WaitUntil(ctx context.Context, ok func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -56,7 +55,7 @@ func WaitUntil(ctx context.Context, ok func() bool) error {
 	return nil
 }
 
-// Every calls f at each tick, in one goroutine, until stop is called. Stop waits for f, and may be called again.
+// Every calls f every d in one goroutine, until stop is called. stop waits for a running call and may be called twice.
 func Every(d time.Duration, f func()) (stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -75,8 +74,8 @@ func Every(d time.Duration, f func()) (stop func()) {
 	}
 }
 
-// Parallel calls f for 0 to n-1 in so many goroutines. It gives up when a call fails or ctx ends, waits for the
-// calls under way, and returns the first error.
+// Parallel calls f for 0 to n-1 in the given number of goroutines. If a call fails or ctx ends, Parallel waits for the
+// running calls and returns the first error.
 func Parallel(ctx context.Context, goroutines, n int, f func(i int) error) error {
 	group, ctx := errgroup.WithContext(ctx)
 	var next atomic.Int64

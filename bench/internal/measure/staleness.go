@@ -5,14 +5,14 @@ import (
 	"time"
 )
 
-// Probe is a token that was revoked.
+// Probe is a token that was revoked to test the staleness of other nodes.
 type Probe struct {
 	Token         string
 	Called, Acked time.Duration
 }
 
-// ProbeLog is the probes that one member has acknowledged, in that order. The zero
-// value is empty. Safe for concurrent use.
+// ProbeLog lists the probes that one member has acknowledged, in the order of acknowledgement. The zero value is empty.
+// It is safe for concurrent use.
 type ProbeLog struct {
 	mu     sync.Mutex // guards probes
 	probes []Probe
@@ -47,19 +47,28 @@ func (s *ProbeLog) At(i int) (Probe, bool) {
 	return s.probes[i], true
 }
 
-// ProbeResult is what a node says to a probe.
+// ProbeResult is a node's answer to the check of a probe.
 type ProbeResult uint8
 
 const (
 	ProbeUnanswered ProbeResult = iota
-	ProbeRefused                // it knows of the revocation
-	ProbeNotRefused             // it does not: it accepts the token, or can't tell
+	ProbeRefused                // the node knows of the revocation
+	ProbeNotRefused             // the node accepts the token or cannot decide
 )
 
-// Auditor knows which probes of one stream one node refuses. Safe for concurrent
+// Auditor checks the staleness that one node reports against its real lag behind one member. It is safe for concurrent
 // use.
+//
+// The lag is the age of the oldest probe that the member has acknowledged and the node does not refuse yet. A claim is
+// understated if the lag exceeds it. All times come from the observer's clock, and each is read so that a true claim
+// cannot look false. A probe counts as acknowledged when the response arrives, which is late. A claim counts as made
+// when it was requested, which is early. The node is asked about a probe after the claim has arrived, and because a
+// refusal is permanent, a probe that it accepts then was not refused earlier.
+//
+// An understatement can therefore go unnoticed only if it is smaller than a revocation's round trip plus two requests
+// on loopback. [Audit.Slack] reports that margin.
 type Auditor struct {
-	stream *ProbeLog
+	log *ProbeLog
 
 	// asking is held while the node is asked about probes. Many claims can wait at
 	// once, after a pause or a split; if each asked about all that was missed, the
@@ -67,14 +76,13 @@ type Auditor struct {
 	asking sync.Mutex
 
 	mu      sync.Mutex // guards refused
-	refused int        // all probes before this one are
+	refused int        // the node refuses all probes before this index
 }
 
-// NewAuditor returns one that has seen nothing.
-func NewAuditor(s *ProbeLog) *Auditor { return &Auditor{stream: s} }
+// NewAuditor returns an auditor that knows of no refusal yet.
+func NewAuditor(s *ProbeLog) *Auditor { return &Auditor{log: s} }
 
-// Refused returns how many probes of the stream, from the first on, the node is
-// known to refuse.
+// Refused returns how many leading probes of the log the node is known to refuse.
 func (w *Auditor) Refused() int {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -87,33 +95,32 @@ func (w *Auditor) refuses(i int) {
 	w.refused = max(w.refused, i+1)
 }
 
-// Claim is what a node says of its staleness against one member.
+// Claim is the staleness that a node reports relative to one member.
 type Claim struct {
-	Known bool // false: it says that it does not know, which is never too little
+	Known bool // false if the node reports no bound, which is never an understatement
 	Bound time.Duration
 
-	Asked, Answered time.Duration // when the observer asked, and had the answer
+	Asked, Answered time.Duration // when the observer sent the request and received the response
 }
 
-// Audit is a claim beside the truth.
+// Audit is a claim together with the lag that was observed.
 type Audit struct {
 	Claim
-	True  time.Duration // at least; 0: it refuses everything
-	Slack time.Duration // by how much more it may have been behind, unseen
+	True  time.Duration // a lower bound on the lag; 0 if the node refuses every probe
+	Slack time.Duration // how much larger the lag may have been without being observed
 }
 
-// Understated reports whether the claim was below the truth.
+// Understated reports whether the observed lag exceeds the claimed bound.
 func (m Audit) Understated() bool { return m.Known && m.True > m.Bound }
 
-// Compare asks about the oldest probe that had been acknowledged before the claim
-// and is not known to be refused. now returns the time. It fails where the node does
-// not answer.
+// Compare audits a claim. It asks the node about the probes that were acknowledged before the claim and are not yet
+// known to be refused, oldest first, until the node does not refuse one. ok is false if the node does not answer.
 func (w *Auditor) Compare(c Claim, now func() time.Duration, ask func(Probe) ProbeResult) (m Audit, ok bool) {
 	m.Claim = c
 	w.asking.Lock()
 	defer w.asking.Unlock()
 	for i := w.Refused(); ; i++ {
-		p, there := w.stream.At(i)
+		p, there := w.log.At(i)
 		if !there || p.Acked > c.Asked {
 			m.Slack = now() - c.Asked
 			return m, true

@@ -14,7 +14,7 @@ const ms = time.Millisecond
 // in a time that passes by calls.
 type world struct {
 	now    time.Duration
-	stream ProbeLog
+	log    ProbeLog
 	learns map[string]time.Duration
 }
 
@@ -24,7 +24,7 @@ func (w *world) clock() time.Duration { return w.now }
 func (w *world) revoke(token string, learns time.Duration) {
 	p := Probe{Token: token, Called: w.now}
 	w.now += 4 * ms
-	w.stream.Add(p, w.clock)
+	w.log.Add(p, w.clock)
 	if w.learns == nil {
 		w.learns = map[string]time.Duration{}
 	}
@@ -67,7 +67,7 @@ func TestCompare(t *testing.T) {
 	} {
 		w := &world{}
 		w.revoke("a", c.learns)
-		witness := NewAuditor(&w.stream)
+		witness := NewAuditor(&w.log)
 		w.now = 1000 * ms
 		claim := w.claim(c.bound)
 		claim.Known = !c.unknown
@@ -88,7 +88,7 @@ func TestCompareTakesTheOldest(t *testing.T) {
 	w.revoke("known", 0)
 	w.revoke("oldest", 500*ms)
 	w.revoke("known too", 0)
-	witness := NewAuditor(&w.stream)
+	witness := NewAuditor(&w.log)
 	w.now = 100 * ms
 	claim := w.claim(95 * ms)
 	w.revoke("after the claim", 9999*ms)
@@ -101,13 +101,13 @@ func TestCompareTakesTheOldest(t *testing.T) {
 	if m, ok = witness.Compare(claim, w.clock, w.ask); !ok || m.True != 600*ms-(w.at(3)) || !m.Understated() {
 		t.Errorf("%+v, %v", m, ok)
 	}
-	if n := w.stream.Before(100 * ms); n != 3 {
+	if n := w.log.Before(100 * ms); n != 3 {
 		t.Errorf("%d probes before the first claim", n)
 	}
 }
 
 func (w *world) at(i int) time.Duration {
-	p, _ := w.stream.At(i)
+	p, _ := w.log.At(i)
 	return p.Acked
 }
 
@@ -116,7 +116,7 @@ func TestCompareWithoutAnAnswer(t *testing.T) {
 	w := &world{}
 	w.revoke("a", 0)
 	w.now = 50 * ms
-	if m, ok := NewAuditor(&w.stream).Compare(w.claim(0), w.clock, func(Probe) ProbeResult { return ProbeUnanswered }); ok {
+	if m, ok := NewAuditor(&w.log).Compare(w.claim(0), w.clock, func(Probe) ProbeResult { return ProbeUnanswered }); ok {
 		t.Errorf("%+v", m)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Ratios divides what was measured in the same round.
+// Ratios divides a by b, round by round.
 func Ratios(a, b []float64) []float64 {
 	r := make([]float64, len(a))
 	for i := range a {
@@ -15,10 +15,10 @@ func Ratios(a, b []float64) []float64 {
 	return r
 }
 
-// LiveHeap returns the bytes of live objects.
+// LiveHeap collects garbage and returns the bytes of live objects.
 func LiveHeap() int64 {
 	runtime.GC()
-	runtime.GC() // what the first has freed is swept
+	runtime.GC() // finishes the sweep of the first cycle
 	var m runtime.MemStats
 	runtime.ReadMemStats(&m)
 	return int64(m.HeapAlloc)
@@ -27,11 +27,11 @@ func LiveHeap() int64 {
 // Millis returns d in milliseconds.
 func Millis(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 
-// Peak keeps the largest value that it has seen, or 0. It is safe for concurrent use.
+// Peak tracks the largest observed value, starting from 0. It is safe for concurrent use.
 type Peak[T ~int64] struct{ most atomic.Int64 }
 
-// See notes a value.
-func (p *Peak[T]) See(v T) {
+// Observe raises the peak to v if v is larger.
+func (p *Peak[T]) Observe(v T) {
 	for most := p.Get(); v > most; most = p.Get() {
 		p.most.CompareAndSwap(int64(most), int64(v))
 	}

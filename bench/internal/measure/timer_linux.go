@@ -7,10 +7,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// preciseTimer sleeps for microseconds. time.Sleep would not do: in an idle process
-// it is rounded up to a millisecond, which is the length of what is measured
-// here. A kernel timer wakes the goroutine the way a network packet does, and
-// keeps no processor meanwhile. It is for one goroutine.
+// preciseTimer sleeps with microsecond precision. In an idle process, time.Sleep rounds up to a millisecond, which is
+// as long as the delays being measured. A kernel timer wakes the goroutine as a network packet would, without spinning.
+// A preciseTimer is not safe for concurrent use.
 type preciseTimer struct{ timer *os.File }
 
 func newPreciseTimer() (*preciseTimer, error) {
@@ -21,7 +20,7 @@ func newPreciseTimer() (*preciseTimer, error) {
 	return &preciseTimer{os.NewFile(uintptr(fd), "timer")}, nil
 }
 
-func (n *preciseTimer) nap(d time.Duration) {
+func (n *preciseTimer) sleep(d time.Duration) {
 	if d <= 0 {
 		return
 	}
@@ -30,10 +29,10 @@ func (n *preciseTimer) nap(d time.Duration) {
 		return // closed
 	}
 	spec := unix.ItimerSpec{Value: unix.NsecToTimespec(d.Nanoseconds())}
-	err = conn.Control(func(fd uintptr) { _ = unix.TimerfdSettime(int(fd), 0, &spec, nil) }) // the arguments are good
+	err = conn.Control(func(fd uintptr) { _ = unix.TimerfdSettime(int(fd), 0, &spec, nil) }) // cannot fail here
 	var expirations [8]byte
 	if err == nil {
-		_, _ = n.timer.Read(expirations[:]) // an early end does no harm: it is called in a loop
+		_, _ = n.timer.Read(expirations[:]) // waking early is harmless
 	}
 }
 

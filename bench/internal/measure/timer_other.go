@@ -4,11 +4,11 @@ package measure
 
 import "time"
 
-// preciseTimer sleeps, on this system no more precisely than time.Sleep.
+// preciseTimer falls back to time.Sleep on systems without timerfd.
 type preciseTimer struct{}
 
 func newPreciseTimer() (*preciseTimer, error) { return &preciseTimer{}, nil }
 
-func (*preciseTimer) nap(d time.Duration) { time.Sleep(d) }
+func (*preciseTimer) sleep(d time.Duration) { time.Sleep(d) }
 
 func (*preciseTimer) close() {}

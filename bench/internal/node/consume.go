@@ -13,7 +13,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// consumeBench of one run of 'bench consume'.
+// consumeBench is one run of bench consume.
 type consumeBench struct {
 	pairs              int // tokens used on both nodes, for each gap
 	measure.ClosedLoop     // of each measurement of throughput
@@ -27,15 +27,15 @@ var gaps = []time.Duration{
 	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond,
 }
 
-// doubleResult is what became of the tokens of one gap.
+// doubleResult counts the double uses at one gap.
 type doubleResult struct {
 	gap            time.Duration
 	pairs, doubles int
-	detected       int       // of the doubles, those that the nodes found out
+	detected       int       // the double uses that the nodes detected
 	measured       []float64 // gaps between the calls, in ms
 }
 
-// RunConsume measures what mode available lets pass, and what mode strict costs.
+// RunConsume runs bench consume.
 func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("consume", flag.ContinueOnError)
 	s := consumeBench{}
@@ -58,7 +58,7 @@ func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	return s.rates(ctx, r)
 }
 
-// gapRounds is into how many rounds the tokens of each gap are split.
+// gapRounds is the number of rounds into which the tokens of each gap are split.
 const gapRounds = 20
 
 // doubles uses tokens on two nodes, a gap apart.

@@ -26,8 +26,7 @@ func oneTimeToken(id string) rescind.Token {
 	}
 }
 
-// measure uses more tokens with the gap of r, and waits until the nodes have
-// found out every double use.
+// measure uses more tokens twice, r.gap apart, and waits until the nodes have detected every double use.
 func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs int) error {
 	before, doubles := detectedDoubles(nodes), 0
 	for i := range pairs {
@@ -52,7 +51,7 @@ func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs
 	return nil
 }
 
-// detectedDoubles counts the double uses that the nodes have found out.
+// detectedDoubles counts the double uses that the nodes have detected.
 func detectedDoubles(nodes []*cluster.Node) (count int) {
 	for _, n := range nodes {
 		count += int(n.Status().Counters.DoubleUses)
@@ -60,7 +59,7 @@ func detectedDoubles(nodes []*cluster.Node) (count int) {
 	return count
 }
 
-// spin is how long before the second use no timer is trusted any more.
+// spin is how long before the second use the sleep ends and busy waiting begins.
 const spin = 300 * time.Microsecond
 
 // usePair uses one token on both nodes, the second time a gap after the first has

@@ -16,7 +16,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// RunDurable measures each subject with the same writers, in a fresh folder each round.
+// RunDurable runs bench durable. Each journal gets the same writers, and a new directory in each round.
 func RunDurable(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("durable", flag.ContinueOnError)
 	var loop measure.ClosedLoop
@@ -42,7 +42,7 @@ func RunDurable(ctx context.Context, args []string, r *report.Result) error {
 	return err
 }
 
-// sample enters one round. If the subject counts its syncs, the bare disk is then measured at the same batch size.
+// sample records one round. If the subject counts its syncs, the bare disk is then measured at the same batch size.
 func (s journalKind) sample(ctx context.Context, f *fixture.Fixture, loop measure.ClosedLoop, r *report.Result) error {
 	j, err := s.open(ctx, f)
 	if err != nil {

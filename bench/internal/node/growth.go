@@ -24,7 +24,8 @@ type growthBench struct {
 	program      string        // rescind
 }
 
-// RunGrowth measures clusters of processes, because nodes in one process would share their wake-ups.
+// RunGrowth runs bench growth. The nodes are separate processes, because nodes in one process would share their
+// wake-ups.
 func RunGrowth(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("growth", flag.ContinueOnError)
 	r := &growthBench{Result: result, sizes: report.Numbers{3, 5, 10, 20, 40}, rates: report.Numbers{0, 200, 2000}}
@@ -60,15 +61,15 @@ func RunGrowth(ctx context.Context, args []string, result *report.Result) error 
 	return errors.Join(clusters, checks)
 }
 
-// transportPrefixes begin the figures of each transport.
+// transportPrefixes has the prefix of each transport's figures.
 var transportPrefixes = map[string]string{"both": "growth.", "gossip": "growth.gossip.", "nats": "growth.nats."}
 
-// nodeCosts are what one node takes each second.
+// nodeCosts lists the resources that one node uses per second.
 var nodeCosts = []report.Label{
 	{"% of a core", "cpu"}, {"wake-ups", "wakeups"}, {"bytes sent", "sent_bytes"}, {"bytes received", "received_bytes"},
 }
 
-// rateLabel is what people and figures call a rate.
+// rateLabel returns the label of a revocation rate.
 func rateLabel(rate int) report.Label {
 	if rate == 0 {
 		return report.Label{"at rest", "rest"}
@@ -103,8 +104,8 @@ func (r *growthBench) clusters(ctx context.Context, f *fixture.Fixture, transpor
 	return err
 }
 
-// A point counts in a law if this share of its rate was acknowledged, and the nodes took at most this share of the
-// machine. The callers and the NATS server need some of it, too.
+// A point is used for a fit only if minAckedShare of its rate was acknowledged and the nodes used at most
+// maxCPUShare of the machine. The callers and the NATS server need some of it, too.
 const minAckedShare, maxCPUShare = 0.9, 0.75
 
 // saturated reports whether a point shows the limit of the machine instead of the cost of a node.

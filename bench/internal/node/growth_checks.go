@@ -22,7 +22,7 @@ import (
 // writeRate is how many revocations a second are made while checks are timed.
 const writeRate = 20_000
 
-// checkPhase is what goes on while checks are timed.
+// checkPhase describes the background work during which checks are timed.
 type checkPhase struct {
 	report.Label
 	check func(rescind.Token)
@@ -30,7 +30,8 @@ type checkPhase struct {
 	chore func() error          // every millisecond, or as often as it can; nil: nothing
 }
 
-// checks times single checks of a node, and of a bare set for what a node does only when it sees fit.
+// checks times single checks on a node. Sweeps and anti-entropy are timed on a bare set, because a node schedules those
+// itself.
 func (r *growthBench) checks(ctx context.Context, f *fixture.Fixture) error {
 	fixture.ShareRuntime(1)
 	node, err := f.OpenNode(ctx, func(cfg *cluster.Config) { cfg.MaxRevocations = math.MaxInt32 })
@@ -108,7 +109,7 @@ func setPhases(n int) []checkPhase {
 	}
 }
 
-// timeChecks enters one round of a phase; written counts the revocations of all.
+// timeChecks records one round of a phase. written counts the revocations of all phases.
 func (r *growthBench) timeChecks(ctx context.Context, p checkPhase, written *atomic.Uint64) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)

@@ -34,7 +34,7 @@ func (r *growthBench) measureCluster(ctx context.Context, f *fixture.Fixture, tr
 	if err != nil {
 		return err
 	}
-	measure.Sleep(ctx, 3*r.duration) // the news of who has joined is still going round
+	measure.Sleep(ctx, 3*r.duration) // membership gossip is still settling
 	for _, rate := range r.rates {
 		for range r.rounds {
 			if err := r.sample(ctx, c.Processes, rate, figurePrefix(transport, n, rate)); err != nil {
@@ -45,7 +45,7 @@ func (r *growthBench) measureCluster(ctx context.Context, f *fixture.Fixture, tr
 	return nil
 }
 
-// maxCalls bounds the revocations under way. Those that are due beyond it are not made.
+// maxCalls limits the concurrent revocations. Revocations that are due beyond the limit are skipped.
 const maxCalls = 256
 
 // revoke revokes for one round. Calls that fail are noted and do not end the run: overload is a finding.
@@ -68,7 +68,7 @@ func (r *growthBench) revoke(ctx context.Context, members []*fixture.NodeProcess
 	return succeeded.Load(), err
 }
 
-// sample enters one round of the mean costs of a node.
+// sample records one round of the mean costs of a node.
 func (r *growthBench) sample(ctx context.Context, members []*fixture.NodeProcess, rate int, prefix string) error {
 	ctx, cancel := context.WithTimeout(ctx, r.duration+5*time.Minute)
 	defer cancel()

@@ -30,7 +30,8 @@ type startBench struct {
 	profiles string
 }
 
-// RunStart measures each start in a process of its own, so that the peak of memory is that of the start.
+// RunStart runs bench start. Each start happens in a new process, so that the process's peak memory is that of the
+// start.
 func RunStart(ctx context.Context, args []string, result *report.Result) error {
 	fs := flag.NewFlagSet("start", flag.ContinueOnError)
 	r, sizes := &startBench{Result: result}, report.Numbers{1_000_000, 10_000_000}
@@ -95,7 +96,7 @@ func (r *startBench) measure(ctx context.Context, f *fixture.Fixture, n int) err
 	return err
 }
 
-// whileBusy calls f while peer accepts revocations at the rate of the run. A refused one ends it.
+// whileBusy calls f while peer accepts revocations at r.rate. A failed revocation cancels f.
 func (r *startBench) whileBusy(ctx context.Context, peer *cluster.Node, f func(context.Context) error) error {
 	if r.rate == 0 {
 		return f(ctx)
@@ -116,7 +117,7 @@ func (r *startBench) whileBusy(ctx context.Context, peer *cluster.Node, f func(c
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// prepareSource leaves n revocations in dir, and returns a peer that has started from a copy.
+// prepareSource writes n revocations to the data directory dir, and returns a node that has started from a copy of it.
 func prepareSource(ctx context.Context, f *fixture.Fixture, dir string, n int) (*cluster.Node, error) {
 	fmt.Fprintf(os.Stderr, "revoking %d tokens\n", n)
 	err := fixture.With(f.Dir, func(f *fixture.Fixture) error {
@@ -143,12 +144,12 @@ func prepareSource(ctx context.Context, f *fixture.Fixture, dir string, n int) (
 	})
 }
 
-// spreadExpiry spreads n revocations over a day, as if they had been made over one.
+// spreadExpiry returns the expiry of the i-th of n revocations, as if they had been made over one day.
 func spreadExpiry(now time.Time, i, n int) time.Time {
 	return now.Add(fixture.TokenLifetime + 24*time.Hour/time.Duration(n)*time.Duration(i))
 }
 
-// sample has a process carry out the order, and enters its figures as one round.
+// sample runs one start in a new process, and records its figures as one round.
 func (r *startBench) sample(ctx context.Context, name string, o startSpec) error {
 	if r.profiles != "" {
 		o.Profile = filepath.Join(r.profiles, name+".pprof")

@@ -22,20 +22,22 @@ import (
 	"rescind/internal/replica"
 )
 
-// startSpec tells a process how to come by its revocations. Without DataDir, Seed or Parent it only merges.
+// startSpec tells a process where to load its revocations from. If DataDir, Seed and Parent are all empty, the process
+// only merges records into a set, as a baseline.
 type startSpec struct {
 	Records int
-	DataDir string // that holds them
+	DataDir string // a data directory with the revocations
 	Seed    string // a member to join
 	Parent  string // a member to follow
-	Temp    string // a folder
+	Temp    string // a directory
 	Profile string // a file for a CPU profile; empty: none
 }
 
 // startTimeout is how long a start may take.
 const startTimeout = 30 * time.Minute
 
-// RunStartNode carries out an order of bench start, and prints its figures as JSON.
+// RunStartNode is the hidden command "start-node". It performs the start that its argument, a startSpec in JSON,
+// describes, and prints the figures as JSON.
 func RunStartNode(ctx context.Context, args []string, _ *report.Result) error {
 	var o startSpec
 	if len(args) != 1 || json.Unmarshal([]byte(args[0]), &o) != nil {

@@ -11,7 +11,7 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// followBench is one run: its settings, and what it has counted.
+// followBench is one run of bench follow.
 type followBench struct {
 	*report.Result
 	followers, whole, rate, records, large, herd, rounds int
@@ -20,10 +20,11 @@ type followBench struct {
 	lost, understated int
 }
 
-// followStep is a step that has a parent of its own.
+// followStep is a measurement that gets a new parent process.
 type followStep func(ctx context.Context, f *fixture.Fixture, parent *helperClient) error
 
-// RunFollow measures the feed of one parent.
+// RunFollow runs bench follow. The followers run in this process. Their parent, a feed without a cluster member, runs
+// in another process so that its CPU time and memory can be measured separately.
 func RunFollow(ctx context.Context, args []string, result *report.Result) error {
 	r, fs := &followBench{Result: result}, flag.NewFlagSet("follow", flag.ContinueOnError)
 	fs.IntVar(&r.followers, "followers", 500, "nodes that follow one parent")
@@ -71,10 +72,10 @@ func RunFollow(ctx context.Context, args []string, result *report.Result) error 
 func (r *followBench) count() int { return int(r.duration.Seconds() * float64(r.rate)) }
 
 func (r *followBench) show() {
-	for _, rival := range []string{"tcp", "nats"} {
+	for _, alternative := range []string{"tcp", "nats"} {
 		for _, f := range [][2]string{{"p50", "_ms"}, {"p99", "_ms"}, {"parent", "_us"}} {
 			ours := "followers.spread." + f[0]
-			r.Ratio(ours+".ratio."+rival, ours+f[1], "followers."+rival+"."+f[0]+f[1], report.Lower)
+			r.Ratio(ours+".ratio."+alternative, ours+f[1], "followers."+alternative+"."+f[0]+f[1], report.Lower)
 		}
 	}
 	r.HighlightZero(int(r.Set("followers.lost", float64(r.lost))), "revocations that did not reach a follower")

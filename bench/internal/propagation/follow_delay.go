@@ -24,7 +24,7 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// receivers is all that receive one round.
+// receivers holds the followers or plain clients of one round.
 type receivers struct {
 	*fixture.Fixture
 	reading  sync.WaitGroup
@@ -34,7 +34,7 @@ type receivers struct {
 	claims   []followerClaim
 }
 
-// followerClaim is what a follower has said of its staleness, and how many revocations it then held.
+// followerClaim is the staleness that a follower reported, and the number of revocations that it held then.
 type followerClaim struct {
 	at     time.Time
 	behind time.Duration
@@ -42,11 +42,11 @@ type followerClaim struct {
 }
 
 func (a *receivers) arrived(d rescind.Digest) {
-	a.last[numberOf(d)].See(time.Now().UnixNano())
+	a.last[numberOf(d)].Observe(time.Now().UnixNano())
 	a.arrivals.Add(1)
 }
 
-// ask notes a claim of the next follower.
+// ask records a claim of the next follower in turn.
 func (a *receivers) ask() {
 	if len(a.nodes) > 0 {
 		at, s := time.Now(), a.nodes[len(a.claims)%len(a.nodes)].Status()
@@ -54,15 +54,16 @@ func (a *receivers) ask() {
 	}
 }
 
-// spread measures one round. With a delay the followers are behind a relay that is so far away.
+// spread returns a step that measures one round. If delay is not 0, the followers connect through a relay with that
+// delay to the parent.
 func (r *followBench) spread(kind string, delay time.Duration, add func(context.Context, *receivers, string) error) followStep {
 	return func(ctx context.Context, f *fixture.Fixture, parent *helperClient) error {
 		a := &receivers{Fixture: f, last: make([]measure.Peak[int64], r.count())}
 		f.Defer(a.reading.Wait)
 		addr, err := callHelper[string](parent, "Listen", kind)
-		var way *netfault.Link
+		var link *netfault.Link
 		if err == nil && delay > 0 {
-			way, addr, err = startRelay(ctx, f, addr, delay)
+			link, addr, err = startRelay(ctx, f, addr, delay)
 		}
 		for i := 0; i < r.followers && err == nil; i++ {
 			err = add(ctx, a, addr)
@@ -71,7 +72,7 @@ func (r *followBench) spread(kind string, delay time.Duration, add func(context.
 			return err
 		}
 		var made []SendTimes
-		before := bytesOver(way)
+		before := bytesOver(link)
 		want, stop := int64(r.count()*r.followers), measure.Every(10*time.Millisecond, a.ask)
 		used, err := parent.during(func() (err error) {
 			if made, err = callHelper[[]SendTimes](parent, "Revoke", RevokeArgs{r.count(), r.rate}); err == nil {
@@ -91,21 +92,21 @@ func (r *followBench) spread(kind string, delay time.Duration, add func(context.
 		}
 		r.judge(prefix, a, made)
 		r.Sample(prefix+"parent_us", float64(used.CPU.Microseconds())/float64(r.count()))
-		if way != nil {
-			r.Sample(prefix+"kilobytes_per_second", float64(bytesOver(way)-before)/1e3/r.duration.Seconds())
+		if link != nil {
+			r.Sample(prefix+"kilobytes_per_second", float64(bytesOver(link)-before)/1e3/r.duration.Seconds())
 		}
 		return nil
 	}
 }
 
-func bytesOver(way *netfault.Link) int64 {
-	if way == nil {
+func bytesOver(link *netfault.Link) int64 {
+	if link == nil {
 		return 0
 	}
-	return way.There.Bytes() + way.Back.Bytes()
+	return link.There.Bytes() + link.Back.Bytes()
 }
 
-// judge holds arrivals and claims against when the revocations were made.
+// judge records the delays, and checks the staleness claims against the times at which the revocations were sent.
 func (r *followBench) judge(prefix string, a *receivers, made []SendTimes) {
 	var delays, behind []float64
 	for i, m := range made {
@@ -132,22 +133,22 @@ func openFollower(ctx context.Context, parent, listen string) (*follower.Node, e
 	})
 }
 
-// startRelay starts one at the end of a long way, and returns its address.
+// startRelay starts a relay behind a link with the given delay, and returns the link and the relay's address.
 func startRelay(ctx context.Context, f *fixture.Fixture, parent string, delay time.Duration) (*netfault.Link, string, error) {
-	way, err := netfault.NewLink(netfault.Config{To: parent, Delay: delay})
+	link, err := netfault.NewLink(netfault.Config{To: parent, Delay: delay})
 	if err != nil {
 		return nil, "", err
 	}
-	f.Defer(way.Close)
-	n, err := openFollower(ctx, way.Addr(), "127.0.0.1:0")
+	f.Defer(link.Close)
+	n, err := openFollower(ctx, link.Addr(), "127.0.0.1:0")
 	if err != nil {
 		return nil, "", err
 	}
 	f.DeferErr(n.Close)
-	return way, n.FollowAddr(), nil
+	return link, n.FollowAddr(), nil
 }
 
-// follow adds a follower to the audience.
+// follow adds a follower to the receivers. Only the first r.whole followers keep a set.
 func (r *followBench) follow(ctx context.Context, a *receivers, addr string) error {
 	if len(a.nodes) < r.whole {
 		return addFullFollower(ctx, a, addr)
@@ -190,7 +191,7 @@ func (r *followBench) follow(ctx context.Context, a *receivers, addr string) err
 	return err
 }
 
-// addFullFollower adds one that keeps a set.
+// addFullFollower adds a follower that keeps a set.
 func addFullFollower(ctx context.Context, a *receivers, addr string) error {
 	n, err := openFollower(ctx, addr, "")
 	if err != nil {

@@ -30,14 +30,16 @@ var followKeys = stream.DeriveKeys(fixture.ClusterKey, "rescind")
 
 const natsSubject = "revocations"
 
-// Helper is what the other process does, by net/rpc, one call at a time. It ends by being killed.
+// Helper is the net/rpc service of a helper process, which acts as a parent, a follower or a member. It serves one call
+// at a time and runs until it is killed.
 type Helper struct {
 	fixture *fixture.Fixture
 	set     *filter.Set
 	send    func(rescind.Record)
 }
 
-// RunFollowHelper serves an Other at the address in args, with files in the folder that follows it.
+// RunFollowHelper is the hidden command "follow-other". Its arguments are the address to serve a Helper at and a
+// directory for files.
 func RunFollowHelper(_ context.Context, args []string, _ *report.Result) error {
 	l, err := net.Listen("tcp", args[0])
 	if err != nil {
@@ -49,7 +51,7 @@ func RunFollowHelper(_ context.Context, args []string, _ *report.Result) error {
 	})
 }
 
-// helperClient is the near end of an Other.
+// helperClient is the client of a Helper.
 type helperClient struct{ *rpc.Client }
 
 func startHelper(ctx context.Context, f *fixture.Fixture) (*helperClient, error) {
@@ -67,7 +69,7 @@ func startHelper(ctx context.Context, f *fixture.Fixture) (*helperClient, error)
 	return &helperClient{client}, nil
 }
 
-// withParent calls use with another process that holds so many records.
+// withParent calls use with a new helper process that holds the given number of records.
 func withParent(ctx context.Context, records int, use followStep) error {
 	return fixture.With("", func(f *fixture.Fixture) error {
 		parent, err := startHelper(ctx, f)
@@ -86,7 +88,7 @@ func callHelper[T any](r *helperClient, method string, arg any) (reply T, err er
 	return reply, err
 }
 
-// numberedRecord returns the revocation with number i; numberOf undoes that. They expire in one to two hours.
+// numberedRecord returns revocation number i, which expires in one to two hours. numberOf recovers the number.
 func numberedRecord(i int, now time.Time) rescind.Record {
 	random := measure.Scramble(uint64(i))
 	return rescind.Record{
@@ -108,7 +110,7 @@ func (o *Helper) Fill(records int, _ *bool) error {
 	return nil
 }
 
-// Listen starts a sender: tcp, nats, or else a feed.
+// Listen starts a sender of the given kind: "tcp", "nats", or otherwise a feed.
 func (o *Helper) Listen(kind string, addr *string) (err error) {
 	if kind == "nats" {
 		if *addr, err = o.fixture.NATS(&server.Options{}); err != nil {
@@ -145,8 +147,9 @@ func (o *Helper) Listen(kind string, addr *string) (err error) {
 	return err
 }
 
-// broadcast sends each connection the bytes of so many records and one more byte, and then, in
-// turn, all that has been passed to send since its last turn. Readers notice a failed write.
+// broadcast serves plain TCP. A new connection receives the size of the given number of records plus one byte. After
+// that, all connections receive the records that are passed to send, in batches. Write errors are ignored, because the
+// readers notice them.
 func broadcast(l net.Listener, records int) (send func(rescind.Record)) {
 	joined, news := make(chan net.Conn), make(chan rescind.Record, 1<<16)
 	go func() {
@@ -177,10 +180,10 @@ func broadcast(l net.Listener, records int) (send func(rescind.Record)) {
 	return func(r rescind.Record) { news <- r }
 }
 
-// RevokeArgs is how many revocations are made, and how many of them in a second.
+// RevokeArgs is the number of revocations to make, and their rate per second.
 type RevokeArgs struct{ Count, Rate int }
 
-// SendTimes is when a revocation was begun and when it had been handed over.
+// SendTimes records when the sending of a revocation began and ended.
 type SendTimes struct{ Begun, Done time.Time }
 
 // Revoke sends revocations in the order of their numbers.
@@ -196,14 +199,14 @@ func (o *Helper) Revoke(l RevokeArgs, made *[]SendTimes) error {
 	return err
 }
 
-// Usage is what a process has taken so far.
+// Usage is the resource use of a process so far.
 type Usage struct {
 	CPU      time.Duration
 	Switches int64   // times that one of its threads went to sleep
 	Resident float64 // bytes
 }
 
-// Usage tells that of the process.
+// Usage reports the resource use of the helper process.
 func (*Helper) Usage(_ bool, u *Usage) error {
 	var used syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
@@ -213,7 +216,7 @@ func (*Helper) Usage(_ bool, u *Usage) error {
 	return err
 }
 
-// during returns what the other process takes while f runs.
+// during returns the resources that the helper process uses while f runs.
 func (r *helperClient) during(f func() error) (Usage, error) {
 	before, early := callHelper[Usage](r, "Usage", true)
 	err := f()

@@ -24,7 +24,7 @@ func (r *followBench) rest(ctx context.Context, f *fixture.Fixture, _ *helperCli
 	if err != nil {
 		return err
 	}
-	enter := r.List("At rest; the floor is a Go program that only exchanges the signed heartbeats", "followers.rest.")
+	record := r.List("At rest; the floor is a Go program that only exchanges the signed heartbeats", "followers.rest.")
 	for _, role := range []struct{ name, method, addr string }{
 		{"follower", "Follow", c.Nodes[0].FollowAddr()}, {"member", "Join", c.Nodes[0].GossipAddr()},
 		{"floor", "Beat", peers},
@@ -36,13 +36,13 @@ func (r *followBench) rest(ctx context.Context, f *fixture.Fixture, _ *helperCli
 		if err != nil {
 			return err
 		}
-		measure.Sleep(ctx, r.idle/5) // a start has its aftermath
+		measure.Sleep(ctx, r.idle/5) // lets the work of the start finish
 		used, err := other.during(func() error { measure.Sleep(ctx, r.idle); return ctx.Err() })
 		if err != nil {
 			return err
 		}
-		enter(role.name+", percent of a core", role.name+".cpu", 100*used.CPU.Seconds()/r.idle.Seconds())
-		enter("its context switches a second", role.name+".switches", float64(used.Switches)/r.idle.Seconds())
+		record(role.name+", percent of a core", role.name+".cpu", 100*used.CPU.Seconds()/r.idle.Seconds())
+		record("its context switches a second", role.name+".switches", float64(used.Switches)/r.idle.Seconds())
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func (o *Helper) Follow(parent string, _ *bool) error {
 	return err
 }
 
-// Join makes it a member.
+// Join makes the process a cluster member.
 func (o *Helper) Join(seed string, _ *bool) error {
 	_, err := o.fixture.OpenNode(context.Background(), func(c *cluster.Config) {
 		c.Name, c.Gossip = "watched", &cluster.Gossip{Bind: "127.0.0.1:0", Join: []string{seed}}
@@ -61,8 +61,8 @@ func (o *Helper) Join(seed string, _ *bool) error {
 	return err
 }
 
-// Beat makes it do the least that one of three members must: sign a heartbeat for two peers, and
-// verify theirs. Both are at peers.
+// Beat makes the process do the minimum work of one of three members: it signs a heartbeat for two peers and verifies
+// theirs. The address peers stands for both.
 func (*Helper) Beat(peers string, _ *bool) error {
 	conn, err := net.Dial("udp", peers)
 	if err != nil {
@@ -86,7 +86,7 @@ func (*Helper) Beat(peers string, _ *bool) error {
 	return nil
 }
 
-// barePeers stands for the peers of Beat: it sends each heartbeat back a third of a period later.
+// barePeers plays the peers of Beat. It echoes each heartbeat after a third of the heartbeat interval.
 func barePeers(ctx context.Context, f *fixture.Fixture) (string, error) {
 	conn, err := net.ListenPacket("udp", "127.0.0.1:0")
 	if err != nil {

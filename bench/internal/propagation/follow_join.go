@@ -70,13 +70,13 @@ func (r *followBench) joinAtOnce(ctx context.Context, _ *fixture.Fixture, parent
 	}
 	var peak measure.Peak[int64]
 	before, began := resident(), time.Now()
-	defer measure.Every(50*time.Millisecond, func() { peak.See(resident() - before) })()
+	defer measure.Every(50*time.Millisecond, func() { peak.Observe(resident() - before) })()
 	used, err := parent.during(func() error {
 		return measure.Parallel(ctx, r.herd, r.herd, func(int) error { return joinOnce(ctx, feed, r.records) })
 	})
-	enter := r.List(fmt.Sprintf("%d followers start at once, and each ends when it is ready", r.herd), "followers.herd.")
-	enter("until all are ready, ms", "ready_ms", measure.Millis(time.Since(began)))
-	enter("processor time of the parent, ms", "cpu_ms", measure.Millis(used.CPU))
-	enter("growth of its resident memory, bytes", "bytes", float64(peak.Get()))
+	record := r.List(fmt.Sprintf("%d followers start at once, and each ends when it is ready", r.herd), "followers.herd.")
+	record("until all are ready, ms", "ready_ms", measure.Millis(time.Since(began)))
+	record("processor time of the parent, ms", "cpu_ms", measure.Millis(used.CPU))
+	record("growth of its resident memory, bytes", "bytes", float64(peak.Get()))
 	return err
 }

@@ -20,26 +20,25 @@ import (
 const (
 	largeNodes = 20
 	largeRate  = 1000
-	// plainRate is what the rival gets: at 1,000 a second its queues only grow.
+	// plainRate is the rate for plain memberlist, whose queues grow without bound at largeRate.
 	plainRate = 20
-	// plainGiveUp is shorter than ours: what it loses it never repairs.
+	// plainTimeout is shorter than Rescind's timeout, because plain memberlist never repairs a loss.
 	plainTimeout = 3 * time.Second
 )
 
-// localBench is one run of bench propagation in this process.
+// localBench is one run of bench propagation on in-process clusters.
 type localBench struct {
 	Workload
 	nodes        int
 	transports   []string
-	rivals       bool
+	alternatives bool
 	burst        time.Duration // of 20,000 revocations a second
 	drops        int           // messages lost on purpose
 	sizes, rates []int         // at which the window is measured once more
 	r            *report.Result
 }
 
-// RunPropagation measures the window: of clusters that it starts in this
-// process, or with a URL in --nodes of one that runs.
+// RunPropagation runs bench propagation. It measures in-process clusters, or a running cluster if --nodes has URLs.
 func RunPropagation(ctx context.Context, args []string, r *report.Result) (err error) {
 	fs := flag.NewFlagSet("propagation", flag.ContinueOnError)
 	p := &localBench{r: r, burst: 10 * time.Second, drops: 40}
@@ -50,7 +49,7 @@ func RunPropagation(ctx context.Context, args []string, r *report.Result) (err e
 	nodes := fs.String("nodes", "5", "how many nodes in this process, or the URLs of a cluster, separated by commas")
 	fs.IntVar(&p.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: as short as they come")
 	scopes := fs.String("scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
-	fs.BoolVar(&p.rivals, "rivals", true, "in this process: also rivals, bursts, lost messages, other sizes and rates")
+	fs.BoolVar(&p.alternatives, "rivals", true, "in this process: also rivals, bursts, lost messages, other sizes and rates")
 	transports := fs.String("carriers", "gossip,nats,both", "in this process: which transports to measure")
 	r.Quick(fs, "five short rounds", func() {
 		p.Rounds, p.Duration, p.WarmUp = 5, 700*time.Millisecond, 200*time.Millisecond
@@ -77,41 +76,41 @@ func RunPropagation(ctx context.Context, args []string, r *report.Result) (err e
 	}
 	lost := int(r.Figures["window.lost"])
 	if err == nil {
-		r.HighlightZero(lost, "revocations that did not arrive within "+p.GiveUp.String())
+		r.HighlightZero(lost, "revocations that did not arrive within "+p.Timeout.String())
 	}
 	if lost > 0 {
-		return errors.Join(err, fmt.Errorf("%d revocations did not arrive within %v", lost, p.GiveUp))
+		return errors.Join(err, fmt.Errorf("%d revocations did not arrive within %v", lost, p.Timeout))
 	}
 	return err
 }
 
-// subject is one thing whose window is measured in each round.
+// subject is a transport or an alternative whose delay is measured in each round.
 type subject struct {
 	Series
-	key   string // a transport of ours, or a rival
+	key   string // a transport of ours, or an alternative
 	nodes int
 	load  Workload
 }
 
 // kinds are the subjects by key.
 var kinds = map[string]struct {
-	name  string
-	rival rival // nil: Rescind
+	name        string
+	alternative alternative // nil: Rescind
 }{
 	"gossip":           {"memberlist", nil},
 	"nats":             {"NATS", nil},
 	"both":             {"memberlist and NATS", nil},
 	"raw_nats":         {"raw NATS without Rescind", rawNATS},
 	"bare_udp":         {"bare UDP without Rescind", bareUDP},
-	"synced_nats":      {"raw NATS with fsync", rival(rawNATS).synced},
-	"synced_udp":       {"bare UDP with fsync", rival(bareUDP).synced},
+	"synced_nats":      {"raw NATS with fsync", alternative(rawNATS).synced},
+	"synced_udp":       {"bare UDP with fsync", alternative(bareUDP).synced},
 	"plain_memberlist": {"plain memberlist without Rescind", plainMemberlist},
 }
 
 func newSubject(key string, nodes int, l Workload) *subject {
 	s := &subject{key: key, nodes: nodes, load: l}
 	s.Name, s.Prefix = fmt.Sprintf("%s, %d nodes", kinds[key].name, nodes), fmt.Sprintf("window.%s.n%d.", key, nodes)
-	if kinds[key].rival != nil {
+	if kinds[key].alternative != nil {
 		s.Prefix = fmt.Sprintf("rival.%s.n%d.", key, nodes)
 	}
 	return s
@@ -120,8 +119,8 @@ func newSubject(key string, nodes int, l Workload) *subject {
 // measure adds a round.
 func (s *subject) measure(ctx context.Context) (err error) {
 	var c *Round
-	if rival := kinds[s.key].rival; rival != nil {
-		c, err = rival.measure(ctx, s.nodes, s.load)
+	if alternative := kinds[s.key].alternative; alternative != nil {
+		c, err = alternative.measure(ctx, s.nodes, s.load)
 	} else {
 		c, err = s.load.Measure(ctx, fixture.ClusterConfig{Transports: s.key, Nodes: s.nodes})
 	}
@@ -129,7 +128,7 @@ func (s *subject) measure(ctx context.Context) (err error) {
 	return err
 }
 
-// all measures the rounds, and then what is measured once.
+// all measures the rounds, and then the scenarios that run only once.
 func (p *localBench) all(ctx context.Context) error {
 	fixture.ShareRuntime(p.nodes)
 	var small, large []*subject
@@ -137,10 +136,10 @@ func (p *localBench) all(ctx context.Context) error {
 		small = append(small, newSubject(transport, p.nodes, p.Workload))
 	}
 	main := small[len(small)-1]
-	if p.rivals {
+	if p.alternatives {
 		fast, plain := p.Workload, p.Workload
 		fast.Rate = largeRate
-		plain.Rate, plain.WarmUp, plain.GiveUp = plainRate, 0, min(p.GiveUp, plainTimeout)
+		plain.Rate, plain.WarmUp, plain.Timeout = plainRate, 0, min(p.Timeout, plainTimeout)
 		small = append(small, newSubject("raw_nats", p.nodes, p.Workload), newSubject("synced_nats", p.nodes, p.Workload))
 		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain),
 			newSubject("bare_udp", largeNodes, fast), newSubject("synced_udp", largeNodes, fast))
@@ -157,20 +156,20 @@ func (p *localBench) all(ctx context.Context) error {
 	for _, transport := range p.transports {
 		steps.Add("where the time goes, "+transport, func() error { return p.trace(ctx, transport) })
 	}
-	if p.rivals {
+	if p.alternatives {
 		steps.Add("other sizes and rates", func() error { return p.scaling(ctx, main) })
-		steps.Add("messages lost on purpose", func() error { return p.repaired(ctx) })
-		steps.Add("a burst over NATS", func() error { return p.sustained(ctx, "nats") })
-		steps.Add("a burst over memberlist", func() error { return p.sustained(ctx, "gossip") })
+		steps.Add("messages lost on purpose", func() error { return p.measureRepair(ctx) })
+		steps.Add("a burst over NATS", func() error { return p.measureBurst(ctx, "nats") })
+		steps.Add("a burst over memberlist", func() error { return p.measureBurst(ctx, "gossip") })
 	}
 	return steps.Run(ctx)
 }
 
-// show enters what the rounds found.
+// show records and displays the results of the rounds.
 func (p *localBench) show(main *subject, small, large []*subject) {
 	var ours []*Round
 	for _, s := range slices.Concat(small, large) {
-		if kinds[s.key].rival != nil {
+		if kinds[s.key].alternative != nil {
 			p.r.Set(s.Prefix+"lost", float64(s.Lost()))
 		} else {
 			ours = append(ours, s.Rounds...)
@@ -189,13 +188,13 @@ func (p *localBench) show(main *subject, small, large []*subject) {
 	for _, s := range small {
 		if s.key == "both" {
 			showFirsts(p.r, s.Series)
-		} else if s.key == "nats" && p.rivals {
-			for _, rival := range small[len(p.transports):] {
-				p.ratios(s, rival, report.Lower)
+		} else if s.key == "nats" && p.alternatives {
+			for _, alternative := range small[len(p.transports):] {
+				p.ratios(s, alternative, report.Lower)
 			}
 		}
 	}
-	if p.rivals {
+	if p.alternatives {
 		p.ratios(large[0], large[1], report.Higher)
 		p.ratios(large[0], large[2], report.Lower)
 		p.ratios(large[0], large[3], report.Lower)
@@ -203,7 +202,7 @@ func (p *localBench) show(main *subject, small, large []*subject) {
 			"and without a disk unless their name says so. "+
 			"They are the floor, not a denylist. At %d nodes the rate is %d a second, but only %d for plain "+
 			"memberlist, whose queues would grow for ever.",
-			rivalMessage, largeNodes, largeRate, plainRate)
+			alternativeMessage, largeNodes, largeRate, plainRate)
 	}
 	names := make([]string, p.nodes)
 	for i := range names {
@@ -212,16 +211,16 @@ func (p *localBench) show(main *subject, small, large []*subject) {
 	showPairs(p.r, main.Series, names, p.nodes)
 }
 
-// ratios compares within each round, the way the goals are put: ours divided by the rival where lower is better,
-// and else the rival divided by ours.
-func (p *localBench) ratios(ours, rival *subject, better report.Better) {
-	a, b := ours, rival
+// ratios compares Rescind with an alternative within each round. If lower is better, the ratio is Rescind's delay
+// divided by the alternative's. Otherwise it is the inverse.
+func (p *localBench) ratios(ours, alternative *subject, better report.Better) {
+	a, b := ours, alternative
 	if better == report.Higher {
 		a, b = b, a
 	}
 	g := report.Grid{Title: a.Name + ", divided by " + b.Name, Prefix: "*"}
 	for _, q := range comparedPercentiles {
-		g.Columns = append(g.Columns, report.Label{q.Name, "ratio_" + q.Name + "." + rival.key})
+		g.Columns = append(g.Columns, report.Label{q.Name, "ratio_" + q.Name + "." + alternative.key})
 	}
 	for _, to := range []To{ToEach, ToLast} {
 		g.Row(string(to), ours.Figure(to, ""))

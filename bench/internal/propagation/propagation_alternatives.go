@@ -23,21 +23,21 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// rivalMessage is the size of what rivals send: that of a revocation before it is encrypted.
-const rivalMessage = 64
+// alternativeMessage is the size of the alternatives' messages, which is that of an unencrypted revocation.
+const alternativeMessage = 64
 
-// rival connects nodes without Rescind. What is sent at one, each other passes to receive.
-type rival func(ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte)) (sender, error)
+// alternative connects nodes without Rescind. Every other node passes a message that one node sends to receive.
+type alternative func(ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte)) (sender, error)
 
 type sender func(from int, msg []byte) error
 
 // measure measures from the sending of each message to its receipt by every other node.
-func (connect rival) measure(ctx context.Context, nodes int, l Workload) (*Round, error) {
+func (connect alternative) measure(ctx context.Context, nodes int, l Workload) (*Round, error) {
 	warmUp := l.Count(l.WarmUp)
-	c := NewRound(warmUp+l.Count(l.Duration), nodes, nodes, l.GiveUp)
+	c := NewRound(warmUp+l.Count(l.Duration), nodes, nodes, l.Timeout)
 	err := fixture.With("", func(f *fixture.Fixture) error {
 		send, err := connect(ctx, f, nodes, func(to int, msg []byte) {
-			if len(msg) == rivalMessage && binary.BigEndian.Uint64(msg) < uint64(len(c.Trips)) {
+			if len(msg) == alternativeMessage && binary.BigEndian.Uint64(msg) < uint64(len(c.Trips)) {
 				c.Arrive(int(binary.BigEndian.Uint64(msg)), to)
 			}
 		})
@@ -45,19 +45,19 @@ func (connect rival) measure(ctx context.Context, nodes int, l Workload) (*Round
 			return err
 		}
 		return c.Run(ctx, l.Rate, func(i, from int) error {
-			msg := make([]byte, rivalMessage)
+			msg := make([]byte, alternativeMessage)
 			binary.BigEndian.PutUint64(msg, uint64(i))
 			c.Call(i)
 			return send(from, msg)
 		})
 	})
-	return &Round{GiveUp: c.GiveUp, Trips: c.Trips[warmUp:]}, err
+	return &Round{Timeout: c.Timeout, Trips: c.Trips[warmUp:]}, err
 }
 
-// synced adds the least that durability takes: the sender appends each message to a file and syncs it
-// after sending, and each receiver does so for what has come within a millisecond. No arrival waits for
-// that, but it takes the same processors.
-func (connect rival) synced(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (
+// synced adds the minimum cost of durability. The sender appends each message to a file and syncs it after sending.
+// Each receiver does the same for the messages of one millisecond. No arrival waits for a sync, but the syncs use the
+// same CPUs.
+func (connect alternative) synced(ctx context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (
 	sender, error,
 ) {
 	ctx, stop := context.WithCancel(ctx)
@@ -101,14 +101,15 @@ func keepSyncing(ctx context.Context, dir string, pending chan time.Duration) er
 		if len(pending) > 0 {
 			<-pending // it has come meanwhile
 		}
-		_, err := file.Write(make([]byte, rivalMessage))
+		_, err := file.Write(make([]byte, alternativeMessage))
 		if err := cmp.Or(err, file.Sync()); err != nil {
 			return err
 		}
 	}
 }
 
-// rawNATS gives each node a TCP connection to a server in this process. Like a node, it does not hear itself.
+// rawNATS gives each node a TCP connection to a server in this process. As in Rescind, a node does not receive its own
+// messages.
 func rawNATS(_ context.Context, f *fixture.Fixture, nodes int, receive func(int, []byte)) (sender, error) {
 	url, err := f.NATS(&server.Options{})
 	if err != nil {
@@ -140,7 +141,7 @@ func bareUDP(_ context.Context, f *fixture.Fixture, nodes int, receive func(int,
 		f.DeferErr(conns[i].Close)
 		_ = conns[i].SetReadBuffer(2 << 20) // as much as memberlist asks for; what overflows counts as lost
 		reading.Go(func() {
-			msg := make([]byte, rivalMessage)
+			msg := make([]byte, alternativeMessage)
 			for n, err := conns[i].Read(msg); err == nil; n, err = conns[i].Read(msg) {
 				receive(i, msg[:n])
 			}
@@ -191,7 +192,7 @@ type plainMember struct {
 	seen    sync.Map
 }
 
-// NotifyMsg is part of memberlist.Delegate, as are those below.
+// NotifyMsg implements memberlist.Delegate, as are those below.
 func (m *plainMember) NotifyMsg(msg []byte) {
 	if _, known := m.seen.LoadOrStore(string(msg), true); !known {
 		m.receive(msg)

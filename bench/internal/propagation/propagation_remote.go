@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// remoteLife is how long what the bench revokes is remembered, so that it does
+	// remoteLifetime is the lifetime of the benchmark's revocations. It is short so that they do
 	// not fill the cluster that it measures.
 	remoteLifetime = 15 * time.Minute
 
-	// askEvery is the pause between two checks of one token on one node. It is short
+	// pollInterval is the pause between two checks of one token on one node. It is short
 	// beside the window over a network, and leaves the nodes their processors.
 	pollInterval = 500 * time.Microsecond
 )
@@ -51,7 +51,7 @@ func measureRemote(ctx context.Context, a fixture.RemoteAccess, urls string, l W
 	if err != nil {
 		return err
 	}
-	if err := b.meet(ctx, r); err != nil {
+	if err := b.identifyNodes(ctx, r); err != nil {
 		return err
 	}
 	if _, err := b.round(ctx, l.Count(l.WarmUp)); err != nil {
@@ -75,11 +75,11 @@ func measureRemote(ctx context.Context, a fixture.RemoteAccess, urls string, l W
 	return nil
 }
 
-// meet asks every node who it is.
-func (b *remoteBench) meet(ctx context.Context, r *report.Result) error {
+// identifyNodes asks every node for its name and its members.
+func (b *remoteBench) identifyNodes(ctx context.Context, r *report.Result) error {
 	var members []string
 	for _, n := range b.nodes {
-		n.AckWithin, n.Client.Timeout = b.GiveUp, b.GiveUp+10*time.Second
+		n.AckWithin, n.Client.Timeout = b.Timeout, b.Timeout+10*time.Second
 		s, err := n.Status(ctx)
 		if err != nil {
 			return err
@@ -107,7 +107,7 @@ func (b *remoteBench) meet(ctx context.Context, r *report.Result) error {
 	return nil
 }
 
-// round revokes n tokens at the rate, on one node after the other.
+// round revokes n tokens at the configured rate, rotating over the nodes.
 func (b *remoteBench) round(ctx context.Context, n int) (c *Round, err error) {
 	tokens := make([]fixture.Token, n)
 	for i := range tokens {
@@ -115,9 +115,9 @@ func (b *remoteBench) round(ctx context.Context, n int) (c *Round, err error) {
 			return nil, fmt.Errorf("make a token: %w", err)
 		}
 	}
-	acked := NewRound(n, len(b.nodes), len(b.names), b.GiveUp)
+	acked := NewRound(n, len(b.nodes), len(b.names), b.Timeout)
 	if c = acked; b.signer != nil {
-		c = NewRound(n, len(b.nodes), len(b.nodes), b.GiveUp)
+		c = NewRound(n, len(b.nodes), len(b.nodes), b.Timeout)
 	}
 	c.Acked = acked
 	b.countFirsts(ctx, c, -1)
@@ -141,7 +141,7 @@ func (b *remoteBench) countFirsts(ctx context.Context, c *Round, sign float64) {
 // mint makes a token that the cluster accepts or, without keys, only the claims of one that nobody holds.
 func (b *remoteBench) mint(ctx context.Context) (t fixture.Token, err error) {
 	id := "bench-" + rand.Text()
-	t.Said = rescind.Token{Issuer: b.issuer, ID: id, Session: id, Subject: id}
+	t.Claims = rescind.Token{Issuer: b.issuer, ID: id, Session: id, Subject: id}
 	if b.signer == nil {
 		return t, nil
 	}
@@ -151,7 +151,7 @@ func (b *remoteBench) mint(ctx context.Context) (t fixture.Token, err error) {
 	}
 	var claims jwt.RegisteredClaims
 	_, _, err = jwt.NewParser().ParseUnverified(pair.AccessToken, &claims)
-	t.Raw, t.Said.ID, t.Said.Session = pair.AccessToken, claims.ID, pair.SessionID
+	t.Raw, t.Claims.ID, t.Claims.Session = pair.AccessToken, claims.ID, pair.SessionID
 	return t, err
 }
 
@@ -173,7 +173,7 @@ func (b *remoteBench) revoke(ctx context.Context, c *Round, i, from int, t fixtu
 	if err != nil {
 		return err
 	}
-	rev := rescind.Revocation{Key: b.Scopes.Key(i, t.Said), ExpiresAt: time.Now().Add(remoteLifetime)}
+	rev := rescind.Revocation{Key: b.Scopes.Key(i, t.Claims), ExpiresAt: time.Now().Add(remoteLifetime)}
 	c.Call(i)
 	receipt, err := b.nodes[from].Revoke(ctx, rev, rescind.AckAll)
 	c.Acked.Receipt(i, receipt, b.names)
@@ -182,7 +182,7 @@ func (b *remoteBench) revoke(ctx context.Context, c *Round, i, from int, t fixtu
 
 // ask checks token i until it is refused or time is up.
 func (b *remoteBench) ask(ctx context.Context, c *Round, i, to int, raw string) {
-	end := time.Now().Add(b.GiveUp + time.Second)
+	end := time.Now().Add(b.Timeout + time.Second)
 	for tick := time.Tick(pollInterval); time.Now().Before(end) && ctx.Err() == nil; <-tick {
 		sent := time.Now()
 		refused, err := b.nodes[to].Check(ctx, raw)

@@ -7,14 +7,14 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// comparedPercentiles are the percentiles that are compared with rivals.
+// comparedPercentiles are the percentiles that are compared with alternatives.
 var comparedPercentiles = Percentiles[:3]
 
-// maxLateMS is up to how many ms late a call may be without being remarked on.
+// maxLateMS is how late calls may be, at p99, before the run is marked as noisy.
 const maxLateMS = 5
 
-// showMethod begins the page. It enters what all rounds of ours have lost, and how late the bench made its calls,
-// which the delays do not include.
+// showMethod begins the page. It records how many arrivals Rescind lost in all rounds, and how late the benchmark made
+// its calls. The delays do not include that lateness.
 func showMethod(r *report.Result, l Workload, main Series, ours []*Round) {
 	var behind []float64
 	for _, c := range ours {
@@ -34,10 +34,10 @@ func showMethod(r *report.Result, l Workload, main Series, ours []*Round) {
 		"There are %d calls a second, on one node after the other, whether or not earlier ones have returned (open "+
 		"loop); 99 of 100 were made within %.2f ms of when they were due. What did not arrive within %v counts with "+
 		"that time and is drawn dashed.",
-		l.Rate, late, l.GiveUp)
+		l.Rate, late, l.Timeout)
 }
 
-// showWindows enters, lists and draws the windows of subjects.
+// showWindows records, lists and draws the windows of subjects.
 func showWindows(r *report.Result, what string, subjects ...Series) {
 	r.Heading("The window, " + what)
 	r.Table(delayTable("Window in ms", subjects, ToEach, ToLast))
@@ -56,7 +56,7 @@ func showWindows(r *report.Result, what string, subjects ...Series) {
 		Y:       report.Axis{Label: "Nodes that know", Unit: "%"},
 	}
 	for _, s := range subjects {
-		s.Enter(r)
+		s.Record(r)
 		spread.Lines = append(spread.Lines, s.Spread())
 	}
 	r.Lines(spread)

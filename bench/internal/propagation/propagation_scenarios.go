@@ -71,10 +71,9 @@ func (p *localBench) scale(ctx context.Context, main *subject, by string, at []i
 	return nil
 }
 
-// repaired loses messages on their way from the NATS server to one node, on
-// purpose, and measures from the call of Revoke to the refusal there. It
-// should take two heartbeats and a round trip at the most.
-func (p *localBench) repaired(ctx context.Context) error {
+// measureRepair drops messages between the NATS server and one node, and measures the time from the call of Revoke
+// until that node refuses the token. The repair should take at most two heartbeats and a round trip.
+func (p *localBench) measureRepair(ctx context.Context) error {
 	cfg := fixture.ClusterConfig{Transports: "nats", Nodes: p.nodes, Lossy: true}
 	return fixture.WithCluster(ctx, cfg, func(c *fixture.Cluster) error {
 		took := make([]float64, p.drops)
@@ -96,9 +95,10 @@ func (p *localBench) repaired(ctx context.Context) error {
 	})
 }
 
-// loseOne revokes a token while node 1 receives nothing, until all others refuse it. It returns when node 1 does.
-func loseOne(ctx context.Context, way *netfault.Link, nodes []*cluster.Node, id string) error {
-	way.Back.Set(netfault.Drop)
+// loseOne revokes a token and drops node 1's messages until all other nodes refuse the token. It returns when node 1
+// refuses it too.
+func loseOne(ctx context.Context, link *netfault.Link, nodes []*cluster.Node, id string) error {
+	link.Back.Set(netfault.Drop)
 	err := fixture.Revoke(ctx, nodes[0], id)
 	for _, n := range nodes[2:] {
 		if err == nil {
@@ -109,7 +109,7 @@ func loseOne(ctx context.Context, way *netfault.Link, nodes []*cluster.Node, id 
 	if err != nil || refuses(nodes[1], id) {
 		return cmp.Or(err, errors.New("a message that was to be lost has arrived"))
 	}
-	way.Mend()
+	link.Mend()
 	return measure.WaitUntil(ctx, func() bool { return refuses(nodes[1], id) })
 }
 
@@ -119,9 +119,9 @@ func refuses(n *cluster.Node, id string) bool {
 
 const burstRate = 20_000
 
-// sustained revokes 20,000 a second over one transport, looks at the memory
-// meanwhile, and asks every node about every token afterwards.
-func (p *localBench) sustained(ctx context.Context, transport string) error {
+// measureBurst revokes burstRate tokens a second over one transport while it samples the heap. Afterwards it checks
+// every token on every node.
+func (p *localBench) measureBurst(ctx context.Context, transport string) error {
 	cfg := fixture.ClusterConfig{Transports: transport, Nodes: p.nodes}
 	return fixture.WithCluster(ctx, cfg, func(c *fixture.Cluster) error {
 		nodes := c.Nodes
@@ -134,11 +134,11 @@ func (p *localBench) sustained(ctx context.Context, transport string) error {
 		heap := []metrics.Sample{{Name: "/memory/classes/heap/objects:bytes"}}
 		defer measure.Every(20*time.Millisecond, func() {
 			metrics.Read(heap)
-			mostHeap[2*done.Load()/int64(n+1)].See(int64(heap[0].Value.Uint64()))
+			mostHeap[2*done.Load()/int64(n+1)].Observe(int64(heap[0].Value.Uint64()))
 		})()
 		began := time.Now()
 		_, err := measure.OpenLoop(ctx, burstRate, n, func(i int, _ time.Time) {
-			mostCalls.See(calls.Add(1))
+			mostCalls.Observe(calls.Add(1))
 			if err := fixture.Revoke(context.Background(), nodes[i%len(nodes)], strconv.Itoa(i)); err != nil {
 				fail(err)
 			}
@@ -166,7 +166,7 @@ func (p *localBench) sustained(ctx context.Context, transport string) error {
 
 // missing counts, over all nodes, the tokens of a burst that are not refused in time.
 func (p *localBench) missing(ctx context.Context, nodes []*cluster.Node, tokens int) (lost float64) {
-	ctx, cancel := context.WithTimeout(ctx, p.GiveUp)
+	ctx, cancel := context.WithTimeout(ctx, p.Timeout)
 	defer cancel()
 	for _, n := range nodes {
 		for i := range tokens {

@@ -22,8 +22,8 @@ func TestABenchThatIsLateSaysSo(t *testing.T) {
 }
 
 // TestRivalsDeliver: each message of the floors reaches every other node, and the warm-up does not count.
-func TestRivalsDeliver(t *testing.T) {
-	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, GiveUp: 30 * time.Second}
+func TestAlternativesDeliver(t *testing.T) {
+	l := Workload{Rate: 1000, WarmUp: 2 * time.Millisecond, Duration: 5 * time.Millisecond, Timeout: 30 * time.Second}
 	for _, key := range []string{"raw_nats", "bare_udp"} {
 		s := newSubject(key, 3, l)
 		if err := s.measure(t.Context()); err != nil {

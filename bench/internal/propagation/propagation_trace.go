@@ -11,7 +11,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// place says at which node a stretch ends.
+// place selects the node at which a segment ends.
 type place int
 
 const (
@@ -20,7 +20,8 @@ const (
 	atLast // the node that refuses last
 )
 
-// segments are the parts of the way. Each ends when its place reaches its stage, and the last at the refusal.
+// segments are the parts of a revocation's path. A segment ends when its place reaches its stage. The last segment ends
+// at the refusal.
 var segments = []struct {
 	what, key string
 	place     place
@@ -68,13 +69,13 @@ func (p *localBench) trace(ctx context.Context, transport string) error {
 	}
 	title := fmt.Sprintf("The way to the last node, %s: medians of %d, µs", s.Name, len(micros[0]))
 	add := p.r.List(title, s.Prefix+"trace.")
-	for i, stretch := range segments {
-		add(stretch.what, stretch.key+"_us", report.Median(micros[i]))
+	for i, segment := range segments {
+		add(segment.what, segment.key+"_us", report.Median(micros[i]))
 	}
 	return nil
 }
 
-// split returns how long each stretch of a trip took, or nil if its marks cannot be told from another's.
+// split returns the duration of each segment of a trip, or nil if the trip's marks overlap with another trip's.
 func split(trip Trip, marks []mark) []time.Duration {
 	took := slices.Max(trip.Took)
 	origin, last := fmt.Sprint("n", trip.From), fmt.Sprint("n", slices.Index(trip.Took, took))

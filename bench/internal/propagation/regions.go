@@ -17,17 +17,17 @@ import (
 type regionsBench struct {
 	Workload
 	geography
-	rest time.Duration // without a revocation, to see what the link carries then
+	rest time.Duration // how long the idle traffic is measured
 	cut  time.Duration // how long the link is cut
 
 	r      *report.Result
 	curves []*Round // by round
 }
 
-// deployed is how the servers are set, as in deploy/regions.
+// deployed has the NATS server settings of deploy/regions.
 var deployed = geography{ping: 2 * time.Second, redial: time.Second}
 
-// RunRegions measures a cluster over several regions.
+// RunRegions runs bench regions.
 func RunRegions(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("regions", flag.ContinueOnError)
 	p := &regionsBench{r: r, geography: deployed}
@@ -56,7 +56,7 @@ func (p *regionsBench) check() error {
 	switch {
 	case p.regions < 2 || p.regions > 8 || p.each < 1 || p.regions*p.each > 100:
 		return errors.New("use 2 to 8 regions of at least 1 node, and at most 100 nodes in all")
-	case p.delay < 0 || p.delay > time.Second || p.GiveUp <= p.delay:
+	case p.delay < 0 || p.delay > time.Second || p.Timeout <= p.delay:
 		return errors.New("use a delay of up to 1 s, and a time-out above it")
 	case p.rest <= 0 || p.cut < 0 || p.cut > 10*time.Minute:
 		return errors.New("use a rest, and a cut of up to 10 minutes")
@@ -80,14 +80,14 @@ func (p *regionsBench) all(ctx context.Context) error {
 	return steps.Run(ctx)
 }
 
-// round measures the window. The last one goes on to look at the cluster while nobody revokes.
+// round measures the delay once. The last round goes on to measure the idle cluster.
 func (p *regionsBench) round(ctx context.Context, r *regionCluster) error {
 	if _, err := p.Revoke(ctx, r.nodes, p.WarmUp); err != nil {
 		return err
 	}
-	enter := p.meter(r, "load")
+	record := p.meter(r, "load")
 	c, err := p.Revoke(ctx, r.nodes, p.Duration)
-	enter()
+	record()
 	if p.curves = append(p.curves, c); err == nil && len(p.curves) == p.Rounds {
 		p.showWindows()
 		p.atRest(ctx, r)
@@ -95,8 +95,8 @@ func (p *regionsBench) round(ctx context.Context, r *regionCluster) error {
 	return err
 }
 
-// meter measures the bytes a second from now until enter is called.
-func (p *regionsBench) meter(r *regionCluster, phase string) (enter func()) {
+// meter measures the traffic in bytes per second, from now until record is called.
+func (p *regionsBench) meter(r *regionCluster, phase string) (record func()) {
 	began, before := time.Now(), r.traffic()
 	return func() {
 		for name, bytes := range r.traffic() {
@@ -105,7 +105,7 @@ func (p *regionsBench) meter(r *regionCluster, phase string) (enter func()) {
 	}
 }
 
-// showWindows enters the windows by how many links they span.
+// showWindows records the delays, grouped by the number of links that they span.
 func (p *regionsBench) showWindows() {
 	t := report.Table{
 		Title: fmt.Sprintf("Window in ms: %d regions of %d nodes, %v apart, %d/s",
@@ -137,9 +137,9 @@ func (p *regionsBench) showWindows() {
 
 // atRest measures the traffic and the staleness while nobody revokes.
 func (p *regionsBench) atRest(ctx context.Context, r *regionCluster) {
-	enter, stop := p.meter(r, "rest"), r.watch()
+	record, stop := p.meter(r, "rest"), r.watch()
 	measure.Sleep(ctx, p.rest)
-	enter()
+	record()
 	var staleness []float64
 	for _, s := range stop() {
 		staleness = append(staleness, slices.DeleteFunc(s.claimed, isUnknown)...)

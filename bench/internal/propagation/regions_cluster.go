@@ -13,26 +13,25 @@ import (
 	"rescind/internal/testing/netfault"
 )
 
-// regionCluster is a cluster over several regions in this process. In each region
-// nodes gossip among themselves and use the region's NATS server. The server of
-// the first region is the hub: those of the others are its leaf nodes, each over
-// a link of its own. Real nodes, real servers; only the distance is made.
+// regionCluster is an in-process cluster that spans several regions. The nodes of a region gossip with each other and
+// use the region's NATS server. The first region's server is the hub, and the other servers are its leaf nodes, each
+// over its own link. Only the latency of the links is simulated.
 type regionCluster struct {
 	geography
 	nodes []*cluster.Node  // region by region
 	links []*netfault.Link // to the hub, from region 1 on
 }
 
-// geography says what to start.
+// geography describes the regions and the links between them.
 type geography struct {
 	regions, each int           // nodes in each
 	delay         time.Duration // of each link, one way
 
-	ping   time.Duration // how often servers ask whether the other end is there; three in vain are the end
+	ping   time.Duration // the servers' ping interval; three missed pings close a connection
 	redial time.Duration // how long a leaf node waits between two tries
 }
 
-// withRegions runs f with a fresh cluster that has formed.
+// withRegions calls use with a new cluster that has formed.
 func withRegions(ctx context.Context, g geography, use func(*regionCluster) error) error {
 	return fixture.With("", func(f *fixture.Fixture) error {
 		r := &regionCluster{geography: g}
@@ -67,13 +66,13 @@ func (r *regionCluster) startServers(f *fixture.Fixture) (urls []string, err err
 			hub.Host, hub.Port = "127.0.0.1", server.RANDOM_PORT
 			hub.NoAdvertise = true // else leaf nodes learn the hub's own address, and come back around the link
 		} else {
-			way, err := netfault.NewLink(netfault.Config{To: fmt.Sprint("127.0.0.1:", hub.Port), Delay: r.delay})
+			link, err := netfault.NewLink(netfault.Config{To: fmt.Sprint("127.0.0.1:", hub.Port), Delay: r.delay})
 			if err != nil {
 				return nil, err
 			}
-			f.Defer(way.Close)
-			r.links = append(r.links, way)
-			remote := &server.RemoteLeafOpts{URLs: []*url.URL{{Scheme: "nats", Host: way.Addr()}}, Compression: off}
+			f.Defer(link.Close)
+			r.links = append(r.links, link)
+			remote := &server.RemoteLeafOpts{URLs: []*url.URL{{Scheme: "nats", Host: link.Addr()}}, Compression: off}
 			o.LeafNode.Remotes = []*server.RemoteLeafOpts{remote}
 		}
 		if urls[region], err = f.NATS(o); err != nil {
@@ -97,8 +96,8 @@ func (g geography) hops(from, to int) int {
 
 func regionName(i int) string { return string(rune('a' + i)) }
 
-// traffic returns the bytes so far, by what figures call them: carried by all links both ways, sent by all nodes
-// for comparisons before encryption, and handed by all nodes to memberlist and NATS.
+// traffic returns three byte counters, keyed as in the figures: "link" is what all links carried in both directions,
+// "compare" is the anti-entropy traffic before encryption, and "sent" is what all nodes passed to memberlist and NATS.
 func (r *regionCluster) traffic() map[string]float64 {
 	bytes := map[string]float64{}
 	for _, l := range r.links {

@@ -35,7 +35,7 @@ const (
 	catchUp      = 60 * time.Second // when what has not arrived counts as lost
 )
 
-// stalenessSample is what every node claimed at one moment.
+// stalenessSample holds the staleness that each node reported at one moment.
 type stalenessSample struct {
 	from, to time.Time // the moment lies between
 	claimed  []float64 // seconds; infinite where no bound can be stated
@@ -64,13 +64,13 @@ func (r *regionCluster) watch() (stop func() []stalenessSample) {
 	}
 }
 
-// usual reports whether all claims are as in good times: heartbeats every 250 ms, a way there and back, and a
-// busy machine.
-func (g geography) usual(s stalenessSample) bool {
+// isNormal reports whether all nodes report the staleness of a healthy cluster. The limit allows for the heartbeat
+// interval, round trips and a busy machine.
+func (g geography) isNormal(s stalenessSample) bool {
 	return slices.Max(s.claimed) <= 1+4*g.delay.Seconds()
 }
 
-// outage is the link cut once, under a steady load.
+// outage records one cut of a link under steady load.
 type outage struct {
 	*Round
 	start, began, ended time.Time // of the load, and of the cut
@@ -98,13 +98,13 @@ func (o *outage) audit(nodes []*cluster.Node) (stop func()) {
 	})
 }
 
-// judge holds one claim against what the node refuses right afterwards. The arrivals of the curve would
-// not do: a watch reports them late, so that a true claim can look false on a busy machine.
+// judge audits one staleness claim against what the node refuses right afterwards. The round's arrival times would not
+// do: a watch reports them late, so a true claim could look false on a busy machine.
 func (o *outage) judge(w *measure.Auditor, staleness func() cluster.Staleness, check func(rescind.Token) rescind.Verdict) {
 	asked := o.now()
 	s := staleness()
 	claim := measure.Claim{Known: s.Known, Bound: s.Bound, Asked: asked, Answered: o.now()}
-	m, _ := w.Compare(claim, o.now, func(p measure.Probe) measure.ProbeResult { // a node in this process always answers
+	m, _ := w.Compare(claim, o.now, func(p measure.Probe) measure.ProbeResult { // local nodes always answer
 		if check(rescind.Token{Issuer: fixture.Issuer, ID: p.Token}) == rescind.Revoked {
 			return measure.ProbeRefused
 		}
@@ -123,7 +123,7 @@ func (p *regionsBench) outage(ctx context.Context, r *regionCluster, how linkFai
 	defer endAudit()
 	var revoking sync.WaitGroup
 	revoking.Go(func() {
-		load := Workload{Rate: p.Rate, GiveUp: p.cut + catchUp, Acknowledged: o.acknowledged}
+		load := Workload{Rate: p.Rate, Timeout: p.cut + catchUp, Acknowledged: o.acknowledged}
 		o.Round, err = load.Revoke(ctx, r.nodes, outageBefore+p.cut+outageAfter)
 	})
 	last := r.links[len(r.links)-1]
@@ -137,14 +137,14 @@ func (p *regionsBench) outage(ctx context.Context, r *regionCluster, how linkFai
 		return err
 	}
 	o.carried += r.traffic()["link"]
-	_ = measure.WaitUntil(ctx, func() bool { return p.usual(r.sample()) }) // the samples show how long they were not
+	_ = measure.WaitUntil(ctx, func() bool { return p.isNormal(r.sample()) }) // the samples show the delay
 	o.samples = stop()
 	endAudit()
 	return p.showOutage(o, how)
 }
 
-// behind returns by how much a node was behind at a moment, in seconds: since when a revocation had been
-// acknowledged that had not arrived there yet.
+// behind returns a node's lag at a moment, in seconds: the age of the oldest acknowledged revocation that the node had
+// not received.
 func (o *outage) behind(node int, at time.Time) (seconds float64) {
 	for _, t := range o.Trips {
 		if t.From != node && (t.Took[node] == 0 || t.Called.Add(t.Took[node]).After(at)) {
@@ -154,8 +154,9 @@ func (o *outage) behind(node int, at time.Time) (seconds float64) {
 	return seconds
 }
 
-// equal returns how long after the cut every node refused all that had been acknowledged before its end.
-func (o *outage) equal() (after time.Duration) {
+// convergence returns how long after the end of the cut every node refused all tokens that were acknowledged before
+// that end.
+func (o *outage) convergence() (after time.Duration) {
 	for _, t := range o.Trips {
 		if t.Returned.Before(o.ended) {
 			after = max(after, t.Called.Add(slices.Max(t.Took)).Sub(o.ended))
@@ -164,14 +165,13 @@ func (o *outage) equal() (after time.Duration) {
 	return after
 }
 
-// showOutage enters what the cut did, and fails if a node claimed to be less far
-// behind than it was.
+// showOutage records the effects of the cut. It fails if a node understated its staleness or an arrival was lost.
 func (p *regionsBench) showOutage(o *outage, how linkFailure) error {
 	var plot report.Lines
 	var claimed, behind, unusual float64
 	since := func(t time.Time) float64 { return t.Sub(o.start).Seconds() }
 	for _, s := range o.samples {
-		if !p.usual(s) {
+		if !p.isNormal(s) {
 			unusual = max(unusual, measure.Millis(s.to.Sub(o.ended)))
 		}
 		for region := range p.regions {
@@ -191,7 +191,7 @@ func (p *regionsBench) showOutage(o *outage, how linkFailure) error {
 	lost := Series{Rounds: []*Round{o.Round}}.Lost()
 	title := fmt.Sprintf("The link is cut for %v: %s", p.cut, how.name)
 	add := p.r.List(title, "regions.cut."+how.figure+".")
-	add("equal again after, ms", "equal_ms", measure.Millis(o.equal()))
+	add("equal again after, ms", "equal_ms", measure.Millis(o.convergence()))
 	add("claims usual again after, ms", "claims_usual_ms", unusual)
 	add("claimed to be behind at most, s", "claimed_max_s", claimed)
 	add("truly behind at most, s", "behind_max_s", behind)

@@ -13,12 +13,14 @@ import (
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
 	"rescind/cluster"
+	"rescind/internal/testing/fixtures"
 )
 
 // TestRegions: a revocation crosses from one region to the others and takes the
 // links' time, gossip stays inside each, and what was revoked on either side of a
-// cut link is refused on both once it is mended, however it was cut.
+// cut link is refused on both once it is restored, however it was cut.
 func TestRegions(t *testing.T) {
+	t.Parallel()
 	g := geography{
 		regions: 3, each: 2, delay: 10 * time.Millisecond, ping: 200 * time.Millisecond, redial: 50 * time.Millisecond,
 	}
@@ -32,10 +34,10 @@ func TestRegions(t *testing.T) {
 			}
 		}
 		for from := range r.nodes {
-			crossing(t, r, from)
+			checkCrossing(t, r, from)
 		}
 		for _, how := range linkFailures {
-			healing(t, r, how)
+			checkRecovery(t, r, how)
 		}
 		return nil
 	})
@@ -83,18 +85,18 @@ func refusal(t *testing.T, n *cluster.Node, token rescind.Token) <-chan struct{}
 	return refused
 }
 
-func await(t *testing.T, what string, c <-chan struct{}) {
+func awaitClosed(t *testing.T, what string, c <-chan struct{}) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), fixtures.Patience)
 	defer cancel()
 	select {
 	case <-c:
 	case <-ctx.Done():
-		t.Fatalf("not within 30 s: %s", what)
+		t.Fatalf("timed out: %s", what)
 	}
 }
 
-func crossing(t *testing.T, r *regionCluster, from int) {
+func checkCrossing(t *testing.T, r *regionCluster, from int) {
 	t.Helper()
 	token := rescind.Token{Issuer: fixture.Issuer, ID: fmt.Sprint("crossing-", from)}
 	refused := make([]<-chan struct{}, len(r.nodes))
@@ -106,15 +108,15 @@ func crossing(t *testing.T, r *regionCluster, from int) {
 		t.Fatal(err)
 	}
 	for to := range r.nodes {
-		await(t, fmt.Sprintf("node %d refuses what node %d revoked", to, from), refused[to])
-		if took, way := time.Since(began), time.Duration(r.hops(from, to))*10*time.Millisecond; took < way {
-			t.Errorf("from node %d to %d took %v, less than the way of %v", from, to, took, way)
+		awaitClosed(t, fmt.Sprintf("node %d refuses what node %d revoked", to, from), refused[to])
+		if took, link := time.Since(began), time.Duration(r.hops(from, to))*10*time.Millisecond; took < link {
+			t.Errorf("from node %d to %d took %v, less than the way of %v", from, to, took, link)
 		}
 	}
 }
 
-// healing cuts the last region off, revokes on both sides and mends the link.
-func healing(t *testing.T, r *regionCluster, how linkFailure) {
+// checkRecovery cuts the last region off, revokes on both sides and restores the link.
+func checkRecovery(t *testing.T, r *regionCluster, how linkFailure) {
 	t.Helper()
 	near, far := r.nodes[0], r.nodes[len(r.nodes)-1]
 	here := rescind.Token{Issuer: fixture.Issuer, ID: "here-" + how.figure}
@@ -130,7 +132,7 @@ func healing(t *testing.T, r *regionCluster, how linkFailure) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "a neighbour refuses, too", neighbour)
+	awaitClosed(t, "a neighbour refuses, too", neighbour)
 	// The claims grow with the silence: half a second after the cut a node can't
 	// claim less than the half of that, since nothing has been echoed.
 	const while = 600 * time.Millisecond
@@ -152,8 +154,8 @@ func healing(t *testing.T, r *regionCluster, how linkFailure) {
 	default:
 	}
 	last.Mend()
-	await(t, how.name+": it arrives after all", arrivesThere)
-	await(t, how.name+": and the other way", arrivesHere)
+	awaitClosed(t, how.name+": it arrives after all", arrivesThere)
+	awaitClosed(t, how.name+": and the other way", arrivesHere)
 	if near.Check(there) != rescind.Revoked || far.Check(here) != rescind.Revoked {
 		t.Errorf("%s: the two sides are not equal", how.name)
 	}
@@ -164,7 +166,7 @@ func healing(t *testing.T, r *regionCluster, how linkFailure) {
 func TestByDistance(t *testing.T) {
 	const ms = time.Millisecond
 	p := &regionsBench{geography: geography{regions: 2, each: 2}, r: report.New("regions")}
-	p.curves = []*Round{{GiveUp: time.Second, Trips: []Trip{
+	p.curves = []*Round{{Timeout: time.Second, Trips: []Trip{
 		{From: 0, Took: []time.Duration{0, ms, 80 * ms, 90 * ms}},
 		{From: 1, Took: []time.Duration{2 * ms, 0, 0, 70 * ms}}, // never refused on node 2
 	}}}

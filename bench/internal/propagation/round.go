@@ -11,36 +11,37 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// Round is one round: when each message arrived where. Its methods are safe for concurrent use, and its fields may
-// be read once Run has returned.
+// Round records when each message of one round arrived at each node. Its methods are safe for concurrent use, and its
+// fields may be read once Run has returned.
 type Round struct {
-	GiveUp  time.Duration
+	Timeout time.Duration
 	Trips   []Trip
 	FirstBy [2]float64 // how many arrivals memberlist and NATS brought first
-	Acked   *Round     // of the same revocations by their acknowledgements, with Load.AckAll
+	Acked   *Round     // with Workload.AckAll, the same revocations timed by their acknowledgements
 
 	mu   sync.Mutex // guards Trips and left during Run
 	left int        // arrivals that are still awaited
 }
 
-// Trip is one message.
+// Trip is the record of one message.
 type Trip struct {
 	From                  int
 	Due, Called, Returned time.Time
 	Took                  []time.Duration // from Called, by node; 0: it never arrived there
 }
 
-// NewRound expects n messages, sent by the first origins of the nodes in turn, at all other nodes.
-func NewRound(n, origins, nodes int, giveUp time.Duration) *Round {
-	c := &Round{GiveUp: giveUp, Trips: make([]Trip, n), left: n * (nodes - 1)}
+// NewRound returns a round of n messages. The first origins nodes take turns sending, and every other node is expected
+// to receive each message.
+func NewRound(n, origins, nodes int, timeout time.Duration) *Round {
+	c := &Round{Timeout: timeout, Trips: make([]Trip, n), left: n * (nodes - 1)}
 	for i := range c.Trips {
 		c.Trips[i] = Trip{From: i % origins, Took: make([]time.Duration, nodes)}
 	}
 	return c
 }
 
-// Run calls send for each message at a fixed rate, whatever the answers take, and then waits until all have arrived
-// or GiveUp has passed. Later arrivals are ignored. It ends with the first error of send.
+// Run calls send for each message in an open loop, and then waits until all messages have arrived or Timeout has
+// passed. Later arrivals are ignored. The first error of send ends the round.
 func (c *Round) Run(ctx context.Context, rate int, send func(i, from int) error) error {
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
@@ -50,30 +51,31 @@ func (c *Round) Run(ctx context.Context, rate int, send func(i, from int) error)
 		}
 		c.Trips[i].Due, c.Trips[i].Returned = due, time.Now()
 	})
-	for end := time.Now().Add(c.GiveUp); c.awaits(ctx.Err() == nil && time.Now().Before(end)); {
+	for end := time.Now().Add(c.Timeout); c.awaits(ctx.Err() == nil && time.Now().Before(end)); {
 		measure.Sleep(ctx, 5*time.Millisecond)
 	}
 	return cmp.Or(context.Cause(ctx), err)
 }
 
-// awaits reports whether an arrival is still awaited. Without patience none is, from now on.
-func (c *Round) awaits(patience bool) bool {
+// awaits reports whether an arrival is still expected. Once keepWaiting has been false, no arrival is expected or
+// recorded.
+func (c *Round) awaits(keepWaiting bool) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !patience {
+	if !keepWaiting {
 		c.left = 0
 	}
 	return c.left > 0
 }
 
-// Call notes that message i is sent now.
+// Call records that message i is sent now.
 func (c *Round) Call(i int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.Trips[i].Called = time.Now()
 }
 
-// Arrive notes that message i has reached a node now.
+// Arrive records that message i has reached a node now.
 func (c *Round) Arrive(i, to int) {
 	now := time.Now()
 	c.mu.Lock()
@@ -81,7 +83,7 @@ func (c *Round) Arrive(i, to int) {
 	c.recordLocked(i, to, now.Sub(c.Trips[i].Called))
 }
 
-// Receipt notes the acknowledgements of message i as its arrivals at the nodes of these names.
+// Receipt records the acknowledgements of message i as arrivals. names has the name of each node by its index.
 func (c *Round) Receipt(i int, r rescind.Receipt, names []string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -93,7 +95,7 @@ func (c *Round) Receipt(i int, r rescind.Receipt, names []string) {
 }
 
 func (c *Round) recordLocked(i, to int, took time.Duration) {
-	if t := &c.Trips[i]; c.left > 0 && took <= c.GiveUp && to != t.From && t.Took[to] == 0 {
+	if t := &c.Trips[i]; c.left > 0 && took <= c.Timeout && to != t.From && t.Took[to] == 0 {
 		t.Took[to] = max(took, 1)
 		c.left--
 	}

@@ -9,7 +9,8 @@ import (
 	"rescind/bench/internal/measure"
 )
 
-// ScopeMix says by which scopes tokens are revoked: each is there as often as its weight says. Empty means by jti.
+// ScopeMix lists the scopes by which tokens are revoked, each repeated according to its weight. An empty mix revokes by
+// jti.
 type ScopeMix []rescind.Scope
 
 // mixable are the scopes that name a token or its user. Revoking a client or a
@@ -36,7 +37,7 @@ func ParseScopeMix(text string) (m ScopeMix, err error) {
 	return m, nil
 }
 
-// Key returns what revokes the i-th token, of the scopes in turn.
+// Key returns the key that revokes the i-th token. Its scope is a pseudo-random pick from the mix.
 func (m ScopeMix) Key(i int, t rescind.Token) rescind.Key {
 	scope := rescind.ScopeJTI
 	if len(m) > 0 {

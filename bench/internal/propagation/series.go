@@ -10,25 +10,24 @@ import (
 	"rescind/bench/internal/report"
 )
 
-// Series is the rounds of one subject.
+// Series holds all rounds of one subject.
 type Series struct {
-	Name   string // for people
+	Name   string // the display name
 	Prefix string // of its figures: "window.nats.n5."
 	Rounds []*Round
 	Only   func(from, to int) bool // which pairs of nodes count; nil: all
 }
 
-// To says which arrivals of a message count.
+// To selects which arrivals of a message are counted.
 type To string
 
 // ToEach is every other node. Last is the slowest of them, the security answer.
 const ToEach, ToLast To = "each", "last"
 
-// Distribution returns the delays of all rounds in ms. What never arrived counts with the time that it was given,
-// and is never left out.
+// Distribution returns the delays of all rounds in ms. A message that never arrived counts with the timeout.
 func (s Series) Distribution(which To) report.Distribution {
 	var values []float64
-	lost, limit := int64(0), measure.Millis(s.Rounds[0].GiveUp)
+	lost, limit := int64(0), measure.Millis(s.Rounds[0].Timeout)
 	for _, c := range s.Rounds {
 		for _, t := range c.Trips {
 			delays := s.delays(t)
@@ -46,8 +45,8 @@ func (s Series) Distribution(which To) report.Distribution {
 	return report.FromValues(s.Name, values, lost, limit)
 }
 
-// delays returns the ms to each node that counts, infinite where the message never arrived. They are rounded up to
-// eleven bits, a thousandth, which bounds the size of a plot.
+// delays returns the delay in ms to each selected node, or infinity if the message never arrived. The delays are
+// rounded up to eleven significant bits, which limits the size of a plot.
 func (s Series) delays(t Trip) (ms []float64) {
 	for to, took := range t.Took {
 		switch {
@@ -63,7 +62,7 @@ func (s Series) delays(t Trip) (ms []float64) {
 
 // Between returns the messages from one node to one other.
 func (s Series) Between(from, to int) Series {
-	pair := &Round{GiveUp: s.Rounds[0].GiveUp}
+	pair := &Round{Timeout: s.Rounds[0].Timeout}
 	for _, c := range s.Rounds {
 		for _, t := range c.Trips {
 			if t.From == from {
@@ -85,7 +84,7 @@ func (s Series) ByRound(which To) (all []report.Distribution) {
 	return all
 }
 
-// Spread returns the line of how fast the other nodes hear.
+// Spread returns the line that shows how fast the other nodes receive a message.
 func (s Series) Spread() report.Line {
 	var arrivals [][]float64
 	for _, c := range s.Rounds {
@@ -96,7 +95,7 @@ func (s Series) Spread() report.Line {
 	return report.Spread(s.Name, arrivals)
 }
 
-// Percentile is a share, 0 to 1, and what figures call it.
+// Percentile is a quantile, from 0 to 1, and its name in figures.
 type Percentile struct {
 	Name  string
 	Share float64
@@ -130,9 +129,9 @@ func (s Series) Figure(which To, name string) string {
 	return s.Prefix + name
 }
 
-// Enter enters the percentiles as figures: by round where a round has enough samples, of all rounds together where
-// only these have and for the maximum, and otherwise not at all.
-func (s Series) Enter(r *report.Result) {
+// Record records the percentiles as figures. A percentile is recorded per round if one round has enough samples.
+// Otherwise it is recorded once if all rounds together have enough, as the maximum always is.
+func (s Series) Record(r *report.Result) {
 	for _, which := range []To{ToEach, ToLast} {
 		all, rounds := s.Distribution(which), s.ByRound(which)
 		for _, q := range Percentiles {
@@ -166,7 +165,7 @@ func delayTable(title string, subjects []Series, which ...To) report.Table {
 	return t
 }
 
-// Text returns the percentile as Table shows it.
+// Text formats the percentile for a table.
 func (q Percentile) Text(d report.Distribution) string {
 	switch v, lost := d.At(q.Share); {
 	case lost:

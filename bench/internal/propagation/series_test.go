@@ -22,7 +22,7 @@ func roundOf(n int, worst time.Duration) *Round {
 // figure, and what only all rounds together can tell is not a figure of rounds.
 func TestPercentilesNeedSamples(t *testing.T) {
 	r := report.New("propagation")
-	Series{Rounds: []*Round{roundOf(600, 20*time.Millisecond), roundOf(600, 30*time.Millisecond)}}.Enter(r)
+	Series{Rounds: []*Round{roundOf(600, 20*time.Millisecond), roundOf(600, 30*time.Millisecond)}}.Record(r)
 	for name, rounds := range map[string]int{"p50_ms": 2, "p99_ms": 2, "p999_ms": 0, "max_ms": 0} {
 		if _, there := r.Figures[name]; !there || len(r.Samples[name]) != rounds {
 			t.Errorf("%s: there %v, with %d rounds; want %d", name, there, len(r.Samples[name]), rounds)

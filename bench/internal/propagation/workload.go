@@ -14,12 +14,12 @@ import (
 	"rescind/cluster"
 )
 
-// Workload is one measurement of the window.
+// Workload describes the revocations with which a propagation delay is measured.
 type Workload struct {
 	Rate     int // per second, on one node after the other
 	Duration time.Duration
 	WarmUp   time.Duration
-	GiveUp   time.Duration // when a sample counts as lost
+	Timeout  time.Duration // when a sample counts as lost
 	Rounds   int
 	Scopes   ScopeMix
 	IDBytes  int  // length of the identifiers
@@ -34,13 +34,13 @@ func (l *Workload) Flags(fs *flag.FlagSet) {
 	fs.IntVar(&l.Rate, "rate", 200, "revocations per second in all")
 	fs.DurationVar(&l.Duration, "duration", 5*time.Second, "how long to measure, each round")
 	fs.DurationVar(&l.WarmUp, "warm-up", time.Second, "how long to revoke before measuring")
-	fs.DurationVar(&l.GiveUp, "time-out", 10*time.Second, "when a revocation that has not arrived counts as lost")
+	fs.DurationVar(&l.Timeout, "time-out", 10*time.Second, "when a revocation that has not arrived counts as lost")
 	fs.IntVar(&l.Rounds, "rounds", 5, "rounds; the tables show the median of each figure")
 }
 
-// Validate refuses flags with which nothing can be measured.
+// Validate rejects flag values with which nothing can be measured.
 func (l Workload) Validate() error {
-	if l.Rate < 1 || l.Rate > 100_000 || l.Rounds < 1 || l.Duration <= 0 || l.WarmUp < 0 || l.GiveUp <= 0 {
+	if l.Rate < 1 || l.Rate > 100_000 || l.Rounds < 1 || l.Duration <= 0 || l.WarmUp < 0 || l.Timeout <= 0 {
 		return errors.New("use 1 to 100,000 revocations per second, at least 1 round, a duration and a time-out")
 	}
 	return nil
@@ -60,20 +60,20 @@ func (l Workload) Measure(ctx context.Context, fresh fixture.ClusterConfig) (c *
 	return c, err
 }
 
-// Revoke revokes tokens for d, and measures from each call to the refusal by every other node.
+// Revoke revokes tokens for d, and measures the time from each call until every other node refuses the token.
 //
-// The nodes say when that is, because asking them every few microseconds would take a good part of a processor. A
-// check then shows whether it is true. That adds one change of goroutine to the window.
+// Each node reports the refusal through a watch, because polling every few microseconds would use much of a CPU. A
+// check then confirms the report. This adds one goroutine switch to the delay.
 func (l Workload) Revoke(ctx context.Context, nodes []*cluster.Node, d time.Duration) (*Round, error) {
-	c := NewRound(l.Count(d), len(nodes), len(nodes), l.GiveUp)
+	c := NewRound(l.Count(d), len(nodes), len(nodes), l.Timeout)
 	var names []string
 	for _, n := range nodes {
 		names = append(names, n.Status().Name)
 	}
-	ack, patience := rescind.AckLocal, time.Minute
+	ack, ackTimeout := rescind.AckLocal, time.Minute
 	if l.AckAll {
-		ack, patience = rescind.AckAll, l.GiveUp
-		c.Acked = NewRound(len(c.Trips), len(nodes), len(nodes), l.GiveUp)
+		ack, ackTimeout = rescind.AckAll, l.Timeout
+		c.Acked = NewRound(len(c.Trips), len(nodes), len(nodes), l.Timeout)
 	}
 	stops := make([][]func(), len(c.Trips))
 	c.countFirsts(nodes, -1)
@@ -88,7 +88,7 @@ func (l Workload) Revoke(ctx context.Context, nodes []*cluster.Node, d time.Dura
 				}))
 			}
 		}
-		ctx, cancel := context.WithTimeout(ctx, patience)
+		ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 		defer cancel()
 		c.Call(i)
 		receipt, err := nodes[from].Revoke(ctx, rescind.Revocation{Key: l.Scopes.Key(i, t)}, ack)
@@ -116,10 +116,10 @@ func (c *Round) countFirsts(nodes []*cluster.Node, sign float64) {
 	}
 }
 
-// tokenCounter counts those of this process, so that no two runs on a cluster revoke the same.
+// tokenCounter numbers the tokens of this process, so that no two rounds on a cluster revoke the same token.
 var tokenCounter atomic.Uint64
 
-// token returns a new token, whose identifiers are at least as long as was asked for.
+// token returns a new token whose identifiers are at least IDBytes long.
 func (l Workload) token() rescind.Token {
 	id := fmt.Sprintf("%0*d", l.IDBytes, tokenCounter.Add(1))
 	return rescind.Token{Issuer: fixture.Issuer, ID: id, Session: id, Subject: id}

@@ -116,9 +116,8 @@ func compare(old, new *Result, figure string) Change {
 	return c
 }
 
-// canTell reports whether the test can find any difference, however large, with
-// so many rounds: where all of one lie above all of the other, which noise does
-// in 2 of the possible orders.
+// canTell reports whether samples of n and m rounds are large enough for the test to find any difference. The most
+// extreme outcome is that one sample lies entirely above the other, which happens in 2 of all possible orders.
 func canTell(n, m int) bool {
 	orders := 1.0
 	for i := range m {
@@ -143,8 +142,7 @@ func judge(good Better, was, is float64) Verdict {
 	}
 }
 
-// isCount reports whether a figure counts what should never happen, so that
-// noise is no excuse.
+// isCount reports whether a figure counts events that must never happen. Such a figure is compared exactly.
 func isCount(figure string) bool {
 	last := figure[strings.LastIndexByte(figure, '.')+1:]
 	for _, what := range []string{

@@ -1,6 +1,6 @@
 // Package report collects the results of a benchmark and writes them as text, JSON and HTML.
 //
-// A command fills one [Result] with figures, which are named numbers, and with blocks: headings, notes, tables and
+// A command fills one [Result] with figures, which are named numbers, and with blocks: headings, records, tables and
 // plots in reading order. The command prints only its [Progress]. Its caller prints [Result.Text] and calls
 // [Output.Write], which honours the flags --json and --out.
 //

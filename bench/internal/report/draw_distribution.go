@@ -34,7 +34,7 @@ func (p Percentiles) chart() (chart, error) {
 	})
 }
 
-// see takes the times that can be drawn on a logarithmic axis.
+// see extends b by the values of d that a logarithmic axis can show.
 func see(b *bounds, d Distribution) {
 	for _, v := range d.Values {
 		if v > 0 {
@@ -43,8 +43,8 @@ func see(b *bounds, d Distribution) {
 	}
 }
 
-// addDistribution draws the samples as steps by rank, 1 to the total. Those
-// that never arrived are dashed, up to a mark at the time they were given.
+// addDistribution draws the samples as steps by rank. Samples that timed out are dashed, and end in a mark at the
+// timeout.
 func addDistribution(p *plot.Plot, i int, d Distribution) {
 	var arrived, lost plotter.XYs
 	at := func(rank, value float64) plotter.XY {
@@ -90,18 +90,17 @@ func addPoints(p *plot.Plot, points plotter.XYs, i int, shape draw.GlyphDrawer) 
 	})
 }
 
-// mostPoints of a line are drawn: as many as can be seen apart.
-const mostPoints = 700
+// maxPoints is the most points that are drawn of one line.
+const maxPoints = 700
 
-// thinned leaves out points in between. Of those that fall together, the
-// lowest and the highest stay.
+// thinned reduces a line to about maxPoints. It keeps the lowest and the highest of each group of neighbours.
 func thinned(points plotter.XYs) plotter.XYs {
-	if len(points) <= mostPoints {
+	if len(points) <= maxPoints {
 		return points
 	}
 	out := plotter.XYs{points[0]}
 	inner := points[1 : len(points)-1]
-	groups := mostPoints / 2
+	groups := maxPoints / 2
 	for g := range groups {
 		group := inner[g*len(inner)/groups : (g+1)*len(inner)/groups]
 		if len(group) == 0 {

@@ -51,7 +51,7 @@ type moments struct {
 	s size
 }
 
-// Plot is part of plot.Plotter.
+// Plot implements plot.Plotter.
 func (m moments) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
 	style := letters(inkText, m.s.letters-1)

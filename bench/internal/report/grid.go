@@ -5,11 +5,11 @@ import (
 	"strings"
 )
 
-// Label is what people call something, and then what the names of figures call it.
+// Label pairs a display name with the key that figure names use.
 type Label [2]string
 
-// Grid is a table of figures that have been entered, so that it cannot differ from the JSON. A cell shows the
-// figure named by Prefix and its column, with the row's name in place of "*".
+// Grid is a table of recorded figures, so it cannot differ from the JSON. A cell shows the figure whose name is Prefix
+// plus the column's key, with the row's key in place of "*".
 type Grid struct {
 	Title, Caption string
 	Prefix         string // "compare.*."
@@ -46,7 +46,7 @@ func (r *Result) Grid(g Grid) {
 
 const missing = "-"
 
-// Number returns a figure as text, or a dash if it was not entered.
+// Number returns a figure as text, or a dash if it was not recorded.
 func (r *Result) Number(figure string) string {
 	if v, entered := r.Figures[figure]; entered {
 		return Number(v)
@@ -63,8 +63,8 @@ func (r *Result) Summary(figure string) Summary {
 	return Summary{r.Figures[figure], Quantile(rounds, 0.25), Quantile(rounds, 0.75)}
 }
 
-// List adds a table of figures that were measured once. The function that it returns enters one, as prefix and
-// figure, and appends its row.
+// List adds a table of figures that were measured once. The returned function records the figure prefix+figure and
+// appends its row.
 func (r *Result) List(title, prefix string) func(label, figure string, value float64) {
 	t := &Table{Title: title, Columns: []string{"", "value"}}
 	r.Add(Block{Table: t})

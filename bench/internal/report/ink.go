@@ -34,7 +34,7 @@ func seriesInk(i int) uint8 { return inkSeries + uint8(i%seriesColours) }
 
 const marker = 0xC0 // no colour of ours begins otherwise
 
-// RGBA is part of color.Color. The canvas divides by alpha and rounds down, so
+// RGBA implements color.Color. The canvas divides by alpha and rounds down, so
 // this rounds up.
 func (c ink) RGBA() (r, g, b, a uint32) {
 	full := c.alpha * math.MaxUint16

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Machine is what the figures were measured on. What the system does not tell
+// Machine is what the figures were measured on. What the system does not report it
 // is empty.
 type Machine struct {
 	Go     string  `json:"go"`

@@ -51,12 +51,12 @@ func (r *Result) Parse(fs *flag.FlagSet, args []string) error {
 // Numbers is a flag of whole numbers that are not negative, separated by commas. It may be empty.
 type Numbers []int
 
-// String is part of flag.Value.
+// String implements flag.Value.
 func (n Numbers) String() string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint([]int(n)), "[]"), " ", ",")
 }
 
-// Set is part of flag.Value. It sorts the numbers and keeps each once.
+// Set implements flag.Value. It sorts the numbers and keeps each once.
 func (n *Numbers) Set(list string) error {
 	var all []int
 	for part := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {

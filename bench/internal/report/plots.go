@@ -49,7 +49,7 @@ type Line struct {
 	Low  []float64 `json:"low,omitempty"`
 	High []float64 `json:"high,omitempty"`
 
-	Dashed bool `json:"dashed,omitempty"` // a goal, a model, a rival
+	Dashed bool `json:"dashed,omitempty"` // a goal, a model, an alternative
 	Points bool `json:"points,omitempty"` // marks where the values are
 	Steps  bool `json:"steps,omitempty"`  // each value holds until the next
 }

@@ -91,7 +91,7 @@ func TestThinnedKeepsTheExtremes(t *testing.T) {
 	}
 	points[31_415].Y, points[77_777].Y = 1, 5000
 	out := thinned(points)
-	if len(out) > mostPoints+2 {
+	if len(out) > maxPoints+2 {
 		t.Errorf("%d points are left", len(out))
 	}
 	low, high := math.Inf(1), math.Inf(-1)

@@ -11,7 +11,8 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Progress is the progress of one measurement. It is safe for concurrent use.
+// Progress shows how far a benchmark is: a bar on a terminal, and otherwise, or with NO_COLOR, one line for each step.
+// It estimates the remaining time from the steps that have ended. It is safe for concurrent use.
 type Progress struct {
 	w        io.Writer
 	bar      *telemetry.Bar // on w; used only if w is a terminal
@@ -28,8 +29,7 @@ type Progress struct {
 	what    string     // its name
 }
 
-// NewProgress starts a bar of steps whose weights sum up to total, for example their
-// seconds. Close it.
+// NewProgress returns a display for steps whose weights add up to total. The caller must close it.
 func NewProgress(f *os.File, total float64) *Progress {
 	b := newProgress(f, telemetry.IsTerminal(f) && os.Getenv("NO_COLOR") == "", total, time.Now)
 	if b.terminal {
@@ -65,8 +65,7 @@ func newProgress(w io.Writer, terminal bool, total float64, now func() time.Time
 	}
 }
 
-// Step says that what was under way has ended and that something of a weight
-// begins.
+// Step ends the current step and begins one of the given weight.
 func (b *Progress) Step(weight float64, format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -85,7 +84,7 @@ func (b *Progress) Close() {
 	b.bar.Erase()
 }
 
-// progressWidth of the bar in columns, without the text behind it.
+// progressWidth is the width of the bar in columns, without its text.
 const progressWidth = 24
 
 func (b *Progress) drawLocked() {
@@ -98,8 +97,8 @@ func (b *Progress) drawLocked() {
 		telemetry.Gauge(full, progressWidth, "█", "░"), 100*b.shareLocked(), string(what), b.leftLocked(", ", " left")))
 }
 
-// shareLocked is what is done, 0 to 1. The step under way counts by the pace of
-// those before, but never as ended.
+// shareLocked returns the completed fraction, from 0 to 1. The current step is extrapolated from the earlier steps, but
+// never counts as complete.
 func (b *Progress) shareLocked() float64 {
 	done := b.done
 	if pace := b.paceLocked(); pace > 0 {
@@ -108,8 +107,7 @@ func (b *Progress) shareLocked() float64 {
 	return min(1, done/b.total)
 }
 
-// paceLocked is the time that one weight has taken so far, in seconds; 0 if
-// nothing has ended.
+// paceLocked returns the seconds per unit of weight so far, or 0 if no step has ended.
 func (b *Progress) paceLocked() float64 {
 	if b.done == 0 {
 		return 0

@@ -100,7 +100,7 @@ func TestSpreadIsCompleteOnlyIfAllHeard(t *testing.T) {
 	}
 }
 
-// TestToldOnce: rounds are entered once, without the warm-up, and text and page show the same.
+// TestToldOnce: rounds are recorded once, without the warm-up, and text and page show the same.
 func TestToldOnce(t *testing.T) {
 	r, round := New("x"), 0.0
 	var steps Steps

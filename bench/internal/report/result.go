@@ -55,8 +55,7 @@ type Result struct {
 	warming bool          // samples are ignored
 }
 
-// Module is something of which the version matters: a module, a database, a
-// broker.
+// Module names a component whose version matters, such as a Go module, a database or a broker.
 type Module struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
@@ -66,7 +65,7 @@ type Module struct {
 type Highlight struct {
 	Value string `json:"value"` // with its unit: "1.2 ms"
 	Label string `json:"label"`
-	Bad   bool   `json:"bad,omitempty"` // a promise was broken
+	Bad   bool   `json:"bad,omitempty"` // a guarantee was broken
 }
 
 // New returns the result of a command that begins now. It looks at the machine.
@@ -82,7 +81,7 @@ func New(name string) *Result {
 	return r
 }
 
-// Set enters a figure that was measured once, or that is a count, and returns it for a table.
+// Set records a figure that was measured once, or that is a count, and returns it for a table.
 func (r *Result) Set(figure string, value float64) float64 {
 	r.Figures[figure] = value
 	return value
@@ -95,7 +94,7 @@ func (r *Result) Sample(figure string, value float64) {
 	}
 }
 
-// Ratio enters figure a divided by figure b, round by round. It enters nothing unless both have rounds, and
+// Ratio records figure a divided by figure b, round by round. It records nothing unless both have rounds, and
 // leaves out those in which b is 0.
 func (r *Result) Ratio(figure, a, b string, better Better) {
 	for i := range min(len(r.Samples[a]), len(r.Samples[b])) {
@@ -106,8 +105,8 @@ func (r *Result) Ratio(figure, a, b string, better Better) {
 	}
 }
 
-// Rounds enters a figure that was measured in several rounds: their median,
-// and the rounds themselves. No rounds enter nothing.
+// Rounds records a figure that was measured in several rounds: their median,
+// and the rounds themselves. No rounds record nothing.
 func (r *Result) Rounds(figure string, values []float64) {
 	if len(values) == 0 {
 		return
@@ -116,7 +115,7 @@ func (r *Result) Rounds(figure string, values []float64) {
 	r.Figures[figure] = Median(values)
 }
 
-// Settings notes settings that are not flags, name and value in turn, as
+// Settings records settings that are not flags, name and value in turn, as
 // encoding/json takes them. Never pass a secret.
 func (r *Result) Settings(pairs ...any) {
 	for i := 0; i+1 < len(pairs); i += 2 {
@@ -150,16 +149,15 @@ func (r *Result) Include(part *Result) {
 	}
 }
 
-// Uses notes the version of something that was measured or took part.
+// Uses records the version of something that was measured or took part.
 func (r *Result) Uses(name, version string) {
 	r.Modules = append(r.Modules, Module{name, version})
 }
 
-// Doubt notes a reason to doubt the figures.
+// Doubt records a reason why the figures may be unreliable.
 func (r *Result) Doubt(reason string) { r.Noise = append(r.Noise, reason) }
 
-// Finish notes the flags, how long it took, and what on the machine may have disturbed it.
-// The second call does nothing.
+// Finish records the flags, the duration and any noise on the machine. A second call does nothing.
 func (r *Result) Finish() {
 	if r.Seconds > 0 {
 		return

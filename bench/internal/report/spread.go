@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Spread returns the percentage of the other nodes that know of a revocation, against the time since it was asked
-// for: the median of all revocations, and a band that holds 90 of 100. It is given, for each revocation, the time to
-// each other node, which is infinite if it never arrived there.
+// Spread returns the percentage of the other nodes that have received a revocation, against the time since the call.
+// The line is the median of all revocations, and the band covers 90 % of them. arrivals has the delay to each other
+// node for each revocation, which is infinite if the revocation never arrived.
 func Spread(name string, arrivals [][]float64) Line {
 	l := Line{Name: name, Steps: true}
 	all := slices.DeleteFunc(slices.Concat(arrivals...), func(v float64) bool { return math.IsInf(v, 1) })
@@ -27,7 +27,7 @@ func Spread(name string, arrivals [][]float64) Line {
 	return l
 }
 
-// spreadPoints is how many moments a curve has: more than can be seen apart.
+// spreadPoints is the number of points on the curve, which is more than a reader can distinguish.
 const spreadPoints = 120
 
 // spaced returns up to n of the sorted values, evenly by rank, with the first

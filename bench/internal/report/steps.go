@@ -18,7 +18,7 @@ type step struct {
 // Add appends a step. Its name shows in the progress bar and in its error.
 func (s *Steps) Add(name string, run func() error) { *s = append(*s, step{name, run}) }
 
-// Rounds returns the steps n times over. They take turns, so that a noisy moment hits all of them.
+// Rounds returns the steps repeated n times. The steps are interleaved, so that noise affects all of them.
 func (s Steps) Rounds(n int) (all Steps) {
 	for round := range n {
 		for _, one := range s {
@@ -28,7 +28,7 @@ func (s Steps) Rounds(n int) (all Steps) {
 	return all
 }
 
-// Run takes the steps until one fails or ctx ends, and shows the progress on stderr.
+// Run runs the steps until one fails or ctx ends, and shows the progress on stderr.
 func (s Steps) Run(ctx context.Context) error {
 	bar := NewProgress(os.Stderr, float64(len(s)))
 	defer bar.Close()
@@ -41,7 +41,7 @@ func (s Steps) Run(ctx context.Context) error {
 	return nil
 }
 
-// Interleave takes the steps once to warm up, ignoring what they pass to [Result.Sample], and then in rounds.
+// Interleave runs the steps once to warm up, ignoring what they pass to [Result.Sample], and then runs the rounds.
 func (r *Result) Interleave(ctx context.Context, rounds int, steps Steps) error {
 	r.warming = true
 	err := steps.Run(ctx)

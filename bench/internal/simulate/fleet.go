@@ -18,7 +18,7 @@ import (
 const (
 	fleetMembers  = 5
 	underRelay    = 500                    // followers
-	fleetLive     = 100_000                // revocations that each newcomer loads
+	fleetLive     = 100_000                // revocations that each new follower loads
 	frameOverhead = 66                     // bytes of TLS, TCP and IP
 	recordCost    = 100 * time.Nanosecond  // to send one record of a snapshot, as bench follow measures it
 	memberHears   = gossip.HeartbeatEvery  // how often members prove to each other how far they are behind

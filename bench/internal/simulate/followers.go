@@ -81,7 +81,7 @@ func followers(ctx context.Context, number, perSecond int, r *report.Result) err
 	return nil
 }
 
-// enterTier enters the figures of members, relays or leaves: of what they follow, and of being followed.
+// enterTier records the figures of members, relays or leaves: of what they follow, and of being followed.
 func enterTier(r *report.Result, who string, nodes []*follower, stations []*station, behind []time.Duration) {
 	var windows []time.Duration
 	var sum traffic

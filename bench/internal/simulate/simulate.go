@@ -14,7 +14,7 @@ import (
 	"rescind/gossip/gossiptest"
 )
 
-// Run holds the replication core against its promises on many bad days,
+// Run holds the replication core against its guarantees on many bad days,
 // then shows how the window grows with the cluster.
 func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("simulate", flag.ContinueOnError)
