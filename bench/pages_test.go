@@ -21,6 +21,11 @@ func TestCommandsFillTheirPages(t *testing.T) {
 		zero    []string
 		rounds  []string
 	}{
+		{ // first, because a stopped cluster releases memory late, which would hide the heap of a small set
+			[]string{"memory", "--entries", "1000", "--curve", "1000"},
+			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
+				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
+		},
 		{
 			[]string{
 				"propagation", "--nodes", "2", "--rate", "100", "--duration", "200ms", "--warm-up", "50ms", "--rounds",
@@ -29,11 +34,6 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"window.gossip.n2.p50_ms", "window.gossip.n2.p90_ms", "window.gossip.n2.each.p90_ms",
 				"window.acknowledged.p50_ms", "window.refused.p50_ms"}, []string{"window.lost"},
 			[]string{"window.gossip.n2.p50_ms"},
-		},
-		{
-			[]string{"memory", "--entries", "1000", "--curve", "1000"},
-			[]string{"memory.1000.bytes_per_entry", "memory.1000.gc_ms", "memory.curve.1000.rescind.bytes_per_entry",
-				"memory.curve.1000.map.bytes_per_entry"}, nil, nil,
 		},
 		{
 			[]string{"simulate", "--seeds", "1", "--nodes", "10,100", "--real", "0", "--followers", "3",

@@ -41,7 +41,10 @@ func RunCheck(ctx context.Context, args []string, result *report.Result) error {
 	fs.IntVar(&r.rounds, "rounds", 11, "rounds; the tables show the median of each figure")
 	fs.DurationVar(&r.slice, "slice", 300*time.Millisecond, "how long each is measured in each round")
 	r.Quick(fs, "5 rounds of 80 ms, and sets up to 1 M only", func() {
-		r.rounds, r.slice, small, large = 5, 80*time.Millisecond, []int{1_000, 30_000}, false
+		r.rounds = 5
+		r.slice = 80 * time.Millisecond
+		small = []int{1_000, 30_000}
+		large = false
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -112,7 +115,8 @@ func fill(n int, names ...string) (all []filledSet) {
 			set.Add(measure.Identifier(uint64(i)))
 		}
 		set.check(nil) // builds what is built once
-		all = append(all, filledSet{set, x.name, figureName(x.name), x.note, float64(measure.LiveHeap()-before) / float64(n)})
+		bytes := float64(measure.LiveHeap()-before) / float64(n)
+		all = append(all, filledSet{set, x.name, figureName(x.name), x.note, bytes})
 	}
 	return all
 }
@@ -229,7 +233,9 @@ func measureChecks(r idSet, n, goroutines int, d time.Duration) (ns float64, mis
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			busy, checks, missed = busy+ownBusy, checks+ownChecks, missed+ownMissed
+			busy = busy + ownBusy
+			checks = checks + ownChecks
+			missed = missed + ownMissed
 		})
 	}
 	wg.Wait()

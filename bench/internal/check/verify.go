@@ -43,7 +43,7 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.tokens < 1 || s.repeats < 1 || s.revoked < 0 {
+	if min(s.rounds, s.tokens, s.repeats) < 1 || s.revoked < 0 {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
@@ -113,7 +113,9 @@ func revocations(n int) checkSet {
 
 // round measures one algorithm once. The Verifier is new, so that its cache is empty; it
 // has the default size, and putting tokens into it counts as first-seen.
-func (s verifyBench) round(ctx context.Context, r *report.Result, p *fixture.Signer, tokens []string, set checkSet) error {
+func (s verifyBench) round(
+	ctx context.Context, r *report.Result, p *fixture.Signer, tokens []string, set checkSet,
+) error {
 	v, err := token.NewVerifier(ctx, token.VerifierConfig{Issuers: []token.TrustedIssuer{p.Trust}, Checker: set})
 	if err != nil {
 		return err

@@ -42,13 +42,16 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.StringVar(&s.alg, "alg", "ES256", "how tokens are signed: ES256 or RS256")
 	fs.StringVar(&s.program, "node-program", "", fixture.ProgramUsage)
 	r.Quick(fs, "5 short rounds, within a minute", func() {
-		s.rounds, s.slice, s.revoked = 5, 60*time.Millisecond, 20_000
+		s.rounds = 5
+		s.slice = 60 * time.Millisecond
+		s.revoked = 20_000
 		s.leak, s.userTimeout = 2*time.Second, 1500*time.Millisecond
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if s.rounds < 1 || s.slice <= 0 || s.revoked < 100 || s.tokens < 100 || s.callers < 1 || s.window <= 0 {
+	countsValid := min(s.rounds, s.callers) >= 1 && min(s.revoked, s.tokens) >= 100
+	if !countsValid || min(s.slice, s.window) <= 0 {
 		return errors.New("use at least 1 round, 100 tokens, 100 revoked ones, 1 caller, a slice and a window")
 	}
 	if s.alg != "ES256" && s.alg != "RS256" {

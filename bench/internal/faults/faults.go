@@ -37,7 +37,7 @@ func RunFaults(ctx context.Context, args []string, r *report.Result) error {
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if s.hold < time.Second || s.every <= 0 || s.probes < 1 || s.reject <= 0 {
+	if s.hold < time.Second || min(s.every, s.reject) <= 0 || s.probes < 1 {
 		return errors.New("use faults of at least 1 s, a time between samples, 1 probe a second and a staleness")
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {

@@ -53,7 +53,9 @@ type answerKey struct {
 	status  int
 }
 
-func newObserver(nodes []observedNode, names []string, live string, phase func() string, sample func(observation)) *observer {
+func newObserver(
+	nodes []observedNode, names []string, live string, phase func() string, sample func(observation),
+) *observer {
 	o := &observer{
 		nodes: nodes, names: names, clock: measure.NewClock(), live: live, phase: phase, sample: sample,
 		answers: map[answerKey]int{},

@@ -128,7 +128,8 @@ func (r *faultRun) whatFaultsDid(out *report.Result) {
 		c1, t1 := r.maxima(serving, p.from, until)
 		c4, t4 := r.maxima(faultNodes-1, p.from, until)
 		converged, reportedFresh := (p.converged - p.to).Seconds(), (p.reportedFresh - p.to).Seconds()
-		t.Row(p.name, (p.to - p.from).Seconds(), c1.Seconds(), t1.Seconds(), c4.Seconds(), t4.Seconds(), converged, reportedFresh)
+		t.Row(p.name, (p.to - p.from).Seconds(), c1.Seconds(), t1.Seconds(), c4.Seconds(), t4.Seconds(), converged,
+			reportedFresh)
 		name := "faults." + p.key + "."
 		out.Set(name+"claimed_max_s", max(c1, c4).Seconds())
 		out.Set(name+"true_max_s", max(t1, t4).Seconds())
@@ -182,7 +183,8 @@ func (r *faultRun) showAnswers(out *report.Result, revoked bool) {
 	for _, a := range answers {
 		t.Columns = append(t.Columns, a.name)
 	}
-	t.Caption = fmt.Sprintf("While a node is behind, serve accepts and reject answers 503. Users wait for %v.", userTimeout)
+	t.Caption = fmt.Sprintf("While a node is behind, serve accepts and reject answers 503. Users wait for %v.",
+		userTimeout)
 	for _, p := range append([]period{{fault: fault{key: phaseCalm, name: "calm"}}}, r.periods...) {
 		for _, role := range roleNames {
 			counts := r.counts(p.key, revoked, role.nodes...)

@@ -51,7 +51,7 @@ func RunLoad(ctx context.Context, args []string, r *report.Result) (err error) {
 	if s.mix, err = parseLoadMix(*mix); err != nil {
 		return err
 	}
-	if s.rate < 1 || s.duration <= 0 || s.window <= 0 || s.users < 1 {
+	if min(s.rate, s.users) < 1 || min(s.duration, s.window) <= 0 {
 		return errors.New("use at least 1 request a second, 1 user, a duration and a window")
 	}
 	return fixture.With("", func(f *fixture.Fixture) error {
@@ -76,7 +76,8 @@ func (s loadSettings) site(ctx context.Context, f *fixture.Fixture) (*loadSite, 
 	if err != nil {
 		return nil, err
 	}
-	return localCluster{ClusterConfig: fixture.ClusterConfig{Transports: s.transports, Nodes: n}, keys: keys}.site(ctx, f)
+	cfg := fixture.ClusterConfig{Transports: s.transports, Nodes: n}
+	return localCluster{ClusterConfig: cfg, keys: keys}.site(ctx, f)
 }
 
 func (s loadSettings) drive(ctx context.Context, d *driver, r *report.Result) error {
@@ -100,7 +101,8 @@ func parseLoadMix(text string) (map[string]float64, error) {
 	for part := range strings.SplitSeq(text, ",") {
 		name, number, _ := strings.Cut(strings.TrimSpace(part), "=")
 		percent, err := strconv.ParseFloat(number, 64)
-		if err != nil || !(percent >= 0 && percent <= 100) || !slices.Contains(ops, name) {
+		isPercentage := err == nil && percent >= 0 && percent <= 100
+		if !isPercentage || !slices.Contains(ops, name) {
 			return nil, fmt.Errorf("--mix: %q is not a percentage of one of %s", part, strings.Join(ops, ", "))
 		}
 		if _, twice := mix[name]; twice {

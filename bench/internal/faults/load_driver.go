@@ -161,7 +161,11 @@ func (d *driver) lockUser(op string) *user {
 		if !u.mu.TryLock() {
 			continue
 		}
-		if n := len(u.sessions); op == opLogin && n < maxDevices || op != opLogin && n > 0 {
+		applies := len(u.sessions) > 0
+		if op == opLogin {
+			applies = len(u.sessions) < maxDevices
+		}
+		if applies {
 			return u
 		}
 		u.mu.Unlock()

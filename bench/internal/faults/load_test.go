@@ -77,7 +77,8 @@ func drive(t *testing.T, s *loadSite, window time.Duration) *driver {
 // A healthy cluster gives no wrong answer, and there were logouts to get wrong.
 func TestLoadOfAHealthyCluster(t *testing.T) {
 	t.Parallel()
-	d := drive(t, siteOf(t, localCluster{ClusterConfig: fixture.ClusterConfig{Transports: "gossip", Nodes: 3}}), 2*time.Second)
+	s := siteOf(t, localCluster{ClusterConfig: fixture.ClusterConfig{Transports: "gossip", Nodes: 3}})
+	d := drive(t, s, 2*time.Second)
 	if d.tally.Wrong() != 0 || d.first != nil {
 		t.Errorf("%d wrong answers: %v; first failure: %v", d.tally.Wrong(), d.tally.Examples(), d.first)
 	}

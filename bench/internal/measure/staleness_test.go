@@ -116,7 +116,8 @@ func TestCompareWithoutAnAnswer(t *testing.T) {
 	w := &world{}
 	w.revoke("a", 0)
 	w.now = 50 * ms
-	if m, ok := NewAuditor(&w.log).Compare(w.claim(0), w.clock, func(Probe) ProbeResult { return ProbeUnanswered }); ok {
+	noAnswer := func(Probe) ProbeResult { return ProbeUnanswered }
+	if m, ok := NewAuditor(&w.log).Compare(w.claim(0), w.clock, noAnswer); ok {
 		t.Errorf("%+v", m)
 	}
 }

@@ -48,7 +48,7 @@ func RunConsume(ctx context.Context, args []string, r *report.Result) error {
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if s.pairs < 1 || s.Duration <= 0 || s.rounds < 1 || s.Callers < 1 {
+	if min(s.pairs, s.rounds, s.Callers) < 1 || s.Duration <= 0 {
 		return errors.New("use at least 1 pair, 1 round, 1 caller and a duration")
 	}
 	r.Title = "One-time tokens"
@@ -101,7 +101,8 @@ func (s consumeBench) doubles(ctx context.Context, f *fixture.Fixture, r *report
 // rates uses tokens on one node as fast as it can, in both modes.
 func (s consumeBench) rates(ctx context.Context, r *report.Result) error {
 	g := report.Grid{
-		Title: fmt.Sprintf("Uses on one node, by %d callers", s.Callers), Prefix: "*", Columns: measure.ThroughputColumns,
+		Title: fmt.Sprintf("Uses on one node, by %d callers", s.Callers), Prefix: "*",
+		Columns: measure.ThroughputColumns,
 		Caption: "Mode strict uses the embedded server with one replica, and each write is synced.",
 	}
 	var steps report.Steps

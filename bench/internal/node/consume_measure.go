@@ -44,7 +44,9 @@ func (r *doubleResult) measure(ctx context.Context, nodes []*cluster.Node, pairs
 	}
 	err := measure.WaitUntil(ctx, func() bool { return detectedDoubles(nodes)-before >= doubles })
 	detected := detectedDoubles(nodes) - before
-	r.pairs, r.doubles, r.detected = r.pairs+pairs, r.doubles+doubles, r.detected+detected
+	r.pairs = r.pairs + pairs
+	r.doubles = r.doubles + doubles
+	r.detected = r.detected + detected
 	if err != nil {
 		return fmt.Errorf("%d double uses, of which only %d were found out: %w", doubles, detected, err)
 	}
@@ -102,7 +104,9 @@ func usePair(
 }
 
 // rate measures one round on a fresh node; 0 buckets mean mode available.
-func (s consumeBench) rate(ctx context.Context, f *fixture.Fixture, r *report.Result, prefix string, buckets int) error {
+func (s consumeBench) rate(
+	ctx context.Context, f *fixture.Fixture, r *report.Result, prefix string, buckets int,
+) error {
 	mode := rescind.Available
 	n, err := f.OpenNode(ctx, func(cfg *cluster.Config) {
 		if buckets > 0 {

@@ -42,7 +42,8 @@ func RunGrowth(ctx context.Context, args []string, result *report.Result) error 
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if !r.sizes.Within(2, 64) || !r.rates.Within(0, 20_000) || r.rounds < 1 || r.duration <= 0 || r.entries < 0 {
+	sizesValid := r.sizes.Within(2, 64) && r.rates.Within(0, 20_000) && r.entries >= 0
+	if !sizesValid || r.rounds < 1 || r.duration <= 0 {
 		return errors.New("use 2 to 64 nodes, up to 20,000 revocations a second, at least 1 round and a duration")
 	}
 	for transport := range strings.SplitSeq(*transports, ",") {
@@ -86,7 +87,9 @@ func (r *growthBench) clusters(ctx context.Context, f *fixture.Fixture, transpor
 	for _, n := range r.sizes { // by size, so that one which is too much for the machine comes last
 		for transport := range strings.SplitSeq(transports, ",") {
 			steps.Add(fmt.Sprintf("%d nodes, %s", n, transport), func() error {
-				return fixture.With("", func(f *fixture.Fixture) error { return r.measureCluster(ctx, f, transport, n) })
+				return fixture.With("", func(f *fixture.Fixture) error {
+					return r.measureCluster(ctx, f, transport, n)
+				})
 			})
 		}
 	}

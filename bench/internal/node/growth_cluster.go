@@ -49,7 +49,9 @@ func (r *growthBench) measureCluster(ctx context.Context, f *fixture.Fixture, tr
 const maxCalls = 256
 
 // revoke revokes for one round. Calls that fail are noted and do not end the run: overload is a finding.
-func (r *growthBench) revoke(ctx context.Context, members []*fixture.NodeProcess, rate int) (acknowledged int64, err error) {
+func (r *growthBench) revoke(
+	ctx context.Context, members []*fixture.NodeProcess, rate int,
+) (acknowledged int64, err error) {
 	var calls errgroup.Group
 	var succeeded atomic.Int64
 	calls.SetLimit(maxCalls)

@@ -44,7 +44,8 @@ func RunStart(ctx context.Context, args []string, result *report.Result) error {
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
-	if r.rounds < 1 || r.rate < 0 || len(sizes) == 0 || !sizes.Within(1, 1_000_000_000) {
+	sizesValid := len(sizes) > 0 && sizes.Within(1, 1_000_000_000)
+	if r.rounds < 1 || r.rate < 0 || !sizesValid {
 		return errors.New("use at least 1 round, a rate of 0 or more, and 1 to 1,000,000,000 records")
 	}
 	r.Title = "Start and join"
@@ -128,7 +129,8 @@ func prepareSource(ctx context.Context, f *fixture.Fixture, dir string, n int) (
 		now := time.Now()
 		return measure.Parallel(ctx, 1024, n, func(i int) error {
 			key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: fixture.Issuer, ID: strconv.Itoa(i)}
-			_, err := node.Revoke(ctx, rescind.Revocation{Key: key, ExpiresAt: spreadExpiry(now, i, n)}, rescind.AckLocal)
+			revocation := rescind.Revocation{Key: key, ExpiresAt: spreadExpiry(now, i, n)}
+			_, err := node.Revoke(ctx, revocation, rescind.AckLocal)
 			return err
 		})
 	})
@@ -139,7 +141,9 @@ func prepareSource(ctx context.Context, f *fixture.Fixture, dir string, n int) (
 		return nil, err
 	}
 	return f.OpenNode(ctx, func(cfg *cluster.Config) {
-		cfg.DataDir, cfg.MaxRevocations, cfg.JoinTimeout = dir+"-copy", math.MaxInt32, time.Millisecond
+		cfg.DataDir = dir + "-copy"
+		cfg.MaxRevocations = math.MaxInt32
+		cfg.JoinTimeout = time.Millisecond
 		cfg.Gossip, cfg.Followers = &cluster.Gossip{Bind: "127.0.0.1:0"}, &cluster.Followers{Listen: "127.0.0.1:0"}
 	})
 }

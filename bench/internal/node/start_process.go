@@ -94,8 +94,9 @@ func (o startSpec) open(ctx context.Context, f *fixture.Fixture) (held, setBytes
 	}
 	set, now := filter.New(filter.Options{}), time.Now()
 	for i := range o.Records {
+		hi, lo := measure.Scramble(uint64(i)), measure.Scramble(^uint64(i))
 		set.Merge(rescind.Record{
-			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, measure.Scramble(uint64(i)), measure.Scramble(^uint64(i))),
+			Digest:       recordfmt.MakeDigest(rescind.ScopeJTI, hi, lo),
 			IssuedBefore: rescind.Ever,
 			ExpiresAt:    rescind.MillisOf(spreadExpiry(now, i, o.Records)),
 		})

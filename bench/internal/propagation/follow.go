@@ -101,10 +101,13 @@ func (r *followBench) show() {
 	})
 	r.Grid(report.Grid{
 		Title: "Until a new follower is ready", Prefix: "followers.*",
-		Caption: "Beyond a million records, the Bloom filter is completed in the seconds after that, which is not counted.",
-		Rows:    []report.Label{{report.Number(float64(r.records)), "join"}, {report.Number(float64(r.large)), "join.large"}},
+		Caption: "Beyond a million records, the Bloom filter is completed in the seconds after that, " +
+			"which is not counted.",
+		Rows: []report.Label{{report.Number(float64(r.records)), "join"},
+			{report.Number(float64(r.large)), "join.large"}},
 		Columns: []report.Label{
-			{"ms", "_ms"}, {"its processor ms", ".cpu_ms"}, {"the bytes over TCP, ms", ".tcp_ms"}, {"ratio", ".ratio.tcp"},
+			{"ms", "_ms"}, {"its processor ms", ".cpu_ms"}, {"the bytes over TCP, ms", ".tcp_ms"},
+			{"ratio", ".ratio.tcp"},
 		},
 	})
 }

@@ -56,7 +56,9 @@ func (a *receivers) ask() {
 
 // spread returns a step that measures one round. If delay is not 0, the followers connect through a relay with that
 // delay to the parent.
-func (r *followBench) spread(kind string, delay time.Duration, add func(context.Context, *receivers, string) error) followStep {
+func (r *followBench) spread(
+	kind string, delay time.Duration, add func(context.Context, *receivers, string) error,
+) followStep {
 	return func(ctx context.Context, f *fixture.Fixture, parent *helperClient) error {
 		a := &receivers{Fixture: f, last: make([]measure.Peak[int64], r.count())}
 		f.Defer(a.reading.Wait)
@@ -134,7 +136,9 @@ func openFollower(ctx context.Context, parent, listen string) (*follower.Node, e
 }
 
 // startRelay starts a relay behind a link with the given delay, and returns the link and the relay's address.
-func startRelay(ctx context.Context, f *fixture.Fixture, parent string, delay time.Duration) (*netfault.Link, string, error) {
+func startRelay(
+	ctx context.Context, f *fixture.Fixture, parent string, delay time.Duration,
+) (*netfault.Link, string, error) {
 	link, err := netfault.NewLink(netfault.Config{To: parent, Delay: delay})
 	if err != nil {
 		return nil, "", err

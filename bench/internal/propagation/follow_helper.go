@@ -211,7 +211,8 @@ func (*Helper) Usage(_ bool, u *Usage) error {
 	var used syscall.Rusage
 	err := syscall.Getrusage(syscall.RUSAGE_SELF, &used)
 	*u = Usage{
-		time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw), report.ProcBytes("self/status", "VmRSS"),
+		time.Duration(used.Utime.Nano() + used.Stime.Nano()), int64(used.Nvcsw),
+		report.ProcBytes("self/status", "VmRSS"),
 	}
 	return err
 }

@@ -74,7 +74,8 @@ func (r *followBench) joinAtOnce(ctx context.Context, _ *fixture.Fixture, parent
 	used, err := parent.during(func() error {
 		return measure.Parallel(ctx, r.herd, r.herd, func(int) error { return joinOnce(ctx, feed, r.records) })
 	})
-	record := r.List(fmt.Sprintf("%d followers start at once, and each ends when it is ready", r.herd), "followers.herd.")
+	record := r.List(fmt.Sprintf("%d followers start at once, and each ends when it is ready", r.herd),
+		"followers.herd.")
 	record("until all are ready, ms", "ready_ms", measure.Millis(time.Since(began)))
 	record("processor time of the parent, ms", "cpu_ms", measure.Millis(used.CPU))
 	record("growth of its resident memory, bytes", "bytes", float64(peak.Get()))

@@ -49,11 +49,17 @@ func RunPropagation(ctx context.Context, args []string, r *report.Result) (err e
 	nodes := fs.String("nodes", "5", "how many nodes in this process, or the URLs of a cluster, separated by commas")
 	fs.IntVar(&p.IDBytes, "id-bytes", 0, "in this process: length of the identifiers; 0: as short as they come")
 	scopes := fs.String("scopes", "jti=1", "by which scopes tokens are revoked, with weights: jti=8,sid=1,sub=1")
-	fs.BoolVar(&p.alternatives, "rivals", true, "in this process: also rivals, bursts, lost messages, other sizes and rates")
+	fs.BoolVar(&p.alternatives, "rivals", true,
+		"in this process: also rivals, bursts, lost messages, other sizes and rates")
 	transports := fs.String("carriers", "gossip,nats,both", "in this process: which transports to measure")
 	r.Quick(fs, "five short rounds", func() {
-		p.Rounds, p.Duration, p.WarmUp = 5, 700*time.Millisecond, 200*time.Millisecond
-		p.burst, p.drops, p.sizes, p.rates = 2*time.Second, 8, []int{10}, []int{1000}
+		p.Rounds = 5
+		p.Duration = 700 * time.Millisecond
+		p.WarmUp = 200 * time.Millisecond
+		p.burst = 2 * time.Second
+		p.drops = 8
+		p.sizes = []int{10}
+		p.rates = []int{1000}
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -64,7 +70,8 @@ func RunPropagation(ctx context.Context, args []string, r *report.Result) (err e
 		return err
 	}
 	running := strings.Contains(*nodes, "://")
-	if p.IDBytes < 0 || p.IDBytes > 500 || running && p.IDBytes > 0 {
+	idBytesValid := p.IDBytes >= 0 && p.IDBytes <= 500
+	if !idBytesValid || running && p.IDBytes > 0 {
 		return errors.New("use --id-bytes up to 500, and not with URLs, where the issuer makes the identifiers")
 	}
 	if running {
@@ -139,8 +146,11 @@ func (p *localBench) all(ctx context.Context) error {
 	if p.alternatives {
 		fast, plain := p.Workload, p.Workload
 		fast.Rate = largeRate
-		plain.Rate, plain.WarmUp, plain.Timeout = plainRate, 0, min(p.Timeout, plainTimeout)
-		small = append(small, newSubject("raw_nats", p.nodes, p.Workload), newSubject("synced_nats", p.nodes, p.Workload))
+		plain.Rate = plainRate
+		plain.WarmUp = 0
+		plain.Timeout = min(p.Timeout, plainTimeout)
+		small = append(small, newSubject("raw_nats", p.nodes, p.Workload),
+			newSubject("synced_nats", p.nodes, p.Workload))
 		large = append(large, newSubject("gossip", largeNodes, fast), newSubject("plain_memberlist", largeNodes, plain),
 			newSubject("bare_udp", largeNodes, fast), newSubject("synced_udp", largeNodes, fast))
 	}

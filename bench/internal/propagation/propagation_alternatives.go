@@ -27,7 +27,9 @@ import (
 const alternativeMessage = 64
 
 // alternative connects nodes without Rescind. Every other node passes a message that one node sends to receive.
-type alternative func(ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte)) (sender, error)
+type alternative func(
+	ctx context.Context, f *fixture.Fixture, nodes int, receive func(to int, msg []byte),
+) (sender, error)
 
 type sender func(from int, msg []byte) error
 
@@ -165,14 +167,20 @@ func plainMemberlist(ctx context.Context, f *fixture.Fixture, nodes int, receive
 	for i := range nodes {
 		cfg, m := memberlist.DefaultLANConfig(), &plainMember{receive: func(msg []byte) { receive(i, msg) }}
 		m.RetransmitMult, m.NumNodes = cfg.RetransmitMult, func() int { return nodes }
-		cfg.Name, cfg.Delegate, cfg.LogOutput = fmt.Sprint("plain-", i), m, io.Discard
-		cfg.BindAddr, cfg.BindPort, cfg.AdvertisePort = "127.0.0.1", 0, 0
+		cfg.Name = fmt.Sprint("plain-", i)
+		cfg.Delegate = m
+		cfg.LogOutput = io.Discard
+		cfg.BindAddr = "127.0.0.1"
+		cfg.BindPort = 0
+		cfg.AdvertisePort = 0
 		list, err := memberlist.Create(cfg)
 		if err != nil {
 			return nil, err
 		}
 		f.DeferErr(list.Shutdown)
-		members, lists, addrs = append(members, m), append(lists, list), append(addrs, list.LocalNode().Address())
+		members = append(members, m)
+		lists = append(lists, list)
+		addrs = append(addrs, list.LocalNode().Address())
 		if _, err := list.Join(addrs); err != nil {
 			return nil, err
 		}

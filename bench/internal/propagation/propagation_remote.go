@@ -60,7 +60,9 @@ func measureRemote(ctx context.Context, a fixture.RemoteAccess, urls string, l W
 	if n := l.Count(l.WarmUp); b.failed >= n {
 		return fmt.Errorf("none of %d calls of the warm-up had a useful answer; the first: %w", n, b.first)
 	}
-	b.checks, b.failed, b.first = measure.NewLatencies(), 0, nil
+	b.checks = measure.NewLatencies()
+	b.failed = 0
+	b.first = nil
 	var rounds []*Round
 	var steps report.Steps
 	steps.Add("revoke", func() error {
@@ -151,7 +153,9 @@ func (b *remoteBench) mint(ctx context.Context) (t fixture.Token, err error) {
 	}
 	var claims jwt.RegisteredClaims
 	_, _, err = jwt.NewParser().ParseUnverified(pair.AccessToken, &claims)
-	t.Raw, t.Claims.ID, t.Claims.Session = pair.AccessToken, claims.ID, pair.SessionID
+	t.Raw = pair.AccessToken
+	t.Claims.ID = claims.ID
+	t.Claims.Session = pair.SessionID
 	return t, err
 }
 

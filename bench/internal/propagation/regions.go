@@ -38,7 +38,9 @@ func RunRegions(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&p.rest, "rest", 45*time.Second, "how long nobody revokes; members compare every 30 to 40 s")
 	fs.DurationVar(&p.cut, "cut", 10*time.Second, "how long the link is cut, once silently and once with a reset")
 	r.Quick(fs, "three short rounds, a short rest and short cuts", func() {
-		p.Rounds, p.Duration, p.WarmUp = 3, time.Second, 300*time.Millisecond
+		p.Rounds = 3
+		p.Duration = time.Second
+		p.WarmUp = 300 * time.Millisecond
 		p.rest, p.cut = 3*time.Second, 3*time.Second
 	})
 	if err := r.Parse(fs, args); err != nil {
@@ -53,8 +55,9 @@ func RunRegions(ctx context.Context, args []string, r *report.Result) error {
 }
 
 func (p *regionsBench) check() error {
+	regionsValid := p.regions >= 2 && p.regions <= 8
 	switch {
-	case p.regions < 2 || p.regions > 8 || p.each < 1 || p.regions*p.each > 100:
+	case !regionsValid || p.each < 1 || p.regions*p.each > 100:
 		return errors.New("use 2 to 8 regions of at least 1 node, and at most 100 nodes in all")
 	case p.delay < 0 || p.delay > time.Second || p.Timeout <= p.delay:
 		return errors.New("use a delay of up to 1 s, and a time-out above it")

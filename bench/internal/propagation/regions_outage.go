@@ -100,7 +100,9 @@ func (o *outage) audit(nodes []*cluster.Node) (stop func()) {
 
 // judge audits one staleness claim against what the node refuses right afterwards. The round's arrival times would not
 // do: a watch reports them late, so a true claim could look false on a busy machine.
-func (o *outage) judge(w *measure.Auditor, staleness func() cluster.Staleness, check func(rescind.Token) rescind.Verdict) {
+func (o *outage) judge(
+	w *measure.Auditor, staleness func() cluster.Staleness, check func(rescind.Token) rescind.Verdict,
+) {
 	asked := o.now()
 	s := staleness()
 	claim := measure.Claim{Known: s.Known, Bound: s.Bound, Asked: asked, Answered: o.now()}

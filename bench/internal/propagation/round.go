@@ -95,7 +95,9 @@ func (c *Round) Receipt(i int, r rescind.Receipt, names []string) {
 }
 
 func (c *Round) recordLocked(i, to int, took time.Duration) {
-	if t := &c.Trips[i]; c.left > 0 && took <= c.Timeout && to != t.From && t.Took[to] == 0 {
+	t := &c.Trips[i]
+	inTime := c.left > 0 && took <= c.Timeout
+	if inTime && to != t.From && t.Took[to] == 0 {
 		t.Took[to] = max(took, 1)
 		c.left--
 	}

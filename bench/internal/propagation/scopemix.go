@@ -23,7 +23,8 @@ func ParseScopeMix(text string) (m ScopeMix, err error) {
 		name, weight, _ := strings.Cut(part, "=")
 		scope, known := mixable[name]
 		n, err := strconv.Atoi(weight)
-		if !known || err != nil || n < 0 || n > 1000 {
+		weightValid := err == nil && n >= 0 && n <= 1000
+		if !known || !weightValid {
 			return nil, fmt.Errorf("scopes: %q is not one of jti, sid and sub with a weight up to 1000, as in jti=8",
 				part)
 		}

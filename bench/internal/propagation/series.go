@@ -21,7 +21,8 @@ type Series struct {
 // To selects which arrivals of a message are counted.
 type To string
 
-// ToEach is every other node. Last is the slowest of them, the security answer.
+// ToEach counts the arrival at every other node. ToLast counts only the slowest arrival, which is what matters for
+// security.
 const ToEach, ToLast To = "each", "last"
 
 // Distribution returns the delays of all rounds in ms. A message that never arrived counts with the timeout.
@@ -103,8 +104,10 @@ type Percentile struct {
 
 // The percentiles of every window.
 var (
-	P50, P99, Max = Percentile{"p50", 0.5}, Percentile{"p99", 0.99}, Percentile{"max", 1}
-	Percentiles   = []Percentile{P50, {"p90", 0.9}, P99, {"p999", 0.999}, {"p9999", 0.9999}, Max}
+	P50         = Percentile{"p50", 0.5}
+	P99         = Percentile{"p99", 0.99}
+	Max         = Percentile{"max", 1}
+	Percentiles = []Percentile{P50, {"p90", 0.9}, P99, {"p999", 0.999}, {"p9999", 0.9999}, Max}
 )
 
 // Meaningful reports whether q is the maximum, or at least one sample lies above it.

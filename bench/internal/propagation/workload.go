@@ -40,7 +40,9 @@ func (l *Workload) Flags(fs *flag.FlagSet) {
 
 // Validate rejects flag values with which nothing can be measured.
 func (l Workload) Validate() error {
-	if l.Rate < 1 || l.Rate > 100_000 || l.Rounds < 1 || l.Duration <= 0 || l.WarmUp < 0 || l.Timeout <= 0 {
+	rateValid := l.Rate >= 1 && l.Rate <= 100_000
+	timesValid := l.Duration > 0 && l.WarmUp >= 0 && l.Timeout > 0
+	if !rateValid || !timesValid || l.Rounds < 1 {
 		return errors.New("use 1 to 100,000 revocations per second, at least 1 round, a duration and a time-out")
 	}
 	return nil

@@ -111,7 +111,9 @@ func newPlot(x, y Axis, s size) *plot.Plot {
 		a.axis.Label.TextStyle = aligned(letters(inkMuted, s.letters), a.axis.Label.TextStyle)
 		a.axis.Label.Padding = 4
 		a.axis.Color, a.axis.Width = solid(inkGrid), 1
-		a.axis.Tick.Color, a.axis.Tick.Width, a.axis.Tick.Length = solid(inkGrid), 1, 4
+		a.axis.Tick.Color = solid(inkGrid)
+		a.axis.Tick.Width = 1
+		a.axis.Tick.Length = 4
 		a.axis.Tick.Label = aligned(letters(inkText, s.letters), a.axis.Tick.Label)
 		a.axis.Padding = 2
 		a.axis.Tick.Marker = linearTicks(a.labels)
@@ -135,7 +137,9 @@ func (a Axis) String() string {
 }
 
 func aligned(s, as text.Style) text.Style {
-	s.XAlign, s.YAlign, s.Rotation = as.XAlign, as.YAlign, as.Rotation
+	s.XAlign = as.XAlign
+	s.YAlign = as.YAlign
+	s.Rotation = as.Rotation
 	return s
 }
 

@@ -69,7 +69,8 @@ func addDistribution(p *plot.Plot, i int, d Distribution) {
 		}
 	}
 	addLine(p, thinned(arrived), stroke(i, false))
-	if len(arrived) == 2 && arrived[0] == arrived[1] || len(arrived) > 0 && total == 1 {
+	isSinglePoint := len(arrived) == 2 && arrived[0] == arrived[1]
+	if isSinglePoint || len(arrived) > 0 && total == 1 {
 		addPoints(p, arrived[:1], i, draw.CircleGlyph{})
 	}
 	addLine(p, lost, stroke(i, true))

@@ -42,7 +42,10 @@ func ProcBytes(file, name string) float64 {
 // Same reports whether figures of both may be compared: the load does not
 // matter, nor does the patch of the kernel.
 func (m Machine) Same(other Machine) bool {
-	m.Load, other.Load, m.Kernel, other.Kernel = 0, 0, "", ""
+	m.Load = 0
+	other.Load = 0
+	m.Kernel = ""
+	other.Kernel = ""
 	return m == other
 }
 

@@ -70,7 +70,9 @@ func (b *Progress) Step(weight float64, format string, args ...any) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.done = min(b.total, b.done+b.current)
-	b.current, b.what, b.since = weight, fmt.Sprintf(format, args...), b.now()
+	b.current = weight
+	b.what = fmt.Sprintf(format, args...)
+	b.since = b.now()
 	if b.terminal {
 		b.drawLocked()
 	} else {

@@ -27,7 +27,9 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fleet := fs.Int("followers", 10_000, "nodes that follow members by way of relays; 0: none")
 	perSecond := fs.Int("revocations", 1000, "a second, in that fleet")
 	r.Quick(fs, "200 seeds, real cores for 10 nodes only, and 500 followers", func() {
-		*seeds, *limit, *fleet = 200, 10, 500
+		*seeds = 200
+		*limit = 10
+		*fleet = 500
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
