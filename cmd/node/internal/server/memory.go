@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"fmt"
 	"log/slog"
 	"math"
@@ -17,6 +18,9 @@ const (
 
 	// recordBytes is the memory for one revocation of a token or a session. Package filter explains the figure.
 	recordBytes = 28
+
+	// signatureBytes is the most memory for one entry of the verifier's signature cache.
+	signatureBytes = 50
 )
 
 // memoryBudget divides the process's memory limit between clients and revocations.
@@ -62,6 +66,16 @@ func budgetOf(c *config.Config) (memoryBudget, error) {
 			m.records, from, fit, limitFor(m.records)>>20+1)
 	}
 	return m, nil
+}
+
+// signatureCacheSize returns tokens.signature-cache. Under a memory limit, the default shrinks to a sixteenth of what
+// the reserve leaves, which comes out of the garbage collector's headroom.
+func signatureCacheSize(c *config.Config) int {
+	if c.Given("tokens.signature-cache") {
+		return c.Tokens.SignatureCache
+	}
+	spare := max(cmp.Or(c.Memory.Limit, goMemoryLimit)-memoryReserve, 0)
+	return int(min(int64(c.Tokens.SignatureCache), spare/16/signatureBytes))
 }
 
 // limitFor returns the memory limit, in bytes, that is enough for this many revocations.

@@ -98,3 +98,25 @@ func TestMemoryOfTheControlGroup(t *testing.T) {
 		}
 	}
 }
+
+func TestSignatureCacheFitsTheMemoryLimit(t *testing.T) {
+	before := goMemoryLimit
+	defer func() { goMemoryLimit = before }()
+	goMemoryLimit = math.MaxInt64
+	for args, want := range map[string]int{
+		"":                           1_200_000,
+		"--memory.limit=4GiB":        1_200_000,
+		"--memory.limit=256MiB":      8 << 20 / 50,
+		"--tokens.signature-cache=0": 0,
+
+		"--memory.limit=256MiB --tokens.signature-cache=900000": 900_000,
+	} {
+		cfg, err := config.Loader{Args: strings.Fields(args)}.Load()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := signatureCacheSize(cfg); got != want {
+			t.Errorf("%q: %d signatures, want %d", args, got, want)
+		}
+	}
+}

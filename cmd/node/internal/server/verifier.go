@@ -41,7 +41,7 @@ func verifierConfig(cfg *config.Config, c token.Checker, log *slog.Logger) token
 	}
 	return token.VerifierConfig{
 		Checker: c, Leeway: leeway, MaxLifetime: cfg.OwnMaxLifetime(), Logger: log,
-		CacheSignatures: cmp.Or(cfg.Tokens.SignatureCache, -1),
+		CacheSignatures: cmp.Or(signatureCacheSize(cfg), -1),
 	}
 }
 
