@@ -12,6 +12,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // proxy is a program that runs a recipe.
@@ -108,7 +110,7 @@ func (p proxy) start(t testing.TB, backend string, nodes [2]string) string {
 
 func awaitProxy(t testing.TB, name, front string) {
 	t.Helper()
-	await(t, name+" serves", func() bool { // Traefik listens before it knows what to do
+	fixtures.Eventually(t, name+" serves", func() bool { // Traefik listens before it knows what to do
 		req, err := http.NewRequestWithContext(t.Context(), "OPTIONS", "http://"+front, nil)
 		if err != nil {
 			t.Fatal(err)

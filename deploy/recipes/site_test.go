@@ -15,6 +15,7 @@ import (
 	"rescind/httpapi"
 	"rescind/httpapi/extauthz"
 	"rescind/httpapi/forwardauth"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 	"rescind/token"
 )
@@ -121,7 +122,7 @@ func open(t testing.TB, name string, join []string) *cluster.Node {
 func (s *site) meet(t testing.TB) {
 	t.Helper()
 	<-s.other.Ready()
-	await(t, "the first node is ready", func() bool {
+	fixtures.Eventually(t, "the first node is ready", func() bool {
 		resp, err := http.Get(s.asked[0].URL + "/readyz")
 		if err != nil {
 			return false
@@ -129,7 +130,7 @@ func (s *site) meet(t testing.TB) {
 		resp.Body.Close()
 		return resp.StatusCode == http.StatusOK
 	})
-	await(t, "the nodes have met", func() bool { return len(s.other.Status().Members) == 1 })
+	fixtures.Eventually(t, "the nodes have met", func() bool { return len(s.other.Status().Members) == 1 })
 }
 
 func tell(w http.ResponseWriter, r *http.Request) {
@@ -150,19 +151,6 @@ func tell(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	json.NewEncoder(w).Encode(seen{r.Method, r.Header, int(n)})
-}
-
-func await(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(20 * time.Second)
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
-		}
-		<-poll.C
-	}
 }
 
 // mint returns a token with this jti; pairs change its claims, and nil removes

@@ -14,6 +14,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/stream"
 	"rescind/httpapi"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -39,7 +40,7 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 		urls = append(urls, serve(t, n))
 	}
 	for _, n := range nodes {
-		await(t, "a fresh member", func() bool { return n.FreshWithin(time.Second) })
+		fixtures.Eventually(t, "a fresh member", func() bool { return n.FreshWithin(time.Second) })
 		<-n.Ready()
 	}
 	followerKey := stream.DeriveKeys(key, "shop").FollowerText()
@@ -54,7 +55,7 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "a stale member", func() bool { return !nodes[0].FreshWithin(4 * time.Second) })
+	fixtures.Eventually(t, "a stale member", func() bool { return !nodes[0].FreshWithin(4 * time.Second) })
 	revocation := rescind.Revocation{Key: rescind.Key{Scope: rescind.ScopeJTI, Issuer: "i", ID: "t"}}
 	if _, err := nodes[1].Revoke(t.Context(), revocation, rescind.AckMajority); err != nil {
 		t.Fatal(err)
@@ -69,17 +70,6 @@ func TestReaderLeavesAStaleMember(t *testing.T) {
 	awaitRefusal(t, attached, map[string]any{}, claims)
 	if refuses, _ := startReader(t, followerKey, urls[0]).ask(map[string]any{}, claims); refuses {
 		t.Error("the first member is not cut off, so the test shows nothing")
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	poll := time.NewTicker(10 * time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(time.Minute); !done(); <-poll.C {
-		if time.Now().After(end) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/proc"
 )
 
@@ -73,7 +73,7 @@ func start(t *testing.T, ready, name string, args ...string) {
 			t.Logf("%s said:\n%s", name, said.Bytes()[max(0, said.Len()-3000):])
 		}
 	})
-	eventually(t, name+" is ready", func() bool { return call("GET", ready, "", "").status == 200 })
+	fixtures.Eventually(t, name+" is ready", func() bool { return call("GET", ready, "", "").status == 200 })
 }
 
 // serve runs a node with these settings, in YAML.
@@ -81,15 +81,6 @@ func serve(t *testing.T, at *url.URL, settings string, args ...any) {
 	t.Helper()
 	start(t, at.String()+"/readyz", program, "serve", "--config", file(t, settings, args...),
 		"--http.addr", at.Host, "--data.dir", t.TempDir(), "--admin.token-file", file(t, adminToken))
-}
-
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for tick, end := time.Tick(50*time.Millisecond), time.Now().Add(90*time.Second); !holds(); <-tick {
-		if time.Now().After(end) {
-			t.Fatalf("it does not come true that %s", what)
-		}
-	}
 }
 
 // answer has status 0 where nobody answers.

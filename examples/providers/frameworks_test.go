@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // A library is a JWT library behind a script in testdata. The script signs with $JWT_SECRET. It reads requests from
@@ -130,7 +132,7 @@ func (a *application) send(method, path, authorization, body string) {
 func (a *application) wantNextLogin(user int, sid string) {
 	a.t.Helper()
 	nextSecond := time.Now().Unix() + 1
-	eventually(a.t, "the next second has begun", func() bool { return time.Now().Unix() >= nextSecond })
+	fixtures.Eventually(a.t, "the next second has begun", func() bool { return time.Now().Unix() >= nextSecond })
 	a.want(http.StatusOK, "the next login", a.login(user, sid))
 }
 

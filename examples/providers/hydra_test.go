@@ -14,6 +14,8 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/oauth2"
+
+	"rescind/internal/testing/fixtures"
 )
 
 const secret = "the-secret-of-the-clients"
@@ -107,7 +109,7 @@ func (s *site) login(t *testing.T, open browser) *oauth2.Token {
 	if err != nil {
 		t.Fatalf("%v after %v", err, done)
 	}
-	eventually(t, "the node can tell", func() bool { return s.check(tokens) != 503 })
+	fixtures.Eventually(t, "the node can tell", func() bool { return s.check(tokens) != 503 })
 	s.want(t, tokens, 200)
 	return tokens
 }
@@ -139,7 +141,7 @@ func (s *site) testEmptyLogout(t *testing.T) {
 	plain := s.browser("plain")
 	s.login(t, plain)
 	plain(s.hydra + "/oauth2/sessions/logout")
-	eventually(t, "there is a finding", func() bool {
+	fixtures.Eventually(t, "there is a finding", func() bool {
 		return strings.Contains(call("GET", s.node+"/v1/cluster", "Bearer "+adminToken, "").text("problems"), "session-claim")
 	})
 }
@@ -151,7 +153,7 @@ func (s *site) testLogout(t *testing.T) {
 	next := must(s.shop.TokenSource(t.Context(), &oauth2.Token{RefreshToken: first.RefreshToken}).Token())
 	s.want(t, next, 200)
 	ada(s.hydra + "/oauth2/sessions/logout?id_token_hint=" + first.Extra("id_token").(string))
-	eventually(t, "the logout ends the token", func() bool { return s.check(next) == 401 })
+	fixtures.Eventually(t, "the logout ends the token", func() bool { return s.check(next) == 401 })
 	s.want(t, first, 401)
 	s.want(t, laptop, 200)
 	s.want(t, &oauth2.Token{AccessToken: laptop.Extra("id_token").(string)}, 401)
@@ -215,7 +217,7 @@ func (s *site) testProxy(t *testing.T) {
 		t.Fatalf("the login ends with %s at %s", resp.Status, resp.Request.URL)
 	}
 	erin(s.hydra + "/oauth2/sessions/logout")
-	eventually(t, "the backend refuses", func() bool { return erin(front).StatusCode == 401 })
+	fixtures.Eventually(t, "the backend refuses", func() bool { return erin(front).StatusCode == 401 })
 }
 
 // testRotation: neither the tokens of the old key nor those of the new one are ever answered by 401.

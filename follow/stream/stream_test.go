@@ -280,10 +280,21 @@ func (s stuck) Write(ctx context.Context, _ *follow.Write) *follow.Receipt {
 
 func (s stuck) Use(ctx context.Context, _ *follow.Use) *follow.Receipt { return s.Write(ctx, nil) }
 
-// A node that is to end does so, whatever followers wait for, and if they read nothing.
+// stuckUntilEnded is like stuck, and reports why its one write ended.
+type stuckUntilEnded struct {
+	stuck
+	ended chan error
+}
+
+func (s stuckUntilEnded) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
+	defer func() { s.ended <- ctx.Err() }()
+	return s.stuck.Write(ctx, w)
+}
+
+// Close cancels the writes that followers wait for, and does not wait for a follower that reads nothing.
 func TestCloseWaitsForNobodyLong(t *testing.T) {
 	t.Parallel()
-	members := stuck{make(chan struct{}, 1)}
+	members := stuckUntilEnded{stuck{make(chan struct{}, 1)}, make(chan error, 1)}
 	s := newSite(t, func(c *ServerConfig) { c.Members = members })
 	text := DeriveKeys(secret, "c").FollowerText()
 	writes, _, err := connect(t, s.server.Addr().String(), text)
@@ -304,12 +315,11 @@ func TestCloseWaitsForNobodyLong(t *testing.T) {
 	if _, _, err := connect(t, s.server.Addr().String(), text); err != nil {
 		t.Fatal(err)
 	}
-	began := time.Now()
 	if err := s.server.Close(); err != nil {
 		t.Error(err)
 	}
-	if took := time.Since(began); took > 4*time.Second {
-		t.Errorf("it took %v", took)
+	if err := <-members.ended; !errors.Is(err, context.Canceled) {
+		t.Errorf("Close has waited for the write's own deadline: %v", err)
 	}
 }
 

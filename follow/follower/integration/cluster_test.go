@@ -11,6 +11,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 )
 
@@ -57,7 +58,7 @@ func revokeInVain(t *testing.T, n *follower.Node, rev rescind.Revocation) {
 // lasts waits until the member holds a revocation of a token that lasts as long as wanted.
 func lasts(t *testing.T, member *cluster.Node, id string, want time.Duration) {
 	t.Helper()
-	await(t, "the revocation of "+id+" lasts "+want.String(), func() bool {
+	fixtures.Eventually(t, "the revocation of "+id+" lasts "+want.String(), func() bool {
 		got := time.Until(member.Explain(tokenOf(id))[0].Record.ExpiresAt.Time())
 		return (got - want).Abs() < want/100+5*time.Minute
 	})
@@ -83,7 +84,7 @@ func TestLimitsComeFromTheMembers(t *testing.T) {
 	if err := member.SetPolicy(cluster.Policy{MaxRevocations: 6000}); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "the relay learns the new limit", func() bool { return relay.Status().MaxRevocations == 6000 })
+	fixtures.Eventually(t, "the relay learns the new limit", func() bool { return relay.Status().MaxRevocations == 6000 })
 }
 
 func TestRevocationsBeforeTheFirstParent(t *testing.T) {
@@ -106,7 +107,7 @@ func TestRevocationsBeforeTheFirstParent(t *testing.T) {
 		redirect(way, member)
 		lasts(t, member, "open", lifetime)
 		lasts(t, member, "limited", time.Hour)
-		await(t, "nothing is pending", func() bool { return n.Status().Pending == 0 })
+		fixtures.Eventually(t, "nothing is pending", func() bool { return n.Status().Pending == 0 })
 	}
 }
 
@@ -122,7 +123,7 @@ func TestLifetimeChangesAtTheMembers(t *testing.T) {
 		member = single(t, dir, lifetime)
 		redirect(way, member)
 		lasts(t, member, lifetime.String(), lifetime)
-		await(t, "the follower reports the change", func() bool {
+		fixtures.Eventually(t, "the follower reports the change", func() bool {
 			return n.MaxLifetime() == lifetime && n.Status().LifetimeConflict != ""
 		})
 	}
@@ -138,7 +139,7 @@ func TestFollowerRefusesAnotherCluster(t *testing.T) {
 	redirect(way, green)
 	redirected := time.Now()
 	revokeInVain(t, n, revocation("blue"))
-	await(t, "it reports the other cluster", func() bool { return n.Status().Orphaned })
+	fixtures.Eventually(t, "it reports the other cluster", func() bool { return n.Status().Orphaned })
 	if s := n.Status(); !strings.Contains(s.OtherCluster, "another cluster") || n.ClusterLifetime() != day {
 		t.Errorf("it says %q, and revokes for %v", s.OtherCluster, n.ClusterLifetime())
 	}
@@ -148,7 +149,7 @@ func TestFollowerRefusesAnotherCluster(t *testing.T) {
 
 	redirect(way, blue)
 	refuses(t, blue, "blue")
-	await(t, "it follows again", func() bool { return !n.Status().Orphaned })
+	fixtures.Eventually(t, "it follows again", func() bool { return !n.Status().Orphaned })
 	if n.Check(tokenOf("green")) != rescind.Valid || green.Check(tokenOf("blue")) != rescind.Valid {
 		t.Error("a revocation has crossed between the clusters")
 	}
@@ -166,7 +167,7 @@ func TestFollowersAvoidAStaleParent(t *testing.T) {
 	must(member.Revoke(t.Context(), revocation("missed"), rescind.AckLocal))
 	refusesTruthfully(t, attached, "missed")
 
-	await(t, "the relay is stale", func() bool { return !relay.FreshWithin(3 * time.Second) })
+	fixtures.Eventually(t, "the relay is stale", func() bool { return !relay.FreshWithin(3 * time.Second) })
 	for range 10 {
 		n := open(t, nil, relay.FollowAddr(), member.FollowAddr())
 		if v := n.Check(tokenOf("missed")); v != rescind.Revoked {

@@ -14,6 +14,7 @@ import (
 	"rescind"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/proc"
 )
@@ -40,7 +41,7 @@ func must[T any](v T, err error) T {
 func refusesTruthfully(t *testing.T, n *follower.Node, id string) {
 	t.Helper()
 	revoked := time.Now()
-	await(t, id+" is refused", func() bool {
+	fixtures.Eventually(t, id+" is refused", func() bool {
 		lag := time.Since(revoked)
 		bound, _ := n.Staleness()
 		refused := n.Check(tokenOf(id)) == rescind.Revoked
@@ -72,7 +73,7 @@ func TestParentHangsOrDies(t *testing.T) {
 			spare.Lead(parents[0])
 			must(nodes[0].Revoke(t.Context(), revocation("meanwhile"), rescind.AckLocal))
 			refusesTruthfully(t, n, "meanwhile")
-			await(t, "it follows the member", func() bool { return n.Status().Parent == "m1" })
+			fixtures.Eventually(t, "it follows the member", func() bool { return n.Status().Parent == "m1" })
 		})
 	}
 }

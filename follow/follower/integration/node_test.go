@@ -15,6 +15,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -109,25 +110,10 @@ type checker interface {
 	Check(rescind.Token) rescind.Verdict
 }
 
-// await polls until ok.
-func await(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	poll, late := time.NewTicker(time.Millisecond), time.NewTimer(patience)
-	defer poll.Stop()
-	defer late.Stop()
-	for !ok() {
-		select {
-		case <-poll.C:
-		case <-late.C:
-			t.Fatalf("waited in vain until %s", what)
-		}
-	}
-}
-
 // refuses waits until n refuses a token.
 func refuses(t *testing.T, n checker, id string) {
 	t.Helper()
-	await(t, id+" is refused", func() bool { return n.Check(tokenOf(id)) == rescind.Revoked })
+	fixtures.Eventually(t, id+" is refused", func() bool { return n.Check(tokenOf(id)) == rescind.Revoked })
 }
 
 // A follower knows what was revoked before and after it came, says how far it is behind,
@@ -217,7 +203,7 @@ func TestFollowerChangesParent(t *testing.T) {
 	if err := nodes[0].Close(); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "it says that it falls behind", func() bool { return !n.FreshWithin(300 * time.Millisecond) })
+	fixtures.Eventually(t, "it says that it falls behind", func() bool { return !n.FreshWithin(300 * time.Millisecond) })
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if _, err := n.Revoke(ctx, revocation("alone"), rescind.AckLocal); !errors.Is(err, rescind.ErrPending) {
@@ -247,7 +233,7 @@ func TestRelay(t *testing.T) {
 	if s := leaf.Status(); s.Parent != "relay" || s.Relays != 1 {
 		t.Errorf("the leaf says %+v", s)
 	}
-	await(t, "the member hears of the oldest follower", func() bool {
+	fixtures.Eventually(t, "the member hears of the oldest follower", func() bool {
 		s := nodes[0].Status().Followers
 		return s.Below == 1 && s.Followers[0].Known && s.Oldest.Name == "pod" && s.Oldest.Behind > s.Followers[0].Staleness
 	})

@@ -17,6 +17,7 @@ import (
 	"rescind/follow/stream"
 	"rescind/internal/keys"
 	"rescind/internal/storage/backup"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/netfault"
 	"rescind/rescindtest"
 )
@@ -147,7 +148,9 @@ func TestRefusedWriteStaysPending(t *testing.T) {
 		t.Fatal(err)
 	}
 	refuses(t, member, "t")
-	await(t, "the write is confirmed", func() bool { return n.Status().Pending == 0 && !isUnconfirmed(n, "t") })
+	fixtures.Eventually(t, "the write is confirmed", func() bool {
+		return n.Status().Pending == 0 && !isUnconfirmed(n, "t")
+	})
 }
 
 func TestCloseHandsOver(t *testing.T) {
@@ -264,7 +267,7 @@ func TestRelaysPendingRevocationIsUnconfirmedBelow(t *testing.T) {
 	must(child.Revoke(t.Context(), revocation("durable"), rescind.AckLocal))
 	way.Break()
 	revokeInVain(t, relay, revocation("early"))
-	await(t, "a stale relay", func() bool { return !relay.FreshWithin(2 * time.Second) })
+	fixtures.Eventually(t, "a stale relay", func() bool { return !relay.FreshWithin(2 * time.Second) })
 	revokeInVain(t, relay, revocation("late"))
 	refuses(t, child, "late")
 	for id, want := range map[string]bool{"durable": true, "early": false, "late": false} {
@@ -274,5 +277,5 @@ func TestRelaysPendingRevocationIsUnconfirmedBelow(t *testing.T) {
 	}
 	way.Mend()
 	refuses(t, child, "early")
-	await(t, "a confirmed revocation", func() bool { return !isUnconfirmed(child, "late") })
+	fixtures.Eventually(t, "a confirmed revocation", func() bool { return !isUnconfirmed(child, "late") })
 }

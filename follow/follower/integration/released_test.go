@@ -22,6 +22,7 @@ import (
 	"rescind/follow/follower"
 	"rescind/follow/stream"
 	"rescind/httpapi/ssf"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 )
 
@@ -139,7 +140,7 @@ func (r *recording) dated(t rescind.Token) rescind.Token {
 
 // consume repeats a use for as long as it is undecided, which it is while a follower waits for the legacy key.
 func (r *recording) consume(n consumer, id string, mode rescind.Mode) (err error) {
-	await(r.t, "a use is decided", func() bool {
+	fixtures.Eventually(r.t, "a use is decided", func() bool {
 		err = n.Consume(r.t.Context(), r.dated(rescind.Token{Issuer: recordedIssuer, ID: id}), mode)
 		return !errors.Is(err, rescind.ErrUndecided) && !errors.Is(err, rescind.ErrNotReady)
 	})

@@ -7,6 +7,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 )
 
 // Who has followed one member goes on at another one where it was, and is not sent the
@@ -45,7 +46,7 @@ func TestFollowerGoesOnAtAnotherMember(t *testing.T) {
 		}
 		return c, w
 	}
-	await(t, "each member goes on where the follower was", func() bool {
+	fixtures.Eventually(t, "each member goes on where the follower was", func() bool {
 		held = nil
 		c, _ := greet(parents[0])
 		for held == nil {

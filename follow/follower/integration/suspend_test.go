@@ -12,6 +12,7 @@ import (
 	"rescind/cluster"
 	"rescind/follow/follower"
 	"rescind/follow/stream"
+	"rescind/internal/testing/fixtures"
 )
 
 var (
@@ -55,7 +56,9 @@ func TestSuspendThroughARelay(t *testing.T) {
 	if err := nodes[0].Consume(t.Context(), later, rescind.Available); !errors.Is(err, rescind.ErrRevoked) {
 		t.Errorf("a one-time token of the suspended subject: %v", err)
 	}
-	await(t, "the other member reports the reader", func() bool { return nodes[1].Status().NotEnforcing != nil })
+	fixtures.Eventually(t, "the other member reports the reader", func() bool {
+		return nodes[1].Status().NotEnforcing != nil
+	})
 	receipt, err = pod.Suspend(t.Context(), suspendU, rescind.AckAll)
 	if err != nil || !strings.Contains(strings.Join(receipt.Warnings, " "), "of the relay relay") {
 		t.Errorf("warnings %q, %v", receipt.Warnings, err)
@@ -66,7 +69,7 @@ func TestSuspendThroughARelay(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, n := range all {
-		await(t, "the reinstatement has arrived", func() bool { return n.Check(later) == rescind.Valid })
+		fixtures.Eventually(t, "the reinstatement has arrived", func() bool { return n.Check(later) == rescind.Valid })
 		if v := n.Check(tokenAt(receipt.IssuedBefore)); v != rescind.Revoked {
 			t.Errorf("node %d: the last token of the suspension is %v", i, v)
 		}

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 )
 
 // spent returns what the files of a folder take of the volume, and how long they
@@ -44,7 +44,7 @@ func TestDiskIsSpentOnRecords(t *testing.T) {
 	check := func(s *Store, when string, most uint64) {
 		t.Helper()
 		var blocks, bytes, told uint64
-		within(t, "Stats reports the size of the files", func() bool { // Pebble deletes in the background
+		fixtures.Eventually(t, "Stats reports the size of the files", func() bool { // Pebble deletes in the background
 			blocks, bytes = spent(t, dir)
 			told = s.Stats().DiskBytes
 			return told <= bytes && bytes-told <= told+block // the zeros after a log are at most as long as the log
@@ -121,7 +121,7 @@ func TestDiskIsGivenBack(t *testing.T) {
 		}
 		return len(names)
 	}
-	within(t, "logs of written tables are gone", func() bool { return logs() <= 2 })
+	fixtures.Eventually(t, "logs of written tables are gone", func() bool { return logs() <= 2 })
 }
 
 // kinds are all operations that can fail.
@@ -259,18 +259,6 @@ func TestDamageIsCalledDamage(t *testing.T) {
 					t.Errorf("%v", err)
 				}
 			})
-		}
-	}
-}
-
-// within polls until ok, or fails the test.
-func within(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(15 * time.Second); !ok(); <-poll.C {
-		if time.Now().After(end) {
-			t.Fatalf("not in time: %s", what)
 		}
 	}
 }

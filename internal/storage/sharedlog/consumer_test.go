@@ -14,6 +14,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -25,12 +26,12 @@ func TestConsumersAreDeleted(t *testing.T) {
 	l.stream.Load().inactiveThreshold = time.Hour
 	holds := func(n int) func() bool { return func() bool { return consumersOn(t, s) == n } }
 	storetest.Load(t, l)
-	await(t, "no consumer after Load", holds(0))
+	fixtures.Eventually(t, "no consumer after Load", holds(0))
 
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	running.Go(func() { l.Follow(ctx, func(rescind.Record) {}, func(func(rescind.Record) bool) {}, func() {}) })
-	await(t, "one consumer while following", holds(1))
+	fixtures.Eventually(t, "one consumer while following", holds(1))
 	stream, err := admin(t, s.ClientURL()).Stream(t.Context(), "rescind-log-test")
 	if err != nil {
 		t.Fatal(err)
@@ -39,11 +40,13 @@ func TestConsumersAreDeleted(t *testing.T) {
 	if err := stream.Purge(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "recovery, which replaces the consumer", func() bool { return l.Stats().Losses > 0 && troubled(l) == nil })
-	await(t, "one consumer after the recovery", holds(1))
+	fixtures.Eventually(t, "recovery, which replaces the consumer", func() bool {
+		return l.Stats().Losses > 0 && troubled(l) == nil
+	})
+	fixtures.Eventually(t, "one consumer after the recovery", holds(1))
 	stop()
 	running.Wait()
-	await(t, "no consumer after Follow", holds(0))
+	fixtures.Eventually(t, "no consumer after Follow", holds(0))
 }
 
 func consumersOn(t *testing.T, s *server.Server) int {
@@ -71,7 +74,7 @@ func TestAbandonedConsumerExpires(t *testing.T) {
 	if _, err := second.createConsumer(t.Context(), second.stream.Load(), 1); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "no consumer", func() bool { return consumersOn(t, s) == 0 })
+	fixtures.Eventually(t, "no consumer", func() bool { return consumersOn(t, s) == 0 })
 }
 
 // TestLostDeliveryIsNotSkipped lets another client take a message from the node's consumer.

@@ -15,6 +15,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/netfault"
 	"rescind/internal/testing/storetest"
@@ -78,14 +79,14 @@ func TestServerDownAndBack(t *testing.T) {
 	done := make(chan error, 1)
 	load := func() { _, err := l.Load(t.Context(), 0, func(rescind.Record) {}); done <- err }
 	go load()
-	await(t, "trouble", func() bool { return troubled(l) != nil })
+	fixtures.Eventually(t, "trouble", func() bool { return troubled(l) != nil })
 	p.start(t)
 	if err := <-done; err != nil || troubled(l) != nil {
 		t.Fatalf("load: %v; trouble: %v", err, troubled(l))
 	}
 	p.kill()
 	go func() { done <- l.Commit(t.Context(), batch(1)) }()
-	await(t, "trouble", func() bool { return troubled(l) != nil })
+	fixtures.Eventually(t, "trouble", func() bool { return troubled(l) != nil })
 	select {
 	case err := <-done:
 		t.Fatalf("a commit without a server returned %v", err)
@@ -107,7 +108,7 @@ func TestServerDownAndBack(t *testing.T) {
 		t.Errorf("commit: %v", err)
 	}
 	go func() { done <- l.Commit(t.Context(), batch(3)) }()
-	await(t, "the commit under way", func() bool { return l.counters.batches.Load() == 3 })
+	fixtures.Eventually(t, "the commit under way", func() bool { return l.counters.batches.Load() == 3 })
 	l.Close()
 	if err := <-done; !errors.Is(err, diskstore.ErrClosed) {
 		t.Errorf("commit: %v", err)
@@ -126,7 +127,7 @@ func TestLostAnswers(t *testing.T) {
 		wire.Back.Set(netfault.Drop)
 		done := make(chan error, 1)
 		go func() { done <- l.Commit(t.Context(), batch(i+1)) }()
-		await(t, "the message in the stream", func() bool { return messages(t, js, l.cfg.Stream) == i+1 })
+		fixtures.Eventually(t, "the message in the stream", func() bool { return messages(t, js, l.cfg.Stream) == i+1 })
 		wire.Break() // bytes are missing from its connections
 		wire.Mend()
 		if err := <-done; err != nil {
@@ -163,7 +164,7 @@ func TestFullStream(t *testing.T) {
 			acked.Store(n + 1)
 		}
 	}()
-	await(t, "a full stream", func() bool { return errors.Is(troubled(l), ErrFull) })
+	fixtures.Eventually(t, "a full stream", func() bool { return errors.Is(troubled(l), ErrFull) })
 	for n := range acked.Load() * 20 {
 		want.Join(storetest.Record(n, storetest.Far))
 	}
@@ -181,7 +182,7 @@ func TestFullStream(t *testing.T) {
 	if _, err := js.UpdateStream(t.Context(), roomy); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "commits again", func() bool { return acked.Load() > before+3 && troubled(l) == nil })
+	fixtures.Eventually(t, "commits again", func() bool { return acked.Load() > before+3 && troubled(l) == nil })
 	cancel()
 	<-done
 }
@@ -307,7 +308,7 @@ func TestStreamMadeAnew(t *testing.T) {
 	if err := admin(t, p.url()).DeleteStream(t.Context(), l.cfg.Stream); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "trouble", func() bool { return errors.Is(troubled(l), ErrReplaced) })
+	fixtures.Eventually(t, "trouble", func() bool { return errors.Is(troubled(l), ErrReplaced) })
 	other, got := loaded(t, config(p.url()))
 	if len(got) != 0 {
 		t.Fatalf("%v", got)
@@ -322,7 +323,7 @@ func TestStreamMadeAnew(t *testing.T) {
 	}
 	age, _ := l.history.state()
 	l.lose(age, ErrLost) // a stream that is being deleted can look like one that was purged
-	await(t, "the same trouble", func() bool { return errors.Is(troubled(l), ErrReplaced) })
+	fixtures.Eventually(t, "the same trouble", func() bool { return errors.Is(troubled(l), ErrReplaced) })
 	storetest.Commit(t, other, batch(3))
 }
 
@@ -366,7 +367,7 @@ func TestFollow(t *testing.T) {
 		}
 		storetest.Commit(t, writer, batch(n))
 		committed := reader.cfg.Steady()
-		await(t, "a later moment", func() bool {
+		fixtures.Eventually(t, "a later moment", func() bool {
 			<-news
 			positions, asOf := reader.Held()
 			mu.Lock()
@@ -420,10 +421,10 @@ func TestThreeServers(t *testing.T) {
 	}
 	for i := range 3 {
 		before := acked.Load()
-		await(t, "commits", func() bool { return acked.Load() > before+20 })
+		fixtures.Eventually(t, "commits", func() bool { return acked.Load() > before+20 })
 		servers.Kill(i)
 		before = acked.Load()
-		await(t, "commits without one server", func() bool { return acked.Load() > before+20 })
+		fixtures.Eventually(t, "commits without one server", func() bool { return acked.Load() > before+20 })
 		servers.Start(i)
 		natstest.Await(t, "all replicas current", func() bool {
 			s, err := admin(t, servers.URLs(0)).Stream(t.Context(), "rescind-log-test")

@@ -5,6 +5,7 @@ import (
 
 	"rescind"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -27,14 +28,18 @@ func TestHeldIsNotAhead(t *testing.T) {
 		}
 		merged++
 	}, func() {})
-	await(t, "writer known", func() bool { p, _ := reader.Held(); _, ok := p[writer.Identity().Origin]; return ok })
+	fixtures.Eventually(t, "writer known", func() bool {
+		p, _ := reader.Held()
+		_, ok := p[writer.Identity().Origin]
+		return ok
+	})
 	var b diskstore.Batch
 	for n := range uint64(1000) {
 		b.Records = append(b.Records, storetest.Record(n, storetest.Far))
 	}
 	b.Own = 1000
 	storetest.Commit(t, writer, b)
-	await(t, "held", func() bool { p, _ := reader.Held(); return p[writer.Identity().Origin].Seq == 1000 })
+	fixtures.Eventually(t, "held", func() bool { p, _ := reader.Held(); return p[writer.Identity().Origin].Seq == 1000 })
 	select {
 	case at := <-bad:
 		t.Errorf("Held says %+v before those records were merged", at)

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/natstest"
 	"rescind/internal/testing/storetest"
 )
@@ -28,7 +29,7 @@ func TestLogin(t *testing.T) {
 			go func() { _, err := l.Load(t.Context(), 0, func(rescind.Record) {}); done <- err }()
 			refused := func(what string) {
 				t.Helper()
-				await(t, what, func() bool { return errors.Is(troubled(l), ErrRefused) })
+				fixtures.Eventually(t, what, func() bool { return errors.Is(troubled(l), ErrRefused) })
 				if why := troubled(l).Error(); !strings.Contains(why, "nats.") || strings.Contains(why, d.Secret(1)) {
 					t.Errorf("%s: %s", what, why)
 				}

@@ -16,6 +16,7 @@ import (
 	"rescind"
 	"rescind/internal/retry"
 	"rescind/internal/storage/diskstore"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -112,7 +113,7 @@ func (s *site) revoke(n int) {
 // finds all that was ever acknowledged to anybody.
 func (s *site) whole() {
 	s.t.Helper()
-	await(s.t, "a whole stream", func() bool {
+	fixtures.Eventually(s.t, "a whole stream", func() bool {
 		for _, m := range s.members {
 			if !m.Whole() || troubled(m.Log) != nil {
 				return false
@@ -131,7 +132,10 @@ func (s *site) whole() {
 		}
 		m.mu.Unlock()
 	}
-	await(s.t, "marks that agree with the stream", func() bool { storetest.Load(s.t, newcomer); return newcomer.Whole() })
+	fixtures.Eventually(s.t, "marks that agree with the stream", func() bool {
+		storetest.Load(s.t, newcomer)
+		return newcomer.Whole()
+	})
 }
 
 // losses is how often the members noticed something, and how many records they
@@ -199,7 +203,7 @@ func TestPurge(t *testing.T) {
 			s := newSite(t, 2)
 			s.revoke(30)
 			known := s.members[0].stream.Load()
-			await(t, "both have read all", func() bool {
+			fixtures.Eventually(t, "both have read all", func() bool {
 				n := len(s.members[0].reader.expected())
 				return n == 3 && len(s.members[1].reader.expected()) == 3
 			})
@@ -209,7 +213,7 @@ func TestPurge(t *testing.T) {
 				t.Fatal(err)
 			}
 			purge(t, found, known)
-			await(t, "noticed by both", func() bool { n, _ := s.losses(); return n >= 2 })
+			fixtures.Eventually(t, "noticed by both", func() bool { n, _ := s.losses(); return n >= 2 })
 			s.whole()
 			if _, rewritten := s.losses(); rewritten == 0 || rewritten > 30 {
 				t.Errorf("%d records were written back; 30 were there", rewritten)
@@ -323,7 +327,7 @@ func TestRollup(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, "no roll-up", func() bool {
+	fixtures.Eventually(t, "no roll-up", func() bool {
 		info, err := made.Info(t.Context())
 		return err == nil && !info.Config.AllowRollup && !m.Stats().AllowsRollup
 	})
@@ -408,7 +412,7 @@ func TestTenant(t *testing.T) {
 	})
 	s.revoke(100)
 	before := s.members[0].cfg.Steady()
-	await(t, "a bound beyond the attack, and junk that has expired", func() bool {
+	fixtures.Eventually(t, "a bound beyond the attack, and junk that has expired", func() bool {
 		_, asOf := s.members[0].Held()
 		return asOf > before+2*time.Second
 	})
@@ -474,7 +478,7 @@ func TestForgedAnswers(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.revoke(60)
-	await(t, "the end of the attack", func() bool { return answered.Load() > 60 })
+	fixtures.Eventually(t, "the end of the attack", func() bool { return answered.Load() > 60 })
 	s.revoke(20)
 	s.whole()
 	if noticed, _ := s.losses(); noticed == 0 {
@@ -506,7 +510,7 @@ func TestRecoveryOfBusyMembers(t *testing.T) {
 	if err := found.Purge(ctx); err != nil {
 		t.Fatal(err)
 	}
-	await(t, "noticed by all", func() bool { n, _ := s.losses(); return n >= 3 })
+	fixtures.Eventually(t, "noticed by all", func() bool { n, _ := s.losses(); return n >= 3 })
 	for _, m := range s.members {
 		writers.Go(func() {
 			for retry.Pause(ctx, 20*time.Millisecond) {
@@ -517,7 +521,7 @@ func TestRecoveryOfBusyMembers(t *testing.T) {
 		})
 	}
 	for _, m := range s.members {
-		await(t, "recovery", func() bool { return troubled(m.Log) == nil })
+		fixtures.Eventually(t, "recovery", func() bool { return troubled(m.Log) == nil })
 	}
 	stop()
 	writers.Wait()

@@ -15,6 +15,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"rescind"
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -46,7 +47,7 @@ func waitsFor(t testing.TB, cfg Config) error {
 	done := make(chan error, 1)
 	go func() { _, err := l.Load(ctx, 0, func(rescind.Record) {}); done <- err }()
 	var why error
-	await(t, "a reason", func() bool {
+	fixtures.Eventually(t, "a reason", func() bool {
 		why = troubled(l)
 		return why != nil && !strings.Contains(why.Error(), "no connection")
 	})

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"rescind/internal/testing/fixtures"
 	"rescind/internal/testing/storetest"
 )
 
@@ -59,18 +60,18 @@ func TestNodeThatMissedAStepLosesNothing(t *testing.T) {
 	late := deafMember(t, added)
 	late.mustRevoke(t, 1)
 	ahead := newMember(t, retired)
-	await(t, "the notice", func() bool { return ahead.hasNotice(t) })
+	fixtures.Eventually(t, "the notice", func() bool { return ahead.hasNotice(t) })
 
 	var revoking, following sync.WaitGroup
 	t.Cleanup(func() { revoking.Wait(); following.Wait() })
 	revoking.Go(func() { late.mustRevoke(t, 2); late.mustRevoke(t, 3) })
-	await(t, "a write behind the notice", func() bool { return ahead.Stats().Skipped > 0 })
+	fixtures.Eventually(t, "a write behind the notice", func() bool { return ahead.Stats().Skipped > 0 })
 	following.Go(func() { late.Follow(t.Context(), late.merge, late.holding, func() {}) })
 	revoking.Wait()
 	if _, got := loaded(t, retired); len(got) != 3 {
 		t.Fatalf("a newcomer finds %d of 3 acknowledged revocations", len(got))
 	}
-	await(t, "marks that agree with the stream", func() bool {
+	fixtures.Eventually(t, "marks that agree with the stream", func() bool {
 		positions, _ := ahead.Held()
 		return positions[late.identity.Origin].Seq == 3
 	})
@@ -87,9 +88,9 @@ func TestPurgedNotice(t *testing.T) {
 	thief := deafMember(t, old)
 	thief.mustRevoke(t, 1)
 	m := newMember(t, retired)
-	await(t, "the notice", func() bool { return m.hasNotice(t) })
+	fixtures.Eventually(t, "the notice", func() bool { return m.hasNotice(t) })
 	thief.mustRevoke(t, 2)
-	await(t, "the old key is refused", func() bool { return m.Stats().Skipped > 0 })
+	fixtures.Eventually(t, "the old key is refused", func() bool { return m.Stats().Skipped > 0 })
 	purge := func() {
 		s := m.stream.Load()
 		if err := s.Purge(t.Context(), jetstream.WithPurgeSubject(s.prefix+noticeSubject)); err != nil {
@@ -97,12 +98,12 @@ func TestPurgedNotice(t *testing.T) {
 		}
 	}
 	purge()
-	await(t, "the notice is written again", func() bool { return m.hasNotice(t) })
+	fixtures.Eventually(t, "the notice is written again", func() bool { return m.hasNotice(t) })
 
 	purge()
 	age, _ := m.history.state()
 	m.lose(age, ErrLost)
-	await(t, "the stream is read again", func() bool { return m.Whole() && m.hasNotice(t) })
+	fixtures.Eventually(t, "the stream is read again", func() bool { return m.Whole() && m.hasNotice(t) })
 	if held := slices.Collect(m.holding); len(held) != 1 || m.Stats().Rewritten > 0 {
 		t.Errorf("%d records are held and %d written back, want 1 and 0", len(held), m.Stats().Rewritten)
 	}

@@ -153,17 +153,3 @@ func openLog(t storetest.T, cfg Config) *Log {
 }
 
 func storeDir(t testing.TB) string { return filepath.Join(t.TempDir(), "nats") }
-
-// await polls until ok, or fails the test.
-func await(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	end := time.Now().Add(time.Minute)
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for !ok() {
-		if time.Now().After(end) {
-			t.Fatalf("not within a minute: %s", what)
-		}
-		<-poll.C
-	}
-}
