@@ -4,11 +4,10 @@ import (
 	"maps"
 )
 
-// Audit counts the sums of one shard anew from its records and reports whether
-// they are what was kept; if not, memory has failed or the code is wrong, and
-// from now on the sums say what is really there, so that a comparison with
-// another set shows what is missing. What the Bloom filter has lost is put back.
-// turn selects the shard, as for Sweep.
+// Audit recomputes the sums of one shard from its records, and reports whether the stored sums and the Bloom filter
+// agreed with them. A mismatch indicates a memory fault or a bug. Audit then corrects the sums, so that
+// anti-entropy finds any missing records, and restores the Bloom filter's bits. turn selects the shard, as for
+// Sweep.
 func (s *Set) Audit(turn uint64) bool {
 	shard := turn % numShards
 	w := &s.writers[shard]
@@ -19,7 +18,7 @@ func (s *Set) Audit(turn uint64) bool {
 		found.add(s.summing, r)
 		if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) == 0 {
 			s.remember(r.Digest)
-			s.census.quietAdded.Add(1) // a check may have taken it for absent
+			s.census.quietAdded.Add(1) // a check may have cached the record as absent
 			sound = false
 		}
 	}

@@ -14,9 +14,9 @@ const minRun = 64
 // ends well within its headroom.
 const renewRatio = 16
 
-// MergeAll merges records, and calls changed, with no lock held, with what the set then holds of
-// each that changed it. Where many records of one shard follow each other, as Scan returns them,
-// the shard grows once for all of them. It neither changes nor keeps records.
+// MergeAll merges records into the set. For each record that changes the set, it calls changed with the merged
+// record, without holding a lock. If many consecutive records belong to one shard, as in the output of Scan, the
+// shard grows once for all of them. MergeAll neither modifies nor retains records.
 func (s *Set) MergeAll(records []rescind.Record, changed func(joined rescind.Record)) {
 	for shard, run := range runs(records) {
 		var inserted []bool
@@ -73,8 +73,8 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	return inserted
 }
 
-// JoinAll joins into each of records what the set holds of its digest. It is Lookup for many, and
-// takes the lock of a shard once for those of its records that follow each other.
+// JoinAll replaces each element of records with its join with the set's record for the same digest, if there is
+// one. It is a batched Lookup that locks a shard once for consecutive records of that shard.
 func (s *Set) JoinAll(records []rescind.Record) {
 	for shard, run := range runs(records) {
 		w := &s.writers[shard]
@@ -116,8 +116,8 @@ func (s *Set) sizeOf(shard uint64) need {
 	return need{v.narrow.used, v.wide.used}
 }
 
-// Loaded ends Options.Loading. It builds the Bloom filter of up to a million records, in some
-// ten milliseconds; the sweeps and changes that follow build the rest. It may be called again.
+// Loaded ends the bulk load that Options.Loading started. It builds the Bloom filter for up to a million records,
+// which takes about ten milliseconds. Later sweeps and changes build the rest. Loaded may be called more than once.
 func (s *Set) Loaded() {
 	s.renewal.held.Store(false)
 	s.renew(1 << 20)
@@ -126,8 +126,8 @@ func (s *Set) Loaded() {
 // maxSorted is how many records a Loader gathers: 8 MiB.
 const maxSorted = 1 << 18
 
-// Loader merges records that come in any order, such as a log's, shard by shard. It is not safe
-// for concurrent use.
+// Loader efficiently merges records that arrive in arbitrary order, as from a log, by batching them per shard. It
+// is not safe for concurrent use.
 type Loader struct {
 	set     *Set
 	changed func(rescind.Record)
@@ -141,7 +141,7 @@ func (s *Set) NewLoader(changed func(joined rescind.Record)) *Loader {
 	return &Loader{set: s, changed: changed}
 }
 
-// Add merges r, by the next Flush at the latest.
+// Add queues r, which is merged by the next Flush at the latest.
 func (l *Loader) Add(r rescind.Record) {
 	if r.Withdraws() { // at once, so that what it replaces takes no memory
 		l.set.MergeAll([]rescind.Record{r}, l.changed)
@@ -155,7 +155,7 @@ func (l *Loader) Add(r rescind.Record) {
 	l.waiting[shard], l.count, l.last = append(l.waiting[shard], r), l.count+1, shard
 }
 
-// Flush merges all that was added.
+// Flush merges all queued records.
 func (l *Loader) Flush() {
 	for shard, records := range l.waiting {
 		l.set.MergeAll(records, l.changed)

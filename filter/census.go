@@ -8,26 +8,26 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// census counts the records.
+// census counts the set's records and enforces its limits.
 type census struct {
 	// scopes has a bit for each scope that holds records. A bit is set before
 	// the first record becomes visible and cleared after the last has gone: a
 	// scope without its bit need not be looked up. See also legacyHeld.
 	scopes     atomic.Uint64
 	total      atomic.Int64
-	quietAdded atomic.Uint64 // how many records of quietScopes have been added
+	quietAdded atomic.Uint64 // the number of records of quietScopes that were ever added
 	bytes      atomic.Int64  // of tables and filters
 
 	mu   sync.Mutex // held to change any of this
 	held [recordfmt.NumScopes]int
-	max  int // of total, for those who must keep to it; 0 is no limit
+	max  int // the limit on total, which replicated records ignore; 0 means none
 
-	maxBytes int // likewise
-	fullAt   int // the total when one of them was reached; 0: it is not
+	maxBytes int // the limit on bytes; 0 means none
+	fullAt   int // the total at which a limit was reached; 0 while below the limits
 }
 
-// add counts a record that is about to be inserted, or refuses to and reports
-// false, see takes.
+// add counts a record that is about to be inserted. It returns false if the limits do not allow the record; see
+// takes.
 func (c *census) add(scope rescind.Scope, by claim) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()

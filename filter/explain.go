@@ -5,10 +5,9 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Explain returns what the set holds against each claim of a token whose signature has
-// been verified, in the order of rescind.Scopes. It allocates and waits for writers: it is
-// for people who ask, not for requests. A revocation that arrives between Revoked and
-// Explain shows in the later of them.
+// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes. It
+// allocates and waits for writers, so it is meant for diagnosis rather than for the request path. Its result may
+// differ from that of Revoked if a revocation arrives between the two calls.
 func (s *Set) Explain(t rescind.Token) []rescind.Finding {
 	findings := make([]rescind.Finding, 0, recordfmt.NumScopes-1)
 	for _, scope := range rescind.Scopes() {

@@ -7,26 +7,24 @@ import (
 	"rescind"
 )
 
-// quietScopes are those of which few values are in use at a time: the
-// applications and keys of an issuer, and itself.
+// quietScopes are the scopes with few distinct values in use at a time: client, signing key and issuer.
 const quietScopes = 1<<rescind.ScopeClientID | 1<<rescind.ScopeKID | 1<<rescind.ScopeIss
 
-// quiet remembers pairs of client_id and kid, of one issuer, of which nobody
-// has revoked either, nor the issuer. Most tokens carry one of very few pairs,
-// and a check that meets one it remembers has half of its claims done. Its zero
-// value is ready for use.
+// quiet caches, for one issuer, pairs of client_id and kid for which no client, key or issuer revocation exists.
+// Most tokens carry one of very few pairs, so a hit saves half of a check's lookups. The zero value is ready for
+// use.
 type quiet struct {
 	pairs [8]atomic.Pointer[quietPair]
 }
 
-// quietPair is a pair that was not revoked when the set had added that many
-// records of quietScopes. It is never modified, only replaced.
+// quietPair is a cached pair. It is valid only while the set's count of added quietScopes records equals added. It
+// is never modified, only replaced.
 type quietPair struct {
 	client, kid string
 	added       uint64
 }
 
-// at returns the place of the pairs of an application. Others may share it.
+// at returns the cache slot for a client. Several clients may share a slot.
 func (q *quiet) at(client string) *atomic.Pointer[quietPair] {
 	i := uint(len(client))
 	if i > 0 {
@@ -35,8 +33,8 @@ func (q *quiet) at(client string) *atomic.Pointer[quietPair] {
 	return &q.pairs[i%uint(len(q.pairs))]
 }
 
-// holds reports whether q remembers the pair of t as of now, when so many
-// records have been added.
+// holds reports whether t's pair is cached and still valid. added is the current count of added quietScopes
+// records.
 func (q *quiet) holds(t *rescind.Token, added uint64) bool {
 	if q == nil {
 		return false
@@ -45,10 +43,8 @@ func (q *quiet) holds(t *rescind.Token, added uint64) bool {
 	return p != nil && p.added == added && p.client == t.ClientID && p.kid == t.KeyID
 }
 
-// remember notes the pair of t, which was not revoked after so many records had
-// been added. random decides whether it may take the place of another one,
-// which is seldom, so that pairs that share a place don't keep replacing each
-// other.
+// remember caches t's pair as not revoked at the given count. It evicts another valid pair only rarely, as random
+// decides, so that pairs that share a slot do not keep replacing each other.
 func (q *quiet) remember(t *rescind.Token, added, random uint64) {
 	if q == nil {
 		return

@@ -11,10 +11,9 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// SumRange returns the sum of the records in g. It costs a look at each shard's
-// sums of the buckets in between; at most two shards, those in which g begins
-// and ends, are read record by record, as far as they lie in g. Each shard is
-// locked on its own, so records that come or go meanwhile may be counted or not.
+// SumRange returns the sum of the records in g. It uses each shard's precomputed bucket sums, and reads individual
+// records in at most two shards, where g begins and ends. Shards are locked one at a time, so concurrent changes
+// may or may not be counted.
 func (s *Set) SumRange(g recordfmt.Range) (total recordfmt.Sum) {
 	for shard := range uint64(numShards) {
 		s.sumShard(shard, g, func(_ recordfmt.Bucket, sum recordfmt.Sum) { total = total.Plus(sum) })
@@ -22,14 +21,13 @@ func (s *Set) SumRange(g recordfmt.Range) (total recordfmt.Sum) {
 	return total
 }
 
-// Split divides g into at most n parts, which must be at least 2, that follow
-// each other without a gap and hold about equally many records: at the
-// boundaries of buckets if several hold any, else of shards, else between
-// records. If g holds two records, there are at least two parts, and none holds
-// all; if it holds fewer, there may be one.
+// Split divides g into at most n adjacent parts with about equal numbers of records. n must be at least 2. It
+// splits at bucket boundaries if several buckets have records, otherwise at shard boundaries, and otherwise between
+// records. If g has at least two records, Split returns at least two parts and no part has all records. Otherwise
+// it may return one part.
 //
-// It reads what SumRange reads, and if all records of g lie in one shard, it
-// copies them: 32 bytes each, 1/256 of the set at most if digests are random.
+// Split reads the same data as SumRange. If all records of g are in one shard, it also copies them. That takes 32
+// bytes for each record, for at most 1/256 of the set if digests are random.
 func (s *Set) Split(g recordfmt.Range, n int) []recordfmt.Part {
 	buckets := sums{}
 	for shard := range uint64(numShards) {
@@ -139,9 +137,8 @@ func between(low, high recordfmt.Bound) recordfmt.Bound {
 	return recordfmt.Bound{Bucket: high.Bucket, Digest: recordfmt.DigestOf(h[:])}
 }
 
-// RecordsIn returns the records in g in order, or ok false if there are more
-// than limit. It reads each shard that holds some of them record by record, as
-// far as it lies in g.
+// RecordsIn returns the records in g in order. ok is false if there are more than limit. It reads individual
+// records only in the shards that have some in g.
 func (s *Set) RecordsIn(g recordfmt.Range, limit int) (records []rescind.Record, ok bool) {
 	if s.SumRange(g).Count > uint64(limit) {
 		return nil, false

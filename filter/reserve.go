@@ -2,22 +2,22 @@ package filter
 
 import "rescind"
 
-// brakes are the scopes by which an operator stops a leaked key, a rogue issuer or
-// a broken client. Each covers many tokens, few are ever needed, and nobody else
-// can make them.
+// brakes are the scopes with which an operator stops a leaked key, a rogue issuer or a broken client. They have
+// their own reserve, because each record covers many tokens, few are ever needed, and token holders cannot create
+// them.
 const brakes = 1<<rescind.ScopeKID | 1<<rescind.ScopeIss | 1<<rescind.ScopeClientID
 
-// claim says whose record is to be counted.
+// claim identifies the source of a record, which determines the limit that applies to it.
 type claim uint8
 
 const (
-	replicated    claim = iota // another node has accepted it: nothing is refused
-	ordinary                   // whoever holds a token can cause it
-	administrator              // from one
+	replicated    claim = iota // accepted by another node; never rejected
+	ordinary                   // a record that any token holder can cause
+	administrator              // may use the administrators' reserve
 )
 
-// reserve is how many records more than the limit administrators may add, and
-// apart from that how many brakes there may be, whatever else the set holds.
+// reserve returns how many records administrators may add beyond the limit. It is also how many records of the
+// scopes in brakes are allowed however full the set is.
 func reserve(limit int) int { return max(1024, limit/64) }
 
 // takes reports whether a record of scope may be added. The caller holds mu.

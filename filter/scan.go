@@ -7,18 +7,17 @@ import (
 	"rescind"
 )
 
-// Scan returns records from a cursor on, and the cursor to go on from; done
-// means that there are no more. Cursors go by the first byte of the digest and
-// then by its second half: any set understands those of another one. There are
-// at most limit records, unless more share one second half. The zero digest is
-// the first cursor. A record that is added during a series of scans may be
-// missed by it; one that was held from the first to the last scan is not. Each scan
-// begins with the withdrawals: what they replace may be dropped between two scans, and
-// they themselves may have come to a place that was scanned before.
+// Scan returns a batch of records starting at the cursor from, and the cursor for the next batch. done is true if
+// there are no more records. The first cursor is the zero digest, and cursors are valid for any Set. A batch has at
+// most limit records, unless more than that share the second half of their digest.
 //
-// The order is not that of digests, because the place of a record in a table is:
-// whoever fills an empty set with records in that order fills one end of a table
-// first, and looks at all that is there for each that comes.
+// A series of scans returns every record that is in the set throughout, and may miss records that are added
+// meanwhile. Every batch starts with the withdrawals, because a new withdrawal may lie in a part that was already
+// scanned and cause records in the remaining part to be dropped.
+//
+// Scan proceeds by the first byte of the digest and then by its second half, not in digest order. Tables are laid
+// out in digest order, so inserting records in that order would crowd one end of a table and make each insertion
+// probe all earlier records.
 func (s *Set) Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool) {
 	withdrawals := s.Withdrawals()
 	records, limit = withdrawals, max(limit-len(withdrawals), (limit+1)/2)

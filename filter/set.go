@@ -49,16 +49,16 @@ type writer struct {
 
 // Options configures a Set.
 type Options struct {
-	// Key is the secret behind all digests: 16 bytes for identifiers and 16 for
-	// the sums. All nodes of a cluster use the same for the life of their data.
+	// Key is the secret for all digests: 16 bytes for identifiers and 16 for the sums. All nodes of a cluster must
+	// use the same key for as long as they keep their data.
 	Key [32]byte
 
-	// Max is how many records Add accepts, and MaxBytes for how many bytes of
-	// memory, as Stats counts them. 0 means no limit.
+	// Max and MaxBytes limit the number of records and the memory, as reported by Stats, up to which Add accepts
+	// new records. 0 means no limit.
 	Max, MaxBytes int
 
-	// Loading says that the set is about to be filled in bulk. Until Loaded is called it keeps
-	// no Bloom filter, which it would outgrow again and again. Checks are as exact, and slower.
+	// Loading indicates that the set is about to be filled in bulk. Until Loaded is called, the set keeps no Bloom
+	// filter, which it would otherwise outgrow repeatedly. Checks are still exact, but slower.
 	Loading bool
 }
 
@@ -86,9 +86,8 @@ func New(o Options) *Set {
 // Digest returns the digest of k, which must be valid.
 func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.digest(k) }
 
-// Revoked reports whether a record covers t. Scopes that hold nothing cost one
-// atomic load in all. It does not wait, and it allocates only where it remembers
-// a client_id and kid that are new to it, see quiet.
+// Revoked reports whether a record covers t. It does not block, and skips all empty scopes with one atomic load. It
+// allocates only to cache a new issuer, or a new pair of client_id and kid.
 func (s *Set) Revoked(t *rescind.Token) bool {
 	held := s.census.scopes.Load()
 	if held == 0 {
@@ -122,7 +121,8 @@ func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	return maybe != 0 && s.confirmAny(k, t, maybe, hashes[:])
 }
 
-// revokedByAll goes on for a token whose client_id and kid are not known to be quiet. added is from before.
+// revokedByAll continues the check for a token whose client_id and kid are not in the negative cache. The caller
+// must have read added before any of the lookups.
 func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64, own *[rescind.ScopeSub]uint128) bool {
 	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
 	hash(s.prf, &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
@@ -184,26 +184,25 @@ func (s *Set) Lookup(d rescind.Digest) (rescind.Record, bool) {
 	return t.record(shard, i), true
 }
 
-// Add joins r into the set and returns what the set now holds for its digest,
-// and whether that changed anything. It returns rescind.ErrFull if the digest
-// is new and the set is at one of its limits.
+// Add merges r into the set. It returns the resulting record for r's digest, and whether the set changed. It
+// returns rescind.ErrFull if the digest is new and the set has reached one of its limits.
 func (s *Set) Add(r rescind.Record) (joined rescind.Record, changed bool, err error) {
 	joined, changed, err = s.join(r, ordinary)
 	s.renew(renewStep)
 	return joined, changed, err
 }
 
-// AddByAdministrator is Add with a reserve of 1/64 beyond the limit, at least 1,024
-// records. Those of a key, an issuer or a client have as many in any case, so that
-// whoever fills the set keeps nobody from stopping that.
+// AddByAdministrator is like Add, but may exceed the limit by a reserve of 1/64 of it, or 1,024 records if that is
+// more. Records for keys, issuers and clients have a separate reserve of the same size, so that an attacker who
+// fills the set can still be stopped.
 func (s *Set) AddByAdministrator(r rescind.Record) (joined rescind.Record, changed bool, err error) {
 	joined, changed, err = s.join(r, administrator)
 	s.renew(renewStep)
 	return joined, changed, err
 }
 
-// Merge is Add without the limit, for what another node has already accepted:
-// refusing that would lose an acknowledged revocation.
+// Merge is like Add, but ignores the limits. Use it for records that another node has already accepted, because
+// rejecting those would lose an acknowledged revocation.
 func (s *Set) Merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	joined, changed, _ = s.join(r, replicated)
 	s.renew(renewStep)
@@ -275,10 +274,10 @@ func (s *Set) SetLimits(records, bytes int) {
 	s.census.max, s.census.maxBytes = records, bytes
 }
 
-// Sweep forgets the records of one shard that have lapsed at now, or that a
-// withdrawal of their issuer replaces, and returns how many they were. turn selects the shard; 256
-// consecutive turns cover the set. The caller's clock must not run ahead: a record is gone for good. A caller who
-// doubts it passes 0, so that only what is withdrawn goes.
+// Sweep deletes the records of one shard that have expired at now or that a withdrawal of their issuer has made
+// redundant, and returns their number. turn selects the shard, so 256 consecutive turns cover the set. Deletion is
+// permanent, so now must not be ahead of the true time. A caller that distrusts its clock passes 0, which deletes
+// only withdrawn records.
 func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 	defer s.renew(max(renewStep, s.Len()/(numShards/4))) // done in a quarter of a round
 	s.sweepLegacy(now)

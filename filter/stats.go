@@ -2,19 +2,18 @@ package filter
 
 // Stats describes a set.
 type Stats struct {
-	Bytes int // of memory for filter and tables
+	Bytes int // the memory that the Bloom filter and the tables use
 
-	// Fill is the share of the filter's bits that are set: 0.27 when it holds
-	// what it is made for. It grows before 0.29 is passed.
+	// Fill is the fraction of the Bloom filter's bits that are set. It is 0.27 at the filter's design capacity, and
+	// the filter is enlarged before it exceeds 0.29.
 	Fill float64
 
-	// FalsePositives counts the identifiers, checked since the set was made, of
-	// which the filter said "maybe" and the exact table no.
+	// FalsePositives counts the lookups, since the set was created, that matched in the Bloom filter but not in the
+	// exact table.
 	FalsePositives uint64
 }
 
-// Stats returns what the set measures of itself. It is cheap, but not for the
-// check path.
+// Stats returns the set's current statistics. It is cheap, but not meant to be called for every check.
 func (s *Set) Stats() Stats {
 	return Stats{
 		Bytes: int(s.census.bytes.Load()), Fill: s.filter.Load().fill(),

@@ -108,8 +108,8 @@ func (t *tally) remove(p *prf, r rescind.Record) {
 	}
 }
 
-// ShardSums returns, by the first byte of their digests, 64 bits of the sum of the records that
-// expire in bucket from or later. It reads no record, and only the buckets before from.
+// ShardSums returns, for each shard, the low 64 bits of the sum of the records that expire in bucket from or later.
+// It reads only precomputed sums, not records.
 func (s *Set) ShardSums(from recordfmt.Bucket) (all [numShards]uint64) {
 	for shard := range all {
 		w := &s.writers[shard]

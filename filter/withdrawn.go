@@ -60,8 +60,8 @@ func (w *withdrawn) change(f func(map[uint32]rescind.Record)) {
 	w.byIssuer.Store(&all)
 }
 
-// Withdrawals returns the records that withdraw issuers. Whoever takes over only a part
-// of what the set holds needs them, too: they stand for what is not held any more.
+// Withdrawals returns the records that withdraw issuers. A caller that copies only a part of the set must copy
+// these too, because they replace records that the set has dropped.
 func (s *Set) Withdrawals() []rescind.Record {
 	all := s.withdrawn.byIssuer.Load()
 	if all == nil {
@@ -72,8 +72,8 @@ func (s *Set) Withdrawals() []rescind.Record {
 	})
 }
 
-// Refuses reports whether the set refuses all that r does: it holds as much of the
-// same digest, or a withdrawal of its issuer.
+// Refuses reports whether the set already rejects every token that r rejects, because it has an equal or stronger
+// record for the same digest, or a withdrawal of r's issuer.
 func (s *Set) Refuses(r rescind.Record) bool {
 	held, ok := s.Lookup(r.Digest)
 	return ok && held.Join(r) == held || s.withdrawn.replace(r)

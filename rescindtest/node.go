@@ -16,16 +16,16 @@ import (
 	"rescind/token"
 )
 
-// Trouble is what is wrong with a Node. The zero value is a healthy one.
+// Trouble lists the faults that a Node simulates. The zero value is a healthy node.
 type Trouble struct {
-	NotReady    bool  // checks answer rescind.Unknown for what is not revoked
-	Stale       bool  // they answer rescind.Stale, and no bound on the staleness is met
-	Unconfirmed bool  // revocations take effect, return rescind.ErrUnconfirmed, and Explain says so
-	Refusal     error // revocations and uses fail with this, such as rescind.ErrFull
+	NotReady    bool  // checks of unrevoked tokens return rescind.Unknown
+	Stale       bool  // checks of unrevoked tokens return rescind.Stale, and FreshWithin is false
+	Unconfirmed bool  // revocations take effect but stay unconfirmed, and return rescind.ErrUnconfirmed
+	Refusal     error // if not nil, the error for every revocation and use, such as rescind.ErrFull
 }
 
-// Node stands in for a *cluster.Node or *follower.Node wherever packages token and issuer take
-// one. Its methods do what theirs do, and are safe for concurrent use. It never drops a record.
+// Node is an in-memory fake of *cluster.Node and *follower.Node, for use with packages token and issuer. Its
+// methods behave like those of a real node and are safe for concurrent use. It never deletes a record.
 type Node struct {
 	now     func() time.Time
 	replica *replica.Replica
@@ -49,7 +49,7 @@ var _ interface {
 	token.AliveWatcher
 } = (*Node)(nil)
 
-// NewNode returns an empty node that dates revocations by now.
+// NewNode returns an empty node that uses now as its clock.
 func NewNode(now func() time.Time) *Node {
 	n := &Node{now: now}
 	n.alive, n.end = context.WithCancelCause(context.Background())
@@ -62,7 +62,7 @@ func NewNode(now func() time.Time) *Node {
 	return n
 }
 
-// SetTrouble replaces what is wrong with the node.
+// SetTrouble replaces the faults that the node simulates.
 func (n *Node) SetTrouble(t Trouble) { n.trouble.Store(&t) }
 
 // Check implements token.Checker.
@@ -122,8 +122,8 @@ func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.replica.WatchToken(t, revoked)
 }
 
-// WaitFor implements token.FreshChecker. It does not wait: a version that this node has not given
-// out is rescind.ErrBehind.
+// WaitFor implements token.FreshChecker. It does not wait, and returns rescind.ErrBehind for a version that this
+// node has not issued.
 func (n *Node) WaitFor(_ context.Context, versions string) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -159,7 +159,7 @@ func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k)
 // Alive implements token.AliveWatcher.
 func (n *Node) Alive() context.Context { return n.alive }
 
-// Close makes the node answer as a closed one does. It may be called again, and never fails.
+// Close makes the node behave like a closed node. It may be called more than once, and never fails.
 func (n *Node) Close() error {
 	n.end(rescind.ErrClosed)
 	return nil

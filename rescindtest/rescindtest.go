@@ -1,8 +1,8 @@
-// Package rescindtest tests programs that embed Rescind, without disk, network or goroutines.
+// Package rescindtest helps to test programs that embed Rescind. It uses no disk, network or background goroutines.
 //
-// A [Kit] has a real verifier and a real issuer, on a [Node] that keeps the real set in memory.
-// All three read one [Clock], which stands still until the test moves it. Whatever is revoked is
-// in force when the call returns. Contexts that end with a token may do so a moment later.
+// A [Kit] has a real verifier and a real issuer, backed by a [Node] that keeps revocations in memory. All three
+// share one [Clock], which stands still until the test moves it. A revocation is in effect when the call that makes
+// it returns. A context that ends with its token may be cancelled a moment later.
 package rescindtest
 
 import (
@@ -29,18 +29,18 @@ const (
 // Clock is a wall clock that only a test moves. It is safe for concurrent use.
 type Clock struct{ unixNano atomic.Int64 }
 
-// Now returns what the clock shows.
+// Now returns the clock's current time.
 func (c *Clock) Now() time.Time { return time.Unix(0, c.unixNano.Load()) }
 
-// Set makes it show t.
+// Set sets the clock to t.
 func (c *Clock) Set(t time.Time) { c.unixNano.Store(t.UnixNano()) }
 
-// Advance moves it by d. Timers do not go by it, such as that by which token.EndWithToken ends a
-// request whose token expires: test that under testing/synctest.
+// Advance moves the clock by d. It does not fire timers, such as the one with which token.EndWithToken ends a
+// request when its token expires. Use testing/synctest to test those.
 func (c *Clock) Advance(d time.Duration) { c.unixNano.Add(int64(d)) }
 
-// Kit is all that a handler needs of Rescind. Its methods fail the test where they can't do
-// what they say, so call them on the test's goroutine.
+// Kit bundles everything that is needed to test a handler that uses Rescind. Its methods fail the test on an error,
+// so call them on the test's goroutine.
 type Kit struct {
 	Clock    *Clock
 	Node     *Node
@@ -51,8 +51,8 @@ type Kit struct {
 	keys *signing.KeySet
 }
 
-// New returns a Kit whose clock shows the present. Its Verifier trusts its Issuer and the
-// others, such as the one whose tokens the program signs itself. It is closed with the test.
+// New returns a Kit whose clock is set to the current time. Its Verifier trusts its Issuer and the issuers in
+// others, such as one whose tokens the program signs itself. The Kit is closed when the test ends.
 func New(t testing.TB, others ...token.TrustedIssuer) *Kit {
 	t.Helper()
 	k := &Kit{Clock: new(Clock), t: t}
@@ -76,11 +76,11 @@ func New(t testing.TB, others ...token.TrustedIssuer) *Kit {
 	return k
 }
 
-// Claims replace those that a token has by default. A nil value leaves a claim out.
+// Claims overrides a token's default claims. A nil value removes a claim.
 type Claims = map[string]any
 
-// Token signs an access token of subject for 15 minutes, in a session of its own. claims may
-// make anything of it, also a token that is refused.
+// Token returns a signed access token for subject that is valid for 15 minutes and belongs to a new session. claims
+// can override any claim, including in ways that make the token invalid.
 func (k *Kit) Token(subject string, claims Claims) string {
 	k.t.Helper()
 	now := k.Clock.Now()

@@ -15,27 +15,25 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// Config says whom a node follows. Only Parents is required, and Key where one of them is
-// not on this machine.
+// Config configures a follower. Parents is required. Key is also required if any address is not a loopback address.
 type Config struct {
-	// Parents are members, or relays, that this node may follow: host:port each, or
-	// dns+name:port for all addresses of a name. The node follows one parent at a time, and refuses parents outside
-	// the cluster of its first parent.
+	// Parents lists the members or relays that this node may follow. Each entry is host:port, or dns+name:port for
+	// all addresses of a DNS name. The node follows one parent at a time, and rejects parents that belong to a
+	// different cluster than its first parent.
 	Parents []string
 
-	// Key is the line that 'rescind keys follower' prints. It lets a node read
-	// revocations and ask for new ones, and not pose as a member. Empty means the key
-	// that everybody knows, which a cluster without cluster.key-file has.
+	// Key is the line that 'rescind keys follower' prints. It lets the node read and submit revocations, but not
+	// act as a member. Empty means the publicly known key, which a cluster without cluster.key-file uses.
 	Key string
 
-	// Listen makes this node a relay, which others may follow at this host:port. It
-	// needs the key that 'rescind keys follower --relay' prints. Empty: nobody may.
+	// Listen, if not empty, makes this node a relay that other followers can connect to at this host:port. A relay
+	// needs the key that 'rescind keys follower --relay' prints.
 	Listen string
 
-	// Limits bound what those that follow a relay may take.
+	// Limits restricts the resources that a relay's followers may use.
 	Limits stream.Limits
 
-	// Name is shown to people. Empty means the host's name.
+	// Name identifies the node in logs and status output. Empty means the host name.
 	Name string
 
 	// MaxLifetime is the longest lifetime of a token that this node accepts. 0 means the
@@ -44,24 +42,24 @@ type Config struct {
 	// 0 means 30 days. It is at most rescind.MaxLifetimeLimit.
 	MaxLifetime time.Duration
 
-	// Policy is what can change while the node runs.
+	// Policy holds the settings that can be changed while the node is running.
 	Policy
 
-	// Logger receives what an operator should know. nil means slog.Default().
+	// Logger receives the node's log messages. nil means slog.Default().
 	Logger *slog.Logger
 
 	// Now is the wall clock, as in cluster.Config; nil means time.Now.
 	Now func() time.Time
 }
 
-// Policy is what Node.SetPolicy can change.
+// Policy holds the settings that [Node.SetPolicy] can change.
 type Policy struct {
-	// RejectStale makes Check answer rescind.Stale once the staleness bound exceeds
-	// MaxStaleness, of which 0 means 10 s. Otherwise it answers from what is known here.
+	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
+	// Otherwise Check always answers from the revocations that this node has. A MaxStaleness of 0 means 10 s.
 	RejectStale  bool
 	MaxStaleness time.Duration
 
-	// VersionWait is how long WaitFor waits at the most. 0 means 1 s.
+	// VersionWait is the longest time that WaitFor waits. 0 means 1 s.
 	VersionWait time.Duration
 
 	// Ack replaces rescind.AckDefault in revocations made at this node or forwarded by it.
@@ -78,13 +76,13 @@ func (p Policy) validate() error {
 
 var errNegative = errors.New("no duration may be negative; 0 means the default")
 
-// Validate says what is wrong with c, as Start does before it touches the network.
+// Validate returns an error if c is invalid. Start runs the same checks before it uses the network.
 func (c Config) Validate() error {
 	_, _, err := c.withDefaults()
 	return err
 }
 
-// withDefaults returns c with its zero values resolved, and its keys, or what is wrong.
+// withDefaults returns c with defaults in place of zero values, and its parsed keys, or an error if c is invalid.
 func (c Config) withDefaults() (Config, stream.Keys, error) {
 	fail := func(err error) (Config, stream.Keys, error) { return c, stream.Keys{}, fmt.Errorf("follower: %w", err) }
 	err := c.Policy.validate()

@@ -8,15 +8,15 @@
 //	})
 //	verifier, err := token.NewVerifier(ctx, token.VerifierConfig{Checker: revocations, ...})
 //
-// [Node] has the methods of cluster.Node that an API needs. Check answers from this
-// process's memory, and Staleness states how far that may be behind. The members store
-// revocations made here, and Revoke returns their receipts.
+// [Node] has the methods of cluster.Node that an API server needs. Check answers from this process's memory, and
+// Staleness bounds how far that copy may lag. Revoke forwards a revocation to a member, which stores it, and
+// returns that member's receipt.
 //
 // # What a follower gives up
 //
-//   - While no parent is reachable, checks continue and Staleness grows. Revoke puts the
-//     revocation in force here, says that no member has it yet, and sends it later.
-//   - Revocations that no member has acknowledged are lost when the process ends. Close
-//     tries to hand them over first, and Status.Pending counts them.
+//   - While no parent is reachable, checks continue and Staleness grows. Revoke applies the revocation locally,
+//     returns rescind.ErrPending, and forwards it later.
+//   - Revocations that no member has acknowledged are lost when the process ends. Close tries to hand them over
+//     first, and Status.Pending counts them.
 //   - The write concerns "all" and "majority" count only members, never followers.
 package follower

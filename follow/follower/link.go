@@ -12,8 +12,7 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// link is the part of a node that one goroutine owns: the connection to its parent, or
-// the search for one.
+// link holds the node's connection to its parent, or its search for a parent. A single goroutine owns it.
 type link struct {
 	*Node
 	child  *follow.Child
@@ -28,16 +27,16 @@ type link struct {
 	conflicts      conflicts
 
 	trouble  error // why there is no parent
-	troubles int   // since one was last followed
+	troubles int   // consecutive failures since the node last had a parent
 }
 
-// dialed is the end of an attempt to reach a parent.
+// dialed is the result of an attempt to connect to a parent.
 type dialed struct {
 	conn *stream.Conn
 	err  error
 }
 
-// received is the frames of a connection that came together, and why it has ended, if it has.
+// received is a batch of frames from one connection. err is set if the connection has ended.
 type received struct {
 	conn   *stream.Conn
 	frames []follow.Frame
@@ -99,7 +98,7 @@ func (l *link) connect(ctx context.Context, d dialed) {
 	l.child.Connected(l.now())
 }
 
-// read hands over what a connection brings, until that ends.
+// read passes the frames from c to the link's goroutine until the connection or ctx ends.
 func (l *link) read(ctx context.Context, c *stream.Conn) {
 	for {
 		r := received{conn: c}
@@ -120,7 +119,7 @@ func (l *link) read(ctx context.Context, c *stream.Conn) {
 	}
 }
 
-// take handles what a connection has brought, for as long as that is not given up.
+// take handles a batch of frames. It discards them once their connection has been abandoned.
 func (l *link) take(ctx context.Context, r received) {
 	for _, f := range r.frames {
 		if r.conn != l.conn {
@@ -130,7 +129,7 @@ func (l *link) take(ctx context.Context, r received) {
 			l.writes.answered(receipt, l.now().Steady)
 			continue
 		}
-		_ = l.child.Step(l.now(), f) // it hangs up, and says why in Ready
+		_ = l.child.Step(l.now(), f) // on an error, the next Ready asks to hang up
 		l.work(ctx)
 	}
 	if r.err != nil && r.conn == l.conn {
@@ -140,8 +139,8 @@ func (l *link) take(ctx context.Context, r received) {
 	}
 }
 
-// failed notes why there is no parent, and says it at a rate that does not grow. The first
-// time is not a trouble: parents send their followers elsewhere now and then.
+// failed records why the node has no parent, and logs a sample of such failures. The first failure is not a
+// warning, because parents routinely send their followers elsewhere.
 func (l *link) failed(err error) {
 	l.trouble = err
 	l.troubles++
@@ -163,8 +162,8 @@ func (l *link) disconnect() {
 	}
 }
 
-// work does what the child orders, in the order that package follow states, and sends
-// what callers ask of the members.
+// work carries out the child's pending actions in the order that package follow requires, and sends queued requests
+// to the parent.
 func (l *link) work(ctx context.Context) {
 	r := l.child.Ready()
 	if r.Refused != nil {
@@ -222,7 +221,7 @@ func (l *link) work(ctx context.Context) {
 	}
 }
 
-// mended takes a record that only a comparison has brought.
+// mended handles a missing record that anti-entropy has found.
 func (l *link) mended(r rescind.Record) {
 	l.replica.Notify(r, false)
 	if l.feed != nil {
@@ -234,7 +233,7 @@ func (l *link) mended(r rescind.Record) {
 	}
 }
 
-// publish tells other goroutines what is known by now.
+// publish makes the link's current state visible to other goroutines.
 func (l *link) publish() {
 	before := l.standing.Load()
 	s := &standing{state: l.child.State(), proof: l.child.Proof(), ready: l.child.Loaded(), ahead: l.child.ClockAhead()}

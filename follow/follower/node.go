@@ -21,9 +21,9 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Node follows a cluster. All its methods are safe for concurrent use.
+// Node is a follower: an in-memory replica of a cluster's revocations. All its methods are safe for concurrent use.
 type Node struct {
-	cfg      Config // of its Policy, what the node started with
+	cfg      Config // cfg.Policy is the initial policy; replica has the current one
 	set      *filter.Set
 	replica  *replica.Replica         // wraps set
 	standing atomic.Pointer[standing] // never nil
@@ -43,12 +43,12 @@ type Node struct {
 	closing sync.Once
 }
 
-// standing is what the link publishes for other goroutines to read.
+// standing is an immutable snapshot of the link's state, for other goroutines to read.
 type standing struct {
 	state    follow.State
 	proof    follow.Proof
 	ready    bool
-	clockOff time.Duration // by how much this machine's clock is behind its parent's, if that is too much; else 0
+	clockOff time.Duration // how far the local clock is behind the parent's, if beyond the limit; else 0
 	ahead    time.Duration // by how much the parent's clock is proven to be ahead
 	parent   string
 	told     follow.Told
@@ -58,9 +58,9 @@ type standing struct {
 	conflicts conflicts
 }
 
-// Open starts a node and returns when it holds the revocations of a parent and knows how
-// far it is behind. If that parent is stale, the node first tries the others. ctx governs
-// the opening only; if it ends first, the node is closed again.
+// Open starts a node and waits until it has loaded a parent's revocations and has a staleness bound. If that parent
+// is stale, the node first tries the other parents. ctx governs only the wait. If it ends first, Open closes the
+// node and returns an error.
 func Open(ctx context.Context, cfg Config) (*Node, error) {
 	n, err := Start(cfg)
 	if err != nil {
@@ -78,8 +78,8 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 	}
 }
 
-// Start is Open without the wait. Until the node is ready, Check answers rescind.Unknown
-// for tokens that it does not know to be revoked.
+// Start is like Open, but does not wait. Until the node is ready, Check returns rescind.Unknown for tokens that are
+// not known to be revoked.
 func Start(cfg Config) (*Node, error) {
 	cfg, keys, err := cfg.withDefaults()
 	if err != nil {
@@ -116,7 +116,7 @@ func Start(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// relay lets others follow this node, if it is to.
+// relay starts serving followers if Config.Listen is set.
 func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	if n.cfg.Listen == "" {
 		return nil
@@ -170,26 +170,24 @@ func (n *Node) now() follow.Now {
 	return follow.Now{Steady: replica.SteadyClock(), Wall: rescind.MillisOf(n.wallClock())}
 }
 
-// Check answers for a token whose signature and times have been verified. A token that is
-// known to be revoked is Revoked, even while this node is not ready or stale. It does no
-// I/O, waits for nothing, and keeps none of t's strings.
+// Check reports whether t is revoked. The caller must already have verified the token's signature and times. A
+// token that is known to be revoked is Revoked even while this node is stale or not ready. Check does no I/O, does
+// not block, and retains none of t's strings.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
-// CheckWithin is Check with a bound of the caller's own: what would be Valid is Stale
-// where this node may be more than most behind.
+// CheckWithin is like Check, but returns Stale instead of Valid if this node may lag by more than most.
 func (n *Node) CheckWithin(t rescind.Token, most time.Duration) rescind.Verdict {
 	v, _ := n.replica.CheckWithin(&t, most)
 	return v
 }
 
-// FreshWithin reports whether this node is known to be at most so much behind. Ask before
-// Check, so that what is checked is at least as complete.
+// FreshWithin reports whether this node is known to lag by at most the given duration. Call it before Check, so
+// that Check sees a set that is at least as fresh.
 func (n *Node) FreshWithin(most time.Duration) bool { return n.replica.FreshWithin(most) }
 
-// Staleness bounds how far this node may be behind: every revocation that the members'
-// own bound speaks of, and that was acknowledged longer ago, is known here. It is measured
-// by echo over each connection up to a member, by durations alone. known is false before
-// there is a proof.
+// Staleness bounds how far this node may lag. The node has every revocation that the members' own bound covers and
+// that was acknowledged more than bound ago. The bound is measured by echoes on each hop to a member, and does not
+// depend on wall clocks. known is false before the first measurement and after Close.
 func (n *Node) Staleness() (bound time.Duration, known bool) {
 	if n.alive.Err() != nil {
 		return 0, false
@@ -197,45 +195,41 @@ func (n *Node) Staleness() (bound time.Duration, known bool) {
 	return n.standing.Load().proof.Staleness(n.now())
 }
 
-// KnowsTime reports whether the node is ready and its parent does not contradict this
-// machine's clock.
+// KnowsTime reports whether the node is ready and its clock agrees with its parent's.
 func (n *Node) KnowsTime() bool {
 	s := n.standing.Load()
 	return s.ready && s.clockOff == 0 && n.alive.Err() == nil
 }
 
-// ClocksAhead returns by how much the parent's clock is proven to be ahead of this machine's,
-// at most rescind.MaxClockSkew: what the parent has issued by now is dated up to then. Of the
-// clocks of other nodes a follower knows nothing. See token.PeersChecker.
+// ClocksAhead returns how far the parent's clock is known to be ahead of this machine's, up to
+// rescind.MaxClockSkew. Tokens that the parent has issued may be dated that far in the future. A follower does not
+// measure the clocks of other nodes. See token.PeersChecker.
 func (n *Node) ClocksAhead() time.Duration {
 	return min(n.standing.Load().ahead, rescind.MaxClockSkew)
 }
 
-// Explain returns what this node holds against each claim of a token whose signature has
-// been verified, in the order of rescind.Scopes.
+// Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes.
 func (n *Node) Explain(t rescind.Token) []rescind.Finding { return n.replica.Explain(t) }
 
-// Digest returns the keyed digest by which receipts, events and the audit log name k. It is the
-// same on every node of the cluster.
+// Digest returns the keyed digest that identifies k in receipts, events and the audit log. It is the same on every
+// node of the cluster.
 func (n *Node) Digest(k rescind.Key) rescind.Digest { return n.replica.Digest(k) }
 
-// WatchToken calls revoked, once, as soon as this node knows a revocation that covers t,
-// and at once if it knows one already, for connections that outlive a check. revoked must
-// be quick; stop must be called when the connection ends.
+// WatchToken calls revoked once, as soon as this node has a revocation that covers t, or immediately if it already
+// has one. Use it for connections that outlive a check. revoked must return quickly. Call stop when the connection
+// ends.
 func (n *Node) WatchToken(t rescind.Token, revoked func()) (stop func()) {
 	return n.replica.WatchToken(t, revoked)
 }
 
-// WaitFor returns nil once this node holds every revocation up to version, the
-// Receipt.Version of any member or follower. It waits until ctx ends, at most
-// Config.VersionWait. Errors: *rescind.InvalidError, rescind.ErrBehind, ErrBusy,
-// ErrNotReady and ErrClosed.
+// WaitFor returns nil once this node has every revocation up to version, which is the Receipt.Version from any
+// member or follower. It gives up when ctx ends or after Config.VersionWait. The possible errors are
+// *rescind.InvalidError, rescind.ErrBehind, rescind.ErrBusy, rescind.ErrNotReady and rescind.ErrClosed.
 func (n *Node) WaitFor(ctx context.Context, version string) error {
 	return n.replica.WaitFor(ctx, version)
 }
 
-// SetPolicy puts p in force, for calls that begin afterwards. On an error nothing has
-// changed.
+// SetPolicy applies p to all calls that start afterwards. If it returns an error, nothing has changed.
 func (n *Node) SetPolicy(p Policy) error {
 	if err := p.validate(); err != nil {
 		return fmt.Errorf("follower: Policy: %w", err)
@@ -244,22 +238,22 @@ func (n *Node) SetPolicy(p Policy) error {
 	return nil
 }
 
-// Event is a revocation that came into force here, or now covers more.
+// Event reports that a revocation took effect on this node, or was extended.
 type Event struct {
 	At     time.Time
 	Record rescind.Record
-	Here   bool // it was asked for at this node
+	Here   bool // whether the revocation was submitted at this node
 
-	Ended error // of the last event: the node was closed. Then there is no Record
-	Lost  int   // how many events before this one the reader was too slow for
+	Ended error // set only on the last event, which has no Record, when the node is closed
+	Lost  int   // the number of events dropped before this one because the reader was too slow
 
 	// Decision is set if Record holds a suspension or a reinstatement. Record is then opaque.
 	Decision rescind.Decision
 }
 
-// Watch returns the events from the moment of the call, until ctx ends, which it must, or
-// the loop over them is left, or the node is closed. A reader that is slow loses events,
-// and is told how many.
+// Watch returns the events that occur after the call. The sequence ends when ctx ends, when the caller breaks out
+// of the loop, or when the node is closed. The caller must eventually cancel ctx to release the watch. The node
+// drops events for a slow reader, and reports their number in Event.Lost.
 func (n *Node) Watch(ctx context.Context) iter.Seq[Event] {
 	return n.events.Watch(ctx, n.alive, func(e Event, lost int) Event {
 		e.Lost = lost
@@ -277,14 +271,14 @@ func (n *Node) publishEvent(r rescind.Record, here bool) {
 // MaxStaleness returns the Policy.MaxStaleness in effect.
 func (n *Node) MaxStaleness() time.Duration { return n.replica.Policy().MaxStaleness }
 
-// Ready is closed when the node answers checks.
+// Ready returns a channel that is closed once the node can answer checks.
 func (n *Node) Ready() <-chan struct{} { return n.readyCh }
 
-// Alive returns a context that ends when the node is closed: then it learns of no more
-// revocations, and every watch ends.
+// Alive returns a context that ends when the node is closed. The node then receives no more revocations, and every
+// watch ends.
 func (n *Node) Alive() context.Context { return n.alive }
 
-// FollowAddr returns the address at which others follow this node, or "" if none may.
+// FollowAddr returns the address on which this node accepts followers, or "" if it is not a relay.
 func (n *Node) FollowAddr() string {
 	if n.followers == nil {
 		return ""
@@ -296,9 +290,8 @@ func (n *Node) FollowAddr() string {
 // to read it over HTTP. The feed is nil if this node is not a relay.
 func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed, n.readerTokens }
 
-// Close refuses new revocations, tries for up to five seconds to hand the pending ones to a
-// member, logs how many are left, and returns when all goroutines have ended. It may be called
-// again.
+// Close stops accepting revocations, and tries for up to five seconds to deliver the pending ones to a member. It
+// logs how many remain, and returns when all goroutines have ended. It may be called more than once.
 func (n *Node) Close() (err error) {
 	n.closing.Do(func() {
 		if n.followers != nil {

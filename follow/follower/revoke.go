@@ -12,18 +12,20 @@ import (
 	"rescind/internal/replica"
 )
 
-// memberWait is how long a caller waits for a member whose context has no deadline.
+// memberWait is how long a caller waits for a member's answer if the caller's context has no deadline.
 const memberWait = 5 * time.Second
 
-// Revoke puts a revocation in force here at once, has a member make it durable and spread
-// it, and returns that member's receipt. ack counts members: AckLocal is the one that
-// takes it.
+// Revoke applies a revocation on this node immediately, forwards it to a member that stores and replicates it, and
+// returns that member's receipt. ack counts members only, so AckLocal means the member that receives the
+// revocation.
 //
-// Errors: *rescind.InvalidError; rescind.ErrUnconfirmed, beside a receipt, where too few
-// members have acknowledged in time; rescind.ErrPending where no member has answered; and
-// those of the member's Revoke. A revocation that no member has stored stays in effect here,
-// counts in Status.Pending, and is sent again for as long as this process runs. While 65,536 revocations are
-// pending, a further one has no effect and fails with rescind.ErrUnavailable.
+// Revoke returns an *rescind.InvalidError if rev is invalid, rescind.ErrUnconfirmed together with a receipt if too
+// few members acknowledged in time, rescind.ErrPending if no member answered, or any error from the member's
+// Revoke.
+//
+// A revocation that no member has stored stays in effect on this node, counts in Status.Pending, and is retried for
+// as long as the process runs. Once 65,536 revocations are pending, further ones have no effect and fail with
+// rescind.ErrUnavailable.
 //
 // Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again repeats
 // the work.
@@ -96,10 +98,10 @@ func (n *Node) handOver() {
 	}
 }
 
-// Consume has a member use up a one-time token whose signature and times have been
-// verified. It returns nil for the first use, and from then on checks refuse the token,
-// here at once. Errors are those of cluster.Node, and rescind.ErrUndecided where the
-// connection ended before the answer: the token may have been consumed then, without a winner.
+// Consume asks a member to consume a one-time token whose signature and times have been verified. It returns nil
+// for the first use, and checks on this node reject the token from then on. The errors are those of
+// cluster.Node.Consume. If the connection ends before the member answers, the error is rescind.ErrUndecided, and
+// the token may have been consumed even though no request succeeded.
 func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) error {
 	if err := n.accepting(); err != nil {
 		return err
@@ -137,7 +139,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 	return r.Err()
 }
 
-// use asks a member, once.
+// use sends u to a member. It never retries.
 func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) {
 	if s := n.standing.Load(); s.state != follow.Following {
 		return nil, fmt.Errorf("%w: no member is reachable%s; the token has not been consumed",
@@ -164,7 +166,7 @@ func (n *Node) accepting() error {
 	return nil
 }
 
-// why returns what is known of the reason why no parent answers, to be put into brackets.
+// why returns the reason that no parent is reachable, in parentheses for appending to an error, or "".
 func (n *Node) why() string {
 	if t := n.standing.Load().trouble; t != "" {
 		return " (" + t + ")"
@@ -172,8 +174,8 @@ func (n *Node) why() string {
 	return ""
 }
 
-// bounded gives ctx a deadline if it has none, and says how far away that is. The members
-// get a little less, so that their answer is in time.
+// bounded gives ctx a deadline if it has none, and returns how long the member may take. That time is a little
+// shorter than the deadline, so that the answer arrives before it.
 func bounded(ctx context.Context) (context.Context, context.CancelFunc, time.Duration) {
 	deadline, ok := ctx.Deadline()
 	if !ok {
@@ -201,7 +203,7 @@ func (n *Node) ask(ctx context.Context, q *request, apply func()) (*follow.Recei
 	return nil, errNoAnswer
 }
 
-// throughMe passes on what followers of a relay ask of the members.
+// throughMe forwards the requests of a relay's followers to the relay's parent.
 type throughMe struct{ n *Node }
 
 func (t throughMe) Write(ctx context.Context, w *follow.Write) *follow.Receipt {

@@ -10,15 +10,15 @@ import (
 	"rescind/follow/stream"
 )
 
-// Status is a follower's view of itself at one moment.
+// Status is a snapshot of a follower's state.
 type Status struct {
 	Name     string
 	Ready    bool
 	State    string   // seeking, greeted, loading or following
-	Parent   string   // the latest one
-	Relays   int      // between this node and a member
-	Members  []string // of the cluster, as the parent says
-	Trouble  string   // why no parent is followed, or what else an operator should know, or ""
+	Parent   string   // the current or most recent parent
+	Relays   int      // the number of relays between this node and a member
+	Members  []string // the cluster's members, as reported by the parent
+	Trouble  string   // why the node has no parent, or ""
 	ClockOff time.Duration
 
 	// Identity is the cluster's identity, and MaxRevocations is the limit of its list, as the parent states them.
@@ -37,7 +37,7 @@ type Status struct {
 	LifetimeConflict string
 
 	Staleness time.Duration // see Node.Staleness
-	Known     bool          // whether Staleness has a meaning
+	Known     bool          // whether Staleness is valid
 
 	Revocations map[rescind.Scope]int
 	Filter      filter.Stats
@@ -48,17 +48,18 @@ type Status struct {
 	Pending int
 	Refusal string
 
-	Healed  uint64 // records that were missing here and that only a comparison found
-	Unsound uint64 // parts of the set in memory that were found corrupted
+	Healed  uint64 // missing records that only anti-entropy found
+	Unsound uint64 // corrupted parts found in the in-memory set
 
-	Followers *stream.Stats // of a relay, or nil
+	Followers *stream.Stats // the followers of this node; nil unless it is a relay
 
 	// NotEnforcing describes the followers and feed readers of a relay that are too old to enforce suspensions. It is
 	// empty while no subject is suspended.
 	NotEnforcing []string
 }
 
-// Status returns the state of this moment. It allocates: it is for people and metrics.
+// Status returns a snapshot of the node's state. It allocates, so use it for diagnosis and metrics rather than on
+// the request path.
 func (n *Node) Status() Status {
 	s := n.standing.Load()
 	status := Status{

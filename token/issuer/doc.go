@@ -1,5 +1,5 @@
-// Package issuer logs people in. It issues revocable access and refresh tokens without
-// keeping a table of sessions.
+// Package issuer issues revocable access and refresh tokens without keeping a table of sessions. The application
+// authenticates the user and then calls [Issuer.Login].
 //
 // # What it guarantees
 //

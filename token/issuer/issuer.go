@@ -15,7 +15,7 @@ import (
 	"rescind/token/signing"
 )
 
-// Defaults and bounds of Config.
+// These are the defaults and limits for the fields of [Config].
 const (
 	DefaultAccessLifetime = issuing.DefaultAccessLifetime // 15 minutes
 	DefaultRetryGrace     = issuing.DefaultRetryGrace     // 10 seconds
@@ -28,8 +28,8 @@ type Config struct {
 	// Issuer is the iss of every token.
 	Issuer string
 
-	// Audience is the aud of access tokens. Empty means none. The aud of
-	// refresh tokens is Issuer, so that no API takes them for its own.
+	// Audience is the aud claim of access tokens. If it is empty, they have no aud. The aud of refresh tokens is
+	// always Issuer, so that no API mistakes them for access tokens.
 	Audience []string
 
 	// Keys sign the tokens.
@@ -40,84 +40,80 @@ type Config struct {
 	// valid. Empty means that tokens are not encrypted.
 	EncryptionKeys []jwe.Key
 
-	// PublishedLists are as in TrustedIssuer. The entry of a session's tokens is
-	// what LoginOptions.Claims has as status: whoever logs in allots it, to one
-	// session only. Logging out and reuse revoke it together with the session;
-	// logouts of a whole subject can't, since an Issuer keeps no sessions.
+	// PublishedLists has the same meaning as in token.TrustedIssuer. To give a session an entry in such a list,
+	// pass a status claim in LoginOptions.Claims. The caller must allocate each entry to only one session. Logout
+	// and reuse detection revoke the entry together with the session. A logout of a whole subject cannot, because
+	// an Issuer keeps no sessions.
 	PublishedLists []string
 
 	// AccessLifetime is how long an access token lives. 0 means
 	// DefaultAccessLifetime.
 	AccessLifetime time.Duration
 
-	// RefreshLifetime is the idle time-out: how long a refresh token lives. 0
-	// means SessionLifetime.
+	// RefreshLifetime is the idle timeout: how long a refresh token is valid. 0 means SessionLifetime.
 	RefreshLifetime time.Duration
 
-	// SessionLifetime is the hard time-out: no token of a session expires
-	// later than this after its login. It must not exceed the cluster's maximum
-	// lifetime, for which a revoked session is remembered; that is checked where the
-	// Checker is a LifetimeChecker. 0 means DefaultMaxLifetime, or the Checker's if
-	// that is less. With a token.FollowingChecker, the Checker's current lifetime also limits sessions.
+	// SessionLifetime is the absolute timeout: all tokens of a session expire within this time of its login. 0
+	// means token.DefaultMaxLifetime, or the Checker's maximum lifetime if that is shorter.
+	//
+	// SessionLifetime must not exceed the cluster's maximum lifetime, for which a session's revocation is kept. New
+	// enforces this if the Checker is a token.LifetimeChecker. With a token.FollowingChecker, the Checker's current
+	// lifetime also limits sessions.
 	SessionLifetime time.Duration
 
-	// Checker and Revoker are the node: the same *cluster.Node for both. Other
-	// nodes know of a refresh as soon as the revocation of the used token has
-	// arrived there.
+	// Checker and Revoker look up and store revocations. Pass the same node for both. Other nodes learn of a
+	// refresh when the revocation of the used token reaches them.
 	Checker token.Checker
 	Revoker token.Revoker
 
-	// StrictRefresh, if not nil, is asked in mode rescind.Strict before a refresh
-	// token is used up, so that two nodes that have not heard of each other's
-	// refresh can't both answer one: the same *cluster.Node, with OneTime
-	// configured. The slower one fails with ErrUndecided, a 503, and a retry
-	// once it has heard gets the same tokens. Without a quorum nobody can
-	// refresh, and a node that dies between the two steps has used up the token
-	// for nothing: retries then fail with ErrRevoked, a 401, once longer than
-	// RetryGrace and rescind.MaxClockSkew have passed since the first of them,
-	// and the user must sign in again. nil: both answer, with tokens of
-	// the same jti.
+	// StrictRefresh, if not nil, consumes each refresh token in mode rescind.Strict, so that two nodes cannot both
+	// answer a refresh before they learn of each other's. Pass the same *cluster.Node, with OneTime configured. The
+	// slower refresh fails with token.ErrUndecided (503), and a retry gets the same tokens once the first refresh
+	// has replicated. If StrictRefresh is nil, both nodes answer, with tokens that have the same jti.
+	//
+	// Strict refresh costs availability. Without a quorum, no refresh succeeds. If a node crashes between consuming
+	// a token and recording the refresh, the token is lost. Once RetryGrace plus rescind.MaxClockSkew have passed
+	// since the first retry, retries fail with token.ErrRevoked (401), and the user must sign in again.
 	StrictRefresh token.Consumer
 
-	// StrictOnly, if not nil, is asked in mode rescind.Strict for the date of each session that
-	// ends others (LoginOptions.Only, LogoutOthers), so that no two nodes give the same one, and
-	// both sessions stay: the slower login fails with ErrSuperseded. Without a quorum nobody
-	// begins such a session. nil: see LoginOptions.Only for how seldom that happens.
+	// StrictOnly, if not nil, reserves in mode rescind.Strict the timestamp of each session that ends other
+	// sessions (LoginOptions.Only, LogoutOthers). This prevents two nodes from choosing the same timestamp, which
+	// would let both sessions survive. The slower login fails with token.ErrSuperseded. Without a quorum, no such
+	// session can start. See LoginOptions.Only for how rare the collision is if StrictOnly is nil.
 	StrictOnly token.Consumer
 
-	// RetryGrace is how long after a refresh a retry with the same refresh
-	// token gets the same tokens; see Refresh. 0 means DefaultRetryGrace;
-	// negative means none: every second use is reuse. At most MaxRetryGrace.
+	// RetryGrace is how long after a refresh a retry with the same refresh token gets identical tokens; see
+	// [Issuer.Refresh]. 0 means DefaultRetryGrace, and the maximum is MaxRetryGrace. A negative value treats every
+	// second use as reuse.
 	RetryGrace time.Duration
 
-	// RetryInGraceOnly takes every retry after the grace for theft. Otherwise a used
-	// refresh token may be presented until its successor is used: a client on a bad
-	// network that has lost the answer is not logged out. The price is that a thief who
-	// refreshes after each refresh of the user, and before the next one, is not noticed.
+	// RetryInGraceOnly treats every retry after RetryGrace as theft. By default, a used refresh token may be
+	// presented again until its successor is used, so a client that lost the response is not logged out. The
+	// default has a cost: it does not detect a thief who replays each refresh token after the user has used it and
+	// before the user's next refresh.
 	RetryInGraceOnly bool
 
-	// DPoPNonce is as in token.TrustedIssuer, for refreshes and for checks by Trust.
+	// DPoPNonce has the same meaning as in token.TrustedIssuer. It applies to refreshes, and to verifiers that are
+	// configured with Trust.
 	DPoPNonce bool
 
-	// OnReuse, if not nil, is told of the refresh token that was used again,
-	// once its session is revoked or that has failed. It runs within Refresh,
-	// on any goroutine, and must not block.
+	// OnReuse, if not nil, is called with a refresh token that was reused, after the attempt to revoke its session.
+	// It runs within Refresh, possibly on several goroutines at once, and must not block.
 	OnReuse func(rescind.Token)
 
-	// Ack is the write concern of the revocations made here. The zero value
-	// leaves it to the node.
+	// Ack is the write concern for the revocations that the Issuer makes. The zero value means the node's default.
 	Ack rescind.Ack
 
 	// Now is the clock. nil means time.Now.
 	Now func() time.Time
 
-	// Logger is told of reused refresh tokens. nil means slog.Default().
+	// Logger receives a message for each reused refresh token. nil means slog.Default().
 	Logger *slog.Logger
 }
 
-// Issuer issues and refreshes tokens that can be revoked well: each has a jti,
-// a session (sid) and a time of issue in milliseconds. It is safe for concurrent
-// use and keeps no sessions; what is logged out is known to the cluster.
+// Issuer issues and refreshes tokens that are designed for revocation: each has a jti, a session ID (sid) and an
+// issue time in milliseconds. It keeps no session state, and relies on the cluster to remember logouts. It is safe
+// for concurrent use.
 type Issuer struct {
 	// core does the work. It is a separate package because the deprecated token.Issuer uses it too, and package token
 	// cannot import this one.
@@ -130,9 +126,9 @@ type Issuer struct {
 	encrypter atomic.Pointer[jwe.Encrypter]
 }
 
-// Stats counts what an Issuer has seen since it was made, for metrics.
+// Stats counts an Issuer's refreshes since it was created.
 type Stats struct {
-	Refreshed uint64 // refresh tokens used up
+	Refreshed uint64 // refresh tokens consumed
 	Retried   uint64 // retries, which got the same successor
 	Reused    uint64 // reuses, each of which ended a session
 }
@@ -142,7 +138,7 @@ func (i *Issuer) Stats() Stats {
 	return Stats(i.core.Stats())
 }
 
-// New returns an Issuer, or says what is wrong with c.
+// New returns an Issuer, or an error if c is invalid.
 func New(c Config) (*Issuer, error) {
 	i := &Issuer{clock: new(token.IssuerClock)}
 	encrypter, err := jwe.NewEncrypter(c.EncryptionKeys)
@@ -199,9 +195,10 @@ func (i *Issuer) Trust() token.TrustedIssuer {
 	}
 }
 
-// RevokeKey revokes every token that the key called kid has signed or will sign,
-// on every node, because it has leaked. If it signs here, Drop it first: logins
-// and refreshes fail with ErrNotReady until another signs. Durable like Logout. Safe for concurrent use.
+// RevokeKey revokes, on every node, all tokens that the key kid has signed or will sign. Use it for a leaked key.
+// If the key is currently signing, call signing.KeySet.Drop first, or logins and refreshes fail with
+// token.ErrNotReady until another key takes over. ack and the results are as for Logout. RevokeKey is safe for
+// concurrent use.
 func (i *Issuer) RevokeKey(ctx context.Context, kid string, ack rescind.Ack) (rescind.Receipt, error) {
 	return i.core.RevokeKey(ctx, kid, ack)
 }

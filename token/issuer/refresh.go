@@ -7,84 +7,75 @@ import (
 	"rescind/token/internal/issuing"
 )
 
-// Refresh uses up a refresh token and returns the next tokens of its session
-// (RFC 6749 section 6, RFC 9700 section 4.14.2). Neither the idle time-out nor
-// the hard end of the session can be moved by presenting a token twice:
+// Refresh consumes a refresh token and returns the next tokens of its session (RFC 6749 section 6, RFC 9700 section
+// 4.14.2). Presenting a token twice extends neither the idle timeout nor the absolute timeout:
 //
-//   - The first use is revoked on this node's disk, with the time of use, before
-//     Refresh returns.
-//   - A retry, while the successor has not been used itself, gets that successor: a
-//     client may lose an answer, and two tabs may refresh at once. Within
-//     Config.RetryGrace it gets the very same tokens, later an access token that begins
-//     then; see also Config.RetryInGraceOnly. It writes nothing, so the refresh token
-//     expires when it would have.
-//   - Everything else is reuse, by a thief or after one: the whole session is
-//     revoked on every node and the error is ErrReused. If that revocation
-//     fails or is unconfirmed, the error also matches the cause and its Status is 503.
+//   - On the first use, the token is revoked, and that revocation and the time of use are on this node's disk
+//     before Refresh returns.
+//   - A retry gets the same successor, provided that the successor has not been used. This allows for a lost
+//     response, or two tabs that refresh at once. Within Config.RetryGrace the retry gets identical tokens; later
+//     it gets a newly dated access token. See also Config.RetryInGraceOnly. A retry writes nothing, and does not
+//     change when the successor expires.
+//   - Any other use indicates theft. The whole session is revoked on every node, and the error is token.ErrReused.
+//     If that revocation fails or is unconfirmed, the error also matches the cause and its token.Status is 503.
 //     Presenting the token again then repeats the revocation.
 //
-// This holds on every node whose Issuer has the same configuration and keys,
-// since the successors are computed from the used token and its time of use,
-// which the revocation carries. A retry on a node that has not yet heard of the
-// first use counts as a first use there: it gets tokens with the same jti, so
-// there is one successor, which can be used once; the later time of use then
-// holds everywhere. That is so also where the keys are rotated in between. The
-// grace is measured from the clock of the node that was first to the clock of the
-// one that is asked: a difference of clocks shortens or lengthens it by as much.
+// These rules hold across all nodes whose Issuers have the same configuration and keys, because a successor is
+// derived from the used token and the time of use in its revocation. A node that has not yet received the first use
+// treats a retry as a first use. It issues tokens with the same jti, even after a key rotation, so there is still
+// only one successor, and the later time of use wins on all nodes. The grace period starts by the first node's
+// clock and is checked by the second node's, so clock skew shortens or lengthens it.
 //
-// The error is ErrRevoked for a session that has ended, ErrExpired past a
-// time-out, ErrStale or ErrNotReady where this node can't know or has no key that
-// is not revoked; see Status. If
-// revoking fails, nothing is issued and the error says why; where ctx ended
-// meanwhile the token may have been used up, and a retry gets
-// what it was used up for. Safe for concurrent use.
+// The error is token.ErrRevoked if the session has ended, and token.ErrExpired after a timeout. It is
+// token.ErrStale or token.ErrNotReady if this node cannot decide, or has no unrevoked signing key; see
+// token.Status. If revoking the used token fails, Refresh issues nothing and returns the cause. If ctx ends during
+// the call, the token may have been consumed, and a retry gets its successor. Refresh is safe for concurrent use.
 func (i *Issuer) Refresh(ctx context.Context, refreshToken string) (Pair, error) {
 	return i.RefreshWith(ctx, refreshToken, RefreshOptions{})
 }
 
-// RefreshWith is Refresh for a client that the caller has recognised, or for tokens that differ
-// from the last ones.
+// RefreshWith is like Refresh, with options to check the client and to change the next tokens.
 func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o RefreshOptions) (Pair, error) {
 	pair, err := i.core.RefreshWith(ctx, refreshToken, o.forCore())
 	return Pair(pair), err
 }
 
-// RefreshOptions say who refreshes and what the next tokens differ in. The zero value takes
-// any client and changes nothing. Whatever is refused leaves the refresh token as good as it was.
+// RefreshOptions identifies the client of a refresh and adjusts the next tokens. The zero value accepts any client
+// and changes nothing. A refresh that is rejected because of an option does not consume the refresh token.
 type RefreshOptions struct {
-	// ClientID is the client that refreshes. A token that was issued to another is refused
-	// with token.ErrOtherClient. Empty: clients are not compared.
+	// ClientID, if not empty, is the client that makes the request. A token that was issued to another client is
+	// rejected with token.ErrOtherClient.
 	ClientID string
 
-	// MayUse, if not nil, is asked about the client_id that the token was issued to, which
-	// is "" where the login named none. Its error is returned as it is.
+	// MayUse, if not nil, is called with the client_id that the token was issued to, which is "" if the login had
+	// none. If it returns an error, the refresh fails with that error.
 	MayUse func(clientID string) error
 
-	// Request holds the DPoP proof, if there is one: the next tokens are then bound to its key
-	// (RFC 9449 section 5). A refresh token that is bound is refused with token.ErrProof unless
-	// the proof is by that key. Config.Checker must be a token.Consumer.
+	// Request holds the DPoP proof, if any. The next tokens are bound to the proof's key (RFC 9449 section 5). A
+	// bound refresh token is rejected with token.ErrProof unless the proof is signed with its key. DPoP requires
+	// Config.Checker to be a token.Consumer.
 	Request token.TokenRequest
 
-	// Confidential says that the client has authenticated. It may then change to another key.
+	// Confidential indicates that the client has authenticated, which allows it to switch to another DPoP key.
 	Confidential bool
 
-	// DangerouslyWithoutProof takes a bound token without a proof, for a backend that has
-	// authenticated the user itself. The next tokens stay bound to the same key.
+	// DangerouslyWithoutProof accepts a bound token without a proof, for a backend that has authenticated the user
+	// itself. The next tokens stay bound to the same key.
 	DangerouslyWithoutProof bool
 
-	// Scope is what the access token may do, parted by blanks, where that is less than the
-	// session may. What the session may not is refused with token.ErrScope. The next refresh
-	// may have all again (RFC 6749 section 6). Empty: all.
+	// Scope, if not empty, narrows the access token to these space-separated scopes. A scope that the session lacks
+	// is rejected with token.ErrScope. The next refresh can have all of the session's scopes again (RFC 6749
+	// section 6).
 	Scope string
 
-	// Audience is the aud of the access token, where it is for fewer than the session is
-	// (RFC 8707). Any other is refused with token.ErrTarget. Empty: all.
+	// Audience, if not empty, narrows the access token's aud to some of the session's audiences (RFC 8707). Any
+	// other audience is rejected with token.ErrTarget.
 	Audience []string
 
-	// Claims, if not nil, returns claims as they are now, such as the roles of the subject:
-	// else they stay for as long as the session as they were at the login. They
-	// replace those of the same name, and nil takes one out. Claims that the issuer sets
-	// itself are refused. An error is returned as it is. It is called for a retry, too.
+	// Claims, if not nil, returns up-to-date claims, such as the subject's current roles. Without it, claims keep
+	// their values from the login. Each returned claim replaces the claim of the same name, and a nil value removes
+	// it. It is an error to return a claim that the issuer sets itself. An error from Claims is returned unchanged.
+	// Claims is also called for a retry.
 	Claims func(ctx context.Context, refreshToken *token.Verified) (map[string]any, error)
 }
 
@@ -101,11 +92,11 @@ func (o RefreshOptions) forCore() issuing.RefreshOptions {
 	return options
 }
 
-// RetireKeys tells the cluster which of Config.Keys have been replaced. An Issuer on a node
-// that has missed the rotation then fails with ErrNotReady, where it would consume good
-// refresh tokens for new ones that the other nodes refuse. Call it about once a minute; it
-// writes once for each key. It returns an error, too, if this is such a node. Safe for
-// concurrent use.
+// RetireKeys records in the cluster which of Config.Keys have been replaced. An Issuer on a node that has missed
+// the rotation then fails with token.ErrNotReady, instead of exchanging valid refresh tokens for tokens that other
+// nodes reject. RetireKeys also returns an error if this node has missed a rotation.
+//
+// Call it about once a minute. It writes only once for each key, and is safe for concurrent use.
 func (i *Issuer) RetireKeys(ctx context.Context) error {
 	return i.core.RetireKeys(ctx)
 }

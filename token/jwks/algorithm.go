@@ -10,7 +10,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 )
 
-// Algorithm is a signature algorithm and what it asks of a key.
+// Algorithm describes a signature algorithm and the type of key that it requires.
 type Algorithm struct {
 	Method jwt.SigningMethod
 	Type   string // as in a JWK: RSA, EC, OKP, oct
@@ -18,8 +18,8 @@ type Algorithm struct {
 	secret int    // the least length of a secret in bytes, for oct: RFC 7518 section 3.2
 }
 
-// Algorithms lists what can be allowed, by the names of RFC 7518 section 3.1
-// and RFC 8037. "none" is not among them.
+// Algorithms maps the names of the supported algorithms (RFC 7518 section 3.1, RFC 8037) to their descriptions. It
+// does not include "none".
 var Algorithms = map[string]*Algorithm{
 	"RS256": {Method: jwt.SigningMethodRS256, Type: "RSA"},
 	"RS384": {Method: jwt.SigningMethodRS384, Type: "RSA"},
@@ -46,7 +46,8 @@ func exactSalt(m *jwt.SigningMethodRSAPSS) *jwt.SigningMethodRSAPSS {
 	}
 }
 
-// AllowList resolves an issuer's list of algorithm names.
+// AllowList returns the entries of Algorithms for the given names. It returns an error if names is empty or has an
+// unsupported algorithm.
 func AllowList(names []string) (map[string]*Algorithm, error) {
 	if len(names) == 0 {
 		return nil, fmt.Errorf("algorithms is empty; name the algorithms that the issuer signs with, e.g. ES256")
@@ -66,7 +67,7 @@ func AllowList(names []string) (map[string]*Algorithm, error) {
 	return allowed, nil
 }
 
-// Asymmetric returns the names of the Algorithms that verify by a public key, sorted.
+// Asymmetric returns the sorted names of the Algorithms that use public keys.
 func Asymmetric() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(Algorithms)), func(name string) bool {
 		return Algorithms[name].Type == TypeSymmetric

@@ -16,14 +16,14 @@ import (
 // each of them.
 const maxNameless = 16
 
-// Secrets returns the set of an issuer that signs by HMAC with one of these. A new secret
-// is added before the issuer signs with it, and the old one removed when its last tokens
-// have expired, so that nobody is logged out.
+// Secrets returns a Set of HMAC secrets, each of which must pass [CheckSecret]. To rotate a secret without logging
+// anyone out, add the new secret before the issuer signs with it, and remove the old one after its last tokens have
+// expired.
 func Secrets(secrets [][]byte, allowed map[string]*Algorithm) (*Set, error) {
 	return secretSet(secrets, func(secret []byte) error { return CheckSecret(secret, allowed) })
 }
 
-// ShortSecrets is Secrets for secrets of 16 bytes or more, whatever the algorithm needs.
+// ShortSecrets is like Secrets, but accepts secrets of 16 bytes or more, regardless of the algorithm.
 func ShortSecrets(secrets [][]byte) (*Set, error) { return secretSet(secrets, checkShortSecret) }
 
 func secretSet(secrets [][]byte, check func([]byte) error) (*Set, error) {
@@ -37,7 +37,8 @@ func secretSet(secrets [][]byte, check func([]byte) error) (*Set, error) {
 	return nameless(keys)
 }
 
-// PublicKeys returns a set of *rsa.PublicKey, *ecdsa.PublicKey and ed25519.PublicKey.
+// PublicKeys returns a Set of the given keys, which must be of type *rsa.PublicKey, *ecdsa.PublicKey or
+// ed25519.PublicKey.
 func PublicKeys(public []crypto.PublicKey) (*Set, error) {
 	keys := make([]*Key, len(public))
 	for i, p := range public {
@@ -56,8 +57,8 @@ func PublicKeys(public []crypto.PublicKey) (*Set, error) {
 	return nameless(keys)
 }
 
-// ParsePEM reads public keys and certificates (RFC 7468). Of a certificate only the key
-// counts, not who signed it or until when it is valid: the file says whom to trust.
+// ParsePEM parses public keys and certificates in PEM format (RFC 7468). It uses only the key of a certificate, and
+// ignores its signer and validity period, because the file itself is the source of trust.
 func ParsePEM(raw []byte) (*Set, error) {
 	raw, err := userfile.PEM(raw)
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Names of RFC 7517 section 4.2 and RFC 7518 section 6.1.
+// These are values of a JWK's use and kty members (RFC 7517 section 4.2, RFC 7518 section 6.1).
 const (
 	UseSignature  = "sig"
 	UseEncryption = "enc"
@@ -27,8 +27,8 @@ const (
 	TypeSymmetric = "oct"
 )
 
-// JWK is a key as it is written (RFC 7517 section 4), public or private. Certificates
-// (x5c and its like) are not consulted, so they are not here.
+// JWK is the JSON form of a public or private key (RFC 7517 section 4). It omits the certificate members, such as
+// x5c, which this package ignores.
 type JWK struct {
 	Type       string   `json:"kty,omitzero"`
 	Use        string   `json:"use,omitzero"`
@@ -49,8 +49,7 @@ type JWK struct {
 	K          string   `json:"k,omitzero"`
 }
 
-// Of returns key as a JWK: a public or private key of RSA, of an elliptic curve or of
-// Ed25519, or a secret as []byte.
+// Of converts key to a JWK. The key may be a public or private RSA, ECDSA or Ed25519 key, or a []byte secret.
 func Of(key any, kid string) (m JWK, err error) {
 	raw, err := (jose.JSONWebKey{Key: key, KeyID: kid}).MarshalJSON()
 	if err == nil {
@@ -62,9 +61,8 @@ func Of(key any, kid string) (m JWK, err error) {
 	return m, nil
 }
 
-// Private returns the private or symmetric key itself, in the type that crypto has for
-// it. Its error repeats nothing of the key. Whether the halves of a key pair belong
-// together is not looked at.
+// Private returns the private or symmetric key as the standard library's type for it. Errors contain no key
+// material. Private does not check that the private and public parts match; see [HalvesMatch].
 func (m JWK) Private() (any, error) {
 	if m.D == "" && m.K == "" {
 		return nil, errors.New("it has no private part")
@@ -81,8 +79,8 @@ func (m JWK) Private() (any, error) {
 	return k.Key, nil
 }
 
-// Public returns the public key itself. Unlike go-jose it takes every number of bits:
-// CheckPublic says what is wrong with a key, and go-jose only that something is.
+// Public returns the public key as the standard library's type for it. Unlike go-jose, it accepts keys of any size,
+// so that [CheckPublic] can report precisely what is wrong with a key.
 func (m JWK) Public() (any, error) {
 	var b [4][]byte
 	for i, s := range []string{m.X, m.Y, m.N, m.E} {

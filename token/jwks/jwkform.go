@@ -23,7 +23,7 @@ var (
 	jwkNames   = slices.Concat(jwkTexts, jwkSecrets, []string{"key_ops", "k"})
 )
 
-// Split returns the keys of a JWK Set one by one, still as JSON.
+// Split returns the raw JSON of each key in a JWK Set.
 func Split(raw []byte) ([]jsontext.Value, error) {
 	var doc struct {
 		Keys []jsontext.Value `json:"keys"`

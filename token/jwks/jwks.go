@@ -19,8 +19,8 @@ const (
 	MaxKeys  = 256
 )
 
-// ErrForeign marks a key that is not for verifying signatures here: meant for
-// encryption, or of a type or algorithm that is not supported.
+// ErrForeign means that a key is meant for another purpose, such as encryption, or has an unsupported type or
+// algorithm.
 var ErrForeign = errors.New("not a key for verifying supported signatures")
 
 // errLeaked marks a secret that was published: whoever reads the set can sign by it. What
@@ -30,11 +30,10 @@ var errLeaked = errors.New("consider it leaked")
 // errEncryptionKey is the ErrForeign of a key that says that it is for encryption.
 var errEncryptionKey = fmt.Errorf("%w: it is for encryption", ErrForeign)
 
-// Parse reads a JWK Set (RFC 7517 section 5) of public keys that an administrator wrote. It
-// skips encryption keys, which providers publish beside their signing keys. It refuses the
-// whole set, with the reason, if any other key is unfit or for something else, or
-// if two share a kid. No text of the set is repeated in an error, since it may hold a
-// private key. A single JWK is read as a set of that key.
+// Parse parses a JWK Set (RFC 7517 section 5) of public keys that an administrator has supplied. A single JWK
+// counts as a set of one key. Parse skips encryption keys, which providers publish alongside their signing keys. It
+// rejects the whole set if any other key is unusable, or if two keys have the same kid. Errors never quote the
+// input, which may contain a private key.
 func Parse(raw []byte) (*Set, error) {
 	entries, err := entriesOf(raw)
 	if err != nil {
@@ -68,11 +67,9 @@ func isJWK(raw []byte) bool {
 	return json.Unmarshal(raw, &members) == nil && members["kty"] != nil
 }
 
-// ParseFetched reads a JWK Set that an issuer publishes for everybody. As RFC 7517 section
-// 5 asks, a key that can't be used does not spoil the others: one for another purpose is
-// passed over, one that is weak or malformed is passed over and listed in [Set.Skipped].
-// So are different keys under one kid and type, since nobody can tell which one is meant.
-// A private or symmetric key is an error all the same.
+// ParseFetched parses a JWK Set that an issuer publishes. As RFC 7517 section 5 recommends, an unusable key does
+// not invalidate the others. Keys for other purposes are ignored. Weak or malformed keys, and different keys with
+// the same kid and type, are left out and listed in [Set.Skipped]. A private or symmetric key is still an error.
 func ParseFetched(raw []byte) (*Set, error) {
 	entries, err := entriesOf(raw)
 	if err != nil {

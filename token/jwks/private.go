@@ -7,8 +7,8 @@ import (
 	"crypto/rsa"
 )
 
-// HalvesMatch reports whether the halves of a private key belong together: go-jose does not
-// look, and a key whose own tokens don't verify logs everybody out.
+// HalvesMatch reports whether the private and public parts of a key belong together. go-jose does not check this,
+// and a mismatched key would sign tokens that fail verification.
 func HalvesMatch(private crypto.PrivateKey) bool {
 	switch k := private.(type) {
 	case *ecdsa.PrivateKey:

@@ -15,14 +15,14 @@ import (
 
 // Key is a key that has passed every check and may verify signatures.
 type Key struct {
-	KeyID     string // "" where the set names none
-	Algorithm string // the only algorithm it may be used with; "" means every one that fits
+	KeyID     string // "" if the key has no kid
+	Algorithm string // the only algorithm allowed for the key; "" allows any that fits
 	Type      string
 	Curve     string
-	Public    any // as the jwt.SigningMethod of kty wants it
+	Public    any // the key, in the type that its jwt.SigningMethod expects
 
-	// SignsUntil and Until are 0, or when another key took over signing, and when the last
-	// token that this one has signed has expired: it then verifies nothing more.
+	// SignsUntil is when another key took over signing. Until is when the last token signed with this key expires,
+	// after which the key verifies nothing. Each is 0 if it is not set.
 	SignsUntil, Until rescind.Millis
 
 	position int // in the document, from 1; 0: of no document
@@ -52,19 +52,19 @@ func (k *Key) sharesName(o *Key) bool {
 // Set is an immutable set of keys of one issuer.
 type Set struct {
 	Keys    []*Key
-	Skipped []Skipped // what was published beside them, and can't be used
+	Skipped []Skipped // the published keys that are unusable
 
 	named    map[string][]*Key // by kid, where they have one
 	nameless bool              // no key has a name in the form in which they were given
 }
 
-// Skipped is a key of a published set that can't be used.
+// Skipped describes an unusable key in a published set.
 type Skipped struct {
-	Position int // in the set, from 1
+	Position int // the key's position in the set, starting at 1
 	Reason   string
 }
 
-// NewSet returns a set of keys whose names all differ.
+// NewSet returns a Set of keys, or an error if two of them have the same kid.
 func NewSet(keys []*Key) (*Set, error) {
 	s := newSet(keys)
 	for _, named := range s.named {
@@ -85,10 +85,10 @@ func newSet(keys []*Key) *Set {
 	return s
 }
 
-// Len is the number of its keys.
+// Len returns the number of keys in s.
 func (s *Set) Len() int { return len(s.Keys) }
 
-// ByKID returns the first key of that name, or nil.
+// ByKID returns the first key with the given kid, or nil.
 func (s *Set) ByKID(kid string) *Key {
 	if named := s.named[kid]; len(named) > 0 {
 		return named[0]
@@ -101,11 +101,13 @@ func (s *Set) Equal(o *Set) bool {
 	return slices.EqualFunc(s.Keys, o.Keys, (*Key).equal) && slices.Equal(s.Skipped, o.Skipped)
 }
 
-// Find returns the keys that may have signed a token with this kid and algorithm, or none
-// and the reason. A token that names a kid gets the key with exactly that kid; a key
-// without kid is not it, or revoking a kid would protect nobody. A token that
-// names none gets the one key that fits its algorithm, if there is exactly one. Only of a
-// nameless set there may be several. The result must not be changed.
+// Find returns the keys that may have signed a token with the given kid and algorithm, or an error if there are
+// none. The caller must not modify the result.
+//
+// A token with a kid matches only a key with exactly that kid. It does not match a key without a kid, or revoking a
+// kid would be ineffective. A token without a kid matches only if exactly one key fits its algorithm. Sets from
+// Secrets, ShortSecrets, PublicKeys and ParsePEM have no kids, so for them Find ignores kid and may return several
+// keys.
 func (s *Set) Find(kid, name string, a *Algorithm) ([]*Key, error) {
 	candidates := s.Keys
 	if kid != "" && !s.nameless {
@@ -149,7 +151,7 @@ const (
 	maxLargeExponent = 65537 // of keys with more than manyRSABits
 )
 
-// CheckPublic refuses keys that are too weak to trust whatever they sign.
+// CheckPublic returns an error if key is too weak to trust, or has an unsupported type.
 func CheckPublic(key crypto.PublicKey) error {
 	switch k := key.(type) {
 	case *rsa.PublicKey:
@@ -163,7 +165,7 @@ func CheckPublic(key crypto.PublicKey) error {
 	}
 }
 
-// CheckRSA returns why k is too weak or too costly to verify with, or nil.
+// CheckRSA returns an error if k is too weak, or if verifying with it would be too expensive.
 func CheckRSA(k *rsa.PublicKey) error {
 	switch bits := k.N.BitLen(); {
 	case bits < minRSABits:

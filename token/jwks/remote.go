@@ -15,9 +15,8 @@ import (
 )
 
 const (
-	// RefreshEvery bounds for how long a key that the issuer has withdrawn is
-	// still trusted. It varies by a tenth, so that nodes started together don't
-	// ask together.
+	// RefreshEvery is the interval between fetches, and so bounds how long a key stays trusted after the issuer
+	// removes it. The interval has 10% jitter, so that nodes that start together do not fetch together.
 	RefreshEvery = 10 * time.Minute
 
 	// refreshGap is the least time from a good fetch to the next, whatever kids
@@ -29,8 +28,7 @@ var keySetDocument = netpolicy.Document{
 	Name: "the key set", Accept: "application/jwk-set+json, application/json", MaxBytes: MaxBytes,
 }
 
-// Remote keeps a key set up to date from a URL. Readers load good; only run
-// stores it, and never nil: the last good set stays.
+// Remote keeps a key set up to date from a URL. If a fetch fails, the last valid set stays in use.
 type Remote struct {
 	url    string // of the set, or where issuer is set that issuer's
 	issuer string // "", or whose metadata say where the set is
@@ -53,15 +51,15 @@ type Remote struct {
 	started bool // guarded by Verifier.mu
 }
 
-// RemoteConfig says how key sets are fetched.
+// RemoteConfig configures how key sets are fetched.
 type RemoteConfig struct {
-	Client *http.Client     // nil: one of its own
-	Leeway time.Duration    // by which clocks may differ
+	Client *http.Client     // nil means a default client
+	Leeway time.Duration    // the tolerated clock difference
 	Now    func() time.Time // required
 	Logger *slog.Logger     // required
 }
 
-// NewRemote returns a set that is fetched from rawURL.
+// NewRemote returns a Remote that fetches its keys from rawURL once it is started.
 func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
 	if err := netpolicy.CheckURL(rawURL); err != nil {
 		return nil, err
@@ -78,8 +76,8 @@ func NewRemote(rawURL string, c RemoteConfig) (*Remote, error) {
 	return r, nil
 }
 
-// Discover returns the set that the metadata of an issuer name, which is an https URL or
-// http on loopback.
+// Discover returns a Remote that finds its keys through the issuer's metadata. issuer must be an https URL, or an
+// http URL on a loopback address.
 func Discover(issuer string, c RemoteConfig) (*Remote, error) {
 	r, err := NewRemote(issuer, c)
 	if err != nil {
@@ -89,22 +87,23 @@ func Discover(issuer string, c RemoteConfig) (*Remote, error) {
 	return r, nil
 }
 
-// URL is where the set comes from: that of the issuer, if its metadata say where.
+// URL returns the URL of the key set, or the issuer's URL if the set is discovered.
 func (r *Remote) URL() string { return r.url }
 
-// Discovered reports whether the set is found by the issuer's metadata.
+// Discovered reports whether r finds its keys through the issuer's metadata.
 func (r *Remote) Discovered() bool { return r.issuer != "" }
 
-// Set returns the last good set, or nil if none has been had yet.
+// Set returns the last valid set, or nil if no fetch has succeeded yet.
 func (r *Remote) Set() *Set { return r.good.Load() }
 
-// AsOf is when the fetch of the set began; it means nothing before there is one.
+// AsOf returns when the last successful fetch began. It is meaningless while Set returns nil.
 func (r *Remote) AsOf() time.Time { return time.UnixMilli(r.asOf.Load()) }
 
-// Failed is how many fetches brought no good set.
+// Failed returns the number of fetches that failed or returned an invalid set.
 func (r *Remote) Failed() uint64 { return r.failed.Load() }
 
-// Start runs the loop, once, until stop is called.
+// Start starts the background loop that fetches the keys, and adds it to running. Later calls do nothing. Start is
+// not safe for concurrent use.
 func (r *Remote) Start(running *sync.WaitGroup) {
 	if r.started {
 		return
@@ -116,12 +115,11 @@ func (r *Remote) Start(running *sync.WaitGroup) {
 	})
 }
 
-// Halt ends the loop.
+// Halt stops the background loop. It does not wait for the loop to end.
 func (r *Remote) Halt() { r.stop() }
 
-// Outdated reports whether the set may lack the key of a token that claims to
-// have been issued at this instant, and asks for a refresh. iat is in whole
-// seconds, and clocks differ by the leeway.
+// Outdated requests a refresh, and reports whether the set may be too old to contain the key of a token that claims
+// the given issue time. It allows for iat being in whole seconds, and for the leeway.
 func (r *Remote) Outdated(issued rescind.Millis) bool {
 	select {
 	case r.wanted <- struct{}{}:

@@ -21,9 +21,8 @@ const minDistinctBytes = 8
 // minShortSecret is the least length of a secret in bytes, also where the operator allows short ones.
 const minShortSecret = 16
 
-// CheckSecret refuses HMAC secrets shorter than the strongest allowed algorithm
-// needs, guessable ones, and public keys taken for secrets: with those anybody
-// could sign.
+// CheckSecret returns an error if an HMAC secret is too short for the strongest allowed algorithm, is easy to
+// guess, or is really a public key. Such a secret would let anyone sign tokens.
 func CheckSecret(secret []byte, allowed map[string]*Algorithm) error {
 	need := 0
 	for _, a := range allowed {
@@ -110,7 +109,7 @@ func isDER(b []byte) bool {
 	return pkix == nil || pkcs1 == nil || cert == nil
 }
 
-// LooksRandom reports whether secret is not one that repeats a few bytes.
+// LooksRandom reports whether secret has at least 8 distinct byte values.
 func LooksRandom(secret []byte) bool {
 	var seen [256]bool
 	n := 0
@@ -123,8 +122,8 @@ func LooksRandom(secret []byte) bool {
 	return n >= minDistinctBytes
 }
 
-// TrimNewline removes the line break that editors and echo put at the end of a
-// file, if the rest is text. Random bytes are left alone.
+// TrimNewline removes the line break that editors and echo add at the end of a file, provided that the rest is
+// printable ASCII. It returns binary data unchanged.
 func TrimNewline(b []byte) []byte {
 	t := bytes.TrimSuffix(bytes.TrimSuffix(b, []byte("\n")), []byte("\r"))
 	for _, c := range t {
