@@ -26,9 +26,8 @@ const (
 	drift = 1000
 )
 
-// Now is a reading of two clocks: one that does not step and counts suspended time,
-// and the wall clock. Whichever moved more counts, because a machine that is paused
-// from outside may stop the first one.
+// Now is a reading of two clocks: a monotonic clock that includes suspended time, and the wall clock. Elapsed time
+// is the larger of the two differences, because pausing a virtual machine may stop the monotonic clock.
 type Now struct {
 	Steady time.Duration
 	Wall   rescind.Millis
@@ -39,16 +38,16 @@ func (n Now) since(t Now) time.Duration {
 	return max(n.Steady-t.Steady, time.Duration(n.Wall-t.Wall)*time.Millisecond, 0)
 }
 
-// ChildConfig says who a child is.
+// ChildConfig configures a Child.
 type ChildConfig struct {
 	Name     string
-	Instance uint64     // drawn at its start; not 0
-	Rand     *rand.Rand // spreads attempts over time; nil: the runtime's
+	Instance uint64     // a random, non-zero ID that is chosen when the process starts
+	Rand     *rand.Rand // the source of retry jitter; nil means the global source
 
-	Set Set // the node's, to be compared with the parent's; nil: it never is
+	Set Set // the node's set, for anti-entropy with the parent; nil disables anti-entropy
 
-	// Below returns how many nodes follow this one, at any depth, and which is furthest behind.
-	// nil: none do.
+	// Below returns the number of direct and indirect followers of this node, and the one that lags most. nil means
+	// that there are none.
 	Below func() (int, Oldest)
 
 	// FeedsOutdated reports whether a follower or feed reader below this node does not enforce suspensions. nil
@@ -58,22 +57,21 @@ type ChildConfig struct {
 	compareEvery time.Duration // for tests
 }
 
-// State is what a child is about.
+// State is the state of a child's connection to its parent.
 type State uint8
 
 // The states of a child.
 const (
-	Seeking   State = iota // it has no parent
-	Greeted                // it has said hello
-	Loading                // it is sent the whole set
-	Following              // it is sent what is new
+	Seeking   State = iota // the child has no parent
+	Greeted                // the child has sent its Hello and awaits the Welcome
+	Loading                // the child is receiving a snapshot of the whole set
+	Following              // the child is receiving new records
 )
 
 func (s State) String() string { return [...]string{"seeking", "greeted", "loading", "following"}[s] }
 
-// Child is a follower's side of its connections, one after the other. It is not safe
-// for concurrent use. When Ready says Dial, its caller connects to a parent and calls
-// Connected or Lost.
+// Child is the follower's side of the protocol. It lasts across successive connections to parents. When Ready.Dial
+// is set, the caller connects to a parent and then calls Connected or Lost. A Child is not safe for concurrent use.
 type Child struct {
 	cfg   ChildConfig
 	state State
@@ -115,23 +113,23 @@ type Child struct {
 	ready Ready
 }
 
-// Ready is what the caller of a Child must do, in this order.
+// Ready lists the actions that the caller of a Child must take, in the order of the fields.
 type Ready struct {
 	LegacyKey *LegacyKey       // pass its Key to filter.Set.SetLegacyKey; nil: no key has arrived
 	Described bool             // Child.Cluster may have changed: apply it, and pass it to any Feed.Describe
-	Interrupt bool             // the whole set follows: call Feed.Interrupt, if there is a feed
+	Interrupt bool             // a snapshot follows: call Feed.Interrupt, if there is a feed
 	Apply     []rescind.Record // merge them into the set; then, unless Loading, give them to the feed
 	Loading   bool
-	Heal      []rescind.Record // merge them, too; the feed gets those that change the set
+	Heal      []rescind.Record // merge these too, and give the feed those that change the set
 	Moved     bool             // publish Child.Held, if there is a feed
 	Send      []Frame
-	Dial      bool    // connect to a parent, another one each time
-	HangUp    string  // close the connection, and why
+	Dial      bool    // connect to the next parent
+	HangUp    string  // if not empty, close the connection for this reason
 	Survey    *Survey // ask other parents how stale they are
 	Refused   error   // a parent was refused because of ErrOtherCluster: report it
 }
 
-// NewChild returns a child that holds nothing.
+// NewChild returns a Child that has no records and no parent.
 func NewChild(cfg ChildConfig) *Child {
 	cfg.compareEvery = cmp.Or(cfg.compareEvery, compareEvery)
 	if cfg.Below == nil {
@@ -140,18 +138,17 @@ func NewChild(cfg ChildConfig) *Child {
 	return &Child{cfg: cfg, parents: 1}
 }
 
-// SetParents says between how many parents the caller chooses. All are tried before
-// there is a pause.
+// SetParents sets the number of parents that the caller can dial. The child tries all of them before it backs off.
 func (c *Child) SetParents(n int) { c.parents = max(1, n) }
 
-// Ready returns what there is to do, and forgets it.
+// Ready returns the pending actions and clears them.
 func (c *Child) Ready() Ready {
 	r := c.ready
 	c.ready = Ready{}
 	return r
 }
 
-// Connected says that there is a connection to a parent.
+// Connected notifies the child that the caller has connected to a parent.
 func (c *Child) Connected(now Now) {
 	if len(c.vector) > maxHeld/2 { // members that are long gone: with the whole set come those of now
 		c.vector = nil
@@ -169,7 +166,8 @@ func (c *Child) hello() *Hello {
 	return h
 }
 
-// Lost says that the connection has ended, or that there is none. What is held stays.
+// Lost notifies the child that the connection has ended, or that dialling has failed. The child keeps its position
+// in the members' streams.
 func (c *Child) Lost(now Now) {
 	if c.state == Seeking && !c.dialing {
 		return
@@ -216,7 +214,7 @@ func (c *Child) hangUp(now Now, why string) {
 // The staleness bound grows meanwhile all the same.
 func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 2) }
 
-// Next returns when Tick is due, on the steady clock. It changes with every other call.
+// Next returns the time on the monotonic clock at which Tick is due. Any call of another method may change it.
 func (c *Child) Next() time.Duration {
 	switch {
 	case c.dialing:
@@ -229,7 +227,7 @@ func (c *Child) Next() time.Duration {
 	return min(c.until, c.probeAt)
 }
 
-// Tick does what is due. Call it at Next, or every 50 ms or so.
+// Tick runs the child's timers. Call it at the time that Next returns, or about every 50 ms.
 func (c *Child) Tick(now Now) {
 	if at := c.search.settleAt; at != 0 && now.Steady >= at {
 		c.search.settled = true
@@ -271,7 +269,8 @@ func (c *Child) probe(now Now) {
 	}
 }
 
-// Step takes a frame of the parent's. After an error it has hung up.
+// Step processes a frame from the parent. After an error, the child has abandoned the connection and Ready.HangUp
+// is set.
 func (c *Child) Step(now Now, f Frame) error {
 	err := c.step(now, f)
 	if err != nil {
@@ -442,15 +441,15 @@ func (c *Child) echo(now Now, e *Echo) error {
 // longer returns a duration that is at least as long as the one that was measured as d.
 func longer(d time.Duration) time.Duration { return d + d/drift }
 
-// Proof says as of when a set lacks nothing that the parents' bounds speak of. The zero
-// value proves nothing.
+// Proof records a time as of which a set is known to have every revocation that the parents' staleness bounds
+// cover. The zero value proves nothing.
 type Proof struct {
 	asOf  Now
 	given bool
 }
 
-// Staleness bounds how far the set is behind. What the members' bound speaks of and was
-// acknowledged longer ago is in it. known is false without a proof.
+// Staleness bounds how far the set lags. The set has every revocation that the members' bound covers and that was
+// acknowledged more than bound ago. known is false for the zero Proof.
 func (p Proof) Staleness(now Now) (bound time.Duration, known bool) {
 	if !p.given {
 		return 0, false
@@ -458,33 +457,31 @@ func (p Proof) Staleness(now Now) (bound time.Duration, known bool) {
 	return longer(now.since(p.asOf)), true
 }
 
-// Proof returns the best one so far.
+// Proof returns the strongest proof that the child has received.
 func (c *Child) Proof() Proof { return c.proof }
 
-// Staleness is that of Proof.
+// Staleness returns the staleness bound from the child's Proof.
 func (c *Child) Staleness(now Now) (bound time.Duration, known bool) { return c.proof.Staleness(now) }
 
-// Loaded reports whether the child has once held the whole set of a parent and has a
-// proof of how far it is behind: then it may answer checks. A proof from a stale parent is enough only after a
-// survey has found no better parent, or after settleWithin.
+// Loaded reports whether the child may answer checks: it has loaded a parent's whole set and has a staleness bound.
+// A bound from a stale parent is sufficient only after a survey has found no better parent, or after 30 s.
 func (c *Child) Loaded() bool { return c.loaded && c.proof.given && c.search.settled }
 
-// ClockOff reports whether this machine's wall clock is proven to differ from the
-// parent's by more than rescind.MaxClockSkew, and by how much it is behind.
+// ClockOff returns an estimate of how far this machine's wall clock is behind the parent's. off is true if the
+// clocks are proven to differ by more than rescind.MaxClockSkew.
 func (c *Child) ClockOff() (behind time.Duration, off bool) {
 	return c.skew[0] + (c.skew[1]-c.skew[0])/2, c.skew[0] > rescind.MaxClockSkew || c.skew[1] < -rescind.MaxClockSkew
 }
 
-// ClockAhead returns by how much the parent's wall clock is proven to be ahead of this
-// machine's; 0 if it is not.
+// ClockAhead returns how far the parent's wall clock is proven to be ahead of this machine's, or 0.
 func (c *Child) ClockAhead() time.Duration { return max(0, c.skew[0]) }
 
-// Held returns how far the members' streams are held, and whether nothing is held
-// beyond it: for Feed.Publish. Nobody may change it.
+// Held returns the arguments for Feed.Publish: the child's position in each member's stream, and whether the child
+// has no records beyond those positions. The caller must not modify held.
 func (c *Child) Held() (held []gossip.StreamProgress, whole bool) { return c.vector, c.whole }
 
-// State returns what the child is about.
+// State returns the child's current state.
 func (c *Child) State() State { return c.state }
 
-// Parent returns the name of the latest parent and what it last said of itself.
+// Parent returns the name of the current or most recent parent, and the state that it last reported.
 func (c *Child) Parent() (name string, told Told) { return c.parent, c.told }

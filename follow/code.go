@@ -8,7 +8,7 @@ import (
 	"rescind"
 )
 
-// Code says in a Receipt what became of a Write or a Use.
+// Code is the result of a Write or a Use, as a Receipt carries it. 0 means success.
 type Code uint8
 
 // codes are the errors that callers can tell apart, at the number by which they
@@ -26,7 +26,7 @@ const (
 	codePending = 15
 )
 
-// CodeOf returns how err travels, and what is to be said beside it. nil is 0.
+// CodeOf converts err to its wire form: a code and an additional text. The code for nil is 0.
 func CodeOf(err error) (code Code, problem string) {
 	if err == nil {
 		return 0, ""
@@ -43,13 +43,13 @@ func CodeOf(err error) (code Code, problem string) {
 	return 3, err.Error() // not available: trying again is harmless
 }
 
-// Outcome returns a Receipt that tells nothing but err, which may be nil.
+// Outcome returns a Receipt that carries only err, which may be nil.
 func Outcome(err error) *Receipt {
 	code, problem := CodeOf(err)
 	return &Receipt{Code: code, Problem: problem}
 }
 
-// ReceiptOf returns how the results of a Revoke travel.
+// ReceiptOf converts the results of Revoke to a Receipt frame.
 func ReceiptOf(r rescind.Receipt, err error) *Receipt {
 	f := Outcome(err)
 	if r.ExpiresAt.IsZero() {
@@ -67,7 +67,7 @@ func ReceiptOf(r rescind.Receipt, err error) *Receipt {
 	return f
 }
 
-// Results undoes ReceiptOf.
+// Results converts r back to the results of Revoke. It is the inverse of [ReceiptOf].
 func (r *Receipt) Results() (rescind.Receipt, error) {
 	if r.Record.ExpiresAt == 0 {
 		return rescind.Receipt{}, r.Err()
@@ -82,7 +82,7 @@ func (r *Receipt) Results() (rescind.Receipt, error) {
 	}, r.Err()
 }
 
-// Err returns the error that r brings, or nil.
+// Err returns the error that r carries, or nil.
 func (r *Receipt) Err() error {
 	switch {
 	case r.Code == 0:

@@ -12,7 +12,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Bounds of what one frame may hold.
+// These are the limits on the contents of one frame.
 const (
 	MaxFrame   = 4 << 20 // bytes
 	maxRecords = 1 << 16
@@ -23,7 +23,7 @@ const (
 	maxSpan    = 100 * 365 * 24 * time.Hour
 )
 
-// ErrMalformed: a frame is not what Append writes.
+// ErrMalformed means that a frame is not in the form that Append writes.
 var ErrMalformed = errors.New("malformed frame")
 
 // kinds makes a frame of each kind, by its number.
@@ -66,8 +66,8 @@ func Append(b []byte, f Frame) []byte {
 	return c.b
 }
 
-// Decode reads one frame and refuses anything that Append would not have written.
-// What it returns shares no memory with b.
+// Decode parses one frame. It rejects any input that Append would not have written. The result shares no memory
+// with b.
 func Decode(b []byte) (Frame, error) {
 	if len(b) == 0 || int(b[0]) >= len(kinds) || kinds[b[0]] == nil {
 		return nil, fmt.Errorf("%w: unknown kind", ErrMalformed)

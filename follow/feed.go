@@ -14,33 +14,33 @@ import (
 // maxPoints is how many places of a feed are remembered at which a child may go on.
 const maxPoints = 128
 
-// Set is what a node holds; *filter.Set is one.
+// Set is a node's set of revocations. *filter.Set implements it.
 type Set interface {
 	Scan(from rescind.Digest, limit int) (records []rescind.Record, next rescind.Digest, done bool)
 	ShardSums(from recordfmt.Bucket) [numShards]uint64
 }
 
-// FeedConfig is what a Feed needs of the node that it is of.
+// FeedConfig connects a Feed to its node.
 type FeedConfig struct {
 	Name     string
-	Instance uint64 // of a relay; 0: the node is a member
+	Instance uint64 // the instance ID of a relay; 0 if the node is a member
 
-	// Tell returns what the node says of itself. What its bound speaks of has been
-	// given to Append before. Path is without the node's own instance.
+	// Tell returns the state that the node reports to its children. All records that the returned bound covers must
+	// already have been passed to Append. Path must not include the node's own instance.
 	Tell func() Told
 
-	Set Set // the node's
+	Set Set // the node's revocations
 
 	// LegacyKey is filter.Set.LegacyKey of the node's set. nil means that the key is never needed.
 	LegacyKey func() (key [32]byte, needed bool)
 
-	Snapshots int           // transfers of the whole set at a time; 0 means 1
-	Flush     time.Duration // how long records are gathered under load, at most; 0 means 5 ms
+	Snapshots int           // the maximum number of concurrent snapshot transfers; 0 means 1
+	Flush     time.Duration // the longest time for which records are batched under load; 0 means 5 ms
 
 	ring int // for tests
 }
 
-// Feed is what a node tells its children. It is safe for concurrent use.
+// Feed is the log of recent records that a node streams to its children. It is safe for concurrent use.
 type Feed struct {
 	cfg FeedConfig
 	id  uint64 // drawn, for cursors
@@ -74,7 +74,7 @@ type point struct {
 	held Vector
 }
 
-// NewFeed returns a Feed that takes no children in before Publish.
+// NewFeed returns a Feed. It rejects children until the first call of Publish.
 func NewFeed(cfg FeedConfig) *Feed {
 	if cfg.Snapshots == 0 {
 		cfg.Snapshots = 1
@@ -94,8 +94,8 @@ func (f *Feed) tell() Told {
 	return told
 }
 
-// Append takes records that are in the node's set, whether that knew them or not: a
-// child may lack what the node got twice.
+// Append adds records that are already in the node's set to the feed. Include records that did not change the set,
+// because a child may lack them.
 func (f *Feed) Append(records ...rescind.Record) {
 	if len(records) == 0 {
 		return
@@ -106,10 +106,12 @@ func (f *Feed) Append(records ...rescind.Record) {
 	f.wakeLocked()
 }
 
-// Publish states how far the node holds the members' streams: all of it is in its set,
-// and what has come since the last call has been given to Append. held is by origin.
-// whole says that the node has given nothing to Append that lies beyond held and that
-// it may come to hold without being given it again. The first call opens the feed.
+// Publish announces the node's position in each member's stream. held must be sorted by origin. All records up to
+// those positions must be in the set, and those that arrived since the last call must have been passed to Append.
+// The first call opens the feed to children.
+//
+// whole asserts that the feed has no record beyond held that a later position could cover without the record being
+// appended again. Children can resume only at positions where whole was true.
 func (f *Feed) Publish(held []gossip.StreamProgress, whole bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -156,8 +158,8 @@ func (f *Feed) noteLocked() {
 	}
 }
 
-// Interrupt ends all children's connections and lets none in before the next Publish:
-// the node takes the whole set from elsewhere, and what that brings is not in the feed.
+// Interrupt disconnects all children, and rejects new ones until the next Publish. Call it when the node loads a
+// snapshot, whose records do not pass through the feed.
 func (f *Feed) Interrupt() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -166,8 +168,8 @@ func (f *Feed) Interrupt() {
 	f.wakeLocked()
 }
 
-// News returns a channel that is closed when there may be something new for a child
-// that was told by Parent.Next that there is nothing. Ask for it before Next.
+// News returns a channel that is closed when Parent.Next may have something new to return. To avoid missing a
+// wake-up, call News before Next.
 func (f *Feed) News() <-chan struct{} {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -8,65 +8,64 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Version is what this package speaks, and OldestVersion the oldest that it still
-// understands: the pods of many teams are not upgraded in one night. Version 2 added Report,
-// Compare, Sums and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey.
-// Version 5 added Outdated.
+// Version is the newest protocol version that this package supports, and OldestVersion is the oldest. Old versions
+// stay supported because followers are upgraded independently of the members. Version 2 added Report, Compare, Sums
+// and Shard. Version 3 added Cluster, Inquiry and Offer. Version 4 added LegacyKey. Version 5 added Outdated.
 const (
 	Version       = 5
 	OldestVersion = 1
 )
 
-// Frame is what a child and its parent tell each other.
+// Frame is a message between a child and its parent.
 type Frame interface {
 	kind() byte
 	code(*coder)
 }
 
-// Hello opens a connection. Vector is what the child holds; empty: nothing.
+// Hello is the child's opening frame. Vector is the child's version vector, which is empty if it has no records.
 type Hello struct {
-	Newest, Oldest uint64 // versions that it speaks
-	Instance       uint64 // drawn at its start
-	Name           string // for people
+	Newest, Oldest uint64 // the range of protocol versions that the child supports
+	Instance       uint64 // the child's ChildConfig.Instance
+	Name           string // for logs and status output
 	Vector         Vector
 }
 
-// Welcome takes the child in. Path is what is between the parent and a member: the
-// instances of relays, the parent's own first, and none if it is a member.
+// Welcome accepts a child. Path lists the instance IDs of the relays between the child and a member, starting with
+// the parent. It is empty if the parent is a member.
 type Welcome struct {
 	Version uint64
 	Name    string
-	Resumed bool // else the whole set follows
+	Resumed bool // if false, a snapshot of the whole set follows
 	Path    []uint64
 }
 
-// Busy turns the child away, for a while.
+// Busy rejects a child temporarily.
 type Busy struct {
-	After  time.Duration // when it may ask here again
+	After  time.Duration // how long the child should wait before it tries this parent again
 	Reason string
 }
 
-// Records brings revocations, of the set or of the feed.
+// Records carries revocations from a snapshot or from the feed.
 type Records struct{ Records []rescind.Record }
 
-// Mark says that with all frames before it the child holds what it states. Only what
-// has changed since the last one is stated.
+// Mark tells the child which positions in the members' streams it has reached with the preceding frames. Held lists
+// only the positions that have changed since the last Mark.
 type Mark struct {
-	Loaded bool // the whole set has been sent
-	Whole  bool // and nothing beyond what all marks state, see gossip.Core.Gapless
+	Loaded bool // the snapshot is complete
+	Whole  bool // no record beyond the marked positions was sent; see gossip.Core.Gapless
 	Held   []gossip.StreamProgress
 }
 
 // Probe asks for an Echo with its number.
 type Probe struct {
 	N         uint64
-	Followers uint64 // that the child has itself, at any depth
+	Followers uint64 // the number of the child's direct and indirect followers
 }
 
-// Report goes with each Probe and tells people how far followers are behind. No bound rests on it.
+// Report accompanies each Probe, and tells the parent how far followers lag. It is used only for monitoring.
 type Report struct {
 	Behind time.Duration // the child's own staleness
-	Oldest Oldest        // of the child and all that follow it
+	Oldest Oldest        // the most stale among the child and its followers
 }
 
 // Oldest is the follower that is furthest behind. The zero value is none.
@@ -85,49 +84,50 @@ func (o Oldest) Or(other Oldest) Oldest {
 
 // Compare asks for the records of some shards, and then for Sums.
 type Compare struct {
-	From   recordfmt.Bucket // what expires earlier does not count: one side may have forgotten it
-	Resend []uint64         // shards, which are the first bytes of digests
+	From   recordfmt.Bucket // earlier buckets are excluded, because one side may have swept them
+	Resend []uint64         // the shards to send, each identified by the first byte of its digests
 }
 
 // Sums answers a Compare: see filter.Set.ShardSums.
 type Sums struct{ Of [numShards]uint64 }
 
-// Shard brings records that a Compare has asked for. They are not part of the feed.
+// Shard carries records that a Compare has requested. They are not part of the feed.
 type Shard struct{ Records []rescind.Record }
 
-// Told is what a node says of itself to those that follow it.
+// Told is the state that a node reports to its followers.
 type Told struct {
-	Known bool          // whether Bound has a meaning
+	Known bool          // whether Bound is valid
 	Bound time.Duration // the node's own staleness
-	// what Bound is about: what all listed members acknowledged (0), or a majority of the list with this number
+	// Kind identifies what Bound covers. 0 means the revocations that any listed member acknowledged. Any other
+	// value is the number of a member configuration, and means those that its majority acknowledged.
 	Kind    uint64
-	Lapsing rescind.Millis // up to when what has lapsed may be forgotten; 0: nothing may
-	Path    []uint64       // as of Welcome
+	Lapsing rescind.Millis // the time at which followers may evaluate expiry to delete records; 0 forbids it
+	Path    []uint64       // as in Welcome
 	Members []string       // names of the members
 }
 
-// Echo answers a Probe, behind all that Told speaks of.
+// Echo answers a Probe. It is sent after all records that its Bound covers.
 type Echo struct {
 	N     uint64
 	Clock rescind.Millis // the parent's wall clock
 	Told
 }
 
-// Write asks for a revocation to be made durable by a member. The record travels, never
-// an identifier. The record of a suspension or reinstatement is a request, which the member stamps again.
+// Write asks a member to store a revocation durably. It carries the record, never a raw identifier. For a
+// suspension or a reinstatement, the record is only a request, and the member assigns the final timestamp.
 type Write struct {
-	ID            uint64 // of the answer
+	ID            uint64 // matches the ID of the Receipt
 	Record        rescind.Record
 	Administrator bool
 	Ack           rescind.Ack
-	Wait          time.Duration // for the nodes that ack names
+	Wait          time.Duration // how long the member may wait for acknowledgements
 }
 
-// Use asks a member for the use of a one-time token. It is never sent twice.
+// Use asks a member to consume a one-time token. It is never sent twice.
 type Use struct {
 	ID        uint64
 	Digests   []rescind.Digest // of the token's jti, of its other identifiers, and any legacy digest of its jti
-	Session   rescind.Record   // to be revoked if the token is used twice; without a digest: none
+	Session   rescind.Record   // the record to store if the token is used twice; zero if there is none
 	IssuedAt  rescind.Millis
 	ExpiresAt rescind.Millis
 	Mode      rescind.Mode
@@ -138,9 +138,9 @@ type Use struct {
 type Receipt struct {
 	ID      uint64
 	Code    Code
-	Problem string // what more is to be said of the code; without a code, warnings, one on each line
+	Problem string // details of the error or, if Code is 0, warnings, one per line
 
-	Record rescind.Record // what is in force; without a digest: nothing
+	Record rescind.Record // the record that is in effect; zero if there is none
 
 	// These are as in rescind.Receipt.
 	Version      string
@@ -149,5 +149,5 @@ type Receipt struct {
 	Reason       string
 }
 
-// Bye ends the connection: the parent goes, or wants its children to spread.
+// Bye ends the connection, for example because the parent is shutting down or is rebalancing its children.
 type Bye struct{ Reason string }

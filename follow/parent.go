@@ -10,22 +10,22 @@ import (
 // maxSent is how many records one frame brings: 512 KiB.
 const maxSent = 1 << 14
 
-// Why a Parent ends.
+// These errors end a Parent's connection.
 var (
-	// ErrOver: the last frame has been sent.
+	// ErrOver means that the last frame has been sent.
 	ErrOver = errors.New("the connection is over")
 
-	// ErrSlow: the child is further behind than the feed goes back. It goes on
-	// elsewhere, or comes again.
+	// ErrSlow means that the child has fallen so far behind that the feed has dropped its next record. The child
+	// must reconnect, to this parent or another.
 	ErrSlow = errors.New("the follower does not keep up")
 
-	// ErrUnexpected: a frame that is not for this moment.
+	// ErrUnexpected means that a frame is not allowed in the current state.
 	ErrUnexpected = errors.New("unexpected frame")
 )
 
-// Parent is the parent's side of one connection. It is not safe for concurrent use;
-// several Parents may share a Feed. Its caller gives it what the child sends with Step,
-// and sends what Next returns. It must be closed.
+// Parent is the parent's side of one connection. The caller passes the child's frames to Step, sends the frames
+// that Next returns, and calls Close at the end. A Parent is not safe for concurrent use, but several Parents may
+// share a Feed.
 type Parent struct {
 	feed  *Feed
 	child Hello
@@ -64,7 +64,7 @@ type Parent struct {
 // NewParent returns the parent's side of a new connection to a child.
 func NewParent(f *Feed) *Parent { return &Parent{feed: f} }
 
-// Close gives back what the connection took.
+// Close releases the connection's resources in the Feed.
 func (p *Parent) Close() {
 	p.endScan()
 	if p.taken {
@@ -82,10 +82,11 @@ func (p *Parent) endScan() {
 	}
 }
 
-// Child returns what the child has said of itself, and how many followers it has.
+// Child returns the child's Hello, and the number of followers that the child has reported.
 func (p *Parent) Child() (h Hello, followers int) { return p.child, int(p.followers) }
 
-// Step takes a Hello, a Probe or a Compare.
+// Step processes a Hello, a Probe or a Compare from the child. It ignores Report and Outdated, which the caller
+// handles.
 func (p *Parent) Step(f Frame) error {
 	switch f := f.(type) {
 	case *Hello:
@@ -163,8 +164,9 @@ func (f *Feed) refusalLocked(h Hello, path []uint64) *Busy {
 	return nil
 }
 
-// Next returns the next frame to send, or nil and when to ask again, 0 meaning once
-// Feed.News says so or Step was called. After an error the connection must be closed.
+// Next returns the next frame to send. If there is none, it returns nil and the time at which to call it again. A
+// time of 0 means after Feed.News fires or after the next Step. After an error, the caller must close the
+// connection.
 func (p *Parent) Next(now time.Duration) (f Frame, again time.Duration, err error) {
 	switch {
 	case len(p.greeting) > 0:

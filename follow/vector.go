@@ -7,8 +7,8 @@ import (
 	"rescind/gossip"
 )
 
-// Vector says how far the streams of the members are held, by origin. It means the
-// same on every node of a cluster, so a version of a receipt does, too.
+// Vector is a version vector: a node's position in each member's stream, sorted by origin. Positions have the same
+// meaning on every node of a cluster, so a receipt's version does too.
 type Vector []gossip.StreamProgress
 
 func (v Vector) find(o gossip.Origin) (int, bool) {
@@ -17,7 +17,7 @@ func (v Vector) find(o gossip.Origin) (int, bool) {
 	})
 }
 
-// Holds reports whether whoever holds v holds all that w says.
+// Holds reports whether v covers every position in w.
 func (v Vector) Holds(w Vector) bool {
 	for _, h := range w {
 		i, known := v.find(h.Origin)

@@ -26,8 +26,8 @@ const (
 	keepBuffer = 1 << 20
 )
 
-// Conn brings frames to the other side of a connection, in order. Send and Receive may
-// be called at the same time, each by one goroutine, and Close by any.
+// Conn sends and receives frames, in order, over one connection. One goroutine may call Send while another calls
+// Receive. Any goroutine may call Close.
 type Conn struct {
 	conn net.Conn
 	in   *bufio.Reader
@@ -48,8 +48,8 @@ func release(b *[]byte) {
 	}
 }
 
-// Send writes frames, each behind its length in four bytes. It gives up when the other
-// side does not read; then the connection is of no more use.
+// Send writes frames, each prefixed with its length in four bytes. It fails if the peer does not read them within
+// 10 s. The connection is unusable after an error.
 func (c *Conn) Send(frames ...follow.Frame) error {
 	b := buffers.Get().(*[]byte)
 	defer release(b)
@@ -66,7 +66,7 @@ func (c *Conn) Send(frames ...follow.Frame) error {
 	return nil
 }
 
-// Receive returns the next frame, when it is there.
+// Receive waits for the next frame and returns it.
 func (c *Conn) Receive() (follow.Frame, error) {
 	var head [4]byte
 	if _, err := io.ReadFull(c.in, head[:]); err != nil {

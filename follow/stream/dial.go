@@ -29,7 +29,7 @@ const (
 // dnsPrefix marks a name all of whose addresses are parents.
 const dnsPrefix = "dns+"
 
-// CheckAddress returns what is wrong with the address of parents, or nil.
+// CheckAddress returns an error unless address has the form host:port or dns+name:port.
 func CheckAddress(address string) error {
 	host, port, err := net.SplitHostPort(strings.TrimPrefix(address, dnsPrefix))
 	if err != nil || host == "" || port == "" || port == "0" {
@@ -38,7 +38,8 @@ func CheckAddress(address string) error {
 	return nil
 }
 
-// Dialer connects to parents, another one each time. It is for one goroutine at a time, except for Survey.
+// Dialer connects to a different parent on each call of Dial. Except for Survey, its methods are not safe for
+// concurrent use.
 type Dialer struct {
 	addresses []string // as they were set
 	settings  *tls.Config
@@ -47,7 +48,7 @@ type Dialer struct {
 	last      string   // that was tried
 }
 
-// NewDialer returns a Dialer for parents at addresses, each of which CheckAddress takes.
+// NewDialer returns a Dialer for the parents at addresses, each of which must pass [CheckAddress].
 func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 	for _, a := range addresses {
 		if err := CheckAddress(a); err != nil {
@@ -61,12 +62,12 @@ func NewDialer(addresses []string, k Keys) (*Dialer, error) {
 	return &Dialer{addresses: addresses, settings: settings}, err
 }
 
-// Parents returns between how many parents it chooses, as far as it knows.
+// Parents returns the number of parents as of the latest DNS lookup, or the number of configured addresses before
+// the first lookup.
 func (d *Dialer) Parents() int { return cmp.Or(len(d.all), len(d.addresses)) }
 
-// Dial connects to a parent, in random order each once before any comes again. Names are
-// looked up again for each round. The error is ErrForeign, or wraps it, where somebody
-// answered who has another key.
+// Dial connects to a parent. Successive calls try every parent once, in random order, and then resolve the names
+// again for the next round. The error matches ErrForeign if a node with a different key answered.
 func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, dialWait)
 	defer cancel()

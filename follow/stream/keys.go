@@ -24,10 +24,10 @@ const (
 	relayPrefix    = "rescind-relay-1:"
 )
 
-// Keys let a node take part in the feed of one cluster. They are derived from the
-// cluster's secret, which they don't tell.
+// Keys are the credentials with which a node takes part in a cluster's feed. They are derived from the cluster's
+// secret, and do not reveal it.
 type Keys struct {
-	Digests [32]byte // keys the digests of revocations
+	Digests [32]byte // the key for the digests of revocations
 
 	child  [ed25519.SeedSize]byte
 	parent ed25519.PublicKey // of all parents of the cluster
@@ -54,13 +54,13 @@ func DeriveKeys(key []byte, cluster string) Keys {
 	return all[0]
 }
 
-// FollowerText returns what ParseKeys reads, for nodes that only follow.
+// FollowerText encodes the keys that a plain follower needs, in the form that [ParseKeys] accepts.
 func (k Keys) FollowerText() string {
 	return followerPrefix +
 		base64.StdEncoding.EncodeToString(bytes.Join([][]byte{k.Digests[:], k.child[:], k.parent}, nil))
 }
 
-// RelayText is FollowerText for nodes that others may follow. It is "" if k is not for such.
+// RelayText is like FollowerText, but includes the key for accepting followers. It returns "" if k lacks that key.
 func (k Keys) RelayText() string {
 	if k.own == nil {
 		return ""
@@ -72,8 +72,8 @@ func (k Keys) RelayText() string {
 	return text
 }
 
-// ReaderTokens returns what programs may show that read the feed over HTTP: one token, and a
-// second while the cluster's key is changed. They tell nothing of the keys.
+// ReaderTokens returns the tokens that authorise reading the feed over HTTP. There is one token, or two during a
+// rotation of the cluster key. The tokens do not reveal the keys.
 func (k Keys) ReaderTokens() (tokens []string) {
 	for _, k := range append([]Keys{k}, k.also...) {
 		token := keys.Derive(k.child[:], "feed reader")
@@ -82,7 +82,7 @@ func (k Keys) ReaderTokens() (tokens []string) {
 	return tokens
 }
 
-// ParseKeys reads FollowerText or RelayText. The error repeats nothing of it.
+// ParseKeys parses the output of FollowerText or RelayText. Errors never quote the input.
 func ParseKeys(text string) (Keys, error) {
 	text = userfile.Value(text)
 	first, second, two := strings.Cut(text, "\n"+relayPrefix)
@@ -122,7 +122,7 @@ func (k Keys) CanListen() bool { return k.own != nil }
 // protocol is what both sides must name, so that nobody takes this for HTTPS.
 const protocol = "rescind-feed"
 
-// ErrForeign: the other side does not have the key of this cluster.
+// ErrForeign means that the other side does not have this cluster's key.
 var ErrForeign = errors.New("the other side does not have this cluster's key: compare the keys and cluster.name")
 
 // settings returns those of one side, which has seed and talks to whoever has peer.

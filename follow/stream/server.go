@@ -28,29 +28,31 @@ const (
 	sayingWait = 10 * time.Second
 )
 
-// Members makes durable what followers write. Its methods are safe for concurrent use,
-// and return soon after ctx ends. ID is set by the caller.
+// Members carries out followers' writes and uses of one-time tokens. Its methods must be safe for concurrent use,
+// and return soon after ctx ends. The Server sets the ID of the returned Receipt.
 type Members interface {
 	Write(ctx context.Context, w *follow.Write) *follow.Receipt
 	Use(ctx context.Context, u *follow.Use) *follow.Receipt
 }
 
-// Limits bound what the followers of one parent may take. Zero values mean the defaults.
+// Limits restricts the resources that the followers of one parent may use. Zero values mean the defaults.
 type Limits struct {
-	Max       int // how many there may be; others are told to ask elsewhere. 0 means 1,000
-	Snapshots int // how many are sent the whole set at a time. 0 means one for each processor
+	// Max is the maximum number of followers. Further ones are told to try another parent. 0 means 1,000.
+	Max int
+	// Snapshots is the maximum number of concurrent snapshot transfers. 0 means GOMAXPROCS.
+	Snapshots int
 
-	// MaxAge is how long a follower stays, give or take a third, so that new parents
-	// get some. 0 means 15 minutes.
+	// MaxAge is how long a connection lasts, plus or minus a third. Followers then reconnect, which spreads them
+	// over new parents. 0 means 15 minutes.
 	MaxAge time.Duration
 
-	// ReadOnly refuses what followers would revoke or use up; else WritesPerSecond bounds
-	// how much all of them may, and one may do a quarter of that. 0 means no bound.
+	// ReadOnly rejects followers' revocations and uses of one-time tokens. Otherwise WritesPerSecond limits their
+	// total rate, and each follower may use a quarter of it. 0 means no limit.
 	ReadOnly        bool
 	WritesPerSecond int
 }
 
-// Resolved returns l with its defaults, or what is wrong with it.
+// Resolved returns l with defaults in place of zero values, or an error if l is invalid.
 func (l Limits) Resolved() (Limits, error) {
 	if l.Max < 0 || l.Snapshots < 0 || l.MaxAge < 0 || l.WritesPerSecond < 0 {
 		return l, errors.New("follower limits must not be negative; 0 means the default")
@@ -61,15 +63,15 @@ func (l Limits) Resolved() (Limits, error) {
 	return l, nil
 }
 
-// ServerConfig says what followers are told. All but Limits and Logger is required.
+// ServerConfig configures a Server. All fields except Limits and Logger are required.
 type ServerConfig struct {
 	Feed    *follow.Feed
 	Keys    Keys
-	Steady  func() time.Duration  // of what a connection lasts
+	Steady  func() time.Duration  // a monotonic clock
 	Wall    func() rescind.Millis // this machine's wall clock
 	Members Members               // makes writes durable
 
-	Limits // but Snapshots, which is Feed's
+	Limits // Snapshots is ignored here; set it in the Feed's configuration
 
 	Logger *slog.Logger // nil means slog.Default()
 }
@@ -96,7 +98,8 @@ type Server struct {
 	turnedAway, crowdedOut, cut, foreign atomic.Uint64
 }
 
-// Serve takes followers on l until Close. It closes l where it fails.
+// Serve starts accepting followers on l in the background, until Close is called. If it returns an error, it has
+// closed l.
 func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	settings, err := cfg.Keys.asParent()
 	if err == nil {
@@ -123,8 +126,8 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 // Addr returns the address that followers connect to.
 func (s *Server) Addr() net.Addr { return s.listener.Addr() }
 
-// Close tells followers to go elsewhere, and returns when they are gone. What they have
-// asked of the members has a second to be answered.
+// Close tells all followers to move to another parent, and returns when they have disconnected. Requests in
+// progress get one second to finish.
 func (s *Server) Close() error {
 	err := s.listener.Close()
 	s.stop()
@@ -244,33 +247,33 @@ func (s *Server) say(what string, err error) {
 	}
 }
 
-// Follower is a follower that is connected.
+// Follower describes a connected follower.
 type Follower struct {
 	Name    string
 	Address string
 	Since   time.Duration // how long it has been connected
-	Below   int           // followers that follow it, at any depth, as it says
+	Below   int           // the number of its direct and indirect followers, as it reports them
 
-	// Staleness is how far it says that it is behind, and Oldest which of it and those below it is
-	// furthest behind. Known is false while it loads, and for a follower of version 1.
+	// Staleness is the lag that the follower reports. Oldest is the most stale among it and its own followers.
+	// Known is false while the follower is loading, and if it uses protocol version 1.
 	Staleness time.Duration
 	Known     bool
 	Oldest    follow.Oldest
 }
 
-// Stats is the state of a Server at one moment.
+// Stats is a snapshot of a Server's state.
 type Stats struct {
-	Followers  []Follower    // by name
-	Below      int           // of all of them
-	Oldest     follow.Oldest // at any depth; without a name: none has said
-	Most       int           // how many there may be
-	TurnedAway uint64        // because there were as many
-	CrowdedOut uint64        // connections, because too many others had not said hello yet
-	Cut        uint64        // because they did not keep up
-	Foreign    uint64        // that had another key
+	Followers  []Follower    // the direct followers, sorted by name
+	Below      int           // the sum of their Follower.Below
+	Oldest     follow.Oldest // the most stale follower at any depth; zero if none has reported
+	Most       int           // the limit on direct followers
+	TurnedAway uint64        // followers rejected because of that limit
+	CrowdedOut uint64        // connections rejected because too many handshakes were in progress
+	Cut        uint64        // followers disconnected because they did not keep up
+	Foreign    uint64        // connections rejected because they had a different key
 }
 
-// Stats returns the state of this moment.
+// Stats returns a snapshot of the server's state.
 func (s *Server) Stats() Stats {
 	st := Stats{
 		Most: s.cfg.Max, TurnedAway: s.turnedAway.Load(), CrowdedOut: s.crowdedOut.Load(), Cut: s.cut.Load(),

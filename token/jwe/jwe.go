@@ -20,7 +20,7 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Error says why a token can not be opened. Its Reason holds nothing of the token.
+// Error reports why a token could not be decrypted. Its Reason contains no part of the token.
 type Error struct {
 	Reason string
 	Err    error // one of the errors of package token
@@ -34,7 +34,7 @@ func (e *Error) Unwrap() error { return e.Err }
 
 func refuse(err error, reason string) error { return &Error{reason, err} }
 
-// Header is what a JWE says before it is decrypted.
+// Header is the header of a JWE, which is readable without decryption.
 type Header struct {
 	alg, enc, kid, cty, typ string
 
@@ -79,12 +79,10 @@ func (h *Header) read(name string, dec *jsontext.Decoder) (err error) {
 // LooksEncrypted reports whether raw has the five parts of a JWE.
 func LooksEncrypted(raw string) bool { return strings.Count(raw, ".") == 4 }
 
-// Parse reads the header of a JWE and refuses, before any
-// cryptography, every form but the one canonical one of the supported
-// algorithms (RFC 7516 section 5.2, RFC 8725 sections 3.6 to 3.8). Compression
-// is refused because it leaks and inflates, and passwords because they cost as
-// much as the sender likes. claim reads each claim that the header repeats (RFC 7519
-// section 5.3). Errors are of type *Error.
+// Parse parses the header of the JWE raw, without doing any cryptography. It accepts only the canonical form (RFC
+// 7516 section 5.2, RFC 8725 sections 3.6 to 3.8). It rejects compression, which can leak the plaintext and inflate
+// it, and password-based encryption, whose cost the sender chooses. It calls claim for each claim that the header
+// replicates (RFC 7519 section 5.3). Errors are of type *Error.
 func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decoder) error) (*Header, error) {
 	parts := strings.Split(raw, ".")
 	var decoded [5][]byte
@@ -118,13 +116,13 @@ func Parse(raw string, maxDepth int, claim func(name string, dec *jsontext.Decod
 // Keys are the decryption keys of all issuers.
 type Keys []IssuerKey
 
-// IssuerKey is a Key that has passed every check, and whose tokens it opens.
+// IssuerKey is a validated Key together with the issuer whose tokens it decrypts.
 type IssuerKey struct {
 	Key
 	Issuer string
 }
 
-// Add adds the keys of an issuer, once it has checked them.
+// Add validates an issuer's keys and adds them to all.
 func (all *Keys) Add(issuer string, keys []Key) error {
 	for n, k := range keys {
 		if err := k.Validate(); err != nil {
@@ -143,7 +141,8 @@ func (all *Keys) Add(issuer string, keys []Key) error {
 // maxCandidates bounds the keys that one token is tried with, since a forged token costs an operation with each.
 const maxCandidates = 4
 
-// Decrypt returns what is inside raw, whose header is h, and the key that decrypted it. Errors are of type *Error.
+// Decrypt returns the plaintext of raw, whose header is h, and the key that decrypted it. Errors are of type
+// *Error.
 func (all Keys) Decrypt(raw string, h *Header) (plaintext string, key *IssuerKey, err error) {
 	candidates, err := all.fitting(h, maxCandidates)
 	if err != nil {
@@ -186,8 +185,8 @@ func (all Keys) candidates(h *Header) (found []*IssuerKey) {
 	return found
 }
 
-// Open returns what is inside raw. All failures look alike, so that nobody
-// learns which step failed. Errors are of type *Error.
+// Open returns the plaintext of raw. All failures return the same *Error, so that an attacker cannot tell which
+// step failed.
 func (k Key) Open(raw string) (string, error) {
 	failed := refuse(problem.ErrDecryption, "the token can not be decrypted")
 	algorithms := []jose.KeyAlgorithm{jose.KeyAlgorithm(k.Algorithm)}

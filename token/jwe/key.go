@@ -30,12 +30,14 @@ type Key struct {
 	// A128GCM, A192GCM, A256GCM, A128CBC-HS256, A192CBC-HS384 or A256CBC-HS512.
 	Encryption string
 
-	// Key is an *rsa.PrivateKey of at least 2048 bits for RSA-OAEP, an *ecdsa.PrivateKey on P-256, P-384 or P-521
-	// for ECDH-ES, and otherwise a []byte of random bytes: as many as the key wrap needs, or for dir as many as
-	// Encryption needs. A token costs one operation with it before anything is known of its sender.
+	// Key is the key material. For RSA-OAEP it is an *rsa.PrivateKey of at least 2048 bits. For ECDH-ES it is an
+	// *ecdsa.PrivateKey on P-256, P-384 or P-521. Otherwise it is a random []byte of the length that the key wrap
+	// requires or, for dir, that Encryption requires. Any unauthenticated sender can cause one operation with this
+	// key for each token.
 	Key any
 
-	// DecryptOnly keeps an [Encrypter] from encrypting with this key, until every verifier has it.
+	// DecryptOnly prevents an [Encrypter] from encrypting with this key. Set it on a new key until every verifier
+	// has that key.
 	DecryptOnly bool
 }
 
@@ -56,7 +58,7 @@ func (k Key) String() string { return "jwe.Key(redacted)" }
 // GoString hides the key from fmt's %#v.
 func (k Key) GoString() string { return k.String() }
 
-// Validate reports what is wrong with k. It repeats nothing of the key.
+// Validate returns an error if k is invalid. The error contains no key material.
 func (k Key) Validate() error {
 	if len(k.KeyID) > strict.MaxKeyIDLen {
 		return fmt.Errorf("its KeyID is longer than %d bytes", strict.MaxKeyIDLen)

@@ -16,14 +16,14 @@ import (
 	"rescind/token/jwks"
 )
 
-// The algorithms by which tokens are signed (RFC 7518 section 3.1, RFC 8037).
+// These are the supported signing algorithms (RFC 7518 section 3.1, RFC 8037).
 const (
-	ES256 = "ES256" // ECDSA on P-256: what is made unless something else is asked for
-	RS256 = "RS256" // RSA with 2048 bits, for readers that know nothing else
+	ES256 = "ES256" // ECDSA on P-256; the default
+	RS256 = "RS256" // RSA with 2048 bits, for verifiers that support nothing else
 	EdDSA = "EdDSA" // Ed25519
 )
 
-// Algorithms lists them all.
+// Algorithms returns the names of the supported signing algorithms.
 func Algorithms() []string { return []string{ES256, RS256, EdDSA} }
 
 const rsaBits = 2048

@@ -5,6 +5,6 @@
 // valid for as long as its tokens can live; see [Rotation]. The clock determines which
 // key signs, so that nodes with the same keys change over at the same moment.
 //
-// Signatures are ES256. They are deterministic for local keys (RFC 6979, as RFC 8725
+// Signatures are ES256 by default; see [Algorithms]. They are deterministic for local keys (RFC 6979, as RFC 8725
 // section 3.2 recommends).
 package signing

@@ -11,30 +11,30 @@ import (
 	"rescind/token/jwks"
 )
 
-// External is a signing key that stays where it is, in a KMS or an HSM.
+// External is a signing key whose private part stays in a KMS or an HSM.
 type External struct {
-	// Signer signs as crypto.Signer says: SHA-256 digests with a P-256 key, which gives ASN.1,
-	// or with an RSA key (PKCS #1 v1.5), or whole messages with an Ed25519 key. It is
-	// called concurrently, by every login and refresh.
+	// Signer is given a SHA-256 digest for a P-256 key, and must return an ASN.1 signature. It is given a SHA-256
+	// digest for an RSA key (PKCS #1 v1.5), and the whole message for an Ed25519 key. Every login and refresh calls
+	// it, possibly concurrently.
 	Signer crypto.Signer
 
 	// KeyID is the kid. Empty means the key's RFC 7638 thumbprint.
 	KeyID string
 
-	// From is when it begins to sign. Zero: it always did. The latest that has
-	// begun signs, the others verify.
+	// From is when the key starts signing. The zero value means from the beginning. The key with the latest From
+	// that is not in the future signs, and the others only verify.
 	From time.Time
 }
 
-// New returns a set of keys that it does not hold. To rotate, call SetKeys with the
-// next key added. Save refuses such a set. Unlike with keys at hand, a retry of Refresh
-// gets tokens with the same jti but another signature.
+// New returns a KeySet of external keys. To rotate, call SetKeys with the next key added. Such a set cannot be
+// saved. External signatures may not be deterministic, so a retried refresh may get tokens with the same jti but a
+// different signature.
 func New(keys ...External) (*KeySet, error) {
 	s := new(KeySet)
 	return s, s.SetKeys(keys...)
 }
 
-// SetKeys replaces the keys; see New. On an error they stay as they were.
+// SetKeys replaces the keys with external keys; see [New]. If it returns an error, the keys are unchanged.
 func (s *KeySet) SetKeys(keys ...External) error {
 	if len(keys) == 0 || len(keys) > jwks.MaxKeys {
 		return fmt.Errorf("signing: a KeySet of %d keys; 1 to %d are allowed", len(keys), jwks.MaxKeys)

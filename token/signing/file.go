@@ -14,18 +14,16 @@ import (
 	"rescind/token/jwks"
 )
 
-// Load reads a file written by Save: a JWK Set of private keys with
-// the times from which each signs; without times the first signs. A file that
-// others than its owner and group can read, or that its group can write, is
-// refused.
+// Load reads a file written by Save: a JWK Set of private keys, with the time from which each key signs. If there
+// are no times, the first key signs. Load rejects a file that is readable by anyone but its owner and group, or
+// writable by its group.
 func Load(path string) (*KeySet, error) {
 	s := new(KeySet)
 	return s, s.Reload(path)
 }
 
-// Reload replaces the keys by those in the file at path, see Load. On an
-// error they stay as they were. Tokens of keys that are gone end; those of the
-// others are not touched.
+// Reload replaces the keys with those in the file at path; see [Load]. If it returns an error, the keys are
+// unchanged. Tokens signed with a key that is not in the file become invalid. Other tokens are not affected.
 func (s *KeySet) Reload(path string) error {
 	pairs, err := readPrivateKeys(path)
 	if err != nil {
@@ -106,8 +104,8 @@ func parsePrivateKey(m jwks.JWK) (*Key, error) {
 	return k, err
 }
 
-// Save writes the keys, private parts included, to path. A new file has mode 0600; one that
-// exists keeps its mode, owner and group, and is replaced as a whole and durably, or left as it was.
+// Save writes the keys, including their private parts, to path atomically and durably. A new file gets mode 0600.
+// An existing file keeps its mode, owner and group.
 func (s *KeySet) Save(path string) error {
 	b, err := s.marshal(true)
 	if err != nil {

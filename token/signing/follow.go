@@ -11,9 +11,8 @@ import (
 	"rescind"
 )
 
-// UpdateFile loads the keys at path, lets change work on them and saves them,
-// in one step for all processes of this host. If change fails, the file stays as
-// it was.
+// UpdateFile loads the keys at path, calls change, and saves the result. On Unix, it holds a lock that excludes
+// other processes on this host. If change returns an error, the file is unchanged.
 func UpdateFile(path string, change func(*KeySet) error) error {
 	unlock, err := lockKeyFile(path)
 	if err != nil {
@@ -35,10 +34,9 @@ const (
 	dueEvery  = time.Minute     // at the schedule
 )
 
-// Follow keeps s like the file at path until ctx ends: it takes over what another
-// process changes there within 2 s, such as 'rescind keys rotate', and rotates
-// by r, unless r.Every is 0. A file that can't be read leaves the keys as they
-// are, and log says so.
+// Follow keeps s in sync with the file at path until ctx ends. It picks up changes by other processes, such as
+// 'rescind keys rotate', within 2 s. Unless r.Every is 0, it also rotates the keys according to r. If the file
+// cannot be read, Follow logs an error and keeps the current keys.
 func (s *KeySet) Follow(ctx context.Context, path string, r Rotation, log *slog.Logger) error {
 	if _, err := r.withDefaults(); err != nil {
 		return err

@@ -28,7 +28,7 @@ type Key struct {
 // ID returns the kid.
 func (k *Key) ID() string { return k.kid }
 
-// Algorithm returns how it signs, one of Algorithms.
+// Algorithm returns the key's signing algorithm, which is one of [Algorithms].
 func (k *Key) Algorithm() string { return k.algorithm }
 
 // generateKey returns a key for that algorithm; "" stands for ES256.
@@ -89,8 +89,8 @@ func (k *Key) jwk(private bool) (jwks.JWK, error) {
 	return m, nil
 }
 
-// Sign returns claims, which are written as JSON, as a JWT of type typ. With a key at
-// hand equal arguments give equal tokens.
+// Sign encodes claims as JSON and returns them as a signed JWT of type typ. With a local key, equal arguments
+// produce equal tokens.
 func (k *Key) Sign(typ string, claims any) (string, error) {
 	h, err := json.Marshal(map[string]any{"alg": k.algorithm, "typ": typ, "kid": k.kid}, json.Deterministic(true))
 	if err != nil {

@@ -16,9 +16,8 @@ import (
 	"rescind/token/jwks"
 )
 
-// KeySet holds the keys of an Issuer: one signs, all verify. Which one
-// signs follows from the clock, so that nodes with the same keys change over at
-// the same moment. It is safe for concurrent use.
+// KeySet holds an issuer's keys. One key signs at any time, and all of them verify. The clock determines which key
+// signs, so nodes with the same keys switch at the same moment. A KeySet is safe for concurrent use.
 type KeySet struct {
 	// mu guards pairs; public is derived from it, for readers that don't wait.
 	mu     sync.Mutex
@@ -28,8 +27,9 @@ type KeySet struct {
 	looked atomic.Int64 // when Follow last began to look at the file, and could read it; 0: it does not
 }
 
-// Outdated reports whether the file that Follow reads may hold a key by now that signed at
-// issued, because it was last read before that, by clocks that may differ. It does not wait.
+// Outdated reports whether a token with the given issue time may have been signed with a key that was added to the
+// file after Follow last read it, allowing for clock skew. It returns false if Follow is not running. It does not
+// block.
 func (s *KeySet) Outdated(issued rescind.Millis) bool {
 	looked := rescind.Millis(s.looked.Load())
 	return looked != 0 && issued.Add(rescind.MaxClockSkew) >= looked
@@ -86,8 +86,8 @@ func bySigning(pairs []*Key) []*Key {
 	return slices.SortedStableFunc(slices.Values(pairs), func(a, b *Key) int { return cmp.Compare(b.from, a.from) })
 }
 
-// Public returns the public keys: the same pointer for as long as none is new, retired or gone,
-// and nil for a set that was never filled. It does not wait.
+// Public returns the public keys, or nil if the set was never filled. It returns the same pointer until a key is
+// added, retired or removed. It does not block.
 func (s *KeySet) Public() *jwks.Set {
 	if s == nil {
 		return nil
@@ -95,7 +95,7 @@ func (s *KeySet) Public() *jwks.Set {
 	return s.public.Load()
 }
 
-// Signer returns the key that signs what is issued at that instant.
+// Signer returns the key that signs tokens issued at the given time.
 func (s *KeySet) Signer(at rescind.Millis) *Key {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -111,10 +111,9 @@ func signerOf(pairs []*Key, now rescind.Millis) *Key {
 	return pairs[len(pairs)-1] // a clock that is behind: the oldest is what verifiers know
 }
 
-// SignJWT returns claims, which are written as JSON, as a JWT of type typ, signed
-// by the key that signs now. It is for statements that are not access
-// tokens, such as answers to introspection (RFC 9701): a typ that tokens have here
-// is refused, so that no reader takes one for the other.
+// SignJWT encodes claims as JSON and returns them as a JWT of type typ, signed with the current key. It is for
+// documents other than tokens, such as introspection responses (RFC 9701). It rejects the typ values of tokens, so
+// that such a document cannot be mistaken for one.
 func (s *KeySet) SignJWT(typ string, claims any) (string, error) {
 	if slices.Contains(
 		[]string{"", names.JWT, names.Access, names.Refresh, names.OneTime, names.Logout},
@@ -130,8 +129,8 @@ func (s *KeySet) SignJWT(typ string, claims any) (string, error) {
 	return raw, nil
 }
 
-// JWKS returns the public keys as a JWK Set, for /.well-known/jwks.json, without those
-// whose tokens have all expired.
+// JWKS returns the public keys as a JWK Set, for /.well-known/jwks.json. It omits keys whose tokens have all
+// expired.
 func (s *KeySet) JWKS() ([]byte, error) { return JointJWKS(s) }
 
 // JointJWKS is JWKS for several sets that are published at one URL. It lists each key once.

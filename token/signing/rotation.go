@@ -11,20 +11,18 @@ import (
 	"rescind/token/jwks"
 )
 
-// DefaultKeep is the longest lifetime that a token has unless settings say otherwise.
+// DefaultKeep is the default for Rotation.Keep. It equals the default maximum token lifetime.
 const DefaultKeep = 30 * 24 * time.Hour
 
-// Rotation says how the keys of a KeySet change. Nobody is logged out by it: a
-// key that has stopped signing verifies for as long as its tokens can live.
+// Rotation is the schedule for replacing the keys of a KeySet. Rotation logs nobody out, because a key that has
+// stopped signing still verifies until all its tokens have expired.
 type Rotation struct {
-	// Every is how long a key signs before RotateDue replaces it. 0: only
-	// RotateNow does.
+	// Every is how long a key signs before RotateDue replaces it. 0 means that only RotateNow replaces keys.
 	Every time.Duration
 
-	// Ahead is how long a key is published before it signs. It should exceed the
-	// time for which verifiers keep the key set; those of this package fetch it
-	// at least every 10 minutes. 0: it signs at once, and a verifier learns of
-	// it from the first token.
+	// Ahead is how long a new key is published before it starts signing. It should exceed the time for which
+	// verifiers cache the key set; package token fetches it about every 10 minutes. With 0, the key signs
+	// immediately, and verifiers learn of it from its first token.
 	Ahead time.Duration
 
 	// Keep is how long a key verifies after it has stopped signing: the longest
@@ -32,7 +30,7 @@ type Rotation struct {
 	// DefaultKeep.
 	Keep time.Duration
 
-	// Algorithm is what the new key is for, one of Algorithms. Empty: what the latest is for.
+	// Algorithm is the algorithm of new keys, one of [Algorithms]. Empty means the algorithm of the latest key.
 	Algorithm string
 }
 
@@ -47,8 +45,8 @@ func (r Rotation) withDefaults() (Rotation, error) {
 	return r, nil
 }
 
-// RotateNow publishes a new key, which signs from r.Ahead after now on, and
-// returns its kid. Keys whose tokens have all expired are dropped.
+// RotateNow publishes a new key that starts signing r.Ahead after now, and returns its kid. It also drops keys
+// whose tokens have all expired.
 func (s *KeySet) RotateNow(now time.Time, r Rotation) (kid string, err error) {
 	r, err = r.withDefaults()
 	if err != nil {
@@ -59,9 +57,9 @@ func (s *KeySet) RotateNow(now time.Time, r Rotation) (kid string, err error) {
 	return s.addLocked(rescind.MillisOf(now), rescind.MillisOf(now.Add(r.Ahead)), r)
 }
 
-// RotateDue does what the schedule asks for at now, and reports whether it
-// changed anything. Call it every minute or so, in one process, and Save after
-// a change. A set that was never rotated begins its schedule now.
+// RotateDue adds or drops keys if the schedule r requires it at now, and reports whether it changed anything. Call
+// it about once a minute, in one process only, and call Save after a change. For a set that was never rotated, the
+// schedule starts now.
 func (s *KeySet) RotateDue(now time.Time, r Rotation) (changed bool, err error) {
 	r, err = r.withDefaults()
 	if err != nil || r.Every == 0 {
@@ -110,10 +108,10 @@ func living(pairs []*Key, now rescind.Millis) []*Key {
 	return slices.DeleteFunc(slices.Clone(pairs), func(k *Key) bool { return k.until != 0 && k.until <= now })
 }
 
-// Drop removes a key that has leaked: tokens that it signed are refused here, and
-// by other verifiers once they have fetched the key set. Revoke its kid as well,
-// see Issuer.RevokeKey, so that they refuse them at once. If it was to sign, a new
-// key signs from now on. The error is token.ErrUnknownKey if there is not one of that name.
+// Drop removes a leaked key. Its tokens are rejected in this process immediately, and by other verifiers once they
+// have fetched the key set. Revoke its kid as well (see Issuer.RevokeKey), so that all verifiers reject them
+// immediately. If it was the signing key, a new key signs from now on. The error is token.ErrUnknownKey if no key
+// has that kid.
 func (s *KeySet) Drop(kid string, now time.Time) error {
 	at := rescind.MillisOf(now)
 	s.mu.Lock()
@@ -136,24 +134,24 @@ func (s *KeySet) Drop(kid string, now time.Time) error {
 	return s.replaceLocked(left)
 }
 
-// State says what a key does.
+// State is a key's current role in its KeySet.
 type State string
 
 const (
 	Next     State = "next"     // published, not signing yet
 	Signs    State = "signs"    // signs and verifies
-	Verifies State = "verifies" // verifies what it signed before
+	Verifies State = "verifies" // only verifies the tokens that it signed earlier
 )
 
 // Info describes a key of a KeySet.
 type Info struct {
 	KeyID string
 	State State
-	From  time.Time // when it begins to sign; zero: it always did
-	Until time.Time // when it is no longer needed; zero: it has no successor yet
+	From  time.Time // when the key starts signing; zero means from the beginning
+	Until time.Time // when its last token expires; zero if it has no successor yet
 }
 
-// Keys describes the keys at now, the latest to sign first.
+// Keys describes each key's state at now, newest first.
 func (s *KeySet) Keys(now time.Time) []Info {
 	s.mu.Lock()
 	defer s.mu.Unlock()

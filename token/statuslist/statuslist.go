@@ -20,15 +20,15 @@ import (
 	"strings"
 )
 
-// Status is the status of a token. Those not named here are of the application
-// (0x03, 0x0C to 0x0F) or reserved (section 7).
+// Status is the status of a token. The values without a constant here are application-specific (0x03, 0x0C to 0x0F)
+// or reserved (section 7).
 type Status uint8
 
 // The registered statuses.
 const (
 	Valid     Status = 0x00
-	Invalid   Status = 0x01 // revoked, for good
-	Suspended Status = 0x02 // for now
+	Invalid   Status = 0x01 // permanently revoked
+	Suspended Status = 0x02 // temporarily invalid
 )
 
 // List is a list of statuses. It may be read by several goroutines at once, but
@@ -64,8 +64,7 @@ func (l *List) Len() int { return len(l.packed) * 8 / l.bits }
 // Size returns how many bytes the list occupies.
 func (l *List) Size() int { return len(l.packed) }
 
-// Get returns the status at index i, or false if the list does not go that far:
-// then it says nothing about the token.
+// Get returns the status at index i, or false if i is beyond the end of the list.
 func (l *List) Get(i uint64) (Status, bool) {
 	perByte := uint64(8 / l.bits)
 	if i/perByte >= uint64(len(l.packed)) {
@@ -88,8 +87,8 @@ func (l *List) Set(i int, s Status) {
 
 func (l *List) mask() byte { return byte(1<<l.bits - 1) }
 
-// Encode returns the member lst: the list, compressed as well as can be (ZLIB,
-// RFC 1950), in base64url.
+// Encode returns the value of the lst member: the list in base64url, after ZLIB compression (RFC 1950) at the
+// highest level.
 func (l *List) Encode() string {
 	var b bytes.Buffer
 	w, err := zlib.NewWriterLevel(&b, zlib.BestCompression)
@@ -105,7 +104,7 @@ func (l *List) Encode() string {
 	return base64.RawURLEncoding.EncodeToString(b.Bytes())
 }
 
-// Why a list could not be read, for errors.Is.
+// Parse returns these errors. Test for them with errors.Is.
 var (
 	ErrMalformed = errors.New("statuslist: malformed")
 	ErrTooLarge  = errors.New("statuslist: larger than allowed")
@@ -113,9 +112,8 @@ var (
 
 var strictBase64 = base64.RawURLEncoding.Strict()
 
-// Parse reads the members bits and lst. Errors match ErrMalformed, or ErrTooLarge
-// if the list would occupy more than maxBytes, which is found out without
-// unpacking the rest.
+// Parse decodes a list from the values of its bits and lst members. The error matches ErrMalformed, or ErrTooLarge
+// if the list exceeds maxBytes. Parse stops decompressing at that limit.
 func Parse(bits int, lst string, maxBytes int) (*List, error) {
 	if !validBits(bits) {
 		return nil, fmt.Errorf("%w: %w", ErrMalformed, errBits)

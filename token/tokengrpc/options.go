@@ -14,35 +14,32 @@ import (
 	"rescind/token"
 )
 
-// Option changes what the interceptors do.
+// Option configures an interceptor.
 type Option func(*guard)
 
-// AcceptStale lets tokens pass that no known revocation covers even where the
-// node's policy is to reject while it may be behind, as token.AcceptStale does.
-// A token known to be revoked is refused all the same, and so is everything
-// until the node is ready.
+// AcceptStale accepts tokens that are not known to be revoked, even if the node is stale and its policy is to
+// reject them, like [token.AcceptStale]. Revoked tokens are still rejected, and so are all tokens until the node is
+// ready.
 func AcceptStale() Option {
 	return func(g *guard) { g.fresh.AcceptStale = true }
 }
 
-// MaxStaleness refuses tokens with codes.Unavailable where the node may be
-// further behind than max or can't tell, as token.MaxStaleness does. 0 means no
-// bound.
+// MaxStaleness rejects tokens with codes.Unavailable if the node may lag by more than max or its lag is unknown,
+// like [token.MaxStaleness]. 0 means no limit.
 func MaxStaleness(max time.Duration) Option {
 	return func(g *guard) { g.fresh.MaxStaleness = max }
 }
 
-// Require refuses tokens that do not meet q: codes.PermissionDenied for another
-// issuer or where a scope is missing, codes.Unauthenticated for another audience.
+// Require rejects tokens that do not meet q. The code is codes.Unauthenticated for a wrong audience, and
+// codes.PermissionDenied for a wrong issuer or a missing scope or claim.
 func Require(q token.Requirement) Option {
 	q = q.And(token.Requirement{}) // a copy
 	return func(g *guard) { g.require = g.require.And(q) }
 }
 
-// EndWithToken ends a stream as soon as its token is revoked or expires, also one
-// on which nothing moves: its context is cancelled, and the client gets
-// codes.Unauthenticated, or codes.Unavailable where the node has closed. w is usually the
-// Checker. It panics if w is nil.
+// EndWithToken ends a stream as soon as its token is revoked or expires, even if the stream is idle. The stream's
+// context is cancelled, and the client gets codes.Unauthenticated, or codes.Unavailable if the node has closed. w
+// is usually the Checker. EndWithToken panics if w is nil.
 func EndWithToken(w token.Watcher) Option {
 	if w == nil {
 		panic("tokengrpc: EndWithToken needs a Watcher, and got nil")
@@ -53,8 +50,8 @@ func EndWithToken(w token.Watcher) Option {
 	return func(g *guard) { g.watcher = w }
 }
 
-// Public names methods that need no token, in full as in
-// "/grpc.health.v1.Health/Check". What their callers send is not looked at.
+// Public lets calls of the given methods through without a token, and ignores any token that they carry. Use full
+// method names, such as "/grpc.health.v1.Health/Check".
 func Public(methods ...string) Option {
 	kept := make([]string, len(methods))
 	for i, m := range methods {
@@ -63,7 +60,7 @@ func Public(methods ...string) Option {
 	return DangerouslySkip(func(_ context.Context, method string) bool { return slices.Contains(kept, method) })
 }
 
-// DangerouslySkip lets the calls that open reports pass without a token, as token.DangerouslySkip does.
+// DangerouslySkip lets a call through without any check if open returns true for it, like [token.DangerouslySkip].
 func DangerouslySkip(open func(ctx context.Context, method string) bool) Option {
 	return func(g *guard) { g.open = append(g.open, open) }
 }
@@ -89,8 +86,8 @@ func RequireClaim(path, value string) Option {
 	return Require(token.Requirement{Claim: []token.ClaimValue{{Path: strings.Clone(path), Value: strings.Clone(value)}}})
 }
 
-// TokenFrom says where tokens may be, as token.TokenFrom does. The extractors see the call's
-// metadata as the headers of a request.
+// TokenFrom sets where to look for the token, like [token.TokenFrom]. The extractors see the call's metadata as the
+// headers of a request.
 func TokenFrom(extractors ...token.Extractor) Option {
 	return func(g *guard) {
 		g.extract = func(ctx context.Context) (raw string, err error) {
@@ -113,8 +110,8 @@ func bearerOf(ctx context.Context) (string, error) {
 	return token.BearerOf(metadata.ValueFromIncomingContext(ctx, "authorization"))
 }
 
-// ErrorHandler returns the error with which a refused call ends. It gets the usual status, which
-// matches the sentinels of package token. If it returns nil, the call ends with that status.
+// ErrorHandler sets a function that chooses the error for a rejected call. h receives the default status error,
+// which also matches the sentinel errors of package token. If h returns nil, the call ends with that default.
 func ErrorHandler(h func(ctx context.Context, err error) error) Option {
 	return func(g *guard) { g.onError = h }
 }

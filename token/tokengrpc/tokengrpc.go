@@ -4,24 +4,21 @@
 //
 // # What it guarantees
 //
-//   - A handler runs only for a token that is acceptable right now. It finds the
-//     token with [token.FromContext] and its claims with [token.ClaimsFrom].
-//   - codes.Unauthenticated means that the token can't be used: none, malformed,
-//     invalid, expired or revoked. codes.Unavailable means that this node can't
-//     know now, and that trying again may help: clients must not throw their
-//     refresh token away over it.
-//   - A stream's token is checked again with every message sent or received. After a
-//     logout or expiry, the stream ends at its next message. This costs as much as
-//     verifying a cached token, well below a microsecond. If
-//     [token.VerifierConfig].CacheTokens is negative, it costs a signature check. An idle
-//     stream is not interrupted, unless [EndWithToken] is given.
-//   - No error holds a token or the value of a claim.
+//   - A handler runs only for a token that is currently valid. It gets the token from [token.FromContext] and its
+//     claims from [token.ClaimsFrom].
+//   - codes.Unauthenticated means that the token is missing, malformed, invalid, expired or revoked.
+//     codes.Unavailable means that this node cannot decide at the moment. Clients should then retry, and must not
+//     discard their refresh token.
+//   - A stream's token is checked again with every message sent or received. After a logout or expiry, the stream
+//     ends at its next message. This costs as much as verifying a cached token, well below a microsecond. If
+//     [token.VerifierConfig].CacheTokens is negative, it costs a signature check. An idle stream is not
+//     interrupted, unless [EndWithToken] is given.
+//   - Errors never contain a token or the value of a claim.
 //
-// The token is read from the metadata "authorization" (RFC 6750 section 2.1). With
-// "rescind-version" and "rescind-max-staleness" a call may ask for more than the options
-// do: see [token.VersionHeader] and [token.MaxStalenessHeader]. A malformed value results
-// in codes.InvalidArgument. A stream waits for its version once, at its beginning; its
-// bound holds for every message.
+// The token is read from the metadata key "authorization" (RFC 6750 section 2.1). A call can ask for a fresher
+// check with "rescind-version" and "rescind-max-staleness"; see [token.VersionHeader] and
+// [token.MaxStalenessHeader]. A malformed value results in codes.InvalidArgument. A stream waits for its version
+// once, when it starts. Its staleness limit applies to every message.
 package tokengrpc
 
 import (
@@ -40,8 +37,8 @@ import (
 	"rescind/token"
 )
 
-// UnaryServerInterceptor guards calls that are not streams. v must not be nil.
-// It is safe for concurrent use.
+// UnaryServerInterceptor returns an interceptor that verifies the token of each unary call. v must not be nil. The
+// interceptor is safe for concurrent use.
 func UnaryServerInterceptor(v *token.Verifier, opts ...Option) grpc.UnaryServerInterceptor {
 	g := newGuard(v, opts)
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, next grpc.UnaryHandler) (any, error) {
@@ -56,8 +53,8 @@ func UnaryServerInterceptor(v *token.Verifier, opts ...Option) grpc.UnaryServerI
 	}
 }
 
-// StreamServerInterceptor guards streams, from the first message to the last. v
-// must not be nil. It is safe for concurrent use.
+// StreamServerInterceptor returns an interceptor that verifies a stream's token at the start and with every
+// message. v must not be nil. The interceptor is safe for concurrent use.
 func StreamServerInterceptor(v *token.Verifier, opts ...Option) grpc.StreamServerInterceptor {
 	g := newGuard(v, opts)
 	return func(srv any, ss grpc.ServerStream, info *grpc.StreamServerInfo, next grpc.StreamHandler) error {
@@ -216,12 +213,16 @@ func (s *stream) judge() error {
 	return statusError(err)
 }
 
-// Code returns the code for an error of package token, or of a node: OK for nil,
-// Unauthenticated where token.Status is 401, or 400 because of the token,
-// InvalidArgument where it is 400 because of other metadata, Unavailable where
-// it is 503, PermissionDenied where it is 403, AlreadyExists for a one-time token
-// that was used before, FailedPrecondition for what is not configured here,
-// DeadlineExceeded for rescind.ErrUnconfirmed, and Internal for anything else.
+// Code returns the gRPC code for an error from package token or from a node:
+//   - OK for nil;
+//   - Unauthenticated if token.Status is 401, or is 400 because of the token;
+//   - InvalidArgument if token.Status is 400 because of other metadata;
+//   - PermissionDenied if token.Status is 403;
+//   - Unavailable if token.Status is 503;
+//   - AlreadyExists for a one-time token that was already used;
+//   - FailedPrecondition for a feature that is not configured;
+//   - DeadlineExceeded for rescind.ErrUnconfirmed;
+//   - Internal for anything else.
 func Code(err error) codes.Code { return codes.Code(problem.Of(err).GRPC) }
 
 // statusError returns err as clients see it: only a *token.Error or a

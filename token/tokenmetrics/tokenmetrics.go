@@ -16,7 +16,8 @@ func OfVerifier(v *token.Verifier) prometheus.Collector {
 	return promtable.Of(func() *token.Verifier { return v }, ofVerifier)
 }
 
-// OfIssuer returns the metrics of an issuer by its method Stats. With nil they have no values.
+// OfIssuer returns a collector for an issuer's metrics. Pass the issuer's Stats method as stats. If stats is nil,
+// the metrics have no values.
 func OfIssuer(stats func() issuer.Stats) prometheus.Collector {
 	return promtable.Of(func() *issuer.Stats {
 		if stats == nil {
