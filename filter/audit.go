@@ -18,7 +18,7 @@ func (s *Set) Audit(turn uint64) bool {
 		found.add(s.summing, r)
 		if s.filter.Load().mayHold(uint128{r.Digest.Hi, r.Digest.Lo}) == 0 {
 			s.remember(r.Digest)
-			s.census.quietAdded.Add(1) // a check may have cached the record as absent
+			s.counts.cachedScopeAdds.Add(1) // a check may have cached the record as absent
 			sound = false
 		}
 	}

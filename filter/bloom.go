@@ -31,14 +31,14 @@ const (
 	blockBits  = blockWords * 64
 )
 
-// blocked is a blocked Bloom filter (Putze, Sanders and Singler, "Cache-,
+// blockedBloom is a blocked Bloom filter (Putze, Sanders and Singler, "Cache-,
 // Hash- and Space-Efficient Bloom Filters", 2007): all bits of a record are in
 // one cache line. Once it has readers, Go accesses its words atomically, and their
 // bits are never cleared, so readers and writers need nothing else.
 //
 // The library only sizes and holds the bits: its own Test spreads a record over many cache lines. One filter serves
 // all shards, so that a check need not read a shard's header first. Blocks of 64 bytes and huge pages are no faster.
-type blocked struct {
+type blockedBloom struct {
 	blocks []block
 	bloom  *bloom.BloomFilter // holds the memory of blocks
 	limit  int                // how many records it is made for
@@ -50,12 +50,12 @@ type blocked struct {
 
 type block [blockWords]uint64
 
-// newBlocked returns an empty filter for n records.
-func newBlocked(n int) *blocked {
+// newBlockedBloom returns an empty filter for n records.
+func newBlockedBloom(n int) *blockedBloom {
 	m, _ := bloom.EstimateParameters(uint(n), designRate/3)
 	f := bloom.New((m+blockBits-1)/blockBits*blockBits, blockWords)
 	words := f.BitSet().Words()
-	return &blocked{
+	return &blockedBloom{
 		blocks: unsafe.Slice((*block)(unsafe.Pointer(unsafe.SliceData(words))), len(words)/blockWords),
 		bloom:  f,
 		limit:  n,
@@ -63,24 +63,24 @@ func newBlocked(n int) *blocked {
 }
 
 // newSaturated returns a filter that is full, and says "maybe" of everything.
-func newSaturated() *blocked {
+func newSaturated() *blockedBloom {
 	const ones = math.MaxUint64
-	return &blocked{blocks: []block{{ones, ones, ones, ones}}}
+	return &blockedBloom{blocks: []block{{ones, ones, ones, ones}}}
 }
 
 // at returns the block of a digest. The first bits of its hash map evenly onto
 // any number of blocks (Lemire, "Fast Random Integer Generation in an
 // Interval", 2019).
-func (f *blocked) at(hi uint64) *block {
+func (f *blockedBloom) at(hi uint64) *block {
 	i, _ := bits.Mul64(hi, uint64(len(f.blocks))) // less than len(f.blocks), which the compiler doesn't see
 	return (*block)(unsafe.Add(unsafe.Pointer(unsafe.SliceData(f.blocks)), i*(blockBits/8)))
 }
 
 // mayHold returns 1 if a digest with this hash may have been added, else 0.
-func (f *blocked) mayHold(h uint128) uint64 { return f.at(h.hi).has(h.lo) }
+func (f *blockedBloom) mayHold(h uint128) uint64 { return f.at(h.hi).has(h.lo) }
 
 // mayHoldEach is mayHold for several: bit i+1 is the answer for hashes[i].
-func (f *blocked) mayHoldEach(hashes []uint128) (maybe uint64) {
+func (f *blockedBloom) mayHoldEach(hashes []uint128) (maybe uint64) {
 	for i := len(hashes) - 1; i >= 0; i-- {
 		maybe = maybe<<1 | f.at(hashes[i].hi).has(hashes[i].lo)
 	}
@@ -88,7 +88,7 @@ func (f *blocked) mayHoldEach(hashes []uint128) (maybe uint64) {
 }
 
 // mayHoldThreePortable is mayHoldThree in Go. With a loop, a check would take a tenth longer.
-func mayHoldThreePortable(f *blocked, hashes *[3]uint128) uint64 {
+func mayHoldThreePortable(f *blockedBloom, hashes *[3]uint128) uint64 {
 	a, b, c := &hashes[0], &hashes[1], &hashes[2]
 	return f.at(a.hi).has(a.lo)<<1 | f.at(b.hi).has(b.lo)<<2 | f.at(c.hi).has(c.lo)<<3
 }
@@ -105,7 +105,7 @@ func (b *block) has(lo uint64) uint64 {
 // since the lowest in a digest are the scope.
 func selected(i int, lo uint64) uint64 { return lo >> (58 - 6*i) & 63 }
 
-func (f *blocked) add(d rescind.Digest) {
+func (f *blockedBloom) add(d rescind.Digest) {
 	f.ones.Add(f.at(d.Hi).set(d.Lo))
 	f.added.Add(1)
 }
@@ -132,14 +132,14 @@ func (b *block) setAlone(lo uint64) (fresh int64) {
 
 // full reports whether more records, or these bits, would make it say "maybe"
 // too often.
-func (f *blocked) full() bool {
+func (f *blockedBloom) full() bool {
 	return f.added.Load() >= int64(f.limit) || f.fill() > maxFill
 }
 
 // bytes returns the memory of f.
-func (f *blocked) bytes() int { return blockBits / 8 * len(f.blocks) }
+func (f *blockedBloom) bytes() int { return blockBits / 8 * len(f.blocks) }
 
 // fill returns the share of bits that are set.
-func (f *blocked) fill() float64 {
+func (f *blockedBloom) fill() float64 {
 	return float64(f.ones.Load()) / float64(blockBits*len(f.blocks))
 }

@@ -8,8 +8,8 @@ import "golang.org/x/sys/cpu"
 // needs MULX, which came with them.
 var hasAVX2 = cpu.X86.HasAVX2 && cpu.X86.HasBMI2
 
-// mayHoldThree is [blocked.mayHoldEach] for three hashes: bit i+1 is the answer for hashes[i].
+// mayHoldThree is [blockedBloom.mayHoldEach] for three hashes: bit i+1 is the answer for hashes[i].
 // Fewer instructions wait for memory than in Go, so the processor gets on to what follows sooner.
 //
 //go:noescape
-func mayHoldThree(f *blocked, hashes *[3]uint128) uint64
+func mayHoldThree(f *blockedBloom, hashes *[3]uint128) uint64

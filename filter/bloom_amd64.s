@@ -23,7 +23,7 @@ GLOBL ·shifts<>(SB), RODATA|NOPTR, $32
 	VPTEST       Y3, Y4; \
 	ADCQ         AX, AX
 
-// func mayHoldThree(f *blocked, hashes *[3]uint128) uint64
+// func mayHoldThree(f *blockedBloom, hashes *[3]uint128) uint64
 TEXT ·mayHoldThree(SB), NOSPLIT, $0-24
 	CMPB ·hasAVX2(SB), $0
 	JNE  wide
@@ -32,8 +32,8 @@ TEXT ·mayHoldThree(SB), NOSPLIT, $0-24
 wide:
 	MOVQ     f+0(FP), AX
 	MOVQ     hashes+8(FP), SI
-	MOVQ     blocked_blocks(AX), BX
-	MOVQ     (blocked_blocks+8)(AX), DX // their number, by which MULX multiplies
+	MOVQ     blockedBloom_blocks(AX), BX
+	MOVQ     (blockedBloom_blocks+8)(AX), DX // their number, by which MULX multiplies
 	VMOVDQU  ·shifts<>(SB), Y0
 	VPCMPEQQ Y1, Y1, Y1
 	VPSRLQ   $63, Y1, Y2                // 1 in each word

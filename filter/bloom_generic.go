@@ -2,5 +2,5 @@
 
 package filter
 
-// mayHoldThree is [blocked.mayHoldEach] for three hashes: bit i+1 is the answer for hashes[i].
-func mayHoldThree(f *blocked, hashes *[3]uint128) uint64 { return mayHoldThreePortable(f, hashes) }
+// mayHoldThree is [blockedBloom.mayHoldEach] for three hashes: bit i+1 is the answer for hashes[i].
+func mayHoldThree(f *blockedBloom, hashes *[3]uint128) uint64 { return mayHoldThreePortable(f, hashes) }

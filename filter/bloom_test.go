@@ -17,7 +17,7 @@ func TestMayHoldThree(t *testing.T) {
 		return uint128{his[random.IntN(len(his))], random.Uint64()}
 	}
 	for _, n := range []int{1, 100, 10_000} {
-		f := newBlocked(n)
+		f := newBlockedBloom(n)
 		for f.fill() < 0.8 {
 			f.add(rescind.Digest{Hi: random.Uint64(), Lo: random.Uint64()})
 		}

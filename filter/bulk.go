@@ -45,13 +45,13 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 	var more need
 	var counted, unused [recordfmt.NumScopes]int
 	for i, r := range records {
-		if scope := r.Digest.Scope(); quietScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
+		if scope := r.Digest.Scope(); cachedScopes>>scope&1 == 0 && !v.holds(r.Digest) && !s.withdrawn.replace(r) {
 			inserted[i], more = true, more.and(r)
 			counted[scope]++
 			s.noteLegacy(r)
 		}
 	}
-	s.census.addAll(counted)
+	s.counts.addAll(counted)
 	if v == emptyView && shard > 0 && s.renewal.held.Load() {
 		more = more.atLeast(s.sizeOf(shard - 1)) // a transfer brings one shard after the other, in parts
 	}
@@ -63,7 +63,7 @@ func (s *Set) insertRun(shard uint64, records []rescind.Record) (inserted []bool
 			unused[r.Digest.Scope()]++
 		}
 	}
-	s.census.remove(unused)
+	s.counts.remove(unused)
 	for i, r := range records {
 		if inserted[i] {
 			s.remember(r.Digest)

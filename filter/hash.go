@@ -41,9 +41,9 @@ const maxIssuers = 16
 // issuerCache remembers the first issuers that it is asked for, so that a check
 // hashes only the identifiers. Its zero value is ready for use.
 type issuerCache struct {
-	n     atomic.Int32 // how many of list are in use; those never change
-	list  [maxIssuers]knownIssuer
-	quiet [maxIssuers]quiet // of those in list
+	n         atomic.Int32 // how many of list are in use; those never change
+	list      [maxIssuers]knownIssuer
+	negatives [maxIssuers]negativeCache // of those in list
 
 	mu sync.Mutex // held to add one; nobody waits for it
 }
@@ -56,9 +56,9 @@ type knownIssuer struct {
 	iss    string
 	handle unique.Handle[string] // keeps iss the one copy
 
-	start uint128 // of the hashes of its identifiers
-	self  uint128 // hash of the issuer as an identifier
-	quiet *quiet  // nil if the issuer is not remembered
+	start     uint128        // of the hashes of its identifiers
+	self      uint128        // hash of the issuer as an identifier
+	negatives *negativeCache // nil if the issuer is not remembered
 }
 
 // same returns what is remembered of iss if it is the very string that is
@@ -104,7 +104,7 @@ func (c *issuerCache) get(p *prf, iss string, stranger *knownIssuer) *knownIssue
 	k := &c.list[n]
 	*k = *stranger
 	k.handle = unique.Make(iss) // of a copy
-	k.iss, k.quiet = k.handle.Value(), &c.quiet[n]
+	k.iss, k.negatives = k.handle.Value(), &c.negatives[n]
 	c.n.Store(n + 1)
 	return k
 }

@@ -7,14 +7,14 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// legacyHeld is the bit of census.scopes that is set while the set may hold a live legacy record
+// legacyHeld is the bit of counts.scopes that is set while the set may hold a live legacy record
 // (see package legacy). A check loads that word anyway, so a set without such records pays nothing.
 const legacyHeld = 1 << 7
 
 // legacyState is what a set needs to look tokens up under their legacy digests.
 type legacyState struct {
 	hasher atomic.Pointer[legacyHasher] // nil until SetLegacyKey
-	until  atomic.Int64                 // the latest expiry of a legacy record, or 0; changed under census.mu
+	until  atomic.Int64                 // the latest expiry of a legacy record, or 0; changed under counts.mu
 }
 
 // legacyHasher computes legacy digests.
@@ -98,9 +98,9 @@ func (s *Set) noteLegacy(r rescind.Record) {
 	if !recordfmt.IsLegacy(r) || r.ExpiresAt <= s.LegacyUntil() {
 		return
 	}
-	s.census.mu.Lock()
-	defer s.census.mu.Unlock()
-	s.census.scopes.Or(legacyHeld)
+	s.counts.mu.Lock()
+	defer s.counts.mu.Unlock()
+	s.counts.scopes.Or(legacyHeld)
 	s.legacy.until.Store(int64(max(r.ExpiresAt, s.LegacyUntil())))
 }
 
@@ -109,10 +109,10 @@ func (s *Set) sweepLegacy(now rescind.Millis) {
 	if s.LegacyUntil() == 0 {
 		return
 	}
-	s.census.mu.Lock()
-	defer s.census.mu.Unlock()
+	s.counts.mu.Lock()
+	defer s.counts.mu.Unlock()
 	if recordfmt.LegacyOver(s.LegacyUntil(), now) {
 		s.legacy.until.Store(0)
-		s.census.scopes.And(^uint64(legacyHeld))
+		s.counts.scopes.And(^uint64(legacyHeld))
 	}
 }

@@ -73,7 +73,7 @@ func TestLegacyLookUpEndsWithTheLastRecord(t *testing.T) {
 		t.Fatalf("the second look-up ends at %d, before the last record", s.LegacyUntil())
 	}
 	s.Sweep(0, late.ExpiresAt.Add(rescind.RetentionMargin)+1)
-	if _, needed := s.LegacyKey(); needed || s.census.scopes.Load()&legacyHeld != 0 {
+	if _, needed := s.LegacyKey(); needed || s.counts.scopes.Load()&legacyHeld != 0 {
 		t.Error("the second look-up outlasts the last record")
 	}
 }

@@ -27,7 +27,7 @@ const (
 // record that is added goes into both; those that were there before are copied
 // shard by shard. So when all shards are done, next holds all.
 type renewal struct {
-	next atomic.Pointer[blocked]
+	next atomic.Pointer[blockedBloom]
 	held atomic.Bool // none begins: see Options.Loading
 
 	mu    sync.Mutex // held by whoever takes a step; nobody waits for it
@@ -57,8 +57,8 @@ func (s *Set) renew(records int) {
 		if !s.worn() {
 			return // somebody else has just finished
 		}
-		next = newBlocked(max(minFilter, int(headroom*float64(s.Len()))))
-		s.census.bytes.Add(int64(next.bytes()))
+		next = newBlockedBloom(max(minFilter, int(headroom*float64(s.Len()))))
+		s.counts.bytes.Add(int64(next.bytes()))
 		s.renewal.next.Store(next)
 		s.renewal.shard = 0
 	}
@@ -66,7 +66,7 @@ func (s *Set) renew(records int) {
 		moved += s.copyShard(s.renewal.shard, next)
 	}
 	if s.renewal.shard == numShards {
-		s.census.bytes.Add(-int64(s.filter.Load().bytes()))
+		s.counts.bytes.Add(-int64(s.filter.Load().bytes()))
 		s.filter.Store(next)
 		s.renewal.next.Store(nil)
 	}
@@ -75,7 +75,7 @@ func (s *Set) renew(records int) {
 // copyShard adds the records of one shard to a filter and returns how many
 // they are. The lock keeps those out that would miss both: not yet in the
 // shard, but added before there was a next filter.
-func (s *Set) copyShard(shard int, to *blocked) int {
+func (s *Set) copyShard(shard int, to *blockedBloom) int {
 	w := &s.writers[shard]
 	w.mu.Lock()
 	defer w.mu.Unlock()

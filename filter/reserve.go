@@ -2,10 +2,10 @@ package filter
 
 import "rescind"
 
-// brakes are the scopes with which an operator stops a leaked key, a rogue issuer or a broken client. They have
+// reservedScopes are the scopes with which an operator stops a leaked key, a rogue issuer or a broken client. They have
 // their own reserve, because each record covers many tokens, few are ever needed, and token holders cannot create
 // them.
-const brakes = 1<<rescind.ScopeKID | 1<<rescind.ScopeIss | 1<<rescind.ScopeClientID
+const reservedScopes = 1<<rescind.ScopeKID | 1<<rescind.ScopeIss | 1<<rescind.ScopeClientID
 
 // claim identifies the source of a record, which determines the limit that applies to it.
 type claim uint8
@@ -16,12 +16,12 @@ const (
 	administrator              // may use the administrators' reserve
 )
 
-// reserve returns how many records administrators may add beyond the limit. It is also how many records of the
-// scopes in brakes are allowed however full the set is.
+// reserve returns how many records administrators may add beyond the limit. It is also how many records of
+// reservedScopes are allowed however full the set is.
 func reserve(limit int) int { return max(1024, limit/64) }
 
 // takes reports whether a record of scope may be added. The caller holds mu.
-func (c *census) takes(scope rescind.Scope, by claim) bool {
+func (c *recordCounts) takes(scope rescind.Scope, by claim) bool {
 	if by == replicated {
 		return true
 	}
@@ -32,7 +32,7 @@ func (c *census) takes(scope rescind.Scope, by claim) bool {
 		c.fullAt = 0
 		return true
 	}
-	if brakes>>scope&1 != 0 &&
+	if reservedScopes>>scope&1 != 0 &&
 		c.held[rescind.ScopeKID]+c.held[rescind.ScopeIss]+c.held[rescind.ScopeClientID] < reserve(c.max) {
 		return true
 	}

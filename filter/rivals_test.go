@@ -19,7 +19,7 @@ import (
 // ours. It times what a check of a token does: three identifiers are hashed and looked up in the
 // Bloom filter of a million records. It reports the medians of the ratios to PMAC.
 func BenchmarkKeyedHashes(b *testing.B) {
-	p, f := newPRF([16]byte{}), newBlocked(1_250_000)
+	p, f := newPRF([16]byte{}), newBlockedBloom(1_250_000)
 	for i := range f.blocks {
 		f.blocks[i][0] = 1 // so that each page is one of its own
 	}

@@ -26,12 +26,12 @@ type Set struct {
 	summing *prf
 	issuers issuerCache
 
-	filter atomic.Pointer[blocked]         // holds every record of views
+	filter atomic.Pointer[blockedBloom]    // holds every record of views
 	views  [numShards]atomic.Pointer[view] // what readers see; never nil
 
 	_ [64]byte
 
-	census         census
+	counts         recordCounts
 	withdrawn      withdrawn
 	falsePositives atomic.Uint64
 
@@ -67,15 +67,15 @@ func New(o Options) *Set {
 	s := &Set{
 		prf:     newPRF([16]byte(o.Key[:16])),
 		summing: newPRF([16]byte(o.Key[16:])),
-		census:  census{max: o.Max, maxBytes: o.MaxBytes},
+		counts:  recordCounts{max: o.Max, maxBytes: o.MaxBytes},
 	}
-	first := newBlocked(minFilter)
+	first := newBlockedBloom(minFilter)
 	if o.Loading {
 		first = newSaturated()
 		s.renewal.held.Store(true)
 	}
 	s.filter.Store(first)
-	s.census.bytes.Add(int64(first.bytes()))
+	s.counts.bytes.Add(int64(first.bytes()))
 	for i := range s.views {
 		s.views[i].Store(emptyView)
 		s.writers[i].tally = newTally()
@@ -89,7 +89,7 @@ func (s *Set) Digest(k rescind.Key) rescind.Digest { return s.prf.digest(k) }
 // Revoked reports whether a record covers t. It does not block, and skips all empty scopes with one atomic load. It
 // allocates only to cache a new issuer, or a new pair of client_id and kid.
 func (s *Set) Revoked(t *rescind.Token) bool {
-	held := s.census.scopes.Load()
+	held := s.counts.scopes.Load()
 	if held == 0 {
 		return false
 	}
@@ -113,8 +113,8 @@ func (s *Set) Revoked(t *rescind.Token) bool {
 func (s *Set) revokedByAny(k *knownIssuer, t *rescind.Token, held uint64) bool {
 	var hashes [rescind.ScopeSub]uint128 // by scope, from 1 on
 	hash(s.prf, &k.start, &t.ID, len(hashes), &hashes[0])
-	added := s.census.quietAdded.Load()
-	if held&quietScopes != 0 && !k.quiet.holds(t, added) { // compared while the cipher's rounds are under way
+	added := s.counts.cachedScopeAdds.Load()
+	if held&cachedScopes != 0 && !k.negatives.holds(t, added) { // compared while the cipher's rounds are under way
 		return s.revokedByAll(k, t, held, added, &hashes)
 	}
 	maybe := held & mayHoldThree(s.filter.Load(), &hashes)
@@ -127,8 +127,8 @@ func (s *Set) revokedByAll(k *knownIssuer, t *rescind.Token, held, added uint64,
 	hashes := [rescind.ScopeIss]uint128{own[0], own[1], own[2], rescind.ScopeIss - 1: k.self}
 	hash(s.prf, &k.start, &t.ClientID, int(rescind.ScopeKID-rescind.ScopeSub), &hashes[rescind.ScopeClientID-1])
 	maybe := s.filter.Load().mayHoldEach(hashes[:])
-	if maybe&quietScopes == 0 {
-		k.quiet.remember(t, added, hashes[0].hi)
+	if maybe&cachedScopes == 0 {
+		k.negatives.remember(t, added, hashes[0].hi)
 	}
 	return s.confirmAny(k, t, maybe&held, hashes[:])
 }
@@ -246,7 +246,7 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 			return joined, true, nil
 		}
 	}
-	if !s.census.add(r.Digest.Scope(), by) {
+	if !s.counts.add(r.Digest.Scope(), by) {
 		return rescind.Record{}, false, rescind.ErrFull
 	}
 	for !v.insert(r) {
@@ -254,8 +254,8 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 		s.publish(shard, v)
 	}
 	s.remember(r.Digest)
-	if quietScopes>>r.Digest.Scope()&1 != 0 {
-		s.census.quietAdded.Add(1) // last: a check that has counted this one finds it
+	if cachedScopes>>r.Digest.Scope()&1 != 0 {
+		s.counts.cachedScopeAdds.Add(1) // last: a check that has counted this one finds it
 	}
 	w.add(s.summing, r)
 	return r, true, nil
@@ -263,15 +263,15 @@ func (s *Set) put(r rescind.Record, by claim) (rescind.Record, bool, error) {
 
 // publish makes v the view of a shard, whose lock the caller holds.
 func (s *Set) publish(shard uint64, v *view) {
-	s.census.bytes.Add(int64(v.bytes() - s.views[shard].Load().bytes()))
+	s.counts.bytes.Add(int64(v.bytes() - s.views[shard].Load().bytes()))
 	s.views[shard].Store(v)
 }
 
 // SetLimits replaces Options.Max and MaxBytes. It drops nothing.
 func (s *Set) SetLimits(records, bytes int) {
-	s.census.mu.Lock()
-	defer s.census.mu.Unlock()
-	s.census.max, s.census.maxBytes = records, bytes
+	s.counts.mu.Lock()
+	defer s.counts.mu.Unlock()
+	s.counts.max, s.counts.maxBytes = records, bytes
 }
 
 // Sweep deletes the records of one shard that have expired at now or that a withdrawal of their issuer has made
@@ -298,15 +298,15 @@ func (s *Set) Sweep(turn uint64, now rescind.Millis) int {
 		}
 	}))
 	w.soonest = s.views[shard].Load().soonest(shard)
-	return s.census.remove(gone)
+	return s.counts.remove(gone)
 }
 
 // Len returns how many records the set holds.
-func (s *Set) Len() int { return int(s.census.total.Load()) }
+func (s *Set) Len() int { return int(s.counts.total.Load()) }
 
 // Held returns how many records of one scope the set holds.
 func (s *Set) Held(scope rescind.Scope) int {
-	s.census.mu.Lock()
-	defer s.census.mu.Unlock()
-	return s.census.held[scope]
+	s.counts.mu.Lock()
+	defer s.counts.mu.Unlock()
+	return s.counts.held[scope]
 }

@@ -16,7 +16,7 @@ type Stats struct {
 // Stats returns the set's current statistics. It is cheap, but not meant to be called for every check.
 func (s *Set) Stats() Stats {
 	return Stats{
-		Bytes: int(s.census.bytes.Load()), Fill: s.filter.Load().fill(),
+		Bytes: int(s.counts.bytes.Load()), Fill: s.filter.Load().fill(),
 		FalsePositives: s.falsePositives.Load(),
 	}
 }

@@ -170,7 +170,7 @@ func (t *table) all(shard uint64) iter.Seq[rescind.Record] {
 
 // addTo adds the records to a filter that has no readers yet. Only the writer may call it.
 // Blocks are in the order of digests, so a shard shares only its first and last with others.
-func (t *table) addTo(shard uint64, f *blocked) {
+func (t *table) addTo(shard uint64, f *blockedBloom) {
 	first, last := f.at(shard<<shardShift), f.at((shard+1)<<shardShift-1)
 	var fresh int64
 	for _, k := range t.keys {

@@ -57,7 +57,7 @@ func TestAttackCache(t *testing.T) {
 	_, err = v.Verify(raw)
 	wantError(t, err, ErrRevoked)
 	for i := range 100 { // bounded
-		v.cache.put(strings.Repeat("x", i), &authentic{}, -1)
+		v.cache.put(strings.Repeat("x", i), &signedToken{}, -1)
 	}
 	if v.cache.get(raw) != nil && v.cache.shard(raw).bytes < size(raw, v.cache.get(raw)) {
 		t.Error("the bytes are not counted")
@@ -86,7 +86,7 @@ func TestCacheIsBoundedInBytes(t *testing.T) {
 		}
 		return tokens, bytes, sum
 	}
-	current := &authentic{Verified: Verified{issuer: &trusted{keys: func() *jwks.Set { return nil }}}}
+	current := &signedToken{Verified: Verified{issuer: &trusted{keys: func() *jwks.Set { return nil }}}}
 	for i := range 5000 {
 		c.put(strings.Repeat("x", i%3000), current, -1)
 		if tokens, bytes, sum := held(); bytes > limit || bytes != sum {

@@ -10,9 +10,9 @@ import (
 	"rescind/token/jwks"
 )
 
-// authentic is a token with a valid format and signature. It can be cached for as long as the issuer's key set is
+// signedToken is a token with a valid format and signature. It can be cached for as long as the issuer's key set is
 // unchanged. Its times, type and audience must still be validated on every use.
-type authentic struct {
+type signedToken struct {
 	Verified
 	set    *jwks.Set // the key set that contained key
 	key    *jwks.Key // the key that verified the signature
@@ -22,10 +22,10 @@ type authentic struct {
 }
 
 // current reports whether the issuer configuration and the key set that verified a are still in effect.
-func (a *authentic) current() bool { return !a.issuer.replaced.Load() && a.issuer.keys() == a.set }
+func (a *signedToken) current() bool { return !a.issuer.replaced.Load() && a.issuer.keys() == a.set }
 
 // authenticate decrypts raw if need be, takes it apart and checks its signature.
-func (v *Verifier) authenticate(raw string) (*authentic, error) {
+func (v *Verifier) authenticate(raw string) (*signedToken, error) {
 	if v.looksEncrypted(raw) {
 		return v.authenticateEncrypted(raw)
 	}
@@ -35,7 +35,7 @@ func (v *Verifier) authenticate(raw string) (*authentic, error) {
 // authenticateSigned takes raw apart and checks its signature. Everything cheap comes
 // first; claims are parsed before the signature because they name the issuer,
 // strictly and within MaxTokenBytes.
-func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
+func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 	c, err := splitCompact(raw, v.config.MaxTokenBytes)
 	if err != nil {
 		return nil, err
@@ -79,17 +79,17 @@ func (v *Verifier) authenticateSigned(raw string) (*authentic, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := v.newAuthentic(c, h, cl, t, key, set)
+	a, err := v.newSignedToken(c, h, cl, t, key, set)
 	if err == nil {
 		a.seenBefore = seenBefore
 	}
 	return a, err
 }
 
-// newAuthentic makes the canonical token of claims that t has vouched for with key.
-func (v *Verifier) newAuthentic(
+// newSignedToken makes the canonical token of claims that t has vouched for with key.
+func (v *Verifier) newSignedToken(
 	c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
-) (*authentic, error) {
+) (*signedToken, error) {
 	if err := t.canonicalize(&cl, h.typ, c.payload); err != nil {
 		return nil, err
 	}
@@ -97,9 +97,9 @@ func (v *Verifier) newAuthentic(
 		return nil, refuseClaim(ErrUnknownIssuer, "issuer", "iss", "the issuer is not trusted here",
 			"in a logout token or security event it must equal the issuer or one of its issuer-aliases")
 	}
-	a := &authentic{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
+	a := &signedToken{Verified: describe(c, h, cl, key, t), set: set, key: key, claims: cl}
 	a.verifier, a.issuer = v, t
-	a.Token.ExpiresAt = v.expiry(a, rules{})
+	a.Token.ExpiresAt = v.expiry(a, verifyOptions{})
 	a.former = formerNames(&cl, a.Token)
 	t.seen.note(a)
 	return a, nil
@@ -183,9 +183,9 @@ const newKeyWithin = 10 * time.Minute
 // errKeyEnded refuses what only a thief can have signed.
 var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
 
-// judge validates the claims against the current time, the issuer's settings and the caller's options. It does not
-// check revocations.
-func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
+// validateClaims checks the claims against the current time, the issuer's settings and the caller's options. It
+// does not check revocations.
+func (v *Verifier) validateClaims(a *signedToken, r verifyOptions, now rescind.Millis) error {
 	if err := a.checkType(r); err != nil {
 		return err
 	}
@@ -210,11 +210,11 @@ func (v *Verifier) judge(a *authentic, r rules, now rescind.Millis) error {
 		return refuseClaim(ErrIssuedInFuture, "time", cmp.Or(a.claims.iatClaim, "iat"),
 			"the token was issued in the future", "")
 	}
-	return a.judgeHolder(r)
+	return a.checkBindingPolicy(r)
 }
 
 // checkType refuses a token of a type that the caller does not accept.
-func (a *authentic) checkType(r rules) error {
+func (a *signedToken) checkType(r verifyOptions) error {
 	const otherType = "this type of token is not accepted here"
 	claim := cmp.Or(a.claims.typeClaim, headerType)
 	switch {
@@ -243,7 +243,7 @@ func (a *authentic) checkType(r rules) error {
 // forAudience reports whether one of the audiences is expected: of those given,
 // or else the issuer's. A refresh token is meant for its issuer. A one-time token whose aud is
 // names.OneTimeAudience has its audiences in the claim names.SessionAudience.
-func (a *authentic) forAudience(expected []string) bool {
+func (a *signedToken) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		expected = a.issuer.Audience
 	}

@@ -34,7 +34,7 @@ type cache struct {
 type shard struct {
 	// mu guards what follows: at most limit tokens of at most maxBytes.
 	mu       sync.RWMutex
-	seen     map[string]*authentic
+	seen     map[string]*signedToken
 	bytes    int // the sum of size over seen
 	limit    int
 	maxBytes int
@@ -88,7 +88,9 @@ func newCache(tokens, bytes int) *cache {
 	c := &cache{seed: maphash.MakeSeed()}
 	for i := range c.shards {
 		s := &c.shards[i]
-		s.limit, s.maxBytes, s.seen = (tokens+cacheShards-1)/cacheShards, bytes/cacheShards, make(map[string]*authentic)
+		s.limit = (tokens + cacheShards - 1) / cacheShards
+		s.maxBytes = bytes / cacheShards
+		s.seen = make(map[string]*signedToken)
 	}
 	return c
 }
@@ -99,7 +101,7 @@ func (c *cache) shard(raw string) *shard {
 
 // get returns what is remembered of raw, or nil. An entry whose key set is no
 // longer in force is forgotten.
-func (c *cache) get(raw string) *authentic {
+func (c *cache) get(raw string) *signedToken {
 	if c == nil {
 		return nil
 	}
@@ -122,7 +124,7 @@ func (c *cache) get(raw string) *authentic {
 // put remembers that raw is authentic. It keeps a copy: raw may lie in a buffer
 // that soon holds another token, which nobody has verified. It forgets some
 // tokens that expired by the cutoff.
-func (c *cache) put(raw string, a *authentic, cutoff rescind.Millis) {
+func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	if c == nil {
 		return
 	}
@@ -193,6 +195,6 @@ func (s *shard) dropLocked(raw string) {
 
 // size is about what an entry occupies: two texts, the identifiers, which are
 // copied from the second, and some 700 bytes of structure, plus those of its former names.
-func size(raw string, a *authentic) int {
+func size(raw string, a *signedToken) int {
 	return len(raw) + 2*len(a.Verified.claims) + 700 + 160*len(a.former)
 }

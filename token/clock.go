@@ -67,10 +67,10 @@ func ClocksAhead(c Checker) time.Duration {
 // refuseByTime checks again a token that failed a time check, because the clock may have jumped. The rejection
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
 // case.
-func (v *Verifier) refuseByTime(a *authentic, r rules) (now time.Time, err error) {
+func (v *Verifier) refuseByTime(a *signedToken, r verifyOptions) (now time.Time, err error) {
 	relied := KnowsTime(v.config.Checker)
 	now = v.config.Now()
-	err = v.judge(a, r, rescind.MillisOf(now))
+	err = v.validateClaims(a, r, rescind.MillisOf(now))
 	if err != nil && relied && KnowsTime(v.config.Checker) {
 		return now, err
 	}

@@ -46,7 +46,7 @@ func (v *Verifier) Consume(ctx context.Context, c Consumer, raw string, mode res
 // VerifyOneTime runs the checks of Consume, except whether the token has been used or revoked. It does not consume
 // the token. A token that fails here would also fail Consume.
 func (v *Verifier) VerifyOneTime(raw string) (*Verified, error) {
-	return v.verify(raw, rules{ignoreRevocation: true, checkStatus: true, types: []string{TypeOneTime}})
+	return v.verify(raw, verifyOptions{ignoreRevocation: true, checkStatus: true, types: []string{TypeOneTime}})
 }
 
 // These errors report why a one-time token could not be consumed. Test for them with errors.Is.

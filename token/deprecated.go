@@ -363,7 +363,7 @@ func (t issuerTokens) Ahead(c issuing.Checker, now time.Time) time.Duration {
 }
 
 func (t issuerTokens) Inspect(raw, typ string) (*issuing.Verified, error) {
-	v, err := t.verifier.verify(raw, Inspection{Types: []string{typ}}.rules())
+	v, err := t.verifier.verify(raw, Inspection{Types: []string{typ}}.options())
 	if err != nil {
 		return nil, err
 	}

@@ -22,12 +22,12 @@ func (v *Verifier) looksEncrypted(raw string) bool {
 // authenticateEncrypted decrypts raw and authenticates what is inside, which
 // must be of the issuer that the decryption key belongs to. An encrypted token has the
 // identity of the one inside, so encrypting it anew does not escape a revocation.
-func (v *Verifier) authenticateEncrypted(raw string) (*authentic, error) {
+func (v *Verifier) authenticateEncrypted(raw string) (*signedToken, error) {
 	d, err := v.decrypt(raw)
 	if e, ok := errors.AsType[*jwe.Error](err); ok {
 		return nil, refuse(e.Err, "encryption", e.Reason)
 	}
-	var a *authentic
+	var a *signedToken
 	if c, unsigned := d.unsigned(v.config.MaxDepth); unsigned {
 		a, err = v.authenticateUnsigned(&d, c)
 	} else {
@@ -89,7 +89,7 @@ func (d *decrypted) unsigned(maxDepth int) (c compact, ok bool) {
 }
 
 // authenticateUnsigned accepts unsigned claims if a dir key has encrypted them, since only its holders can do that.
-func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*authentic, error) {
+func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*signedToken, error) {
 	const notSigned = "the token is encrypted but not signed"
 	t := d.issuer
 	switch {
@@ -117,7 +117,7 @@ func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*authentic, er
 			return nil, errKeyOfAnotherIssuer
 		}
 	}
-	return v.newAuthentic(c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
+	return v.newSignedToken(c, h, cl, t, &jwks.Key{KeyID: d.key.KeyID}, t.keys())
 }
 
 // signsNothing reports whether the issuer's only tokens are unsigned and encrypted, so that it has no signing keys.

@@ -137,7 +137,7 @@ const (
 	NotReached Outcome = "not reached" // an earlier step refused the token
 )
 
-// steps are in the order of authenticate and judge.
+// steps are in the order of authenticate and validateClaims.
 var steps = []Step{
 	{Check: "size", Asks: "Is it short enough?"},
 	{Check: "form", Asks: "Is it a JWT: three parts in base64url?"},
@@ -160,15 +160,15 @@ var steps = []Step{
 // path: it allocates, and may wait for writers of the revocation set.
 func (v *Verifier) Explain(raw string) Explanation {
 	var e Explanation
-	_, e.Err = v.verify(raw, rules{held: true})
+	_, e.Err = v.verify(raw, verifyOptions{held: true})
 	verified, err := v.verify(raw, Inspection{
 		AllowExpired: true, WithoutExp: rescind.MaxLifetimeLimit, Types: otherTypes, AnyAudience: true,
-	}.rules())
+	}.options())
 	if err == nil {
 		e.Verified, e.Findings = verified, v.findings(verified)
 	}
 	if e.Err == nil && slices.ContainsFunc(e.Findings, func(f Finding) bool { return f.Covers }) {
-		_, e.Err = v.verify(raw, rules{held: true}) // it was revoked in between
+		_, e.Err = v.verify(raw, verifyOptions{held: true}) // it was revoked in between
 	}
 	e.Steps = v.stepsOf(raw, e.Err)
 	if refusal, ok := errors.AsType[*Error](e.Err); ok {
@@ -182,7 +182,7 @@ func (v *Verifier) findings(t *Verified) []Finding {
 	// A backdated token looks about usualBackdating old when it is new, so a younger token cannot be backdated.
 	ifBackdated := t.Token.IssuedAt.Add(usualBackdating)
 	mayBeBackdated := t.issuer.IssuedAtOffset == 0 && t.issuer.Keys == nil &&
-		ifBackdated <= v.latestIssue(rescind.MillisOf(t.at), rules{})
+		ifBackdated <= v.latestIssue(rescind.MillisOf(t.at), verifyOptions{})
 	for i := range found {
 		f := &found[i]
 		f.SameSecond = f.Covers && t.Token.IssuedAt%1000 == 0 && f.Record.IssuedBefore/1000 == t.Token.IssuedAt/1000

@@ -113,10 +113,10 @@ func parseStaleness(values []string) (time.Duration, bool) {
 // latest. It waits only if the token is otherwise valid, so a token that is already revoked is rejected
 // immediately.
 func (v *Verifier) VerifyFresh(ctx context.Context, raw string, f Freshness) (*Verified, error) {
-	return v.verifyFresh(ctx, raw, f, rules{})
+	return v.verifyFresh(ctx, raw, f, verifyOptions{})
 }
 
-func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r rules) (*Verified, error) {
+func (v *Verifier) verifyFresh(ctx context.Context, raw string, f Freshness, r verifyOptions) (*Verified, error) {
 	r.acceptStale, r.maxStaleness = f.AcceptStale, f.MaxStaleness
 	verified, err := v.verify(raw, r)
 	if err != nil || f.Version == "" && f.bad == nil {

@@ -117,10 +117,12 @@ func (v *Verified) BoundKey() string {
 // Each DPoP proof is valid once in the whole cluster, which costs one write. Two nodes can both accept a proof only
 // before either has learned of the other's use.
 func (v *Verifier) VerifyHeld(ctx context.Context, raw string, f Freshness, h Holder) (*Verified, error) {
-	return v.verifyHeld(ctx, raw, f, h, rules{})
+	return v.verifyHeld(ctx, raw, f, h, verifyOptions{})
 }
 
-func (v *Verifier) verifyHeld(ctx context.Context, raw string, f Freshness, h Holder, r rules) (*Verified, error) {
+func (v *Verifier) verifyHeld(
+	ctx context.Context, raw string, f Freshness, h Holder, r verifyOptions,
+) (*Verified, error) {
 	r.held, r.anyHolder = true, h.Elsewhere
 	verified, err := v.verifyFresh(ctx, raw, f, r)
 	if err != nil || h.Elsewhere {
@@ -136,8 +138,8 @@ func refuseHolder(reason string) error { return refuse(ErrHolder, "holder", reas
 
 func refuseProof(reason string) error { return refuse(ErrProof, "holder", reason) }
 
-// judgeHolder refuses a bound token where nobody is going to check what it is bound to.
-func (a *authentic) judgeHolder(r rules) error {
+// checkBindingPolicy rejects a bound token if its binding is required but will not be checked.
+func (a *signedToken) checkBindingPolicy(r verifyOptions) error {
 	switch {
 	case a.confirmation == nil || r.anyHolder || a.issuer.SenderConstrained == BoundIgnore:
 		return nil
@@ -149,7 +151,7 @@ func (a *authentic) judgeHolder(r rules) error {
 	return nil
 }
 
-// checkHolder decides about a token that judgeHolder has let pass.
+// checkHolder verifies the binding of a token that has passed checkBindingPolicy.
 func (v *Verifier) checkHolder(ctx context.Context, raw string, t *Verified, h Holder) error {
 	c, asDPoP := t.confirmation, strings.EqualFold(h.Scheme, "DPoP")
 	switch {

@@ -24,7 +24,7 @@ type IssuerClock struct {
 }
 
 // observe notes a token whose time of issue is later than now, if it is an access or refresh token.
-func (c *IssuerClock) observe(a *authentic, now rescind.Millis) {
+func (c *IssuerClock) observe(a *signedToken, now rescind.Millis) {
 	if a.Type != TypeRefresh && !a.isAccessToken() {
 		return
 	}

@@ -124,7 +124,7 @@ func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scop
 
 // note remembers which claims a has, if it is an access token. It writes only what is new,
 // because a write slows down every processor that reads.
-func (s *seen) note(a *authentic) {
+func (s *seen) note(a *signedToken) {
 	if a.claims.prefixed && !s.prefixed.Load() {
 		s.prefixed.Store(true)
 	}
@@ -148,4 +148,4 @@ func (s *seen) note(a *authentic) {
 	}
 }
 
-func (a *authentic) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }
+func (a *signedToken) isAccessToken() bool { return slices.Contains(a.issuer.types, a.Type) }

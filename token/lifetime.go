@@ -37,7 +37,7 @@ func (v *Verifier) clusterLifetime() time.Duration {
 }
 
 // expiry returns when a expires under r. A token without exp expires as the settings or the caller say.
-func (v *Verifier) expiry(a *authentic, r rules) rescind.Millis {
+func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
 	switch {
 	case a.claims.exp != 0 && r.inWindow:
 		return a.claims.exp.Add(a.refreshWindow())
@@ -50,7 +50,7 @@ func (v *Verifier) expiry(a *authentic, r rules) rescind.Millis {
 }
 
 // checkLifetime refuses a token that could outlive its own revocation.
-func (v *Verifier) checkLifetime(a *authentic, r rules, now rescind.Millis) error {
+func (v *Verifier) checkLifetime(a *signedToken, r verifyOptions, now rescind.Millis) error {
 	c, allowNoExp := &a.claims, a.issuer.AllowNoExp || r.withoutExp > 0
 	switch {
 	case c.exp == 0 && !allowNoExp:
@@ -80,14 +80,14 @@ var (
 )
 
 // latestIssue returns the latest time of issue that a token may have at now.
-func (v *Verifier) latestIssue(now rescind.Millis, r rules) rescind.Millis {
+func (v *Verifier) latestIssue(now rescind.Millis, r verifyOptions) rescind.Millis {
 	return now.Add(max(v.config.Leeway, rescind.MaxClockSkew) + r.early)
 }
 
 // horizon returns the latest exp that a token issued at iat may have. A token without iat
 // counts as issued now. A token that is to be revoked (r.toRevoke) only has to expire before its revocation does,
 // because another node may accept a token that this node refuses.
-func (v *Verifier) horizon(iat, now rescind.Millis, r rules) rescind.Millis {
+func (v *Verifier) horizon(iat, now rescind.Millis, r verifyOptions) rescind.Millis {
 	switch {
 	case r.toRevoke:
 		return max(iat, now).Add(v.clusterLifetime())

@@ -44,7 +44,7 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 		verified.firstCutoff = repeated.Record.IssuedBefore
 		return verified, nil
 	}
-	r := Inspection{}.rules()
+	r := Inspection{}.options()
 	r.foreignRefresh, r.inWindow = true, true
 	return v.verify(raw, r)
 }
@@ -54,7 +54,7 @@ func (v *Verifier) VerifyToEndSubject(raw string) (*Verified, error) {
 func (v *Verifier) verifyToLogOut(
 	raw string, logout func(*Verified) rescind.Revocation,
 ) (verified *Verified, repeated *Finding, err error) {
-	r := Inspection{AllowExpired: true}.rules()
+	r := Inspection{AllowExpired: true}.options()
 	r.toRevoke, r.checkStatus, r.foreignRefresh = true, true, true
 	if verified, err = v.verify(raw, r); errors.Is(err, errStatusPending) {
 		r.checkStatus = false

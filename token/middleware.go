@@ -99,7 +99,7 @@ type middleware struct {
 	extract  Extractor
 	fresh    Freshness
 	require  Requirement
-	rules    rules
+	options  verifyOptions
 	optional bool
 	open     []func(*http.Request) bool
 	watcher  Watcher // nil unless EndWithToken is set
@@ -161,7 +161,7 @@ func (m *middleware) admit(r *http.Request) (*Verified, error) {
 		return nil, err
 	}
 	fresh := m.fresh.Tighten(r.Header[VersionHeader], r.Header[MaxStalenessHeader])
-	verified, err := m.verifier.verifyHeld(r.Context(), raw, fresh, HolderOf(r), m.rules)
+	verified, err := m.verifier.verifyHeld(r.Context(), raw, fresh, HolderOf(r), m.options)
 	if err != nil {
 		return nil, err
 	}

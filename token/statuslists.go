@@ -167,7 +167,7 @@ func (s *statusLists) permits(uri string) bool {
 
 // checkStatus refuses a token whose list says so, or does not say otherwise. How old the list
 // is counts only where reliedUpon says that now is the time.
-func (a *authentic) checkStatus(now rescind.Millis, reliedUpon func() bool) error {
+func (a *signedToken) checkStatus(now rescind.Millis, reliedUpon func() bool) error {
 	lists, ref := a.issuer.lists, a.status
 	switch {
 	case lists == nil || ref.URI == "" && !a.claims.status.malformed || a.published.ID != "":

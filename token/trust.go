@@ -44,7 +44,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 	if err != nil {
 		return nil, fmt.Errorf("preset: %w", err)
 	}
-	if err := cmp.Or(c.validate(), c.validateClaims(v.MaxLifetime)); err != nil {
+	if err := cmp.Or(c.validate(), c.validateClaimSettings(v.MaxLifetime)); err != nil {
 		return nil, err
 	}
 	if _, once := v.Checker.(Consumer); c.SenderConstrained == BoundCheck && !once {

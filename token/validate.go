@@ -147,8 +147,8 @@ var otherTypes = []string{TypeRefresh, TypeOneTime, TypeLogout, TypeEvent, TypeG
 // maxIssuedAtOffset bounds IssuedAtOffset. Issuers backdate iat to allow for slow clocks, which takes minutes.
 const maxIssuedAtOffset = time.Hour
 
-// validateClaims reports what is wrong with the settings that describe the issuer's claims.
-func (c TrustedIssuer) validateClaims(maxLifetime time.Duration) error {
+// validateClaimSettings reports what is wrong with the settings that describe the issuer's claims.
+func (c TrustedIssuer) validateClaimSettings(maxLifetime time.Duration) error {
 	lacksPath := func(required string) bool { return strings.TrimSpace(required) == "" || required[0] == ':' }
 	switch {
 	case c.AccessLifetime < 0 || c.RefreshWindow < 0:

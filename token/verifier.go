@@ -172,7 +172,7 @@ func (v *Verifier) Close() {
 // Verify does no I/O and does not retain raw, so raw may point into a reused buffer. For a cached token it
 // allocates only the result, and nothing if the result does not escape.
 func (v *Verifier) Verify(raw string) (*Verified, error) {
-	return v.verifyInto(new(Verified), raw, rules{}) // inlined, so that it can be on the caller's stack
+	return v.verifyInto(new(Verified), raw, verifyOptions{}) // inlined, so that it can be on the caller's stack
 }
 
 // Inspection lists the checks that VerifyIgnoringRevocation and VerifyToRevoke relax.
@@ -211,12 +211,12 @@ type Inspected Verified
 // is for endpoints that describe a token. To verify a token that authorises a revocation, use
 // [Verifier.VerifyToRevoke].
 func (v *Verifier) VerifyIgnoringRevocation(raw string, i Inspection) (*Inspected, error) {
-	verified, err := v.verify(raw, i.rules())
+	verified, err := v.verify(raw, i.options())
 	return (*Inspected)(verified), err
 }
 
-func (i Inspection) rules() rules {
-	return rules{
+func (i Inspection) options() verifyOptions {
+	return verifyOptions{
 		ignoreRevocation: true, anyHolder: true, allowExpired: i.AllowExpired, withoutExp: i.withoutExp(),
 		early: i.Early, types: i.Types, audience: i.Audience, anyAudience: i.AnyAudience,
 	}
@@ -230,7 +230,7 @@ func (i Inspection) rules() rules {
 // It also accepts a token that lives longer than this verifier allows, if a revocation can
 // outlast it. For a user's own logout, see VerifyToEndSession.
 func (v *Verifier) VerifyToRevoke(raw string, i Inspection) (*Verified, error) {
-	r := i.rules()
+	r := i.options()
 	r.toRevoke = true
 	verified, err := v.verify(raw, r)
 	if err == nil {
@@ -264,8 +264,8 @@ func (v *Verifier) checkSigner(verified *Verified) error {
 
 var errSignerRevoked = refuse(ErrRevoked, "revocation", "the token's signing key or issuer has been revoked")
 
-// rules are the exceptions from Verify's judgement; the zero value has none.
-type rules struct {
+// verifyOptions lists the ways in which a verification differs from Verify. The zero value has none.
+type verifyOptions struct {
 	ignoreRevocation bool
 	checkStatus      bool // all the same
 	allowExpired     bool
@@ -284,11 +284,11 @@ type rules struct {
 	anyHolder        bool // whatever the token is bound to
 }
 
-func (v *Verifier) verify(raw string, r rules) (*Verified, error) {
+func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
 	return v.verifyInto(new(Verified), raw, r)
 }
 
-func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verified, error) {
+func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (*Verified, error) {
 	a := v.cache.get(raw)
 	if a == nil {
 		var err error
@@ -300,7 +300,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 		}
 	}
 	now := v.config.Now()
-	err := v.judge(a, r, rescind.MillisOf(now))
+	err := v.validateClaims(a, r, rescind.MillisOf(now))
 	if err != nil && restsOnTime(err) {
 		now, err = v.refuseByTime(a, r)
 	}
@@ -338,7 +338,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r rules) (*Verifie
 
 // checkStanding consults the Checker and the issuer's status list. A definite rejection by either takes precedence
 // over the other being unable to decide.
-func (v *Verifier) checkStanding(a *authentic, r rules, now rescind.Millis) (err error) {
+func (v *Verifier) checkStanding(a *signedToken, r verifyOptions, now rescind.Millis) (err error) {
 	if !r.ignoreRevocation {
 		err = v.checkRevocation(&a.Verified, r)
 	}
@@ -356,7 +356,7 @@ func (v *Verifier) checkStanding(a *authentic, r rules, now rescind.Millis) (err
 func cannotKnow(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrNotReady) }
 
 // checkRevocation consults the Checker. It fails closed: a verdict that a later version might add is rejected.
-func (v *Verifier) checkRevocation(t *Verified, r rules) error {
+func (v *Verifier) checkRevocation(t *Verified, r verifyOptions) error {
 	if v.config.Checker == nil {
 		return nil
 	}

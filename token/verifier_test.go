@@ -58,7 +58,7 @@ func TestVerdictsBecomeErrors(t *testing.T) {
 				if Status(err) != c.status {
 					t.Errorf("status %d; want %d", Status(err), c.status)
 				}
-				_, err = v.verify(raw, rules{acceptStale: true})
+				_, err = v.verify(raw, verifyOptions{acceptStale: true})
 				wantError(t, err, c.stale)
 			}
 		})

@@ -34,7 +34,7 @@ func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() 
 // checkExpiry returns rescind.ErrNotReady if rev expires beyond the assumed lifetime and the node has had no parent
 // yet. The members' lifetime may be longer, so rev is not known to be invalid.
 func (n *Node) checkExpiry(rev rescind.Revocation) error {
-	if n.standing.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
+	if n.linkState.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
 		return fmt.Errorf("%w: no parent has stated the maximum token lifetime yet%s", rescind.ErrNotReady, n.why())
 	}
 	return nil

@@ -235,8 +235,8 @@ func (l *link) mended(r rescind.Record) {
 
 // publish makes the link's current state visible to other goroutines.
 func (l *link) publish() {
-	before := l.standing.Load()
-	s := &standing{state: l.child.State(), proof: l.child.Proof(), ready: l.child.Loaded(), ahead: l.child.ClockAhead()}
+	before := l.linkState.Load()
+	s := &linkState{state: l.child.State(), proof: l.child.Proof(), ready: l.child.Loaded(), ahead: l.child.ClockAhead()}
 	s.parent, s.told = l.child.Parent()
 	if behind, off := l.child.ClockOff(); off {
 		s.clockOff = behind
@@ -248,7 +248,7 @@ func (l *link) publish() {
 	if l.trouble != nil {
 		s.trouble = l.trouble.Error()
 	}
-	l.standing.Store(s)
+	l.linkState.Store(s)
 	if s.ready && !before.ready {
 		l.set.Loaded()
 		close(l.readyCh)

@@ -23,12 +23,12 @@ import (
 
 // Node is a follower: an in-memory replica of a cluster's revocations. All its methods are safe for concurrent use.
 type Node struct {
-	cfg      Config // cfg.Policy is the initial policy; replica has the current one
-	set      *filter.Set
-	replica  *replica.Replica         // wraps set
-	standing atomic.Pointer[standing] // never nil
-	events   replica.Hub[Event]
-	writes   *writes
+	cfg       Config // cfg.Policy is the initial policy; replica has the current one
+	set       *filter.Set
+	replica   *replica.Replica          // wraps set
+	linkState atomic.Pointer[linkState] // never nil
+	events    replica.Hub[Event]
+	writes    *writes
 
 	healed, unsound atomic.Uint64 // see Status
 
@@ -43,8 +43,8 @@ type Node struct {
 	closing sync.Once
 }
 
-// standing is an immutable snapshot of the link's state, for other goroutines to read.
-type standing struct {
+// linkState is an immutable snapshot of the link's state, for other goroutines to read.
+type linkState struct {
 	state    follow.State
 	proof    follow.Proof
 	ready    bool
@@ -71,7 +71,7 @@ func Open(ctx context.Context, cfg Config) (*Node, error) {
 		return n, nil
 	case <-ctx.Done():
 		err := fmt.Errorf("follower: wait for a parent's revocations: %w", context.Cause(ctx))
-		if why := n.standing.Load().trouble; why != "" {
+		if why := n.linkState.Load().trouble; why != "" {
 			err = fmt.Errorf("%w (%s)", err, why)
 		}
 		return nil, errors.Join(err, n.Close())
@@ -92,7 +92,7 @@ func Start(cfg Config) (*Node, error) {
 	n := &Node{
 		cfg: cfg, set: filter.New(filter.Options{Key: keys.Digests, Loading: true}), readyCh: make(chan struct{}),
 	}
-	n.standing.Store(&standing{})
+	n.linkState.Store(&linkState{})
 	n.alive, n.end = context.WithCancelCause(context.Background())
 	n.replica = replica.New(replica.Config{
 		Set: n.set, Alive: n.alive, Ready: n.KnowsTime, Staleness: n.Staleness, Changed: n.publishEvent,
@@ -137,7 +137,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 	)
 	n.readerTokens = keys.ReaderTokens()
 	n.followers, err = stream.Serve(l, stream.ServerConfig{
-		Feed: n.feed, Keys: keys, Members: throughMe{n}, Steady: replica.SteadyClock,
+		Feed: n.feed, Keys: keys, Members: relayForwarder{n}, Steady: replica.SteadyClock,
 		Wall:   func() rescind.Millis { return rescind.MillisOf(n.wallClock()) },
 		Limits: n.cfg.Limits, Logger: n.cfg.Logger,
 	})
@@ -151,7 +151,7 @@ func (n *Node) relay(instance uint64, keys stream.Keys) error {
 // because it may still find a fresher parent. It also states none while its clock is off, because its followers
 // would trust that clock.
 func (n *Node) tell() follow.Told {
-	s := n.standing.Load()
+	s := n.linkState.Load()
 	told := s.told
 	told.Bound, told.Known = s.proof.Staleness(n.now())
 	told.Known = told.Known && s.ready && s.clockOff == 0
@@ -192,12 +192,12 @@ func (n *Node) Staleness() (bound time.Duration, known bool) {
 	if n.alive.Err() != nil {
 		return 0, false
 	}
-	return n.standing.Load().proof.Staleness(n.now())
+	return n.linkState.Load().proof.Staleness(n.now())
 }
 
 // KnowsTime reports whether the node is ready and its clock agrees with its parent's.
 func (n *Node) KnowsTime() bool {
-	s := n.standing.Load()
+	s := n.linkState.Load()
 	return s.ready && s.clockOff == 0 && n.alive.Err() == nil
 }
 
@@ -205,7 +205,7 @@ func (n *Node) KnowsTime() bool {
 // rescind.MaxClockSkew. Tokens that the parent has issued may be dated that far in the future. A follower does not
 // measure the clocks of other nodes. See token.PeersChecker.
 func (n *Node) ClocksAhead() time.Duration {
-	return min(n.standing.Load().ahead, rescind.MaxClockSkew)
+	return min(n.linkState.Load().ahead, rescind.MaxClockSkew)
 }
 
 // Explain looks up each claim of a verified token and returns the results in the order of rescind.Scopes.
@@ -317,7 +317,7 @@ func (n *Node) sweep(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		lapsing := n.standing.Load().told.Lapsing
+		lapsing := n.linkState.Load().told.Lapsing
 		_, corrupted := n.replica.Sweep(lapsing, auditShards)
 		if corrupted > 0 && telemetry.ShouldLog(n.unsound.Add(uint64(corrupted))) {
 			n.cfg.Logger.Error("a part of the set in memory is corrupted; it will be repaired from the parent",

@@ -94,7 +94,7 @@ func (n *Node) handOver() {
 		n.cfg.Logger.Error("shutting down with revocations that no member has stored; "+
 			"their tokens stay valid until the logouts are repeated",
 			"node", n.cfg.Name, "pending", left,
-			"reason", cmp.Or(n.standing.Load().trouble, refusal, "no member answered"))
+			"reason", cmp.Or(n.linkState.Load().trouble, refusal, "no member answered"))
 	}
 }
 
@@ -141,7 +141,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 
 // use sends u to a member. It never retries.
 func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) {
-	if s := n.standing.Load(); s.state != follow.Following {
+	if s := n.linkState.Load(); s.state != follow.Following {
 		return nil, fmt.Errorf("%w: no member is reachable%s; the token has not been consumed",
 			rescind.ErrUnavailable, n.why())
 	}
@@ -157,7 +157,7 @@ func (n *Node) use(ctx context.Context, u *follow.Use) (*follow.Receipt, error) 
 }
 
 func (n *Node) accepting() error {
-	switch s := n.standing.Load(); {
+	switch s := n.linkState.Load(); {
 	case n.alive.Err() != nil:
 		return rescind.ErrClosed
 	case s.clockOff != 0: // "now" would be wrong
@@ -168,7 +168,7 @@ func (n *Node) accepting() error {
 
 // why returns the reason that no parent is reachable, in parentheses for appending to an error, or "".
 func (n *Node) why() string {
-	if t := n.standing.Load().trouble; t != "" {
+	if t := n.linkState.Load().trouble; t != "" {
 		return " (" + t + ")"
 	}
 	return ""
@@ -203,21 +203,21 @@ func (n *Node) ask(ctx context.Context, q *request, apply func()) (*follow.Recei
 	return nil, errNoAnswer
 }
 
-// throughMe forwards the requests of a relay's followers to the relay's parent.
-type throughMe struct{ n *Node }
+// relayForwarder forwards the requests of a relay's followers to the relay's parent.
+type relayForwarder struct{ n *Node }
 
-func (t throughMe) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
+func (f relayForwarder) Write(ctx context.Context, w *follow.Write) *follow.Receipt {
 	up := *w
-	up.Ack = t.n.replica.Ack(w.Ack)
-	ledger := t.n.replica.Ledger
+	up.Ack = f.n.replica.Ack(w.Ack)
+	ledger := f.n.replica.Ledger
 	_ = ledger.Begin(up.Record, up.Ack, nil) // Begin fails only if apply does
 	defer ledger.End(up.Record.Digest)
-	return follow.ReceiptOf(t.n.write(ctx, &request{write: &up}, nil))
+	return follow.ReceiptOf(f.n.write(ctx, &request{write: &up}, nil))
 }
 
-func (t throughMe) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
+func (f relayForwarder) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
 	up := *u
-	r, err := t.n.use(ctx, &up)
+	r, err := f.n.use(ctx, &up)
 	if err != nil {
 		return follow.Outcome(err)
 	}

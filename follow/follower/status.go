@@ -61,7 +61,7 @@ type Status struct {
 // Status returns a snapshot of the node's state. It allocates, so use it for diagnosis and metrics rather than on
 // the request path.
 func (n *Node) Status() Status {
-	s := n.standing.Load()
+	s := n.linkState.Load()
 	status := Status{
 		Name: n.cfg.Name, Ready: n.KnowsTime(), State: s.state.String(), Parent: s.parent, Relays: len(s.told.Path),
 		Members: s.told.Members,

@@ -171,7 +171,7 @@ func TestRelayWithWrongClockKnowsNothing(t *testing.T) {
 		}
 	}
 	for off, want := range map[time.Duration]bool{0: true, time.Hour: false} {
-		n.standing.Store(&standing{proof: child.Proof(), ready: true, clockOff: off})
+		n.linkState.Store(&linkState{proof: child.Proof(), ready: true, clockOff: off})
 		if told := n.tell(); told.Known != want {
 			t.Errorf("with a clock that is %v off it says that it knows: %v", off, told.Known)
 		}
@@ -197,12 +197,12 @@ func TestForgetsByTheParentsClock(t *testing.T) {
 		n := &Node{set: filter.New(filter.Options{})}
 		n.replica = replica.New(replica.Config{Set: n.set, Ready: func() bool { return false }})
 		n.set.Merge(rescind.Record{Digest: rescind.Digest{Hi: 1, Lo: 1}, ExpiresAt: now().Wall})
-		n.standing.Store(&standing{})
+		n.linkState.Store(&linkState{})
 		go n.sweep(t.Context())
 		if <-time.After(10 * time.Minute); n.set.Len() != 1 {
 			t.Error("it has forgotten by its own clock")
 		}
-		n.standing.Store(&standing{told: follow.Told{Lapsing: now().Wall}})
+		n.linkState.Store(&linkState{told: follow.Told{Lapsing: now().Wall}})
 		if <-time.After(time.Minute); n.set.Len() != 0 {
 			t.Error("it does not forget")
 		}

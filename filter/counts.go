@@ -8,15 +8,15 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// census counts the set's records and enforces its limits.
-type census struct {
+// recordCounts tracks the size of the set and enforces its limits.
+type recordCounts struct {
 	// scopes has a bit for each scope that holds records. A bit is set before
 	// the first record becomes visible and cleared after the last has gone: a
 	// scope without its bit need not be looked up. See also legacyHeld.
-	scopes     atomic.Uint64
-	total      atomic.Int64
-	quietAdded atomic.Uint64 // the number of records of quietScopes that were ever added
-	bytes      atomic.Int64  // of tables and filters
+	scopes          atomic.Uint64
+	total           atomic.Int64
+	cachedScopeAdds atomic.Uint64 // the number of records of cachedScopes that were ever added
+	bytes           atomic.Int64  // of tables and filters
 
 	mu   sync.Mutex // held to change any of this
 	held [recordfmt.NumScopes]int
@@ -28,7 +28,7 @@ type census struct {
 
 // add counts a record that is about to be inserted. It returns false if the limits do not allow the record; see
 // takes.
-func (c *census) add(scope rescind.Scope, by claim) bool {
+func (c *recordCounts) add(scope rescind.Scope, by claim) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if !c.takes(scope, by) {
@@ -42,7 +42,7 @@ func (c *census) add(scope rescind.Scope, by claim) bool {
 }
 
 // addAll counts replicated records that are about to be inserted, by scope.
-func (c *census) addAll(more [recordfmt.NumScopes]int) {
+func (c *recordCounts) addAll(more [recordfmt.NumScopes]int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for scope, n := range more {
@@ -55,7 +55,7 @@ func (c *census) addAll(more [recordfmt.NumScopes]int) {
 
 // remove counts records that have been removed, by scope, and returns how many
 // they are.
-func (c *census) remove(gone [recordfmt.NumScopes]int) (total int) {
+func (c *recordCounts) remove(gone [recordfmt.NumScopes]int) (total int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for scope, n := range gone {

@@ -9,23 +9,23 @@ import (
 	"rescind"
 )
 
-// TestQuiet: a pair of client_id and kid that has been found quiet is
+// TestNegativeCache: a pair of client_id and kid that has been found unrevoked is
 // remembered, and no longer once one of them, or the issuer, is revoked.
-func TestQuiet(t *testing.T) {
+func TestNegativeCache(t *testing.T) {
 	token := rescind.Token{Issuer: "https://issuer.example", ID: "t", ClientID: "shop", KeyID: "key 1", IssuedAt: 1000}
 	for _, scope := range []rescind.Scope{rescind.ScopeClientID, rescind.ScopeKID, rescind.ScopeIss} {
 		t.Run(scope.String(), func(t *testing.T) {
 			s := newSet(0)
 			remembered := func() bool {
 				k := s.issuers.equal(token.Issuer)
-				return k != nil && k.quiet.holds(&token, s.census.quietAdded.Load())
+				return k != nil && k.negatives.holds(&token, s.counts.cachedScopeAdds.Load())
 			}
 			merge := func(k rescind.Key, expires rescind.Millis) {
 				s.Merge(rescind.Record{Digest: s.Digest(k), IssuedBefore: 1000, ExpiresAt: expires})
 			}
 			merge(rescind.Key{Scope: rescind.ScopeKID, Issuer: "https://other.example", ID: "key 1"}, 1<<50)
 			if s.Revoked(&token) || !remembered() || s.Revoked(&token) {
-				t.Fatal("a quiet pair is not remembered")
+				t.Fatal("an unrevoked pair is not remembered")
 			}
 			merge(key(rescind.ScopeJTI, "another token"), 1<<50)
 			if !remembered() {
@@ -47,10 +47,10 @@ func TestQuiet(t *testing.T) {
 	}
 }
 
-// TestQuietPlaces: pairs that share a place take it from each other only
+// TestNegativeCachePlaces: pairs that share a place take it from each other only
 // seldom, and a new one at once when the other is out of date.
-func TestQuietPlaces(t *testing.T) {
-	var q quiet
+func TestNegativeCachePlaces(t *testing.T) {
+	var q negativeCache
 	first, second := &rescind.Token{ClientID: "a", KeyID: "1"}, &rescind.Token{ClientID: "a", KeyID: "2"}
 	q.remember(first, 7, 1)
 	q.remember(second, 7, 1)
@@ -67,11 +67,11 @@ func TestQuietPlaces(t *testing.T) {
 	}
 }
 
-// TestNoFalseNegativeOfQuietPairs revokes applications while others check
-// tokens of theirs, remembered as quiet just before. It fails at once if
+// TestNoFalseNegativeOfCachedPairs revokes applications while others check
+// tokens of theirs, remembered as unrevoked just before. It fails at once if
 // records are counted before the filter has them, or not at all (tried on
 // 2026-11-25).
-func TestNoFalseNegativeOfQuietPairs(t *testing.T) {
+func TestNoFalseNegativeOfCachedPairs(t *testing.T) {
 	const n = 20_000
 	s := newSet(0)
 	s.Merge(rescind.Record{
