@@ -61,7 +61,8 @@ func DecodeMemberConfigState(b []byte) (s MemberConfigState, err error) {
 }
 
 func (s MemberConfigState) clone() MemberConfigState {
-	s.Names, s.Before, s.Configured = slices.Clone(s.Names), slices.Clone(s.Before), slices.Clone(s.Configured)
+	s.Names, s.Before = slices.Clone(s.Names), slices.Clone(s.Before)
+	s.Configured = slices.Clone(s.Configured)
 	s.Known = maps.Clone(s.Known)
 	s.Stated = maps.Clone(s.Stated) // the inner maps are replaced, never changed
 	return s

@@ -108,7 +108,8 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 		if p == q || !covers(b, p.origin) || !hasRelayableHeartbeat(now, p) {
 			continue
 		}
-		path, echo, latest := q.relays[p.origin], echoedIn(q.views[p.origin]), numberOf(p.heartbeat)
+		path := q.relays[p.origin]
+		echo, latest := echoedIn(q.views[p.origin]), numberOf(p.heartbeat)
 		if !echo.Before(latest) && !path.delivered(echo) {
 			delete(q.relays, p.origin)
 			continue
