@@ -1,24 +1,21 @@
-// Package httpapi is the HTTP interface of one Rescind node. The endpoints are
-// implemented in one package for each kind of caller. This package configures them and
-// routes requests to them.
+// Package httpapi is the HTTP interface of one Rescind node. Its subpackages implement the endpoints, one package
+// for each kind of caller. This package configures them and routes requests to them. Call [New], then serve
+// [API.Handler] with [NewServer].
 //
-// It guarantees:
-//   - A token that the node knows to be revoked is always answered by 401, and
-//     "cannot know right now" always by 503, never by 401: clients throw their
-//     refresh token away on a 401.
-//   - A receipt (201 or 200) says that the revocation is durable here and on as
-//     many nodes as were asked for. 202 says that it is durable here. An endpoint without
-//     a receipt answers 503 in that case.
-//   - No token, secret or identifier is written to a log, a metric or a problem, except
-//     the name of the administrator or client who revokes.
-//   - Admin endpoints and introspection are closed unless an admin token or another
-//     authorised caller is configured. Tokens are accepted only in the Authorization
-//     header.
+// The API guarantees:
+//   - A token that the node knows to be revoked always gets 401. If the node cannot tell, the answer is 503 and
+//     never 401, because clients discard their refresh token on a 401.
+//   - A receipt with status 200 or 201 means that the revocation is durable on this node and on as many others as
+//     the caller asked for. Status 202 means that it is durable on this node. An endpoint without receipts answers
+//     503 in that case.
+//   - No token, secret or identifier appears in a log, a metric or a problem, except the name of the administrator
+//     or client who revokes.
+//   - Admin endpoints and introspection are disabled unless an admin token or another authorised caller is
+//     configured. They accept tokens only in the Authorization header.
 //
-// Requests are bounded: 64 KiB of body, uncompressed, of the stated media type; JSON
-// without unknown or duplicate members. Bulk uploads and backups are read as they arrive,
-// in bounded pieces. Errors are RFC 9457 problems, except that the OAuth endpoints return
-// RFC 6749 errors.
+// A request body has at most 64 KiB, is uncompressed, and has the stated media type. JSON must not have unknown or
+// duplicate members. Bulk uploads and backups are read as they arrive, in bounded pieces. Errors are RFC 9457
+// problems, except that the OAuth endpoints return RFC 6749 errors.
 package httpapi
 
 import (
@@ -52,198 +49,187 @@ import (
 	"rescind/token/issuer"
 )
 
-// Node is what the API needs of a node; *cluster.Node is one. Its methods are
-// safe for concurrent use.
+// Node is the part of a node that the API uses. *cluster.Node implements it. Its methods must be safe for
+// concurrent use.
 type Node interface {
-	// Check answers from memory, without waiting.
+	// Check reports whether a token is revoked. It answers from memory and does not block.
 	Check(rescind.Token) rescind.Verdict
 
-	// Revoke returns once the revocation is durable on this node and on as
-	// many others as asked for. If ctx ends after the first and before the
-	// second, it returns the receipt together with rescind.ErrUnconfirmed.
+	// Revoke returns once the revocation is durable on this node and on as many others as the Ack asks for. If the
+	// context ends when the revocation is durable only on this node, or on too few others, Revoke returns the
+	// receipt together with rescind.ErrUnconfirmed.
 	Revoke(context.Context, rescind.Revocation, rescind.Ack) (rescind.Receipt, error)
 
-	// Consume uses up a one-time token; see cluster.Node.
+	// Consume marks a one-time token as used. See [cluster.Node.Consume].
 	Consume(context.Context, rescind.Token, rescind.Mode) error
 
+	// Status returns a snapshot of the node's state.
 	Status() cluster.Status
 
-	// Watch returns the events from the moment of the call until ctx ends or
-	// the node closes.
+	// Watch yields the node's events from the time of the call until ctx ends or the node closes.
 	Watch(ctx context.Context) iter.Seq[cluster.Event]
 
-	// Watcher tells when a token is revoked; a node that may cease to know is a
+	// Watcher reports when a token is revoked. A node that can become stale should also implement
 	// token.AliveWatcher.
 	token.Watcher
 }
 
-// Who may use what of the API; package access describes them.
+// These types configure who may use the API. Package access documents them.
 type (
 	Admin             = access.Admin
 	AdminCertificates = access.Certificates
 	Client            = access.Client
 )
 
-// What metrics and the diagnosis show of the process.
+// These types describe the process for metrics and diagnosis.
 type (
-	SettingsStatus = diagnosis.Settings // what became of settings that may change while a node runs
+	SettingsStatus = diagnosis.Settings // the outcome of reloading the settings
 
-	Certificate = diagnosis.Certificate // until when a file is good that a setting names
-	RoomStats   = admission.Stats       // how much clients have taken of something, and how much there is
+	Certificate = diagnosis.Certificate // when a configured certificate file expires
+	RoomStats   = admission.Stats       // the usage and capacity of one admission limit
 )
 
-// Signer signs statements of this service; *signing.KeySet is one.
+// Signer signs the JWTs that this service publishes. *signing.KeySet implements it.
 type Signer = oauth.Signer
 
-// Config says what an API serves. Node and Verifier are required.
+// Config configures an [API]. Node and Verifier are required.
 type Config struct {
 	Node     Node
 	Verifier *token.Verifier
 
-	// Issuer stands in for an iss that a revocation leaves out. Set it where
-	// exactly one issuer is configured. Empty means that iss must be stated.
+	// Issuer is the default for revocations that omit iss. Set it if exactly one issuer is configured. Empty means
+	// that every revocation must state iss.
 	Issuer string
 
-	// AdminToken opens the admin endpoints and introspection to whoever sends
-	// it as a bearer token. nil means that they are off.
+	// AdminToken is a bearer token that grants access to the admin endpoints and to introspection. nil means that
+	// there is no such token.
 	AdminToken []byte
 
-	// TrustedProxies are the networks whose X-Forwarded-For tells the client's
-	// address for the audit log. Empty believes none.
+	// TrustedProxies are the networks whose X-Forwarded-For header is trusted to give the client's address, for the
+	// audit log and the rate limits. Empty means that the header is ignored.
 	TrustedProxies []netip.Prefix
 
-	// Origins are those of the web pages that may call the endpoints that are not for
-	// administrators, and read their answers, as browsers send them:
-	// https://app.example. Empty means that only pages of the node's own may.
+	// Origins lists the web origins, such as https://app.example, whose pages may call the non-admin endpoints and
+	// read the responses (CORS). Empty allows only the node's own pages.
 	Origins []string
 
-	// AdminScope makes an operator of whoever has an access token that Verifier
-	// accepts and that grants this scope; its sub is the name in the audit log.
-	// Every issuer that Verifier trusts can then make operators. Empty means
-	// that access tokens open no admin endpoint.
+	// AdminScope is an OAuth scope that grants administrator access. The access token must be one that Verifier
+	// accepts, and the audit log records its iss and sub. Every issuer that Verifier trusts can then create
+	// administrators. Empty means that access tokens open no admin endpoint.
 	AdminScope string
 
-	// AdminRate is how many requests a second one operator may make to the
-	// admin endpoints, and ClientRate how many logouts and revocations may come
-	// from one address; beyond that they are answered by 429. 0 means no limit.
+	// AdminRate limits each administrator's requests per second to the admin endpoints. ClientRate limits the
+	// logouts and revocations per second from each address. Requests beyond a limit get 429. 0 means no limit.
 	AdminRate, ClientRate float64
 
-	// AnonymousRate is how many logouts, revocations and refreshes a second may come from
-	// one public address by nothing but a token: at DELETE /v1/session, DELETE
-	// /v1/sessions, /oauth2/revoke and /oauth2/token. It bounds no administrator and no client that
-	// has authenticated, and nobody at a loopback or private address or at one of
-	// TrustedProxies, behind which there may be many. 0 means no limit.
+	// AnonymousRate limits the requests per second from each public address that present only a token, at DELETE
+	// /v1/session, DELETE /v1/sessions, /oauth2/revoke and /oauth2/token. Administrators and authenticated clients
+	// are exempt. So are loopback and private addresses and TrustedProxies, because many users may share them. 0
+	// means no limit.
 	AnonymousRate float64
 
-	// Admins may use the admin endpoints besides the holder of AdminToken, each
-	// with a token of its own.
+	// Admins are named administrators, each with a separate token. They are accepted in addition to AdminToken.
 	Admins []Admin
 
-	// AdminCertificates makes operators by TLS client certificates, at servers whose
-	// TLS settings are of ServerTLS. nil means that none counts.
+	// AdminCertificates grants administrator access by TLS client certificate, on servers that use [API.ServerTLS].
+	// nil means that client certificates grant nothing.
 	AdminCertificates *AdminCertificates
 
-	// Clients may call the OAuth endpoints under their own name. Empty means
-	// that possession of a token is enough to revoke it.
+	// Clients are the applications that may call the OAuth endpoints under their own name. Empty means that
+	// possession of a token is enough to revoke it.
 	Clients []Client
 
-	// Providers say by issuer what it may tell of logouts and security events. Those of other
+	// Providers configures, by issuer, which logout tokens and security events are accepted. Messages from other
 	// issuers are refused.
 	Providers map[string]provider.Settings
 
-	// EmailIsSubject takes the email address by which a security event may name
-	// a subject for its sub. False refuses such events.
+	// EmailIsSubject uses the email address as the sub if a security event identifies its subject by email. False
+	// refuses such events.
 	EmailIsSubject bool
 
-	// EventPolls returns what the pollers of security events have counted, for
-	// metrics: of each [ssf.Poller] its Stats. nil means that there are none.
+	// EventPolls returns the Stats of each [ssf.Poller], for metrics. nil means that there are no pollers.
 	EventPolls func() []ssf.PollStats
 
-	// Transmitter tells receivers of security events what is revoked through this
-	// API. nil means that nobody is told. Its Issuer is a URL under which clients
-	// know this service. The caller closes it.
+	// Transmitter sends security events about the revocations that are made through this API. nil means that none
+	// are sent. Its Issuer is a public URL of this service. The caller closes it.
 	Transmitter *ssf.Transmitter
 
-	// Signer signs answers to introspection for callers that accept only such
-	// (RFC 9701), as Name. nil means that there are none.
+	// Signer signs introspection responses for callers that require a JWT (RFC 9701), with Name as the issuer. nil
+	// disables signed responses.
 	Signer Signer
 
-	// Name is the URL under which clients know this service: the issuer of what
-	// Signer signs. Required with Signer.
+	// Name is the public URL of this service, and the issuer of everything that Signer signs. It is required if
+	// Signer is set.
 	Name string
 
-	// BaseURL is the URL of this node's own listener. Metadata name it where there is neither
-	// Sessions nor Name. Without any of the three it serves no metadata, and no client can
-	// authenticate by a key.
+	// BaseURL is the URL of this node's own listener. The OAuth metadata uses it if neither Sessions nor Name is
+	// set. If all three are unset, the node serves no metadata, and clients cannot authenticate with a key.
 	BaseURL string
 
-	// Resource is the URL of the API that this node guards. Refusals of a check then lead
-	// clients to its metadata (RFC 9728). Empty means that they do not.
+	// Resource is the URL of the API that this node protects. If it is set, a refused check points the client to
+	// that API's metadata (RFC 9728).
 	Resource string
 
-	// JWKS returns the public keys of a local issuer as a JWK Set, e.g.
-	// signing.KeySet.JWKS. nil means that there are none to show.
+	// JWKS returns the public keys of a local issuer as a JWK Set, as signing.KeySet.JWKS does. nil means that the
+	// node publishes no keys.
 	JWKS func() ([]byte, error)
 
-	// StatusLists are published at Name, signed by Signer, which they require.
-	// Every node of the cluster publishes the same.
+	// StatusLists are the Token Status Lists to publish under Name. They require Signer. Every node of the cluster
+	// publishes the same lists.
 	StatusLists []statuslist.List
 
-	// StatusTTL is how long readers may keep a status list, and for how long this
-	// node keeps one before it makes it anew. A node that may be further behind
-	// than this publishes none. 0 means statuslist.DefaultTTL; from 1 s to 1 h.
+	// StatusTTL is how long readers may cache a status list, and how long this node caches one before rebuilding
+	// it. A node whose staleness may exceed StatusTTL publishes no list. The range is 1 s to 1 h, and 0 means
+	// statuslist.DefaultTTL.
 	StatusTTL time.Duration
 
-	// Settings returns what became of the settings that this Config was made of,
-	// for metrics and GET /v1/cluster. nil means that they are fixed.
+	// Settings reports the outcome of reloading the settings behind this Config, for metrics and GET /v1/cluster.
+	// nil means that the settings are never reloaded.
 	Settings func() SettingsStatus
 
-	// Certificates returns until when the files with certificates are good that the
-	// servers go by, for metrics and what is wrong. nil means that there are none.
+	// Certificates reports when the servers' certificate files expire, for metrics and diagnosis. nil means that
+	// there are no such files.
 	Certificates func() []Certificate
 
-	// Rooms returns what clients may take of the process, for metrics: connections and
-	// the like. nil means that the servers have no such bounds.
+	// Rooms reports the usage of the process's admission limits, such as the limit on connections, for metrics. nil
+	// means that the servers have no such limits.
 	Rooms func() []RoomStats
 
-	// ForwardAuth says where tokens may be in the requests that proxies ask about, and
-	// which claims are passed on.
+	// ForwardAuth configures where /v1/check looks for a token, and which claims it forwards as headers.
 	ForwardAuth forwardauth.Settings
 
-	// MaxLifetime is the longest lifetime of any token, as the node is
-	// configured; a revocation may not reach beyond it. 0 means what the node says, or
-	// 30 days where it says nothing; more than the node's is refused. A follower uses its cluster's lifetime
-	// instead.
+	// MaxLifetime is the longest lifetime of any token. A revocation may not last longer. 0 means the node's value,
+	// or 30 days if the node reports none. A value above the node's is refused. A follower uses its cluster's
+	// lifetime instead.
 	MaxLifetime time.Duration
 
-	// AckTimeout is how long a revocation waits for other nodes unless the
-	// caller says otherwise. 0 means 2 s, and it is at most one minute.
+	// AckTimeout is how long a revocation waits for other nodes, unless the request sets a timeout. 0 means 2 s.
+	// The maximum is one minute.
 	AckTimeout time.Duration
 
 	// Sessions issues tokens at POST /v1/sessions and /v1/one-time-tokens, and refreshes
 	// them at POST /oauth2/token. Verifier must trust it. nil means that this node issues none.
 	Sessions *issuer.Issuer
 
-	// OnlySession says which other sessions a login at POST /v1/sessions ends.
+	// OnlySession selects which of the user's other sessions a login at POST /v1/sessions ends.
 	OnlySession issuer.Only
 
-	// MaxClaims bounds the claims that a caller adds to tokens, in bytes of JSON. 0 means
-	// sessions.DefaultMaxClaims; at most sessions.MaxClaimsLimit.
+	// MaxClaims limits the claims that a caller adds to tokens, in bytes of JSON. 0 means
+	// sessions.DefaultMaxClaims. The maximum is sessions.MaxClaimsLimit.
 	MaxClaims int
 
-	// Issued returns what a local issuer has counted, e.g. issuer.Issuer.Stats,
-	// for metrics. nil means that there is no issuer here.
+	// Issued returns the counters of a local issuer for metrics, as issuer.Issuer.Stats does. nil means that there
+	// is no local issuer.
 	Issued func() issuer.Stats
 
 	// NoDeprecatedMetrics leaves the deprecated names and label values out of /metrics. By default
 	// they are exported beside the current ones.
 	NoDeprecatedMetrics bool
 
-	// Links are pages of the embedder's own that the dashboard leads to.
+	// Links are the embedder's own pages, which the dashboard links to.
 	Links []dashboard.Link
 
-	// Version of the software, as metrics and the index show it. Empty means
-	// "dev".
+	// Version is the software version that metrics and the index page show. Empty means "dev".
 	Version string
 
 	// Logger receives the audit trail and internal errors. nil means
@@ -292,8 +278,8 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
-// API serves one node. It starts no goroutine and needs no closing; Run is the
-// caller's.
+// API serves the HTTP endpoints of one node. It is safe for concurrent use. It starts no goroutine and needs no
+// closing. The caller runs [API.Run].
 type API struct {
 	cfg Config // what of it settings hold is not here
 	log *slog.Logger
@@ -314,7 +300,7 @@ type API struct {
 	drain     context.CancelFunc
 }
 
-// New returns the API of a node, or what is wrong with cfg.
+// New returns the API of a node, or an error if cfg is invalid.
 func New(cfg Config) (*API, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
@@ -338,9 +324,8 @@ func New(cfg Config) (*API, error) {
 	return a, nil
 }
 
-// Run keeps what the dashboard shows of the last minutes, and against what
-// /v1/cluster judges what is wrong, until ctx ends. Without it both know the
-// moment alone.
+// Run samples the node's status and events until ctx ends. Without it, the dashboard and /v1/cluster have no
+// history.
 func (a *API) Run(ctx context.Context) { a.dashboard.Run(ctx) }
 
 func newLogout(cfg Config) *logout.Service {

@@ -6,8 +6,8 @@ import (
 	"rescind/httpapi/forwardauth"
 )
 
-// ForwardAuth returns what answers proxies now, for interfaces of another kind than
-// HTTP. It is replaced when the settings change.
+// ForwardAuth returns the Authorizer behind /v1/check, for use with protocols other than HTTP. Call it for each
+// request, because a change of settings replaces the Authorizer.
 func (a *API) ForwardAuth() *forwardauth.Authorizer { return a.settings.Load().forward }
 
 // GRPCLimitStats returns the live counters behind rescind_grpc_requests_refused_total. A server from

@@ -12,9 +12,9 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Drain makes /readyz answer 503 from now on, so that load balancers send
-// requests elsewhere before the server closes, ends streams of events, and has clients
-// give up connections that they keep. Everything else goes on working.
+// Drain prepares for shutdown. From then on /readyz answers 503, so that load balancers send requests elsewhere
+// before the server closes. Event streams end, and responses ask clients to close their keep-alive connections. All
+// other requests are still served.
 func (a *API) Drain() {
 	a.draining.Store(true)
 	a.drain()

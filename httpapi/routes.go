@@ -204,16 +204,16 @@ func (l listener) serves(rt route) bool {
 	return true
 }
 
-// Handler returns the handler of every endpoint.
+// Handler returns a handler that serves all endpoints.
 func (a *API) Handler() http.Handler { return a.handler(everyone) }
 
-// PublicHandler and AdminHandler part the endpoints for listeners of their own.
-// On the public one no operator is recognised: it has neither the admin endpoints
-// nor metrics, and introspection and the use of tokens are for clients and bearers
-// alone. AdminHandler has what operators may use, health and metrics.
+// PublicHandler returns the handler for a public listener. Use it with [API.AdminHandler] to put administration on
+// a separate listener. It recognises no administrator and serves neither the admin endpoints nor metrics. Only
+// clients may introspect there, and only a one-time token's bearer may consume it.
 func (a *API) PublicHandler() http.Handler { return a.handler(public) }
 
-// AdminHandler is described at PublicHandler.
+// AdminHandler returns the handler for an admin listener. It serves the endpoints that administrators may use, and
+// those that need no credentials, such as health and metrics.
 func (a *API) AdminHandler() http.Handler { return a.handler(admins) }
 
 // handler answers each request by the settings in force when it begins.
@@ -280,7 +280,7 @@ func (f *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	at := slices.IndexFunc(here, func(rt route) bool { return rt.allows(r.Method) })
 	if path != checkPath {
-		w = closingUnread(w, r)
+		w = closeIfUnread(w, r)
 	}
 	switch {
 	case len(here) == 0:
@@ -292,8 +292,8 @@ func (f *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		rt := here[at]
 		r.Pattern = rt.path
 		if rt.path != checkPath {
-			if u, ok := w.(*unread); ok {
-				r.Body = u.noting(r.Body)
+			if u, ok := w.(*closeIfUnreadWriter); ok {
+				r.Body = u.track(r.Body)
 			}
 		}
 		rt.serve(w, r)

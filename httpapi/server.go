@@ -10,19 +10,18 @@ import (
 	"rescind/httpapi/revoke"
 )
 
-// NewServer returns a server for h, usually [API.Handler], whose bounds keep a
-// slow or greedy client from holding connections and memory. Its own messages
-// go to logger; nil means slog.Default().
+// NewServer returns a server for h, which is usually [API.Handler]. The server's timeouts and size limits keep a
+// slow or greedy client from holding connections and memory. The server logs to logger, or to slog.Default() if
+// logger is nil.
 //
-// WriteTimeout leaves a revocation the longest wait that ?timeout= allows; a
-// handler that streams longer must move its own deadline
-// ([http.ResponseController]).
+// WriteTimeout allows for the longest wait that a revocation can request with ?timeout=. A handler that streams for
+// longer must extend its own deadline with [http.ResponseController].
 func NewServer(addr string, h http.Handler, logger *slog.Logger) *http.Server {
 	return newServer(addr, h, logger, new(atomic.Uint64))
 }
 
-// NewServer is the function of that name for this API: its metrics count the TLS
-// handshakes that fail.
+// NewServer is like the function [NewServer], but it uses the API's logger and counts failed TLS handshakes in the
+// API's metrics.
 func (a *API) NewServer(addr string, h http.Handler) *http.Server {
 	return newServer(addr, h, a.log, &a.metrics.Handshakes)
 }
@@ -59,11 +58,9 @@ func newServer(addr string, h http.Handler, logger *slog.Logger, handshakes *ato
 	}
 }
 
-// ServerTLS returns the TLS settings of a server of this API: base, which asks for
-// client certificates while there are Config.AdminCertificates. Where only
-// administrators come, one that makes nobody an administrator ends the handshake;
-// elsewhere it just makes nobody one, since clients may have certificates for other
-// ends.
+// ServerTLS returns a copy of base that requests client certificates whenever Config.AdminCertificates is set. Pass
+// onlyAdmins for the admin listener: a certificate that is not an administrator's then fails the handshake. Other
+// listeners ignore such a certificate, because clients may have certificates for other purposes.
 func (a *API) ServerTLS(base *tls.Config, onlyAdmins bool) *tls.Config {
 	c := base.Clone()
 	c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {

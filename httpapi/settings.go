@@ -138,18 +138,17 @@ func (a *API) newRouter(s *settings, l listener) *router {
 	return f
 }
 
-// TakeEvent revokes what a security event ends that was fetched from its transmitter; see
-// [provider.Endpoints.TakeEvent].
+// TakeEvent applies a security event that was polled from its transmitter. See [provider.Endpoints.TakeEvent].
 func (a *API) TakeEvent(ctx context.Context, e ssf.Event) error {
 	return a.settings.Load().routers[everyone].providers.TakeEvent(ctx, e)
 }
 
-// Reconfigure puts cfg in force while the API serves, as far as it says who may
-// do what: Issuer, Providers, EmailIsSubject,
-// TrustedProxies, Origins, Resource, ForwardAuth, AdminToken, AdminScope, Admins,
-// AdminCertificates, Clients, AdminRate, ClientRate, AnonymousRate, Signer, Name, JWKS,
-// StatusLists and StatusTTL. All of them change at once, for requests that begin afterwards. The
-// rest of cfg is not looked at. On an error nothing has changed.
+// Reconfigure applies these fields of cfg while the API is serving: Issuer, Providers, EmailIsSubject,
+// TrustedProxies, Origins, Resource, ForwardAuth, AdminToken, AdminScope, Admins, AdminCertificates, Clients,
+// AdminRate, ClientRate, AnonymousRate, Signer, Name, JWKS, StatusLists and StatusTTL. It ignores the other fields.
+//
+// The change is atomic and affects requests that begin afterwards. If Reconfigure returns an error, nothing has
+// changed.
 func (a *API) Reconfigure(cfg Config) error {
 	commit, err := a.Prepare(cfg)
 	if err == nil {
@@ -158,9 +157,9 @@ func (a *API) Reconfigure(cfg Config) error {
 	return err
 }
 
-// Prepare is the part of Reconfigure that can fail. What it returns does the rest,
-// for who changes other things with it or none. Only the latest one that was
-// prepared may be called, and nothing else may change the settings in between.
+// Prepare validates cfg as [API.Reconfigure] does, and returns a function that applies it and cannot fail. Use it
+// to change the API together with other components, or not at all. Call only the commit function of the latest
+// Prepare, and do not change the settings in any other way in between.
 func (a *API) Prepare(cfg Config) (commit func(), err error) {
 	a.changing.Lock()
 	defer a.changing.Unlock()

@@ -5,49 +5,49 @@ import (
 	"net/http"
 )
 
-// unread is an answer to an HTTP/1 request that has a body. Where nobody has read that
-// to its end when the request is refused, it closes the connection: net/http would otherwise wait
-// for the body before it sends the answer, up to the read timeout, and whoever sends
-// none would hold a connection without having shown anything.
-type unread struct {
+// closeIfUnreadWriter writes the response to an HTTP/1 request that has a body. If the request is refused before its
+// body has been read to the end, the writer closes the connection. Otherwise net/http would wait for the body, up to
+// the read timeout, before it sends the response. An unauthenticated client could then hold a connection by sending
+// no body.
+type closeIfUnreadWriter struct {
 	http.ResponseWriter
-	body noted
+	body eofTrackingBody
 }
 
-// noted is a body that notes that it was read to its end.
-type noted struct {
+// eofTrackingBody is a request body that records whether it has been read to the end.
+type eofTrackingBody struct {
 	io.ReadCloser
-	ended bool
+	sawEOF bool
 }
 
 // Read implements io.Reader.
-func (n *noted) Read(p []byte) (int, error) {
-	k, err := n.ReadCloser.Read(p)
-	n.ended = n.ended || err == io.EOF
-	return k, err
+func (b *eofTrackingBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.sawEOF = b.sawEOF || err == io.EOF
+	return n, err
 }
 
-// closingUnread returns the writer to use for the answer to r.
-func closingUnread(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
+// closeIfUnread wraps w in a closeIfUnreadWriter if r is an HTTP/1 request with a body. Otherwise it returns w.
+func closeIfUnread(w http.ResponseWriter, r *http.Request) http.ResponseWriter {
 	if r.ContentLength == 0 || r.ProtoMajor != 1 {
 		return w
 	}
-	return &unread{ResponseWriter: w}
+	return &closeIfUnreadWriter{ResponseWriter: w}
 }
 
-// noting returns body, of which it learns whether it is read.
-func (u *unread) noting(body io.ReadCloser) io.ReadCloser {
-	u.body.ReadCloser = body
-	return &u.body
+// track wraps the request's body, so that the writer learns when it has been read to the end.
+func (w *closeIfUnreadWriter) track(body io.ReadCloser) io.ReadCloser {
+	w.body.ReadCloser = body
+	return &w.body
 }
 
 // WriteHeader implements http.ResponseWriter.
-func (u *unread) WriteHeader(status int) {
-	if status >= http.StatusBadRequest && !u.body.ended {
-		u.Header().Set("Connection", "close")
+func (w *closeIfUnreadWriter) WriteHeader(status int) {
+	if status >= http.StatusBadRequest && !w.body.sawEOF {
+		w.Header().Set("Connection", "close")
 	}
-	u.ResponseWriter.WriteHeader(status)
+	w.ResponseWriter.WriteHeader(status)
 }
 
-// Unwrap is for http.ResponseController.
-func (u *unread) Unwrap() http.ResponseWriter { return u.ResponseWriter }
+// Unwrap lets http.ResponseController reach the underlying writer.
+func (w *closeIfUnreadWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }

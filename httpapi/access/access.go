@@ -1,14 +1,12 @@
-// Package access says who may ask for what: administrators by token, scope or
-// certificate, clients of the OAuth endpoints, how often each caller may come, and
-// from what address a request comes.
+// Package access authenticates and rate-limits the callers of the HTTP API. It recognises administrators by token,
+// scope or certificate, authenticates OAuth clients, and determines a request's client address.
 //
-// It guarantees:
-//   - Secrets are compared as digests, in a time that does not depend on them.
-//   - Credentials count in the Authorization header, or where RFC 6749 has them, and
-//     never in a URL.
-//   - Guessing is slowed by network, counted, and logged at most once a second, and
-//     keeps nobody out who was let in before.
-//   - Memory for callers is bounded.
+// The package guarantees:
+//   - Secrets are compared as digests, in constant time.
+//   - Credentials are accepted in the Authorization header, or where RFC 6749 puts them, and never in a URL.
+//   - Guessing is throttled for each network, counted, and logged at most once a second. It never locks out a
+//     caller who has authenticated before.
+//   - The memory that tracks callers is bounded.
 package access
 
 import (
@@ -23,8 +21,7 @@ import (
 	"rescind/token"
 )
 
-// Config says who may do what. The fields of httpapi.Config of the same names say
-// what each means.
+// Config configures who may do what. Fields without a comment have the same meaning as in httpapi.Config.
 type Config struct {
 	AdminToken        []byte
 	AdminScope        string
@@ -36,21 +33,21 @@ type Config struct {
 
 	TrustedProxies []netip.Prefix
 
-	// URLs are those under which clients know this node, the most public one first.
+	// URLs are the URLs at which clients reach this node, the most public one first.
 	URLs []string
 
 	// TokenSchemes are accepted besides Bearer for access tokens that have AdminScope.
 	TokenSchemes token.Schemes
 
 	Verifier *token.Verifier
-	Once     token.Consumer // lets a client's assertion count once
-	Logger   *slog.Logger   // nil: that of the rules before, or the default one
+	Once     token.Consumer // ensures that a client assertion is accepted only once
+	Logger   *slog.Logger   // nil means the logger of the previous rules, or slog.Default()
 }
 
-// Rules are a Config in force. They never change but are replaced as a whole, and a
-// request keeps those with which it began.
+// Rules enforce one Config. They are immutable: a change of settings creates new Rules, and a request keeps the
+// Rules that it began with.
 type Rules struct {
-	// Administrators are recognised: false at a listener for the public.
+	// Administrators reports whether these rules recognise administrators. It is false on a public listener.
 	Administrators bool
 
 	admins  admins
@@ -69,11 +66,11 @@ type Rules struct {
 	signIns  *limit // by network
 }
 
-// Stats are counted while rules come and go.
+// Stats holds the counters that persist when Rules are replaced.
 type Stats struct {
-	Admin, Client, Secret LimitStats // by what is limited
+	Admin, Client, Secret LimitStats // the limits on administrators, addresses and secret guessing
 
-	RefusedAdmins atomic.Uint64 // requests without the right credentials
+	RefusedAdmins atomic.Uint64 // admin requests without valid credentials
 
 	refusalLogged atomic.Int64 // the second of the last line about one
 }
@@ -84,8 +81,8 @@ const (
 	signInBurst = 5
 )
 
-// New returns the rules of cfg. What old, which may be nil, remembers of callers is
-// kept where they stay: their use of a limit, and the secrets that were right.
+// New returns the rules for cfg, or an error if cfg is invalid. If old is not nil, the new rules inherit its
+// counters. They also inherit the state of unchanged rate limits and the cache of verified client secrets.
 func New(cfg Config, old *Rules) (*Rules, error) {
 	if old == nil {
 		old = &Rules{stats: new(Stats), signIns: newLimit(signInRate, new(LimitStats))}
@@ -111,7 +108,7 @@ func New(cfg Config, old *Rules) (*Rules, error) {
 	}, nil
 }
 
-// WithAdmins returns the rules with others for Config.Admins.
+// WithAdmins returns a copy of the rules in which list replaces Config.Admins.
 func (ru *Rules) WithAdmins(list []Admin) (*Rules, error) {
 	named, err := knownAdmins(list)
 	if err != nil {
@@ -122,7 +119,7 @@ func (ru *Rules) WithAdmins(list []Admin) (*Rules, error) {
 	return &next, nil
 }
 
-// WithClients returns the rules with others for Config.Clients.
+// WithClients returns a copy of the rules in which list replaces Config.Clients.
 func (ru *Rules) WithClients(list []Client) (*Rules, error) {
 	clients, err := newClients(list, ru.clients, ru.stats)
 	if err != nil {
@@ -133,17 +130,17 @@ func (ru *Rules) WithClients(list []Client) (*Rules, error) {
 	return &next, nil
 }
 
-// Public returns the rules of a listener at which no administrator is recognised.
+// Public returns a copy of the rules that recognises no administrator, for a public listener.
 func (ru *Rules) Public() *Rules {
 	public := *ru
 	public.Administrators = false
 	return &public
 }
 
-// URL returns the most public URL under which clients know this node, or "" if none is known.
+// URL returns the most public URL of this node, or "" if none is configured.
 func (ru *Rules) URL() string { return cmp.Or(ru.urls...) }
 
-// URLsOf returns the URLs under which clients know the endpoint at path.
+// URLsOf returns every URL at which clients reach the endpoint at path.
 func (ru *Rules) URLsOf(path string) (all []string) {
 	for _, base := range ru.urls {
 		all = append(all, strings.TrimSuffix(base, "/")+path)
@@ -151,20 +148,20 @@ func (ru *Rules) URLsOf(path string) (all []string) {
 	return all
 }
 
-// Stats are live.
+// Stats returns the live counters, not a copy.
 func (ru *Rules) Stats() *Stats { return ru.stats }
 
-// Open reports whether anybody may use the admin endpoints, or could once.
+// Open reports whether the admin endpoints are enabled. They stay enabled after the last administrator is removed.
 func (ru *Rules) Open() bool { return ru.admins.on }
 
-// SignedIn is an administrator who has shown a token.
+// SignedIn identifies an administrator who has presented a valid token.
 type SignedIn struct{ admin knownAdmin }
 
-// Name is for the audit log.
+// Name returns the administrator's name for the audit log.
 func (s SignedIn) Name() string { return s.admin.name }
 
-// SignIn returns whose admin token secret is. Errors are problem.ErrTooManyTries and
-// problem.ErrInvalidClient.
+// SignIn returns the administrator whose token is secret. It returns problem.ErrTooManyTries if the client's
+// network has tried too often, and problem.ErrInvalidClient if the token is wrong.
 func (ru *Rules) SignIn(r *http.Request, secret string) (SignedIn, error) {
 	if !ru.signIns.allow(Network(ru.Remote(r))) {
 		return SignedIn{}, problem.ErrTooManyTries
@@ -177,5 +174,5 @@ func (ru *Rules) SignIn(r *http.Request, secret string) (SignedIn, error) {
 	return SignedIn{admin}, nil
 }
 
-// Still reports whether the token of who is still an administrator's.
+// Still reports whether the token that who signed in with still belongs to an administrator.
 func (ru *Rules) Still(who SignedIn) bool { return ru.admins.still(who.admin) }

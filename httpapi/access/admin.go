@@ -18,13 +18,13 @@ import (
 	"rescind/token"
 )
 
-// Admin is somebody who may use the admin endpoints.
+// Admin is a named administrator, who may use the admin endpoints.
 type Admin struct {
-	// Name is for the audit log, and unique.
+	// Name identifies the administrator in the audit log. It must be unique.
 	Name string `yaml:"name"`
 
-	// SHA256 is the SHA-256 digest of the token in hexadecimal. A token is
-	// random and not chosen by people, so nothing slower is needed.
+	// SHA256 is the SHA-256 digest of the token in hexadecimal. Tokens are random rather than chosen by people, so
+	// they need no slow hash.
 	SHA256 string `yaml:"sha256"`
 }
 
@@ -145,9 +145,10 @@ func isToken68(s string) bool {
 	return s != "" && strings.Trim(s, chars) == ""
 }
 
-// AdminOnly admits administrators alone. The token counts only in the Authorization
-// header, which a browser never adds by itself, so a foreign page can't forge a
-// request; it does show certificates by itself, see crossOrigin.
+// AdminOnly returns a handler that calls next only for administrators who are within their rate limit. It accepts a
+// token only in the Authorization header. Browsers never add that header by themselves, so another site cannot
+// forge a request. Browsers do send client certificates by themselves, so a certificate is ignored on a
+// cross-origin request.
 func (ru *Rules) AdminOnly(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !ru.Administrators {
@@ -183,24 +184,24 @@ func (ru *Rules) AdminOnly(next http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-// MayGoOn reports whether the administrator of that name may make one more request.
+// MayGoOn charges one request to the named administrator's rate limit, and reports whether the limit allows it.
 func (ru *Rules) MayGoOn(name string) bool { return ru.adminLimit.allow(name) }
 
-// AsAdmin returns r as a request that the administrator of that name makes.
+// AsAdmin returns a copy of r that is marked as a request of the named administrator.
 func AsAdmin(r *http.Request, name string) *http.Request {
 	r = WithCaller(r, name)
 	return r.WithContext(rescind.AsAdministrator(r.Context()))
 }
 
-// WithCaller returns r with the name of who makes it.
+// WithCaller returns a copy of r that carries the caller's name, for [CallerOf].
 func WithCaller(r *http.Request, name string) *http.Request {
 	return r.WithContext(context.WithValue(r.Context(), callerKey{}, name))
 }
 
 type callerKey struct{}
 
-// CallerOf returns the name of the administrator, client or receiver that makes
-// request r, or "" where a token is all that is known of it.
+// CallerOf returns the name of the administrator, client or receiver that made r. It returns "" if the caller
+// presented only a token.
 func CallerOf(r *http.Request) string {
 	name, _ := r.Context().Value(callerKey{}).(string)
 	return name
@@ -234,7 +235,8 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 	return verified.Token.Issuer + " " + verified.Token.Subject, nil
 }
 
-// MayBeAdmin reports whether AdminOnly might admit who makes r, or can't know.
+// MayBeAdmin reports whether r has an administrator's credentials. It also reports true if the node cannot check
+// the access token right now.
 func (ru *Rules) MayBeAdmin(r *http.Request) bool {
 	if _, _, ok := ru.Admin(r); ok {
 		return true
@@ -246,9 +248,9 @@ func (ru *Rules) MayBeAdmin(r *http.Request) bool {
 	return err == nil || problem.OfNode(err)
 }
 
-// Admin returns which administrator's token r carries, or else whose certificate its
-// connection shows; if it is none's, challenge is the WWW-Authenticate to answer
-// with. Access tokens with the scope of administrators count at AdminOnly alone.
+// Admin returns the administrator whose token r carries, or else the one whose certificate r's connection
+// presented. If there is none, challenge is the WWW-Authenticate header for the response. Admin ignores access
+// tokens with Config.AdminScope, which [Rules.AdminOnly] accepts.
 func (ru *Rules) Admin(r *http.Request) (name, challenge string, ok bool) {
 	raw, err := token.Bearer(r)
 	if err == nil && ru.Administrators {
@@ -265,8 +267,8 @@ func (ru *Rules) Admin(r *http.Request) (name, challenge string, ok bool) {
 	return "", adminChallenge + `, error="invalid_token"`, false
 }
 
-// RefusedAdmin counts a refusal, and logs one a second: guessing must be visible, yet
-// not fill the disk.
+// RefusedAdmin counts a refused admin request. It logs at most one a second, so that guessing is visible but cannot
+// fill the disk.
 func (ru *Rules) RefusedAdmin(r *http.Request) {
 	ru.stats.RefusedAdmins.Add(1)
 	if now := time.Now().Unix(); ru.stats.refusalLogged.Swap(now) != now {

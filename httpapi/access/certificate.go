@@ -11,21 +11,18 @@ import (
 	"time"
 )
 
-// Certificates makes operators of those who show a TLS client certificate.
+// Certificates configures which TLS client certificates grant administrator access.
 type Certificates struct {
-	// Roots are the certificates of the authorities whose client certificates
-	// count. Required.
+	// Roots are the certificate authorities that client certificates must chain to. At least one is required.
 	Roots []*x509.Certificate
 
-	// Revoked are their lists of revoked certificates. With any, there must be one
-	// of each root, and once one has passed its next update, certificates of its
-	// issuer are refused. Empty means that none is revoked.
+	// Revoked holds certificate revocation lists. If there are any, each root must have one. Once a list is past
+	// its next update, all certificates of its issuer are refused. Empty means that no certificate is revoked.
 	Revoked []*x509.RevocationList
 
-	// Names are who of them may use the admin endpoints: "uri:", "dns:" or "cn:"
-	// followed by a subject alternative name or the common name, as a whole. The
-	// entry is the name in the audit log. Required: an authority usually has
-	// certified others, too.
+	// Names lists the certificate holders who may use the admin endpoints. An entry is "uri:" or "dns:" followed by
+	// a complete subject alternative name, or "cn:" followed by the complete common name. The audit log records the
+	// entry. At least one is required, because an authority usually certifies others too.
 	Names []string
 }
 
@@ -166,7 +163,8 @@ func bears(c *x509.Certificate, name string) bool {
 // by itself.
 var crossOrigin = http.NewCrossOriginProtection()
 
-// Certified returns the administrator whose certificate the connection of r shows.
+// Certified returns the name of the administrator whose certificate r's connection presented, or an error if there
+// is none.
 func (ru *Rules) Certified(r *http.Request) (string, error) {
 	if r.TLS == nil || !ru.Administrators {
 		return "", errNoCertificate
@@ -178,10 +176,11 @@ func (ru *Rules) Certified(r *http.Request) (string, error) {
 	return name, crossOrigin.Check(r)
 }
 
-// ServerTLS returns the TLS settings for a client that connects now: base, which asks
-// for client certificates where some make administrators. Where onlyAdmins come, one
-// that makes nobody an administrator ends the handshake; elsewhere it just makes
-// nobody one, since clients may have certificates for other ends. nil means base.
+// ServerTLS returns the TLS settings for one new connection: a copy of base that requests a client certificate. It
+// returns nil, which means base itself, if no certificates grant administrator access.
+//
+// With onlyAdmins, a certificate that is not an administrator's fails the handshake. Otherwise such a certificate
+// is ignored, because clients may have certificates for other purposes.
 func (ru *Rules) ServerTLS(base *tls.Config, onlyAdmins bool) *tls.Config {
 	certificates := ru.admins.certificates
 	if certificates == nil {

@@ -22,32 +22,29 @@ import (
 
 // Client is an application that may call the OAuth endpoints under its own name.
 type Client struct {
-	// ID is what the tokens that were issued to it name as client_id or azp.
+	// ID is the client_id or azp claim of the tokens that are issued to the client.
 	ID string `yaml:"id"`
 
-	// SecretHash is the bcrypt hash of its secret. Without it and without PublicKeys the
-	// client is public: possession of a token is then enough to revoke it, and it may
-	// not introspect.
+	// SecretHash is the bcrypt hash of the client's secret. A client with neither SecretHash nor PublicKeys is
+	// public: possession of one of its tokens is enough to revoke that token, and the client may not introspect.
 	SecretHash string `yaml:"secret-hash"`
 
-	// PublicKeys is a JWK Set or PEM with the keys by which it signs assertions in place of
-	// sending a secret (private_key_jwt, RFC 7523 section 2.2).
+	// PublicKeys holds, as a JWK Set or PEM, the keys that verify the client's assertions. The client sends an
+	// assertion instead of a secret (private_key_jwt, RFC 7523 section 2.2).
 	PublicKeys string `yaml:"public-keys"`
 
-	// Introspect lets it ask about any token, as a resource server must.
+	// Introspect allows the client to introspect any token, as a resource server needs to.
 	Introspect bool `yaml:"introspect"`
 
-	// Issue lets it have tokens issued for any subject, as the backend must that
-	// authenticates users.
+	// Issue allows the client to request tokens for any subject, as the backend that authenticates users needs to.
 	Issue bool `yaml:"issue"`
 
-	// Audience is who it is as a resource server, as aud of tokens names it: a
-	// token for none of these is inactive to it (RFC 9701, section 5). Empty: it is
-	// told of tokens for all audiences that are accepted here.
+	// Audience lists the aud values that identify the client as a resource server. Introspection reports a token
+	// for none of them as inactive (RFC 9701, section 5). Empty means every audience that this node accepts.
 	Audience []string `yaml:"audience"`
 
-	// Claims are what it is told of a token beside the members that RFC 7662 lists and cnf.
-	// Empty: all that the token says.
+	// Claims lists the claims that introspection returns to the client, in addition to cnf and the members in RFC
+	// 7662. Empty means all claims.
 	Claims []string `yaml:"claims"`
 }
 
@@ -304,13 +301,12 @@ func (c *clients) owns(client *Client, claimed, owner string) error {
 	return nil
 }
 
-// Clients reports whether any are configured.
+// Clients reports whether any OAuth clients are configured.
 func (ru *Rules) Clients() bool { return ru.clients != nil }
 
-// Client returns the client that makes r, whose form may hold its credentials: nil
-// where it presents none, and a public one on its word. Errors are
-// problem.ErrInvalidClient, problem.ErrTooManyTries, rescind.ErrBusy, and of type
-// *problem.Error.
+// Client authenticates the OAuth client that made r, by the Authorization header or the form. It returns nil if the
+// request names no client. A public client is accepted without proof. The error is problem.ErrInvalidClient,
+// problem.ErrTooManyTries, rescind.ErrBusy or a *problem.Error.
 func (ru *Rules) Client(r *http.Request, form url.Values) (*Client, error) {
 	if form.Has("client_assertion") {
 		return ru.asserted(r, form)
@@ -318,15 +314,15 @@ func (ru *Rules) Client(r *http.Request, form url.Values) (*Client, error) {
 	return ru.clients.authenticate(r, Network(ru.Remote(r)), form)
 }
 
-// EarlyClient is Client for what a header says, before the body is read: whoever
-// gives the wrong secret there is refused whatever the body says.
+// EarlyClient is like [Rules.Client], but checks only the Authorization header, so it can run before the body is
+// read. A wrong secret in the header is refused whatever the body holds.
 func (ru *Rules) EarlyClient(r *http.Request) error {
 	return ru.clients.early(r, Network(ru.Remote(r)))
 }
 
-// MayRevoke returns nil if client, which may be nil, or whoever calls itself claimed,
-// may revoke a token that was issued to owner, which is "" where the token does not
-// say.
+// MayRevoke returns nil if the caller may revoke a token that was issued to the client owner. owner is "" if the
+// token names no client. client is the authenticated client or nil, and claimed is the client_id that the request
+// states.
 func (ru *Rules) MayRevoke(client *Client, claimed, owner string) error {
 	return ru.clients.owns(client, claimed, owner)
 }

@@ -40,11 +40,10 @@ type caller struct {
 	made   int
 }
 
-// LimitStats count what a limit does. They outlive it, so that a changed rate
-// resets no counter.
+// LimitStats counts the decisions of a rate limit. It outlives the limit, so changing the rate resets no counter.
 type LimitStats struct {
 	Refused atomic.Uint64
-	Near    atomic.Uint64 // that were let through, by callers near their rate
+	Near    atomic.Uint64 // requests that were allowed while their caller was close to the limit
 }
 
 // newLimit returns a limit that lets a caller save up as much as two seconds'
@@ -98,11 +97,11 @@ func (l *limit) allow(name string) bool {
 	return true
 }
 
-// TooMany answers a caller that makes too many requests.
+// TooMany writes the 429 response for a caller that exceeds a rate limit.
 func TooMany(w http.ResponseWriter) { problem.TooMany.Write(w, problem.TooMany.Detail) }
 
-// Anonymous returns nil if one more revocation may be made by nothing but a token
-// from where r comes, see Config.AnonymousRate.
+// Anonymous charges a request that presents only a token to Config.AnonymousRate. It returns an error if the
+// client's network has exceeded that rate.
 func (ru *Rules) Anonymous(r *http.Request) error {
 	client := ru.Remote(r)
 	addr, err := netip.ParseAddr(client)
@@ -113,8 +112,8 @@ func (ru *Rules) Anonymous(r *http.Request) error {
 	return &problem.Error{Kind: problem.TooMany, Detail: problem.TooMany.Detail}
 }
 
-// Limited bounds how often one client address may use next: each request costs
-// a write to disk on every node.
+// Limited returns a handler that applies Config.ClientRate to next. Use it for requests that cost a disk write on
+// every node.
 func (ru *Rules) Limited(next http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if !ru.clientLimit.allow(Network(ru.Remote(r))) {

@@ -7,10 +7,9 @@ import (
 	"strings"
 )
 
-// Remote returns the address of r's client without its port. That is the peer,
-// unless the peer is one of Config.TrustedProxies: then it is the last address
-// in X-Forwarded-For that is not. What stands before it may be the client's
-// invention.
+// Remote returns the IP address of r's client. This is the peer's address, unless the peer is in
+// Config.TrustedProxies. In that case it is the last address in X-Forwarded-For that is not a trusted proxy. The
+// client may have forged any earlier entries.
 func (ru *Rules) Remote(r *http.Request) string {
 	peer, err := netip.ParseAddrPort(r.RemoteAddr)
 	if err != nil {
@@ -43,8 +42,8 @@ func hopAddr(hop string) (netip.Addr, error) {
 	return netip.ParseAddr(hop)
 }
 
-// Network is the address by which a client is counted: of IPv6 the first 64 bits,
-// of which every host can use all others.
+// Network returns the key by which rate limits identify a client: an IPv4 address itself, or the /64 prefix of an
+// IPv6 address, because one host can use that whole prefix.
 func Network(client string) string {
 	address, err := netip.ParseAddr(client)
 	if err != nil || address.Is4() {

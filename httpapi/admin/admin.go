@@ -1,12 +1,12 @@
-// Package admin is what administrators ask of a node over HTTP: to revoke by name or by
-// token, one or many, to save and restore, to explain a refusal, and to show the cluster.
+// Package admin implements the HTTP endpoints for administrators. They revoke by identifier or by token, singly or
+// in bulk, suspend subjects, back up and restore, explain why a token is refused, and show the cluster.
 //
-// It guarantees:
-//   - A request that is wrong is refused before anything is written.
-//   - Of many revocations each has an answer of its own, and one that fails stops no other.
-//   - No answer and no line of the log holds a token.
+// The package guarantees:
+//   - An invalid request is refused before anything is written.
+//   - In a bulk request each revocation gets its own result, and one failure does not stop the others.
+//   - No response and no log line contains a token.
 //
-// Who is an administrator is for package access to say, before a request comes here.
+// Package access authenticates the administrator before a request reaches this package.
 package admin
 
 import (
@@ -20,26 +20,26 @@ import (
 	"rescind/httpapi/revoke"
 )
 
-// Node is what administrators may see of any node; *cluster.Node is one. It may also be an
-// Archive, and one of named members.
+// Node is the part of a node that the admin endpoints need. *cluster.Node implements it. Some endpoints need
+// further methods, such as those of [Archive].
 type Node interface {
 	Status() cluster.Status
 	Watch(ctx context.Context) iter.Seq[cluster.Event]
 }
 
-// Endpoints answer by the settings of one moment. Their fields do not change.
+// Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
 type Endpoints struct {
 	*revoke.Revoker
 	Node Node
 
-	Issuer      string        // stands in for an iss that a revocation leaves out; "": none does
-	MaxLifetime time.Duration // of a token, which no revocation may outlast; a follower uses ClusterLifetime
+	Issuer      string        // the default for revocations that omit iss; "" means none
+	MaxLifetime time.Duration // the longest lifetime of a token or revocation; a follower uses ClusterLifetime
 
 	Version  string
-	Settings func() diagnosis.Settings  // nil: they are fixed
-	Problems func() []diagnosis.Problem // what is wrong right now
+	Settings func() diagnosis.Settings  // nil means that the settings are never reloaded
+	Problems func() []diagnosis.Problem // returns the node's current problems
 
 	Draining func() bool
-	Drained  context.Context // ends when the node is about to close
+	Drained  context.Context // ends when the node starts to shut down
 	Log      *slog.Logger
 }

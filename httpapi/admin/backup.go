@@ -16,9 +16,8 @@ import (
 	"rescind/internal/storage/backup"
 )
 
-// Archive is a Node whose revocations can be saved and merged again;
-// *cluster.Node is one. A follower has only Backup. An endpoint whose method the node
-// lacks answers 501.
+// Archive is a Node whose revocations can be backed up and restored. *cluster.Node implements it, and a follower
+// has only Backup. An endpoint answers 501 if the node lacks its method.
 type Archive interface {
 	Backup(ctx context.Context, w io.Writer) (records int, err error)
 	Restore(ctx context.Context, r io.Reader) (cluster.Restored, error)
@@ -40,9 +39,8 @@ const (
 	BackupPath = "/v1/backup"
 )
 
-// GetBackup streams all revocations. A failure in the middle breaks the
-// connection off, since the status has been sent: without its end the file is no
-// backup.
+// GetBackup streams a backup of all revocations. If the backup fails partway, GetBackup aborts the connection,
+// because the status has already been sent. A truncated file is not a valid backup.
 func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	archive, ok := e.Node.(backupSource)
 	if !ok {
@@ -72,7 +70,7 @@ func (e *Endpoints) GetBackup(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// PostBackup merges a backup that the body holds.
+// PostBackup merges the backup in the request body into the node's revocations.
 func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 	var restore func(context.Context, io.Reader) (cluster.Restored, error)
 	retired := r.URL.Query().Get("allow_retired_key") == "true"

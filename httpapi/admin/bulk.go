@@ -29,9 +29,9 @@ const (
 	bulkIdle = 30 * time.Second
 )
 
-// BulkResult is the answer to one line.
+// BulkResult is the result for one line of a bulk request.
 type BulkResult struct {
-	Line      int           `json:"line"` // from 1; empty lines count
+	Line      int           `json:"line"` // the line number, from 1, counting empty lines
 	Status    int           `json:"status"`
 	Digest    string        `json:"digest,omitempty"`
 	Version   string        `json:"version,omitempty"`
@@ -49,14 +49,13 @@ type bulkLine struct {
 type BulkSummary struct {
 	Done     bool `json:"done"`
 	Lines    int  `json:"lines"`
-	Accepted int  `json:"accepted"` // 201 and 202
+	Accepted int  `json:"accepted"` // the lines with status 201 or 202
 	Failed   int  `json:"failed"`
 }
 
-// PostBulk revokes what each line of the body names, as postRevocation does, and
-// answers each with a line, in order, while the body still arrives. Later lines
-// are handled even if one fails. Revocations are idempotent, so a client may
-// send lines again.
+// PostBulk handles each line of the body as [Endpoints.PostRevocation] handles a request. It streams one result for
+// each line, in order, while the body is still arriving. A failed line does not stop later ones. Revocations are
+// idempotent, so a client may send lines again.
 func (e *Endpoints) PostBulk(w http.ResponseWriter, r *http.Request) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err == nil {

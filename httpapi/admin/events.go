@@ -50,8 +50,8 @@ func newEvent(e cluster.Event) Event {
 	return out
 }
 
-// GetEvents streams what happens as server-sent events, until the client goes,
-// the node closes or the API drains.
+// GetEvents streams the node's events as server-sent events, until the client disconnects, the node closes or the
+// API drains.
 func (e *Endpoints) GetEvents(w http.ResponseWriter, r *http.Request) error {
 	ctx, cancel := context.WithCancel(r.Context())
 	defer cancel()

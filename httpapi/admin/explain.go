@@ -15,17 +15,17 @@ type explainRequest struct {
 	Token wire.Text `json:"token"`
 }
 
-// Explanation is a [token.Explanation] as operators read it.
+// Explanation is the JSON form of a [token.Explanation].
 type Explanation struct {
-	Result string         `json:"result"` // as rescind_checks_total counts it
-	Status int            `json:"status"` // what /v1/check answers
-	Check  string         `json:"check"`  // which step refused the token; "" if none
+	Result string         `json:"result"` // the result label of rescind_checks_total
+	Status int            `json:"status"` // the status that /v1/check would return
+	Check  string         `json:"check"`  // the step that refused the token, or ""
 	Reason string         `json:"reason"`
-	Claim  string         `json:"claim,omitempty"` // these three are the token.Diagnosis
+	Claim  string         `json:"claim,omitempty"` // this and the next two are the token.Diagnosis
 	Found  string         `json:"found,omitempty"`
 	Advice string         `json:"advice,omitempty"`
 	Steps  []stepJSON     `json:"steps"`
-	Token  *explainedJSON `json:"token"` // null unless its signature is good
+	Token  *explainedJSON `json:"token"` // null unless the signature is valid
 	Scopes []findingJSON  `json:"scopes"`
 }
 
@@ -62,8 +62,8 @@ type findingJSON struct {
 	SuspendedUntil time.Time `json:"suspended_until,omitzero"`
 }
 
-// PostExplain says what this node makes of a token and why, scope by scope. Nothing
-// of it is logged. It counts as no check.
+// PostExplain reports whether this node accepts a token and why, for each scope. It logs nothing about the token,
+// and metrics do not count it as a check.
 func (e *Endpoints) PostExplain(w http.ResponseWriter, r *http.Request) error {
 	var req explainRequest
 	body, err := wire.Read(w, r, "application/json")

@@ -15,8 +15,7 @@ import (
 	"rescind/token"
 )
 
-// PlanForm resolves what an operator has named in the dashboard, by the rules of
-// POST /v1/revocations. It revokes nothing.
+// PlanForm resolves the dashboard's revocation form by the rules of POST /v1/revocations. It revokes nothing.
 func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	if len(f.Reason) > maxReason {
 		return dashboard.Plan{}, &rescind.InvalidError{Field: "reason", Problem: "is too long; at most 512 bytes are allowed"}
@@ -38,7 +37,7 @@ func (e *Endpoints) PlanForm(f dashboard.Form) (dashboard.Plan, error) {
 	}, err
 }
 
-// RevokePlan carries out what PlanForm has returned.
+// RevokePlan carries out a plan from [Endpoints.PlanForm].
 func (e *Endpoints) RevokePlan(r *http.Request, operator string, p dashboard.Plan) (dashboard.Revoked, error) {
 	if !e.Access.MayGoOn(operator) {
 		return dashboard.Revoked{}, errors.New("too many requests; wait a second and try again")

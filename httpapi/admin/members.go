@@ -38,8 +38,8 @@ type lossAcceptor interface {
 	AcceptLoss(context.Context) error
 }
 
-// PostAcceptLoss takes an administrator's word that what only lost folders held is given
-// up.
+// PostAcceptLoss records an administrator's decision to give up the revocations that existed only in lost data
+// directories.
 func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error {
 	node, ok := e.Node.(lossAcceptor)
 	if !ok {
@@ -50,7 +50,7 @@ func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error
 	return e.audit(w, r, err, "accepts the loss of what only lost folders held", "loss not accepted")
 }
 
-// The path of PostForget, and what stands before and after the name in it.
+// The path of PostForget, and its parts before and after the member's name.
 const (
 	MemberPrefix = "/v1/members/"
 	ForgetSuffix = "/forget"

@@ -30,7 +30,7 @@ type revocationRequest struct {
 	Withdraw     bool         `json:"withdraw"` // the issuer, with scope iss
 }
 
-// PostRevocation revokes whatever the operator names.
+// PostRevocation revokes by scope and identifier, or by token, and responds with the receipt.
 func (e *Endpoints) PostRevocation(w http.ResponseWriter, r *http.Request) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err != nil {

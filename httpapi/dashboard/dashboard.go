@@ -1,18 +1,14 @@
-// Package dashboard is what people see of a node in a browser: the cluster as
-// this node sees it, live, what is wrong, and forms to revoke and to ask why a
-// token is refused.
+// Package dashboard serves a node's web pages. They show a live view of the cluster from this node and its current
+// problems, with forms to revoke and to explain why a token is refused.
 //
-// It guarantees:
-//   - Every page is complete without JavaScript. The script swaps in what the
-//     server has rendered anew, and renders nothing itself.
-//   - Nothing is fetched from elsewhere, and the policy that each answer carries
-//     lets a browser run, show and send nothing but this package's own files.
-//   - The cookie opens these pages and nothing else: the API goes on asking for
-//     the admin token.
-//   - No token is shown or kept, and an event shows a digest, not an identifier.
-//   - Nothing is revoked before its summary has been shown and confirmed.
-//   - Memory is bounded: ten minutes of samples, the latest events, a few dozen
-//     sessions and streams.
+// The package guarantees:
+//   - Every page is complete without JavaScript. The script only swaps in HTML that the server has rendered.
+//   - Pages load nothing from other sites. The Content-Security-Policy of each response restricts the browser to
+//     this package's own files.
+//   - The session cookie opens only these pages. The API still requires the admin token.
+//   - No token is shown or stored, and an event shows a digest rather than an identifier.
+//   - Nothing is revoked until the operator has seen and confirmed a summary.
+//   - Memory is bounded: ten minutes of samples, the latest events, and a few dozen sessions and streams.
 package dashboard
 
 import (
@@ -31,109 +27,105 @@ import (
 	"rescind/token"
 )
 
-// Node is what is looked at; *cluster.Node is one. Its methods are safe for
-// concurrent use.
+// Node is the node that the dashboard shows. *cluster.Node implements it. Its methods must be safe for concurrent
+// use.
 type Node interface {
 	Status() cluster.Status
 
-	// Watch returns the events from the moment of the call until ctx ends or the
-	// node closes.
+	// Watch yields the node's events from the time of the call until ctx ends or the node closes.
 	Watch(ctx context.Context) iter.Seq[cluster.Event]
 }
 
-// Operator is somebody who has signed in.
+// Operator is an administrator who has signed in.
 type Operator struct {
 	Name string
 
-	// Still reports whether the token with which they signed in is still an
-	// operator's.
+	// Still reports whether the token that the operator signed in with is still valid.
 	Still func() bool
 }
 
-// Config says what a dashboard shows and does. All fields but Logger and Links
-// are required.
+// Config configures a [Dashboard]. A field is required unless its comment gives a meaning to nil. Links is
+// optional.
 type Config struct {
 	Node    Node
-	Version string // of the software
+	Version string // the software version
 
-	// Certificates returns what expires. nil means nothing.
+	// Certificates reports when the certificate files expire. nil means that there are none.
 	Certificates func() []diagnosis.Certificate
 
-	// Issuers returns what is known of identity providers. nil means nothing.
+	// Issuers returns the state of the identity providers. nil means that none are shown.
 	Issuers func() []diagnosis.Issuer
 
 	// RevocationWarnings returns the lasting causes of warnings in receipts. nil means none.
 	RevocationWarnings func() []diagnosis.RevocationWarning
 
-	// Draining reports whether the node has been asked to go, and Drained ends
-	// then: streams end with it.
+	// Draining reports whether the node is shutting down. Drained ends at that time, which ends the event streams.
 	Draining func() bool
 	Drained  context.Context
 
-	// Admit returns whose admin token secret is. It errs with ErrTooMany where
-	// this client has tried too often.
+	// Admit returns the operator whose admin token is secret. It returns ErrTooMany if the client has tried too
+	// often.
 	Admit func(r *http.Request, secret string) (Operator, error)
 
-	// Plan returns what a form would revoke, or what is wrong with it. It changes nothing.
+	// Plan returns what a form would revoke, or an error if the form is invalid. It changes nothing.
 	Plan func(Form) (Plan, error)
 
 	// Revoke carries out a plan that an operator has confirmed, as the API does.
 	Revoke func(r *http.Request, operator string, p Plan) (Revoked, error)
 
-	// Explain says what the node makes of a token.
+	// Explain reports whether the node accepts a token, and why.
 	Explain func(raw string) token.Explanation
 
-	// Links are further pages to name on each, e.g. a playground.
+	// Links are further pages that every page links to, such as a playground.
 	Links []Link
 
-	// Logger is told who signs in. nil means slog.Default().
+	// Logger records sign-ins. nil means slog.Default().
 	Logger *slog.Logger
 }
 
-// Link leads to another page of this node.
+// Link is a link to another page of this node.
 type Link struct{ Path, Name string }
 
-// Form is what the form for revocations holds: a token, or an issuer and an
-// identifier.
+// Form is the content of the revocation form: either a token, or an issuer and an identifier.
 type Form struct {
 	Scope  rescind.Scope
-	Token  string // names the identifier by its claim; "" if ID does
-	Issuer string // "" means the only one that is configured
+	Token  string // a token whose claim gives the identifier; "" if ID is set
+	Issuer string // "" means the only configured issuer
 	ID     string
 	Ack    rescind.Ack
 	Reason string // for the audit log
 
-	Action Action    // needs the Scope sub
-	Until  time.Time // when a suspension ends; zero means when it is lifted
+	Action Action    // requires the Scope sub
+	Until  time.Time // when a suspension ends; zero means that it lasts until it is lifted
 }
 
-// Plan is what a Form would revoke. It holds no token, since it is kept until it is confirmed.
+// Plan describes what a Form would revoke. It holds no token, because it is stored until the operator confirms it.
 type Plan struct {
 	Revocation rescind.Revocation
 	Before     []rescind.Revocation // revoked first: the token's entry in a status list
 	Until      time.Time            // when the revocation would expire if it were made now
 	Ack        rescind.Ack
 	Reason     string
-	Warnings   []string // why it may end nothing
+	Warnings   []string // reasons why the revocation may have no effect
 
-	// Action is that of the Form. With an action, only the key of Revocation counts, and Until is that of the Form.
+	// Action is the Form's action. If it is set, only the key of Revocation applies, and Until is the Form's.
 	Action Action
 }
 
-// Revoked is a receipt. Confirmed is false where fewer nodes than asked for
-// acknowledged in time; the revocation stands all the same.
+// Revoked is the receipt for a Plan. Confirmed is false if fewer nodes than requested acknowledged in time. The
+// revocation is in effect either way.
 type Revoked struct {
 	rescind.Receipt
 	Confirmed bool
 }
 
-// Why Admit refuses.
+// Errors of Config.Admit.
 var (
 	ErrNoOperator = errors.New("dashboard: no administrator has this token")
 	ErrTooMany    = errors.New("dashboard: too many attempts to sign in")
 )
 
-// Dashboard serves the pages. Run keeps what they show of the last minutes.
+// Dashboard serves the pages. [Dashboard.Run] collects the history that they show.
 type Dashboard struct {
 	cfg      Config
 	handler  http.Handler
@@ -146,7 +138,7 @@ type Dashboard struct {
 	rendered rendered
 }
 
-// New returns a dashboard.
+// New returns a dashboard for the node in the configuration.
 func New(cfg Config) *Dashboard {
 	if cfg.Logger == nil {
 		cfg.Logger = slog.Default()
@@ -169,11 +161,10 @@ func New(cfg Config) *Dashboard {
 	return d
 }
 
-// ServeHTTP serves / and what is below /dashboard/.
+// ServeHTTP serves / and the paths below /dashboard/.
 func (d *Dashboard) ServeHTTP(w http.ResponseWriter, r *http.Request) { d.handler.ServeHTTP(w, r) }
 
-// Run keeps samples and events for the pages until ctx ends. Without it they
-// show the moment alone.
+// Run collects samples and events until ctx ends. Without it, the pages show no history.
 func (d *Dashboard) Run(ctx context.Context) {
 	var watching sync.WaitGroup
 	defer watching.Wait()
@@ -193,7 +184,7 @@ func (d *Dashboard) Run(ctx context.Context) {
 	}
 }
 
-// Problems returns what is wrong with the node right now.
+// Problems returns the node's current problems.
 func (d *Dashboard) Problems() []diagnosis.Problem { return d.problems(d.cfg.Node.Status()) }
 
 func (d *Dashboard) problems(st cluster.Status) []diagnosis.Problem {

@@ -18,10 +18,10 @@ import (
 	"rescind/token/issuer"
 )
 
-// PlaygroundPath is where a playground is served, and what is below it.
+// PlaygroundPath is the path prefix at which a playground is served.
 const PlaygroundPath = "/demo/playground"
 
-// PlaygroundNode is a node that the sessions of a playground are tried on.
+// PlaygroundNode is a node that checks the playground's tokens.
 type PlaygroundNode struct {
 	Name     string
 	Issuer   *issuer.Issuer
@@ -35,9 +35,8 @@ type PlaygroundNode struct {
 	}
 }
 
-// Playground is a page on which two imagined browsers log in and out, and every
-// node's answer to each of their tokens stands beside. It asks for no password
-// and is for trying out only. Close ends it.
+// Playground is a demonstration page on which two simulated browsers log in and out. It shows every node's answer
+// for each of their tokens. It requires no password, so do not serve it in production. Call Close when done.
 type Playground struct {
 	handler http.Handler
 	nodes   []PlaygroundNode
@@ -86,8 +85,8 @@ const (
 	playgroundEvery = 250 * time.Millisecond
 )
 
-// NewPlayground returns a playground of the given nodes, of which there must be
-// one at least. A nil log means slog.Default().
+// NewPlayground returns a playground for the given nodes. At least one node is required. A nil log means
+// slog.Default().
 func NewPlayground(nodes []PlaygroundNode, log *slog.Logger) *Playground {
 	if log == nil {
 		log = slog.Default()
@@ -106,10 +105,10 @@ func NewPlayground(nodes []PlaygroundNode, log *slog.Logger) *Playground {
 	return p
 }
 
-// ServeHTTP serves PlaygroundPath and what is below it.
+// ServeHTTP serves PlaygroundPath and the paths below it.
 func (p *Playground) ServeHTTP(w http.ResponseWriter, r *http.Request) { p.handler.ServeHTTP(w, r) }
 
-// Close ends the streams and stops watching tokens. It may be called again.
+// Close ends the event streams and stops watching tokens. It is safe to call more than once.
 func (p *Playground) Close() {
 	p.drain()
 	p.mu.Lock()

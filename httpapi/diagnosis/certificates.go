@@ -7,10 +7,10 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Certificate says until when what a setting names is good: a certificate, an authority
-// or a list of revoked ones.
+// Certificate describes when a configured file expires: a certificate, a certificate authority or a revocation
+// list.
 type Certificate struct {
-	Setting         string // that names the file
+	Setting         string // the setting that names the file
 	Issued, Expires time.Time
 }
 
@@ -18,10 +18,10 @@ type Certificate struct {
 // shorter than six weeks a third of its life, since it is made anew all the time.
 const warnBefore = 14 * 24 * time.Hour
 
-// Expired and Soon report whether it is out of date at now, or will be before long.
+// Expired reports whether the file has expired at now.
 func (c Certificate) Expired(now time.Time) bool { return !now.Before(c.Expires) }
 
-// Soon is described at Expired.
+// Soon reports whether the file is close to its expiry at now.
 func (c Certificate) Soon(now time.Time) bool {
 	return c.Expires.Sub(now) < min(warnBefore, c.Expires.Sub(c.Issued)/3)
 }

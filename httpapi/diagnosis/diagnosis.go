@@ -1,9 +1,9 @@
-// Package diagnosis says in words what is wrong with a node right now, what that
-// means for who logs out, and what to do about it.
+// Package diagnosis describes a node's current problems in words: what is wrong, how it affects checks and logouts,
+// and what to do.
 //
-// It judges one node's own view, at one moment and against the counters of some
-// minutes ago, so it knows what that node knows: of a partition each side
-// reports the other. What it does not name may still be wrong elsewhere.
+// It evaluates one node's own status, and compares the counters with those of some minutes earlier. It therefore
+// knows only what that node knows. In a partition, each side reports the other, and problems elsewhere may go
+// unreported.
 package diagnosis
 
 import (
@@ -14,26 +14,26 @@ import (
 	"rescind/cluster"
 )
 
-// Problem is one thing that is wrong.
+// Problem describes one problem of a node.
 type Problem struct {
-	Name     string // of the kind of problem, for programs; never changes
+	Name     string // a stable identifier of the kind of problem, for programs
 	Severity Severity
-	What     string // what is the case
-	Meaning  string // what that does to checks and revocations
+	What     string // what is wrong
+	Meaning  string // the effect on checks and revocations
 	Do       string // what to do about it
 }
 
-// Severity orders problems. The zero value is none.
+// Severity ranks problems. The zero value means no problem.
 type Severity int
 
 const (
-	// Notice: promises hold; look at it in daylight.
+	// Notice means that all guarantees hold. The problem can wait for working hours.
 	Notice Severity = iota + 1
 
-	// Warning: promises hold, but less is left of what keeps them.
+	// Warning means that all guarantees hold, but with less margin.
 	Warning
 
-	// Critical: checks or revocations are refused, or may be behind, now.
+	// Critical means that checks or revocations are being refused, or that checks may be out of date.
 	Critical
 )
 
@@ -50,32 +50,32 @@ func (s Severity) String() string {
 	return "none"
 }
 
-// View is what is judged.
+// View is the input of [Problems].
 type View struct {
 	cluster.Status
 
-	// Draining: the node has been asked to go.
+	// Draining reports whether the node is shutting down.
 	Draining bool
 
-	// Before is what had been counted some minutes ago, so that what happened
-	// long ago is not a problem of now. The zero value judges all since the start.
+	// Before holds the counters of some minutes ago, so that old events are not reported as current problems. The
+	// zero value considers everything since the node started.
 	Before cluster.Counters
 
-	// Certificates are what expires, and Now is against what it is held.
+	// Certificates are the configured files that expire. Now is the time that they are compared with.
 	Certificates []Certificate
 	Now          time.Time
 
-	Issuers []Issuer // whose tokens are accepted
+	Issuers []Issuer // the issuers whose tokens are accepted
 
 	RevocationWarnings []RevocationWarning
 
-	// DroppedBefore is by transport what it had not sent or lost by then.
+	// DroppedBefore holds, for each transport, how many messages it had dropped at the time of Before.
 	DroppedBefore map[string]uint64
 }
 
 const (
-	// StaleAfter is the staleness, of a node or a member, at which something must be wrong: heartbeats come
-	// several times a second, so that it is usually below half a second.
+	// StaleAfter is the staleness of a node or a member that indicates a problem. Heartbeats arrive several times a
+	// second, so staleness is usually below half a second.
 	StaleAfter = 5 * time.Second
 
 	// nearLimit is the share of the limit at which an operator should act.
@@ -92,8 +92,8 @@ const (
 	maxMembers = 8
 )
 
-// Problems returns what is wrong, the worst first. Empty means nothing that this
-// node knows of.
+// Problems returns the problems in the view, the most severe first. An empty result means that this node knows of
+// none.
 func Problems(v View) []Problem {
 	var found []Problem
 	for _, rule := range []func(View) []Problem{

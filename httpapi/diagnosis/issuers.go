@@ -9,31 +9,31 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// Issuer is what is known of an identity provider whose tokens are accepted.
+// Issuer is the state of an identity provider whose tokens are accepted.
 type Issuer struct {
 	Name        string
 	AnyAudience bool // tokens that it issued for other services are accepted here
 
-	Undated  bool   // as in token.IssuerStatus
-	Misdated string // likewise
+	Undated  bool   // see token.IssuerStatus
+	Misdated string // see token.IssuerStatus
 
-	Fetched       bool // its keys come from a URL
-	Keys          int  // at hand
+	Fetched       bool // its keys are fetched from a URL
+	Keys          int  // the number of usable keys
 	KeysAge       time.Duration
-	KeysSkipped   int // that it publishes and that can't be used
+	KeysSkipped   int // the number of published keys that are unusable
 	SkippedReason string
 
-	Logouts, Events Messages // by which it tells that sessions have ended
+	Logouts, Events Messages // its messages about ended sessions
 }
 
-// Messages is what became of those of one kind, of late.
+// Messages summarises the recent outcomes of one kind of message from a provider.
 type Messages struct {
-	InVain uint64 // came to nothing, since one did not
-	Reason string // of the last one
-	Empty  bool   // that one was accepted, but no token names what it names
-	Proven bool   // it was signed by the issuer; otherwise anybody may have sent it
+	InVain uint64 // messages without effect since the last one that was applied
+	Reason string // why the latest of them had no effect
+	Empty  bool   // the latest was accepted, but matched no token seen here
+	Proven bool   // the issuer signed the latest; otherwise anybody may have sent it
 
-	Stopped string // the issuer has said that it sends no more, and calls that so; "": it has not
+	Stopped string // the stream status by which the issuer announced that it stopped sending, or ""
 }
 
 const (

@@ -5,21 +5,20 @@ import (
 	"time"
 )
 
-// Settings says what became of settings that may change while a node runs.
+// Settings describes the outcome of reloading a node's settings.
 type Settings struct {
-	// Digest is the same on nodes whose settings agree, apart from what differs by
-	// nature, such as addresses.
+	// Digest is equal on nodes with the same settings. It ignores settings that always differ between nodes, such
+	// as addresses.
 	Digest [sha256.Size]byte
 
-	// LoadedAt is when the settings in force were read. ReadAt is when they were
-	// last read without fault, changed or not.
+	// LoadedAt is when the settings in effect were read. ReadAt is the time of the last successful read, whether or
+	// not anything had changed.
 	LoadedAt, ReadAt time.Time
 
-	// Failing names what could not be read again, and is as it was before. Failures
-	// counts how often that was found.
+	// Failing lists what could not be reloaded and keeps its previous value. Failures counts the failed reloads.
 	Failing  []string
 	Failures uint64
 
-	// NeedRestart are the settings that differ from what runs.
+	// NeedRestart lists the changed settings that take effect only after a restart.
 	NeedRestart []string
 }

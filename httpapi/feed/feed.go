@@ -1,9 +1,9 @@
-// Package feed lets programs in any language hold the revocations of a cluster in their
-// own memory: they ask over HTTP, again and again, for what is new. docs/feed.md
-// describes the requests, the records and the digests; examples/feed has a reader.
+// Package feed lets programs in any language keep a cluster's revocations in their own memory by polling for
+// changes over HTTP. docs/feed.md describes the requests, the records and the digests, and examples/feed has a
+// reader.
 //
-// Each request is a proof of how far the reader is behind: once it has merged the whole
-// answer, it holds all that was acknowledged longer than Rescind-Bound before it asked.
+// Each response bounds the reader's staleness. Once the reader has merged the whole response, it holds every
+// revocation that was acknowledged more than Rescind-Bound before it sent the request.
 package feed
 
 import (
@@ -28,20 +28,20 @@ import (
 	"rescind/token"
 )
 
-// Path is where Serve answers.
+// Path is the path that [Serve] handles.
 const Path = "/v1/feed"
 
-// Headers of an answer. What a node can't say, it leaves out.
+// Response headers. A node omits a header whose value it does not know.
 const (
 	// After is the cursor for the next request, ?after=.
 	After = "Rescind-After"
 
-	// Bound is the most that the node may have been behind, in seconds. An answer without
-	// it says nothing about staleness, but its records are still valid.
+	// Bound is the node's maximum staleness, in seconds. A response without it says nothing about staleness, but
+	// its records are still valid.
 	Bound = "Rescind-Bound"
 
-	// Forget is a time, in milliseconds since 1970. Records that expire before it need not
-	// be kept. Without it all must be.
+	// Forget is a time in Unix milliseconds. The reader may drop records that expire before it. Without this
+	// header, the reader must keep all records.
 	Forget = "Rescind-Forget"
 
 	// MaxLifetime is the members' maximum token lifetime, in seconds. A token that lives longer
@@ -63,7 +63,7 @@ const AcceptSuspensions = "Rescind-Accept-Suspensions"
 // outdatedFor is how long after its last request a reader without AcceptSuspensions is reported.
 const outdatedFor = 2 * MaxWait
 
-// MaxWait bounds ?wait=.
+// MaxWait is the maximum of the parameter ?wait=.
 const MaxWait = 30 * time.Second
 
 // How long a reader may take, for one part of the answer and for all of it: while it reads
@@ -73,15 +73,15 @@ const (
 	wholeTime = 15 * time.Minute
 )
 
-// Node is a node that can be followed; *cluster.Node and *follower.Node are.
+// Node is a node that can be followed. *cluster.Node and *follower.Node implement it.
 type Node interface {
-	// Feed returns the node's feed and the tokens that readers may show, or nil if the node
-	// takes no followers.
+	// Feed returns the node's feed and the tokens that readers may present. It returns nil if the node accepts no
+	// followers.
 	Feed() (feed *follow.Feed, tokens []string)
 }
 
-// Serve answers GET /v1/feed?after=&wait= for n. Once closing is done, a reader that waits
-// is answered at once, and goes on elsewhere.
+// Serve handles GET /v1/feed?after=&wait= for n. Once closing is done, a waiting reader gets its response at once,
+// so that it can continue at another node.
 func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Context) {
 	feed, secrets := n.Feed()
 	if feed == nil {

@@ -7,7 +7,7 @@ import "rescind/token"
 //
 // Deprecated: Use [Request].
 type Question struct {
-	Authorization []string // the values of the header
+	Authorization []string // the values of the Authorization header
 	Version       []string // the values of token.VersionHeader
 	MaxStaleness  []string // the values of token.MaxStalenessHeader
 

@@ -1,17 +1,14 @@
-// Package forwardauth answers proxies that ask about each request, before they pass it
-// on, whose token it carries: nginx auth_request, Caddy forward_auth, Traefik
-// ForwardAuth, HAProxy, Envoy ext_authz.
+// Package forwardauth authorizes requests for reverse proxies. Before a proxy forwards a request, it asks whether
+// the request's token is valid and whose it is. This works with nginx auth_request, Caddy forward_auth, Traefik
+// ForwardAuth, HAProxy and Envoy ext_authz.
 //
-// It guarantees:
-//   - A token that is known to be revoked is 401, and what this node can't know is 503,
-//     never 401.
-//   - An accepted request is answered with every header of the identity, empty where the
-//     token has no such claim: what a client sent under that name can't stand in for it.
-//   - What a route requires is never loosened by the client, whose own path and query
-//     some proxies append.
+// The package guarantees:
+//   - A token that is known to be revoked gets 401. If the node cannot tell, the answer is 503 and never 401.
+//   - The response to an accepted request has every identity header, empty if the token lacks the claim. A header
+//     of the same name that the client sent can therefore never take its place.
+//   - The client cannot weaken a route's requirements, even though some proxies append the client's path and query.
 //
-// Nothing but a version that the request presents is waited for, and the body is never
-// read.
+// A check waits only if the request presents a version that the node has not reached. It never reads the body.
 package forwardauth
 
 import (
@@ -27,75 +24,71 @@ import (
 	"rescind/token"
 )
 
-// Path is where proxies ask; what follows it is the original request's.
+// Path is the endpoint that proxies call. Anything after it is the path of the original request.
 const Path = "/v1/check"
 
-// Realm names the protected area in the challenges of bearer endpoints.
+// Realm is the realm in the WWW-Authenticate challenges of endpoints that take a bearer token.
 const Realm = "rescind"
 
-// Config says how requests are judged. Verifier and Logger are required.
+// Config configures an [Authorizer]. Verifier and Logger are required.
 type Config struct {
 	Verifier *token.Verifier
-	Logger   *slog.Logger // gets the errors that clients get no words about
+	Logger   *slog.Logger // receives unexpected errors, whose details clients never see
 
-	// ResourceMetadata is the URL that challenges name as resource_metadata (RFC 9728
-	// section 5.1). Empty means that they name none.
+	// ResourceMetadata is the URL that challenges give as resource_metadata (RFC 9728 section 5.1). Empty omits the
+	// parameter.
 	ResourceMetadata string
 
 	Settings
 }
 
-// Settings are what operators choose. The zero value takes tokens from the
-// Authorization header alone and passes on the standard's claims.
+// Settings are the options that operators configure. The zero value reads tokens only from the Authorization
+// header, and forwards only the standard claims.
 type Settings struct {
 	// TokenSchemes are the schemes of the Authorization header that carry a user's token. Empty means Bearer.
 	TokenSchemes token.Schemes
 
-	// TokenCookie names a cookie that may hold the token where there is no bearer
-	// token, and TokenQuery a parameter of the original request's URL, for the
-	// WebSocket and EventSource of browsers. A cookie counts for no request that another
-	// site made a browser send, save that somebody followed a link. Empty means that
-	// neither counts.
+	// TokenCookie names a cookie, and TokenQuery a parameter of the original URL, that may hold the token if there
+	// is no bearer token. Browsers need them for WebSocket and EventSource. The cookie is ignored on a cross-site
+	// request, unless the user followed a link. An empty name disables that source.
 	TokenCookie, TokenQuery string
 
-	// CertificateHeader names the header in which the proxy tells the client's
-	// certificate, for tokens that are bound to one: in base64 as RFC 9440 has it, or in PEM
-	// with percent-encoding, as nginx writes it. The proxy must set it in each request, or a
-	// client can. Empty: no certificate is known.
+	// CertificateHeader names the header in which the proxy sends the client's certificate, for certificate-bound
+	// tokens. The value is base64 as in RFC 9440, or percent-encoded PEM as nginx writes it. The proxy must set the
+	// header on every request, or a client could forge it. Empty means that no such header is read.
 	CertificateHeader string
 
-	// Claims says by issuer which claims are passed on, by their paths, and in which
-	// headers: see ValidHeader.
+	// Claims selects further claims to forward. It maps an issuer and a claim's path to a header name, which must
+	// satisfy [ValidHeader].
 	Claims map[string]map[string]string
 }
 
-// Authorizer judges requests. It never changes, and is safe for concurrent use.
+// Authorizer decides whether requests may pass. It is immutable and safe for concurrent use.
 type Authorizer struct {
 	Config
 	forwarded []forwarded // headers beside the standard's, of all issuers
 }
 
-// New returns an Authorizer, or what is wrong with the headers of cfg.Claims.
+// New returns an Authorizer, or an error if a header name in cfg.Claims is invalid.
 func New(cfg Config) (*Authorizer, error) {
 	all, err := newForwarded(cfg.Claims)
 	return &Authorizer{cfg, all}, err
 }
 
-// Request is what a proxy asks about.
+// Request describes the original request that a proxy asks about.
 type Request struct {
-	// Header are the original request's, as [AskedHeaders] names them; others are not
-	// looked at.
+	// Header holds the headers of the original request. Only those in [AskedHeaders] are read.
 	Header http.Header
 
-	// Certificate is the client's, as Settings.CertificateHeader may hold it, or "".
+	// Certificate is the client's certificate in one of the formats of Settings.CertificateHeader, or "".
 	Certificate string
 
-	// Terms returns what the route asks for, or why that can't be read. It is asked only
-	// about a token that is good otherwise, that a refresh route might accept, or that is missing.
+	// Terms returns the route's requirements, or an error if they cannot be parsed. It is called only if the token
+	// is missing, is otherwise valid, or might be acceptable to a refresh route.
 	Terms func() (Terms, error)
 }
 
-// AskedHeaders are the headers that are looked at, by their canonical names.
+// AskedHeaders returns the canonical names of the headers that a check reads.
 func AskedHeaders() []string {
 	return []string{
 		"Authorization", token.VersionHeader, token.MaxStalenessHeader, "Cookie", fetchSite, fetchMode,
@@ -103,9 +96,9 @@ func AskedHeaders() []string {
 	}
 }
 
-// Authorize returns the token of a request that may pass, or nil where it has none
-// and the route does without. Its answers are counted. See [Authorizer.Deny] for
-// errors.
+// Authorize returns the verified token if the request may pass. The token is nil if the request has none and the
+// route is optional. The verifier's metrics count each call. Pass an error to [Authorizer.Deny] or
+// [Authorizer.DenialOf].
 func (a *Authorizer) Authorize(ctx context.Context, r Request) (*token.Verified, error) {
 	return a.Verifier.Observe(ctx, func() (*token.Verified, error) {
 		return a.authorize(ctx, r.Header, r.Certificate, r.Terms)
@@ -145,8 +138,8 @@ func (a *Authorizer) authorize(
 	return verified, nil
 }
 
-// ServeHTTP answers a proxy. It takes any method, because some of them repeat the
-// client's, and never reads the body, which may be the client's upload.
+// ServeHTTP answers a proxy's check. It accepts any method, because some proxies repeat the client's. It never
+// reads the body, which may be the client's upload.
 func (a *Authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	verified, err := a.Verifier.Observe(r.Context(), func() (*token.Verified, error) {
 		terms := func() (Terms, error) { return TermsOf(r) }
@@ -160,10 +153,9 @@ func (a *Authorizer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusOK)
 }
 
-// Deny answers an error of Authorize: as everywhere, but not 400 for an odd token:
-// nginx knows 401 and 403 for "no" and takes everything else for a failure of this
-// node. A Rescind header or a parameter that can't be read is not a fault of the token,
-// and does get 400.
+// Deny writes the response for an error from [Authorizer.Authorize]. A malformed token gets 401 rather than 400,
+// because nginx treats any refusal other than 401 and 403 as a failure of this node. An invalid Rescind header or
+// parameter is not the token's fault, and does get 400.
 func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error) {
 	problem.SetChallenge(w.Header(), err, Realm, a.ResourceMetadata)
 	kind := problem.Of(err)
@@ -178,14 +170,14 @@ func (a *Authorizer) Deny(ctx context.Context, w http.ResponseWriter, err error)
 	kind.WriteError(w, err)
 }
 
-// Denial is the answer to a request that may not pass.
+// Denial is the HTTP response to a request that may not pass.
 type Denial struct {
 	Status int
 	Header http.Header
 	Body   []byte
 }
 
-// DenialOf returns what Deny answers, for interfaces of another kind.
+// DenialOf returns the response that [Authorizer.Deny] would write, for use with protocols other than HTTP.
 func (a *Authorizer) DenialOf(ctx context.Context, err error) Denial {
 	w := &denialWriter{header: http.Header{}}
 	a.Deny(ctx, w, err)

@@ -31,10 +31,9 @@ type forwarded struct {
 	path   map[string]string // by issuer
 }
 
-// ValidHeader reports whether a claim may be passed on under a name: words of letters
-// and digits joined by dashes, which neither tell of the message itself nor are the
-// standard's claims. The proxy's configuration must name the header, too, or what the
-// client sent under it passes.
+// ValidHeader reports whether a claim may be forwarded in a header of this name. The name must consist of words of
+// letters and digits joined by dashes. It must not describe the HTTP message itself, or be the header of a standard
+// claim. The proxy's configuration must list the header too, or a value that the client sent reaches the backend.
 func ValidHeader(name string) bool {
 	name = http.CanonicalHeaderKey(name)
 	for word := range strings.SplitSeq(name, "-") {
@@ -79,9 +78,8 @@ func newForwarded(claims map[string]map[string]string) (all []forwarded, err err
 	return all, nil
 }
 
-// Identify sets all headers of the identity, empty where the token lacks the claim, or
-// where v is nil. A header left out would let the client's own X-Auth-Session pass
-// through those proxies that only overwrite what the answer has.
+// Identify sets all identity headers. A header is empty if the token lacks the claim or v is nil. Omitting it would
+// let the client's own X-Auth-Session through proxies that overwrite only the headers in the response.
 func (a *Authorizer) Identify(h http.Header, v *token.Verified) {
 	var values [5]string
 	if v != nil {
@@ -179,10 +177,9 @@ func headerSafe(c byte) bool {
 	return c > ' ' && c < 0x7f && c != '%' && c != ','
 }
 
-// Forges reports whether some backend would take the name of a header for one that
-// Identify sets: CGI, PHP, WSGI and their like read anything but a letter or digit as the same
-// character, and letters without regard to case. A name that is not ASCII is one, too:
-// what it becomes is up to who decodes it.
+// Forges reports whether a backend could mistake a header of this name for one that [Authorizer.Identify] sets.
+// CGI, PHP, WSGI and similar interfaces ignore case, and treat all characters other than letters and digits alike.
+// Forges also reports true for a name that is not ASCII, because its meaning depends on the decoder.
 func (a *Authorizer) Forges(name string) bool {
 	read := plain(name)
 	return strings.HasPrefix(read, prefix) || strings.ContainsFunc(name, func(r rune) bool { return r > '~' }) ||

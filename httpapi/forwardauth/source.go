@@ -36,7 +36,8 @@ func (a *Authorizer) tokenOf(h http.Header) (string, error) {
 	return raw, err
 }
 
-// TokenOf returns the token of a request to the node itself, from wherever a check would take it.
+// TokenOf returns the token of a request that is addressed to the node itself. It looks in the same places as a
+// check.
 func (a *Authorizer) TokenOf(r *http.Request) (string, error) {
 	h := r.Header.Clone()
 	SetOriginal(h, r.Method, r.Host, r.URL.RequestURI())
@@ -54,8 +55,8 @@ func ownSite(h http.Header) bool {
 	return h.Get(fetchMode) == "navigate" && (method == http.MethodGet || method == http.MethodHead)
 }
 
-// SetOriginal says in h what the original request was, for those who know it by another
-// way than headers.
+// SetOriginal records the method, host and path of the original request in h, for callers that learn them other
+// than from X-Forwarded headers.
 func SetOriginal(h http.Header, method, host, uri string) {
 	values := []string{method, host, uri}
 	h[forwardedMethod], h[forwardedHost], h[forwardedURI] = values[0:1:1], values[1:2:2], values[2:3:3]

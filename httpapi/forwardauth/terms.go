@@ -10,12 +10,12 @@ import (
 	"rescind/token"
 )
 
-// Terms are what a route asks of requests.
+// Terms are a route's requirements on requests.
 type Terms struct {
 	token.Requirement
 
-	// Optional lets requests without a token pass, without an identity. One that has a
-	// token must have a good one.
+	// Optional lets a request without a token pass, with no identity. If a request has a token, the token must be
+	// valid.
 	Optional bool
 
 	// Refresh means that the route is the application's refresh route. It accepts what token.RefreshVerifier accepts.
@@ -44,10 +44,9 @@ var termNames = []string{requireIssuer, requireAudience, requireScope, requireCl
 // Envoy appends it to its path prefix.
 const originalURI = "uri="
 
-// TermsOf reads what the URL of r asks for. At [Path] itself any other parameter is
-// refused, since a misspelt one would silently require nothing; below, path and query
-// are those of the original request, which may have parameters of its own. Errors are
-// of type *rescind.InvalidError.
+// TermsOf parses the requirements in the URL of r. At [Path] itself it refuses unknown parameters, because a
+// misspelt one would silently require nothing. Below Path it allows them, because the path and query are then those
+// of the original request. Errors are of type *rescind.InvalidError.
 func TermsOf(r *http.Request) (Terms, error) {
 	raw, exact := r.URL.RawQuery, r.URL.Path == Path
 	if raw == "" {
@@ -79,9 +78,9 @@ func TermsOf(r *http.Request) (Terms, error) {
 	return terms, err
 }
 
-// TermsIn reads the context extensions of a route of Envoy, each a list parted by
-// blanks. It refuses what looks like a misspelt requirement, since that would silently
-// require nothing. Others are none of our business.
+// TermsIn parses the requirements in the context extensions of an Envoy route. Each value is a list separated by
+// spaces. TermsIn refuses a key that looks like a misspelt requirement, because it would silently require nothing.
+// It ignores other keys.
 func TermsIn(extensions map[string]string) (Terms, error) {
 	query := url.Values{}
 	for name, value := range extensions {

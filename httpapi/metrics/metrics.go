@@ -1,10 +1,10 @@
-// Package metrics shows a node to Prometheus.
+// Package metrics exports a node's state as Prometheus metrics.
 //
-// A metric is one row of a table: its name, what it says, its labels, and where its
-// value comes from. docs/reference/metrics.md is made from these tables.
+// Each metric is one row of a table, with its name, help text, labels and the function that reads its value.
+// docs/reference/metrics.md is generated from these tables.
 //
-// It guarantees that names received from the network create a bounded number of series.
-// An unknown value is +Inf or absent, never 0.
+// Names that are received from the network create a bounded number of series. An unknown value is +Inf or absent,
+// never 0.
 package metrics
 
 import (
@@ -36,7 +36,8 @@ type (
 	put           = promtable.Put
 )
 
-// Config says what is measured. A function that is nil has nothing to show.
+// Config lists the sources of the metrics. The sources from Warnings to Rooms may be nil if there is nothing to
+// measure.
 type Config struct {
 	Node     Node
 	Draining func() bool
@@ -60,8 +61,8 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// Metrics are a node's own: a registry of their own keeps an embedder's global one clean,
-// and lets two nodes live in one process.
+// Metrics serves the metrics of one node. It has its own registry, so an embedder's global registry stays clean and
+// two nodes can share a process.
 type Metrics struct {
 	http.Handler
 	Registry *prometheus.Registry
@@ -70,12 +71,12 @@ type Metrics struct {
 	GRPCRefused forwardauth.LimitStats // gRPC requests that exceeded a limit
 }
 
-// Node is what has a status; *cluster.Node is one.
+// Node provides the status that the metrics export. *cluster.Node implements it.
 type Node interface{ Status() cluster.Status }
 
-// OfNode returns the metrics of an embedded node, for a registry of the caller's. They are
-// named as at /metrics, so the alert rules and the Grafana dashboard fit; the deprecated names
-// are left out. Package token/tokenmetrics has those of verifiers and issuers.
+// OfNode returns a collector for an embedded node, to register in your own registry. The metrics have the same
+// names as at /metrics, so the alert rules and the Grafana dashboard work with them. The deprecated names are left
+// out. Package token/tokenmetrics has collectors for verifiers and issuers.
 func OfNode(n Node) prometheus.Collector {
 	return nodeCollector(n, func() bool { return false }, ofStatus)
 }
@@ -91,7 +92,7 @@ func nodeCollector(n Node, draining func() bool, rows []metric[status]) promethe
 	return promtable.Of(look, rows)
 }
 
-// New registers everything that there is to show.
+// New returns the metrics of the sources in cfg, in a new registry.
 func New(cfg Config) *Metrics {
 	m := &Metrics{Registry: prometheus.NewRegistry()}
 	receivers := func() []ssf.ReceiverStats { return nil }

@@ -7,9 +7,9 @@ import (
 	"rescind/internal/promtable"
 )
 
-// Bounds of the series per peer: names come from the network, and a cluster in
-// which pods come and go would otherwise fill the monitoring system. What is
-// beyond them shares one label. A histogram is 17 series.
+// These constants limit how many peers get their own series. Peer names come from the network, so a cluster whose
+// pods come and go would otherwise flood the monitoring system. Peers beyond a limit share one label. A histogram
+// takes 17 series.
 const (
 	MaxPeers       = 256
 	MaxPeerWindows = 32

@@ -10,8 +10,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// Answered answers what next fails with as OAuth clients read it. Who makes too many
-// requests gets the answer of all limits.
+// Answered returns a handler that writes an error from next as an RFC 6749 error. A caller that exceeds a rate
+// limit gets the same 429 response as at other endpoints.
 func (e *Endpoints) Answered(next func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := next(w, r)
@@ -26,12 +26,11 @@ func (e *Endpoints) Answered(next func(http.ResponseWriter, *http.Request) error
 	}
 }
 
-// Resource is the parameter that may be there several times (RFC 8707 section 2).
+// Resource is the name of the one form parameter that may be repeated (RFC 8707 section 2).
 const Resource = "resource"
 
-// Form reads the form of a request, which must have the parameter named.
-// Parameters in the URL do not count:
-// URLs end up in logs. Errors are of type *problem.Error.
+// Form parses the form in the request body, which must contain the named parameter. It ignores parameters in the
+// URL, because URLs end up in logs. Errors are of type *problem.Error.
 func Form(w http.ResponseWriter, r *http.Request, required string) (url.Values, error) {
 	form, err := wire.ReadForm(w, r)
 	if err != nil {

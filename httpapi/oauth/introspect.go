@@ -15,8 +15,7 @@ import (
 	"rescind/token"
 )
 
-// Introspection is the answer of RFC 7662 for a token that is acceptable right
-// now. Its members are the token's own.
+// Introspection is the RFC 7662 response for an active token. Its members are the token's claims.
 type Introspection struct {
 	Active    bool           `json:"active"`
 	Scope     string         `json:"scope,omitempty"`
@@ -32,8 +31,8 @@ type Introspection struct {
 	Jti       string         `json:"jti,omitempty"`
 	Sid       string         `json:"sid,omitempty"`
 
-	// Others are the token's other claims, such as acr, authorization_details or roles.
-	// With cnf the caller checks that the token's holder has the key.
+	// Others holds the token's other claims, such as acr, authorization_details or roles. The caller uses cnf to
+	// check that the token's holder has the bound key.
 	Others map[string]jsontext.Value `json:",embed"`
 }
 
@@ -42,10 +41,10 @@ type inactive struct {
 	Active bool `json:"active"`
 }
 
-// PostIntrospect is RFC 7662. It is for the operator and for clients with the right,
-// so that nobody can scan for live tokens. Where the node can't know whether a token
-// is revoked it answers 503: both other answers might be wrong. Its caller may
-// ask for freshness by the same headers as at /v1/check.
+// PostIntrospect implements token introspection (RFC 7662). Only administrators and clients with the Introspect
+// permission may call it, so that nobody else can scan for live tokens. If the node cannot tell whether a token is
+// revoked, it answers 503, because both "active" and "inactive" might be wrong. The caller can demand freshness
+// with the same headers as at /v1/check.
 func (e *Endpoints) PostIntrospect(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = NoCache
 	ru := e.Access

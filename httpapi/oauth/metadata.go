@@ -13,21 +13,22 @@ import (
 )
 
 const (
-	// MetadataPath is where clients look for what an issuer offers (RFC 8414), and ResourcePath
-	// for the issuers whose tokens an API accepts (RFC 9728). The path of the issuer's or the
-	// API's URL follows it.
+	// MetadataPath serves the authorization server's metadata (RFC 8414). ResourcePath serves an API's metadata,
+	// which lists the issuers that it accepts (RFC 9728). The path of the issuer's or the API's URL may follow
+	// each.
 	MetadataPath = "/.well-known/oauth-authorization-server"
 	ResourcePath = "/.well-known/oauth-protected-resource"
 
-	// GlobalRevocationPath is where providers log a user out everywhere.
+	// GlobalRevocationPath is the endpoint at which providers log a user out everywhere.
 	GlobalRevocationPath = "/oauth2/global-token-revocation"
 )
 
-// Metadata are the members of RFC 8414 section 2 that apply: nobody is sent here to log in.
+// Metadata holds the members of RFC 8414 section 2 that apply. There is no authorization endpoint, because users do
+// not log in here.
 type Metadata struct {
 	Issuer    string   `json:"issuer"`
 	JWKS      string   `json:"jwks_uri,omitempty"`
-	Grants    []string `json:"grant_types_supported"`    // left out, it would stand for two of them
+	Grants    []string `json:"grant_types_supported"`    // always present; omitting it implies two defaults
 	Responses []string `json:"response_types_supported"` // required, and empty
 
 	Token           string   `json:"token_endpoint,omitempty"`
@@ -48,8 +49,8 @@ type Metadata struct {
 	GloballyRevoking []string `json:"global_token_revocation_endpoint_auth_methods_supported"`
 }
 
-// GetMetadata tells clients and APIs which endpoints there are. Its URLs come from the
-// settings and never from the request, whose Host a stranger could put into a shared cache.
+// GetMetadata serves the list of endpoints for clients and APIs. Its URLs come from the settings and never from the
+// request, because an attacker could poison a shared cache through the Host header.
 func (e *Endpoints) GetMetadata(w http.ResponseWriter, r *http.Request) {
 	name := e.Access.URL()
 	base := strings.TrimSuffix(name, "/")
@@ -80,7 +81,7 @@ type resourceMetadata struct {
 	Methods  []string `json:"bearer_methods_supported"`
 }
 
-// GetResource tells clients where to get a token for the API that this node guards.
+// GetResource serves the metadata that tells clients where to get a token for the API that this node protects.
 func (e *Endpoints) GetResource(w http.ResponseWriter, r *http.Request) {
 	m := resourceMetadata{Resource: cmp.Or(e.Resource, e.Access.URL()), Methods: []string{"header"}}
 	for _, i := range e.Verifier.Issuers() {
@@ -91,8 +92,8 @@ func (e *Endpoints) GetResource(w http.ResponseWriter, r *http.Request) {
 	wire.WriteWellKnown(w, r, ResourcePath, m.Resource, m)
 }
 
-// ResourceMetadataURL returns where the metadata of the API at resource are (RFC 9728 section
-// 3.1), or "" for "". It fails unless resource is an absolute URL without query and fragment.
+// ResourceMetadataURL returns the URL of the metadata of the API at resource (RFC 9728 section 3.1). It returns ""
+// if resource is "". Otherwise resource must be an absolute URL without a query or fragment.
 func ResourceMetadataURL(resource string) (string, error) {
 	if resource == "" {
 		return "", nil

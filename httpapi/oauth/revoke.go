@@ -14,13 +14,12 @@ import (
 	"rescind/token"
 )
 
-// PostRevoke is RFC 7009. A client that has a secret must authenticate, and can
-// revoke only what was issued to it; for others possession of the token is
-// enough. A refresh token
-// takes its whole session with it, so that the access tokens of the same grant
-// end, too (section 2.1); so does an expired access token. For any other token, only the token itself is revoked.
-// The answer is 200 also for tokens that are unknown or forged, or that leave nothing to end: the client has
-// nothing left to do, and an attacker learns nothing.
+// PostRevoke implements token revocation (RFC 7009). A client that has credentials must authenticate, and can
+// revoke only its own tokens. For other clients, possession of the token is enough.
+//
+// A refresh token ends its whole session, including the access tokens of the same grant (section 2.1). So does an
+// expired access token. For any other token, only the token itself is revoked. An unknown or forged token, or one
+// with nothing left to revoke, also gets 200: the client has nothing more to do, and an attacker learns nothing.
 func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = NoCache
 	r, form, client, err := e.Caller(w, r, "token")
@@ -47,9 +46,9 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// Caller returns the form of a request, which must hold the field needed, the client
-// that makes it, nil where it names none, and the request as that client's. Whoever has no
-// secret is bounded like everybody who shows nothing but a token.
+// Caller parses the request's form, which must contain the field needed, and authenticates the client. It returns
+// the request marked with the client's name, the form, and the client, which is nil if the request names none. The
+// anonymous rate limit applies to callers without credentials.
 func (e *Endpoints) Caller(
 	w http.ResponseWriter,
 	r *http.Request,

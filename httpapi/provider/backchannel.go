@@ -11,10 +11,10 @@ import (
 	"rescind/internal/problem"
 )
 
-// PostLogout is OpenID Connect Back-Channel Logout 1.0: the provider tells
-// us that a session, or everything of a subject, has ended. A logout token works
-// once in the whole cluster, where its jti is kept as if it were a token. It counts
-// as used once the logout is confirmed, so that a provider that gets 503 can retry.
+// PostLogout implements OpenID Connect Back-Channel Logout 1.0, by which a provider reports that one session or all
+// sessions of a subject have ended. A logout token works once in the whole cluster, because its jti is stored like
+// a revoked token's. It is marked as used only after the logout is confirmed, so a provider that gets 503 can
+// retry.
 func (e *Endpoints) PostLogout(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if !e.Messages.TakesLogouts() {

@@ -8,8 +8,8 @@ import (
 	"rescind/httpapi/revoke"
 )
 
-// Endpoints take messages of identity providers and revoke what those end. They answer by
-// the settings of one moment, and their fields do not change.
+// Endpoints holds the handlers that receive messages from identity providers and make the resulting revocations. It
+// serves one version of the settings, and its fields must not change once it is in use.
 type Endpoints struct {
 	*revoke.Revoker
 	Node interface {
@@ -17,12 +17,12 @@ type Endpoints struct {
 	}
 	Messages *Reader
 
-	// Issuer is that of subjects for which administrators and clients name none; "" where there
-	// are several. URLs are those under which providers know this service.
+	// Issuer is the default issuer for requests from administrators and clients, or "" if there are several
+	// issuers. URLs are the URLs at which providers reach this service.
 	Issuer string
 	URLs   []string
 
-	// Ledger and Busy, the logout tokens that are being processed, outlive the settings.
+	// Ledger and Busy persist when the settings change. Busy holds the logout tokens that are being processed.
 	Ledger *Ledger
 	Busy   *sync.Map
 

@@ -15,22 +15,22 @@ import (
 	"rescind/token"
 )
 
-// Events is what the events of a security event token ask for.
+// Events is the result of reading a security event token.
 type Events struct {
 	Message
 
-	// Ignored are the types of events that nothing is done about, with the reason.
+	// Ignored lists the event types that cause no action, each with the reason.
 	Ignored []IgnoredEvent
 
-	// Stream is what the provider says of its stream of events: StreamEnabled, paused or
-	// disabled, or "" where it says nothing.
+	// Stream is the status that the provider reports for its event stream: StreamEnabled, "paused" or "disabled".
+	// It is "" if the token reports none.
 	Stream string
 }
 
-// IgnoredEvent is a type of events, and why nothing is done about one.
+// IgnoredEvent is the type of an event that caused no action, with the reason.
 type IgnoredEvent struct{ Type, Why string }
 
-// StreamEnabled is the status in which a provider sends events.
+// StreamEnabled is the status of a stream on which the provider sends events.
 const StreamEnabled = "enabled"
 
 // eventClaims are those of a security event token (RFC 8417).
@@ -53,11 +53,11 @@ type securityEvent struct {
 // refusal returns an error of RFC 8935, section 2.4.
 func refusal(code, detail string) *ssf.Refusal { return &ssf.Refusal{Code: code, Description: detail} }
 
-// Events validates a security event token and returns what its events ask for: nothing, where
-// none of them ends sessions. Beside an error that is about one of the events it returns what
-// the others revoke: what is refused is never sent again. Errors are of type *ssf.Refusal, or
-// say that this node cannot know.
-// A transmitter's clock may be ahead as far as a node's: what it is refused is lost.
+// Events validates a security event token and returns the revocations that its events call for, which may be none.
+//
+// If one event is invalid, Events returns the error together with the revocations of the others, because a
+// transmitter never resends a refused token. For the same reason, the transmitter's clock may be as far ahead as a
+// node's. An error is a *ssf.Refusal, or means that this node cannot check the token right now.
 func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 	verified, c, err := r.openEvents(&m, e)
 	if err != nil {

@@ -72,7 +72,7 @@ var eventTypes = map[string]eventType{
 		"do not carry"},
 }
 
-// EventTypes returns the types of events that are known, and whether each may end something.
+// EventTypes returns the known event types, and for each whether it can cause a revocation.
 func EventTypes() map[string]bool {
 	all := make(map[string]bool, len(eventTypes))
 	for name, t := range eventTypes {

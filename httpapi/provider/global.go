@@ -33,9 +33,9 @@ type denied struct {
 
 func (d *denied) Error() string { return d.detail }
 
-// PostGlobalRevocation is draft-parecki-oauth-global-token-revocation, which Okta calls
-// Universal Logout: a provider, an OAuth client that may issue, or an administrator logs a user
-// out everywhere. Nobody here knows all users, so one without tokens is answered by 204, too.
+// PostGlobalRevocation implements draft-parecki-oauth-global-token-revocation, which Okta calls Universal Logout. A
+// provider, an OAuth client with the Issue permission, or an administrator logs a user out everywhere. The node has
+// no list of users, so an unknown user also gets 204.
 func (e *Endpoints) PostGlobalRevocation(w http.ResponseWriter, r *http.Request) (err error) {
 	defer func() {
 		if d, ok := errors.AsType[*denied](err); ok {

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/time/rate"
 )
 
-// Kind is a kind of messages.
+// Kind is a kind of message from a provider.
 type Kind string
 
 // The kinds of messages.
@@ -20,37 +20,36 @@ const (
 	SecurityEvent Kind = "event"
 )
 
-// Result is what became of a message.
+// Result is the outcome of processing a message.
 type Result string
 
-// What becomes of messages.
+// The results of processing a message.
 const (
-	Applied  Result = "applied"  // what it names has ended
-	Empty    Result = "empty"    // what it names is revoked, but no token that was seen here names it
-	Ignored  Result = "ignored"  // it ends nothing
-	Repeated Result = "repeated" // it was applied before
-	Refused  Result = "refused"  // it is not acceptable; providers do not send it again
-	Failed   Result = "failed"   // this node could not take it; providers should send it again
+	Applied  Result = "applied"  // the named session or subject has been logged out
+	Empty    Result = "empty"    // the revocation was made, but matches no token that this node has seen
+	Ignored  Result = "ignored"  // the message calls for no revocation
+	Repeated Result = "repeated" // the message was applied before
+	Refused  Result = "refused"  // the message is invalid; providers do not resend it
+	Failed   Result = "failed"   // this node could not process the message; providers should resend it
 )
 
-// Results are all of them.
+// Results lists every Result.
 var Results = []Result{Applied, Empty, Ignored, Repeated, Refused, Failed}
 
-// Outcome is what became of one message. Issuer is that of a trusted provider, or "" where the
-// message names none.
+// Outcome describes how one message was processed. Issuer is a trusted provider, or "" if the message names none.
 type Outcome struct {
 	Issuer string
 	Kind   Kind
 	Result Result
-	Reason string // for people, without any part of the message
+	Reason string // an explanation for people, which quotes no part of the message
 
-	// Proven: the provider has signed it. Otherwise anybody may have sent it.
+	// Proven reports whether the provider signed the message. Otherwise anybody may have sent it.
 	Proven bool
 }
 
-// Ledger counts what became of messages, and warns of those that came to nothing: providers
-// seldom look at the answers, so nobody else would. It holds as much as there are
-// providers. The zero value is ready, and it is safe for concurrent use.
+// Ledger counts the outcomes of messages, and warns about messages that had no effect. Providers rarely look at
+// responses, so such failures would otherwise go unnoticed. Its size is bounded by the number of providers. The
+// zero value is ready to use, and it is safe for concurrent use.
 type Ledger struct {
 	mu  sync.Mutex // guards what follows, also within the entries
 	all map[account]*entry
@@ -61,19 +60,19 @@ type account struct {
 	kind   Kind
 }
 
-// Entry is what became of all messages of one kind of one provider.
+// Entry summarises one provider's messages of one kind.
 type Entry struct {
 	Issuer string
 	Kind   Kind
 	Count  map[Result]uint64
 
-	// InVain is how many were refused, or empty, since one was applied. Latest is the latest
-	// of them, at LatestAt.
+	// InVain counts the refused and empty messages since the last one that was applied. Latest is the most recent
+	// of them, and LatestAt is its time.
 	InVain   uint64
 	Latest   Outcome
 	LatestAt time.Time
 
-	// Stream is what the provider told last of the stream of its events, or "".
+	// Stream is the status that the provider last reported for its event stream, or "".
 	Stream string
 }
 
@@ -82,7 +81,7 @@ type entry struct {
 	warned, informed rate.Sometimes
 }
 
-// Note counts o, and tells log at a bounded rate what came to nothing.
+// Note counts an outcome. It logs messages that had no effect, at a bounded rate.
 func (l *Ledger) Note(log *slog.Logger, o Outcome) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,7 +109,7 @@ func (l *Ledger) Note(log *slog.Logger, o Outcome) {
 	})
 }
 
-// NoteStream notes what the provider says of its stream of events.
+// NoteStream records the status that a provider reports for its event stream.
 func (l *Ledger) NoteStream(log *slog.Logger, issuer, status string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +137,7 @@ func (l *Ledger) entryLocked(issuer string, kind Kind) *entry {
 	return l.all[at]
 }
 
-// Entries returns a copy of all, by issuer and kind.
+// Entries returns a copy of all entries, sorted by issuer and kind.
 func (l *Ledger) Entries() []Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -13,7 +13,7 @@ import (
 	"rescind/token"
 )
 
-// LogoutEvent names what a logout token is about.
+// LogoutEvent is the event type that identifies a logout token.
 const LogoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 
 // logoutLifetime is for how long a logout token without exp counts: what the
@@ -21,12 +21,12 @@ const LogoutEvent = "http://schemas.openid.net/event/backchannel-logout"
 // LemonLDAP::NG and older authentik leave it out.
 const logoutLifetime = 2 * time.Minute
 
-// Logout is what a logout token asks for.
+// Logout is the result of reading a logout token.
 type Logout struct {
 	Message
 
-	// Used records that the token was used. Its name is made of the jti, but is none that a
-	// token can have: providers may give an access token the same.
+	// Used is the revocation that marks the logout token as used. Its identifier is derived from the jti but cannot
+	// match a real token, because providers may give an access token the same jti.
 	Used rescind.Revocation
 }
 
@@ -39,10 +39,9 @@ type logoutClaims struct {
 	Events map[string]jsontext.Value `json:"events"`
 }
 
-// Logout validates a logout token (Back-Channel Logout 1.0, section 2.6), save whether it
-// was used before. Errors are of type *problem.Error, or say that this node cannot know.
-// The provider's clock may be as far ahead as a node's: many never send again what was
-// refused.
+// Logout validates a logout token (Back-Channel Logout 1.0, section 2.6), but does not check whether it was used
+// before. The provider's clock may be as far ahead as a node's, because many providers never resend a refused
+// token. An error is a *problem.Error, or means that this node cannot check the token right now.
 func (r *Reader) Logout(raw string) (Logout, error) {
 	var l Logout
 	bad := func(detail string) (Logout, error) {

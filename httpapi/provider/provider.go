@@ -1,15 +1,14 @@
-// Package provider reads what identity providers tell: that a session has ended
-// (OpenID Connect Back-Channel Logout 1.0), or that something has happened to an account
-// (security events, RFC 8417, of the Shared Signals Framework, CAEP and RISC). It revokes what that
-// ends, and keeps count of what became of each message.
+// Package provider processes messages from identity providers: logouts (OpenID Connect Back-Channel Logout 1.0) and
+// security events about accounts (RFC 8417, with the Shared Signals Framework, CAEP and RISC). It makes the
+// revocations that a message calls for, and counts each message's outcome.
 //
-// It guarantees:
-//   - A provider speaks for itself alone, or for those that its settings name, and only
-//     while neither its key nor the provider has been revoked.
-//   - What is revoked reaches up to the moment that the message is about. So a message
-//     that comes late, or twice, ends nothing that began afterwards.
-//   - A logout ends at least what it names. Where that may be nothing, because no token
-//     of the provider has been seen to name it, the [Ledger] says so.
+// The package guarantees:
+//   - A provider can revoke only its own tokens, or those of the issuers that its settings name. It can do so only
+//     while neither the provider nor its key is revoked.
+//   - A revocation covers the tokens that were issued up to the time that the message is about. A late or repeated
+//     message therefore ends no session that began afterwards.
+//   - A logout ends at least what it names. If that may match nothing, because the node has seen no token of the
+//     provider with such a claim, the [Ledger] reports it.
 package provider
 
 import (
@@ -26,21 +25,21 @@ import (
 	"rescind/token"
 )
 
-// Settings say what one provider may tell.
+// Settings configures which messages are accepted from one provider.
 type Settings struct {
-	// LogoutAudience is what aud of its logout tokens must contain one of: the client_id
-	// under which its relying parties are registered there. Empty refuses them.
+	// LogoutAudience lists the client IDs under which the relying parties are registered at the provider. The aud
+	// of a logout token must contain one of them. Empty refuses all logout tokens.
 	LogoutAudience []string
 
-	// LogoutEnds says what ends where a logout names a session and its subject.
+	// LogoutEnds selects what is revoked if a logout token names both a session and its subject.
 	LogoutEnds Ends
 
-	// EventAudience is what aud of its security events must contain one of. Empty refuses
-	// them.
+	// EventAudience lists the accepted audiences of security events. The aud of an event must contain one of them.
+	// Empty refuses all events.
 	EventAudience []string
 
-	// EventSubjects are the other issuers about whose subjects and sessions its events may
-	// speak. Without it a provider speaks for its own alone, or it could log out anybody's.
+	// EventSubjects lists the other issuers whose subjects and sessions the provider's events may name. By default
+	// a provider may name only its own, so that it cannot log out other issuers' users.
 	EventSubjects []string
 
 	// EventsSuspend makes the RISC event account-disabled suspend its subject, and account-enabled reinstate it.
@@ -48,28 +47,27 @@ type Settings struct {
 	EventsSuspend bool
 }
 
-// Ends says what a logout ends that names a session and its subject. Where it names only
-// one of them, that ends.
+// Ends selects what is revoked if a logout token names both a session and its subject. If the token names only one
+// of them, that one is revoked.
 type Ends string
 
-// What a logout may end.
+// The values of Ends.
 const (
-	// EndsNamed is the session, and everything of the subject as long as no access token of
-	// the provider has been seen that names a session: else nothing might end.
+	// EndsNamed revokes the session. Until the node has seen an access token of the provider that names a session,
+	// it also revokes the subject, because the logout might otherwise have no effect.
 	EndsNamed Ends = ""
 
-	EndsSession Ends = "session" // the session alone
-	EndsSubject Ends = "subject" // all sessions of the subject, as if it had logged out everywhere
-	EndsBoth    Ends = "both"    // both: the session also where its tokens name another subject
+	EndsSession Ends = "session" // revokes only the session
+	EndsSubject Ends = "subject" // revokes all sessions of the subject, like a logout everywhere
+	EndsBoth    Ends = "both"    // revokes both, which also covers tokens of the session that name another subject
 )
 
-// Valid reports whether e is one of the above.
+// Valid reports whether e is one of the defined values.
 func (e Ends) Valid() bool {
 	return slices.Contains([]Ends{EndsNamed, EndsSession, EndsSubject, EndsBoth}, e)
 }
 
-// Reader reads messages by one set of settings. It does not change, and is safe for
-// concurrent use.
+// Reader validates messages under one version of the settings. It is immutable and safe for concurrent use.
 type Reader struct {
 	verifier *token.Verifier
 	settings map[string]Settings // by issuer
@@ -81,8 +79,7 @@ type Reader struct {
 	logoutAudiences, eventAudiences []string // of all issuers
 }
 
-// NewReader returns a Reader of the messages of issuers that v trusts, or says what is wrong
-// with the settings.
+// NewReader returns a Reader for messages from the issuers that v trusts, or an error if the settings are invalid.
 func NewReader(v *token.Verifier, settings map[string]Settings, emailIsSubject bool) (*Reader, error) {
 	r := &Reader{verifier: v, settings: settings, emailIsSubject: emailIsSubject}
 	for issuer, s := range settings {
@@ -96,25 +93,24 @@ func NewReader(v *token.Verifier, settings map[string]Settings, emailIsSubject b
 	return r, nil
 }
 
-// TakesLogouts reports whether anybody's logout tokens are accepted.
+// TakesLogouts reports whether logout tokens are accepted from any provider.
 func (r *Reader) TakesLogouts() bool { return len(r.logoutAudiences) > 0 }
 
-// TakesEvents reports whether anybody's security events are accepted.
+// TakesEvents reports whether security events are accepted from any provider.
 func (r *Reader) TakesEvents() bool { return len(r.eventAudiences) > 0 }
 
-// Message is what a provider has told.
+// Message is the result of reading a provider's message.
 type Message struct {
-	// Revocations are what it asks for. None: it ends nothing.
+	// Revocations are the revocations that the message calls for. There may be none.
 	Revocations []rescind.Revocation
 
 	// Origin names the provider and the transaction.
 	Origin logout.Origin
 
-	// Signed: the provider has signed the message, which may be refused all the same.
+	// Signed reports whether the provider signed the message. A signed message may still be refused.
 	Signed bool
 
-	// Empty says why the revocations may end nothing, for people; "" where nothing
-	// suggests that.
+	// Empty explains to people why the revocations may have no effect. It is "" if nothing suggests that.
 	Empty string
 
 	accounts []accountEvent // the suspensions and reinstatements that it asks for
@@ -208,7 +204,8 @@ func signed(err error) bool {
 	return ok && slices.Contains([]string{"type", "audience", "time", "revocation"}, e.Check)
 }
 
-// Outcome says what became of raw, of which the Reader made m, and acting upon it err.
+// Outcome classifies a processed message for the [Ledger]. raw is the token, m is the result of reading it, and err
+// is the error from reading or applying it.
 func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 	o := Outcome{Issuer: m.Origin.Issuer, Kind: kind, Result: Applied, Reason: m.Empty, Proven: m.Signed}
 	if o.Issuer == "" {
@@ -236,7 +233,7 @@ func (r *Reader) Outcome(kind Kind, raw string, m Message, err error) Outcome {
 	return o
 }
 
-// ErrRepeated says that a logout token was used before.
+// ErrRepeated reports that a logout token was used before.
 var ErrRepeated = &problem.Error{Kind: problem.Malformed, Detail: "the logout token has already been used"}
 
 // cannotKnow reports whether err says nothing about the message, only about this node: the

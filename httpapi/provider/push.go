@@ -15,10 +15,9 @@ import (
 	"rescind/token"
 )
 
-// PostEvent takes a security event that a transmitter pushes (RFC 8935; Shared
-// Signals, CAEP, RISC) and revokes what it ends. It answers 202 once that is
-// confirmed, and for events that end nothing, too. An event that comes again is
-// harmless and answered alike.
+// PostEvent receives a security event that a transmitter pushes (RFC 8935; Shared Signals, CAEP, RISC), and makes
+// the revocations that it calls for. It answers 202 once they are confirmed, or if there are none. A repeated event
+// is harmless and gets the same response.
 func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	if !p.Messages.TakesEvents() {
 		wire.Write(w, http.StatusForbidden, ssf.Refusal{
@@ -43,10 +42,9 @@ func (p *Endpoints) PostEvent(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// TakeEvent revokes what a security event ends that was fetched from its
-// transmitter, as if that had pushed it: it is an [ssf.Stream]'s Take. It returns
-// nil once that is confirmed, and for events that end nothing. Errors are of
-// type *ssf.Refusal where the event is at fault; any other is this node's.
+// TakeEvent processes a polled security event as if its transmitter had pushed it. Use it as the Take function of
+// an [ssf.Stream]. It returns nil once the revocations are confirmed, or if there are none. A *ssf.Refusal means
+// that the event is invalid. Any other error is a failure of this node.
 func (p *Endpoints) TakeEvent(ctx context.Context, e ssf.Event) error {
 	_, err := p.actOnEvent(ctx, e, logout.Request{Protocol: logout.PolledEvent, Endpoint: "poll", Remote: e.Issuer})
 	return eventFault(err)

@@ -10,15 +10,16 @@ import (
 	"rescind"
 )
 
-// MaxWait bounds ?timeout=, and thereby how long a client can make the node keep a
-// request.
+// MaxWait is the maximum of the parameter ?timeout=. It bounds how long a client can keep a revocation request
+// open.
 const MaxWait = time.Minute
 
-// Confirmation reads ?ack= and ?timeout=: on how many nodes a revocation must be
-// durable, and how long to wait for that; 0 where the caller does not say. More nodes
-// than there are is 202: one may be about to join. Other parameters are refused: a
-// misspelt "ack" would silently be a weaker promise than the caller wants.
-// Errors are of type *rescind.InvalidError and repeat no value.
+// Confirmation parses ?ack= and ?timeout=, which say on how many nodes a revocation must be durable and how long to
+// wait for that. An omitted parameter yields the zero value. Asking for more nodes than exist is allowed and leads
+// to 202, because a node may be about to join.
+//
+// Other parameters are refused, because a misspelt "ack" would silently weaken the guarantee. Errors are of type
+// *rescind.InvalidError and never quote a value.
 func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err error) {
 	query, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -47,7 +48,7 @@ func Confirmation(r *http.Request) (ack rescind.Ack, timeout time.Duration, err 
 	return ack, timeout, err
 }
 
-// ParseWait reads a duration as Go writes it, or a plain number of seconds.
+// ParseWait parses a duration in Go's syntax, or a plain number of seconds.
 func ParseWait(s string) (time.Duration, error) {
 	if strings.Trim(s, "0123456789.") == "" {
 		s += "s"

@@ -8,30 +8,30 @@ import (
 	"rescind"
 )
 
-// Receipt is a [rescind.Receipt] as clients read it.
+// Receipt is the JSON form of a [rescind.Receipt].
 type Receipt struct {
 	Scope        string     `json:"scope"`
 	Digest       string     `json:"digest"`
-	IssuedBefore *time.Time `json:"issued_before"` // null: whenever it was issued
+	IssuedBefore *time.Time `json:"issued_before"` // null means any time of issue
 	ExpiresAt    time.Time  `json:"expires_at"`
 	Version      string     `json:"version"`
 
 	// Until is when a suspension ends. Other receipts leave it out.
 	Until *time.Time `json:"until,omitempty"`
 
-	// Confirmed is false where fewer nodes than asked for acknowledged in
-	// time. The revocation stands all the same, and Note says so.
+	// Confirmed is false if fewer nodes than requested acknowledged in time. The revocation is still in effect, and
+	// Note says so.
 	Confirmed    bool              `json:"confirmed"`
 	Acknowledged []Acknowledgement `json:"acknowledged"`
 	Missing      []string          `json:"missing"`
-	WindowMS     *float64          `json:"window_ms"` // null: no other node has acknowledged
+	WindowMS     *float64          `json:"window_ms"` // null if no other node has acknowledged
 	Note         string            `json:"note,omitempty"`
 
-	// Warnings say why the revocation may end nothing, or more than was meant.
+	// Warnings explain why the revocation may have no effect, or a wider one than intended.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// Acknowledgement says after how many milliseconds a node had the revocation.
+// Acknowledgement reports how many milliseconds a node took to acknowledge the revocation.
 type Acknowledgement struct {
 	Node string  `json:"node"`
 	MS   float64 `json:"ms"`
@@ -40,7 +40,7 @@ type Acknowledgement struct {
 const unconfirmedNote = "the revocation is durable on the member that accepted it and is propagating, but fewer " +
 	"nodes than requested acknowledged it in time; nothing is rolled back"
 
-// NewReceipt shows a receipt; confirmed is false where fewer nodes than asked for have
+// NewReceipt converts a receipt to its JSON form. Pass false for confirmed if fewer nodes than requested have
 // acknowledged.
 func NewReceipt(r rescind.Receipt, confirmed bool) Receipt {
 	out := Receipt{

@@ -1,8 +1,8 @@
-// Package revoke makes revocations for whoever asks over HTTP: it reads for how many nodes
-// the request waits, and answers with the receipt.
+// Package revoke holds what all HTTP endpoints that revoke have in common. It parses how many nodes a request waits
+// for, makes the revocation, and writes the receipt.
 //
-// It guarantees that the audit log names who asked, from where and by which endpoint, and
-// that a 200 or 201 is answered only where as many nodes as were asked for have it on disk.
+// The audit log always records the caller, the caller's address and the endpoint. The status is 200 or 201 only if
+// the revocation is on disk on as many nodes as the caller asked for.
 package revoke
 
 import (
@@ -17,16 +17,15 @@ import (
 	"rescind/token"
 )
 
-// Revoker revokes by the access rules of one listener. Its fields do not change.
+// Revoker makes revocations under the access rules of one listener. Its fields must not change once it is in use.
 type Revoker struct {
 	Logout   *logout.Service
 	Access   *access.Rules
 	Verifier *token.Verifier
 }
 
-// Revoke makes the revocation req in the name of whoever sent r. It sets the header
-// with the version, so that a client can pass it on to the next node without reading
-// the answer.
+// Revoke carries out req on behalf of the sender of r. It sets the version header of the response, so that a client
+// can pass the version to the next node without parsing the body.
 func (v *Revoker) Revoke(w http.ResponseWriter, r *http.Request, req logout.Request) (logout.Outcome, error) {
 	out, err := v.Logout.Revoke(r.Context(), v.Asked(r, req))
 	if out.Version != "" {
@@ -53,19 +52,17 @@ func (v *Revoker) Serve(w http.ResponseWriter, r *http.Request, req logout.Reque
 	return nil
 }
 
-// Asked returns req with what the audit log says of who sent r.
+// Asked returns req with the details of r's sender filled in, for the audit log.
 func (v *Revoker) Asked(r *http.Request, req logout.Request) logout.Request {
 	req.Caller, req.Remote, req.Endpoint = access.CallerOf(r), v.Access.Remote(r), r.Pattern
 	return req
 }
 
-// Verify checks the signature and issuer of a token that is to be
-// revoked: an access, refresh or one-time token, revoked already or not, save by its key or
-// issuer. One that has
-// expired here may still pass a verifier whose leeway is larger, and one that is
-// meant for another audience passes the verifiers of that.
+// Verify checks the signature and issuer of an access, refresh or one-time token that is to be revoked. It accepts
+// a revoked token, unless the signing key or the issuer is revoked. It also accepts an expired token and one for
+// another audience, because other verifiers may still accept them.
 //
-// Verify removes what pasting adds to a token, so never use it to grant access.
+// Verify strips the characters that pasting adds around a token. Never use it to grant access.
 func (v *Revoker) Verify(raw string) (*token.Verified, error) {
 	raw = userfile.Token(raw)
 	return v.Verifier.VerifyToRevoke(raw, token.Inspection{
@@ -73,8 +70,8 @@ func (v *Revoker) Verify(raw string) (*token.Verified, error) {
 	})
 }
 
-// InList returns what is to be revoked before rev, which is about the token v, so
-// that a status list that we publish tells of it.
+// InList returns the revocation of v's entry in a status list that this service publishes, if rev calls for one.
+// The caller makes that revocation before rev, so that the list reflects it.
 func InList(v *token.Verified, rev rescind.Revocation) []rescind.Revocation {
 	if entry, ok := v.Published(rev); ok {
 		return []rescind.Revocation{entry}
@@ -82,14 +79,13 @@ func InList(v *token.Verified, rev rescind.Revocation) []rescind.Revocation {
 	return nil
 }
 
-// Expired reports whether t can be accepted nowhere any more, whatever leeway
-// a verifier has: only then may a revocation be dropped.
+// Expired reports whether t has expired for every verifier, whatever its leeway. Only then may a revocation of t be
+// skipped.
 func Expired(t *rescind.Token, now time.Time) bool {
 	return t.ExpiresAt.Add(rescind.MaxLeeway) <= rescind.MillisOf(now)
 }
 
-// Answer answers with the receipt: with the given status, or 202 where
-// the acknowledgements are not complete.
+// Answer writes the receipt with the given status, or with 202 if acknowledgements are missing.
 //
 // Deprecated: Use [Revoker.Serve].
 func Answer(w http.ResponseWriter, status int, out logout.Outcome) {

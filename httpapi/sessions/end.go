@@ -13,14 +13,14 @@ import (
 	"rescind/token"
 )
 
-// EndSession logs out the device that the token belongs to: its session, or
-// the token alone if it has none. The token may have expired.
+// EndSession logs out the device that presents the token. It revokes the token's session, or only the token if it
+// has no session. The token may have expired.
 func (e *Endpoints) EndSession(w http.ResponseWriter, r *http.Request) error {
 	return e.endBy(w, r, e.Verifier.VerifyToEndSession, (*token.Verified).Session)
 }
 
-// EndSessions logs out everywhere: whatever the token's subject was issued up
-// to now.
+// EndSessions logs the token's subject out everywhere. It revokes all tokens that were issued to the subject up to
+// now.
 func (e *Endpoints) EndSessions(w http.ResponseWriter, r *http.Request) error {
 	return e.endBy(w, r, e.Verifier.VerifyToEndSubject, (*token.Verified).Subject)
 }

@@ -13,9 +13,9 @@ import (
 	"rescind/token/issuer"
 )
 
-// Node is what sessions need of a node; *cluster.Node is one.
+// Node is the part of a node that these endpoints need. *cluster.Node implements it.
 type Node interface {
-	// Consume takes a one-time token; see cluster.Node.
+	// Consume marks a one-time token as used. See cluster.Node.Consume.
 	Consume(context.Context, rescind.Token, rescind.Mode) error
 
 	token.Checker
@@ -23,18 +23,18 @@ type Node interface {
 	token.Watcher
 }
 
-// Endpoints answer by the settings of one moment. Their fields do not change.
+// Endpoints holds the handlers for one version of the settings. Its fields must not change once it is in use.
 type Endpoints struct {
 	*revoke.Revoker
 	OAuth  *oauth.Endpoints
 	Node   Node
-	Checks *forwardauth.Authorizer // knows where a token may be
+	Checks *forwardauth.Authorizer // finds the token in a request
 
-	Issuer    *issuer.Issuer // nil: this node issues no tokens
+	Issuer    *issuer.Issuer // nil means that this node issues no tokens
 	Only      issuer.Only    // which other sessions a login ends
-	MaxClaims int            // bytes of the claims that a caller adds
+	MaxClaims int            // the limit on the claims that a caller adds, in bytes
 
-	Drained context.Context // ends when the node is about to close
+	Drained context.Context // ends when the node starts to shut down
 	Log     *slog.Logger
 }
 

@@ -19,12 +19,12 @@ type sessionEnd struct {
 	Reason string `json:"reason"`
 }
 
-// GetSessionEvents tells the bearer when the presented token is over, as soon as this
-// node knows: for connections that outlive their check, in backends that embed no node.
-// It is a stream of one event or, with ?timeout=, an answer that waits.
+// GetSessionEvents notifies the bearer as soon as this node knows that the presented token is revoked or expired.
+// Backends that embed no node use it for connections that outlive their check. The response is a stream of one
+// event or, with ?timeout=, a long poll.
 //
-// Not limited: a stream takes hardly more than an idle connection, which anybody may
-// keep, and a backend has one for each of its users.
+// The endpoint has no rate limit. A stream costs little more than an idle connection, which anybody may hold, and a
+// backend opens one for each of its users.
 func (e *Endpoints) GetSessionEvents(w http.ResponseWriter, r *http.Request) error {
 	wait, err := e.pollTime(r)
 	var verified *token.Verified

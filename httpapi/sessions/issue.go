@@ -18,14 +18,14 @@ import (
 	"rescind/token/issuer"
 )
 
-// DefaultMaxClaims and MaxClaimsLimit bound the claims that a caller adds, in bytes: they are
-// in both tokens, and proxies take headers of 8 KiB.
+// DefaultMaxClaims and MaxClaimsLimit are the default and the maximum of the limit on the claims that a caller
+// adds, in bytes. The claims go into both tokens, and proxies accept headers of only 8 KiB.
 const (
 	DefaultMaxClaims = 4 << 10
 	MaxClaimsLimit   = 6 << 10
 )
 
-// Issuing lets operators and clients with the right pass: whoever logs users in.
+// Issuing admits only callers that log users in: administrators, and clients with the Issue permission.
 func (e *Endpoints) Issuing(next handler) handler {
 	if e.Issuer == nil {
 		return func(http.ResponseWriter, *http.Request) error { return oauth.ErrIssuesNone }
@@ -33,7 +33,7 @@ func (e *Endpoints) Issuing(next handler) handler {
 	return e.ManagingUsers(next)
 }
 
-// ManagingUsers is Issuing for a handler that needs no issuer on this node.
+// ManagingUsers is like [Endpoints.Issuing], but also works on a node without an issuer.
 func (e *Endpoints) ManagingUsers(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if _, _, basic := r.BasicAuth(); !basic || !e.Access.Clients() {
@@ -125,8 +125,8 @@ type newSession struct {
 // another login of the same user.
 const minLoginTimeout = 2 * time.Second
 
-// PostSession begins a session of a user whom the caller has authenticated. It answers 202 if
-// the login ends other sessions and too few nodes have acknowledged that.
+// PostSession starts a session for a user whom the caller has authenticated. It answers 202 if the login ends other
+// sessions and too few nodes have acknowledged that.
 func (e *Endpoints) PostSession(w http.ResponseWriter, r *http.Request) error {
 	var req sessionRequest
 	body, err := wire.Read(w, r, "application/json")
@@ -162,13 +162,13 @@ type oneTimeRequest struct {
 	Session  wire.Text      `json:"session"` // it ends with that
 }
 
-// OneTimeToken is the answer of POST /v1/one-time-tokens.
+// OneTimeToken is the response to POST /v1/one-time-tokens.
 type OneTimeToken struct {
 	Token     string `json:"token"`
 	ExpiresIn int    `json:"expires_in"` // seconds
 }
 
-// PostOneTimeToken makes a token that POST /v1/tokens/consume takes once.
+// PostOneTimeToken issues a token that POST /v1/tokens/consume accepts once.
 func (e *Endpoints) PostOneTimeToken(w http.ResponseWriter, r *http.Request) error {
 	req := oneTimeRequest{Lifetime: wire.Lifetime(issuer.DefaultOneTimeLifetime)}
 	body, err := wire.Read(w, r, "application/json")

@@ -30,21 +30,21 @@ type consumeRequest struct {
 	Purpose wire.Text `json:"purpose"` // must be that of the token
 }
 
-// Consumed says whose token was used, for the caller to act on.
+// Consumed identifies the one-time token that was consumed, so that the caller can act on it.
 type Consumed struct {
 	Mode      string    `json:"mode"`
-	Issuer    string    `json:"iss"` // a sub is somebody else's at each issuer
+	Issuer    string    `json:"iss"` // a sub is unique only within its issuer
 	TokenID   string    `json:"jti,omitempty"`
 	Subject   string    `json:"sub,omitempty"`
 	Session   string    `json:"sid,omitempty"`
 	ClientID  string    `json:"client_id,omitempty"`
 	ExpiresAt time.Time `json:"expires_at"`
 
-	Claims jsontext.Value `json:"claims"` // all of the token's
+	Claims jsontext.Value `json:"claims"` // all claims of the token
 }
 
-// PostConsume uses up a one-time token: that of the caller, who sends it as
-// the bearer, or any if the caller is an operator.
+// PostConsume consumes a one-time token. Its holder sends it as the bearer token. An administrator may send any
+// one-time token in the body.
 func (e *Endpoints) PostConsume(w http.ResponseWriter, r *http.Request) error {
 	if may, err := e.mayConsume(w, r); !may {
 		return err

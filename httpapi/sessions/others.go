@@ -17,7 +17,7 @@ import (
 	"rescind/token/issuer"
 )
 
-// SessionPath and PasswordPath name a session and a subject.
+// The paths that contain a session ID or a subject, and their fixed parts.
 const (
 	SessionPrefix  = "/v1/sessions/"
 	SessionPath    = SessionPrefix + "{session}"
@@ -32,7 +32,8 @@ type endedOthers struct {
 	Tokens *newSession `json:"tokens,omitzero"`
 }
 
-// EndNamedSession logs one device out for a backend: for the page of an account that lists them.
+// EndNamedSession lets a backend log out one device by its session ID, for example from an account page that lists
+// the user's devices.
 func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) error {
 	ack, timeout, err := revoke.Confirmation(r)
 	if err != nil {
@@ -46,8 +47,8 @@ func (e *Endpoints) EndNamedSession(w http.ResponseWriter, r *http.Request) erro
 	})
 }
 
-// EndOtherSessions logs out all other devices of whoever has the refresh token, and
-// answers with the next tokens of this one. Clients authenticate as at the token endpoint.
+// EndOtherSessions logs out all other devices of the refresh token's subject, and responds with new tokens for this
+// device. Clients authenticate as at the token endpoint.
 func (e *Endpoints) EndOtherSessions(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if e.Issuer == nil {
@@ -76,7 +77,7 @@ type passwordRequest struct {
 
 var newPassword = logout.Origin{NewPassword: true}
 
-// PostPasswordChanged ends what began with the old password.
+// PostPasswordChanged ends the subject's sessions that started before the password change.
 func (e *Endpoints) PostPasswordChanged(w http.ResponseWriter, r *http.Request) error {
 	subject := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, SubjectPrefix), PasswordSuffix)
 	var req passwordRequest

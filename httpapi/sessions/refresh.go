@@ -13,10 +13,11 @@ import (
 	"rescind/token/issuer"
 )
 
-// PostToken is the token endpoint, for refreshing alone: who a user is the backend
-// knows that logs in. A client that has a secret must authenticate; for others
-// possession of the refresh token is enough, and that is bounded like logging out
-// by nothing but a token, since each refresh is a write on every node.
+// PostToken is the OAuth token endpoint. It supports only the refresh_token grant, because the application's
+// backend authenticates users.
+//
+// A client that has credentials must authenticate. For other clients, possession of the refresh token is enough.
+// The anonymous rate limit applies to them, because each refresh is a write on every node.
 func (e *Endpoints) PostToken(w http.ResponseWriter, r *http.Request) error {
 	w.Header()["Pragma"] = oauth.NoCache
 	if e.Issuer == nil {

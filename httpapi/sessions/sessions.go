@@ -1,12 +1,11 @@
-// Package sessions begins, refreshes and ends sessions for programs in any language, makes
-// and takes one-time tokens, and tells a backend when a token is over.
+// Package sessions implements the endpoints that start, refresh and end sessions, for programs in any language. It
+// also issues and consumes one-time tokens, and notifies backends when a token stops being valid.
 //
-// It guarantees:
-//   - A refresh token is not used before its client is known to be the one that it was
-//     issued to, so that a client that is refused loses nothing and a thief without the
-//     client's secret ends no session.
-//   - A stale node still lets people log out.
-//   - A one-time token that is for another purpose stays unused.
+// The package guarantees:
+//   - A refresh token is consumed only after the caller is verified as the client that it was issued to. A refused
+//     client therefore loses nothing, and a thief without the client's secret cannot end the session.
+//   - A stale node still lets users log out.
+//   - A one-time token that is presented for the wrong purpose is not consumed.
 package sessions
 
 import (
@@ -26,9 +25,8 @@ const (
 	RefreshToken = "refresh_token"
 )
 
-// Grant answers the form of a token request (RFC 6749 section 6), by which a client
-// refreshes. Its scope and its resource (RFC 8707) take the place of those of o. Errors are
-// those of [issuer.Issuer.RefreshWith], and of type *problem.Error.
+// Grant processes the form of a refresh request (RFC 6749 section 6). The form's scope and resource (RFC 8707)
+// override those in o. An error comes from [issuer.Issuer.RefreshWith], or is a *problem.Error.
 func Grant(ctx context.Context, i *issuer.Issuer, form url.Values, o issuer.RefreshOptions) (issuer.Pair, error) {
 	switch {
 	case form.Get("grant_type") != RefreshToken:

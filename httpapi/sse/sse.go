@@ -1,7 +1,7 @@
 // Package sse writes server-sent events.
 //
-// It guarantees that a reader that is gone or too slow is noticed with the next event or
-// comment, and that nothing in the data can begin a field or an event of its own.
+// A write fails if the client has disconnected or reads too slowly. An event's data can never start a new field or
+// event.
 package sse
 
 import (
@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// PingEvery is how often a stream on which nothing happens should have a comment: that
-	// keeps proxies from closing it, and shows a reader that is gone.
+	// PingEvery is how often the caller should send a comment on an idle stream. The comment keeps proxies from
+	// closing the stream, and detects a client that has disconnected.
 	PingEvery = 15 * time.Second
 
 	// writeTime is how long a reader may take for what is sent at once.
@@ -25,20 +25,20 @@ const (
 // Event is one event. Its data may have several lines.
 type Event struct{ Kind, Data string }
 
-// Stream is an answer that goes on. It is for one goroutine.
+// Stream is a response that carries events. It is not safe for concurrent use.
 type Stream struct {
 	w       http.ResponseWriter
 	control *http.ResponseController
 }
 
-// New sets the headers of the answer; the first write sends them.
+// New returns a Stream that writes to w. It sets the response headers, which the first write sends.
 func New(w http.ResponseWriter) Stream {
 	w.Header().Set("Content-Type", "text/event-stream")
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would keep events until it has a page of them
 	return Stream{w, http.NewResponseController(w)}
 }
 
-// Send sends events at once.
+// Send writes the events and flushes them to the client.
 func (s Stream) Send(events ...Event) error {
 	var out strings.Builder
 	for _, e := range events {
@@ -47,7 +47,7 @@ func (s Stream) Send(events ...Event) error {
 	return s.write(out.String())
 }
 
-// JSON sends an event whose data is v.
+// JSON sends an event whose data is v encoded as JSON.
 func (s Stream) JSON(kind string, v any) error {
 	data, err := json.Marshal(v)
 	if err != nil {
@@ -56,7 +56,7 @@ func (s Stream) JSON(kind string, v any) error {
 	return s.Send(Event{kind, string(data)})
 }
 
-// Comment sends a line that readers skip.
+// Comment sends a line that clients ignore. The text must not contain a line break.
 func (s Stream) Comment(text string) error { return s.write(": " + text + "\n\n") }
 
 // dataLines begins a line at whatever ends one in an event stream.

@@ -7,12 +7,11 @@ import (
 	"rescind/internal/storage/diskstore"
 )
 
-// DiskLog is a [Log] in a folder of its own, built as the store of revocations is.
-// After a failed write it takes nothing more until a restart.
+// DiskLog is a [Log] in its own directory, on the same storage engine as the revocations. After a failed write, it
+// refuses further writes until a restart.
 type DiskLog struct{ store *diskstore.Store }
 
-// OpenLog opens the folder dir, and makes it if it does not exist. Only one
-// process can have it open.
+// OpenLog opens the log in the directory dir, which it creates if necessary. Only one process can have a log open.
 func OpenLog(dir string, logger *slog.Logger) (*DiskLog, error) {
 	s, err := diskstore.Open(dir, diskstore.Options{Logger: logger, MemTable: 1 << 20})
 	if err != nil {
@@ -44,5 +43,5 @@ func (d *DiskLog) Read(queue string, from uint64, yield func(seq uint64, value [
 	return d.store.ReadQueue(queue, from, yield)
 }
 
-// Close closes the folder.
+// Close closes the log and releases its directory.
 func (d *DiskLog) Close() error { return d.store.Close() }

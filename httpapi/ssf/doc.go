@@ -1,18 +1,15 @@
-// Package ssf moves security event tokens (RFC 8417) between a node and its
-// peers in the Shared Signals Framework 1.0, where that is not the answer to a
-// request: a [Poller] fetches them from a transmitter (RFC 8936), and a
-// [Transmitter] tells receivers of revocations, by push (RFC 8935) and by poll.
+// Package ssf exchanges security event tokens (RFC 8417) with other systems under the Shared Signals Framework 1.0.
+// A [Poller] fetches events from a transmitter (RFC 8936). A [Transmitter] notifies receivers of revocations, by
+// push (RFC 8935) or by poll. Package provider handles the events that are pushed to this node.
 //
-// A [Poller] guarantees that an event is acknowledged only after whoever takes
-// it has said that what it ends is durable, and that one which could not be
-// taken for this node's own reasons is neither acknowledged nor reported, so
-// that the transmitter offers it again. An event may come more than once, and
-// to several nodes: taking it must be idempotent, as revoking is.
+// A Poller acknowledges an event only after Stream.Take has reported that its effect is durable. If Take fails for
+// a local reason, the Poller neither acknowledges nor refuses the event, so the transmitter offers it again. An
+// event may arrive more than once and at several nodes, so Take must be idempotent, as revoking is.
 //
-// A [Transmitter] guarantees that announcing a revocation waits for nothing, and
-// that an event which is in its [Log] is delivered at least once, under one jti,
-// unless its receiver refuses it, too much waits, or the revocation expires.
+// A Transmitter never blocks the caller that announces a revocation. Once an event is in the [Log], it is delivered
+// at least once and always with the same jti, unless the receiver refuses it, the queue overflows, or the
+// revocation expires.
 //
-// What the other side sends is bounded in bytes, number and time, redirects are
-// refused, and no token of either side is logged.
+// Everything that the other system sends is bounded in size, number and time. Redirects are refused, and no token
+// of either side is logged.
 package ssf

@@ -29,11 +29,11 @@ const (
 	receiverRealm = "rescind-receiver"
 )
 
-// Endpoints are what a Transmitter answers over HTTP. Their fields do not change.
+// Endpoints holds the HTTP handlers of a Transmitter. Its fields must not change once it is in use.
 type Endpoints struct {
-	Transmitter *Transmitter    // nil: nobody is told
-	Verifier    *token.Verifier // of the access tokens of receivers
-	Drained     context.Context // ends polls that wait
+	Transmitter *Transmitter    // nil means that this node transmits no events
+	Verifier    *token.Verifier // verifies the access tokens of receivers
+	Drained     context.Context // long polls end when this context ends
 }
 
 // handler is a handler that leaves the answer to an error to its caller.
@@ -41,7 +41,7 @@ type handler = func(http.ResponseWriter, *http.Request) error
 
 var errNobodyTold = &problem.Error{Kind: problem.NotFound, Detail: "this node does not transmit security events"}
 
-// ReceiverOnly admits the receivers of a transmitter alone.
+// ReceiverOnly admits only the transmitter's receivers.
 func (e *Endpoints) ReceiverOnly(next handler) handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		if e.Transmitter == nil {
@@ -97,8 +97,7 @@ func (e *Endpoints) client(r *http.Request, raw string) (name string, err error)
 	return "", nil
 }
 
-// PostPoll answers a poll for security events (RFC 8936). A poll that waits ends
-// when the API drains.
+// PostPoll handles a poll for security events (RFC 8936). A long poll ends when the API drains.
 func (e *Endpoints) PostPoll(w http.ResponseWriter, r *http.Request) error {
 	body, err := wire.Read(w, r, "application/json")
 	if err != nil {
@@ -142,7 +141,7 @@ type verificationRequest struct {
 	State  wire.Text `json:"state"`
 }
 
-// PostVerify sends the receiver an event that shows whether they arrive.
+// PostVerify sends the receiver a verification event, which shows whether events reach it.
 func (e *Endpoints) PostVerify(w http.ResponseWriter, r *http.Request) error {
 	var req verificationRequest
 	body, err := wire.Read(w, r, "application/json")
@@ -181,7 +180,7 @@ type urnScheme struct {
 	SpecURN string `json:"spec_urn"`
 }
 
-// GetConfiguration says what is transmitted, for receivers to set themselves up.
+// GetConfiguration serves the transmitter's metadata, from which receivers configure themselves.
 func (e *Endpoints) GetConfiguration(w http.ResponseWriter, r *http.Request) error {
 	if e.Transmitter == nil {
 		return errNobodyTold

@@ -142,8 +142,8 @@ func (e *Endpoints) describe(o *outlet, s stream) streamConfiguration {
 	return c
 }
 
-// GetStream describes the stream that stream_id names, or lists those of the receiver, which
-// has one at most.
+// GetStream describes the stream that stream_id names. Without stream_id it lists the receiver's streams, of which
+// there is at most one.
 func (e *Endpoints) GetStream(w http.ResponseWriter, r *http.Request) error {
 	o, id := e.receiver(r), r.URL.Query().Get("stream_id")
 	s, err := e.find(o, cmp.Or(id, o.Name))
@@ -160,8 +160,8 @@ func (e *Endpoints) GetStream(w http.ResponseWriter, r *http.Request) error {
 	return nil
 }
 
-// SetStream creates (POST), replaces (PUT) or updates (PATCH) the receiver's stream. A stream of
-// which nothing is said is polled and has all events.
+// SetStream creates (POST), replaces (PUT) or updates (PATCH) the receiver's stream. By default a stream is polled
+// and carries all event types.
 func (e *Endpoints) SetStream(w http.ResponseWriter, r *http.Request) error {
 	q, err := readStreamRequest(w, r)
 	if err != nil {
@@ -188,7 +188,7 @@ func (e *Endpoints) SetStream(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// DeleteStream ends the receiver's stream, and drops what waits for it.
+// DeleteStream deletes the receiver's stream and drops its queued events.
 func (e *Endpoints) DeleteStream(w http.ResponseWriter, r *http.Request) error {
 	err := e.setStatus(r, r.URL.Query().Get("stream_id"), absent)
 	if err == nil {
@@ -197,7 +197,7 @@ func (e *Endpoints) DeleteStream(w http.ResponseWriter, r *http.Request) error {
 	return err
 }
 
-// GetStatus says whether the receiver's stream is enabled, paused or disabled.
+// GetStatus reports whether the receiver's stream is enabled, paused or disabled.
 func (e *Endpoints) GetStatus(w http.ResponseWriter, r *http.Request) error {
 	o := e.receiver(r)
 	s, err := e.find(o, r.URL.Query().Get("stream_id"))

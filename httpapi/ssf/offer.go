@@ -27,12 +27,12 @@ var (
 	ErrNotServed = errors.New("ssf: the receiver's queue cannot be read")
 )
 
-// Poll answers a poll (RFC 8936) of the receiver called name, whose body is
-// request: it drops what the receiver acknowledges or refuses, and hands out the
-// oldest of what waits, at most 100 events. Unless it is to return immediately, it
-// waits for the first for 30 s, or until ctx ends. What is handed out stays until
-// it is acknowledged; names that are not known are ignored. Errors are one of
-// those above, or rescind.ErrNotReady. A stream that is paused hands out nothing.
+// Poll handles a poll (RFC 8936) by the named receiver. request is the poll's body. Poll drops the events that the
+// receiver acknowledges or refuses, and ignores unknown event IDs. It then returns the oldest queued events, at
+// most 100. They stay queued until they are acknowledged. A paused stream returns no events.
+//
+// Unless the request sets returnImmediately, Poll waits for the first event for up to 30 s, or until ctx ends. The
+// error is one of this package's errors of Poll, or rescind.ErrNotReady.
 func (t *Transmitter) Poll(ctx context.Context, name string, request []byte) (answer []byte, err error) {
 	o := t.outlet(name)
 	if o == nil {

@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// MaxEvents bounds the events of one poll; with maxSET it bounds the memory
-	// that a poll takes.
+	// MaxEvents is the maximum number of events in one poll. Together with the size limit of an event, it bounds a
+	// poll's memory.
 	MaxEvents = 500
 
 	// maxSET is the room for one event in an answer, in bytes: twice what a
@@ -36,49 +36,47 @@ const (
 	maxPollWait = 5 * time.Minute
 )
 
-// Event is one event token as a transmitter hands it out.
+// Event is one security event token from a poll.
 type Event struct {
-	Issuer string // whose it must be
-	ID     string // the name that it goes by, its jti
-	Raw    string // in compact form
+	Issuer string // the issuer that the token must have
+	ID     string // the ID under which the transmitter listed it, its jti
+	Raw    string // the token in compact serialization
 }
 
-// Stream is a transmitter's poll endpoint and what is done with its events.
-// Issuer, URL and Take are required.
+// Stream configures a [Poller]: the transmitter's poll endpoint, and the handler for its events. Issuer, URL and
+// Take are required.
 type Stream struct {
-	// Issuer is the iss of the events; in logs and metrics the stream's name.
+	// Issuer is the iss of the events. It also names the stream in logs and metrics.
 	Issuer string
 
-	// URL is where to poll: https, or http on loopback.
+	// URL is the poll endpoint. It must use https, or http on loopback.
 	URL string
 
 	// Token returns the bearer token for the transmitter; it is called for each
 	// poll. nil sends none.
 	Token func() (string, error)
 
-	// Take acts on an event and returns nil once that is durable, also if it was
-	// taken before. A *Refusal is reported to the transmitter, which then does not
-	// offer the event again; after any other error it does. Several events are
-	// taken at once.
+	// Take applies an event, and returns nil once the effect is durable, even if the event was applied before. A
+	// *Refusal is reported to the transmitter, which then drops the event. After any other error, the transmitter
+	// offers the event again. Take is called concurrently.
 	Take func(context.Context, Event) error
 
-	// Wait is how long a poll may stay open before this side hangs up; it should
-	// be more than the transmitter keeps one open that brings nothing. 0 means one
-	// minute; at most 5 minutes.
+	// Wait is the timeout of one poll. It should exceed the time for which the transmitter holds an empty poll
+	// open. 0 means one minute. The maximum is 5 minutes.
 	Wait time.Duration
 
 	// MaxEvents is how many events one poll asks for. 0 means 100; at most
 	// [MaxEvents].
 	MaxEvents int
 
-	// Client sends the polls, but follows no redirect. nil means one of its own.
+	// Client sends the polls. Redirects are never followed. nil means a private client.
 	Client *http.Client
 
-	// Logger is told what an operator should know. nil means slog.Default().
+	// Logger receives messages for operators. nil means slog.Default().
 	Logger *slog.Logger
 }
 
-// Validate returns what is wrong with s, or nil: then StartPoller takes it.
+// Validate returns an error if [StartPoller] would refuse s.
 func (s Stream) Validate() error {
 	_, err := s.withDefaults()
 	return err
@@ -128,8 +126,8 @@ type Poller struct {
 	stats PollStats
 }
 
-// StartPoller polls a stream until Close is called. It does not wait for the
-// first poll: a transmitter that is down keeps no node from starting.
+// StartPoller polls a stream until [Poller.Close] is called. It does not wait for the first poll, so an unreachable
+// transmitter cannot keep a node from starting.
 func StartPoller(s Stream) (*Poller, error) {
 	s, err := s.withDefaults()
 	if err != nil {
@@ -149,9 +147,8 @@ func StartPoller(s Stream) (*Poller, error) {
 	return p, nil
 }
 
-// Close stops polling, acknowledges what has been taken, for which it waits two
-// seconds at most, and returns when nothing of the poller runs any more. It may
-// be called again.
+// Close stops polling, and spends at most two seconds acknowledging the events that were applied. It returns when
+// all of the poller's goroutines have ended. It is safe to call more than once.
 func (p *Poller) Close() {
 	p.stop()
 	<-p.done
@@ -221,20 +218,20 @@ func (p *Poller) sayGoodbye() {
 	}
 }
 
-// PollStats are what a poller has counted.
+// PollStats holds the counters of a Poller.
 type PollStats struct {
 	Issuer  string
-	Polls   uint64            // that were answered
-	Failed  uint64            // that were not, or whose events could not all be taken
-	Taken   uint64            // events acted upon
+	Polls   uint64            // polls that were answered
+	Failed  uint64            // polls that were not answered, or whose events could not all be applied
+	Taken   uint64            // events that were applied
 	Refused map[string]uint64 // events reported as refused, by code
-	Kept    uint64            // events left with the transmitter, because this node could not take them
+	Kept    uint64            // events left with the transmitter because this node could not apply them
 
-	// Last is when a poll was last answered; zero: never.
+	// Last is when a poll was last answered, or zero if none has been.
 	Last time.Time
 }
 
-// Stats returns what has been counted so far.
+// Stats returns a snapshot of the counters.
 func (p *Poller) Stats() PollStats {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -7,18 +7,18 @@ import (
 	"sync"
 )
 
-// Log keeps events on disk until they are delivered, in queues by name and number.
-// [DiskLog] is one. It is safe for concurrent use.
+// Log stores events on disk until they are delivered, in named queues of numbered entries. [DiskLog] implements it.
+// It must be safe for concurrent use.
 type Log interface {
-	// Append makes entries durable, all of them or none.
+	// Append stores the entries durably and atomically.
 	Append([]LogEntry) error
 
-	// Remove drops entries. It need not be durable: one that comes back is
-	// delivered again.
+	// Remove deletes entries. The deletion need not be durable, because an entry that reappears is only delivered
+	// again.
 	Remove(queue string, seqs []uint64) error
 
-	// Read yields the entries of a queue from a number on, in order, until yield
-	// returns false. yield does not keep the value.
+	// Read yields a queue's entries in order, starting at the given number, until yield returns false. yield must
+	// not retain the value.
 	Read(queue string, from uint64, yield func(seq uint64, value []byte) bool) error
 }
 

@@ -10,48 +10,48 @@ import (
 	"sync"
 )
 
-// Receiver is somebody who is told of revocations, by push or by poll.
+// Receiver configures a system that is notified of revocations, by push or by poll.
 type Receiver struct {
-	// Name is 1 to 64 letters, digits, - and _: in logs and metrics, as stream_id,
-	// and of the queue. Who is renamed loses what waits.
+	// Name identifies the receiver in logs and metrics, and names its stream and its queue. It has 1 to 64 letters,
+	// digits, - and _. Renaming a receiver loses its queued events.
 	Name string `yaml:"name"`
 
 	// Audience is the aud of its events. Required.
 	Audience string `yaml:"audience"`
 
-	// Push is where its events are sent (RFC 8935): https, or http on loopback.
-	// Empty: it polls (RFC 8936).
+	// Push is the URL to which events are pushed (RFC 8935). It must use https, or http on loopback. Empty means
+	// that the receiver polls (RFC 8936).
 	Push string `yaml:"push"`
 
-	// TokenFile is a file with the bearer token for Push, for whoever sets Token.
+	// TokenFile names a file with the bearer token for Push. The code that sets Token reads the file.
 	TokenFile string `yaml:"token-file"`
 
 	// Token returns the bearer token for Push; it is called for each event. nil
 	// sends none.
 	Token func() (string, error) `yaml:"-"`
 
-	// SHA256 of the bearer token with which it polls and manages its stream, in 64
-	// hexadecimal digits. Where it polls, this or Client is required.
+	// SHA256 is the digest, in 64 hexadecimal digits, of the bearer token with which the receiver polls and manages
+	// its stream. A receiver that polls needs either SHA256 or Client.
 	SHA256 string `yaml:"sha256"`
 
-	// Client and ClientIssuer let it do so by access tokens with that client_id and iss,
-	// and the scope ssf.manage; ssf.read is enough to read, ssf.manage.poll to poll.
+	// Client and ClientIssuer let the receiver authenticate with access tokens that have this client_id and iss.
+	// The scope ssf.manage allows everything, ssf.read allows reading, and ssf.manage.poll allows polling.
 	Client       string `yaml:"client"`
 	ClientIssuer string `yaml:"client-issuer"`
 
-	// CreatesStream makes it get nothing until it has created its stream. Otherwise it has
-	// one from the start.
+	// CreatesStream withholds events until the receiver has created its stream. Otherwise the stream exists from
+	// the start.
 	CreatesStream bool `yaml:"creates-stream"`
 
 	// Suspensions adds the RISC events account-disabled, for a suspension without an end, and account-enabled, for a
 	// reinstatement. The receiver cannot opt out of them by changing its stream.
 	Suspensions bool `yaml:"suspensions"`
 
-	// Issuer is the iss of the events that it transmits itself. What it told is not
-	// told to it. Empty: it transmits none.
+	// Issuer is the iss of the events that the receiver itself transmits. Revocations that those events caused are
+	// not sent back to it. Empty means that it transmits none.
 	Issuer string `yaml:"issuer"`
 
-	// Issuers are those of whose sessions and subjects it is told. Empty: all.
+	// Issuers restricts the events to the sessions and subjects of these issuers. Empty means all issuers.
 	Issuers []string `yaml:"issuers"`
 }
 
@@ -61,7 +61,7 @@ func (r Receiver) sameClient(o Receiver) bool {
 
 var receiverNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// CheckReceivers says what is wrong with a list.
+// CheckReceivers returns an error if the list of receivers is invalid.
 func CheckReceivers(list []Receiver) error {
 	seen, tokens := map[string]bool{}, map[string]bool{}
 	for i, r := range list {
@@ -110,16 +110,16 @@ type outlet struct {
 	stats ReceiverStats
 }
 
-// ReceiverStats are what has been counted for one receiver.
+// ReceiverStats holds the counters of one receiver.
 type ReceiverStats struct {
 	Name      string
-	Delivered uint64            // taken by the receiver
-	Refused   map[string]uint64 // by the receiver, by the code of RFC 8935, or "other"
-	Dropped   uint64            // the oldest, because too many waited, or what the disk did not take
-	Expired   uint64            // not delivered before nothing was left that they could end
-	Failed    uint64            // attempts to push
-	Queued    int               // events that wait
-	Bytes     int64             // that those take
+	Delivered uint64            // events that the receiver accepted
+	Refused   map[string]uint64 // events that the receiver refused, by RFC 8935 code or "other"
+	Dropped   uint64            // events lost to a full queue or a failed disk write
+	Expired   uint64            // events whose revocation expired before delivery
+	Failed    uint64            // failed push attempts
+	Queued    int               // events in the queue
+	Bytes     int64             // the size of the queued events
 }
 
 func (o *outlet) count(change func(*ReceiverStats)) {
@@ -133,7 +133,7 @@ func (o *outlet) wants(issuer string, from Origin) bool {
 	return (o.Issuer == "" || o.Issuer != from.Issuer) && (len(o.Issuers) == 0 || slices.Contains(o.Issuers, issuer))
 }
 
-// Stats returns what has been counted, by receiver.
+// Stats returns a snapshot of each receiver's counters.
 func (t *Transmitter) Stats() []ReceiverStats {
 	all := make([]ReceiverStats, len(t.outlets))
 	for i, o := range t.outlets {
@@ -149,8 +149,8 @@ func (t *Transmitter) Stats() []ReceiverStats {
 	return all
 }
 
-// Who returns the name of the receiver whose bearer token raw is. All are
-// compared, so that the time tells nothing.
+// Who returns the name of the receiver whose bearer token is raw. It compares raw with every receiver's token, so
+// its timing reveals nothing.
 func (t *Transmitter) Who(raw string) (name string, ok bool) {
 	digest := sha256.Sum256([]byte(raw))
 	for _, o := range t.outlets {

@@ -16,7 +16,7 @@ import (
 	"rescind/token"
 )
 
-// Node replicates what receivers choose for their streams; *cluster.Node is one.
+// Node replicates the stream settings that receivers choose. *cluster.Node implements it.
 type Node interface {
 	token.Checker
 	token.Explainer

@@ -28,37 +28,36 @@ const (
 	pollsAtOnce  = 2 // of one receiver, kept open
 )
 
-// Signer signs event tokens; *signing.KeySet is one.
+// Signer signs security event tokens. *signing.KeySet implements it.
 type Signer interface {
 	SignJWT(typ string, claims any) (string, error)
 }
 
-// TransmitterConfig says who is told of revocations, and as whom. Issuer, Signer
-// and Log are required.
+// TransmitterConfig configures a [Transmitter]. Issuer, Signer and Log are required.
 type TransmitterConfig struct {
-	Issuer    string // iss of the events
+	Issuer    string // the iss of the events
 	Signer    Signer
 	Receivers []Receiver
 	Log       Log
 
-	// Node keeps what receivers choose for their streams. nil means that they can change nothing.
+	// Node stores the stream settings that receivers choose. nil means that receivers cannot change their streams.
 	Node Node
 
-	// MaxBytes is how much may wait for one receiver; beyond it the oldest is
-	// dropped. 0 means 64 MiB; negative is refused.
+	// MaxBytes limits the size of each receiver's queue. The oldest events are dropped beyond it. 0 means 64 MiB. A
+	// negative value is refused.
 	MaxBytes int64
 
-	// Client pushes events, but follows no redirect. nil means one of its own.
+	// Client pushes the events. Redirects are never followed. nil means a private client.
 	Client *http.Client
 
-	// Logger is told what an operator should know. nil means slog.Default().
+	// Logger receives messages for operators. nil means slog.Default().
 	Logger *slog.Logger
 }
 
-// Origin says by what a revocation came about; the zero value: not by an event.
+// Origin describes the cause of a revocation. The zero value means an ordinary revocation that no event caused.
 type Origin struct {
-	Issuer string // of the event that asked for it
-	Txn    string // of that event, or what else names it
+	Issuer string // the issuer of the event that caused the revocation
+	Txn    string // that event's txn, or another identifier of it
 
 	NewPassword bool // the subject has changed its password
 
@@ -66,10 +65,9 @@ type Origin struct {
 	Suspended, Reinstated bool
 }
 
-// Transmitter tells receivers of revocations, by session-revoked events of CAEP.
-// An event is kept in the log until its receiver has taken or refused it, so that
-// it is delivered at least once; receivers know it again by its jti. Its methods
-// are safe for concurrent use.
+// Transmitter notifies receivers of revocations with CAEP session-revoked events. An event stays in the log until
+// its receiver has accepted or refused it, so it is delivered at least once. Receivers recognise a duplicate by its
+// jti. The methods are safe for concurrent use.
 type Transmitter struct {
 	cfg     TransmitterConfig
 	log     *slog.Logger
@@ -95,8 +93,7 @@ type identity struct {
 	signer Signer
 }
 
-// SetIdentity sends events as issuer from now on, signed by signer; also those that
-// wait.
+// SetIdentity changes the issuer and the signer of all events that are sent from now on, including queued ones.
 func (t *Transmitter) SetIdentity(issuer string, signer Signer) {
 	t.self.Store(&identity{strings.Clone(issuer), signer})
 }
@@ -110,7 +107,7 @@ type announcement struct {
 	to   *outlet // nil: all who want it
 }
 
-// NewTransmitter starts delivering, also what waits in the log from before.
+// NewTransmitter returns a running Transmitter. It also delivers the events that an earlier run left in the log.
 func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 	if c.Issuer == "" || c.Signer == nil || c.Log == nil {
 		return nil, errors.New("ssf: TransmitterConfig.Issuer, Signer and Log are required")
@@ -156,9 +153,8 @@ func NewTransmitter(c TransmitterConfig) (*Transmitter, error) {
 	return t, nil
 }
 
-// Close writes to the log what is still to be written, stops delivering and
-// waits until nothing runs any more; polls that are kept open end. What waits is
-// delivered after the next start. It may be called again.
+// Close writes pending events to the log, stops delivery, ends open polls, and waits for all goroutines. Queued
+// events are delivered after the next start. Close is safe to call more than once.
 func (t *Transmitter) Close() {
 	t.stop()
 	t.running.Wait()
@@ -168,10 +164,9 @@ func (t *Transmitter) Close() {
 // Issuer returns the iss of the events.
 func (t *Transmitter) Issuer() string { return t.self.Load().issuer }
 
-// Announce tells receivers of a revocation that was accepted. It never waits and
-// never fails: what finds no room is counted as dropped. A crash within some
-// milliseconds may lose it, though not the revocation. Scopes other than sid and
-// sub are not told.
+// Announce queues events about an accepted revocation. It never blocks and never fails: an event that does not fit
+// is counted as dropped. A crash within the next few milliseconds may lose the event, but not the revocation. Only
+// the scopes sid and sub produce events.
 func (t *Transmitter) Announce(rev rescind.Revocation, r rescind.Receipt, from Origin) {
 	// It is kept, and the caller's strings may lie in a buffer that is used again.
 	rev.Issuer, rev.ID = strings.Clone(rev.Issuer), strings.Clone(rev.ID)
@@ -221,9 +216,8 @@ func txnOf(from Origin) string {
 	return from.Txn
 }
 
-// Verify sends the receiver called name an event that shows whether events reach
-// it (Shared Signals Framework, section 8.1.4). state, of at most 1 KiB, comes back
-// in it.
+// Verify sends the named receiver a verification event (Shared Signals Framework, section 8.1.4). The event echoes
+// state, which has at most 1 KiB.
 func (t *Transmitter) Verify(name, state string) error {
 	o := t.outlet(name)
 	if o == nil || len(state) > 1024 {

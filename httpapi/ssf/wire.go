@@ -2,8 +2,8 @@ package ssf
 
 import "github.com/go-json-experiment/json/jsontext"
 
-// Refusal says why an event was refused: the error of RFC 8935, section 2.3,
-// that RFC 8936 shares. Its code is one of [Codes].
+// Refusal is the reason why an event was refused, in the error format of RFC 8935 section 2.3, which RFC 8936 also
+// uses. Its code is one of [Codes].
 type Refusal struct {
 	Code        string `json:"err"`
 	Description string `json:"description"`
@@ -11,7 +11,7 @@ type Refusal struct {
 
 func (r *Refusal) Error() string { return r.Description }
 
-// Codes are those that RFC 8935, section 2.4, registers.
+// Codes lists the error codes that RFC 8935 section 2.4 registers.
 var Codes = []string{
 	"invalid_request", "invalid_key", "invalid_issuer", "invalid_audience", "authentication_failed", "access_denied",
 }

@@ -1,11 +1,12 @@
-// Package statuslist publishes which tokens are revoked as Token Status Lists
-// (draft-ietf-oauth-status-list-20), for verifiers that do not ask this node.
+// Package statuslist publishes revoked tokens as Token Status Lists (draft-ietf-oauth-status-list-20), for
+// verifiers that do not call this node.
 //
-// It guarantees that a node which may be further behind than readers keep a list publishes
-// none, and that making lists takes at most a tenth of one processor.
+// A node publishes no list while its staleness may exceed the time for which readers cache one. Building lists
+// takes at most a tenth of one processor.
 //
-// An entry is a jti revocation with the list's URI as issuer and the index as ID. Deriving indices from the sid could
-// show ended sessions but never ended subjects, and a list that seems complete would mislead its readers.
+// An entry is a jti revocation with the list's URI as issuer and the index as ID. Indices are not derived from the
+// sid. Such a list could show ended sessions but never revoked subjects, and it would mislead its readers by
+// seeming complete.
 package statuslist
 
 import (
@@ -31,22 +32,21 @@ import (
 	packed "rescind/token/statuslist"
 )
 
-// List is a Token Status List that an API publishes: the entries that were
-// revoked by the reference of a token (draft-ietf-oauth-status-list-20). Whoever
-// issues the tokens allots the entries. See token.TrustedIssuer.PublishedLists.
+// List configures a Token Status List that an API publishes. The list marks the entries that were revoked through a
+// token's status reference. The issuer of the tokens assigns the entries. See token.TrustedIssuer.PublishedLists.
 type List struct {
-	// Name is the last part of its URI: 1 to 64 letters, digits, -, _ and dots, not at the
-	// beginning.
+	// Name is the last segment of the list's URI. It has 1 to 64 letters, digits, -, _ and dots, and does not start
+	// with a dot.
 	Name string
 
-	// Size is how many entries it has: a multiple of 8 up to MaxSize.
+	// Size is the number of entries: a multiple of 8 up to MaxSize.
 	Size int
 }
 
 // MaxSize bounds List.Size.
 const MaxSize = 1 << 24
 
-// DefaultTTL is for how long readers may keep a list, and this node does.
+// DefaultTTL is the default time for which readers and this node cache a list.
 const DefaultTTL = time.Minute
 
 const (
@@ -94,36 +94,36 @@ const entriesASecond = 1 << 20
 
 var validName = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._-]{0,63}$`)
 
-// Config says what is published. The zero value publishes nothing.
+// Config configures a [Publisher]. The zero value publishes nothing.
 type Config struct {
 	Node   Node
-	Signer Signer // required where there are Lists
+	Signer Signer // required if there are Lists
 
-	Name  string // the URL under which clients know this service
+	Name  string // the public URL of this service
 	Lists []List
-	TTL   time.Duration // see DefaultTTL; from 1 s to 1 h
+	TTL   time.Duration // from 1 s to 1 h; 0 means DefaultTTL
 }
 
-// Node is what a list is made of; *cluster.Node is one.
+// Node provides the revocations from which lists are built. *cluster.Node implements it.
 type Node interface {
 	Check(rescind.Token) rescind.Verdict
 	Status() cluster.Status
 }
 
-// Signer signs statements of this service; *signing.KeySet is one.
+// Signer signs the lists. *signing.KeySet implements it.
 type Signer interface {
 	SignJWT(typ string, claims any) (string, error)
 }
 
-// Publisher serves lists. It does not change.
+// Publisher serves status lists. Its configuration is fixed.
 type Publisher struct {
 	node   Node
 	signer Signer
 	lists  map[string]*published // by name
 }
 
-// New checks the lists of c. What was made of a list by old, which may be nil, stays where
-// the list does.
+// New validates c and returns its Publisher. If old is not nil, the lists that are unchanged keep their cached
+// content.
 func New(c Config, old *Publisher) (*Publisher, error) {
 	if c.TTL == 0 {
 		c.TTL = DefaultTTL
@@ -165,11 +165,11 @@ func (c Config) check(l List) error {
 	return nil
 }
 
-// Empty reports whether there is no list.
+// Empty reports whether no list is configured.
 func (p *Publisher) Empty() bool { return len(p.lists) == 0 }
 
-// Get serves a list. It states what this node knows, of revocations by
-// reference only, and is made anew when its ttl has passed.
+// Get serves a list. The list reflects the revocations by status reference that this node knows. It is rebuilt when
+// its TTL has passed.
 func (p *Publisher) Get(w http.ResponseWriter, r *http.Request) error {
 	list := p.lists[strings.TrimPrefix(r.URL.Path, Prefix)]
 	switch {

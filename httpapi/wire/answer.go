@@ -12,8 +12,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// Write answers with v as JSON. The body is complete before the first byte leaves, so that no answer breaks off in the
-// middle with a status that promised success.
+// Write responds with v as JSON. It encodes the whole body before it sends the status, so an encoding failure
+// cannot truncate a successful response. It panics if v cannot be encoded.
 func Write(w http.ResponseWriter, status int, v any) {
 	// Names come from other members, and an odd byte in one of them must not
 	// hide all the rest.
@@ -38,14 +38,13 @@ func WriteEncoded(w http.ResponseWriter, status int, mediaType string, body []by
 
 var newline = []byte("\n")
 
-// millis shows a duration as a number of milliseconds with the precision of a
-// microsecond, the unit that every member called *_ms has.
+// Millis converts a duration to milliseconds with microsecond precision, the unit of every JSON member named *_ms.
 func Millis(d time.Duration) float64 {
 	return float64(d.Microseconds()) / 1000
 }
 
-// millisOrNull is null where nothing has been measured: 0 would claim that
-// there was no delay.
+// MillisOrNull is like [Millis], but returns nil if the duration is not known. A 0 would claim that there was no
+// delay.
 func MillisOrNull(d time.Duration, known bool) *float64 {
 	if !known {
 		return nil
@@ -54,8 +53,8 @@ func MillisOrNull(d time.Duration, known bool) *float64 {
 	return &ms
 }
 
-// accepts reports whether the values of Accept name mediaType, other than to
-// exclude it.
+// Accepts reports whether the values of an Accept header list mediaType with a quality above 0. Wildcards do not
+// match.
 func Accepts(values []string, mediaType string) bool {
 	for one := range strings.SplitSeq(strings.Join(values, ","), ",") {
 		got, params, err := mime.ParseMediaType(one)

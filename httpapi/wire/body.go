@@ -11,13 +11,12 @@ import (
 	"rescind/internal/problem"
 )
 
-// maxBody bounds every request body in bytes. A token has at most 8 KiB and a
-// revocation a few of 1 KiB, so that nothing honest comes near.
+// MaxBody is the maximum size of a request body in bytes. A token has at most 8 KiB and a revocation a few KiB, so
+// valid requests stay far below it.
 const MaxBody = 64 << 10
 
-// Read returns the whole body, which must be of the given media type and
-// not be compressed: a few bytes of gzip can stand for gigabytes. Errors are of
-// type *problem.Error.
+// Read returns the whole request body, which must have the given media type. It refuses a compressed body, because
+// a few bytes of gzip can expand to gigabytes. Errors are of type *problem.Error.
 func Read(w http.ResponseWriter, r *http.Request, mediaType string) ([]byte, error) {
 	body, label, err := readLabelled(w, r, mediaType)
 	if err == nil && label != charsetUTF8 && !isASCII(string(body)) {

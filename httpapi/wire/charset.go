@@ -39,7 +39,8 @@ func errNotASCII() error {
 		"names another charset than UTF-8; send UTF-8 with charset=utf-8"}
 }
 
-// ReadForm is Read for a form. It returns the values in UTF-8, also if the form is labelled ISO-8859-1.
+// ReadForm is like [Read] for a URL-encoded form. It returns the values in UTF-8, even if the form is labelled
+// ISO-8859-1.
 func ReadForm(w http.ResponseWriter, r *http.Request) (url.Values, error) {
 	body, label, err := readLabelled(w, r, "application/x-www-form-urlencoded")
 	if err != nil {

@@ -12,11 +12,9 @@ import (
 	"rescind/internal/problem"
 )
 
-// decodeStrict reads one JSON object into dst, a pointer to a struct. Unknown
-// and duplicate members, invalid UTF-8 and anything after the object are
-// refused, since a reader that skips them and one that does not would
-// understand two different requests. Errors are of type *problem.Error or
-// *rescind.InvalidError, and repeat no value of the body.
+// Decode parses one JSON object into dst, which points to a struct. It refuses unknown and duplicate members,
+// invalid UTF-8 and trailing data, because two parsers could disagree about such a request. Errors are of type
+// *problem.Error or *rescind.InvalidError, and never quote a value from the body.
 func Decode(body []byte, dst any) error {
 	if jsontext.Value(body).Kind() != jsontext.KindBeginObject {
 		return &problem.Error{Kind: problem.Malformed, Detail: "the body must be a JSON object"}
@@ -74,8 +72,8 @@ func memberName(at jsontext.Pointer) string {
 	return PlainName(at.LastToken())
 }
 
-// plainName returns name if it can be the name of a field, and stands in for it
-// otherwise: a token pasted in the wrong place must not be echoed.
+// PlainName returns name if it looks like a field name, and a placeholder otherwise. This keeps an error from
+// echoing a token that was pasted in the wrong place.
 func PlainName(name string) string {
 	const letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ_"
 	if name == "" || len(name) > 24 || strings.Trim(name, letters) != "" {

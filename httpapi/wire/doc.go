@@ -1,9 +1,8 @@
-// Package wire reads what clients send and writes what they are told, in one form.
+// Package wire reads request bodies and writes JSON responses in the same way for all endpoints.
 //
-// It guarantees:
-//   - A body has at most 64 KiB, is of the stated media type and is not compressed.
-//   - JSON has no unknown and no duplicate members, so that no two readers understand
-//     two different requests.
-//   - An error repeats no value of the request, where a token may be.
-//   - An answer is complete before its first byte leaves.
+// The package guarantees:
+//   - A request body has at most 64 KiB, has the stated media type and is not compressed.
+//   - JSON has no unknown or duplicate members, so two parsers cannot disagree about a request.
+//   - An error never quotes a value from the request, which might be a token.
+//   - A response is fully encoded before its first byte is sent.
 package wire

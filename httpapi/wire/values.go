@@ -13,8 +13,8 @@ import (
 	"rescind"
 )
 
-// text is a JSON string that knows whether it was there: an identifier that
-// was left out takes a default, an empty one is a mistake. A null is refused.
+// Text is a JSON string that records whether it was present. An omitted identifier takes a default, whereas an
+// empty one is a mistake. Text refuses null.
 type Text struct {
 	Value string
 	Set   bool
@@ -33,7 +33,7 @@ func (t *Text) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return nil
 }
 
-// textList is a JSON string, or a list of them.
+// TextList is a JSON string or a list of strings.
 type TextList []string
 
 // UnmarshalJSONFrom reads one or several strings.
@@ -52,8 +52,7 @@ func (l *TextList) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	return nil
 }
 
-// instant is a time in a request: a string in RFC 3339, or a number of seconds
-// since 1970, also with a fraction.
+// Instant is a time in a request: an RFC 3339 string, or a number of Unix seconds that may have a fraction.
 type Instant struct {
 	Value time.Time
 	Set   bool
@@ -63,9 +62,8 @@ var errInstant = &rescind.InvalidError{
 	Problem: "must be an RFC 3339 time or a plain number of Unix seconds, before the year 10000",
 }
 
-// UnmarshalJSONFrom reads a time. It lies after 1970 and before the year
-// 10000, so that no arithmetic on it overflows and it never equals the zero
-// time, which would mean a default that nobody asked for.
+// UnmarshalJSONFrom reads a time after the Unix epoch and before the year 10000. That range prevents overflow, and
+// excludes the zero time, which would select a default.
 func (i *Instant) UnmarshalJSONFrom(dec *jsontext.Decoder) error {
 	val, err := dec.ReadValue()
 	if err != nil {
@@ -125,7 +123,7 @@ func parseUnix(s string) (time.Time, error) {
 	return time.Unix(int64(sec), nsec).UTC(), nil
 }
 
-// lifetime is a duration in a request: a string such as "5m", or a number of seconds.
+// Lifetime is a duration in a request: a string such as "5m", or a whole number of seconds.
 type Lifetime time.Duration
 
 // UnmarshalJSONFrom reads a positive duration of at most a year.

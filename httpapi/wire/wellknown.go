@@ -8,8 +8,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// WriteWellKnown answers with the public document that describes the URL of. The request is for
-// path, which the path of that URL may follow (RFC 8414 section 3.1); any other is answered by 404.
+// WriteWellKnown responds with a public metadata document about the URL in the argument of. The request's path must
+// be path, optionally followed by the path of that URL (RFC 8414 section 3.1). Any other path gets 404.
 func WriteWellKnown(w http.ResponseWriter, r *http.Request, path, of string, document any) {
 	at, err := url.Parse(strings.TrimSuffix(of, "/"))
 	below := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, path), "/")
