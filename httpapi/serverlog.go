@@ -7,41 +7,38 @@ import (
 	"sync/atomic"
 	"time"
 
-	"rescind/internal/admission"
+	"rescind/internal/telemetry"
 )
 
-// serverLog is where net/http writes what is wrong with connections. Strangers cause
-// that: each kind is a line a second at most, and counted.
+const (
+	// serverLogEvery is the shortest time between two log lines of the same kind.
+	serverLogEvery = time.Second
+
+	// maxServerLine bounds the length of a line, which may quote a client.
+	maxServerLine = 512
+)
+
+// serverLog receives net/http's messages about faulty connections. Any client can cause them, so serverLog limits
+// their rate. Failed TLS handshakes are limited separately from other messages, and counted.
 type serverLog struct {
 	log        *slog.Logger
-	handshakes *atomic.Uint64 // TLS handshakes that failed
-
-	handshakeSaid, otherSaid admission.Seldom
+	handshakes *atomic.Uint64 // counts failed TLS handshakes
+	limiter    telemetry.LogLimiter
 }
-
-// serverLogEvery is how often each kind is said, at most.
-const serverLogEvery = time.Second
 
 func newServerLog(l *slog.Logger, handshakes *atomic.Uint64) *log.Logger {
-	return log.New(&serverLog{
-		log: l, handshakes: handshakes,
-		handshakeSaid: admission.Seldom{Period: serverLogEvery}, otherSaid: admission.Seldom{Period: serverLogEvery},
-	}, "", 0)
+	out := &serverLog{log: l, handshakes: handshakes, limiter: telemetry.LogLimiter{Period: serverLogEvery}}
+	return log.New(out, "", 0)
 }
 
-// maxServerLine bounds a line: it may quote a client.
-const maxServerLine = 512
-
-// Write is called with one line at a time.
+// Write receives one line at a time.
 func (s *serverLog) Write(line []byte) (int, error) {
-	n, said := len(line), &s.otherSaid
+	kind := "other"
 	if bytes.Contains(line, []byte("TLS handshake error")) {
 		s.handshakes.Add(1)
-		said = &s.handshakeSaid
+		kind = "handshake"
 	}
-	if muted, ok := said.Allow(time.Now()); ok {
-		line = bytes.TrimSpace(line[:min(n, maxServerLine)])
-		s.log.Warn(string(line), "muted", muted)
-	}
-	return n, nil
+	text := string(bytes.TrimSpace(line[:min(len(line), maxServerLine)]))
+	s.limiter.Do(time.Now(), kind, func(muted int) { s.log.Warn(text, "muted", muted) })
+	return len(line), nil
 }

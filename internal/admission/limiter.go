@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -31,7 +33,7 @@ type Limiter struct {
 	usedBy map[netip.Addr]int64 // keyed by network(address); no entry is 0
 
 	refused atomic.Uint64
-	logged  Seldom
+	logged  telemetry.LogLimiter
 }
 
 // Stats is a snapshot of a Limiter.
@@ -51,7 +53,7 @@ func NewLimiter(name string, capacity int64, log *slog.Logger) *Limiter {
 	}
 	return &Limiter{
 		name: name, capacity: max(capacity, 1), log: log,
-		usedBy: map[netip.Addr]int64{}, logged: Seldom{Period: logEvery},
+		usedBy: map[netip.Addr]int64{}, logged: telemetry.LogLimiter{Period: logEvery},
 	}
 }
 
@@ -106,11 +108,11 @@ func (l *Limiter) Release(from netip.Addr, n int64) {
 
 func (l *Limiter) refuse(from netip.Addr, share bool, used int64) {
 	l.refused.Add(1)
-	if muted, ok := l.logged.Allow(time.Now()); ok {
+	l.logged.Do(time.Now(), "", func(muted int) {
 		l.log.Warn("refused a client: an admission limit is reached",
 			"for", l.name, "address", from.String(), "share_used_up", share,
 			"used", used, "room", l.capacity, "muted", muted)
-	}
+	})
 }
 
 // Stats returns the current usage. The Limiter must not be nil.
