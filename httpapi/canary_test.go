@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/base64"
@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"rescind"
+	"rescind/httpapi"
+	"rescind/internal/testing/apitest"
 )
 
 // TestCanary sends a recognisable token, identifiers and admin secret to every
@@ -16,15 +18,15 @@ import (
 func TestCanary(t *testing.T) {
 	t.Parallel()
 	const admin = "CANARY-admin-secret-0123456789"
-	raw := accessToken(t, "sub", "CANARY-sub", "sid", "CANARY-sid", "jti", "CANARY-jti", "iat", 1700000000)
+	raw := apitest.AccessToken(t, "sub", "CANARY-sub", "sid", "CANARY-sid", "jti", "CANARY-jti", "iat", 1700000000)
 	odd := raw[:len(raw)-4] + "AAAA"
 	signature := raw[strings.LastIndexByte(raw, '.')+1:][:20]
 	payload := strings.Split(raw, ".")[1][:40]
-	r := newRig(t, func(c *Config) {
-		c.AdminToken, c.Providers = []byte(admin), logoutsFor("api")
+	r := apitest.New(t, func(c *httpapi.Config) {
+		c.AdminToken, c.Providers = []byte(admin), apitest.LogoutsFor("api")
 	})
-	r.api.Drain() // so that streams end
-	r.node.status = fullStatus()
+	r.API.Drain() // so that streams end
+	r.Node.State = apitest.FullStatus()
 
 	var out strings.Builder
 	collect := func(rec *httptest.ResponseRecorder) {
@@ -36,33 +38,34 @@ func TestCanary(t *testing.T) {
 		out.Write(rec.Body.Bytes())
 	}
 	for _, verdict := range []rescind.Verdict{rescind.Valid, rescind.Stale, rescind.Unknown, rescind.Revoked} {
-		r.node.verdict = verdict
-		for _, rt := range r.api.settings.Load().routers[everyone].listed {
+		r.Node.Verdict = verdict
+		for _, rt := range r.API.Routes() {
 			for _, bearer := range []string{"", raw, odd, admin, admin + "x"} {
-				if (rt.path == "/oauth2/introspect" || rt.path == "/v1/explain") && bearer == admin {
+				if (rt.Path() == "/oauth2/introspect" || rt.Path() == "/v1/explain") && bearer == admin {
 					continue // their very purpose is to tell the claims; TestIntrospect and TestExplain look at them
 				}
 				for _, query := range []string{"?ack=" + admin, "?" + url.QueryEscape(raw) + "=1", "?timeout=" + raw} {
-					collect(r.do(methodOf(rt), rt.path+query, bearer, "CANARY/"+admin, raw))
+					collect(r.Do(methodOf(rt), rt.Path()+query, bearer, "CANARY/"+admin, raw))
 				}
 				for _, body := range canaryBodies(raw, odd, admin) {
-					collect(r.do(methodOf(rt), rt.path, bearer, mediaTypeOf(body), body))
+					collect(r.Do(methodOf(rt), rt.Path(), bearer, mediaTypeOf(body), body))
 				}
 			}
-			collect(r.do("CANARY-METHOD", rt.path, raw, "", ""))
-			collect(r.do("GET", rt.path+"/CANARY-path/"+raw, raw, "", ""))
+			collect(r.Do("CANARY-METHOD", rt.Path(), raw, "", ""))
+			collect(r.Do("GET", rt.Path()+"/CANARY-path/"+raw, raw, "", ""))
 		}
 	}
-	collect(r.do("POST", consumePath, admin, "application/json", `{"mode":"strict","token":"`+odd+`"}`))
-	r.node.verdict = rescind.Valid
-	r.node.forget()
-	young := accessToken(t, "sub", "CANARY-sub", "sid", "CANARY-sid", "jti", "CANARY-jti")
+	collect(r.Do("POST", apitest.ConsumePath, admin, "application/json", `{"mode":"strict","token":"`+odd+`"}`))
+	r.Node.Verdict = rescind.Valid
+	r.Node.Forget()
+	young := apitest.AccessToken(t, "sub", "CANARY-sub", "sid", "CANARY-sid", "jti", "CANARY-jti")
 	use := `{"mode":"strict","token":"` + young + `"}`
-	wantStatus(t, r.do("POST", consumePath, admin, "application/json", use), 200) // its answer is meant to tell
-	collect(r.do("POST", consumePath, admin, "application/json", use))
+	apitest.WantStatus(t, r.Do("POST", apitest.ConsumePath, admin, "application/json", use),
+		200) // its answer is meant to tell
+	collect(r.Do("POST", apitest.ConsumePath, admin, "application/json", use))
 	signatures := []string{signature, young[strings.LastIndexByte(young, '.')+1:][:20]}
-	collect(r.do("GET", "/metrics", "", "", ""))
-	for name, text := range map[string]string{"log": r.log.String(), "answers": out.String()} {
+	collect(r.Do("GET", "/metrics", "", "", ""))
+	for name, text := range map[string]string{"log": r.Log.String(), "answers": out.String()} {
 		for _, secret := range append(signatures, "CANARY", payload,
 			base64.RawURLEncoding.EncodeToString([]byte("CANARY-jti"))) {
 			if i := strings.Index(text, secret); i >= 0 {
@@ -70,7 +73,7 @@ func TestCanary(t *testing.T) {
 			}
 		}
 	}
-	if !strings.Contains(r.log.String(), `"msg":"revoked"`) {
+	if !strings.Contains(r.Log.String(), `"msg":"revoked"`) {
 		t.Error("nothing was revoked, so that the audit trail was not searched")
 	}
 }
@@ -87,11 +90,11 @@ func canaryBodies(raw, odd, admin string) []string {
 	}
 }
 
-func methodOf(rt route) string {
-	if rt.method == anyMethod {
+func methodOf(rt httpapi.Route) string {
+	if rt.Method() == httpapi.AnyMethod {
 		return "POST"
 	}
-	return rt.method
+	return rt.Method()
 }
 
 func mediaTypeOf(body string) string {

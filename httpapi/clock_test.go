@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http"
@@ -9,17 +9,19 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/httpapi"
 	"rescind/httpapi/provider"
+	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 
 // contradicted is a node whose peers say that its clock is wrong.
-type contradicted struct{ *fakeNode }
+type contradicted struct{ *apitest.FakeNode }
 
 func (contradicted) KnowsTime() bool { return false }
 
 func (n contradicted) Check(t rescind.Token) rescind.Verdict {
-	if v := n.fakeNode.Check(t); v == rescind.Revoked {
+	if v := n.FakeNode.Check(t); v == rescind.Revoked {
 		return v
 	}
 	return rescind.Unknown
@@ -37,37 +39,44 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 		"not yet valid":   {"nbf", now.Add(24 * time.Hour).Unix(), "exp", now.Add(25 * time.Hour).Unix()},
 		"living too long": {"iat", nil, "exp", now.Add(300 * 24 * time.Hour).Unix()},
 	}
-	ask := map[string]func(r *rig, raw []any) *httptest.ResponseRecorder{
-		"check": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.do("GET", "/v1/check", accessToken(r.t, c...), "", "")
+	ask := map[string]func(r *apitest.Rig, raw []any) *httptest.ResponseRecorder{
+		"check": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Do("GET", "/v1/check", apitest.AccessToken(r.T, c...), "", "")
 		},
-		"introspection": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.form("/oauth2/introspect", testAdmin, url.Values{"token": {accessToken(r.t, c...)}}.Encode())
+		"introspection": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Form("/oauth2/introspect", apitest.AdminToken,
+				url.Values{"token": {apitest.AccessToken(r.T, c...)}}.Encode())
 		},
-		"log out": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.do("DELETE", "/v1/session", accessToken(r.t, c...), "", "")
+		"log out": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Do("DELETE", "/v1/session", apitest.AccessToken(r.T, c...), "", "")
 		},
-		"log out everywhere": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.do("DELETE", "/v1/sessions", accessToken(r.t, c...), "", "")
+		"log out everywhere": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Do("DELETE", "/v1/sessions", apitest.AccessToken(r.T, c...), "", "")
 		},
-		"consume": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.post(consumePath, `{"token":"`+accessToken(r.t, c...)+`","mode":"available"}`)
+		"consume": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Post(apitest.ConsumePath, `{"token":"`+apitest.AccessToken(r.T, c...)+`","mode":"available"}`)
 		},
-		"back-channel logout": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.form("/v1/backchannel-logout", "", "logout_token="+sign(r.t, "logout+jwt", logoutClaimsOf(c...)))
+		"back-channel logout": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Form("/v1/backchannel-logout", "", "logout_token="+
+				apitest.Sign(r.T, "logout+jwt", apitest.LogoutClaims(c...)))
 		},
-		"a security event": func(r *rig, c []any) *httptest.ResponseRecorder {
-			return r.push(sign(r.t, token.TypeEvent, event(sessionRevoked, bySession, append(c, "exp", nil)...)))
+		"a security event": func(r *apitest.Rig, c []any) *httptest.ResponseRecorder {
+			return r.Push(apitest.Sign(r.T, token.TypeEvent,
+				apitest.Event(apitest.SessionRevoked, apitest.BySession, append(c, "exp", nil)...)))
 		},
 	}
-	for state, change := range map[string]func(*Config){
-		"loading":      func(c *Config) { c.Node.(*fakeNode).verdict = rescind.Unknown },
-		"contradicted": func(c *Config) { c.Verifier = newVerifier(t, contradicted{c.Node.(*fakeNode)}) },
-		"sure":         func(*Config) {},
+	for state, change := range map[string]func(*httpapi.Config){
+		"loading": func(c *httpapi.Config) { c.Node.(*apitest.FakeNode).Verdict = rescind.Unknown },
+		"contradicted": func(c *httpapi.Config) {
+			c.Verifier = apitest.NewVerifier(t,
+				contradicted{c.Node.(*apitest.FakeNode)})
+		},
+		"sure": func(*httpapi.Config) {},
 	} {
-		r := newRig(t, func(c *Config) {
+		r := apitest.New(t, func(c *httpapi.Config) {
 			c.Providers = map[string]provider.Settings{
-				testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{relyingParty}},
+				apitest.Issuer: {EventAudience: []string{apitest.EventAudience},
+					LogoutAudience: []string{apitest.RelyingParty}},
 			}
 			change(c)
 		})
@@ -79,7 +88,7 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 				if endpoint == "log out" && what == "expired" && state == "sure" {
 					continue // it ends its session
 				}
-				rec := f(r.in(t), claims)
+				rec := f(r.For(t), claims)
 				inactive := rec.Code == http.StatusOK && strings.Contains(rec.Body.String(), `"active":false`)
 				switch refused := rec.Code == http.StatusUnauthorized || rec.Code == http.StatusBadRequest || inactive; {
 				case state == "sure" && !refused:
@@ -89,9 +98,9 @@ func TestNoInterfaceRefusesByAClockInDoubt(t *testing.T) {
 				}
 			}
 		}
-		revoked := accessToken(t, times["expired"]...)
-		r.node.revokeForEver(rescind.Key{Scope: rescind.ScopeSub, Issuer: testIssuer, ID: "alice"})
-		if rec := r.do("GET", "/v1/check", revoked, "", ""); rec.Code != http.StatusUnauthorized {
+		revoked := apitest.AccessToken(t, times["expired"]...)
+		r.Node.RevokeForEver(rescind.Key{Scope: rescind.ScopeSub, Issuer: apitest.Issuer, ID: "alice"})
+		if rec := r.Do("GET", "/v1/check", revoked, "", ""); rec.Code != http.StatusUnauthorized {
 			t.Errorf("a token that is known to be revoked, the node is %s: %d", state, rec.Code)
 		}
 	}

@@ -1,11 +1,13 @@
-package httpapi
+package httpapi_test
 
 import (
 	"net/http/httptest"
 	"strings"
 	"testing"
 
+	"rescind/httpapi"
 	"rescind/httpapi/statuslist"
+	"rescind/internal/testing/apitest"
 )
 
 const page = "https://app.example"
@@ -13,14 +15,14 @@ const page = "https://app.example"
 // TestOtherOrigins: pages of the origins that are named may log their users out and read
 // refusals; others, and endpoints for administrators, are as if there were no setting.
 func TestOtherOrigins(t *testing.T) {
-	r := newRig(t, func(c *Config) { c.Origins = []string{page} })
+	r := apitest.New(t, func(c *httpapi.Config) { c.Origins = []string{page} })
 	from := func(origin, method, path string, more ...string) *httptest.ResponseRecorder {
-		req := newReq(t, method, path, "", "")
+		req := apitest.NewRequest(t, method, path, "", "")
 		req.Header.Set("Origin", origin)
 		for i := 0; i < len(more); i += 2 {
 			req.Header.Set(more[i], more[i+1])
 		}
-		return r.send(req)
+		return r.Send(req)
 	}
 	preflight := []string{"Access-Control-Request-Method", "DELETE"}
 	for name, c := range map[string]struct {
@@ -28,16 +30,17 @@ func TestOtherOrigins(t *testing.T) {
 		status int
 		shared bool
 	}{
-		"preflight":               {from(page, "OPTIONS", "/v1/session", preflight...), 204, true},
-		"logout without a token":  {from(page, "DELETE", "/v1/session"), 401, true},
-		"check":                   {from(page, "GET", "/v1/check"), 401, true},
-		"check of a preflight":    {from(page, "OPTIONS", "/v1/check/x", preflight...), 401, true},
-		"OPTIONS, not of a page":  {from(page, "OPTIONS", "/v1/session"), 405, true},
-		"preflight of another":    {from("https://evil.example", "OPTIONS", "/v1/session", preflight...), 405, false},
-		"another's check":         {from("https://evil.example", "GET", "/v1/check"), 401, false},
-		"no origin":               {from("null", "GET", "/v1/check"), 401, false},
-		"an administrator's":      {from(page, "OPTIONS", "/v1/revocations", preflight...), 405, false},
-		"an administrator's view": {from(page, "GET", "/v1/cluster", "Authorization", "Bearer "+testAdmin), 200, false},
+		"preflight":              {from(page, "OPTIONS", "/v1/session", preflight...), 204, true},
+		"logout without a token": {from(page, "DELETE", "/v1/session"), 401, true},
+		"check":                  {from(page, "GET", "/v1/check"), 401, true},
+		"check of a preflight":   {from(page, "OPTIONS", "/v1/check/x", preflight...), 401, true},
+		"OPTIONS, not of a page": {from(page, "OPTIONS", "/v1/session"), 405, true},
+		"preflight of another":   {from("https://evil.example", "OPTIONS", "/v1/session", preflight...), 405, false},
+		"another's check":        {from("https://evil.example", "GET", "/v1/check"), 401, false},
+		"no origin":              {from("null", "GET", "/v1/check"), 401, false},
+		"an administrator's":     {from(page, "OPTIONS", "/v1/revocations", preflight...), 405, false},
+		"an administrator's view": {from(page, "GET", "/v1/cluster", "Authorization", "Bearer "+apitest.AdminToken), 200,
+			false},
 	} {
 		if c.rec.Code != c.status {
 			t.Errorf("%s: status %d, want %d", name, c.rec.Code, c.status)
@@ -60,17 +63,18 @@ func TestOtherOrigins(t *testing.T) {
 
 // TestCachedAnswersFitEveryPage: what caches may keep is the same for all origins.
 func TestCachedAnswersFitEveryPage(t *testing.T) {
-	r, _ := statusRig(t, newFakeNode(), testBase)
-	rules := *r.api.settings.Load()
-	rules.origins = []string{page}
-	r.api.serve(&rules)
-	r.api.settings.Store(&rules)
+	r, _ := apitest.NewStatusListRig(t, apitest.NewFakeNode(), apitest.BaseURL)
+	cfg := r.Config
+	cfg.Origins = []string{page}
+	if err := r.API.Reconfigure(cfg); err != nil {
+		t.Fatal(err)
+	}
 	for _, path := range []string{"/.well-known/jwks.json", statuslist.Prefix + "idp"} {
 		for _, origin := range []string{"", page} {
-			req := newReq(t, "GET", path, "", "")
+			req := apitest.NewRequest(t, "GET", path, "", "")
 			req.Header.Set("Origin", origin)
-			rec := r.send(req)
-			wantStatus(t, rec, 200)
+			rec := r.Send(req)
+			apitest.WantStatus(t, rec, 200)
 			if got := rec.Header().Get("Access-Control-Allow-Origin"); got != "*" {
 				t.Errorf("%s for %q may be read by %q", path, origin, got)
 			}

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"errors"
@@ -6,21 +6,25 @@ import (
 	"reflect"
 	"testing"
 
+	"rescind/httpapi"
 	"rescind/httpapi/provider"
+	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 
 func TestDeprecatedProviderFields(t *testing.T) {
-	r := newRig(t, func(c *Config) { c.LogoutAudience = map[string][]string{testIssuer: {relyingParty}} })
-	if got := r.logout(sign(t, "logout+jwt", logoutClaimsOf())); got != http.StatusOK {
+	r := apitest.New(t, func(c *httpapi.Config) {
+		c.LogoutAudience = map[string][]string{apitest.Issuer: {apitest.RelyingParty}}
+	})
+	if got := r.Logout(apitest.Sign(t, "logout+jwt", apitest.LogoutClaims())); got != http.StatusOK {
 		t.Errorf("a logout token gets %d", got)
 	}
 
-	got := Config{
+	got := httpapi.Config{
 		Providers:     map[string]provider.Settings{"a": {LogoutAudience: []string{"x"}}},
 		EventAudience: map[string][]string{"a": {"y"}, "b": {"z"}},
 		EventSubjects: map[string][]string{"b": {"a"}},
-	}.providers()
+	}.MergedProviders()
 	want := map[string]provider.Settings{
 		"a": {LogoutAudience: []string{"x"}, EventAudience: []string{"y"}},
 		"b": {EventAudience: []string{"z"}, EventSubjects: []string{"a"}},
@@ -31,13 +35,13 @@ func TestDeprecatedProviderFields(t *testing.T) {
 }
 
 func TestDeprecatedJudge(t *testing.T) {
-	api, bearer := newRig(t).api, []string{"Bearer " + accessToken(t)}
-	verified, err := api.Judge(t.Context(), Question{Authorization: bearer})
+	api, bearer := apitest.New(t).API, []string{"Bearer " + apitest.AccessToken(t)}
+	verified, err := api.Judge(t.Context(), httpapi.Question{Authorization: bearer})
 	if err != nil {
 		t.Fatal(err)
 	}
 	identity := http.Header{}
-	if WriteIdentity(identity, verified); len(identity) != 3 || identity.Get("X-Auth-Subject") != "alice" {
+	if httpapi.WriteIdentity(identity, verified); len(identity) != 3 || identity.Get("X-Auth-Subject") != "alice" {
 		t.Errorf("the identity is %v", identity)
 	}
 
@@ -46,10 +50,11 @@ func TestDeprecatedJudge(t *testing.T) {
 		asked++
 		return token.Requirement{Scope: []string{"nobody-has-this"}}, nil
 	}
-	if _, err := api.Judge(t.Context(), Question{Require: require}); !errors.Is(err, token.ErrNoToken) || asked != 0 {
+	if _, err := api.Judge(t.Context(), httpapi.Question{Require: require}); !errors.Is(err, token.ErrNoToken) ||
+		asked != 0 {
 		t.Errorf("without a token: %v, after %d calls of Require", err, asked)
 	}
-	_, err = api.Judge(t.Context(), Question{Authorization: bearer, Require: require})
+	_, err = api.Judge(t.Context(), httpapi.Question{Authorization: bearer, Require: require})
 	if refusal := api.RefusalOf(t.Context(), err); refusal.Status != http.StatusForbidden || len(refusal.Body) == 0 {
 		t.Errorf("without the scope: %+v", refusal)
 	}

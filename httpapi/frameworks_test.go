@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"fmt"
@@ -13,25 +13,15 @@ import (
 	"rescind/httpapi/admin"
 	"rescind/httpapi/forwardauth"
 	"rescind/internal/problem"
+	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
-
-// frameworkRig returns an API whose issuer has the settings that change makes.
-func frameworkRig(t *testing.T, change func(*token.TrustedIssuer)) *rig {
-	r := newRig(t)
-	issuer := token.TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"HS256"}, HS256Secret: testKey}
-	change(&issuer)
-	if err := r.api.cfg.Verifier.SetIssuers([]token.TrustedIssuer{issuer}); err != nil {
-		t.Fatal(err)
-	}
-	return r
-}
 
 const refreshRoute = "/v1/check?require_type=refresh"
 
 func TestCheckRequireType(t *testing.T) {
-	r := newRig(t)
-	access, refresh := accessToken(t), sign(t, "JWT", claims("token_type", "refresh"))
+	r := apitest.New(t)
+	access, refresh := apitest.AccessToken(t), apitest.Sign(t, "JWT", apitest.Claims("token_type", "refresh"))
 	for _, c := range []struct {
 		target, original    string
 		ofAccess, ofRefresh int
@@ -54,7 +44,7 @@ func TestCheckRequireType(t *testing.T) {
 			if c.original != "" {
 				req.Header.Set("X-Forwarded-Uri", c.original)
 			}
-			if got := r.send(req).Code; got != want {
+			if got := r.Send(req).Code; got != want {
 				t.Errorf("%+v, access token %v: %d; want %d", c, raw == access, got, want)
 			}
 		}
@@ -67,36 +57,39 @@ func TestCheckRequireType(t *testing.T) {
 func TestEveryLogoutCoversTheRefreshWindow(t *testing.T) {
 	const window = 14 * 24 * time.Hour
 	exp := time.Now().Add(-time.Hour).Truncate(time.Second)
-	raw := sign(t, "JWT", jwt.MapClaims{
+	raw := apitest.Sign(t, "JWT", jwt.MapClaims{
 		"iss": "https://app.test/api/refresh", "sub": 7, "prv": "user", "jti": "j", "exp": exp.Unix(),
 		"iat": exp.Add(-time.Hour).Unix(),
 	})
-	revocation := func(body string) func(*rig) *httptest.ResponseRecorder {
-		return func(r *rig) *httptest.ResponseRecorder { return r.post("/v1/revocations", body) }
+	revocation := func(body string) func(*apitest.Rig) *httptest.ResponseRecorder {
+		return func(r *apitest.Rig) *httptest.ResponseRecorder { return r.Post("/v1/revocations", body) }
 	}
-	for name, logOut := range map[string]func(*rig) *httptest.ResponseRecorder{
-		"session":    func(r *rig) *httptest.ResponseRecorder { return r.do("DELETE", "/v1/session", raw, "", "") },
-		"everywhere": func(r *rig) *httptest.ResponseRecorder { return r.do("DELETE", "/v1/sessions", raw, "", "") },
-		"RFC 7009":   func(r *rig) *httptest.ResponseRecorder { return r.form("/oauth2/revoke", "", "token="+raw) },
-		"token":      revocation(fmt.Sprintf(`{"token":%q}`, raw)),
-		"jti":        revocation(fmt.Sprintf(`{"scope":"jti","id":"j","expires_at":%d}`, exp.Unix())),
-		"alias":      revocation(`{"scope":"sub","id":"user:7","iss":"https://app.test/api/login"}`),
+	for name, logOut := range map[string]func(*apitest.Rig) *httptest.ResponseRecorder{
+		"session": func(r *apitest.Rig) *httptest.ResponseRecorder { return r.Do("DELETE", "/v1/session", raw, "", "") },
+		"everywhere": func(r *apitest.Rig) *httptest.ResponseRecorder {
+			return r.Do("DELETE", "/v1/sessions", raw, "",
+				"")
+		},
+		"RFC 7009": func(r *apitest.Rig) *httptest.ResponseRecorder { return r.Form("/oauth2/revoke", "", "token="+raw) },
+		"token":    revocation(fmt.Sprintf(`{"token":%q}`, raw)),
+		"jti":      revocation(fmt.Sprintf(`{"scope":"jti","id":"j","expires_at":%d}`, exp.Unix())),
+		"alias":    revocation(`{"scope":"sub","id":"user:7","iss":"https://app.test/api/login"}`),
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := frameworkRig(t, func(i *token.TrustedIssuer) {
+			r := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) {
 				i.IssuerAliases, i.RefreshWindow = []string{"https://app.test/*"}, window
 				i.LenientClaims, i.SubjectPrefixClaim = true, "prv"
 			})
-			wantReason(t, r.do("GET", "/v1/check", raw, "", ""), "expired")
-			rec := r.do("GET", refreshRoute, raw, "", "")
-			if wantStatus(t, rec, 200); rec.Header().Get("X-Auth-Subject") != "user:7" {
+			wantReason(t, r.Do("GET", "/v1/check", raw, "", ""), "expired")
+			rec := r.Do("GET", refreshRoute, raw, "", "")
+			if apitest.WantStatus(t, rec, 200); rec.Header().Get("X-Auth-Subject") != "user:7" {
 				t.Errorf("the subject is %q", rec.Header().Get("X-Auth-Subject"))
 			}
 			if rec := logOut(r); rec.Code/100 != 2 || strings.Contains(rec.Body.String(), "warnings") {
 				t.Fatalf("%d: %s", rec.Code, rec.Body)
 			}
-			wantReason(t, r.do("GET", refreshRoute, raw, "", ""), "revoked")
-			for _, f := range r.api.cfg.Verifier.Explain(raw).Findings {
+			wantReason(t, r.Do("GET", refreshRoute, raw, "", ""), "revoked")
+			for _, f := range r.Config.Verifier.Explain(raw).Findings {
 				if f.Covers && f.Record.ExpiresAt.Time().Before(exp.Add(window)) {
 					t.Errorf("the revocation ends at %v, within the window", f.Record.ExpiresAt.Time())
 				}
@@ -109,9 +102,9 @@ func TestTokensWithoutATimeOfIssueAreAFinding(t *testing.T) {
 	for finding, lifetime := range map[string]time.Duration{
 		"issuer-tokens-undated": 0, "issuer-tokens-misdated": time.Minute,
 	} {
-		r := frameworkRig(t, func(i *token.TrustedIssuer) { i.AccessLifetime = lifetime })
-		r.do("GET", "/v1/check", accessToken(t, "iat", nil), "", "")
-		if body := r.do("GET", "/v1/cluster", testAdmin, "", "").Body.String(); !strings.Contains(body, finding) {
+		r := apitest.NewFrameworkRig(t, func(i *token.TrustedIssuer) { i.AccessLifetime = lifetime })
+		r.Do("GET", "/v1/check", apitest.AccessToken(t, "iat", nil), "", "")
+		if body := r.Do("GET", "/v1/cluster", apitest.AdminToken, "", "").Body.String(); !strings.Contains(body, finding) {
 			t.Errorf("no finding %s in %s", finding, body)
 		}
 	}
@@ -119,20 +112,20 @@ func TestTokensWithoutATimeOfIssueAreAFinding(t *testing.T) {
 
 func wantReason(t *testing.T, rec *httptest.ResponseRecorder, reason string) {
 	t.Helper()
-	if got := decode[problem.Body](t, rec.Body); got.Type != problem.Token.Type() || got.Reason != reason {
+	if got := apitest.Decode[problem.Body](t, rec.Body); got.Type != problem.Token.Type() || got.Reason != reason {
 		t.Errorf("%+v; want the reason %q", got, reason)
 	}
 }
 
 func TestOnlyExplanationsQuoteTokenAndSettings(t *testing.T) {
-	r := newRig(t)
-	raw := accessToken(t, "sub", 4711)
-	rec := r.do("GET", "/v1/check", raw, "", "")
+	r := apitest.New(t)
+	raw := apitest.AccessToken(t, "sub", 4711)
+	rec := r.Do("GET", "/v1/check", raw, "", "")
 	if body := rec.Body.String(); !strings.Contains(body, "sub") || strings.Contains(body, "4711") {
 		t.Errorf("the client is told %s", body)
 	}
 	wantReason(t, rec, "")
-	e := decode[admin.Explanation](t, r.post("/v1/explain", fmt.Sprintf(`{"token":%q}`, raw)).Body)
+	e := apitest.Decode[admin.Explanation](t, r.Post("/v1/explain", fmt.Sprintf(`{"token":%q}`, raw)).Body)
 	if e.Claim != "sub" || e.Found != "4711" || !strings.Contains(e.Advice, "lenient-claims") {
 		t.Errorf("%+v", e)
 	}

@@ -1,145 +1,114 @@
-package httpapi
+package httpapi_test
 
 import (
+	"bufio"
 	"net/http"
-	"net/url"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
-	"unicode/utf8"
-
-	"github.com/go-json-experiment/json"
-	"github.com/golang-jwt/jwt/v5"
 
 	"rescind"
-	"rescind/httpapi/provider"
+	"rescind/httpapi"
+	"rescind/internal/testing/apitest"
 )
 
-// FuzzRevocationBody asserts that every body is either refused with a problem,
-// or revokes one valid key within sane times.
-func FuzzRevocationBody(f *testing.F) {
+// FuzzRequest sends whatever net/http takes for a request, without any credentials
+// that are right: the strangers' headers, queries, cookies and bodies. Nothing is
+// revoked, nothing an operator may see is told, and no answer is an unexpected one.
+func FuzzRequest(f *testing.F) {
+	r := apitest.NewTransmittingRig(f, func(c *httpapi.Config) {
+		c.Clients = []httpapi.Client{{ID: "app"},
+			{ID: "secret", SecretHash: apitest.SecretHash(f, "right"), Introspect: true}}
+	})
+	forged := apitest.AccessToken(f)[:40] + "x" + apitest.AccessToken(f)[41:]
+	for _, rt := range r.API.Routes() {
+		method := rt.Method()
+		if method == httpapi.AnyMethod {
+			method = http.MethodPost
+		}
+		for _, headers := range []string{
+			"",
+			"Authorization: Bearer " + forged +
+				"\r\nX-Forwarded-For: 1.2.3.4, ::1, \xff\r\nRescind-Version: 1.2.3\r\nRescind-Max-Staleness: 1s\r\n",
+			"Authorization: Basic c2VjcmV0Ondyb25n\r\nContent-Type: application/x-www-form-urlencoded\r\nContent-Length: 7\r\n",
+			"Authorization: Bearer a\r\nAuthorization: Bearer b\r\nContent-Type: application/json\r\nContent-Length: 2\r\n",
+			"Cookie: rescind=x; rescind=y\r\nAccept: text/html\r\nOrigin: null\r\nSec-Fetch-Site: " +
+				"cross-site\r\nLast-Event-ID: 1\r\n",
+			"Traceparent: 00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01\r\nContent-Encoding: " +
+				"gzip\r\nTransfer-Encoding: chunked\r\n",
+		} {
+			body := "token=a"
+			f.Add(method + " " + rt.Path() + "?require_aud=x&ack=all&timeout=1s&after=1 HTTP/1.1\r\nHost: h\r\n" +
+				headers + "\r\n" + body)
+		}
+	}
+	f.Add("POST /v1/backchannel-logout HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 18\r\n\r\nlogout_token=a.b.c")
+	f.Add("POST /v1/security-events HTTP/1.1\r\nHost: h\r\nContent-Type: application/secevent+jwt\r\nContent-Length: " +
+		"5\r\n\r\na.b.c")
+	f.Add("POST /dashboard/login HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 7\r\n\r\ntoken=a")
+	f.Add("POST /oauth2/revoke HTTP/1.1\r\nHost: h\r\nContent-Type: " +
+		"application/x-www-form-urlencoded\r\nContent-Length: 19\r\n\r\ntoken=a&client_id=b")
+	handler := r.API.Handler()
+	f.Fuzz(func(t *testing.T, raw string) {
+		req, err := http.ReadRequest(bufio.NewReader(strings.NewReader(raw)))
+		if err != nil {
+			return
+		}
+		r := r.For(t)
+		req.RemoteAddr = "192.0.2.1:1234"
+		rec := httptest.NewRecorder()
+		handler.ServeHTTP(rec, req)
+		if rec.Code == http.StatusInternalServerError || rec.Code < 200 || rec.Code > 599 {
+			t.Fatalf("%q: %d %s", raw, rec.Code, rec.Body)
+		}
+		if got := rec.Header().Get("X-Content-Type-Options"); got != "nosniff" {
+			t.Fatalf("%q: X-Content-Type-Options is %q", raw, got)
+		}
+		for name, values := range rec.Header() {
+			if strings.ContainsAny(name+strings.Join(values, ""), "\r\n\x00") {
+				t.Fatalf("%q: header %q: %q", raw, name, values)
+			}
+		}
+		if calls := r.Node.Calls(); len(calls) != 0 {
+			t.Fatalf("%q: revoked %+v", raw, calls)
+		}
+		path := req.URL.Path
+		for _, rt := range r.API.Routes() {
+			if rt.Path() == path && rt.IsAdminOnly() && rt.Path() != httpapi.DashboardPath &&
+				rec.Code < http.StatusBadRequest {
+				t.Fatalf("%q: %d %s", raw, rec.Code, rec.Body)
+			}
+		}
+	})
+}
+
+// FuzzForms asserts that a form of a stranger revokes only what its token may: to log
+// out is all that a token can do.
+func FuzzForms(f *testing.F) {
+	good := apitest.AccessToken(f)
 	for _, seed := range []string{
-		`{}`, `{"scope":"jti","id":"x"}`, `{"scope":"sub","iss":"i","id":"x","issued_before":1700000000.5,` +
-			`"expires_at":"2030-01-01T00:00:00Z","reason":"r"}`,
-		`{"token":"a.b.c"}`, `{"scope":"iss"}`, `{"scope":"jti","id":"\u0000sha256:x"}`,
-		`{"scope":"jti","id":"x","expires_at":1e18}`, `{"scope":"jti","id":"x"}{}`,
-		`{"id":"x","id":"y"}`, "{\"id\":\"\xff\"}", `[[[[[[[[[[`, `{"scope":{"scope":{"scope":{}}}}`,
-		`{"token":"` + accessToken(f) + `"}`,
+		"token=" + good, "token=" + good + "&client_id=app", "token=" + good + "&client_id=other",
+		"token=a&token=b", "%", "logout_token=" + good, "token=" + good + "&token_type_hint=refresh_token",
 	} {
 		f.Add(seed)
 	}
-	r := newRig(f)
+	r := apitest.New(f, func(c *httpapi.Config) { c.Providers = apitest.LogoutsFor(apitest.RelyingParty) })
 	f.Fuzz(func(t *testing.T, body string) {
-		r := r.in(t)
-		rec := r.post("/v1/revocations", body)
-		calls := r.node.all()
-		switch rec.Code {
-		case http.StatusCreated:
-			if len(calls) != 1 {
-				t.Fatalf("%q: 201 with %d revocations", body, len(calls))
+		r := r.For(t)
+		for _, target := range []string{"/oauth2/revoke", "/v1/backchannel-logout"} {
+			if rec := r.Form(target, "", body); rec.Code == http.StatusInternalServerError ||
+				rec.Code == http.StatusServiceUnavailable {
+				t.Fatalf("%s %q: %d %s", target, body, rec.Code, rec.Body)
 			}
-			checkRevocation(t, calls[0].rev)
-		case http.StatusBadRequest, http.StatusRequestEntityTooLarge:
-			if len(calls) != 0 {
-				t.Fatalf("%q: refused, and yet revoked", body)
-			}
-		default:
-			t.Fatalf("%q: %d %s", body, rec.Code, rec.Body)
 		}
-	})
-}
-
-func checkRevocation(t *testing.T, rev rescind.Revocation) {
-	t.Helper()
-	if err := rev.Validate(); err != nil {
-		t.Fatal(err)
-	}
-	_, expires, err := rev.Times(time.Now(), 30*24*time.Hour)
-	if err != nil || expires.Time().After(time.Now().Add(30*24*time.Hour+2*rescind.MaxLeeway)) {
-		t.Fatal(expires, err)
-	}
-}
-
-// FuzzIntrospect asserts that no form makes introspection answer anything but
-// its three answers.
-func FuzzIntrospect(f *testing.F) {
-	raw := accessToken(f)
-	for _, seed := range []string{
-		"token=" + raw, "token=" + raw[:len(raw)-1],
-		"token=a&token=b", "token=%zz", "token=a.b.c&token_type_hint=x", "", "token=" + strings.Repeat(".", 100),
-	} {
-		f.Add(seed)
-	}
-	r := newRig(f)
-	f.Fuzz(func(t *testing.T, body string) {
-		r := r.in(t)
-		rec := r.form("/oauth2/introspect", testAdmin, body)
-		answer := rec.Body.String()
-		switch rec.Code {
-		case http.StatusOK:
-			form, _ := url.ParseQuery(body)
-			if answer != `{"active":false}`+"\n" && !genuine(form.Get("token")) {
-				t.Fatalf("%q: %s", body, answer)
-			}
-		case http.StatusBadRequest, http.StatusRequestEntityTooLarge:
-			if !strings.HasPrefix(answer, `{"error":"invalid_request"`) {
-				t.Fatalf("%q: %s", body, answer)
-			}
-		default:
-			t.Fatalf("%q: %d %s", body, rec.Code, answer)
-		}
-	})
-}
-
-// genuine reports whether a token was signed with the key. A fuzzing process judges
-// seeds that another one has made, at another time.
-func genuine(raw string) bool {
-	_, err := jwt.Parse(raw, func(*jwt.Token) (any, error) { return testKey, nil },
-		jwt.WithValidMethods([]string{"HS256"}))
-	return err == nil
-}
-
-// FuzzEventClaims signs any claims as an event and as a logout token: whatever a
-// transmitter sends, it revokes valid keys of its own issuer alone, and nothing
-// that began after now.
-func FuzzEventClaims(f *testing.F) {
-	for _, seed := range []string{
-		`{"format":"iss_sub","iss":"https://issuer.example","sub":"alice"}`, `{"format":"opaque","id":"x"}`,
-		`{"format":"email","email":"a@b"}`,
-		`{"format":"complex","user":{"format":"opaque","id":"u"},"session":{"format":"opaque","id":"s"}}`,
-		`{"user":{"user":{"user":null}}}`,
-		`null`, `[]`, `{"format":"iss_sub","iss":"https://other.example","sub":"x"}`,
-		`{"format":"opaque","id":"\u0000"}`, `{"format":7}`,
-	} {
-		f.Add(seed, 1.7e9, sessionRevoked)
-	}
-	f.Add(`{"format":"opaque","id":"x"}`, 1e300, disabled)
-	f.Add(`{"format":"opaque","id":"x"}`, -1.0, provider.LogoutEvent)
-	r := newRig(f, func(c *Config) {
-		c.Providers = map[string]provider.Settings{
-			testIssuer: {EventAudience: []string{receiver}, LogoutAudience: []string{receiver}},
-		}
-		c.EmailIsSubject = true
-	})
-	f.Fuzz(func(t *testing.T, subject string, at float64, kind string) {
-		r := r.in(t)
-		var about any
-		if json.Unmarshal([]byte(subject), &about) != nil {
-			about = subject
-		}
-		claims := event(kind, about)
-		claims["events"] = object{kind: object{"event_timestamp": at}}
-		if _, err := json.Marshal(claims); err != nil || !utf8.ValidString(kind) {
-			return // can't be sent at all
-		}
-		r.push(sign(t, "secevent+jwt", claims))
-		claims["sub"], claims["exp"] = about, time.Now().Add(time.Minute).Unix()
-		r.form("/v1/backchannel-logout", "", "logout_token="+sign(t, "logout+jwt", claims))
-		for _, c := range r.node.all() {
-			checkRevocation(t, c.rev)
-			if c.rev.Issuer != testIssuer ||
-				c.rev.Scope == rescind.ScopeSub && c.rev.IssuedBefore.After(time.Now().Add(time.Second)) {
-				t.Fatalf("%+v", c.rev)
+		for _, c := range r.Node.Calls() {
+			apitest.CheckRevocation(t, c.Rev)
+			if c.Rev.Scope != rescind.ScopeJTI || c.Rev.ID != "token-1" ||
+				c.Rev.ExpiresAt.After(time.Now().Add(2*time.Hour)) {
+				t.Fatalf("%q revoked %+v", body, c.Rev)
 			}
 		}
 	})

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"crypto/ed25519"
@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 
@@ -31,11 +32,11 @@ func TestReadinessNeedsSomeIssuersKeys(t *testing.T) {
 	eddsa := []string{"EdDSA"}
 	down := token.TrustedIssuer{Issuer: "https://down.example", Algorithms: eddsa, JWKSURL: provider.URL + "/down"}
 	slow := token.TrustedIssuer{Issuer: "https://slow.example", Algorithms: eddsa, JWKSURL: provider.URL + "/slow"}
-	local := token.TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"HS256"}, HS256Secret: testKey}
+	local := token.TrustedIssuer{Issuer: apitest.Issuer, Algorithms: []string{"HS256"}, HS256Secret: apitest.Secret}
 	localEvents, downEvents := local, down
 	localEvents.EventsOnly, downEvents.EventsOnly = true, true
 
-	r := newRig(t)
+	r := apitest.New(t)
 	for _, c := range []struct {
 		name    string
 		issuers []token.TrustedIssuer
@@ -47,20 +48,20 @@ func TestReadinessNeedsSomeIssuersKeys(t *testing.T) {
 		{"only a transmitter has keys", []token.TrustedIssuer{down, localEvents}, false},
 		{"none has keys", []token.TrustedIssuer{down, slow}, false},
 	} {
-		if err := r.api.cfg.Verifier.SetIssuers(c.issuers); err != nil {
+		if err := r.Config.Verifier.SetIssuers(c.issuers); err != nil {
 			t.Fatal(err)
 		}
-		rec := r.do(http.MethodGet, "/readyz", "", "", "")
+		rec := r.Do(http.MethodGet, "/readyz", "", "", "")
 		explains := strings.Contains(rec.Body.String(), "has not fetched the keys of any issuer")
-		if (rec.Code == http.StatusOK) != c.ready || r.api.Ready() != c.ready || explains == c.ready {
+		if (rec.Code == http.StatusOK) != c.ready || r.API.Ready() != c.ready || explains == c.ready {
 			t.Errorf("%s: %d %s", c.name, rec.Code, rec.Body)
 		}
-		wantStatus(t, r.do(http.MethodGet, "/healthz", "", "", ""), http.StatusOK)
+		apitest.WantStatus(t, r.Do(http.MethodGet, "/healthz", "", "", ""), http.StatusOK)
 	}
 	close(recovered)
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
-	for end := time.Now().Add(30 * time.Second); !r.api.Ready(); <-poll.C {
+	for end := time.Now().Add(30 * time.Second); !r.API.Ready(); <-poll.C {
 		if time.Now().After(end) {
 			t.Fatal("the node stays unready although one issuer serves its keys")
 		}

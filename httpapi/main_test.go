@@ -1,18 +1,9 @@
-package httpapi
+package httpapi_test
 
 import (
 	"testing"
 
-	"rescind/internal/testing/fixtures"
-
-	"go.uber.org/goleak"
+	"rescind/internal/testing/apitest"
 )
 
-func TestMain(m *testing.M) {
-	fixtures.RunInParallel(4)
-	goleak.VerifyTestMain(m,
-		// Of nodes that tests run: memberlist's timers end a probe that is under
-		// way before they see that they have been stopped, see package cluster.
-		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).pushPullTrigger"),
-		goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).triggerFunc"))
-}
+func TestMain(m *testing.M) { apitest.Main(m) }

@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"flag"
@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"rescind/internal/testing/apitest"
 )
 
 var updateMetrics = flag.Bool("update-metrics", false, "write the table of docs/reference/metrics.md anew")
@@ -25,11 +27,11 @@ var describedAs = regexp.MustCompile(`^Desc\{fqName: "(rescind_\w+)", help: (".*
 // TestMetricsAreDocumented holds the table of docs/reference/metrics.md against what the
 // node's registry holds, also what it exports only where it is configured.
 func TestMetricsAreDocumented(t *testing.T) {
-	r := newRig(t)
-	r.node.status = fullStatus()
-	exported := scrape(t, r)
+	r := apitest.New(t)
+	r.Node.State = apitest.FullStatus()
+	exported := apitest.Scrape(t, r)
 	var rows []string
-	for _, d := range describedBy(r.api.metrics.Registry) {
+	for _, d := range describedBy(r.API.Registry()) {
 		m := describedAs.FindStringSubmatch(d)
 		if m == nil {
 			if strings.Contains(d, `"rescind_`) {

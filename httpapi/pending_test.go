@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"encoding/base64"
@@ -9,23 +9,25 @@ import (
 	"strings"
 	"testing"
 
+	"rescind/httpapi"
 	"rescind/internal/problem"
+	"rescind/internal/testing/apitest"
 	"rescind/token"
 )
 
 // TestKeysThatHaveNotArrived: while the issuer's keys can't be had, nobody
 // knows whether a token is good, and no endpoint may guess.
 func TestKeysThatHaveNotArrived(t *testing.T) {
-	r := newRig(t, func(c *Config) { c.Verifier = newKeylessVerifier(t, c.Node) })
-	raw := accessToken(t)
-	wantProblem(t, r.do("GET", "/v1/check", es256Header(raw), "", ""), problem.CannotKnow, "")
-	wantProblem(t, r.do("DELETE", "/v1/session", es256Header(raw), "", ""), problem.CannotKnow, "")
-	wantProblem(t, r.post("/v1/revocations", `{"token":"`+es256Header(raw)+`"}`), problem.NotReady, "")
-	wantOAuthError(t, r.form("/oauth2/revoke", "", "token="+es256Header(raw)), http.StatusServiceUnavailable,
+	r := apitest.New(t, func(c *httpapi.Config) { c.Verifier = newKeylessVerifier(t, c.Node) })
+	raw := apitest.AccessToken(t)
+	apitest.WantProblem(t, r.Do("GET", "/v1/check", es256Header(raw), "", ""), problem.CannotKnow, "")
+	apitest.WantProblem(t, r.Do("DELETE", "/v1/session", es256Header(raw), "", ""), problem.CannotKnow, "")
+	apitest.WantProblem(t, r.Post("/v1/revocations", `{"token":"`+es256Header(raw)+`"}`), problem.NotReady, "")
+	apitest.WantOAuthError(t, r.Form("/oauth2/revoke", "", "token="+es256Header(raw)), http.StatusServiceUnavailable,
 		"temporarily_unavailable")
-	wantOAuthError(t, r.form("/oauth2/introspect", testAdmin, "token="+es256Header(raw)),
+	apitest.WantOAuthError(t, r.Form("/oauth2/introspect", apitest.AdminToken, "token="+es256Header(raw)),
 		http.StatusServiceUnavailable, "temporarily_unavailable")
-	wantStatus(t, r.post("/v1/revocations", `{"scope":"jti","id":"x"}`), http.StatusCreated)
+	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"jti","id":"x"}`), http.StatusCreated)
 }
 
 // newKeylessVerifier asks for its keys at a port where nobody listens.
@@ -38,7 +40,7 @@ func newKeylessVerifier(t *testing.T, c token.Checker) *token.Verifier {
 	ln.Close()
 	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{
-			{Issuer: testIssuer, Algorithms: []string{"ES256"}, JWKSURL: "http://" + ln.Addr().String() + "/jwks.json"},
+			{Issuer: apitest.Issuer, Algorithms: []string{"ES256"}, JWKSURL: "http://" + ln.Addr().String() + "/jwks.json"},
 		},
 		Checker: c,
 		Logger:  slog.New(slog.NewTextHandler(io.Discard, nil)),

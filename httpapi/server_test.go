@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -12,13 +12,15 @@ import (
 	"testing"
 	"time"
 
+	"rescind/httpapi"
 	"rescind/httpapi/revoke"
+	"rescind/internal/testing/apitest"
 )
 
 // serve runs a hardened server on a loopback port until the test ends.
-func serve(t *testing.T, r *rig, change func(*http.Server)) string {
+func serve(t *testing.T, r *apitest.Rig, change func(*http.Server)) string {
 	t.Helper()
-	srv := NewServer("", r.api.Handler(), slog.New(slog.NewTextHandler(r.log, nil)))
+	srv := httpapi.NewServer("", r.API.Handler(), slog.New(slog.NewTextHandler(r.Log, nil)))
 	if change != nil {
 		change(srv)
 	}
@@ -61,7 +63,7 @@ func talk(t *testing.T, addr, text string) string {
 }
 
 func TestServerIsBounded(t *testing.T) {
-	srv := NewServer("127.0.0.1:0", http.NotFoundHandler(), nil)
+	srv := httpapi.NewServer("127.0.0.1:0", http.NotFoundHandler(), nil)
 	for name, d := range map[string]time.Duration{
 		"ReadHeaderTimeout": srv.ReadHeaderTimeout, "ReadTimeout": srv.ReadTimeout, "WriteTimeout": srv.WriteTimeout,
 		"IdleTimeout": srv.IdleTimeout,
@@ -80,14 +82,14 @@ func TestServerIsBounded(t *testing.T) {
 
 func TestServerClosesSlowClients(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := apitest.New(t)
 	addr := serve(t, r, func(s *http.Server) { s.ReadHeaderTimeout = 50 * time.Millisecond })
 	if got := talk(t, addr, "GET /v1/check HTTP/1.1\r\nHost: x\r\nX-Slow: "); strings.Contains(got, "200") {
 		t.Errorf("unfinished headers got %q", got)
 	}
 	addr = serve(t, r, func(s *http.Server) { s.ReadTimeout = 2 * time.Second }) // it counts from the connection on
 	head := "POST /v1/revocations HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: " +
-		"100\r\nAuthorization: Bearer " + testAdmin + "\r\n\r\n{"
+		"100\r\nAuthorization: Bearer " + apitest.AdminToken + "\r\n\r\n{"
 	if got := talk(t, addr, head); !strings.HasPrefix(got, "HTTP/1.1 408 ") || !strings.Contains(got, "body-timeout") {
 		t.Errorf("an unfinished body got %q", got)
 	}
@@ -95,7 +97,7 @@ func TestServerClosesSlowClients(t *testing.T) {
 
 func TestServerRefusesGiantHeaders(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := apitest.New(t)
 	addr := serve(t, r, nil)
 	got := talk(t, addr, "GET /v1/check HTTP/1.1\r\nHost: x\r\nX-Big: "+strings.Repeat("x", 64<<10)+"\r\n\r\n")
 	if got != "" && !strings.HasPrefix(got, "HTTP/1.1 431 ") {
@@ -104,7 +106,7 @@ func TestServerRefusesGiantHeaders(t *testing.T) {
 }
 
 func TestServerRefusesSmuggledRequests(t *testing.T) {
-	r := newRig(t)
+	r := apitest.New(t)
 	addr := serve(t, r, nil)
 	for name, head := range map[string]string{
 		"two lengths":         "Content-Length: 1\r\nContent-Length: 2\r\n",
@@ -123,7 +125,7 @@ func TestServerRefusesSmuggledRequests(t *testing.T) {
 // come without it.
 func TestServerAnswersACheckBeforeItsBody(t *testing.T) {
 	t.Parallel()
-	r := newRig(t)
+	r := apitest.New(t)
 	addr := serve(t, r, nil)
 	conn, err := net.Dial("tcp", addr)
 	if err != nil {
@@ -133,7 +135,7 @@ func TestServerAnswersACheckBeforeItsBody(t *testing.T) {
 	conn.SetDeadline(time.Now().Add(20 * time.Second))
 	fmt.Fprintf(conn,
 		"PUT /v1/check/upload HTTP/1.1\r\nHost: x\r\nContent-Length: 1000000000\r\nAuthorization: Bearer %s\r\n\r\n",
-		accessToken(t))
+		apitest.AccessToken(t))
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
 		t.Fatal(err)
@@ -145,7 +147,7 @@ func TestServerAnswersACheckBeforeItsBody(t *testing.T) {
 }
 
 func TestServerSendsNoBodyToHead(t *testing.T) {
-	r := newRig(t)
+	r := apitest.New(t)
 	addr := serve(t, r, nil)
 	got := talk(t, addr, "HEAD /v1/check HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n")
 	if !strings.HasPrefix(got, "HTTP/1.1 401 ") || !strings.HasSuffix(got, "\r\n\r\n") {

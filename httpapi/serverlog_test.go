@@ -1,44 +1,26 @@
-package httpapi
+package httpapi_test
 
 import (
-	"bytes"
 	"crypto/tls"
 	"io"
-	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"sync"
 	"testing"
 	"time"
+
+	"rescind/httpapi"
+	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 )
 
-type lockedLog struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (l *lockedLog) Write(p []byte) (int, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.Write(p)
-}
-
-func (l *lockedLog) String() string {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.b.String()
-}
-
 // TestAttackHandshakes: bad TLS handshakes, as many as a client likes, are a line a
-// second and a counter. Each used to be a line: 66 GB a day by one client.
+// second and a counter. With a line for each, one client could write 66 GB a day.
 func TestAttackHandshakes(t *testing.T) {
-	r := newRig(t)
-	out := &lockedLog{}
-	r.api.log = slog.New(slog.NewTextHandler(out, nil))
+	r := apitest.New(t)
 	front := httptest.NewUnstartedServer(http.NotFoundHandler())
-	front.Config = r.api.NewServer("", http.NotFoundHandler())
+	front.Config = r.API.NewServer("", http.NotFoundHandler())
 	front.TLS = &tls.Config{MinVersion: tls.VersionTLS12}
 	front.StartTLS()
 	defer front.Close()
@@ -53,15 +35,11 @@ func TestAttackHandshakes(t *testing.T) {
 		io.Copy(io.Discard, conn)
 		conn.Close()
 	}
-	eventually := time.Now().Add(10 * time.Second)
-	for r.api.metrics.Handshakes.Load() < many && time.Now().Before(eventually) {
-		time.Sleep(time.Millisecond)
-	}
-	lines := strings.Count(out.String(), "TLS handshake error")
-	if most := int(time.Since(start)/serverLogEvery) + 1; lines == 0 || lines > most {
+	fixtures.Eventually(t, "every handshake is counted", func() bool {
+		return strings.Contains(apitest.Scrape(t, r), "rescind_tls_handshake_errors_total 500\n")
+	})
+	lines := strings.Count(r.Log.String(), "TLS handshake error")
+	if most := int(time.Since(start)/httpapi.ServerLogEvery) + 1; lines == 0 || lines > most {
 		t.Errorf("%d lines in %v", lines, time.Since(start))
-	}
-	if page := scrape(t, r); !strings.Contains(page, "rescind_tls_handshake_errors_total 500\n") {
-		t.Errorf("the metric says %d of %d", r.api.metrics.Handshakes.Load(), many)
 	}
 }

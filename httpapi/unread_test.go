@@ -1,4 +1,4 @@
-package httpapi
+package httpapi_test
 
 import (
 	"bufio"
@@ -9,6 +9,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"rescind/httpapi"
+	"rescind/internal/testing/apitest"
 )
 
 // TestAttackBodiesNobodyMaySend asks every endpoint without the right to, and never
@@ -16,8 +19,8 @@ import (
 // at once and the body is not asked for. Where the body holds the credentials, and only
 // there, it is read.
 func TestAttackBodiesNobodyMaySend(t *testing.T) {
-	r := offering(t, func(c *Config) {
-		c.Clients = []Client{{ID: "app", SecretHash: hashed(t, appSecret), Introspect: true}}
+	r := apitest.NewTransmittingRig(t, func(c *httpapi.Config) {
+		c.Clients = []httpapi.Client{{ID: "app", SecretHash: apitest.SecretHash(t, apitest.AppSecret), Introspect: true}}
 	})
 	addr := serve(t, r, nil)
 	credentials := map[string]string{
@@ -25,25 +28,25 @@ func TestAttackBodiesNobodyMaySend(t *testing.T) {
 		"a bearer": "Authorization: Bearer of-nobody-at-all\r\n",
 		"a client": "Authorization: Basic YXBwOndyb25n\r\n", // app:wrong
 	}
-	inBody := func(rt route, given string) bool {
+	inBody := func(rt httpapi.Route, given string) bool {
 		switch {
-		case rt.path == "/oauth2/revoke": // possession of the token is enough, unless a client says who it is
+		case rt.Path() == "/oauth2/revoke": // possession of the token is enough, unless a client says who it is
 			return given != "a client"
-		case rt.path == "/oauth2/introspect": // client_secret_post
+		case rt.Path() == "/oauth2/introspect": // client_secret_post
 			return given == "nothing"
 		}
-		return rt.who == byToken
+		return rt.IsForTokenHolders()
 	}
-	for _, rt := range r.api.settings.Load().routers[everyone].listed {
-		paths := []string{rt.path}
-		if rt.path == dashboardPath {
-			paths = []string{rt.path + "revoke", rt.path + "nothing"} // the form that signs in holds the token
+	for _, rt := range r.API.Routes() {
+		paths := []string{rt.Path()}
+		if rt.Path() == httpapi.DashboardPath {
+			paths = []string{rt.Path() + "revoke", rt.Path() + "nothing"} // the form that signs in holds the token
 		}
-		method := rt.method
-		if method == anyMethod {
+		method := rt.Method()
+		if method == httpapi.AnyMethod {
 			method = http.MethodPost
 		}
-		if method == http.MethodGet || rt.path == checkPath {
+		if method == http.MethodGet || rt.Path() == httpapi.CheckPath {
 			continue // takes no body
 		}
 		for given, header := range credentials {
