@@ -8,9 +8,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -59,11 +59,5 @@ func TestReadinessNeedsSomeIssuersKeys(t *testing.T) {
 		apitest.WantStatus(t, r.Do(http.MethodGet, "/healthz", "", "", ""), http.StatusOK)
 	}
 	close(recovered)
-	poll := time.NewTicker(5 * time.Millisecond)
-	defer poll.Stop()
-	for end := time.Now().Add(30 * time.Second); !r.API.Ready(); <-poll.C {
-		if time.Now().After(end) {
-			t.Fatal("the node stays unready although one issuer serves its keys")
-		}
-	}
+	fixtures.Eventually(t, "the node is ready once one issuer serves its keys", r.API.Ready)
 }

@@ -4,8 +4,8 @@ import (
 	"encoding/base64"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -30,17 +30,16 @@ func TestKeysThatHaveNotArrived(t *testing.T) {
 	apitest.WantStatus(t, r.Post("/v1/revocations", `{"scope":"jti","id":"x"}`), http.StatusCreated)
 }
 
-// newKeylessVerifier asks for its keys at a port where nobody listens.
+// newKeylessVerifier asks for its keys at a server that is unavailable.
 func newKeylessVerifier(t *testing.T, c token.Checker) *token.Verifier {
 	t.Helper()
-	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	ln.Close()
+	down := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	t.Cleanup(down.Close)
 	v, err := token.NewVerifier(t.Context(), token.VerifierConfig{
 		Issuers: []token.TrustedIssuer{
-			{Issuer: apitest.Issuer, Algorithms: []string{"ES256"}, JWKSURL: "http://" + ln.Addr().String() + "/jwks.json"},
+			{Issuer: apitest.Issuer, Algorithms: []string{"ES256"}, JWKSURL: down.URL + "/jwks.json"},
 		},
 		Checker: c,
 		Logger:  slog.New(slog.NewTextHandler(io.Discard, nil)),

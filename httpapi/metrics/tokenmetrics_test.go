@@ -5,10 +5,10 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"rescind/httpapi"
 	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/issuer"
 )
@@ -28,15 +28,9 @@ func TestTokenMetrics(t *testing.T) {
 		c.Verifier = v
 		c.Issued = func() issuer.Stats { return issuer.Stats{Refreshed: 3, Retried: 2, Reused: 1} }
 	})
-	end := time.Now().Add(10 * time.Second)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for !strings.Contains(apitest.Scrape(t, r), `rescind_jwks_failures_total{issuer="`+apitest.Issuer+`"} 1`) {
-		if time.Now().After(end) {
-			t.Fatal("the failed fetch does not show")
-		}
-		<-poll.C
-	}
+	fixtures.Eventually(t, "the failed fetch is counted", func() bool {
+		return strings.Contains(apitest.Scrape(t, r), `rescind_jwks_failures_total{issuer="`+apitest.Issuer+`"} 1`)
+	})
 	apitest.WantLines(t, apitest.Scrape(t, r), `rescind_jwks_age_seconds{issuer="`+apitest.Issuer+`"} +Inf`,
 		`rescind_refreshes_total 3`,
 		`rescind_refresh_retries_total 2`, `rescind_refresh_reuses_total 1`)

@@ -18,6 +18,7 @@ import (
 	"rescind/httpapi/provider"
 	"rescind/httpapi/ssf"
 	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 )
 
 // polled is a transmitter that is polled over HTTP: it offers its events until
@@ -78,7 +79,7 @@ func (p *polled) offer(id, raw string) {
 // emptied waits until every event is acknowledged or refused, and returns both.
 func (p *polled) emptied() (acked []string, errs map[string]ssf.Refusal) {
 	p.t.Helper()
-	for deadline := time.After(20 * time.Second); ; {
+	for deadline := time.After(fixtures.Patience); ; {
 		p.mu.Lock()
 		if len(p.sets) == 0 {
 			defer p.mu.Unlock()
@@ -176,12 +177,7 @@ func TestPolledEventsThatCannotBeKept(t *testing.T) {
 	r.Node.Err = rescind.ErrFull
 	p.offer("event-1", apitest.Sign(t, "secevent+jwt", apitest.Event(apitest.AccountDisabled, apitest.BySub)))
 	poller := poll(r, p)
-	for deadline := time.Now().Add(20 * time.Second); poller.Stats().Kept == 0; {
-		if time.Now().After(deadline) {
-			t.Fatal("never tried")
-		}
-		<-p.change
-	}
+	fixtures.Eventually(t, "the poller tries the event", func() bool { return poller.Stats().Kept > 0 })
 	if p.mu.Lock(); len(p.sets) != 1 {
 		t.Error("the event has gone, though nothing is revoked")
 	}

@@ -16,6 +16,7 @@ import (
 	"rescind/httpapi/wire"
 	"rescind/internal/problem"
 	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 )
 
@@ -27,19 +28,16 @@ func pollAs(r *apitest.Rig, raw, request string) *httptest.ResponseRecorder {
 // offered polls until n events wait, and returns them.
 func offered(r *apitest.Rig, n int) map[string]string {
 	r.T.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; {
+	var sets map[string]string
+	fixtures.Eventually(r.T, "the events are offered", func() bool {
 		rec := pollAs(r, apitest.ReceiverToken, `{}`) // waits for the first
 		apitest.WantStatus(r.T, rec, http.StatusOK)
-		var got struct {
+		sets = apitest.Decode[struct {
 			Sets map[string]string `json:"sets"`
-		}
-		if err := json.Unmarshal(rec.Body.Bytes(), &got); err != nil {
-			r.T.Fatal(err)
-		}
-		if len(got.Sets) >= n || time.Now().After(deadline) {
-			return got.Sets
-		}
-	}
+		}](r.T, rec.Body).Sets
+		return len(sets) >= n
+	})
+	return sets
 }
 
 // TestWhatIsRevokedIsTold, by whatever way, and can be verified with our keys.

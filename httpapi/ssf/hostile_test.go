@@ -8,11 +8,14 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
+
+	"rescind/internal/testing/fixtures"
 )
 
 // TestHostileReceivers over real HTTP: whatever they do to a push, others are told
-// meanwhile, no more is read than is allowed, and Close does not wait for them.
+// meanwhile, and no more is read than is allowed.
 func TestHostileReceivers(t *testing.T) {
 	var elsewhere atomic.Int64
 	other := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { elsewhere.Add(1) }))
@@ -75,11 +78,11 @@ func TestHostileReceivers(t *testing.T) {
 	for range 20 {
 		select {
 		case <-told:
-		case <-time.After(20 * time.Second):
+		case <-time.After(fixtures.Patience):
 			t.Fatal("the good receiver is not told")
 		}
 	}
-	for deadline := time.Now().Add(20 * time.Second); ; {
+	fixtures.Eventually(t, "three hostile receivers have failed", func() bool {
 		failed := 0
 		for _, s := range tx.Stats()[1:] {
 			if s.Failed > 0 && s.Queued == 20 {
@@ -89,23 +92,43 @@ func TestHostileReceivers(t *testing.T) {
 				t.Fatalf("%+v", s)
 			}
 		}
-		if failed >= 3 { // the others may still be at it
-			break
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("%d fail", failed)
-		}
-		<-time.After(10 * time.Millisecond)
-	}
-	began := time.Now()
+		return failed >= 3 // The others may still be in their first attempt.
+	})
 	tx.Close()
-	if d := time.Since(began); d > 5*time.Second {
-		t.Errorf("Close took %v", d)
-	}
 	if elsewhere.Load() != 0 {
 		t.Error("a redirect was followed")
 	}
 	if n := sent.Load(); n > 200<<20 {
 		t.Errorf("%d bytes were taken", n)
 	}
+}
+
+// silentReceiver is a transport that answers no request. It counts the requests.
+type silentReceiver struct{ requests atomic.Int64 }
+
+func (s *silentReceiver) RoundTrip(r *http.Request) (*http.Response, error) {
+	s.requests.Add(1)
+	<-r.Context().Done()
+	return nil, r.Context().Err()
+}
+
+func TestCloseDoesNotWaitForAReceiver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		silent := new(silentReceiver)
+		tx, err := NewTransmitter(TransmitterConfig{
+			Issuer: us, Signer: plain{}, Log: newMemLog(), Logger: slog.New(slog.DiscardHandler),
+			Receivers: []Receiver{{Name: "silent", Audience: "a", Push: "https://receiver.example"}},
+			Client:    &http.Client{Transport: silent},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		ended(tx, "session", Origin{})
+		fixtures.Eventually(t, "the push begins", func() bool { return silent.requests.Load() > 0 })
+		began := time.Now()
+		tx.Close()
+		if waited := time.Since(began); waited != 0 {
+			t.Errorf("Close waited %v of virtual time", waited)
+		}
+	})
 }

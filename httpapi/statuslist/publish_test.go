@@ -22,6 +22,7 @@ import (
 	"rescind/httpapi/statuslist"
 	"rescind/internal/problem"
 	"rescind/internal/testing/apitest"
+	"rescind/internal/testing/fixtures"
 	"rescind/token"
 	"rescind/token/signing"
 	packed "rescind/token/statuslist"
@@ -369,17 +370,13 @@ func TestEveryNodePublishesTheSameList(t *testing.T) {
 	}
 	v := relyingOn(t, server.URL, nil)
 	defer v.Close()
-	deadline := time.Now().Add(20 * time.Second)
-	for {
+	fixtures.Eventually(t, "the list alone refuses the token", func() bool {
 		_, err := v.Verify(raw)
-		if token.Status(err) == http.StatusUnauthorized {
-			break
+		if err == nil {
+			t.Fatal("the revoked token is accepted")
 		}
-		if err == nil || time.Now().After(deadline) {
-			t.Fatalf("by the list alone: %v", err)
-		}
-		time.Sleep(10 * time.Millisecond)
-	}
+		return token.Status(err) == http.StatusUnauthorized
+	})
 	if _, err := v.Verify(referring(t, uri, 16, "jti", "x", "sid", "x")); err != nil {
 		t.Errorf("the entry beside it: %v", err)
 	}
@@ -405,15 +402,9 @@ func TestLogoutWithoutTheList(t *testing.T) {
 	r.Node = n
 	raw := referring(t, apitest.StatusListURI, 1)
 	apitest.WantProblem(t, r.Do("GET", "/v1/check", raw, "", ""), problem.CannotKnow, "")
-	end := time.Now().Add(10 * time.Second)
-	poll := time.NewTicker(time.Millisecond)
-	defer poll.Stop()
-	for strings.Contains(apitest.Scrape(t, r), `rescind_status_list_failures_total{issuer="`+apitest.Issuer+`"} 0`) {
-		if time.Now().After(end) {
-			t.Fatal("the failed fetch does not show")
-		}
-		<-poll.C
-	}
+	fixtures.Eventually(t, "the failed fetch is counted", func() bool {
+		return !strings.Contains(apitest.Scrape(t, r), `rescind_status_list_failures_total{issuer="`+apitest.Issuer+`"} 0`)
+	})
 	apitest.WantLines(t, apitest.Scrape(t, r), `rescind_status_lists{issuer="`+apitest.Issuer+`"} 1`,
 		`rescind_status_lists_missing{issuer="`+apitest.Issuer+`"} 1`)
 	apitest.WantStatus(t, r.Form("/oauth2/introspect", apitest.AdminToken, "token="+raw), http.StatusServiceUnavailable)
