@@ -40,6 +40,9 @@ func TestCanary(t *testing.T) {
 	for _, verdict := range []rescind.Verdict{rescind.Valid, rescind.Stale, rescind.Unknown, rescind.Revoked} {
 		r.Node.Verdict = verdict
 		for _, rt := range r.API.Routes() {
+			if verdict != rescind.Valid && (rt.Path() == "/metrics" || rt.Path() == "/openapi.json") {
+				continue // These large pages check no token, and /metrics is searched again at the end.
+			}
 			for _, bearer := range []string{"", raw, odd, admin, admin + "x"} {
 				if (rt.Path() == "/oauth2/introspect" || rt.Path() == "/v1/explain") && bearer == admin {
 					continue // their very purpose is to tell the claims; TestIntrospect and TestExplain look at them
