@@ -374,7 +374,7 @@ attacks:
     tests: [TestHandlerBoundsHTTP2]
   - attack: one address that takes all connections
     outcome: a quarter at most; loopback, proxies and members have an eighth kept
-    tests: [TestRoomNeverGivesMoreThanItHas, TestRoomKeepsSomeForTheKnown]
+    tests: [TestLimiterNeverGivesMoreThanItHas, TestLimiterKeepsSomeForTheKnown]
   - attack: gossip streams of 20 MiB without a key
     outcome: 4 MiB each, and a bound for all
     tests: [TestAttackStrangersStreams]
