@@ -39,7 +39,7 @@ func dependsOnMembers(ack rescind.Ack) bool {
 // guard adds the gate's conditions to those that w already waits for.
 func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
-		w.Need = g.countOnceReady(ack)
+		w.need = g.countOnceReady(ack)
 	}
 	minPeers := 0
 	if ack == rescind.AckMajority {
@@ -48,8 +48,8 @@ func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if g.blockedBy(ack) == "" && minPeers == 0 {
 		return
 	}
-	enough := w.Need
-	w.Need = func(w *ackWaiter) bool { return g.blockedBy(ack) == "" && len(w.By) >= minPeers && enough(w) }
+	enough := w.need
+	w.need = func(w *ackWaiter) bool { return g.blockedBy(ack) == "" && len(w.by) >= minPeers && enough(w) }
 }
 
 // countOnceReady returns the condition for ack=all or ack=majority on a node that is still looking for its peers. The
@@ -59,15 +59,15 @@ func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 		if !g.state.isReady() {
 			return false
 		}
-		w.Missing = g.state.ackMembers()
-		others := len(w.Missing)
-		for _, o := range w.Origins {
-			delete(w.Missing, o)
+		w.missing = g.state.ackMembers()
+		others := len(w.missing)
+		for _, o := range w.origins {
+			delete(w.missing, o)
 		}
 		if ack == rescind.AckAll {
-			return len(w.Missing) == 0
+			return len(w.missing) == 0
 		}
-		return others-len(w.Missing) >= (others+1)/2
+		return others-len(w.missing) >= (others+1)/2
 	}
 }
 

@@ -14,60 +14,60 @@ import (
 // ackWaiter tracks one call of Revoke until its record is durable on enough nodes.
 type ackWaiter struct {
 	start time.Time
-	Need  func(*ackWaiter) bool
+	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Its caller holds mu.
 
-	Stored    chan struct{} // closed when the record is on this node's disk
-	Confirmed chan struct{} // closed when enough peers have the record; read it only once Stored is closed
+	stored    chan struct{} // This channel is closed when this node has stored the record.
+	confirmed chan struct{} // This one is closed when enough peers have it. Read the field only after stored is closed.
 
-	Mu      sync.Mutex
-	Seq     uint64
-	done    bool // Confirmed is closed, or the caller has given up
-	By      []rescind.NodeAck
-	Origins []gossip.Origin // the origin of each entry in By
-	Missing map[gossip.Origin]string
-	Named   bool // Missing lists named members, whose origins may still be unknown
+	mu      sync.Mutex               // This mutex guards the fields below.
+	seq     uint64                   // The record's sequence number in this node's stream, or 0 until it has one.
+	done    bool                     // The channel confirmed is closed, or the caller has given up.
+	by      []rescind.NodeAck        // The acknowledgements so far.
+	origins []gossip.Origin          // The peer that sent each acknowledgement, in the same order.
+	missing map[gossip.Origin]string // The names of the members that have not acknowledged yet.
+	static  bool                     // The members are static, so missing may use placeholder origins.
 }
 
 // newAckWaiter returns a waiter for a call that began at start and requires ack. listed maps the other current
 // members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
-	w := &ackWaiter{start: start, Stored: make(chan struct{}), Missing: listed}
+	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
 	others := len(listed)
 	switch ack {
 	case rescind.AckAll:
-		w.Need = func(w *ackWaiter) bool { return len(w.Missing) == 0 }
+		w.need = func(w *ackWaiter) bool { return len(w.missing) == 0 }
 	case rescind.AckMajority:
 		// Only members that were listed when the call began count towards the majority.
-		w.Need = func(w *ackWaiter) bool { return others-len(w.Missing) >= (others+1)/2 }
+		w.need = func(w *ackWaiter) bool { return others-len(w.missing) >= (others+1)/2 }
 	case rescind.AckLocal:
-		w.Need = func(*ackWaiter) bool { return true }
+		w.need = func(*ackWaiter) bool { return true }
 	default:
-		w.Need = func(w *ackWaiter) bool { return len(w.By) >= int(ack) }
+		w.need = func(w *ackWaiter) bool { return len(w.by) >= int(ack) }
 	}
 	return w
 }
 
-// settle closes Confirmed once enough peers have acknowledged. The caller holds w.Mu.
+// settle closes confirmed once enough peers have acknowledged. The caller holds w.mu.
 func (w *ackWaiter) settle() {
-	if !w.done && w.Need(w) {
+	if !w.done && w.need(w) {
 		w.done = true
-		close(w.Confirmed)
+		close(w.confirmed)
 	}
 }
 
 // Number returns the record's sequence number in this node's stream, or 0 if it has none yet.
 func (w *ackWaiter) Number() uint64 {
-	w.Mu.Lock()
-	defer w.Mu.Unlock()
-	return w.Seq
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seq
 }
 
 // Receipt lists the peers that have acknowledged so far, and those that have not.
 func (w *ackWaiter) Receipt() rescind.Receipt {
-	w.Mu.Lock()
-	defer w.Mu.Unlock()
-	r := rescind.Receipt{Acknowledged: slices.Clone(w.By)}
-	for _, name := range w.Missing {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	r := rescind.Receipt{Acknowledged: slices.Clone(w.by)}
+	for _, name := range w.missing {
 		r.Missing = append(r.Missing, name)
 	}
 	slices.Sort(r.Missing)
@@ -110,9 +110,9 @@ const maxAckWindows = 256
 func (t *ackTracker) Enter(w *ackWaiter, seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	w.Mu.Lock()
-	w.Seq = seq
-	w.Mu.Unlock()
+	w.mu.Lock()
+	w.seq = seq
+	w.mu.Unlock()
 	t.unsaved = append(t.unsaved, w)
 	t.started[seq%uint64(len(t.started))] = w.start
 	t.last = seq
@@ -123,19 +123,19 @@ func (t *ackTracker) Durable(seq uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	i := 0
-	for ; i < len(t.unsaved) && t.unsaved[i].Seq <= seq; i++ {
+	for ; i < len(t.unsaved) && t.unsaved[i].seq <= seq; i++ {
 		w := t.unsaved[i]
-		w.Mu.Lock()
-		if w.done = w.done || w.Need(w); w.done {
-			w.Confirmed = w.Stored
+		w.mu.Lock()
+		if w.done = w.done || w.need(w); w.done {
+			w.confirmed = w.stored
 		} else {
 			if t.waiting == nil {
 				t.waiting = map[*ackWaiter]bool{}
 			}
-			t.waiting[w], w.Confirmed = true, make(chan struct{})
+			t.waiting[w], w.confirmed = true, make(chan struct{})
 		}
-		w.Mu.Unlock()
-		close(w.Stored)
+		w.mu.Unlock()
+		close(w.stored)
 	}
 	t.unsaved = slices.Delete(t.unsaved, 0, i)
 }
@@ -145,11 +145,11 @@ func (t *ackTracker) Again() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for w := range t.waiting {
-		w.Mu.Lock()
+		w.mu.Lock()
 		if w.settle(); w.done {
 			delete(t.waiting, w)
 		}
-		w.Mu.Unlock()
+		w.mu.Unlock()
 	}
 }
 
@@ -249,19 +249,19 @@ func (t *ackTracker) WindowsOf() map[gossip.Origin]rescind.Histogram {
 }
 
 func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
-	w.Mu.Lock()
-	defer w.Mu.Unlock()
-	if a.Seq < w.Seq || slices.Contains(w.Origins, a.Origin) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if a.Seq < w.seq || slices.Contains(w.origins, a.Origin) {
 		return w.done
 	}
-	w.Origins = append(w.Origins, a.Origin)
-	w.By = append(w.By, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
-	delete(w.Missing, a.Origin)
-	if w.Named {
-		maps.DeleteFunc(w.Missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
+	w.origins = append(w.origins, a.Origin)
+	w.by = append(w.by, rescind.NodeAck{Node: a.Name, After: now.Sub(w.start)})
+	delete(w.missing, a.Origin)
+	if w.static {
+		maps.DeleteFunc(w.missing, func(_ gossip.Origin, name string) bool { return name == a.Name })
 	}
 	select {
-	case <-w.Stored:
+	case <-w.stored:
 		w.settle()
 	default: // the record is not on this node's disk yet; Durable will confirm it
 	}
@@ -273,7 +273,7 @@ func (t *ackTracker) Leave(w *ackWaiter) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.waiting, w)
-	w.Mu.Lock()
-	defer w.Mu.Unlock()
+	w.mu.Lock()
+	defer w.mu.Unlock()
 	w.done = true // prevents Durable from adding it to t.waiting
 }

@@ -33,6 +33,7 @@ func TestRestoreIntoAnEmptyFolder(t *testing.T) {
 		old.revoke(0, fmt.Sprint("token", i), rescind.AckLocal)
 	}
 	mustConsume(t, old.nodes[0], oneTimeToken("ticket"), rescind.Available)
+	before := time.Now().Truncate(time.Millisecond)
 	file, records := backedUp(t, old.nodes[0])
 	if records != 501 {
 		t.Errorf("%d records in the backup", records)
@@ -41,7 +42,7 @@ func TestRestoreIntoAnEmptyFolder(t *testing.T) {
 	r := newRig(t, 1, false, false)
 	for range 2 { // once more changes nothing
 		done, err := r.nodes[0].Restore(t.Context(), bytes.NewReader(file))
-		if err != nil || done.Records != 501 || done.Lapsed != 0 || time.Since(done.Taken) > time.Minute {
+		if err != nil || done.Records != 501 || done.Lapsed != 0 || done.Taken.Before(before) {
 			t.Fatalf("%+v, %v", done, err)
 		}
 	}

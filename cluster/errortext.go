@@ -23,13 +23,16 @@ func withFieldNames(text string) string {
 	return word.ReplaceAllStringFunc(phrases.Replace(text), func(w string) string { return cmp.Or(fieldNames[w], w) })
 }
 
+// word matches one word, which may be the name of a setting, a host name or a path.
 var word = regexp.MustCompile(`[\w./-]*\w`)
 
+// phrases replaces the passages in which replacing only the setting's name would not make sense.
 var phrases = strings.NewReplacer(
 	"checks.on-stale is reject", "Config.RejectStale is set",
 	"set cluster.follow", "use package follower",
 )
 
+// fieldNames maps the settings of 'rescind serve' to their equivalents in the Go API.
 var fieldNames = map[string]string{ // #nosec G101 -- names of settings
 	"cluster.follow":                "package follower",
 	"cluster.name":                  "Config.Cluster",

@@ -250,7 +250,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 		}
 	}
 	scope := r.Digest.Scope()
-	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // A withdrawal of an issuer is an example.
+	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Only a subject cannot be revoked for ever.
 	if _, used := r.Use(); !used && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",

@@ -35,12 +35,12 @@ const quorumEvery = 100 * time.Millisecond
 func (*staticMode) boundKind() BoundKind { return BoundMajority }
 
 func (m *staticMode) requireAcks(w *ackWaiter, ack rescind.Ack) {
-	w.Named = true
+	w.static = true
 	switch ack {
 	case rescind.AckMajority:
-		w.Need = func(w *ackWaiter) bool { return m.storedByMajority.Load() >= w.Seq }
+		w.need = func(w *ackWaiter) bool { return m.storedByMajority.Load() >= w.seq }
 	case rescind.AckAll:
-		w.Need = func(w *ackWaiter) bool { return m.storedByAll.Load() >= w.Seq }
+		w.need = func(w *ackWaiter) bool { return m.storedByAll.Load() >= w.seq }
 	}
 }
 

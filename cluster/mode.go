@@ -45,12 +45,12 @@ type mode interface {
 	completeAsOf(core *gossip.Core, now time.Duration) (asOf time.Duration, known bool)
 }
 
-// modeTraits are the fixed facts about the mode that hot paths such as Check need without a call through an
-// interface.
+// modeTraits are the fixed facts about the mode that the other parts of the node depend on. They are plain fields, so
+// that Check can read them without a call through an interface.
 type modeTraits struct {
 	hasPeers      bool // The node has a transport.
 	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
-	acksNeedEcho  bool // Other nodes learn of this node's records only from this node, so a peer must know it first.
+	acksNeedEcho  bool // The node acknowledges nothing until a peer has echoed its heartbeat; see ackGate.
 }
 
 func traitsOf(cfg Config) modeTraits {

@@ -63,13 +63,15 @@ func TestNamedMajority(t *testing.T) {
 		}
 
 		r.stop(1)
-		began := time.Now()
+		stopped := time.Now()
 		fixtures.Eventually(t, "the last refuses checks", func() bool {
-			return r.nodes[0].Check(tokenOf("live")) == rescind.Stale
+			alone := time.Since(stopped) // This is measured before the check, so a slow machine cannot fail the test.
+			v := r.nodes[0].Check(tokenOf("live"))
+			if alone > r.nodes[0].MaxStaleness() && v != rescind.Stale {
+				t.Fatalf("after %v without a majority, the verdict is %v", alone, v)
+			}
+			return v == rescind.Stale
 		})
-		if d := time.Since(began); d > 4*time.Second {
-			t.Errorf("it took %v", d)
-		}
 		if v := r.nodes[0].Check(tokenOf("b")); v != rescind.Revoked {
 			t.Errorf("what it knows to be revoked is %v", v)
 		}
@@ -82,12 +84,8 @@ func TestNamedMajority(t *testing.T) {
 		}
 
 		r.start(1)
-		began = time.Now()
 		for _, i := range []int{0, 1} {
 			fixtures.Eventually(t, "all is well", func() bool { return r.nodes[i].Check(tokenOf("live")) == rescind.Valid })
-		}
-		if d := time.Since(began); d > 3*time.Second {
-			t.Errorf("it took %v", d)
 		}
 		r.refused("c")
 	})

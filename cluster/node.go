@@ -142,7 +142,7 @@ func (n *Node) assemble() {
 	}
 	n.monitor = newMonitor(n.state, n.store, n.network, n.oneTime, &n.events, n.log)
 	n.loop = &loop{
-		cfg: n.cfg, life: n.life, state: n.state, mode: n.mode, store: n.store, network: n.network,
+		cfg: cfg, life: n.life, state: n.state, mode: n.mode, store: n.store, network: n.network,
 		records: n.records, writer: n.writer, feed: n.feed, monitor: n.monitor, counters: n.counters,
 		committer: newCommitter(n.store, n.set, n.life), readers: newReaders(n.set, cfg.Now, n.counters),
 		commands: make(chan command),

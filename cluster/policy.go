@@ -23,9 +23,15 @@ type Policy struct {
 
 // With returns a copy of c whose policy fields are taken from p.
 func (c Config) With(p Policy) Config {
-	c.MaxRevocations, c.MaxBytes, c.IssuerShare, c.Ack = p.MaxRevocations, p.MaxBytes, p.IssuerShare, p.Ack
-	c.ForgetAfter, c.RefuseIsolated, c.RejectStale = p.ForgetAfter, p.RefuseIsolated, p.RejectStale
-	c.MaxStaleness, c.VersionWait = p.MaxStaleness, p.VersionWait
+	c.MaxRevocations = p.MaxRevocations
+	c.MaxBytes = p.MaxBytes
+	c.IssuerShare = p.IssuerShare
+	c.Ack = p.Ack
+	c.ForgetAfter = p.ForgetAfter
+	c.RefuseIsolated = p.RefuseIsolated
+	c.RejectStale = p.RejectStale
+	c.MaxStaleness = p.MaxStaleness
+	c.VersionWait = p.VersionWait
 	return c
 }
 

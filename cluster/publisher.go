@@ -25,7 +25,7 @@ type publisher struct {
 	log      *slog.Logger
 	upgrade  upgradeGate
 
-	lastEcho time.Duration // See view.lastEcho. Until a peer echoes, it is the time of the first view.
+	lastEcho time.Duration // The value for view.lastEcho. Until a peer echoes, it is the time of the first view.
 }
 
 // publish makes a view of core, publishes it, and returns it. The loop must already have applied the records that the

@@ -223,7 +223,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	}
 	// Checking first avoids creating a timer, and reports success even if ctx has already ended.
 	select {
-	case <-waiter.Confirmed:
+	case <-waiter.confirmed:
 		return nil
 	default:
 	}
@@ -233,7 +233,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 		defer cancel()
 	}
 	select {
-	case <-waiter.Confirmed:
+	case <-waiter.confirmed:
 		return nil
 	case <-ctx.Done():
 		w.acks.Leave(waiter)
@@ -253,7 +253,7 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 		changed, outage := outageOf(w.store)
 		if outage != nil {
 			select {
-			case <-waiter.Stored:
+			case <-waiter.stored:
 				return nil
 			default:
 				w.acks.Leave(waiter)
@@ -261,7 +261,7 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 			}
 		}
 		select {
-		case <-waiter.Stored:
+		case <-waiter.stored:
 			return nil
 		case <-changed:
 		case <-w.life.failed:
@@ -311,9 +311,9 @@ type dedupEntry struct {
 
 // remember caches a stored record together with the acknowledgements that w has collected.
 func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
-	w.Mu.Lock()
-	entry := dedupEntry{record, w.Seq, slices.Clone(w.Origins), slices.Clone(w.By)}
-	w.Mu.Unlock()
+	w.mu.Lock()
+	entry := dedupEntry{record, w.seq, slices.Clone(w.origins), slices.Clone(w.by)}
+	w.mu.Unlock()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.recent == nil || len(c.recent) == dedupGeneration {
@@ -334,12 +334,12 @@ func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
 	if !ok || entry.record != record {
 		return false
 	}
-	w.Mu.Lock()
-	defer w.Mu.Unlock()
-	w.Seq = entry.seq
-	w.Origins, w.By = slices.Clone(entry.origins), slices.Clone(entry.by)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.seq = entry.seq
+	w.origins, w.by = slices.Clone(entry.origins), slices.Clone(entry.by)
 	for _, o := range entry.origins {
-		delete(w.Missing, o)
+		delete(w.missing, o)
 	}
-	return w.Need(w)
+	return w.need(w)
 }

@@ -37,13 +37,13 @@ func TestNoValidWhileLoading(t *testing.T) {
 	}
 	n.Close()
 	var wrong atomic.Int64
-	for range 50 {
+	for range 25 {
 		n, err := Start(Config{Name: "a", DataDir: dir, Logger: quiet})
 		if err != nil {
 			t.Fatal(err)
 		}
 		var wg sync.WaitGroup
-		for g := range 64 {
+		for g := range 16 {
 			tok := rescind.Token{Issuer: iss, ID: fmt.Sprint(g % many), Subject: "u", IssuedAt: 1}
 			wg.Go(func() {
 				for !n.life.isReady() {

@@ -157,7 +157,8 @@ func (d *diskStorage) load(
 		})
 	}
 	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-		// The store loads withdrawals of issuers first. Rewriting them extends that to those an older release wrote.
+		// The store loads withdrawals of issuers before other records, unless an older release wrote them. Writing
+		// them again removes that exception.
 		err = d.Commit(diskstore.Batch{Records: withdrawals})
 	}
 	if err != nil {
