@@ -20,6 +20,7 @@ import (
 	"rescind"
 	"rescind/follow"
 	"rescind/internal/admission"
+	"rescind/internal/telemetry"
 )
 
 const (
@@ -84,7 +85,7 @@ type Server struct {
 	lobby    *lobby
 	writes   *rate.Limiter
 	log      *slog.Logger
-	said     admission.Seldom
+	said     telemetry.LogLimiter
 
 	ctx     context.Context // ends when followers shall go
 	stop    context.CancelFunc
@@ -113,7 +114,7 @@ func Serve(l net.Listener, cfg ServerConfig) (*Server, error) {
 	}
 	s := &Server{
 		cfg: cfg, listener: l, settings: settings, log: cfg.Logger, children: map[*session]bool{},
-		said:   admission.Seldom{Period: sayingWait},
+		said:   telemetry.LogLimiter{Period: sayingWait},
 		lobby:  newLobby(cfg.Logger),
 		writes: limiter(cfg.WritesPerSecond),
 	}
@@ -165,7 +166,7 @@ func (s *Server) accept() {
 		s.running.Go(func() {
 			defer conn.Close()
 			child, hello := s.greet(conn)
-			room.Give(from, 1) // it is not a stranger any more, or gone
+			room.Release(from, 1) // it is not a stranger any more, or gone
 			if child == nil {
 				return
 			}
@@ -242,9 +243,7 @@ func limiter(n int) *rate.Limiter {
 }
 
 func (s *Server) say(what string, err error) {
-	if muted, ok := s.said.Allow(time.Now()); ok {
-		s.log.Warn(what, "error", err, "muted", muted)
-	}
+	s.said.Do(time.Now(), "", func(muted int) { s.log.Warn(what, "error", err, "muted", muted) })
 }
 
 // Follower describes a connected follower.

@@ -44,24 +44,24 @@ func (c *strangerConn) Read(p []byte) (int, error) {
 // lobby bounds the connections that have not said hello yet. Known addresses have a second room, since
 // every follower is sent away after a while and must connect anew. It is safe for concurrent use.
 type lobby struct {
-	forAll, forKnown *admission.Room
+	forAll, forKnown *admission.Limiter
 	known            acquaintances
 }
 
 func newLobby(log *slog.Logger) *lobby {
 	silent := slog.New(slog.DiscardHandler) // whoever finds no place there may still find one in forAll
 	return &lobby{
-		forAll:   admission.NewRoom("connections to the feed that have not shown their key", maxHandshakes, log),
-		forKnown: admission.NewRoom("connections to the feed from addresses of followers", maxHandshakes, silent),
+		forAll:   admission.NewLimiter("connections to the feed that have not shown their key", maxHandshakes, log),
+		forKnown: admission.NewLimiter("connections to the feed from addresses of followers", maxHandshakes, silent),
 	}
 }
 
 // enter takes a place, and returns the room to give it back to, or nil if there is none.
-func (l *lobby) enter(from netip.Addr) *admission.Room {
+func (l *lobby) enter(from netip.Addr) *admission.Limiter {
 	switch {
-	case l.known.has(from) && l.forKnown.Take(from, 1):
+	case l.known.has(from) && l.forKnown.TryAcquire(from, 1):
 		return l.forKnown
-	case l.forAll.Take(from, 1):
+	case l.forAll.TryAcquire(from, 1):
 		return l.forAll
 	}
 	return nil

@@ -62,10 +62,10 @@ func TestAttackStrangersCrowdTheFeed(t *testing.T) {
 		}
 	}
 	for host := byte(2); host < 10; host++ {
-		for s.lobby.forAll.Take(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
+		for s.lobby.forAll.TryAcquire(netip.AddrFrom4([4]byte{10, 0, 0, host}), 1) {
 		}
 	}
-	for s.lobby.forKnown.Take(netip.AddrFrom4([4]byte{10, 0, 0, 11}), 1) { // from behind the same NAT as another follower
+	for s.lobby.forKnown.TryAcquire(netip.AddrFrom4([4]byte{10, 0, 0, 11}), 1) { // behind the same NAT as another follower
 	}
 	if before, never := follow(1), follow(10); before != nil || never == nil {
 		t.Errorf("a follower that was here: %v; one that was not: %v", before, never)

@@ -80,9 +80,9 @@ type transport struct {
 	udp     *net.UDPConn
 	packets chan *memberlist.Packet
 	streams chan net.Conn
-	inbound *admission.Room // limits the number of incoming connections
-	bytes   *admission.Room // limits the memory of incoming connections
-	answers *admission.Room // limits the memory of outgoing connections
+	inbound *admission.Limiter // limits the number of incoming connections
+	bytes   *admission.Limiter // limits the memory of incoming connections
+	answers *admission.Limiter // limits the memory of outgoing connections
 	running sync.WaitGroup
 }
 
@@ -96,9 +96,9 @@ func newTransport(
 		ctx: ctx, loopbackOnly: loopbackOnly, data: data,
 		packets: make(chan *memberlist.Packet, packetBacklog),
 		streams: make(chan net.Conn),
-		inbound: admission.NewRoom("connections to gossip.bind", maxInbound, log),
-		bytes:   admission.NewRoom("bytes of connections to gossip.bind", cmp.Or(streamBytes, defaultStreamBytes), log),
-		answers: admission.NewRoom("bytes of answers to gossip", answerBytes, log),
+		inbound: admission.NewLimiter("connections to gossip.bind", maxInbound, log),
+		bytes:   admission.NewLimiter("bytes of connections to gossip.bind", cmp.Or(streamBytes, defaultStreamBytes), log),
+		answers: admission.NewLimiter("bytes of answers to gossip", answerBytes, log),
 	}
 	tries := 1
 	if bind.Port() == 0 {
