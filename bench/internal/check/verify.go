@@ -26,6 +26,7 @@ type verifyBench struct {
 	tokens  int // different tokens; each is verified once per round as first-seen
 	repeats int // how often each of them is verified per round as cached
 	revoked int // revocations in the set that is asked each time
+	active  int // the largest number of active tokens in the curve
 }
 
 // RunVerify compares the Verifier with golang-jwt alone: one fixed key, claims
@@ -39,7 +40,11 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 	fs.IntVar(&s.tokens, "tokens", 500, "different tokens")
 	fs.IntVar(&s.repeats, "repeats", 400, "how often each token comes again in a round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "live revocations that are asked on every verification")
-	r.Quick(fs, "five short rounds", func() { s.rounds, s.tokens, s.repeats = 5, 150, 150 })
+	fs.IntVar(&s.active, "active", 1_000_000, "the most active tokens to measure; 0 skips that table")
+	r.Quick(fs, "five short rounds", func() {
+		s.rounds, s.tokens, s.repeats = 5, 150, 150
+		s.active = 20_000
+	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
 	}
@@ -47,6 +52,9 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
+	if err := s.activeCurve(ctx, r); err != nil {
+		return err
+	}
 	if err := s.verifiers(ctx, r); err != nil {
 		return err
 	}
