@@ -28,7 +28,7 @@ func TestEveryBoundIsSaid(t *testing.T) {
 		t.Errorf("%d of %d rows can be read", len(rows), lines)
 	}
 	folders := map[string]string{
-		"gossip": "gossip", "transport": "gossip/transport",
+		"gossip": "gossip", "wire": "gossip/internal/wire", "transport": "gossip/transport",
 		"replica": "internal/replica", "dashboard": "httpapi/dashboard",
 	}
 	for _, row := range rows {
