@@ -38,74 +38,74 @@ func (k *peerKeys) isPinned() bool { return k.public != [identity.PublicSize]byt
 
 // pin records the key that signed m, and reports whether it is the key that p has used so far. An origin has only
 // 64 bits, so an attacker could find a second key with the same hash.
-func (c *authenticator) pin(p *peer, m Message) bool {
+func (a *authenticator) pin(p *peer, m Message) bool {
 	switch {
 	case m.Proof == nil: // The message was built in this process, not decoded.
 	case !p.keys.isPinned():
 		p.keys.public = m.Proof.Public
 	case p.keys.public != m.Proof.Public:
-		c.refused.Acks++
+		a.refused.Acks++
 		return false
 	}
 	return true
 }
 
 // macKey returns the key that this node shares with p, or nil if p is nil or its public key is unknown.
-func (c *authenticator) macKey(p *peer) *wire.MACKey {
+func (a *authenticator) macKey(p *peer) *wire.MACKey {
 	if p == nil {
 		return nil
 	}
 	if p.keys.mac == nil && p.keys.isPinned() {
-		p.keys.mac = wire.NewMACKey(c.key, p.keys.public)
+		p.keys.mac = wire.NewMACKey(a.key, p.keys.public)
 	}
 	return p.keys.mac
 }
 
 // sign signs m if it is a heartbeat or a leave message. m must not change afterwards.
-func (c *authenticator) sign(m *Message) {
-	if wire.IsSigned(m.Body) && !c.key.IsZero() {
-		m.Sign(c.key)
+func (a *authenticator) sign(m *Message) {
+	if wire.IsSigned(m.Body) && !a.key.IsZero() {
+		m.Sign(a.key)
 	}
 }
 
 // addMAC adds the MAC to a message for one peer. It returns false if that peer's public key is unknown, and the
 // message must then not be sent.
-func (c *authenticator) addMAC(to Origin, b wire.Tagged) (known bool) {
-	if c.key.IsZero() {
+func (a *authenticator) addMAC(to Origin, b wire.Tagged) (known bool) {
+	if a.key.IsZero() {
 		return true
 	}
-	key := c.macKey(c.peers.get(to))
+	key := a.macKey(a.peers.get(to))
 	if key == nil {
 		return false
 	}
-	key.Add(c.hasher.Sum(c.self, c.epoch, b), b)
+	key.Add(a.hasher.Sum(a.self, a.epoch, b), b)
 	return true
 }
 
 // verifyMAC reports whether p computed the MAC of m, whose body is b.
-func (c *authenticator) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
-	if c.key.IsZero() {
+func (a *authenticator) verifyMAC(p *peer, m Message, b wire.Tagged) bool {
+	if a.key.IsZero() {
 		return true
 	}
-	key := c.macKey(p)
+	key := a.macKey(p)
 	if key == nil {
 		return false // No signed message from p has arrived since this node started.
 	}
-	if !key.Verify(c.hasher.Sum(m.From, m.Epoch, b), b) {
-		c.refused.Acks++
+	if !key.Verify(a.hasher.Sum(m.From, m.Epoch, b), b) {
+		a.refused.Acks++
 		return false
 	}
 	return true
 }
 
 // batchMACs returns one MAC of b for each admitted peer whose public key is known.
-func (c *authenticator) batchMACs(b *Batch) (macs []uint64) {
-	if c.key.IsZero() {
+func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
+	if a.key.IsZero() {
 		return nil
 	}
-	hash := c.hasher.Sum(c.self, c.epoch, b)
-	for _, p := range c.peers.all() {
-		if p.admitted && !p.left && c.macKey(p) != nil {
+	hash := a.hasher.Sum(a.self, a.epoch, b)
+	for _, p := range a.peers.all() {
+		if p.admitted && !p.left && a.macKey(p) != nil {
 			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}
@@ -114,16 +114,16 @@ func (c *authenticator) batchMACs(b *Batch) (macs []uint64) {
 
 // verifyBatchMAC reports whether p gave the records of b their sequence numbers. Verification also fails while either
 // node lacks the other's public key. Repair then fetches the records.
-func (c *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
-	if c.key.IsZero() {
+func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
+	if a.key.IsZero() {
 		return true
 	}
-	key := c.macKey(p)
-	if key != nil && slices.Contains(b.Codes, key.BatchMAC(c.hasher.Sum(m.From, m.Epoch, b))) {
+	key := a.macKey(p)
+	if key != nil && slices.Contains(b.Codes, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
 		return true
 	}
 	if p.countsUs && len(b.Codes) < wire.MaxBatchMACs {
-		c.refused.Numbers++
+		a.refused.Numbers++
 	}
 	return false
 }
