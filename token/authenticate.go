@@ -61,7 +61,7 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
 	seenBefore := false
-	key, set, err := t.verify(h, alg, cl.iat, func(set *jwks.Set, key *jwks.Key) bool {
+	signedBy := func(set *jwks.Set, key *jwks.Key) (good bool) {
 		salt, cacheable := v.signatures.salt(t, set, key)
 		if !cacheable {
 			return c.signedBy(alg, key)
@@ -70,12 +70,12 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 		if seenBefore = v.signatures.contains(hash); seenBefore {
 			return true
 		}
-		if !c.signedBy(alg, key) {
-			return false
+		if good = c.signedBy(alg, key); good {
+			v.signatures.add(hash, cl.exp, v.expiryCutoff())
 		}
-		v.signatures.add(hash, cl.exp, v.expiryCutoff())
-		return true
-	})
+		return good
+	}
+	key, set, err := t.verify(h, alg, cl.iat, signedBy)
 	if err != nil {
 		return nil, err
 	}

@@ -35,6 +35,6 @@
 // themselves, so no separate flag can be lost, or arrive later than the records.
 //
 // Software that knows only the current digest would accept the tokens that these records revoke.
-// So no format or protocol lets such software load them: see the files named legacy.go, and
+// So no format or protocol lets such software load them: see the callers of [IsLegacy], and
 // "Legacy records" in docs/protocol.md.
 package recordfmt
