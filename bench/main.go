@@ -41,7 +41,6 @@ import (
 	"rescind/bench/internal/node"
 	"rescind/bench/internal/propagation"
 	"rescind/bench/internal/report"
-	"rescind/bench/internal/simulate"
 )
 
 // command is a subcommand of bench. run fills the result even if it returns an error because a guarantee was broken.
@@ -77,7 +76,7 @@ func commands() []command {
 		{"memory", check.RunMemory, always, "what a set takes, and gives back"},
 		{"verify", check.RunVerify, always,
 			"the cost of verifying a token, beside golang-jwt alone and empty handlers"},
-		{"simulate", simulate.Run, always, "the promises on bad days, and up to 10,000 nodes, in virtual time"},
+		{"simulate", faults.RunSimulate, always, "the promises on bad days, and up to 10,000 nodes, in virtual time"},
 		{"consume", node.RunConsume, inFull, "one-time tokens: how often one is used twice, and the price of never"},
 		{"follow", propagation.RunFollow, inFull,
 			"how soon followers know what is revoked, and are ready, beside bare TCP"},

@@ -4,4 +4,6 @@
 //     it really has.
 //   - bench load ([RunLoad]) sends a mix of checks, logins, refreshes and logouts, and checks every response against
 //     the logouts so far.
+//   - bench simulate ([RunSimulate]) runs in virtual time. It checks the protocol's guarantees in randomized fault
+//     simulations, and computes the propagation delay of up to 10,000 nodes and of followers behind relays.
 package faults

@@ -1,4 +1,4 @@
-package simulate
+package faults
 
 import (
 	"container/heap"

@@ -1,4 +1,4 @@
-package simulate
+package faults
 
 import (
 	"context"
@@ -14,9 +14,9 @@ import (
 	"rescind/gossip/gossiptest"
 )
 
-// Run holds the replication core against its guarantees on many bad days,
+// RunSimulate holds the replication core against its guarantees on many bad days,
 // then shows how the window grows with the cluster.
-func Run(ctx context.Context, args []string, r *report.Result) error {
+func RunSimulate(ctx context.Context, args []string, r *report.Result) error {
 	fs := flag.NewFlagSet("simulate", flag.ContinueOnError)
 	seeds := fs.Uint64("seeds", 2000, "bad days; each has a seed of its own and replays with -first SEED -seeds 1")
 	first := fs.Uint64("first", 1, "the first seed")
