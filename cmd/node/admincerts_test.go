@@ -29,7 +29,6 @@ func TestOperatorByCertificateFile(t *testing.T) {
 			"--shutdown.delay", "0s", "--http.tls-cert-file", file("cert.pem"), "--http.tls-key-file", file("key.pem"),
 			"--admin.client-ca-file", file("cert.pem"), "--admin.client-crl-file", file("revoked.crl"),
 			"--admin.client-names", "cn:alice", "--admin.client-names=cn:bob"}, strings.NewReader(""), io.Discard, &log)
-
 	}()
 	defer func() {
 		stop()

@@ -264,7 +264,6 @@ func TestServeKeepsWhatWasGood(t *testing.T) {
 	var out bytes.Buffer
 	code := run(t.Context(),
 		[]string{"status", "--addr", s.addr, "--admin-token-file", s.file("admin")}, nil, &out, &out)
-
 	if code != 0 || !strings.Contains(out.String(), "changed, but need a restart: gossip.bind\n") {
 		t.Errorf("status ends with %d and prints\n%s", code, out.String())
 	}

@@ -119,10 +119,9 @@ func TestInterfaces(t *testing.T) {
 	}
 	put(t, file("admin"), alice)
 	out.Reset()
-	if code := run(t.Context(),
-		[]string{
-			"status", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-		}, nil, &out, &out); code != 0 {
+	if code := run(t.Context(), []string{
+		"status", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+	}, nil, &out, &out); code != 0 {
 		t.Error(out.String())
 	}
 
@@ -162,12 +161,10 @@ func TestInterfaces(t *testing.T) {
 	put(t, file("leaked"),
 		"{\"scope\":\"jti\",\"id\":\"a\"}\n{\"scope\":\"x\",\"id\":\"b\"}\n{\"scope\":\"jti\",\"id\":\"c\"}\n")
 	out.Reset()
-	code := run(t.Context(),
-		[]string{
-			"revoke", "--file", file("leaked"), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"),
-			"--admin-token-file", file("admin"),
-		}, nil, &out, &out)
-
+	code := run(t.Context(), []string{
+		"revoke", "--file", file("leaked"), "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"),
+		"--admin-token-file", file("admin"),
+	}, nil, &out, &out)
 	if code != 1 || !strings.Contains(out.String(), "line 2: ") ||
 		!strings.Contains(out.String(), "3 lines, 2 revoked, 1 failed") {
 		t.Errorf("revoke --file exits with %d: %s", code, out.String())
@@ -178,19 +175,16 @@ func TestInterfaces(t *testing.T) {
 	var seen lockedBuffer
 	watched := make(chan int)
 	go func() {
-		watched <- run(watching,
-			[]string{
-				"watch", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-			}, nil, &seen, &seen)
-
+		watched <- run(watching, []string{
+			"watch", "--addr", "https://" + addrs[1], "--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+		}, nil, &seen, &seen)
 	}()
 	fixtures.Eventually(t, "the revocation is seen", func() bool { // until the watch has begun
 		var answer bytes.Buffer
-		if code := run(t.Context(),
-			[]string{
-				"revoke", "--scope", "sub", "--id", rand.Text(), "--addr", "https://" + addrs[1],
-				"--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
-			}, nil, &answer, &answer); code != 0 {
+		if code := run(t.Context(), []string{
+			"revoke", "--scope", "sub", "--id", rand.Text(), "--addr", "https://" + addrs[1],
+			"--ca-file", file("cert.pem"), "--admin-token-file", file("admin"),
+		}, nil, &answer, &answer); code != 0 {
 			t.Fatal(answer.String())
 		}
 		return strings.Contains(seen.String(), "revoked sub") && strings.Contains(seen.String(), "accepted here")
