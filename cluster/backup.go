@@ -174,8 +174,8 @@ func (c Config) followerSealers() (all []sharedlog.Sealer, err error) {
 	return all, nil
 }
 
-// backupKeys encrypts with sealers[current] and decrypts with sealers[refused:]. The earlier entries belong to
-// retired keys.
+// backupKeys holds one sealer for each cluster key, oldest first, and encrypts with sealers[current]. The sealers
+// before index refused belong to retired keys: Open returns backup.ErrRetired for data that one of them encrypted.
 type backupKeys struct {
 	sealers          []sharedlog.Sealer
 	current, refused int

@@ -23,8 +23,9 @@ type Config struct {
 	Name string
 
 	// Key is the cluster's secret: the result of [LoadKey], or 32 random bytes. Stored revocations depend on it, so
-	// change it only with 'rescind keys cluster'. After such a rotation, Key is the entire content of the key file.
-	// Empty means a publicly known key, which restricts the node to loopback addresses.
+	// change it only with 'rescind keys cluster'. After that command, the key file lists several keys, and Key must
+	// hold the whole file, which is what LoadKey then returns. Empty means a publicly known key, which restricts the
+	// node to loopback addresses.
 	Key []byte
 
 	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key

@@ -19,7 +19,8 @@ import (
 // With rescind.Available, a use is the first if this node knows of no other. Two nodes can therefore each accept the
 // token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. With rescind.Strict, at
 // most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable. Use the same mode for
-// all tokens of one kind, because a strict use sees an available use only after it has replicated.
+// all tokens of one kind, because a use in Strict mode detects an earlier use in Available mode only after that
+// earlier use has replicated.
 //
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
 // *rescind.InvalidError, and those of Revoke. After ErrUndecided, the end of ctx or a disk failure, the token may be

@@ -173,7 +173,7 @@ func (s *strictClaims) announcementDigest() rescind.Digest {
 	}
 }
 
-// confirmSameBuckets returns nil if no node has recently announced other buckets than this node's, and a majority has
+// confirmSameBuckets returns nil if no node has recently announced that it uses different buckets, and a majority has
 // acknowledged this node's announcement. It renews the announcement if that is due.
 func (s *strictClaims) confirmSameBuckets(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
@@ -207,7 +207,8 @@ func (s *strictClaims) confirmSameBuckets(ctx context.Context) error {
 	return nil
 }
 
-// checkAnnounced returns an error if an unexpired announcement names other buckets than those with identity id.
+// checkAnnounced returns an error if an unexpired announcement shows that a node uses different JetStream buckets.
+// id identifies the buckets that this node uses.
 func (s *strictClaims) checkAnnounced(id rescind.Millis) error {
 	held, found := s.set.Lookup(s.announcementDigest())
 	if !found || held.IssuedBefore == id || held.ExpiresAt < rescind.MillisOf(s.now()) {

@@ -315,8 +315,9 @@ func (a *antiEntropy) continuesWith(p *peer) bool {
 	return p.origin == a.round.with && a.streak%maxStreak > 0
 }
 
-// step processes one step from p. The initiator of a round sends the even hops, and a step without parts ends the
-// round. step returns true if it has proven that this node holds all of p's records, including the expiring ones.
+// step processes b, a message from p in an anti-entropy round. The two nodes take turns: b.Hop is even in messages
+// from the round's initiator and odd in the replies. A message with no Parts ends the round. step returns true if the
+// round has proven that this node holds all of p's records, including those that are about to expire.
 func (a *antiEntropy) step(now time.Duration, p *peer, b *Compare) (identical bool) {
 	p.batchSize.setPeerLimit(b.Most)
 	ours := b.Hop%2 == 1

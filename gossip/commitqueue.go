@@ -99,7 +99,8 @@ func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
 func (q *commitQueue) due() time.Duration { return q.gatherUntil }
 
 // hasWork reports whether there is a reason to commit now. metadata states that the Core has changed metadata to
-// store. Without records, metadata is stored once in persistView, or at once if an acknowledgement awaits it.
+// store. Without records, metadata is stored at most once per persistView, or immediately if an
+// acknowledgement is waiting for it.
 func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
 	if len(q.records) > 0 {
 		return true

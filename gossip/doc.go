@@ -8,7 +8,8 @@
 // If the caller keeps the contract below, the following holds however the network loses, duplicates, reorders or
 // delays messages:
 //
-//   - A record that its origin has committed reaches every node that can exchange messages with a node that holds it.
+//   - Once the node that accepted a record has committed it, the record spreads from any node that holds it to every
+//     node that can exchange messages with that node.
 //   - A node acknowledges a record only after the caller has committed it.
 //   - A node never understates how stale it is. See [Core.Staleness].
 //
@@ -17,14 +18,15 @@
 // Every data directory has a random [Origin]. Each time the directory is opened, a new epoch starts. The records that
 // the node accepts in that epoch form a stream, with the sequence numbers 1, 2, 3 and so on. A [Batch] broadcasts new
 // records. Four times a second, a [Heartbeat] states the length of the stream, so that a receiver notices a gap. The
-// receiver requests the missing range from the origin, and then from other nodes that hold it ([RangeRequest]). If
-// the range has left their repair logs, the receiver downloads a snapshot ([StateRequest]).
+// receiver requests the missing range from the origin, and then from other nodes that hold it ([RangeRequest]). Each
+// node keeps recent records in repair logs for this purpose. If those logs no longer hold the range, the receiver
+// downloads a snapshot ([StateRequest]).
 //
 // A node's watermark in a stream is the sequence number up to which it holds every record. The watermarks of all
 // origins form its version vector. A new epoch builds on everything that the origin held before, so a watermark is
 // valid only once the node also holds the origin's earlier epochs. Heartbeats state where the previous epoch ended,
-// and a node that has not reached that point downloads a snapshot. The source notes its version vector before it
-// reads its records, so the receiver of a complete snapshot can adopt that vector.
+// and a node that has not reached that point downloads a snapshot. The node that serves a snapshot notes its version
+// vector before it reads its records, so the receiver of a complete snapshot can adopt that vector.
 //
 // Anti-entropy finds the differences that sequence numbers cannot reveal. About every 30 seconds, a node compares
 // checksums with one peer ([Compare]), and each supplies the records that the other lacks.
@@ -37,14 +39,16 @@
 //
 //  1. Merge Ready.Apply, and the unexpired records of Ready.Heal, into the set that answers checks.
 //  2. Send Ready.Send. Sending may overlap with the commit: an early revocation is harmless, and the Core creates
-//     acknowledgements only after Advance. A [StateRequest] claims nothing, so it may even be sent before the merge.
+//     acknowledgements only after Advance. A [StateRequest] does not state which records this node holds, so it may
+//     even be sent before the merge.
 //  3. Start writing Ready.Commit, if there is one, and call Advance once it is durable. Only one commit is in flight at
 //     a time, and the Core reuses its records after Advance. If the commit fails, stop using the Core. If Ready.Due is
 //     set, call Ready again at that time.
 //  4. For each of Ready.Scans, read the set and pass the result to Scanned. For each of Ready.Compares, call Against
 //     and pass the result to Compared. The reads may run on other goroutines.
 //
-// The caller deletes expired records by the time that [Core.Lapsing] returns, and only while that time is trusted.
+// To decide which records have expired, the caller uses the clock reading from [Core.Lapsing]. It deletes records only
+// while Lapsing reports that reading as trusted.
 // If the nodes share one durable log, the caller also reports what it has read there to [Core.Vouch].
 //
 // # Map of the source
@@ -59,7 +63,7 @@
 //	replay.go       replayGuard       limits the effect of replayed messages
 //	clone.go        cloneDetector     notices another process with this node's data directory
 //	wallclock.go    wallClock         measures clock skew against the peers
-//	expiryclock.go  expiryClock       decides by which time records expire
+//	expiryclock.go  expiryClock       provides the clock that is used to expire records
 //	stream.go       stream            tracks the watermark and the gaps of one epoch
 //	repair.go       repairer          requests and serves missing ranges
 //	snapshot.go     snapshotTransfer  downloads and serves the whole set

@@ -227,7 +227,7 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 	}
 	overflowed := false
 	for _, v := range b.Views {
-		// An entry that gives the sender another epoch contradicts the heartbeat that carries it.
+		// Skip the sender's entry about itself if its epoch differs from the heartbeat's epoch.
 		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch {
 			continue
 		}
@@ -318,7 +318,8 @@ type vectorCoverage struct {
 	full  bool   // the range has been the whole ring, and no entry was dropped since
 }
 
-// observe adds the range of b. Heartbeats count only if the peer echoes, because others may predate this process run.
+// observe adds the range of b. A heartbeat counts only once the peer has echoed this node, because earlier
+// heartbeats may predate this process run.
 func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
 	if b.Living {
 		return // b omits ended streams; a joining node gets the full vector in separate heartbeats

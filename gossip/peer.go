@@ -45,8 +45,9 @@ type peerEpoch struct {
 	ownClaims
 	echoState
 
-	// hasPriorEpochs is true if this node holds everything that the origin held before this epoch. Only then is
-	// received a watermark. It becomes true when past reaches previous, or through a snapshot.
+	// hasPriorEpochs is true if this node holds everything that the origin held before this epoch. Only then is the
+	// field received a valid watermark. hasPriorEpochs becomes true when watermarks.past reaches watermarks.previous,
+	// or through a snapshot.
 	hasPriorEpochs bool
 
 	known   bool   // the origin has stated watermarks.previous in this epoch
@@ -234,7 +235,7 @@ func (p *peer) stateHead(head uint64) {
 // learn records that this node now holds everything that v covers of p's streams.
 func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
 	if p.isDirectlyReachable(now) && v.At.Epoch > p.epoch {
-		return // only a reachable peer itself can begin its next epoch
+		return // while p is reachable, only p itself may announce its next epoch
 	}
 	c.enter(now, p, v.At.Epoch)
 	if p.epochConfirmed {

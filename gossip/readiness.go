@@ -2,7 +2,7 @@ package gossip
 
 import "time"
 
-// State is the reason why a node is ready or is not.
+// State reports whether a node is ready, and why.
 type State uint8
 
 // The states, from least to most informed. A node is ready from StateOwnDisk on.

@@ -15,8 +15,8 @@ type echoState struct {
 	// greet is true while this node owes the peer a heartbeat, so that each can echo the other in one round trip.
 	greet bool
 
-	// headAtFirstEcho is the peer's stream length up to and including its first echo. That echo is the first heartbeat
-	// that was certainly sent after this node started.
+	// headAtFirstEcho is the greatest stream length in the peer's heartbeats, up to and including the first one that
+	// echoes this node. That heartbeat is the first that was certainly sent after this node started.
 	headAtFirstEcho uint64
 
 	pending []echo // the unproven echoes, oldest first, at most maxPending
@@ -64,7 +64,7 @@ func (p *peer) proveEchoes() {
 	p.pending = kept
 }
 
-// progress draws the conclusions from all watermarks that have moved.
+// progress updates the staleness bounds, the membership and the readiness from the current watermarks.
 func (c *Core) progress(now time.Duration) {
 	for _, p := range c.peers.all() {
 		p.proveEchoes()

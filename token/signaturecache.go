@@ -12,10 +12,10 @@ import (
 	"rescind/token/jwks"
 )
 
-// signatureShards keeps a shard small enough to be copied in about a millisecond.
+// signatureShards is the number of shards. It keeps each shard small enough to be copied in about a millisecond.
 const signatureShards = 64
 
-// signatureCache remembers that a key has verified a token's signature. It stands behind the cache of whole tokens:
+// signatureCache remembers that a key has verified a token's signature. It is used when the token cache misses:
 // an entry takes 20 bytes instead of 1.7 kB, and a hit skips the public-key operation but parses the token again.
 //
 // It guarantees the same result as a signature check. The verifier still selects the key from the issuer's current
@@ -36,7 +36,7 @@ type signatureShard struct {
 	hits    uint64
 	deleted int // entries deleted from expires since it was made
 
-	_ [96]byte // two cache lines each
+	_ [96]byte // pads the shard to two cache lines
 }
 
 type signatureHash [16]byte
@@ -64,7 +64,8 @@ func newSignatureCache(size int) *signatureCache {
 }
 
 // salt returns the salt of a key in the issuer's set. It depends on the key's value and not on the set, so entries
-// survive a reload or the rotation of other keys. An HMAC secret has none: its check costs no more than the hash.
+// survive a reload or the rotation of other keys. An HMAC secret has no salt and is not cached, because verifying
+// an HMAC costs no more than computing the cache entry.
 func (c *signatureCache) salt(t *trusted, set *jwks.Set, key *jwks.Key) (salt keySalt, ok bool) {
 	if c == nil {
 		return salt, false
@@ -106,8 +107,8 @@ func (c *signatureCache) contains(h signatureHash) bool {
 	return found
 }
 
-// add remembers a good signature. expires is 0 for a token without exp. add also drops the entries of a small
-// sample that had expired by the cutoff.
+// add remembers a good signature. expires is 0 for a token without exp. add also examines a few entries of the same
+// shard, and drops those that expired at or before cutoff.
 func (c *signatureCache) add(h signatureHash, expires, cutoff rescind.Millis) {
 	seconds := uint32(math.MaxUint32)
 	if expires > 0 {

@@ -1,10 +1,10 @@
 // Package admission limits the resources that unauthenticated clients can hold: connections, requests, and the
 // bytes of a stream.
 //
-// A [Limiter] never grants more than its capacity. It grants one unknown address at most a quarter, and reserves an
-// eighth for known addresses: loopback, and those that the owner names, such as trusted proxies and cluster
-// members. A Limiter never waits. It refuses a client at once, counts the refusal, and logs at most one refusal a
-// second.
+// A [Limiter] never grants more than its capacity. It grants any single unknown address at most a quarter of that
+// capacity, and reserves an eighth for known addresses: loopback, and those that the caller names, such as trusted
+// proxies and cluster members. A Limiter never waits. It refuses a client at once, counts the refusal, and logs at
+// most one refusal a second.
 //
 // [PlanFor] derives the capacities from the process's file descriptors and memory. Even if every part of the plan
 // is used at its worst, the total stays within those resources, so clients cannot cause EMFILE or exhaust the

@@ -10,8 +10,9 @@
 //
 // A [Decision] is a suspension or a reinstatement, stored in an ordinary record.
 //
-// A decision has a stamp, which orders it, and an end. It refuses the subject's tokens that were issued up to its end,
-// so a check needs no clock, and a suspension ends like a logout. A later decision can move the end either way.
+// A decision has a stamp, which orders it among the subject's decisions, and an end time. It refuses the subject's
+// tokens that were issued up to the end time. A check therefore needs no clock, and tokens issued before a suspension
+// ends stay refused afterwards, as after a logout. A later decision can move the end time earlier or later.
 //
 // A decision's record has the scope sub. Its IssuedBefore holds the stamp in the upper 42 bits and the end in the
 // lower 21. Records merge by maximum, so the greater stamp wins and brings its own end. Releases that know nothing
@@ -31,8 +32,9 @@
 // Code that reads data of the first release passes each record through [ToLegacy], which puts one
 // reserved value into the issuer bits. From then on a legacy record identifies itself, in a data
 // directory, a message, a backup or the feed, and replicates and expires like any other record.
-// No withdrawal matches it by chance. Every holder knows the latest expiry from the records
-// themselves, so no separate flag can be lost, or arrive later than the records.
+// The reserved value keeps the withdrawal of an issuer from matching a legacy record by chance.
+// A node learns from the records themselves when the last legacy record expires, so there is
+// no separate flag that could be lost, or arrive later than the records.
 //
 // Software that knows only the current digest would accept the tokens that these records revoke.
 // So no format or protocol lets such software load them: see the callers of [IsLegacy], and

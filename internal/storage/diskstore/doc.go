@@ -3,28 +3,28 @@
 //
 // # Guarantees
 //
-// A batch for which Commit has returned nil survives kill -9 and loss of power,
-// as a whole; one for which Commit has not returned nil is there as a whole or
-// not at all (but see Batch.Filling). Values of one key join instead of replacing one another, so commits
-// may overlap and land in any order. Every Open starts an epoch that this folder
-// has not used, and that epoch is on disk before Open returns. Lapsed records
-// leave the disk by whole expiry buckets, never early and up to [BucketWidth]
-// and one Drop late.
+// Once Commit has returned nil, the whole batch survives kill -9 and loss of power. Any other batch is stored either
+// completely or not at all (but see Batch.Filling). A write merges with the stored value of its key instead of
+// replacing it, so commits may overlap and finish in any order. Every Open starts an epoch that this data directory
+// has not used, and stores that epoch before it returns. Drop deletes expired records one expiry bucket at a time. A
+// record is never deleted early, and may stay for up to [BucketWidth] after its expiry, plus the wait for the next
+// call of Drop.
 //
 // # Failures
 //
 //	what happens                         what the store does
-//	a write or sync fails (EIO, ENOSPC)  Commit returns ErrFailed, for ever; reads go on; the process goes on;
-//	                                     all that was acknowledged is there after a restart
+//	a write or sync fails (EIO, ENOSPC)  this and every later Commit returns ErrFailed; reads and the process continue;
+//	                                     every acknowledged batch is present after a restart
 //	a file can't even be looked at       the same
 //	no file can be opened (EMFILE,       Commit waits until the process has closed some, tries again, and says so
 //	ENFILE)
 //	power fails in mid-write             the torn end of the log is cut at the next Open; nothing acknowledged was in it
-//	power fails between two names        the folder opens, also on a file system that keeps no order among names
+//	power fails between two changes to   Open succeeds, even on a file system that reorders such changes
+//	directory entries
 //	a bit flips in the log or manifest   Open returns ErrCorrupt; but for the log's last few bytes, see below
 //	a table is damaged, cut or missing   Open or Load returns ErrCorrupt
-//	the last write of the log or of the  not told from a torn end: cut, and what was acknowledged in it is lost here.
-//	manifest turns to garbage, or a      After Close the log is empty
+//	the last write of the log or of the  this looks like a torn write, so Open discards the data, and this node loses
+//	manifest turns to garbage, or a      the batches acknowledged in it. After Close, the log is empty
 //	log file is deleted
 //	the folder is an older copy          a new epoch, provided that the clock has moved past the newest epoch ever used
 //	Pebble finds its own state broken    the process panics: there is no safe way on
@@ -37,12 +37,12 @@
 //
 // # Cost
 //
-// One commit costs one fsync, and concurrent ones share it; a table of a transfer costs several. The log is
-// filled with zeros up to 256 KiB ahead, which makes a sync cheaper than that of an appended file
-// (BenchmarkCommit), and a disk full that much sooner. Loading takes some 0.2 µs a record. The disk takes what
-// the files hold, which Stats tells: no log is kept for another use, which cost 17.6 MiB each, up to seventeen
-// of them. Memory does not grow with the records held: Pebble is given Options.MemTable (16 MiB), mostly twice,
-// and a cache of 8 MiB.
+// A commit costs one fsync, which concurrent commits share. Writing a table during a snapshot transfer costs several.
+// The store fills the log with zeros up to 256 KiB ahead. That makes a sync cheaper than on a file that grows
+// (BenchmarkCommit), but the disk fills up 256 KiB sooner. Loading takes about 0.2 µs per record. Stats reports the
+// disk usage. Old logs are deleted, because Pebble would otherwise keep up to seventeen for reuse, at 17.6 MiB each.
+// Memory does not grow with the number of records: Pebble normally uses up to two memtables of Options.MemTable bytes
+// (16 MiB), and a cache of 8 MiB.
 //
 // It is built on Pebble, the storage engine of CockroachDB: an LSM tree with
 // group commit and checksums.

@@ -3,26 +3,25 @@
 //
 // # Guarantees
 //
-// A batch for which Commit has returned nil is in the stream, acknowledged by as
-// many servers as make a majority of its replicas, and Load finds it on every
-// node, however many nodes were killed in between and even if all were. A batch for
-// which Commit has not returned nil may be there in whole or in part, or come
-// later; records join, so that harms nobody. Load returns once it has read all
-// that was acknowledged before it was called. Lapsed records leave the stream by
-// whole expiry buckets, never early and up to [BucketWidth] and one Drop late.
-// Nothing else leaves it: a full stream refuses what is new. Where something is
-// found to have left it all the same, nothing is acknowledged until a node that
-// runs has written it back.
+// Once Commit has returned nil, a majority of the stream's replicas has acknowledged the batch. Load then finds the
+// batch on every node, even if all nodes were killed in between. Any other batch may be stored completely, partly or
+// later. That is harmless, because records merge. Load returns once it has read everything that was acknowledged
+// before the call.
+//
+// Drop deletes expired records one expiry bucket at a time. A record is never deleted early, and may stay for up to
+// [BucketWidth] after its expiry, plus the wait for the next call of Drop. No other record is deleted: a full stream
+// refuses new messages. If a node finds that records are missing anyway, it acknowledges nothing until a running node
+// has written them back.
 //
 // # Who writes what
 //
-// A node writes the records that it accepted itself, so that the cluster keeps
-// each once and not once a node. It follows the stream: what anybody was told to
-// be durable arrives here also where no gossip does. A position of an origin is
-// written behind all that it covers. Now and then each node writes a mark; once
-// it reads its own, it holds all that was acknowledged before it wrote it. A mark
-// also says how many messages its origin has written into each bucket, and nobody
-// believes its position who has read fewer.
+// A node writes only the records that it accepted, so the stream holds each record once rather than once per node.
+// Every node also reads the stream, and so receives all durable records even if gossip does not reach it. A node
+// writes its position only after all the records that the position covers.
+//
+// Each node periodically writes a mark, a message that states its position. When a node reads its own mark back, it
+// holds everything that was acknowledged before it wrote the mark. A mark also states how many messages its author
+// has written into each bucket. A reader that has seen fewer messages does not trust the mark's position.
 //
 // Marks travel in the stream itself, because only reading one back proves that everything before it has been read. A
 // consumer's heartbeat does not: a server that lags behind its leader sends those too. Roll-up is off, because it would
@@ -35,7 +34,8 @@
 //
 //	what happens                        what the log does
 //	no server answers at the start      Load waits, and Trouble says why: the node is not ready
-//	permissions, version, quota, domain the same, with an error for each; nothing is made that does not fit
+//	a permission, the version, a quota  the same, with a specific error for each; no unsuitable stream is created
+//	or the domain is wrong
 //	no server answers later             Commit tries on and Trouble says why; it returns once one answers
 //	an answer gets lost                 the same message is sent again, and the stream keeps it once (Nats-Msg-Id)
 //	the stream has another message      it is sent under another ID: only the same message counts
@@ -43,9 +43,9 @@
 //	the stream is full                  Commit tries on, Trouble wraps ErrFull: an operator has to raise the limit
 //	a server is killed, one of three    another leads after some seconds
 //	the node cannot read                ReadTrouble says why, Held grows stale, and commits go on
-//	a message does not open             it is skipped and counted: anybody who may publish there could
-//	                                    keep every node from starting otherwise, and what a node of ours
-//	                                    acknowledged does open. A wrong key shows in the stream's metadata
+//	a message cannot be decrypted       it is skipped and counted. Otherwise anybody who may publish to the stream
+//	                                    could keep every node from starting. Acknowledged messages can always be
+//	                                    decrypted, and a wrong key is detected from the stream's metadata
 //	the stream was made for another     Load returns diskstore.ErrOtherCluster
 //	key or cluster name
 //	the server comes back older, or     Trouble wraps ErrLost; Follow reads again from the beginning, and one
@@ -57,6 +57,6 @@
 //
 // # Cost
 //
-// A commit is one message of 93 bytes and 32 a record, where all records expire
-// within one bucket. Measured: see BenchmarkCommit, beside the disk.
+// If all its records expire within one bucket, a commit is one message of 93 bytes plus 32 bytes per record.
+// BenchmarkCommit measures it and compares it with the disk store.
 package sharedlog
