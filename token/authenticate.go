@@ -61,21 +61,18 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
 	seenBefore := false
-	signedBy := func(set *jwks.Set, key *jwks.Key) (good bool) {
-		salt, cacheable := v.signatures.salt(t, set, key)
-		if !cacheable {
-			return c.signedBy(alg, key)
+	findSigner := func(set *jwks.Set, candidates []*jwks.Key) *jwks.Key {
+		if key := v.signatures.signer(t, set, candidates, raw); key != nil {
+			seenBefore = true
+			return key
 		}
-		hash := salt.hash(raw)
-		if seenBefore = v.signatures.contains(hash); seenBefore {
-			return true
+		key := c.signer(alg, candidates)
+		if salt, cacheable := v.signatures.salt(t, set, key); cacheable {
+			v.signatures.add(salt.hash(raw), cl.exp, v.expiryCutoff())
 		}
-		if good = c.signedBy(alg, key); good {
-			v.signatures.add(hash, cl.exp, v.expiryCutoff())
-		}
-		return good
+		return key
 	}
-	key, set, err := t.verify(h, alg, cl.iat, signedBy)
+	key, set, err := t.verify(h, alg, cl.iat, findSigner)
 	if err != nil {
 		return nil, err
 	}

@@ -49,9 +49,14 @@ func wrongDots(n int) string {
 	return "a token has exactly three parts"
 }
 
-// signedBy checks the signature.
-func (c compact) signedBy(alg *jwks.Algorithm, key *jwks.Key) bool {
-	return alg.Method.Verify(c.signingInput, c.signature, key.Public) == nil
+// signer returns the first of the keys that verifies the signature, or nil.
+func (c compact) signer(alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
+	for _, key := range keys {
+		if alg.Method.Verify(c.signingInput, c.signature, key.Public) == nil {
+			return key
+		}
+	}
+	return nil
 }
 
 // derivedID names a token that has no jti. The signature is left out: for ECDSA

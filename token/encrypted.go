@@ -41,6 +41,7 @@ func (v *Verifier) authenticateEncrypted(raw string) (*signedToken, error) {
 	case !d.replicated.agree(&a.claims):
 		return nil, refuse(ErrClaims, "encryption", "a claim in the encryption header differs from the one inside")
 	}
+	a.seenBefore = false // only the cache of whole tokens saves the decryption
 	return a, nil
 }
 

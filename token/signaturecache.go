@@ -67,7 +67,7 @@ func newSignatureCache(size int) *signatureCache {
 // survive a reload or the rotation of other keys. An HMAC secret has no salt and is not cached, because verifying
 // an HMAC costs no more than computing the cache entry.
 func (c *signatureCache) salt(t *trusted, set *jwks.Set, key *jwks.Key) (salt keySalt, ok bool) {
-	if c == nil {
+	if c == nil || key == nil {
 		return salt, false
 	}
 	salts := t.salts.Load()
@@ -90,6 +90,16 @@ func (s keySalt) hash(raw string) signatureHash {
 	var buffer [2048]byte // keeps tokens of the usual size off the heap
 	sum := sha256.Sum256(append(append(buffer[:0], s[:]...), raw...))
 	return signatureHash(sum[:])
+}
+
+// signer returns the candidate that is remembered to have verified raw, or nil.
+func (c *signatureCache) signer(t *trusted, set *jwks.Set, candidates []*jwks.Key, raw string) *jwks.Key {
+	for _, key := range candidates {
+		if salt, cacheable := c.salt(t, set, key); cacheable && c.contains(salt.hash(raw)) {
+			return key
+		}
+	}
+	return nil
 }
 
 func (c *signatureCache) shard(h signatureHash) *signatureShard {

@@ -1,6 +1,7 @@
 package token
 
 import (
+	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"rescind"
+	"rescind/token/jwe"
 )
 
 // signatureCacheOnly leaves every repeated token to the signature cache.
@@ -73,6 +75,18 @@ func TestRememberedSignatureOfARevokedKey(t *testing.T) {
 	}, rescind.AckLocal))
 	_, err := v.Verify(raw)
 	wantError(t, err, ErrRevoked)
+}
+
+func TestRememberedSignatureAmongSeveralKeys(t *testing.T) {
+	old, key := newECKey(), newECKey()
+	issuer := jwksIssuer(nil, "ES256")
+	issuer.PublicKeys = []crypto.PublicKey{&old.PublicKey, &key.PublicKey}
+	v := newVerifier(t, nil, signatureCacheOnly, issuer)
+	raw := sign(t, "ES256", key, `{"alg":"ES256"}`, payload(""))
+	first, again := must(v.authenticate(raw)), must(v.authenticate(raw))
+	if first.seenBefore || !again.seenBefore || first.key != again.key {
+		t.Errorf("seen before: %t, then %t; same key: %t", first.seenBefore, again.seenBefore, first.key == again.key)
+	}
 }
 
 func TestForgedSignaturesAreNotRemembered(t *testing.T) {
@@ -143,5 +157,18 @@ func TestBusyTokenReturnsToAFullCache(t *testing.T) {
 	}
 	if v.cache.get(busy) == nil {
 		t.Error("a busy token is still parsed on every check")
+	}
+}
+
+// A miss of an encrypted token costs a decryption, whatever is known of the signature inside.
+func TestEncryptedTokenAlwaysReturnsToTheCache(t *testing.T) {
+	key := newECKey()
+	issuer := ecIssuer("a", key)
+	issuer.DecryptionKeys = []jwe.Key{dirKey()}
+	v := newVerifier(t, nil, signatureCacheOnly, issuer)
+	raw := encryptDir(t, ecToken(t, key, payload("")), nil)
+	must(v.authenticate(raw))
+	if again := must(v.authenticate(raw)); again.seenBefore || v.CacheStats().SignatureHits != 1 {
+		t.Errorf("seen before: %t; %+v", again.seenBefore, v.CacheStats())
 	}
 }

@@ -306,8 +306,8 @@ func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
 	if alg == nil {
 		return nil, refuse(ErrAlgorithm, "algorithm", "the algorithm is not allowed for the issuer")
 	}
-	signedBy := func(_ *jwks.Set, key *jwks.Key) bool { return c.signedBy(alg, key) }
-	if _, _, err := t.verify(h, alg, 0, signedBy); err != nil {
+	findSigner := func(_ *jwks.Set, candidates []*jwks.Key) *jwks.Key { return c.signer(alg, candidates) }
+	if _, _, err := t.verify(h, alg, 0, findSigner); err != nil {
 		return nil, err
 	}
 	return c.payload, nil

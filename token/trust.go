@@ -179,24 +179,22 @@ func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Lo
 	return nil, nil
 }
 
-// verify returns the first key in the current set that fits the header and for which signedBy is true.
+// verify returns the key that signed a token. findSigner picks it from the current keys that fit the header.
 //
 // It never waits. If the keys come from a URL, an unknown kid starts a refresh in the background. So does a wrong
 // signature, because some issuers give a new key the name of the old one. The error is then ErrNotReady, unless the
 // token claims to be older than the set, which would then contain its key. That claim is not verified yet, but a false
 // one only chooses between two refusals.
 func (t *trusted) verify(
-	h header, a *jwks.Algorithm, issued rescind.Millis, signedBy func(*jwks.Set, *jwks.Key) bool,
+	h header, a *jwks.Algorithm, issued rescind.Millis, findSigner func(*jwks.Set, []*jwks.Key) *jwks.Key,
 ) (*jwks.Key, *jwks.Set, error) {
 	set := t.keys()
 	if set == nil {
 		return nil, nil, refuse(errKeysPending, "key", "the keys of the issuer have not been loaded yet")
 	}
 	candidates, err := set.Find(h.kid, h.alg, a)
-	for _, k := range candidates {
-		if signedBy(set, k) {
-			return k, set, nil
-		}
+	if key := findSigner(set, candidates); key != nil {
+		return key, set, nil
 	}
 	switch {
 	case errors.Is(err, ErrAlgorithm):
