@@ -6,7 +6,7 @@ import (
 	"rescind"
 )
 
-// ackGate delays acknowledgements that would promise more than the node can know yet.
+// ackGate delays the confirmation of a revocation while this node may not know all members, or they may not know it.
 //
 // In an open cluster, a node knows only the members that it has heard from. The gate therefore guarantees two things:
 //
@@ -19,7 +19,7 @@ import (
 type ackGate struct {
 	state        *nodeState
 	expectsPeers bool // The configuration names seeds or a NATS server, so other members probably exist.
-	bootstrap    bool // The operator has declared that this node may be the first of its cluster.
+	bootstrap    bool // Config.Bootstrap is set: this node may be the first of its cluster.
 	seedMajority int  // The minimum number of peers that must acknowledge for ack=majority.
 }
 
@@ -36,7 +36,7 @@ func dependsOnMembers(ack rescind.Ack) bool {
 	return ack == rescind.AckAll || ack == rescind.AckMajority
 }
 
-// guard adds the gate's conditions to those that w already waits for.
+// guard makes the waiter w also wait until blockedBy reports no obstacle, and until enough peers are known for ack.
 func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)

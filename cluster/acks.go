@@ -17,15 +17,15 @@ type ackWaiter struct {
 	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Its caller holds mu.
 
 	stored    chan struct{} // This channel is closed when this node has stored the record.
-	confirmed chan struct{} // This one is closed when enough peers have it. Read the field only after stored is closed.
+	confirmed chan struct{} // Closed when enough peers have the record. Read it only after stored is closed.
 
 	mu      sync.Mutex               // This mutex guards the fields below.
 	seq     uint64                   // The record's sequence number in this node's stream, or 0 until it has one.
-	done    bool                     // The channel confirmed is closed, or the caller has given up.
-	by      []rescind.NodeAck        // The acknowledgements so far.
-	origins []gossip.Origin          // The peer that sent each acknowledgement, in the same order.
+	done    bool                     // The wait is over: the record is confirmed, or the caller gave up.
+	by      []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
+	origins []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
 	missing map[gossip.Origin]string // The names of the members that have not acknowledged yet.
-	static  bool                     // The members are static, so missing may use placeholder origins.
+	static  bool                     // Config.Members is set, so a key of missing may be a placeholder ID.
 }
 
 // newAckWaiter returns a waiter for a call that began at start and requires ack. listed maps the other current
@@ -47,7 +47,7 @@ func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]str
 	return w
 }
 
-// settle closes confirmed once enough peers have acknowledged. The caller holds w.mu.
+// settle closes the channel w.confirmed once enough peers have acknowledged the record. The caller holds w.mu.
 func (w *ackWaiter) settle() {
 	if !w.done && w.need(w) {
 		w.done = true
@@ -62,7 +62,7 @@ func (w *ackWaiter) Number() uint64 {
 	return w.seq
 }
 
-// Receipt lists the peers that have acknowledged so far, and those that have not.
+// Receipt lists the peers that have acknowledged the record so far, and those that have not.
 func (w *ackWaiter) Receipt() rescind.Receipt {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -90,7 +90,7 @@ type ackTracker struct {
 	started  [1 << 14]time.Time
 	last     uint64
 	measured map[gossip.Origin]uint64
-	windows  map[gossip.Origin]*telemetry.Histogram // each peer's delays; at most maxAckWindows entries
+	windows  map[gossip.Origin]*telemetry.Histogram // propagation delays by peer; at most maxAckWindows entries
 }
 
 // ackWindowBounds are the histogram buckets for the propagation delay. They range from well below a LAN round trip
@@ -140,7 +140,8 @@ func (t *ackTracker) Durable(seq uint64) {
 	t.unsaved = slices.Delete(t.unsaved, 0, i)
 }
 
-// Again re-evaluates all waiters. Call it when the set of acknowledgements that they need may have changed.
+// Again checks once more whether each waiting call of Revoke has enough acknowledgements. Call it when the number or
+// the set of required acknowledgements may have changed.
 func (t *ackTracker) Again() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -153,13 +154,14 @@ func (t *ackTracker) Again() {
 	}
 }
 
-// Acked records that a peer has committed all sequence numbers up to a.Seq, and adds their delays to window.
+// Acked records that a peer has stored this node's records up to sequence number a.Seq. It adds the propagation delay
+// of each newly acknowledged record to the histogram window.
 func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	now := time.Now()
 	for _, w := range t.unsaved {
-		w.acked(a, now) // the peer was faster than this node's disk
+		w.acked(a, now) // the peer may have stored the record before this node has
 	}
 	for w := range t.waiting {
 		if w.acked(a, now) {
@@ -275,5 +277,5 @@ func (t *ackTracker) Leave(w *ackWaiter) {
 	delete(t.waiting, w)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.done = true // prevents Durable from adding it to t.waiting
+	w.done = true // keeps Durable from adding w to t.waiting later
 }

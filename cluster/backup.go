@@ -18,7 +18,7 @@ type Restored struct {
 	Records int       // the number of records in the backup
 	Lapsed  int       // the number of records that were skipped because they had expired
 
-	// FromFollower is true for a follower's backup, which anyone with the follower key can make.
+	// FromFollower is true if a follower made the backup. Anyone who has the follower key can create such a backup.
 	FromFollower bool
 }
 
@@ -103,9 +103,9 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 	return Restored{Taken: at.Time(), Records: int(count), Lapsed: lapsed, FromFollower: fromFollower}, err
 }
 
-// confirmStream waits until this node's entire stream is stored on as many nodes as the default ack level requires.
-// To do so, it appends record, which is already in the set, to the stream again. Acknowledgements are cumulative,
-// so a node that acknowledges this record also has all earlier records.
+// confirmStream waits until every record that this node has accepted is stored on as many nodes as the default ack
+// level requires. It does so by replicating record once more, although the set already holds it. Acknowledgements are
+// cumulative, so a peer that acknowledges this last record also has all the records before it.
 func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error {
 	ack := w.replica.Ack(rescind.AckDefault)
 	if ack == rescind.AckLocal {
@@ -115,8 +115,8 @@ func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error
 	return err
 }
 
-// readmit adds restored records to the set and to this node's stream, and waits until they are durable on this
-// node.
+// readmit adds records from a backup to the in-memory set and replicates them like new revocations. It waits until this
+// node has stored them.
 func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
 	waiters := make([]*ackWaiter, 0, len(records))
 	for _, rec := range records {
@@ -138,9 +138,9 @@ func (w *writer) readmit(ctx context.Context, records []rescind.Record) error {
 	return nil
 }
 
-// addRestored merges a restored record into the set, subject to the size limit. A consumed one-time token is exempt
-// from the limit, because forgetting it would allow a second use. It is checked for a double use as if a peer had
-// sent it.
+// addRestored merges a record from a backup into the set, subject to the set's size limit. The record of a consumed
+// one-time token is exempt from the limit, because dropping it would allow a second use. Such a record is checked for a
+// double use, like a record from a peer.
 func (s *recordSet) addRestored(rec rescind.Record) (rescind.Record, error) {
 	if isUse(rec) {
 		joined, _ := s.merge(rec)
@@ -149,8 +149,8 @@ func (s *recordSet) addRestored(rec rescind.Record) (rescind.Record, error) {
 	return s.add(rec)
 }
 
-// backupSeal returns the keys for backups and the key check value that identifies this cluster. The keys decrypt
-// backups made with a retired key only if retired is true.
+// backupSeal returns the encryption keys for backups, and the key fingerprint that identifies this cluster. Backups
+// that were made with a retired cluster key can be decrypted only if retired is true.
 func (c Config) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 	sealers, err := c.sealers("backup")
 	ring := c.ring()

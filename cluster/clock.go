@@ -10,10 +10,10 @@ import (
 // steady reads a monotonic clock that keeps running while the machine is suspended.
 func steady() time.Duration { return replica.SteadyClock() }
 
-// KnowsTime reports whether this machine's wall clock can be trusted. That is the case if the node is ready, most
-// reachable members do not disagree with the clock, and the clock has not jumped since it was last compared with
-// theirs. Otherwise a decision that depends on the time, such as that a token has expired, is unreliable; see
-// token.ClockChecker. KnowsTime does no I/O and never waits.
+// KnowsTime reports whether this machine's wall clock can be trusted. Three things must hold: the node is ready, no
+// majority of the reachable members disagrees with the clock, and the clock has not jumped since it was last compared
+// with the members' clocks. Otherwise a decision that depends on the time, such as whether a token has expired, is
+// unreliable; see token.ClockChecker. KnowsTime does no I/O and never waits.
 func (n *Node) KnowsTime() bool {
 	v := n.state.latest()
 	return v != nil && n.state.answersChecks() && !n.state.clockJumped(v)
@@ -36,12 +36,13 @@ func (n *Node) ClocksAhead() time.Duration {
 	return min(ahead, rescind.MaxClockSkew)
 }
 
-// wallAhead returns the wall clock minus the steady clock. The value changes only when the wall clock is adjusted.
+// wallAhead returns the wall clock minus the monotonic clock. The value changes only when the wall clock is adjusted.
 func (s *nodeState) wallAhead() time.Duration {
 	return time.Duration(s.now().UnixMilli())*time.Millisecond - steady()
 }
 
-// clockStepSince returns how far the wall clock has been set forward since v was made.
+// clockStepSince returns how far the wall clock has been set forward since the view v was created. The result is
+// negative if the clock has been set back.
 func (s *nodeState) clockStepSince(v *view) time.Duration { return s.wallAhead() - v.wallAhead }
 
 // clockJumped reports whether the wall clock has been adjusted by more than the permitted skew since v was made.
@@ -49,8 +50,8 @@ func (s *nodeState) clockJumped(v *view) bool {
 	return s.clockStepSince(v).Abs() > rescind.MaxClockSkew
 }
 
-// expiryTime returns the time against which records expire, and whether that time is reliable enough to delete
-// records by. It is reliable if the node has no peers, or if most members agree with this machine's clock.
+// expiryTime returns the current time for the purpose of expiring records. trusted reports whether that time is
+// reliable enough to delete expired records: the node has no peers, or most members agree with this machine's clock.
 func (s *nodeState) expiryTime() (at rescind.Millis, trusted bool) {
 	v := s.latest()
 	if v == nil {

@@ -57,11 +57,10 @@ type Config struct {
 	// follower instead; see Followers. 0 means 64. MaxMembers has no effect if Members is set.
 	MaxMembers int
 
-	// JoinTimeout is how long a starting node looks for a peer before it falls back to the revocations on its own
-	// disk. The timeout does not make a node ready if the node has reached a peer and is still synchronising. Nor
-	// does it if the data directory is empty or was never fully synchronised. Such a node becomes ready without a
-	// peer only if the transports confirm that no other node exists, or if Bootstrap is set. 0 means 10 s; the
-	// maximum is one hour.
+	// JoinTimeout is how long a starting node looks for a peer before it becomes ready with only the revocations on its
+	// own disk. There are two exceptions. A node that has reached a peer stays unready until it has synchronised. A node
+	// whose data directory is empty, or was never fully synchronised, becomes ready without a peer only if the transports
+	// confirm that no other node exists, or if Bootstrap is set. 0 means 10 s; the maximum is one hour.
 	JoinTimeout time.Duration
 
 	// Bootstrap declares that this node is the first of its cluster, so it may become ready with an empty or
@@ -97,12 +96,13 @@ type Config struct {
 	// applies in addition to MaxRevocations, and is enforced in the same way. 0 means no limit.
 	MaxBytes int
 
-	// Ack is the write concern of revocations that ask for rescind.AckDefault.
-	// 0 means rescind.AckMajority with Members, else rescind.AckLocal.
+	// Ack says how many nodes must store a revocation whose caller passes rescind.AckDefault. 0 means rescind.AckMajority
+	// if Members is set, and otherwise rescind.AckLocal.
 	Ack rescind.Ack
 
 	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for
-	// ForgetAfter. The staleness bound then also covers removed members, but logouts fail during a long partition.
+	// ForgetAfter. By then the peers have removed the node, so their staleness bounds would not account for revocations
+	// that it accepts. The cost is that logouts fail during a long network partition.
 	RefuseIsolated bool
 
 	// RejectStale makes Check return rescind.Stale when the staleness bound is unknown or exceeds MaxStaleness.
@@ -112,7 +112,7 @@ type Config struct {
 	// MaxStaleness is the largest staleness bound that RejectStale tolerates. 0 means 10 s.
 	MaxStaleness time.Duration
 
-	// VersionWait is the longest time that WaitFor waits. 0 means 1 s; the maximum is one minute.
+	// VersionWait limits how long [Node.WaitFor] waits for a revocation to arrive. 0 means 1 s; the maximum is one minute.
 	VersionWait time.Duration
 
 	// OneTime configures strict one-time tokens. If it is nil, Consume supports only rescind.Available.
@@ -179,8 +179,8 @@ type NATS struct {
 
 	// The following fields are the NATS credentials. Use at most one method. The node reads the files each time it
 	// connects, and reconnects when they change.
-	CredsFile    string // a user's JWT and seed, as nsc writes them
-	NKeyFile     string // a user's seed, as nk writes it
+	CredsFile    string // a file with a NATS user's JWT and private key, as the nsc tool writes it
+	NKeyFile     string // a file with a NATS user's private key (NKey seed), as the nk tool writes it
 	TokenFile    string // a file that contains an authentication token
 	User         string // a user name; requires PasswordFile
 	PasswordFile string
@@ -194,9 +194,9 @@ type NATS struct {
 	// TLS, if not nil, is used instead of CAFile, CertFile and KeyFile.
 	TLS *tls.Config
 
-	// Conn is an existing connection whose settings replace all of the fields above. The node opens its own
-	// connection to the same servers, with the same credentials, TLS settings and dialer, because it needs
-	// different buffers, pings and handlers. It never sends over Conn and does not close it.
+	// Conn is an existing connection from which the node copies the servers, credentials, TLS settings and dialer, instead
+	// of using the other connection fields of NATS. The node opens a separate connection, because it needs different
+	// buffers, pings and handlers. It never sends over Conn and does not close it.
 	Conn *nats.Conn
 
 	// Embed, if not nil, is a NATS server that runs inside this node, such as embedded.At("127.0.0.1:4222") from

@@ -11,12 +11,12 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// counters counts events since the node started. All parts of the node share it, and it is safe for concurrent use.
+// counters counts events since the node started. The whole node shares one instance, which is safe for concurrent use.
 type counters struct {
 	Counts[atomic.Uint64]
-	nextVersion atomic.Uint64 // Messages in the next protocol version. The count only limits how often they are logged.
+	nextVersion atomic.Uint64 // Counts messages in the next protocol version, only to rate-limit their logging.
 
-	accepted [recordfmt.NumScopes]atomic.Uint64 // This array breaks Revoked down by scope.
+	accepted [recordfmt.NumScopes]atomic.Uint64 // The revocations that this node accepted, by scope.
 
 	revokeRefused, consumeDenied refusals
 }
@@ -29,7 +29,7 @@ func (c *counters) countRevokeError(err error) {
 	}
 }
 
-// countFirstDelivery counts records that reached this node first over the transport named via.
+// countFirstDelivery counts records that the transport named via delivered before any other transport did.
 func (c *counters) countFirstDelivery(via string, records int) {
 	if via == "gossip" {
 		c.FirstByGossip.Add(uint64(records))
@@ -75,7 +75,7 @@ const (
 	reasonInvalid   reason = iota
 	reasonUsed             // the one-time token was already used
 	reasonRevoked          // the one-time token is revoked
-	reasonUndecided        // the store could not decide whether this use is the first
+	reasonUndecided        // JetStream could not decide whether this is the token's first use
 	reasonFull             // the node has reached a limit such as Config.MaxRevocations
 	reasonNotReady         // the node is still loading, or its clock is wrong
 	reasonIsolated         // no peer has been reachable for Config.ForgetAfter

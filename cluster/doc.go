@@ -7,7 +7,7 @@
 //
 // # Design
 //
-// A [Node] is composed of parts. Each part owns its fields, and the comment on its type states what it guarantees.
+// A [Node] consists of the components below. Each owns its fields, and its type comment states what it guarantees.
 //
 //	part           file          job
 //	lifecycle      state.go      loading, ready, closed or failed

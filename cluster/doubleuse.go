@@ -34,11 +34,11 @@ type NodeUse struct {
 }
 
 const (
-	// maxOwnUses limits how many of its own uses a node remembers outside the set. An older use is still found in the
-	// set, unless another use of the same token has replaced it there.
+	// maxOwnUses limits how many uses of one-time tokens a node keeps in its useLog. After a use is evicted from that log,
+	// the node can still find it in the revocation set, unless another use of the same token has replaced it there.
 	maxOwnUses = 1 << 16
 
-	// maxConflicts limits how many other uses of one token a node reports.
+	// maxConflicts limits how many double uses a node reports for one token.
 	maxConflicts = 16
 
 	// maxPendingReports limits the double uses that wait to be reported. When a network partition ends, every
@@ -55,11 +55,11 @@ const (
 // concurrent use goes unnoticed. A use is identified by its node and time, so duplicates of one use are not reported.
 // All methods are safe for concurrent use.
 type useLog struct {
-	node     uint32 // The number that identifies this node in the record of a use.
+	node     uint32 // This node's ID, as stored in the record of a consumed one-time token.
 	set      *filter.Set
 	counters *counters
 	log      *slog.Logger
-	detected chan struct{} // A signal on detected tells the reporter that pending is not empty.
+	detected chan struct{} // This channel wakes the reporter when a double use is queued.
 
 	mu      sync.Mutex
 	own     map[rescind.Digest]*ownUse
@@ -68,10 +68,10 @@ type useLog struct {
 	pending []conflict // The double uses that have not been reported yet.
 }
 
-// ownUse is a use that this node has accepted.
+// ownUse is a use of a one-time token that this node has accepted.
 type ownUse struct {
 	use       rescind.Use
-	session   rescind.Record // The record to submit after a double use. It is zero if there is none.
+	session   rescind.Record // The session's revocation, applied after a double use; zero if there is none.
 	conflicts []rescind.Use  // The other uses of the token that have been queued for reporting.
 	counted   bool           // This use has been counted in Counters.DoubleUses.
 }
@@ -90,8 +90,8 @@ func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *use
 	}
 }
 
-// accept calls add with the set's current record for the token d, and remembers own as this node's use if add
-// succeeds. No other use enters the set while add runs.
+// accept looks up the one-time token with digest d in the set, and passes the result to add. If add succeeds, accept
+// remembers own as this node's use of the token. No other use enters the set while add runs.
 func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Record, found bool) error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -123,7 +123,8 @@ func (u *useLog) merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	return joined, changed
 }
 
-// rememberLocked adds one of this node's uses, and evicts the oldest one if the log is full.
+// rememberLocked records that this node has accepted the one-time token d. If the log is full, it evicts the oldest
+// use.
 func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
 	if _, known := u.own[d]; !known {
 		if len(u.order) < maxOwnUses {
@@ -137,8 +138,8 @@ func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
 	u.own[d] = own
 }
 
-// recallLocked restores from the set a use that this node accepted before a restart, or has evicted from the log.
-// The set does not record the token's session.
+// recallLocked copies this node's use of the one-time token d from the set back into the log, which loses uses through
+// restarts and eviction. The restored entry has no session, because the set does not store one.
 func (u *useLog) recallLocked(d rescind.Digest) {
 	held, _ := u.set.Lookup(d)
 	if use, ok := held.Use(); ok && use.Node == u.node {
@@ -160,7 +161,7 @@ func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
 		own.counted = true
 		u.counters.DoubleUses.Add(1)
 	}
-	if len(u.pending) == maxPendingReports { // The use can still be reported if its record arrives again.
+	if len(u.pending) == maxPendingReports { // This double use is detected again if its record arrives again.
 		u.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
 		return
 	}

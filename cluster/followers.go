@@ -34,9 +34,9 @@ func (n *Node) Feed() (feed *follow.Feed, tokens []string) { return n.feed.feed,
 
 // followerFeed streams this node's records to its followers.
 //
-// It guarantees that followers are never promised more than the feed holds: the loop appends records before it
-// publishes the positions and the staleness bound that cover them. Unless listen has been called, the feed is off and
-// its methods do nothing. After listen has returned, all methods are safe for concurrent use.
+// The feed never tells followers that they are more up to date than they are: the loop appends records first, and only
+// then publishes the stream positions and the staleness bound that include them. Until listen is called, the feed is
+// off and its methods do nothing. After listen has returned, all methods are safe for concurrent use.
 type followerFeed struct {
 	cfg    Config
 	origin uint64
@@ -111,15 +111,15 @@ func (f *followerFeed) outdatedReaders() []string {
 	return f.feed.Outdated(time.Now())
 }
 
-// append sends records that are already in the set to the followers. Callers also pass records that did not change
-// the set, because such a record may have entered the set without going through the feed.
+// append sends records to the followers. The records must already be in the set. Callers also pass records that the set
+// held before, because being in the set does not prove that a record has been sent to the followers.
 func (f *followerFeed) append(records ...rescind.Record) {
 	if f.enabled() {
 		f.feed.Append(records...)
 	}
 }
 
-// publish tells the followers how far the feed covers each member's stream. Only the loop calls it.
+// publish tells the followers up to which sequence number the feed holds each member's records. Only the loop calls it.
 func (f *followerFeed) publish(core *gossip.Core, v *view) {
 	if !f.enabled() || !v.synced {
 		return
@@ -171,8 +171,8 @@ func (f *followerFeed) heartbeat() (told follow.Told) {
 
 // followerRequests handles the revocations and the uses of one-time tokens that followers forward to this node.
 //
-// A follower sends finished records, so followerRequests checks that their times are within the limits that Revoke
-// and Consume would apply. It is safe for concurrent use.
+// A follower builds the record itself, so followerRequests checks that the record's times are within the limits that
+// Revoke and Consume would apply. It is safe for concurrent use.
 type followerRequests struct {
 	maxLifetime time.Duration
 	state       *nodeState
@@ -191,8 +191,8 @@ func (n *Node) followerRequests() followerRequests {
 	}
 }
 
-// followersIssuer is the issuer whose quota all revocations from followers count towards. A record does not reveal
-// its real issuer.
+// followersIssuer is a placeholder issuer name for the per-issuer quota. All revocations from followers count towards
+// its quota, because a record does not reveal its real issuer.
 const followersIssuer = "followers"
 
 // Write stores a follower's record, and waits for the acknowledgements that the follower has asked for.
@@ -222,7 +222,8 @@ func (f followerRequests) validateAndSubmit(ctx context.Context, w *follow.Write
 	return f.writer.submit(ctx, start, followersIssuer, w.Record, w.Ack)
 }
 
-// isValidDecision reports whether r is a suspension or a reinstatement that involves no legacy digest.
+// isValidDecision reports whether r is a suspension or a reinstatement that uses no digest in the first release's
+// format.
 func isValidDecision(r rescind.Record) bool {
 	return recordfmt.IsDecision(r) && !recordfmt.IsLegacy(r) && !recordfmt.IsLegacy(recordfmt.DecisionOf(r).Revocation())
 }
@@ -235,7 +236,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 	switch {
 	case !r.Digest.Scope().Valid():
 		return &rescind.InvalidError{Field: "scope", Problem: "is unknown to this member; upgrade it"}
-	case recordfmt.IsLegacy(r): // Storing a legacy record would lock out the nodes that cannot read one.
+	case recordfmt.IsLegacy(r): // Some nodes cannot read the first release's format and would be locked out.
 		return &rescind.InvalidError{Field: "digest",
 			Problem: "has issuer bits that are reserved for the first release"}
 	case r.ExpiresAt > latest:
@@ -250,7 +251,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 		}
 	}
 	scope := r.Digest.Scope()
-	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Only a subject cannot be revoked for ever.
+	ever := r.IssuedBefore == rescind.Ever && scope != rescind.ScopeSub // Every scope but sub may be revoked for ever.
 	if _, used := r.Use(); !used && !ever && r.IssuedBefore > rescind.MillisOf(now.Add(2*rescind.MaxClockSkew)) {
 		return &rescind.InvalidError{
 			Field:   "issued_before",
@@ -264,7 +265,7 @@ func (f followerRequests) checkRecord(r rescind.Record, now time.Time) error {
 func (f followerRequests) Use(ctx context.Context, u *follow.Use) *follow.Receipt {
 	record, err := f.validateAndConsume(ctx, u)
 	receipt := follow.Outcome(f.oneTime.countResult(err))
-	receipt.Record = record // With the record, the follower can refuse the token before the feed delivers it.
+	receipt.Record = record // The follower can then refuse the token at once, without waiting for the feed.
 	return receipt
 }
 
@@ -293,9 +294,11 @@ func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use)
 	return p.record, nil
 }
 
-// checkUsable is the equivalent of Replica.Usable for a token of which only the digests are known.
+// checkUsable returns an error if the one-time token is consumed or revoked, or if this node is unready or too stale to
+// tell. It does the same as Replica.Usable, but works from the token's digests.
 func (f followerRequests) checkUsable(u *follow.Use) error {
-	// Readiness and staleness must be read before the set, for the reason that Replica.Check explains.
+	// Read readiness and staleness before the set. In the opposite order, the node could catch up between the two reads,
+	// and an outdated lookup would pass as current.
 	nodeErr := f.replica.Usable(&rescind.Token{}, u.Digests[0])
 	for i, d := range u.Digests {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
@@ -313,8 +316,8 @@ func (f followerRequests) checkUsable(u *follow.Use) error {
 	return nodeErr
 }
 
-// legacyJTI returns the token's legacy digest, which a follower sends as a second digest in scope jti. It returns
-// zero if there is none.
+// legacyJTI returns the token's digest as Rescind's first release computed it, or zero if digests has none. A follower
+// sends that digest as a second one in scope jti.
 func legacyJTI(digests []rescind.Digest) rescind.Digest {
 	i := slices.IndexFunc(digests[1:], func(d rescind.Digest) bool { return d.Scope() == rescind.ScopeJTI })
 	if i < 0 {

@@ -23,7 +23,8 @@ import (
 // legacyKeyCheck returns the value that the first release stored to detect a wrong cluster key.
 func (c Config) legacyKeyCheck() [16]byte { return keys.Check(keys.OfLegacyDigests(c.Key, c.Cluster)) }
 
-// legacyBlindMembers returns the names of the members whose release cannot look up legacy records.
+// legacyBlindMembers returns the names of the members whose software cannot look up legacy records, which are records
+// in the format of Rescind's first release.
 func legacyBlindMembers(members []gossip.Member) (names []string) {
 	for _, m := range members {
 		if m.Protocol != 0 && !m.ReadsLegacy && !m.Left {
@@ -48,7 +49,7 @@ func checkRestorable(records []rescind.Record, members []gossip.Member) error {
 	return nil
 }
 
-// legacyReport is what a node has last logged about its legacy records.
+// legacyReport remembers what the node last logged about records from Rescind's first release, so it logs only changes.
 type legacyReport struct {
 	held  bool
 	blind []string
@@ -86,21 +87,22 @@ const (
 	outdatedProtocol  = 3 // Every message of the first release starts with this byte.
 	outdatedHeartbeat = 2 // A heartbeat of the first release has this second byte.
 
-	// outdatedRunsFor is how long an outdated node counts as running after its last heartbeat.
+	// outdatedRunsFor is how long a node of the first release is assumed to be running after its last heartbeat.
 	outdatedRunsFor = 12 * gossip.HeartbeatEvery
 
-	// listenForOutdated is how long a starting node listens after it has met its first peer. Two upgraded nodes catch
-	// up with each other in milliseconds, which is less than the time between the heartbeats of an outdated node.
+	// listenForOutdated is how long a starting node listens for heartbeats from nodes of the first release, after it has
+	// met its first peer. Without this wait, the node could catch up with an upgraded peer in milliseconds and become
+	// ready before any such heartbeat arrives.
 	listenForOutdated = 3 * gossip.HeartbeatEvery
 
-	maxOutdated = 1024 // A node remembers the names of at most this many outdated nodes.
+	maxOutdated = 1024 // A node tracks at most this many peers that still run the first release.
 )
 
 // outdatedNodes tracks the nodes of the first release that this process has received a heartbeat from. It is safe for
 // concurrent use, and the zero value is empty.
 type outdatedNodes struct {
 	mu    sync.Mutex
-	heard map[string]time.Duration // The arrival time of each node's last heartbeat, on the steady clock.
+	heard map[string]time.Duration // When each node's last heartbeat arrived, on the monotonic clock.
 }
 
 func (o *outdatedNodes) note(name string, now time.Duration) {
@@ -114,7 +116,8 @@ func (o *outdatedNodes) note(name string, now time.Duration) {
 	}
 }
 
-// remaining forgets the stopped nodes for which settled returns true, and returns the names of all others.
+// remaining returns the names of the tracked nodes of the first release. It first drops each node that has stopped
+// sending heartbeats and for which settled returns true.
 func (o *outdatedNodes) remaining(
 	now time.Duration, settled func(name string, stoppedFor time.Duration) bool,
 ) []string {
@@ -193,9 +196,9 @@ func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 		strings.Join(names, ", "), outdatedProtocol)}
 }
 
-// isListening reports whether this node has met its first peer too recently to be sure that no outdated node is
-// running. A node that holds revocations, none of them from the first release, is not part of such an upgrade and
-// does not listen.
+// isListening reports whether this node must keep listening for heartbeats from nodes of the first release, because it
+// met its first peer only a moment ago. The result is false if the node holds revocations and none of them comes from
+// the first release, because the cluster is then not being upgraded from that release.
 func (g *upgradeGate) isListening(v *view) bool {
 	if !v.metPeer {
 		return false

@@ -52,11 +52,11 @@ type loop struct {
 	// Only the loop's goroutine uses the remaining fields.
 
 	core        *gossip.Core
-	commitTimer *time.Timer   // This timer fires when the core wants to start a delayed commit.
+	commitTimer *time.Timer   // This timer fires when a delayed write to the storage is due.
 	tickTimer   *time.Timer   // This timer fires when the next tick is due.
 	lastTick    time.Duration // The time of the last tick.
 	lastLimits  time.Duration // The last time at which the core was given the message size limits.
-	batch       []proposal    // Proposals that the core has not been given yet. The slice is empty between turns.
+	batch       []proposal    // New records to pass to the core. It is empty between loop iterations.
 }
 
 // command is a function that another goroutine wants the loop to run on the core.
@@ -93,7 +93,7 @@ func signal(ch chan<- struct{}) {
 func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err error) {
 	id := l.store.Identity()
 	if !l.state.traits.hasPeers {
-		id.Key = identity.Key{} // Nobody verifies the heartbeats, and signing them would be most of an idle node's work.
+		id.Key = identity.Key{} // Skip signing heartbeats: no peer checks them, and it would dominate idle CPU use.
 	}
 	watermarks := make(map[gossip.Origin]gossip.Position, len(stored.watermarks))
 	for _, w := range stored.watermarks {
@@ -220,8 +220,8 @@ func (l *loop) tick() error {
 	return nil
 }
 
-// publish publishes a new view, and periodically updates the core's message size limits so that the core builds no
-// message that the transports cannot carry.
+// publish makes a new snapshot of the protocol's state (a view) visible to other goroutines. It also periodically
+// updates the core's message size limits, so that the core builds no message that the transports cannot carry.
 func (l *loop) publish() {
 	v := l.publisher.publish(l.core)
 	if v.at < l.lastLimits+limitsEvery {
@@ -234,12 +234,12 @@ func (l *loop) publish() {
 	}
 }
 
-// recordSuperseded handles the discovery that the cluster knows a later epoch of this node, and returns the error
-// with which the node fails.
+// recordSuperseded is called when the peers have seen a higher epoch (process run number) for this data directory than
+// this process has. It returns the error with which the node fails.
 //
-// If another process runs from a copy of the data directory, the directory is marked, because a restart would only
-// supersede that process in turn. Otherwise the directory was restored from an old copy, and the next start uses an
-// epoch above the one that the cluster knows.
+// If another process runs from a copy of the data directory, this directory is marked as superseded. Without the mark,
+// a restart would take a higher epoch and make the other process fail in turn. If there is no such process, the
+// directory was restored from an old copy, and the next start uses an epoch above the one that the peers have seen.
 func (l *loop) recordSuperseded(copied bool) error {
 	const prefix = "the cluster knows a later epoch of this data directory: "
 	disk, keepsEpochs := l.store.(epochStorage)
@@ -258,7 +258,7 @@ func (l *loop) recordSuperseded(copied bool) error {
 		"this node, and it will continue with a higher epoch"), err)
 }
 
-// advance handles a finished commit, and releases the callers whose records are now durable.
+// advance handles a finished write to the storage, and wakes the callers of Revoke whose records are now durable.
 func (l *loop) advance() {
 	before := l.core.Durable()
 	l.counters.Commits.Add(1)
@@ -269,9 +269,9 @@ func (l *loop) advance() {
 	}
 }
 
-// gatherProposals gives the callers that were just released a moment to propose again. Busy callers do so at once,
-// and without this pause each commit would hold the records of only half of them. It yields instead of sleeping,
-// because the shortest sleep takes about a millisecond.
+// gatherProposals waits briefly, so that the callers of Revoke whose records were just stored can submit their next
+// records. Busy callers do so at once, and without this wait each group commit would hold the records of only half of
+// them. The function yields instead of sleeping, because the shortest sleep takes about a millisecond.
 func (l *loop) gatherProposals(released int) {
 	const (
 		perCaller     = 5 * time.Microsecond // This is about twice the time that a call of Revoke takes.
@@ -320,7 +320,7 @@ func (l *loop) proposeBatch() {
 	l.batch = slices.Delete(l.batch, 0, len(l.batch))
 }
 
-// step gives the core m and up to maxPerTurn other messages that are waiting in the inbox.
+// step passes the message m to the core, followed by up to maxPerTurn more messages that are waiting in the inbox.
 func (l *loop) step(m arrival) {
 	now, inbox := steady(), &l.network.inbox
 	for i := 0; ; i++ {
@@ -355,8 +355,9 @@ func (l *loop) processReady() {
 		l.network.send(out)
 	}
 	if r.Commit != nil {
-		// With a single caller waiting, let the transports run first: sending takes microseconds, while a write
-		// occupies this processor for longer. With several callers waiting, the write is more urgent.
+		// If only one caller of Revoke is waiting, yield so that the transports send before the disk write starts. Sending
+		// takes microseconds, while the write occupies this processor for longer. If several callers are waiting, the write
+		// is more urgent.
 		if r.Commit.Own <= l.core.Durable()+1 {
 			runtime.Gosched()
 		}
@@ -368,8 +369,8 @@ func (l *loop) processReady() {
 	l.readers.submit(l.core, r)
 }
 
-// sendIfSnapshotRequest sends out at once if it requests the next part of a snapshot, and reports whether it did.
-// The source can then scan its set while this node merges the previous part.
+// sendIfSnapshotRequest sends the message out immediately if it requests the next chunk of a snapshot, and reports
+// whether it sent it. The peer can then prepare that chunk while this node merges the previous one.
 func (l *loop) sendIfSnapshotRequest(out gossip.Outgoing) bool {
 	_, isRequest := out.Message.Body.(*gossip.StateRequest)
 	if isRequest {

@@ -15,7 +15,8 @@ import (
 
 // staticMode is the mode of a cluster whose members are listed in Config.Members.
 //
-// It guarantees that only a majority of the list makes a node ready or satisfies ack=majority. No timeout does.
+// In this mode, a node needs a majority of the listed members to become ready or to satisfy ack=majority. No timeout
+// waives that requirement.
 type staticMode struct {
 	cfg   Config
 	state *nodeState
@@ -87,8 +88,8 @@ func (*staticMode) decideReady(_ *gossip.Core, v *view) (reasons []Reason, ready
 	return reasons, v.synced
 }
 
-// trackStored reads from the core how far the members have stored this node's records, and reports whether that has
-// changed.
+// trackStored updates the sequence numbers up to which a majority, and all members, have stored this node's records. It
+// reports whether either number has changed.
 func (m *staticMode) trackStored(core *gossip.Core) (changed bool) {
 	majority, all := core.Majority()
 	changed = m.storedByMajority.Swap(majority) != majority
@@ -115,11 +116,11 @@ type quorumTracker interface {
 type Quorum struct {
 	List    uint64   // The version number of the member list, starting at 1.
 	Names   []string // The names in the list.
-	Before  []string // The previous list, while a change of members is in progress.
+	Before  []string // The previous member list. It is set only while the members are being changed.
 	Size    int      // The number of members in the list.
 	Need    int      // The number of members that make a majority.
 	Reached int      // The number of voting members that have answered this node recently, including this node.
-	Missing []string // The members that Reached does not include.
+	Missing []string // The members that have not answered recently or cannot vote.
 	Whole   bool     // This node's data directory is intact, so the node counts towards majorities.
 }
 
@@ -137,8 +138,8 @@ func quorumOf(q *gossip.Quorum) *Quorum {
 type BoundKind string
 
 const (
-	BoundMajority BoundKind = "majority" // The bound covers what a majority of Config.Members has acknowledged.
-	BoundListed   BoundKind = "listed"   // The bound covers what any member that this node lists has acknowledged.
+	BoundMajority BoundKind = "majority" // Revocations that a majority of Config.Members has acknowledged.
+	BoundListed   BoundKind = "listed"   // Revocations that any member in this node's member list has acknowledged.
 )
 
 // AcceptLoss recovers a cluster with Config.Members that has lost a majority of its disks. It gives up the
@@ -164,11 +165,12 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	return nil
 }
 
-// SetMembers changes Config.Members while the node runs. Call it on all members that stay, with the same names. They
-// then move the list towards names, one name at a time, and Status().Quorum shows the progress. Each step needs a
-// majority of the list before it and of the list after it, so the members that stay must be a majority of the old list.
+// SetMembers changes Config.Members while the node runs. Call it with the same names on every member that stays in the
+// cluster. The members then add or remove one name at a time until the list equals names; Status().Quorum shows the
+// progress. Each step needs a majority of the list both before and after that step, so the members that stay must be a
+// majority of the old list.
 //
-// names must include this node. A node that started without Config.Members needs a restart to get them.
+// names must include this node. If the node started without Config.Members, only a restart can set a member list.
 func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	changed := n.cfg
 	changed.Members = sorted(names)

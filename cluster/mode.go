@@ -20,7 +20,7 @@ import (
 //   - staticMode: Config.Members lists the members, and majorities of that list decide.
 //   - sharedLogMode: an open cluster whose nodes all store their records in one JetStream stream.
 type mode interface {
-	// The methods in this first group are safe for concurrent use.
+	// boundKind, requireAcks and memberList are safe for concurrent use.
 
 	// boundKind returns which acknowledged revocations the staleness bound covers.
 	boundKind() BoundKind
@@ -32,7 +32,7 @@ type mode interface {
 	// list, and is 0 in the other modes.
 	memberList() (names []string, listID uint64)
 
-	// Only the loop calls the remaining methods.
+	// Only the loop's goroutine calls newCore, decideReady and completeAsOf.
 
 	// newCore adds the mode's own settings to cfg, and creates the protocol core.
 	newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error)
@@ -41,16 +41,17 @@ type mode interface {
 	// if the node turns out to have no peer to catch up with.
 	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
 
-	// completeAsOf returns the time by which the set holds every acknowledged record, if that time is known.
+	// completeAsOf returns a time such that the set holds every record that was acknowledged before it. known is false if
+	// the node cannot state such a time.
 	completeAsOf(core *gossip.Core, now time.Duration) (asOf time.Duration, known bool)
 }
 
-// modeTraits are the fixed facts about the mode that the other parts of the node depend on. They are plain fields, so
-// that Check can read them without a call through an interface.
+// modeTraits are the properties of the node's mode that never change while it runs. They are plain fields, so that
+// Check can read them without a call through an interface.
 type modeTraits struct {
 	hasPeers      bool // The node has a transport.
 	sharedStorage bool // The storage holds the records of all nodes, including nodes that have stopped.
-	acksNeedEcho  bool // The node acknowledges nothing until a peer has echoed its heartbeat; see ackGate.
+	acksNeedEcho  bool // The node acknowledges no record until a peer has confirmed its heartbeat; see ackGate.
 }
 
 func traitsOf(cfg Config) modeTraits {
@@ -208,8 +209,8 @@ type sharedLogMode struct {
 	readyFromLog bool          // The node has caught up from the stream alone, without a peer.
 }
 
-// logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this
-// time every running node writes a mark, and the marks reveal whether the stream has lost records.
+// logSettleTime is how long a node without peers keeps reading the shared log before it becomes ready. Within this time
+// every running node writes a progress marker to the log. These markers reveal whether the log has lost records.
 const logSettleTime = 3 * sharedlog.DefaultMarkEvery
 
 func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Core, error) {
@@ -257,9 +258,10 @@ func (m *sharedLogMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool)
 	return m.openMode.decideReady(core, v)
 }
 
-// logSuffices reports whether the shared log alone has given this node every acknowledged record: the node has read
-// for long enough, the stream has lost nothing, and no reachable peer could know more. With a new stream the node
-// waits for the join timeout as well, because a peer with a disk may be about to appear.
+// logSuffices reports whether reading the shared log has given this node every acknowledged record. That requires that
+// the node has read for long enough, that the log has lost no records, and that no peer is reachable that could have
+// more. If the log is new, the node also waits for the join timeout, because a peer with records on its own disk may
+// still appear.
 func (m *sharedLogMode) logSuffices(v *view) bool {
 	wait := logSettleTime
 	if m.stream.Blank() {

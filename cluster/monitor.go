@@ -64,28 +64,28 @@ func queueOf[T any](name string, ch chan T) Queue { return Queue{name, len(ch), 
 // MaxLagged limits Member.Lags to the first MaxLagged entries of Status.Members.
 const MaxLagged = gossip.MaxLagged
 
-// Lag is how far one member is behind another, according to the first member's heartbeats. Under load, it includes
-// the revocations that were accepted after the latest of those heartbeats.
+// Lag is how far one member is behind in storing the revocations that another member accepted. It is computed from the
+// lagging member's latest heartbeat. Under load, it therefore includes revocations accepted after that heartbeat.
 type Lag struct {
-	Records uint64 // The number of records from the other member's current run that this member has not stored.
-	Earlier bool   // This member may also lack records from the other member's earlier runs.
-	Unheard bool   // The other member's heartbeats do not reach this member.
+	Records uint64 // How many records the lagging member lacks from the other member's current process run.
+	Earlier bool   // The lagging member may also lack records from before the other member's last restart.
+	Unheard bool   // The other member's heartbeats do not reach the lagging member.
 }
 
-// coreStats is the part of a view that only Status reads.
+// coreStats holds the protocol statistics in a view. Only Status reads them.
 type coreStats struct {
 	compared   gossip.CompareStats
 	replays    gossip.Replayed
 	refused    gossip.Refused
 	crowded    gossip.Crowded
 	turnedAway uint64 // The number of messages that were ignored because the cluster was full.
-	copies     uint64 // The number of times that a member reported a clone of itself.
+	copies     uint64 // How often a member reported a second process using a copy of its data directory.
 	capacity   int    // The maximum number of other members.
 	lags       map[gossip.Origin][]gossip.Lag
 }
 
-// delayBounds are the histogram buckets for the staleness bound, which is typically 350 ms, and for the duration of
-// gaps in streams, which is typically one round trip.
+// delayBounds are the buckets of two histograms: the staleness bound (typically 350 ms), and the time to fetch records
+// that are missing from a peer's stream (typically one round trip).
 var delayBounds = []time.Duration{
 	5 * time.Millisecond, 10 * time.Millisecond, 25 * time.Millisecond, 50 * time.Millisecond,
 	100 * time.Millisecond, 250 * time.Millisecond, 500 * time.Millisecond,
@@ -261,7 +261,7 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 	}
 }
 
-// gaps maps each peer whose stream currently has a gap to the time at which the gap was first seen.
+// gaps maps each peer from which this node is missing records (a gap) to the time at which the gap was first seen.
 type gaps map[gossip.Origin]time.Duration
 
 // update starts timing new gaps, and records the duration of each closed gap in ended. It discards the gap of a

@@ -51,14 +51,14 @@ type network struct {
 	guard  transport.Guard // The guard rejects duplicates and replays.
 
 	transports []messageTransport
-	memberlist *transport.Memberlist // This is also in transports. It is nil if gossip is off.
-	rotation   atomic.Uint64         // This counter selects the transport for the next large message.
+	memberlist *transport.Memberlist // The gossip entry of transports, or nil if gossip is off.
+	rotation   atomic.Uint64         // A round-robin counter that picks the transport for large messages.
 
 	inbox   inbox
 	changed chan struct{} // A signal on changed tells the loop that a transport has gained or lost a connection.
 
-	lastOtherVersion atomic.Int64 // When a message in an unknown protocol version last came, on the steady clock, or 0.
-	lastForeignKey   atomic.Int64 // When a message encrypted with another key last came, in Unix nanoseconds, or 0.
+	lastOtherVersion atomic.Int64 // Monotonic time of the last message in an unknown protocol version, or 0.
+	lastForeignKey   atomic.Int64 // Unix nanoseconds of the last message encrypted with another key, or 0.
 	outdated         outdatedNodes
 }
 
@@ -177,7 +177,7 @@ func (n *network) receive(via string, sealed []byte) {
 	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
 	path := pathOf(via)
 	if err := n.guard.Seen(path, sealed); err != nil {
-		n.countDuplicate(err) // Rejecting the copy here saves decrypting it.
+		n.countDuplicate(err) // Rejecting a duplicate this early saves decrypting it.
 		return
 	}
 	buffer := plaintexts.Get().(*[]byte)
@@ -201,8 +201,8 @@ func (n *network) receive(via string, sealed []byte) {
 		n.countDuplicate(err)
 		return
 	}
-	// Apply new records now, without waiting for the loop. The core returns them again later, which is harmless
-	// because merging is idempotent.
+	// Merge new records into the set now, without waiting for the loop. The loop later merges the same records again,
+	// which is harmless because merging is idempotent.
 	if b, ok := m.Body.(*gossip.Batch); ok {
 		telemetry.MarkStage(n.cfg.Name, telemetry.Opened)
 		n.counters.countFirstDelivery(via, n.apply(b.Records))
@@ -294,8 +294,8 @@ func (n *network) maxRecordsTo(to transport.Node) int {
 // seedsTried reports whether gossip has tried to join its seeds. It is true if gossip is off.
 func (n *network) seedsTried() bool { return n.memberlist == nil || n.memberlist.SeedsTried() }
 
-// foreignKeyFor is how long a node with another key counts as present after its last message. A running node makes
-// contact every few seconds.
+// foreignKeyFor is how long this node assumes that a peer with a different cluster key is still running, after that
+// peer's last message. A running peer makes contact every few seconds.
 const foreignKeyFor = time.Minute
 
 // survey reports what the transports know about other nodes. alone means that there is no other node, not even one
@@ -362,7 +362,7 @@ type arrival struct {
 // inbox queues received messages for the loop.
 type inbox struct {
 	messages chan arrival
-	bytes    atomic.Int64 // This is never less than the total size of the queued messages.
+	bytes    atomic.Int64 // The total size of the queued messages. It can briefly be too high, never too low.
 }
 
 // put queues a message, and reports false if the inbox is full.
@@ -378,7 +378,7 @@ func (b *inbox) put(a arrival) bool {
 	return false
 }
 
-// release frees the capacity of a message that the loop has taken from the queue.
+// release subtracts the size of a message from the inbox's byte count, after the loop has dequeued the message.
 func (b *inbox) release(a arrival) { b.bytes.Add(-a.bytes) }
 
 // embeddedNATS is the NATS server that runs inside the node's process. The zero value means that there is none.
@@ -394,7 +394,7 @@ func startEmbeddedNATS(cfg Config, log *slog.Logger) (embeddedNATS, error) {
 	}
 	var storeDir string
 	if cfg.OneTime != nil || cfg.SharedLog != nil {
-		// The shared log is stored here too. Existing data directories depend on this name.
+		// Despite its name, this directory also holds the shared log. Do not rename it: existing data directories use it.
 		storeDir = filepath.Join(cfg.DataDir, "one-time")
 	}
 	url, stop, err := cfg.NATS.Embed.Start(storeDir, len(cfg.Key) > 0, log)

@@ -20,16 +20,16 @@ import (
 
 // Node is one member of the cluster. All its methods are safe for concurrent use.
 type Node struct {
-	cfg      Config // The policy fields hold the values at start; state holds the current policy.
+	cfg      Config // The configuration at start. For the settings that SetPolicy changes, use state.currentPolicy.
 	log      *slog.Logger
-	started  time.Duration // The start time, on the steady clock.
+	started  time.Duration // When the node started, on the monotonic clock.
 	counters *counters
 
 	life    *lifecycle
 	state   *nodeState
 	mode    mode
 	set     *filter.Set
-	replica *replica.Replica // The replica wraps set, and implements what members and followers have in common.
+	replica *replica.Replica // The logic around the revocation set that members and followers share.
 	records *recordSet
 	events  hub
 
@@ -44,7 +44,7 @@ type Node struct {
 	loop        *loop
 
 	shutdown sync.Once
-	stop     context.CancelFunc // stop ends the node's goroutines, and running waits for them.
+	stop     context.CancelFunc // stop cancels the node's goroutines. Use running.Wait to wait for them.
 	running  sync.WaitGroup
 }
 
@@ -109,7 +109,7 @@ func Start(cfg Config) (*Node, error) {
 	return n, nil
 }
 
-// assemble builds the node's parts on top of the open storage. It does no I/O.
+// assemble creates the node's components and wires them together. The storage must be open. assemble does no I/O.
 func (n *Node) assemble() {
 	cfg, origin := n.cfg, n.store.Identity().Origin
 	n.life = newLifecycle(n.log)
@@ -154,7 +154,8 @@ func (n *Node) assemble() {
 	}
 }
 
-// connect opens the parts that use the network. After an error, the caller must call release.
+// connect starts the transports and, if configured, the JetStream buckets for one-time tokens and the listener for
+// followers. After an error, the caller must call release.
 func (n *Node) connect() (err error) {
 	natsURL := n.natsServer.clientURL(n.cfg)
 	if err := n.network.open(transport.Node(n.store.Identity().Origin), natsURL); err != nil {
@@ -212,8 +213,8 @@ func (n *Node) run(ctx context.Context) {
 // be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
 // with this machine's clock, because the token's times were verified against that clock.
 //
-// Check does no I/O and never waits. It allocates only to cache a client and key that occur often. It does not retain
-// the strings in t, so they may point into a buffer that the caller reuses.
+// Check does no I/O and never waits. It allocates only when it adds a frequently seen client and signing key to a
+// cache. It does not retain the strings in t, so they may point into a buffer that the caller reuses.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // CheckWithin is like [Node.Check], but also applies the caller's own staleness limit: it returns Stale instead of
@@ -236,7 +237,7 @@ func (n *Node) FreshWithin(max time.Duration) bool {
 	return false
 }
 
-// Staleness returns how far this node may be behind the members that it lists.
+// Staleness returns an upper bound on how far this node is behind the members in its member list.
 func (n *Node) Staleness() Staleness {
 	bound, known := n.state.staleness()
 	return Staleness{Known: known, Bound: bound}
@@ -312,7 +313,7 @@ func (n *Node) awaitHandOver(ctx context.Context) {
 	poll := time.NewTicker(5 * time.Millisecond)
 	defer poll.Stop()
 	began := steady()
-	// The empty command wakes the loop, which then publishes a fresh view.
+	// Send a no-op command to wake the loop, which then publishes an up-to-date view of the cluster.
 	if n.loop.do(ctx, func(*gossip.Core) error { return nil }) != nil {
 		return
 	}

@@ -43,7 +43,7 @@ type oneTimeTokens struct {
 	counters *counters
 	log      *slog.Logger
 
-	node             uint32 // The number that identifies this node in the record of a use.
+	node             uint32 // This node's ID, as stored in the record of a consumed one-time token.
 	revokeDoubleUsed bool   // A copy of Config.RevokeDoubleUsed.
 
 	strict   *strictClaims // This is nil if strict mode is off.
@@ -61,7 +61,8 @@ type pendingUse struct {
 	// if a follower has not sent it.
 	legacyDigest rescind.Digest
 
-	// session is the record to submit if the token turns out to have been used twice. It is zero if there is none.
+	// session is the record that revokes the token's session if the token turns out to have been used twice. It is zero if
+	// there is no session to revoke.
 	session rescind.Record
 }
 
@@ -73,7 +74,7 @@ func (o *oneTimeTokens) checkAccepting(mode rescind.Mode) error {
 	return o.state.checkAccepting()
 }
 
-// useAt returns a use on this node at the given time.
+// useAt returns a rescind.Use which says that this node consumed a one-time token at the time now.
 func (o *oneTimeTokens) useAt(now time.Time) rescind.Use {
 	return rescind.Use{At: rescind.MillisOf(now), Node: o.node}
 }

@@ -43,7 +43,7 @@ func (c Config) policy() *Policy {
 	}
 }
 
-// replicaPolicy returns the part of p that members and followers have in common.
+// replicaPolicy returns the settings in p that apply to both members and followers.
 func (p Policy) replicaPolicy() replica.Policy {
 	return replica.Policy{
 		RejectStale: p.RejectStale, MaxStaleness: p.MaxStaleness, VersionWait: p.VersionWait, Ack: p.Ack,

@@ -9,7 +9,8 @@ import (
 	"rescind/internal/replica"
 )
 
-// publisher turns the core's state into views, and decides when the node is ready. Only the loop uses it.
+// publisher copies the protocol core's state into immutable snapshots (views) for other goroutines, and decides when
+// the node is ready. Only the loop uses it.
 //
 // It guarantees that nothing is announced before it is true. The records that a view covers are in the set and in the
 // followers' feed before the view is published, and the view is published before the node becomes ready.
@@ -25,7 +26,7 @@ type publisher struct {
 	log      *slog.Logger
 	upgrade  upgradeGate
 
-	lastEcho time.Duration // The value for view.lastEcho. Until a peer echoes, it is the time of the first view.
+	lastEcho time.Duration // When a peer last confirmed this node's heartbeat; initially the first view's time.
 }
 
 // publish makes a view of core, publishes it, and returns it. The loop must already have applied the records that the
@@ -56,12 +57,12 @@ func (p *publisher) publish(core *gossip.Core) *view {
 
 	p.versions.Publish(core.Held())
 	if ready && !p.life.isReady() {
-		p.set.Loaded() // This takes milliseconds, so it must not come between publishing the view and markReady.
+		p.set.Loaded() // Loaded takes milliseconds. Run it first, so that markReady closely follows the new view.
 	}
 	p.feed.publish(core, v)
 	previous := p.state.publish(v)
 	if previous != nil && (previous.metPeer != v.metPeer || previous.counted != v.counted) {
-		p.acks.Again() // The ackGate's conditions have changed.
+		p.acks.Again() // Waiting calls of Revoke may now be confirmable, so check them again.
 	}
 	if ready && p.life.markReady() {
 		p.acks.Again()
@@ -84,8 +85,9 @@ func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time
 	return p.lastEcho
 }
 
-// decideReady reports whether the node may be ready, and returns the reasons to show in Status. The mode decides,
-// unless the upgrade gate objects. Only the upgrade gate can make a ready node unready.
+// decideReady reports whether the node may be ready, and returns the reasons to show in Status. The node's mode
+// normally decides. The exception is upgradeGate, which keeps the node unready while peers still run Rescind's first
+// release. Only upgradeGate can make a ready node unready.
 func (p *publisher) decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool) {
 	wasReady := p.life.hasBeenReady()
 	if reasons := p.upgrade.blockedBy(v, wasReady); reasons != nil {

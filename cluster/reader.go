@@ -12,21 +12,24 @@ import (
 )
 
 const (
-	// maxReads limits each queue of reads. A read that does not fit is dropped, and the peer repeats its request.
+	// maxReads limits each queue of peers' requests to read the set. If a queue is full, the request is dropped, and the
+	// peer sends it again.
 	maxReads = 32
 
-	// comparePause is the ratio of rest to work for anti-entropy reads. It limits them to a fifth of one processor.
+	// comparePause throttles anti-entropy reads: the goroutine sleeps this many times as long as it works, and so uses at
+	// most a fifth of one processor.
 	comparePause = 4
 
-	// maxDeferredRest is how much rest a reader may postpone. Delaying an anti-entropy step makes more work, because
-	// every revocation that arrives in the meantime looks like a difference between the two nodes.
+	// maxDeferredRest is how much sleep the throttled anti-entropy goroutine may owe before it actually sleeps. This
+	// allows bursts. A delayed anti-entropy step causes extra work, because every revocation that arrives in the meantime
+	// looks like a difference between the two nodes.
 	maxDeferredRest = 8 * time.Second
 )
 
-// read is one request from the core to read the set.
+// read is one request from the protocol core to read the revocation set.
 type read struct {
 	execute func() // A reader's goroutine calls execute to do the read.
-	deliver func() // The loop then calls deliver to give the result to the core.
+	deliver func() // After the read, the loop calls deliver to give the result to the protocol core.
 }
 
 // readers reads the set for snapshot transfers and anti-entropy on two goroutines of its own, so that long reads do
@@ -64,7 +67,7 @@ func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 		var found gossip.Outcome
 		r.enqueue(r.compares, &read{
 			execute: func() {
-				// Use the wall clock, because no node's expiry clock is ahead of it.
+				// Skip expired records by the wall clock. The clock by which nodes delete records never runs ahead of it.
 				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},
 			deliver: func() { core.Compared(steady(), c, found) },
@@ -88,9 +91,10 @@ func (r *readers) run(ctx context.Context) {
 	r.serve(ctx, r.compares, comparePause)
 }
 
-// serve executes the reads in queue one at a time. On average, it rests restRatio times as long as the reads take.
+// serve executes the reads in queue one at a time. To limit CPU use, it sleeps on average restRatio times as long as
+// the reads take.
 func (r *readers) serve(ctx context.Context, queue chan *read, restRatio time.Duration) {
-	var restUntil time.Time // Resting until this time would make up for all postponed rest.
+	var restUntil time.Time // Sleeping until this time would pay off all the sleep that the throttle requires.
 	for {
 		var one *read
 		select {

@@ -20,7 +20,7 @@ const (
 	ReasonSynchronising ReasonKind = "synchronising" // the node is catching up with a peer
 	ReasonNoPeer        ReasonKind = "no-peer"       // no peer was reached within Config.JoinTimeout
 	ReasonEmpty         ReasonKind = "no-peer-empty" // no peer was reached, and the local data is incomplete
-	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster is full
+	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster has its maximum size
 	ReasonForeignKey    ReasonKind = "foreign-key"   // another node is using a different key
 	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node is not a voter
 	ReasonMembers       ReasonKind = "members"       // the configured and the actual members differ
@@ -34,7 +34,7 @@ const (
 	ReasonStoreUnfit  ReasonKind = "store-unfit"
 	ReasonNarrow      ReasonKind = "path-narrow"     // small messages arrive, but snapshot chunks do not
 	ReasonUnreachable ReasonKind = "path-address"    // no peer can reach this node's advertised address
-	ReasonStoreRollup ReasonKind = "store-rollup"    // the shared log lets one message delete others
+	ReasonStoreRollup ReasonKind = "store-rollup"    // the shared log allows JetStream roll-ups, which erase records
 	ReasonStrangers   ReasonKind = "store-strangers" // a non-member is writing to the shared log
 	ReasonMerged      ReasonKind = "merged"          // two separately bootstrapped clusters have merged
 	ReasonNoTransport ReasonKind = "no-transport"    // no transport is connected
@@ -42,7 +42,7 @@ const (
 
 	ReasonOtherCluster ReasonKind = "other-cluster" // a follower reaches only parents of another cluster
 	ReasonMixedParents ReasonKind = "mixed-parents" // some of a follower's parents belong to another cluster
-	ReasonLifetime     ReasonKind = "lifetime"      // a follower and the members differ in the maximum token lifetime
+	ReasonLifetime     ReasonKind = "lifetime"      // a follower's maximum token lifetime differs from the members'
 
 	// ReasonWritesPending means that a follower holds revocations that no member has stored.
 	ReasonWritesPending ReasonKind = "writes-pending"

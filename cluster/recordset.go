@@ -40,7 +40,7 @@ func (s *recordSet) add(r rescind.Record) (joined rescind.Record, err error) {
 }
 
 // addForIssuer is like add, but also applies the issuer's quota. An administrator is exempt from the quota, and may
-// use the set's reserve.
+// exceed the set's size limit by a small reserve.
 func (s *recordSet) addForIssuer(issuer string, r rescind.Record, administrator bool) (
 	joined rescind.Record, changed bool, err error,
 ) {
@@ -74,9 +74,9 @@ func revocableByHolder(s rescind.Scope) bool {
 	return s == rescind.ScopeJTI || s == rescind.ScopeSID || s == rescind.ScopeSub
 }
 
-// maxWithdrawn limits how many issuers can be withdrawn at the same time. Withdrawals are sent with every part of a
-// snapshot, and may fill at most half of the smallest part, which is one datagram. Concurrent calls can each exceed
-// the limit by one.
+// maxWithdrawn limits how many issuers can be withdrawn at the same time. Withdrawing an issuer revokes all its tokens
+// and deletes its other records. Every chunk of a snapshot repeats all withdrawals, and they may fill at most half of
+// the smallest chunk, which is one datagram. Concurrent calls can each exceed the limit by one.
 const maxWithdrawn = 8
 
 // exceedsWithdrawals reports whether r would withdraw more issuers than maxWithdrawn allows.
@@ -88,9 +88,9 @@ func (s *recordSet) exceedsWithdrawals(r rescind.Record) bool {
 	return !held.Withdraws() && len(s.set.Withdrawals()) >= maxWithdrawn
 }
 
-// addUse adds a use of a one-time token that this node accepts. In mode Available, it fails if the set already holds
-// a use or a revocation of the token. In mode Strict, the caller has already won the claim, so the use is added even
-// if the set is full.
+// addUse adds a use of a one-time token that this node accepts. In mode Available, it fails if the set already holds a
+// use or a revocation of the token. In mode Strict, JetStream has already confirmed that this use is the first, so the
+// use is added even if the set is full.
 func (s *recordSet) addUse(record rescind.Record, own *ownUse, mode rescind.Mode) error {
 	return s.uses.accept(record.Digest, own, func(held rescind.Record, found bool) error {
 		if mode == rescind.Strict {
@@ -201,7 +201,7 @@ func (s *recordSet) sweep(ctx context.Context) {
 		reported.update(s.set, s.state.members(), s.log)
 		now, trusted := s.state.expiryTime()
 		if !trusted {
-			now = 0 // Nothing expires, but the records of withdrawn issuers are still removed, as they are on the peers.
+			now = 0 // With an untrusted clock, expire nothing. Sweep still deletes withdrawn issuers' records, as peers do.
 		}
 		swept, corrupted := s.replica.Sweep(now, auditShards)
 		s.counters.Swept.Add(uint64(swept))
@@ -227,7 +227,7 @@ type issuerQuota struct {
 type issuerUsage struct {
 	total  int
 	byHour map[int64]int // The number of records that expire in each hour.
-	swept  int64         // Hours before this one have been subtracted from total.
+	swept  int64         // Records that expired before this hour have been subtracted from total.
 }
 
 func hourOf(m rescind.Millis) int64 { return int64(m) / time.Hour.Milliseconds() }

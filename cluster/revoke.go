@@ -72,7 +72,7 @@ type proposal struct {
 // It guarantees that a record is in effect on this node before it is proposed, and that a write succeeds only after
 // this node has stored the record. All methods are safe for concurrent use.
 type writer struct {
-	name    string // The node's name, which labels timing marks.
+	name    string // The node's name, used to label latency measurements.
 	life    *lifecycle
 	state   *nodeState
 	mode    mode
@@ -142,12 +142,12 @@ func (w *writer) submitInternal(ctx context.Context, record rescind.Record) erro
 func (w *writer) replicate(
 	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
-	// Being in the set does not make a record durable, because its first proposal may still be in flight. An unchanged
-	// record is therefore proposed again, unless the cache shows that it has enough acknowledgements.
+	// A record in the set may not be durable yet, because an earlier request may still be writing it. A record that did
+	// not change the set is therefore written again, unless dedup shows that it has enough acknowledgements.
 	waiter := w.newWaiter(start, ack)
 	if changed || !w.dedup.satisfies(record, waiter) {
 		if !changed {
-			waiter = w.newWaiter(start, ack) // satisfies may have modified the first waiter.
+			waiter = w.newWaiter(start, ack) // Use a fresh waiter, because dedup.satisfies may have modified the old one.
 		}
 		if err := w.propose(ctx, record, waiter); err != nil {
 			return rescind.Receipt{}, err
@@ -187,8 +187,8 @@ func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
 	return waiter
 }
 
-// propose queues a record that is already in the set for the loop. If the queue is full, propose waits, except during
-// an outage of the storage.
+// propose queues a record for the loop to store and replicate. The record must already be in the set. If the queue is
+// full, propose waits, but during an outage of the storage it returns an error instead.
 func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
 	p := proposal{record, waiter}
 	for {
@@ -221,7 +221,7 @@ func (w *writer) await(ctx context.Context, waiter *ackWaiter) error {
 	if err := w.awaitStored(ctx, waiter); err != nil {
 		return err
 	}
-	// Checking first avoids creating a timer, and reports success even if ctx has already ended.
+	// If the record is already confirmed, return now. That avoids creating a timer, and succeeds even if ctx has ended.
 	select {
 	case <-waiter.confirmed:
 		return nil
@@ -306,7 +306,7 @@ type dedupEntry struct {
 	record  rescind.Record
 	seq     uint64            // The record's sequence number in this node's stream.
 	origins []gossip.Origin   // The peers that acknowledged the record.
-	by      []rescind.NodeAck // The acknowledgements, in the same order as origins.
+	by      []rescind.NodeAck // by[i] is the acknowledgement from the peer origins[i].
 }
 
 // remember caches a stored record together with the acknowledgements that w has collected.

@@ -36,7 +36,7 @@ type SharedLog struct {
 
 // logStorage stores records in the shared log, and reads from the log what the other nodes store there.
 //
-// The node is a new origin at every start, so the log keeps no epochs and no list of peers.
+// The node gets a new ID (origin) at every start, so the log stores no restart counter (epoch) and no list of peers.
 type logStorage struct {
 	*sharedlog.Log
 	now func() time.Time
@@ -75,7 +75,7 @@ func (l *logStorage) load(
 		s.watermarks, err = l.Load(ctx, loadCutoff(s.clock, l.now()), loader.Add)
 	}
 	if err == nil {
-		s.clock, err = l.Clock() // The log learns the stored clock while it loads.
+		s.clock, err = l.Clock() // Read the clock again, because Load may have found a stored clock in the log.
 	}
 	if err != nil {
 		return s, fmt.Errorf("load the revocations: %w", err)
@@ -92,8 +92,8 @@ func (l *logStorage) loadingReason() Reason {
 
 func (l *logStorage) commit(ctx context.Context, b diskstore.Batch) error { return l.Commit(ctx, b) }
 
-// maintain reads the other nodes' records, shares the expiry clock, and deletes expired records. A failed deletion is
-// not fatal, because any node can repeat it later.
+// maintain reads the other nodes' records from the shared log, stores the clock by which records expire there, and
+// deletes expired records. A failed deletion is not fatal, because any node can repeat it later.
 func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
@@ -114,8 +114,8 @@ func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
 	})
 }
 
-// shareClock keeps the expiry clock in the shared log up to date until ctx ends. Any node may start from the stored
-// clock, so shareClock stores nothing while the clock is not trusted.
+// shareClock periodically stores the expiry clock, the time by which records expire, in the shared log until ctx ends.
+// Starting nodes rely on the stored time, so shareClock stores nothing while this node's clock is not trusted.
 func (l *logStorage) shareClock(ctx context.Context, state *nodeState) {
 	ticker := time.NewTicker(replica.SweepEvery)
 	defer ticker.Stop()

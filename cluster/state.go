@@ -27,13 +27,14 @@ type lifecycle struct {
 	closing    atomic.Bool   // Shutdown has begun, so the node refuses new work.
 	stopped    chan struct{} // This channel is closed once the loop has stopped taking proposals and commands.
 
-	// alive ends when the node is closed or fails, and its cause says which. From then on, no token is Valid.
+	// The context alive is cancelled when the node is closed or fails, and its cause says which. From then on, Check never
+	// returns Valid.
 	alive context.Context
 	end   context.CancelCauseFunc
 
 	failOnce sync.Once
 	failed   chan struct{}
-	failure  error // fail sets failure before it closes failed.
+	failure  error // The error that made the node fail. It is set before the channel failed is closed.
 }
 
 func newLifecycle(log *slog.Logger) *lifecycle {
@@ -63,7 +64,7 @@ func (l *lifecycle) markReady() bool {
 		return false
 	}
 	l.ready.Store(true)
-	if l.alive.Err() != nil { // terminate ran concurrently, and may have cleared ready before it was set above.
+	if l.alive.Err() != nil { // terminate ran concurrently, so undo the change: the node must stay unready.
 		l.ready.Store(false)
 		return false
 	}
@@ -86,10 +87,10 @@ func (l *lifecycle) fail(err error) {
 	})
 }
 
-// terminate ends alive and makes the node unready for good.
+// terminate cancels the context l.alive and makes the node permanently unready.
 func (l *lifecycle) terminate(cause error) {
 	l.end(cause)
-	l.ready.Store(false) // This must come second, because markReady checks alive after it sets ready.
+	l.ready.Store(false) // Clear ready after cancelling alive, or a concurrent markReady could set it again.
 }
 
 // err returns the error that made the node fail, or nil.
@@ -124,11 +125,11 @@ func (l *lifecycle) endReasons() []Reason {
 // core. A published view is immutable. All its times, except expiryTime, are on the steady clock.
 type view struct {
 	at        time.Duration // The time at which the view was made.
-	wallAhead time.Duration // The wall clock minus the steady clock at that time.
+	wallAhead time.Duration // The wall clock minus the monotonic clock when the view was made.
 
 	clusterID string
 	members   []gossip.Member
-	quorum    *gossip.Quorum // The state of the static members; nil if the members are not static.
+	quorum    *gossip.Quorum // The quorum state of Config.Members; nil if Config.Members is empty.
 	durable   uint64         // This node's own records are stored up to this sequence number.
 	reasons   []Reason
 
@@ -137,18 +138,18 @@ type view struct {
 	asOfKnown bool          // If false, asOf is meaningless and the node has no staleness bound.
 	lastEcho  time.Duration // The last time at which a peer is known to have received this node's heartbeat.
 	metPeer   bool          // The node has heard from another member since it started.
-	counted   bool          // The other members' staleness bounds cover the records that this node acknowledges.
+	counted   bool          // The peers know this node, so their staleness bounds account for its records.
 
 	clockOff      bool           // This machine's wall clock differs too much from the clocks of most members.
-	expiryTime    rescind.Millis // The time against which records expire.
-	expiryTrusted bool           // expiryTime is reliable enough to delete records by.
+	expiryTime    rescind.Millis // The current time for the purpose of expiring records.
+	expiryTrusted bool           // expiryTime is reliable enough to delete expired records.
 	clockTrials   gossip.ClockTrials
 
 	stats coreStats
 }
 
-// counts reports whether m is one of the members that the ack levels "all" and "majority" refer to. A static member
-// always is, even after it has stopped.
+// counts reports whether the member m counts towards the ack levels "all" and "majority". A member that Config.Members
+// lists always counts, even after it has stopped.
 func (v *view) counts(m gossip.Member) bool { return v.quorum != nil || m.Counts && !m.Left }
 
 // nodeState holds the latest view and the current policy, and answers the questions that requests ask about them:
@@ -220,7 +221,7 @@ func (s *nodeState) checkAccepting() error {
 		return s.life.unavailable()
 	case v == nil:
 		return rescind.ErrNotReady
-	case v.clockOff: // The record would get wrong timestamps.
+	case v.clockOff: // This machine's clock is wrong, so a new record would get wrong timestamps.
 		return fmt.Errorf("%w: its clock differs from most of its peers' clocks by more than %v",
 			rescind.ErrNotReady, rescind.MaxClockSkew)
 	case s.clockJumped(v): // The new time has not been compared with the peers' clocks yet.
@@ -231,8 +232,9 @@ func (s *nodeState) checkAccepting() error {
 	return nil
 }
 
-// isIsolated reports whether the peers' staleness bounds may not cover this node: either no peer has echoed this
-// node since it started, or the last echo is so old that the peers may have removed this node.
+// isIsolated reports whether the peers may not count this node as a member, so that their staleness bounds ignore its
+// records. That is the case if no peer has confirmed a heartbeat from this node since it started, or if the last
+// confirmation is older than ForgetAfter.
 func (s *nodeState) isIsolated(v *view) bool {
 	if s.traits.acksNeedEcho && !v.counted {
 		return true
@@ -249,7 +251,7 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	names := make(map[gossip.Origin]string, len(v.members))
 	for i, m := range v.members {
 		switch {
-		case m.Origin == 0: // This static member has not been met yet, so it gets a placeholder origin.
+		case m.Origin == 0: // This member has never been reached, so its ID is unknown. Use a placeholder.
 			names[gossip.Origin(i+1)] = m.Name
 		case v.counts(m):
 			names[m.Origin] = m.Name
@@ -258,8 +260,8 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	return names
 }
 
-// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It ignores
-// views made at or before since, because they may predate the last revocation.
+// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It returns false
+// until the loop has published a view after the time since, because an older view may miss the last revocation.
 func (s *nodeState) handedOver(since time.Duration) bool {
 	v := s.latest()
 	if v == nil {

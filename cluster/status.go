@@ -23,7 +23,7 @@ type Status struct {
 
 	Uptime time.Duration
 
-	Key KeyStatus // zero on a follower, and until the cluster key is first changed
+	Key KeyStatus // the progress of cluster key rotation; zero on a follower and before the first rotation
 
 	Ready   bool
 	Reasons []Reason // why the node is not ready, and any other conditions that need attention
@@ -93,11 +93,11 @@ type FollowStats = stream.Stats
 // Following describes a follower's connection to its parent.
 type Following struct {
 	Parent  string   // the member or relay that this node follows
-	State   string   // seeking, greeted, loading or following
+	State   string   // the connection's phase: "seeking", "greeted", "loading" or "following"
 	Relays  int      // the number of relays between this node and a member
 	Members []string // the cluster's members, as reported by the parent
 
-	Pending int // revocations that are in effect only here, because no member has stored them
+	Pending int // revocations that this follower enforces but that no member has stored yet
 }
 
 // Refused counts the requests that the node has rejected since it started, by reason. Both maps have the keys
@@ -123,7 +123,7 @@ type StoreStats struct {
 	Strangers   uint64 // messages in the shared log that no member of this cluster wrote
 
 	SlowOperations   uint64 // disk operations that took longer than five seconds
-	BackgroundErrors uint64 // failures to write or merge tables
+	BackgroundErrors uint64 // failed background flushes or compactions in the storage engine
 	Crowded          uint64 // how often opening a file failed because the process was out of descriptors
 }
 
@@ -132,8 +132,8 @@ type MemberState string
 
 const (
 	MemberAlive       MemberState = "alive"  // a heartbeat from the member has arrived recently
-	MemberUnreachable MemberState = "silent" // its heartbeats have stopped, but it is still a member
-	MemberLeft        MemberState = "left"   // it left gracefully and does not count as a member
+	MemberUnreachable MemberState = "silent" // the member's heartbeats have stopped, but it is still listed
+	MemberLeft        MemberState = "left"   // the node shut down gracefully and no longer counts as a member
 )
 
 // Member is another node as this one sees it.
@@ -147,8 +147,8 @@ type Member struct {
 	// member's first heartbeat arrives.
 	Protocol int
 
-	// Staleness is the maximum age of a revocation that the member has acknowledged and this node may still lack.
-	// Known is false until Staleness has been measured once.
+	// Staleness bounds how far this node is behind the member: this node has every revocation that the member acknowledged
+	// longer ago than Staleness. Known is false until Staleness has been measured once.
 	Staleness time.Duration
 	Known     bool
 
@@ -168,8 +168,8 @@ type Member struct {
 	// from the member's last heartbeat and are refreshed at most once a second. See [MaxLagged].
 	Lags map[string]Lag
 
-	// Window holds the samples of Status.Window that belong to this member. It is recorded for at most 256 members,
-	// and is empty for the rest.
+	// Window is the propagation delay from this node to the member. It is recorded for at most 256 members, and is empty
+	// for the rest. Status.Window combines the samples of all members.
 	Window Histogram
 }
 
@@ -189,7 +189,7 @@ type Counters = Counts[uint64]
 type Counts[T any] struct {
 	Revoked       T `json:"revoked"`        // revocations that this node accepted
 	Applied       T `json:"applied"`        // records from other nodes that changed the local set
-	Repairs       T `json:"repairs"`        // ranges requested to fill a gap in a stream
+	Repairs       T `json:"repairs"`        // requests for records that were missing from a peer's stream
 	StateRequests T `json:"state_requests"` // snapshot chunks requested from peers
 	Swept         T `json:"swept"`          // expired records that were deleted
 	// Refused counts messages with the wrong key, cluster name or protocol version.
@@ -198,24 +198,25 @@ type Counts[T any] struct {
 	Unsigned T `json:"unsigned"`
 	// ForgedAcks counts acknowledgements and echoes that did not come from the member that they name.
 	ForgedAcks T `json:"forged_acks"`
-	// Epochs counts reported epochs that were rejected, because they were implausible or because the member
-	// concerned contradicted them.
+	// Epochs counts rejected reports of a member's epoch (its process run number). A report is rejected if the number is
+	// implausible, or if that member contradicts it.
 	Epochs T `json:"epochs"`
-	// Numbers counts rejected sequence numbers, which the originating member did not assign or cannot have reached.
+	// Numbers counts sequence numbers that were rejected because the member that they are attributed to did not assign
+	// them, or cannot have reached them.
 	Numbers T `json:"numbers"`
-	// Newcomers counts unknown members that were ignored because the peer that reported them had reached its limit
-	// on introductions.
+	// Newcomers counts unknown members that a peer reported and this node ignored, because each peer may introduce only a
+	// limited number of new members.
 	Newcomers    T `json:"newcomers"`
 	Malformed    T `json:"malformed"`     // messages that decrypted but could not be parsed
 	Dropped      T `json:"dropped"`       // messages dropped because the node could not keep up
 	Commits      T `json:"commits"`       // synced writes to the store
 	Waits        T `json:"waits"`         // calls of WaitFor that had to wait
-	WaitTimeouts T `json:"wait_timeouts"` // calls of WaitFor that ended before the version arrived
+	WaitTimeouts T `json:"wait_timeouts"` // calls of WaitFor that gave up before the revocation arrived
 	WaitsRefused T `json:"waits_refused"` // calls of WaitFor rejected because too many were waiting
 	// TooStale counts checks for which the node could not meet the staleness limit of the route or the request.
 	TooStale     T `json:"too_stale"`
 	Healed       T `json:"healed"`        // missing records that only anti-entropy found
-	Unsound      T `json:"unsound"`       // corrupted parts found in the in-memory set
+	Unsound      T `json:"unsound"`       // checksum mismatches found in the in-memory set
 	OtherVersion T `json:"other_version"` // messages with an unsupported protocol version
 	TurnedAway   T `json:"turned_away"`   // messages ignored because the cluster was full
 	// Crowded counts replication streams that were not tracked because there were too many.
@@ -225,9 +226,9 @@ type Counts[T any] struct {
 	// ReadsDropped counts requests from peers to read the set that were dropped because the queue was full.
 	ReadsDropped T `json:"reads_dropped"`
 	CompareBytes T `json:"compare_bytes"` // bytes sent for anti-entropy, before encryption
-	// FirstByGossip counts the Applied records that arrived first in a batch over memberlist.
+	// FirstByGossip counts new records from other nodes that memberlist delivered before NATS did.
 	FirstByGossip T `json:"first_by_gossip"`
-	FirstByNATS   T `json:"first_by_nats"` // Applied records that arrived first over NATS
+	FirstByNATS   T `json:"first_by_nats"` // new records that NATS delivered before memberlist did
 	Duplicates    T `json:"duplicates"`    // messages that also arrived over a second transport
 	// Replayed counts messages that had already arrived over the same transport, or were too old to check for that.
 	Replayed T `json:"replayed"`
@@ -238,7 +239,7 @@ type Counts[T any] struct {
 
 	Consumed         T `json:"consumed"`          // one-time tokens consumed on this node
 	ConsumeRefused   T `json:"consume_refused"`   // uses rejected because the token was used or revoked
-	ConsumeUndecided T `json:"consume_undecided"` // strict uses that the store could not decide
+	ConsumeUndecided T `json:"consume_undecided"` // strict one-time token uses that JetStream could not decide
 	// DoubleUses counts tokens that this node accepted although another node had consumed them earlier. See
 	// [DoubleUse].
 	DoubleUses T `json:"double_uses"`

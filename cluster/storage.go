@@ -38,7 +38,8 @@ type storage interface {
 	maintain(ctx context.Context, host storageHost) error
 }
 
-// epochStorage is a storage whose identity survives restarts, so that a copy of it can conflict with the original.
+// epochStorage is a storage that keeps the node's ID across restarts. If the storage is copied, two processes can
+// therefore run with the same ID.
 type epochStorage interface {
 	// Supersede records durably that another process is running from a copy of this storage.
 	Supersede() error
@@ -101,15 +102,16 @@ func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) 
 	return &diskStorage{Store: s, now: cfg.Now}, nil
 }
 
-// loadCutoff returns the time before which load treats records as expired. At start the node cannot tell yet whether
-// its wall clock is right, so it goes no further than the last confirmed time. Records that expired in an earlier run
-// stay stored for a while, and come back only if the clock has been set back since.
+// loadCutoff returns the time before which load treats records as expired. A starting node cannot tell yet whether its
+// wall clock is right, so the cutoff is the earlier of the wall clock and the last stored time that was trusted.
+// Expired records stay in the storage for a while, but are loaded again only if the clock has been set back.
 func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
 	return min(stored.Confirmed, rescind.MillisOf(now))
 }
 
-// The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery. A disk stores
-// the expiry clock at the same times, so a crash loses at most about half of a run's time from the clock trials.
+// The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery. Each deletion also
+// saves to disk how long the node has been observing its wall clock before trusting it (gossip.ClockTrials). The short
+// early intervals mean that a crash loses at most about half of the time observed since the start.
 const (
 	firstDrop = time.Second
 	dropEvery = time.Minute
@@ -124,7 +126,7 @@ func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) erro
 	for last := steady(); ; {
 		select {
 		case <-ctx.Done():
-			_ = drop(steady() - last) // Close reports a failed disk.
+			_ = drop(steady() - last) // The error can be ignored here, because Close reports a failed disk.
 			return nil
 		case <-ticker.C:
 		}
@@ -143,7 +145,7 @@ func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) erro
 type diskStorage struct {
 	*diskstore.Store
 	now   func() time.Time
-	clock diskClock // load sets the clock, and afterwards only maintain uses it.
+	clock diskClock // load initialises this field. Afterwards only maintain uses it.
 }
 
 var _ epochStorage = (*diskStorage)(nil)
@@ -157,8 +159,8 @@ func (d *diskStorage) load(
 		})
 	}
 	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-		// The store loads withdrawals of issuers before other records, unless an older release wrote them. Writing
-		// them again removes that exception.
+		// The store loads the records that withdraw an issuer before all other records, but not if an older release wrote
+		// them. Write them again, so that they are loaded first at the next start.
 		err = d.Commit(diskstore.Batch{Records: withdrawals})
 	}
 	if err != nil {
@@ -198,9 +200,9 @@ func (d *diskStorage) maintain(ctx context.Context, host storageHost) error {
 	})
 }
 
-// diskLag is the minimum running time for which the disk keeps a record after memory has dropped it. The maximum is
-// twice as long. If a wrong clock made the node drop records early, correcting the clock and restarting the node
-// within this time brings the records back.
+// diskLag is how long an expired record stays on disk after it is dropped from memory, counting only time during which
+// the node runs. The actual delay is between diskLag and twice diskLag. If a wrong clock made the node drop records
+// early, correcting the clock and restarting the node within this time brings the records back.
 const diskLag = 6 * time.Hour
 
 // diskClock delays the deletion of expired records from disk by diskLag.
@@ -243,7 +245,7 @@ func (c *committer) submit(commit *gossip.Commit) { c.commits <- commit }
 // finish makes run return once the last commit is written.
 func (c *committer) finish() { close(c.commits) }
 
-// run writes commits until finish is called. After ctx ends, writes get a grace period of handOver.
+// run writes commits until finish is called. After ctx ends, writes may continue for the duration handOver.
 func (c *committer) run(ctx context.Context) {
 	ctx, cancel := withGracePeriod(ctx, handOver)
 	defer cancel()
@@ -252,8 +254,8 @@ func (c *committer) run(ctx context.Context) {
 	}
 }
 
-// write stores b, in several parts if it exceeds the store's batch limit. The sequence numbers and watermarks go in
-// the last part, so that they never cover records that are not stored yet.
+// write stores b, split into several batches if it exceeds the store's batch limit. The sequence numbers and watermarks
+// go in the last batch, so that they never cover records that are not stored yet.
 func (c *committer) write(ctx context.Context, b diskstore.Batch) error {
 	for len(b.Records) > diskstore.MaxBatch {
 		if err := c.store.commit(ctx, diskstore.Batch{Records: b.Records[:diskstore.MaxBatch]}); err != nil {
@@ -264,8 +266,8 @@ func (c *committer) write(ctx context.Context, b diskstore.Batch) error {
 	return c.store.commit(ctx, b)
 }
 
-// batchOf converts a commit to a batch. It merges each record with the set's current record for the same digest, so
-// that the storage ends up with the merged times whatever the order of writes.
+// batchOf converts a commit to a storage batch. It merges each record with the set's current record for the same
+// digest, so that an older version of a record cannot overwrite a newer one in the storage.
 func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
 	b := diskstore.Batch{
 		Own: commit.Own, Records: commit.Records, Complete: commit.Complete, Founder: uint64(commit.Founder),

@@ -36,10 +36,10 @@ type strictClaims struct {
 	log          *slog.Logger
 	hasFollowers bool
 
-	announcedAt atomic.Int64  // When this node last announced its buckets, on the steady clock, or 0.
+	announcedAt atomic.Int64  // Monotonic time at which this node last told its peers which buckets it uses, or 0.
 	keyIndex    atomic.Uint64 // The index of the key that announcements currently use; see announcementDigest.
 
-	problem  atomic.Pointer[Reason] // Why the probes fail. It is nil while they succeed, and before the first probe.
+	problem  atomic.Pointer[Reason] // Why the JetStream health probes fail; nil unless they are failing.
 	probeNow chan struct{}          // A signal on probeNow cuts the pause between two probes short.
 }
 
@@ -90,8 +90,9 @@ func (s *strictClaims) claim(ctx context.Context, p pendingUse) error {
 	return rescind.ErrConsumed
 }
 
-// claimDigests claims a token under its digest. While the buckets may hold claims that Rescind's first release made,
-// it also claims the token under the digest that that release used.
+// claimDigests marks a one-time token as used in the JetStream buckets, under the token's digest. Rescind's first
+// release computed digests differently. While the buckets may hold entries from that release, claimDigests also marks
+// the token under the old digest.
 func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.Outcome, error) {
 	bounded, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
@@ -108,9 +109,10 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 	if err != nil || !out.Won || !both {
 		return out, err
 	}
-	// Reading the legacy digest would not be enough, because a lagging JetStream replica may answer a read.
+	// Write the first release's digest too. Only reading it would be unsafe, because a lagging JetStream replica may
+	// answer the read and miss an earlier use.
 	out, err = s.buckets.Claim(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
-	if errors.Is(err, rescind.ErrNotConsumed) { // The first claim has consumed the token, so this error would mislead.
+	if errors.Is(err, rescind.ErrNotConsumed) { // The token is already consumed under its current digest.
 		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
 		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
 	}
@@ -120,9 +122,10 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 // notConsumed wraps an error that occurred before the token was claimed.
 func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err) }
 
-// legacyClaimsKey is the key of a placeholder record in the first release's format. The record covers no token.
-// Followers receive the key for legacy digests only while the member holds such a record. They need that key because
-// the member cannot derive a token's legacy digest from the digest that a follower sends.
+// legacyClaimsKey identifies a placeholder record in the format of Rescind's first release. The record revokes no
+// token. It exists because a member sends followers the hash key for that release's digests only while it holds a
+// record in that format. Followers must compute those digests themselves, because the member cannot derive them from
+// the current digests.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
 
 // hasLegacyClaims reports whether the buckets may hold claims that Rescind's first release made. The buckets can
@@ -142,12 +145,12 @@ func (s *strictClaims) hasLegacyClaims(ctx context.Context) (bool, error) {
 }
 
 const (
-	announcementLifetime = 10 * time.Minute // An announcement of the buckets expires after this time.
-	announceEvery        = time.Minute      // A node that handles strict uses renews its announcement this often.
+	announcementLifetime = 10 * time.Minute // The lifetime of the record that says which JetStream buckets a node uses.
+	announceEvery        = time.Minute      // A node renews the record that names its JetStream buckets this often.
 )
 
-// announcementKey returns one of the keys under which nodes announce their buckets. No real issuer has a name in the
-// reserved domain "invalid".
+// announcementKey returns one of the record keys under which nodes announce which JetStream buckets they use. The key
+// cannot match a real token, because its issuer is in the reserved domain "invalid".
 func announcementKey(index uint64) rescind.Key {
 	key := rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "store"}
 	if index > 0 {
@@ -156,9 +159,9 @@ func announcementKey(index uint64) rescind.Key {
 	return key
 }
 
-// announcementDigest returns the digest of the current announcement. A holder of the cluster key could write an
-// announcement with a distant expiry, and records cannot be withdrawn. The node skips such a record and moves on to
-// the next key, so that strict mode is not blocked for good.
+// announcementDigest returns the digest of the record in which nodes announce which JetStream buckets they use. A
+// holder of the cluster key could write that record with a distant expiry, and records cannot be undone. The node skips
+// such a record and uses the next announcementKey, so that strict mode is not blocked permanently.
 func (s *strictClaims) announcementDigest() rescind.Digest {
 	for {
 		index := s.keyIndex.Load()
@@ -228,10 +231,10 @@ const (
 	probePatience = 4 * time.Second
 )
 
-// probeSoon makes the next probe start early, because a use has just failed.
+// probeSoon starts the next health probe of the JetStream buckets early. Call it when a strict use has just failed.
 func (s *strictClaims) probeSoon() { signal(s.probeNow) }
 
-// warnings returns a reason while the probes fail.
+// warnings returns a Reason for Status while the health probes of the JetStream buckets fail.
 func (s *strictClaims) warnings() []Reason {
 	if problem := s.problem.Load(); problem != nil {
 		return []Reason{*problem}

@@ -14,7 +14,8 @@ import (
 )
 
 // Suspend refuses all tokens of a subject, including those that are issued later, until the suspension ends or
-// [Node.Reinstate] lifts it. It waits for ack as Revoke does. The receipt's IssuedBefore is the end of the suspension.
+// [Node.Reinstate] lifts it. Like Revoke, it waits for the acknowledgements that ack requires. The receipt's
+// IssuedBefore is the end of the suspension.
 //
 // Suspend returns the same errors as Revoke, and rescind.ErrMemberTooOld if a member is too old to enforce
 // suspensions. A node that is not ready does not know its members yet, and returns rescind.ErrNotReady. The receipt
@@ -30,9 +31,9 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 	return receipt, err
 }
 
-// Reinstate lifts the suspension of a subject. It waits for ack and fails as Revoke does. Tokens that were issued up
-// to the receipt's IssuedBefore stay refused. If the subject is not suspended, Reinstate revokes no token, and the
-// receipt has a warning.
+// Reinstate lifts the suspension of a subject. It waits for the same acknowledgements and returns the same errors as
+// Revoke. Tokens that were issued up to the receipt's IssuedBefore stay refused. If the subject is not suspended,
+// Reinstate revokes no token, and the receipt has a warning.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	var receipt rescind.Receipt
 	request, err := n.replica.Reinstatement(r, ack, n.cfg.Now())
@@ -55,8 +56,8 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 type NotEnforcing struct {
 	Members []string
 
-	// Followers describes each outdated follower and feed reader of this member. Other members report only that they
-	// have at least one, so their entries name the member.
+	// Followers describes the followers and feed readers that are too old to enforce suspensions. Those of this member get
+	// one entry each. For any other member that has some, there is a single entry with that member's name.
 	Followers []string
 }
 
@@ -109,7 +110,7 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 	for _, m := range v.members {
 		switch {
 		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
-		case m.Left && v.quorum == nil: // The member is gone. A static member that has stopped is expected back.
+		case m.Left && v.quorum == nil: // Skip a member that left an open cluster. Named members are expected back.
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:

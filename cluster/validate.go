@@ -192,7 +192,8 @@ func hostOfURL(s string) string {
 	return s
 }
 
-// checkMembers refuses an invalid member list, and settings that conflict with the way members are chosen.
+// checkMembers returns an error if Config.Members is invalid or conflicts with another setting, or if Bootstrap is
+// combined with SharedLog.
 func (c Config) checkMembers() error {
 	if len(c.Members) == 0 {
 		if c.Bootstrap && c.SharedLog != nil {

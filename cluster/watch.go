@@ -35,7 +35,7 @@ type Event struct {
 	Record rescind.Record
 	Here   bool
 
-	// Decision is set for EventDecided. Record is then opaque.
+	// Decision is the suspension or reinstatement of an EventDecided. For such an event, do not interpret Record.
 	Decision rescind.Decision
 
 	// Member and State are set for EventMember. State is MemberRemoved if the member was removed from the list.
@@ -101,8 +101,8 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
 	}
-	// Equal lengths normally mean that no member was removed. That shortcut is invalid if s has origin 0, which all
-	// named members share until this node has had contact with them.
+	// If s and members have the same length, no member was removed. The exception is when s has the key 0: all named
+	// members that this node has not reached yet share that origin, so the lengths prove nothing.
 	if _, unmet := s[0]; !unmet && len(s) == len(members) {
 		return
 	}

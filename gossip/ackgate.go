@@ -8,21 +8,23 @@ import (
 // ackGate decides whether this node may acknowledge writes.
 //
 // It guarantees that the staleness bounds of the other members cover every write that this node acknowledges. A peer's
-// bound covers this node only after the peer has made it a member. So the gate stays closed until a witness, a peer
-// that counts this node, has echoed it. The witness then vouches for this node to the others. If the last witness
-// leaves, the gate closes again.
+// bound covers this node only after the peer has made this node a member. So the gate stays closed until there is a
+// witness: a peer that includes this node in its bound and has echoed (confirmed) one of this node's heartbeats. The
+// witness then reports this node to the other members. If the last witness leaves, the gate closes again.
 type ackGate struct {
 	peers     *peerTable
-	witnessed bool // a witness has echoed this node during this process run
+	witnessed bool // in this process run, a peer has confirmed that its staleness bound covers this node
 
-	// unaware holds the peers that remained when the last witness left. The next echo of a witness empties it.
+	// unaware holds the peers that may not know this node. It is filled when the last witness leaves, and emptied when a
+	// witness next confirms a heartbeat. A witness is a peer whose staleness bound covers this node.
 	unaware []*peer
 }
 
-// Counted reports whether the other members' staleness bounds cover the writes that this node acknowledges. That is so
-// once a member that counts this node has echoed it in this epoch, or if this node knows no other member. It is false
-// for a node that left and was restarted out of everyone's reach, because the others still consider it gone. Members
-// that use a shared log are disregarded, because they read this node's writes from the log.
+// Counted reports whether the other members' staleness bounds cover the writes that this node acknowledges. It is true
+// once a member has confirmed, in this process run, that its bound includes this node. It is also true if this node
+// knows no other member. It is false for a node that left the cluster and restarted where no member can reach it,
+// because the others still consider that node gone. Members that use a shared log are disregarded, because they read
+// this node's writes from the log.
 func (c *Core) Counted() bool { return c.ackGate.isOpen(c.tickedAt) }
 
 func (g *ackGate) isOpen(now time.Duration) bool {
@@ -32,14 +34,16 @@ func (g *ackGate) isOpen(now time.Duration) bool {
 	return !slices.ContainsFunc(g.peers.all(), func(p *peer) bool { return dependsOnEchoes(p) && !p.removed })
 }
 
-// observeWitness records that p has echoed this node and counts it as a member.
+// observeWitness records that p is a witness: p has confirmed a heartbeat of this node, and includes this node in its
+// staleness bound.
 func (g *ackGate) observeWitness(p *peer) {
 	p.witness = true
 	g.witnessed, g.unaware = true, nil
 }
 
-// peerLeft closes the gate if p was the last witness, because the remaining peers may never learn of this node. The
-// gate opens with the next witness, or when none of these peers is listed any more.
+// peerLeft stops this node from acknowledging writes if p was the last witness, that is, the last peer known to include
+// this node in its staleness bound. The remaining peers may never learn of this node. Acknowledging resumes when there
+// is a new witness, or when none of those peers is on the member list any more.
 func (g *ackGate) peerLeft(now time.Duration, p *peer) {
 	if !p.witness {
 		return
@@ -54,7 +58,8 @@ func (g *ackGate) remains(now time.Duration, p *peer) bool {
 	return dependsOnEchoes(p) && g.peers.get(p.origin) == p && g.peers.isListed(now, p)
 }
 
-// dependsOnEchoes reports whether p is a real node that has not left, and whose staleness bound rests on heartbeats.
+// dependsOnEchoes reports whether p is known to exist, has not left, and derives its staleness bound from heartbeats
+// rather than from a shared log.
 func dependsOnEchoes(p *peer) bool {
 	exists := p.epochConfirmed || p.admitted
 	return exists && !p.logged && !p.left

@@ -11,26 +11,27 @@ import (
 
 const (
 	compareEvery  = 30 * time.Second // default pause after a round without differences; jitter adds up to a third
-	compareSoon   = 5 * time.Second  // pause after a round with differences
-	compareRest   = 4                // pause after a long round, as a multiple of its duration
-	compareWithin = 5 * time.Second  // time-out for the reply to a step
-	compareFor    = 15 * time.Second // age at which a round takes no further step
+	compareSoon   = 5 * time.Second  // pause after an anti-entropy round that found differences
+	compareRest   = 4                // the pause after a long round is this many times the round's duration
+	compareWithin = 5 * time.Second  // how long an anti-entropy round waits for the peer's next message
+	compareFor    = 15 * time.Second // after this time, the initiator of a round sends no further message
 
 	// CompareSpan bounds the duration of an anti-entropy round and of the repairs that follow it. Records that any
 	// node may delete as expired within this time are not compared.
 	CompareSpan = 30 * time.Second
 
-	// A starting node also compares the bucket whose records are expiring. Its peers have deleted more or fewer of
-	// those records, and no round can remove that difference. So the node skips the bucket once an unfinished pass has
-	// found fewer than fruitful live records in it during fruitlessFor. A few records are always in flight.
+	// Records are grouped into buckets by expiry time. A starting node also compares the bucket whose records are expiring
+	// right now. That bucket may never match, because each node deletes expired records at its own pace. So the node skips
+	// the bucket once it has compared for fruitlessFor and gained fewer than fruitful unexpired records from it. The
+	// threshold is above zero because a few records are always in flight.
 	fruitlessFor = settle + time.Second
 	fruitful     = leafSize
 
-	// maxStreak bounds the consecutive rounds with one peer, which could otherwise monopolize this node by advancing
-	// slowly.
+	// maxStreak limits the consecutive anti-entropy rounds with one peer. Without the limit, a peer that makes slow
+	// progress could keep this node from comparing with any other peer.
 	maxStreak = 16
 
-	// maxHops bounds the steps of one round.
+	// maxHops limits how many messages the two nodes exchange in one anti-entropy round.
 	maxHops = 32
 
 	// shortBy is the number of missing records above which a snapshot is cheaper than anti-entropy.
@@ -42,11 +43,13 @@ const (
 // eventually hold the same live records. It also verifies every downloaded snapshot.
 //
 // The method is range-based set reconciliation (Meyer, 2023). In a round, two nodes exchange the checksums of ranges,
-// split the ranges that differ, and list the records of the small ones. Each step answers the one before, so a lost
-// step ends the round. This node initiates at most one round at a time, and answers the rounds of any peer.
+// split the ranges that differ, and list the records of the small ranges. Each message, or step, answers the previous
+// one, so a lost message ends the round. This node initiates at most one round at a time, and answers the rounds of any
+// peer.
 //
-// A pass goes through the whole set in order. It takes one round unless there are many differences, in which case the
-// next round with that peer resumes it. A pass therefore ends even while new revocations make every large range differ.
+// A pass is one comparison of the whole set, in sort order. It normally takes one round. If there are many differences,
+// the next round with the same peer resumes the pass where it stopped. A pass therefore ends even while new revocations
+// make every large range differ.
 //
 // A record in flight looks like a difference, so a node that has caught up keeps each difference in a suspectQueue
 // for a while before it repairs it.
@@ -67,19 +70,21 @@ type antiEntropy struct {
 	nextAt   time.Duration
 	tickedAt time.Duration
 
-	// streak counts the consecutive rounds that have advanced a pass without finishing it.
+	// streak counts the consecutive anti-entropy rounds that made progress but did not reach the end of the record set.
 	streak int
 
-	// lastSource is the peer that last supplied the records of other origins, or 0. It cannot verify its own
-	// records, so the next round prefers another peer.
+	// lastSource is the peer that most recently sent this node a snapshot or relayed another node's records, or 0.
+	// Comparing with that peer would not reveal errors in what it sent, so the next round prefers another peer.
 	lastSource Origin
 
-	// verifying is set from the end of a snapshot download, or the discovery of a rollback, until a pass finishes.
-	// The node does not become caught up by its version vector meanwhile.
+	// verifying is set when a snapshot download ends, or when this node finds that its data directory has lost records. It
+	// is cleared once the whole set has been compared with a peer. While it is set, an up-to-date version vector is not
+	// enough for the node to count as caught up.
 	verifying bool
 
-	// expiringTime is the time spent on the expiring bucket since that was last fruitful, and expiringFound is the
-	// number of live records found in the bucket during that time. See fruitlessFor.
+	// expiringTime and expiringFound measure whether it still pays to compare the records that are about to expire.
+	// expiringTime is the time spent comparing, and expiringFound is the number of such records gained in that time. Both
+	// are reset when expiringFound reaches the constant fruitful. See fruitlessFor.
 	expiringTime  time.Duration
 	expiringFound int
 
@@ -89,26 +94,28 @@ type antiEntropy struct {
 
 // round is an anti-entropy round that this node initiated. Its fields keep their values after it has ended.
 type round struct {
-	number uint64 // one more than the number of the round before
+	number uint64 // identifies the round; each new round takes the next number
 	with   Origin
 	active bool
-	hop    uint64 // the last step received; it only grows within a round
+	hop    uint64 // the number of the peer's latest message in this round; it only grows
 
-	includesExpiring bool            // the round also compares the bucket whose records are expiring
-	resume           recordfmt.Bound // where the round resumed a pass; zero if it started a new pass
+	includesExpiring bool            // the round also compares the records that are about to expire
+	resume           recordfmt.Bound // where in the sorted set the round began; zero means at the start
 
 	began, deadline time.Duration
 }
 
-// isWith reports whether the round is in progress with o.
+// isWith reports whether the round is still in progress and its partner is the node o.
 func (r *round) isWith(o Origin) bool { return r.active && r.with == o }
 
 // peerAntiEntropy is the antiEntropy's state for one peer.
 type peerAntiEntropy struct {
-	// lastStep orders the steps of the peer's own rounds: it is the (round, hop+1) of the last accepted step.
+	// lastStep identifies the last message accepted in a round that the peer initiated, so that duplicates and replays are
+	// rejected. Its Epoch holds the round number, and its Seq holds the message's Compare.Hop plus one.
 	lastStep Position
 
-	// cursor is how far this node's pass with the peer has come. It is zero unless a pass is unfinished.
+	// cursor is the position in the sorted record set at which the next round with this peer resumes comparing. It is zero
+	// if that round starts from the beginning.
 	cursor recordfmt.Bound
 
 	// demotedUntil is the time until which other peers are preferred, because a round with this peer failed.
@@ -121,7 +128,7 @@ type peerAntiEntropy struct {
 
 // CompareStats counts the anti-entropy rounds that this node initiated, by outcome.
 type CompareStats struct {
-	Equal      uint64 // the checksums matched in the first step
+	Equal      uint64 // the first checksums of the round matched
 	Different  uint64 // the checksums differed, possibly only because of records in flight
 	Unanswered uint64 // the round timed out
 }
@@ -129,8 +136,9 @@ type CompareStats struct {
 // CompareStats returns the counts since the Core was created.
 func (c *Core) CompareStats() CompareStats { return c.antiEntropy.stats }
 
-// firstRound returns the number from which a process run counts its rounds. The number differs between nodes and
-// between epochs. Otherwise a recorded "no differences" reply could be replayed to end another round.
+// firstRound returns the number from which a process run counts its anti-entropy rounds. The number differs between
+// nodes and between process runs. Otherwise an attacker could record a "no differences" reply and replay it to end
+// another round with the same number.
 func firstRound(o Origin, epoch uint64) uint64 {
 	x := (uint64(o)*0x9e3779b97f4a7c15 ^ epoch) * 0xbf58476d1ce4e5b9
 	return (x ^ x>>29) >> 1
@@ -139,13 +147,15 @@ func firstRound(o Origin, epoch uint64) uint64 {
 // isBusy reports whether a round is in progress or a suspected difference is waiting.
 func (a *antiEntropy) isBusy() bool { return a.round.active || !a.suspects.isEmpty() }
 
-// isVerifying reports whether a pass must finish before this node may trust its version vector.
+// isVerifying reports whether this node must compare its whole set with a peer before it may trust its version vector.
 func (a *antiEntropy) isVerifying() bool { return a.verifying }
 
-// isCatchingUp reports whether missing records are taken at once, without waiting in the suspectQueue.
+// isCatchingUp reports whether this node has yet to catch up or to verify its records. Such a node applies missing
+// records at once, without delaying them in the suspectQueue.
 func (a *antiEntropy) isCatchingUp() bool { return a.verifying || !a.caughtUp() }
 
-// requireVerification discards all unfinished passes and makes a new one due at once.
+// requireVerification makes this node compare its whole set with a peer, starting now. It discards the progress of all
+// unfinished comparisons.
 func (a *antiEntropy) requireVerification(now time.Duration) {
 	a.verifying = true
 	a.nextAt = now
@@ -155,13 +165,15 @@ func (a *antiEntropy) requireVerification(now time.Duration) {
 	}
 }
 
-// snapshotInstalled schedules the verification of a snapshot whose last part came from source.
+// snapshotInstalled schedules an anti-entropy round to verify a downloaded snapshot. source is the peer from which the
+// download was completed.
 func (a *antiEntropy) snapshotInstalled(now time.Duration, source Origin) {
 	a.lastSource = source
 	a.requireVerification(now)
 }
 
-// thirdPartyRepaired records that source has supplied records of p's stream, so that a round with p verifies them.
+// thirdPartyRepaired notes that this node received some of p's records from another peer, source. A later anti-entropy
+// round with p verifies those records.
 func (a *antiEntropy) thirdPartyRepaired(p *peer, source Origin) {
 	if !p.antiEntropy.repairedByThirdParty {
 		a.abandonPass(p)
@@ -176,8 +188,9 @@ func (a *antiEntropy) peerRestarted(p *peer) {
 	a.abandonPass(p)
 }
 
-// peerCaughtUp restarts the pass with p, which has just reported that it has caught up. If that interrupts a round,
-// p is demoted. Otherwise p could interrupt every round before its time-out, and no other peer would get a turn.
+// peerCaughtUp restarts the comparison with p, which has just reported that it has caught up. If that interrupts a
+// round, other peers are preferred for a while. Otherwise p could interrupt every round before its time-out, and no
+// other peer would get a turn.
 func (a *antiEntropy) peerCaughtUp(now time.Duration, p *peer) {
 	if a.round.isWith(p.origin) {
 		a.demote(now, p)
@@ -185,7 +198,8 @@ func (a *antiEntropy) peerCaughtUp(now time.Duration, p *peer) {
 	a.abandonPass(p)
 }
 
-// abandonPass discards the pass with p, because the range that the pass has covered may have changed.
+// abandonPass discards the progress of the comparison with p, and ends any round that this node is running with p. It
+// is called when the records that were already compared may have changed.
 func (a *antiEntropy) abandonPass(p *peer) {
 	p.antiEntropy.cursor = recordfmt.Bound{}
 	if a.round.isWith(p.origin) {
@@ -194,8 +208,9 @@ func (a *antiEntropy) abandonPass(p *peer) {
 	}
 }
 
-// demote makes other peers preferred to p after a failed round. p may be reachable only through a relay, and relays
-// do not forward anti-entropy. The demotion lasts long enough for all other peers to time out, plus one round.
+// demote gives p a lower priority as an anti-entropy partner after a failed round. The round may have failed because
+// only p's heartbeats get through: other members forward heartbeats, but not anti-entropy messages. The demotion lasts
+// long enough for a round with every other peer to time out, plus one more round.
 func (a *antiEntropy) demote(now time.Duration, p *peer) {
 	p.antiEntropy.demotedUntil = now + compareWithin*time.Duration(len(a.peers.all()))
 }
@@ -211,7 +226,8 @@ func (a *antiEntropy) tick(now time.Duration) {
 	if a.round.active && now >= a.round.deadline {
 		a.timeOut(now)
 	}
-	// With a wrong clock, records that the peers have rightly deleted would look missing.
+	// No round starts while this node's wall clock is wrong, because expired records that the peers have rightly deleted
+	// would look missing.
 	if a.round.active || !a.isDue(now) || !a.mayStart() || a.wall.isOff(now) {
 		return
 	}
@@ -231,8 +247,9 @@ func (a *antiEntropy) timeOut(now time.Duration) {
 	a.nextAt = now
 }
 
-// isDue reports whether it is time for a round. Unverified records from a third party bring the round forward to
-// the deadline of the last round.
+// isDue reports whether it is time for an anti-entropy round. Normally that is at nextAt. If this node holds unverified
+// records that did not come directly from their origin, a round is due as soon as the previous round's deadline has
+// passed.
 func (a *antiEntropy) isDue(now time.Duration) bool {
 	if now >= a.nextAt {
 		return true
@@ -243,8 +260,9 @@ func (a *antiEntropy) isDue(now time.Duration) bool {
 	return now >= a.round.deadline && (a.lastSource != 0 || slices.ContainsFunc(a.peers.all(), canVerify))
 }
 
-// mayStart reports whether a round would be useful. A snapshot download takes precedence, and a starting node
-// otherwise runs rounds only to verify.
+// mayStart reports whether an anti-entropy round would be useful. No round starts during a snapshot download, unless
+// the download is stuck and this node has not caught up. Outside a download, a node that has not caught up runs rounds
+// only to verify its records.
 func (a *antiEntropy) mayStart() bool {
 	if a.snapshot.isActive() {
 		return a.replacesSnapshot()
@@ -271,8 +289,9 @@ func (a *antiEntropy) startRound(now time.Duration, p *peer) {
 	})
 }
 
-// choosePeer returns the peer for the next round, or nil if no peer is suitable. A node that is catching up accepts
-// any peer that answers. Other nodes skip peers with which repair or a snapshot is still closing a gap.
+// choosePeer returns the peer for the next round, or nil if no peer is suitable. A node that is catching up accepts any
+// peer that answers. A node that has caught up skips a peer if either side is known to be behind, because repair or a
+// snapshot is already closing that gap.
 func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 	for _, p := range a.peers.all() {
 		suitable := p.alive(now) && p.echoes && (a.isCatchingUp() || a.isLevelWith(now, p))
@@ -290,8 +309,8 @@ func (a *antiEntropy) isLevelWith(now time.Duration, p *peer) bool {
 	return holdsTheirs && holdsOurs
 }
 
-// prefers reports whether p is a better partner than q, whose origin is smaller. The first criterion that
-// distinguishes them decides. If none does, the peers take turns in the order of their origins.
+// prefers reports whether p is a better anti-entropy partner than q. The caller ensures that q.origin < p.origin. The
+// first criterion that distinguishes the two decides. If none does, the peers take turns in the order of their origins.
 func (a *antiEntropy) prefers(now time.Duration, p, q *peer) bool {
 	isDemoted := func(p *peer) bool { return now < p.antiEntropy.demotedUntil }
 	switch {
@@ -310,14 +329,16 @@ func (a *antiEntropy) prefers(now time.Duration, p, q *peer) bool {
 	}
 }
 
-// continuesWith reports whether the last round advanced an unfinished pass with p, and p may have another turn.
+// continuesWith reports whether the next round should resume the comparison with p. That is so if the last round was
+// with p and made progress without finishing, unless p has had maxStreak rounds in a row.
 func (a *antiEntropy) continuesWith(p *peer) bool {
 	return p.origin == a.round.with && a.streak%maxStreak > 0
 }
 
-// step processes b, a message from p in an anti-entropy round. The two nodes take turns: b.Hop is even in messages
-// from the round's initiator and odd in the replies. A message with no Parts ends the round. step returns true if the
-// round has proven that this node holds all of p's records, including those that are about to expire.
+// step processes b, a message from p in an anti-entropy round. The two nodes take turns, and b.Hop numbers their
+// messages: even from the round's initiator, odd from the other node. b.Parts holds the ranges that are left to
+// compare, so a message with none ends the round. step returns true if the round has proven that this node holds all of
+// p's records, including those that are about to expire.
 func (a *antiEntropy) step(now time.Duration, p *peer, b *Compare) (identical bool) {
 	p.batchSize.setPeerLimit(b.Most)
 	ours := b.Hop%2 == 1
@@ -336,7 +357,8 @@ func (a *antiEntropy) step(now time.Duration, p *peer, b *Compare) (identical bo
 	return false
 }
 
-// acceptReply advances this node's round by b. It returns false if b is a duplicate or belongs to another round.
+// acceptReply records the reply b in the round that this node initiated. It returns false if b is a duplicate or
+// belongs to another round.
 func (a *antiEntropy) acceptReply(now time.Duration, p *peer, b *Compare) bool {
 	r := &a.round
 	if !r.isWith(p.origin) || b.Round != r.number || b.Hop <= r.hop {
@@ -350,7 +372,7 @@ func (a *antiEntropy) acceptReply(now time.Duration, p *peer, b *Compare) bool {
 	return true
 }
 
-// acceptPeerStep records a step of a round that p initiated. It returns false if the step is a duplicate or a replay.
+// acceptPeerStep records b, a message in a round that p initiated. It returns false if b is a duplicate or a replay.
 func acceptPeerStep(p *peer, b *Compare) bool {
 	at := Position{Epoch: b.Round, Seq: b.Hop + 1}
 	if !p.antiEntropy.lastStep.Before(at) {
@@ -376,7 +398,7 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	}
 	tooLong := s.hop+2 >= maxHops || s.isInitiator() && now-a.round.began >= compareFor
 	if len(o.reply) > 0 && tooLong {
-		o.reply, cut = nil, true // The next round resumes the pass.
+		o.reply, cut = nil, true // The next round resumes the comparison where this one stopped.
 	}
 	most := uint64(a.batchSizeOf(s.with).forRequest(wire.MaxRecords))
 	switch {
@@ -390,8 +412,9 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	}
 }
 
-// mayCountExpired reports whether s answers a starting peer. The counts of such a peer include expired records that
-// this node has deleted, so a higher count is no reason to download a snapshot.
+// mayCountExpired reports whether s belongs to a round that a starting peer initiated with this caught-up node. The
+// record counts of such a peer may include expired records that this node has deleted, so a higher count is no reason
+// to download a snapshot.
 func (a *antiEntropy) mayCountExpired(s Comparison) bool {
 	p := a.peers.get(s.with)
 	starting := p != nil && !p.synced
@@ -406,8 +429,8 @@ func (a *antiEntropy) batchSizeOf(o Origin) *adaptiveBatchSize {
 	return &adaptiveBatchSize{}
 }
 
-// takeDifferences heals or queues the differences that a step has found. It returns false if it had to drop a
-// difference, in which case the pass must not advance beyond this step.
+// takeDifferences handles the records that only one of the two nodes holds: it applies them at once or queues them for
+// later repair. It returns false if it had to drop a record. A later round must then compare the same range again.
 func (a *antiEntropy) takeDifferences(now time.Duration, s Comparison, o Outcome) (all bool) {
 	all = true
 	for _, r := range o.lacking {
@@ -426,8 +449,9 @@ func (a *antiEntropy) takeDifferences(now time.Duration, s Comparison, o Outcome
 	return all
 }
 
-// endRound ends this node's round and schedules the next one. It also ends the pass, unless that is unfinished.
-// It returns true if the round covered a whole pass and found no difference.
+// endRound ends the round that this node initiated, and schedules the next one. If unfinished is set, the next round
+// with the same peer resumes the comparison. endRound returns true if this round compared the whole set and found no
+// difference.
 func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (equal bool) {
 	a.round.active = false
 	a.lastSource = 0
@@ -459,7 +483,7 @@ func (a *antiEntropy) endRound(now time.Duration, different, unfinished bool) (e
 		}
 		a.nextAt = now + HeartbeatEvery
 	case unfinished && a.batchSizeOf(a.round.with).forReply(maxListed) < maxListed:
-		a.nextAt = now + max(HeartbeatEvery, took) // The path carries only small steps, so a pass needs many rounds.
+		a.nextAt = now + max(HeartbeatEvery, took) // Only small messages get through, so many rounds are needed.
 	default:
 		a.nextAt = now + min(max(compareSoon, compareRest*took), a.interval)
 	}
@@ -495,8 +519,9 @@ func (a *antiEntropy) heal(records ...rescind.Record) {
 	a.commits.add(records)
 }
 
-// settleSuspects repairs the differences that have waited long enough: it heals this node and supplies the peers.
-// A record that has arrived in the meantime does no harm, because merging is idempotent.
+// settleSuspects repairs the differences that have waited long enough. It applies the records that this node lacked,
+// and sends each peer the records that the peer lacked. A record that has arrived in the meantime does no harm, because
+// merging is idempotent.
 func (a *antiEntropy) settleSuspects(now time.Duration) {
 	supplies := map[Origin]*Supply{}
 	for _, s := range a.suspects.takeDue(now) {
@@ -508,7 +533,7 @@ func (a *antiEntropy) settleSuspects(now time.Duration) {
 		if m == nil || len(m.Records) >= a.batchSizeOf(s.lackedBy).forReply(maxBatch) {
 			m = new(Supply)
 			supplies[s.lackedBy] = m
-			a.out.sendTo(s.lackedBy, m) // A Supply has no MAC, so it can still grow in the outbox.
+			a.out.sendTo(s.lackedBy, m) // m has no MAC, so records can still be appended after it is queued.
 		}
 		m.Records = append(m.Records, s.record)
 	}
@@ -518,24 +543,24 @@ const (
 	// settle is how long a suspected difference waits, so that a record in flight can arrive.
 	settle = 3 * time.Second
 
-	// maxSuspects bounds the differences that wait.
+	// maxSuspects limits how many differences may wait for repair in the suspectQueue.
 	maxSuspects = 1 << 14
 )
 
 // difference is a record that one of two nodes seemed to lack.
 type difference struct {
-	lackedBy Origin // 0 means this node
+	lackedBy Origin // the node that lacks the record; 0 means this node
 	record   rescind.Record
 }
 
-// suspect is a difference and the time at which it is repaired.
+// suspect is a difference that waits in the suspectQueue. It will be repaired at the time due.
 type suspect struct {
 	difference
 	due time.Duration
 }
 
-// suspectQueue delays differences by settle. It holds each difference once, although several rounds may find the same
-// difference while it waits. The zero value is an empty queue.
+// suspectQueue delays the repair of each difference by the constant settle, because the missing record may merely be in
+// flight. It holds each difference once, even if several rounds find it. The zero value is an empty queue.
 type suspectQueue struct {
 	queue  []suspect           // ordered by due
 	queued map[difference]bool // exactly the differences in queue

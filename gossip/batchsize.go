@@ -11,10 +11,11 @@ const (
 	// fits in one datagram, which every path carries.
 	minBatchSize = 16
 
-	// failuresToShrink is how many requests must fail in a row before a size that has worked is given up.
+	// failuresToShrink is how many requests in a row must time out before a batch size that has worked before is halved.
 	failuresToShrink = 3
 
-	// firstPatience and maxPatience bound how many replies it takes before a larger size is tried again.
+	// After the batch size has shrunk, a number of requests must succeed before a larger size is tried. That number starts
+	// at firstPatience and grows with each further shrink, up to maxPatience.
 	firstPatience = 8
 	maxPatience   = 256
 )
@@ -27,19 +28,21 @@ const (
 // failures in a row, since a single loss may be chance. After some replies the size doubles, and each failure makes
 // the next attempt to double it wait longer. The zero value imposes no limit.
 type adaptiveBatchSize struct {
-	// peerLimit is the size that the peer last asked for, and transportLimit is the size that the transports are
-	// known to carry. 0 means unknown.
+	// peerLimit is the number of records per message that the peer last asked for. transportLimit is the number that the
+	// transports are known to carry. In both, 0 means unknown.
 	peerLimit, transportLimit int
 
-	// current is the adapted size. It is 0 until the first shrink, and at least minBatchSize afterwards.
+	// current is the limit on records per message that was learned from time-outs. It is 0 (no limit) until a time-out
+	// first lowers it, and at least minBatchSize afterwards.
 	current int
 
-	// proven is the largest size that has been answered. A shrink lowers it to current.
+	// proven is the size, in records, of the largest request that the peer has answered. When the batch size shrinks,
+	// proven is capped at the new size.
 	proven int
 
 	failures int // unanswered requests in a row
-	replies  int // replies since current last changed
-	patience int // replies needed before current doubles
+	replies  int // replies received since the batch size last changed
+	patience int // how many replies must arrive before the batch size doubles
 }
 
 // forRequest returns how many of the wanted records to ask for. The result is at least 1.
@@ -61,10 +64,10 @@ func (b *adaptiveBatchSize) forReply(available int) int {
 	return b.forRequest(available)
 }
 
-// forSnapshotPart returns how many records to send in one part of a snapshot. It ignores the fate of this node's own
-// requests, because the peer halves its request if the part does not arrive.
-func (b *adaptiveBatchSize) forSnapshotPart() int {
-	return min(snapshotPartSize, cmp.Or(b.peerLimit, snapshotPartSize), cmp.Or(b.transportLimit, snapshotPartSize))
+// forSnapshotPage returns how many records to send in one message of a snapshot. Time-outs of this node's own requests
+// do not lower the result, because the downloading peer itself asks for half as many records if a message is lost.
+func (b *adaptiveBatchSize) forSnapshotPage() int {
+	return min(snapshotPageSize, cmp.Or(b.peerLimit, snapshotPageSize), cmp.Or(b.transportLimit, snapshotPageSize))
 }
 
 // setPeerLimit records how many records the peer has asked for. It ignores 0.
@@ -77,8 +80,8 @@ func (b *adaptiveBatchSize) setPeerLimit(records uint64) {
 // setTransportLimit records how many records the transports can carry to the peer. 0 removes the limit.
 func (b *adaptiveBatchSize) setTransportLimit(records int) { b.transportLimit = max(records, 0) }
 
-// timedOut records that a request for asked records was not answered in time. The loss of a small request says
-// nothing about the size that the path can carry.
+// timedOut notes that a request timed out, and may halve the batch size. asked is the number of records requested. The
+// loss of a small request is no reason to shrink, because it says nothing about the size that the path can carry.
 func (b *adaptiveBatchSize) timedOut(asked int) {
 	b.failures++
 	if asked <= minBatchSize || asked <= b.proven && b.failures < failuresToShrink {
@@ -90,7 +93,8 @@ func (b *adaptiveBatchSize) timedOut(asked int) {
 	b.failures, b.replies = 0, 0
 }
 
-// answered records that a request for asked records was answered.
+// answered notes that the peer answered a request, and may double the batch size. asked is the number of records
+// requested.
 func (b *adaptiveBatchSize) answered(asked int) {
 	b.failures = 0
 	b.proven = max(b.proven, asked)

@@ -11,7 +11,7 @@ func TestBatchSizeHalvesDownToTheMinimum(t *testing.T) {
 		}
 		b.timedOut(got)
 	}
-	if got := b.forSnapshotPart(); got != snapshotPartSize {
+	if got := b.forSnapshotPage(); got != snapshotPageSize {
 		t.Errorf("this node's own time-outs reduced a snapshot part to %d", got)
 	}
 }

@@ -9,13 +9,13 @@ import (
 	"rescind"
 )
 
-// ClockTrial is a lead of the wall clock over the confirmed clock. The node confirms the lead once the wall clock
-// has kept it for Config.BelieveAfter of running time.
+// ClockTrial describes a forward jump of the wall clock that the node does not trust yet. The expiry clock follows the
+// jump only after the wall clock has stayed that far ahead for Config.BelieveAfter of the node's running time.
 type ClockTrial struct {
-	// Time is what Core.Lapsing would return if the lead were confirmed.
+	// Time is what Core.Lapsing would return if the node already trusted the wall clock's jump.
 	Time rescind.Millis
 
-	// Ran is the running time for which the wall clock has kept at least this lead.
+	// Ran is how long the wall clock has stayed at least this far ahead, counting only the time that the node was running.
 	Ran time.Duration
 }
 
@@ -23,7 +23,8 @@ type ClockTrial struct {
 type ClockTrials []ClockTrial
 
 const (
-	// trialsPerPeriod bounds how many trials may start within Config.BelieveAfter, and so how many are stored.
+	// trialsPerPeriod limits how many clock trials are stored. A trial is stored only if it started at least
+	// Config.BelieveAfter/trialsPerPeriod after the previous stored trial.
 	trialsPerPeriod = 16
 
 	maxClockTrials = trialsPerPeriod + 1

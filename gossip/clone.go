@@ -15,14 +15,16 @@ const cloneReportedFor = 15 * time.Minute
 //
 // The only accepted evidence is a message that is signed with this node's key and that this process cannot have sent.
 // No peer can forge such a message, and a delayed or replayed message of this process never qualifies. The first such
-// message marks the node as superseded. If a fresh message from further on follows, the other process is a running
-// clone, and this node announces that once. Otherwise the data directory was restored from an old copy.
+// message marks the node as superseded. If a fresh message with a higher epoch or heartbeat number follows, the other
+// process is a running clone, and this node announces that once. If none follows, this node's data directory was
+// restored from an old copy.
 type cloneDetector struct {
 	// self and epoch identify this process.
 	self  Origin
 	epoch uint64
 
-	// superseded is set by the first message from another process, at supersededAt. It is never cleared.
+	// superseded is set when the first message arrives that another process has signed with this node's key. It is never
+	// cleared. supersededAt is when that message arrived.
 	superseded   bool
 	supersededAt time.Duration
 
@@ -30,10 +32,11 @@ type cloneDetector struct {
 	// It is zero until superseded is set, and it never decreases.
 	highest Position
 
-	// running is set once the other process is known to be running. It implies superseded.
+	// running is set once the other process that uses this node's key is known to be still running. It implies superseded.
 	running bool
 
-	// reports counts the clone announcements received, from peers and from earlier epochs of this origin.
+	// reports counts the received announcements that a data directory is in use by two processes. They come from peers, or
+	// from earlier process runs of this node.
 	reports uint64
 }
 
@@ -47,14 +50,15 @@ func (r cloneReport) isRecent(now time.Duration) bool {
 	return r.at != 0 && now-r.at < cloneReportedFor
 }
 
-// ownProgress is how far this process has come in its epoch.
+// ownProgress holds the latest heartbeat number and sequence number that this process run has used.
 type ownProgress struct {
-	heartbeats uint64 // the number of its last heartbeat
-	head       uint64 // the sequence number of its last record
+	heartbeats uint64 // the number of this process's last heartbeat
+	head       uint64 // the sequence number of this process's last record
 }
 
-// stepOwn processes a message that carries this node's origin. fresh is the replayGuard's verdict on the message.
-// If the message is the first proof of a running clone, stepOwn returns the epoch to announce. Otherwise it returns 0.
+// stepOwn processes a received message that names this node as its sender. fresh is true if the message's timestamp is
+// recent. If the message is the first proof of a running clone, stepOwn returns the epoch for the heartbeat that
+// announces the clone. Otherwise it returns 0.
 func (d *cloneDetector) stepOwn(now time.Duration, m Message, fresh bool, own ownProgress) (announce uint64) {
 	if fresh && m.Epoch < d.epoch && announcesClone(m) {
 		d.reports++
@@ -101,14 +105,14 @@ func (d *cloneDetector) stepPeer(now time.Duration, p *peer, m Message) {
 	}
 }
 
-// verdict reports whether the other process is running, and whether the answer is final.
+// verdict reports whether another process that uses this node's key is still running, and whether that answer is final.
 func (d *cloneDetector) verdict(now time.Duration) (running, final bool) {
 	return d.running, d.running || now-d.supersededAt >= aliveWithin
 }
 
-// announcesClone reports whether m is the last heartbeat of a process that has detected a running clone of itself.
-// Such a heartbeat states that the sender's own stream is in a later epoch than the heartbeat. It is signed, so only
-// the holder of the key can make that statement.
+// announcesClone reports whether m is the last heartbeat of a process that has detected a running clone of itself. Such
+// a heartbeat has a special marker: its version vector lists the sender with a higher epoch than the message header
+// does. The heartbeat is signed, so only the holder of the sender's key can set the marker.
 func announcesClone(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	return ok && slices.ContainsFunc(b.Views, func(v VectorEntry) bool {
@@ -121,12 +125,13 @@ func announcesClone(m Message) bool {
 // restored from an old copy on a machine whose clock is behind. The caller must stop using this epoch.
 func (c *Core) Superseded() bool { return c.clones.superseded }
 
-// Copied reports, for a superseded node, whether the other process is still running. If it is not, this node's data
-// directory is an old copy. known is false until the answer is certain, which takes at most 1.25 s.
+// Copied is for use after [Core.Superseded] has returned true. It reports whether the other process that used this
+// node's data directory is still running. If that process is not running, this node's directory is an old copy. known
+// is false until the answer is certain, which takes at most 1.25 s.
 func (c *Core) Copied(now time.Duration) (copied, known bool) { return c.clones.verdict(now) }
 
-// Reached returns the epoch that superseded this node, or 0 if the node is not superseded. The next epoch of the
-// data directory must be higher.
+// Reached returns the highest epoch in which another process is known to have used this node's data directory, or 0 if
+// none has. The node must restart with a higher epoch.
 func (c *Core) Reached() uint64 { return c.clones.highest.Epoch }
 
 // Copies returns how often a node has announced that another process runs from a copy of its data directory.

@@ -6,22 +6,22 @@ import (
 )
 
 const (
-	// chooseIDAfter is how long a synced node listens for an identity before it creates one. Younger clusters cannot be
-	// told apart.
+	// chooseIDAfter is how long a node that has caught up waits to learn a cluster ID from its peers before it creates
+	// one. A cluster younger than this has no ID, so its merge with another cluster goes undetected.
 	chooseIDAfter = 10 * time.Second
 
-	// keepIDFor is how long a node keeps its identity after it has heard another one, so that the other side notices
-	// the merge too.
+	// keepIDFor is how long a node keeps announcing its own cluster ID after it has seen a different one. The delay lets
+	// the other cluster notice the merge too.
 	keepIDFor = 10 * HeartbeatEvery
 
-	// maxOtherIDs bounds the foreign identities that one process run records.
+	// maxOtherIDs limits how many IDs of other clusters one process run remembers.
 	maxOtherIDs = 16
 )
 
 // Meeting describes contact with a cluster that was bootstrapped separately.
 type Meeting struct {
 	Ours, Theirs Origin // the identities of the two clusters
-	Name         string // the member that announced the other identity
+	Name         string // the name of the member that announced the other cluster's ID
 }
 
 // clusterIdentity detects the merge of two dynamic clusters.
@@ -34,10 +34,10 @@ type Meeting struct {
 // The merge is not refused. The two sides may be halves of one cluster that was partitioned at its first start, and
 // each would forever accept the tokens that the other has revoked. Static membership does refuse other clusters.
 type clusterIdentity struct {
-	id, stored Origin        // the current identity and the committed one; 0 means none
+	id, stored Origin        // the cluster ID in memory and the cluster ID on disk; 0 means none
 	syncedAt   time.Duration // when tick was first called; 0 before that
-	others     []Origin      // the other identities that were heard or given up during this process run
-	meeting    Meeting       // the latest contact with one of them
+	others     []Origin      // the IDs of other clusters, and this node's former IDs, seen in this process run
+	meeting    Meeting       // the latest contact with another cluster
 	metAt      time.Duration
 }
 
@@ -54,7 +54,7 @@ func (c *clusterIdentity) lastMeeting() (m Meeting, at time.Duration, ok bool) {
 	return c.meeting, c.metAt, c.meeting.Theirs != 0
 }
 
-// unsaved returns the identity if it differs from the stored one, and otherwise 0.
+// unsaved returns the cluster ID if it has yet to be written to disk, and otherwise 0.
 func (c *clusterIdentity) unsaved() Origin {
 	if c.id == c.stored {
 		return 0
@@ -69,7 +69,7 @@ func (c *clusterIdentity) committed(commit *Commit) {
 	}
 }
 
-// observe processes the identity that the member with the given name announces.
+// observe processes the cluster ID, theirs, that the named member announced in a heartbeat.
 func (c *clusterIdentity) observe(now time.Duration, name string, theirs Origin) {
 	switch {
 	case theirs == 0 || theirs == c.id:
@@ -81,8 +81,9 @@ func (c *clusterIdentity) observe(now time.Duration, name string, theirs Origin)
 	}
 }
 
-// tick creates an identity if there is none, and adopts the lowest one after a merge. It is called only while the node
-// is synced. Of the live members, the one with the lowest origin creates the identity. peers is sorted by origin.
+// tick creates a cluster ID if there is none, and adopts the lowest ID after two clusters have merged. It is called
+// only after this node has caught up. Only the live member with the lowest origin creates an ID. peers must be sorted
+// by origin.
 func (c *clusterIdentity) tick(now time.Duration, self Origin, peers []*peer) {
 	switch {
 	case c.syncedAt == 0:

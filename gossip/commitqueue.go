@@ -13,16 +13,17 @@ const (
 	// at risk: it only delays the acknowledgement.
 	gather = time.Millisecond
 
-	// persistView is the longest that a change of metadata, such as a watermark, waits for a commit with records.
+	// persistView is the longest that changed metadata, such as a watermark, waits to share a commit with records. After
+	// that time, the metadata is committed alone.
 	persistView = time.Second
 
 	// maxUncommitted is how many records may wait for the disk. Beyond it, proposals pause, and received records are
 	// applied but not counted as received, so that repair fetches them again.
 	maxUncommitted = 1 << 17
 
-	// A joining node collects the parts of a large snapshot until it has transferCommit records or transferGather
-	// has passed, because one sorted table costs the disk far less than many small writes. The transfer pauses while
-	// transferCommit records are waiting.
+	// A node that downloads a large snapshot delays each commit until it has transferCommit records or transferGather has
+	// passed. Writing one sorted table costs the disk far less than many small writes. The download pauses while
+	// transferCommit records are waiting for the disk.
 	transferCommit = maxUncommitted / 2
 	transferGather = 100 * time.Millisecond
 )
@@ -44,15 +45,16 @@ type commitQueue struct {
 	inFlight  *Commit
 	startedAt time.Duration
 
-	// gatherUntil is when the waiting records stop waiting for more. It is 0 if no commit is being delayed.
+	// gatherUntil is the time until which the next commit is delayed to collect more records. It is 0 if no commit is
+	// being delayed.
 	gatherUntil time.Duration
 
-	// ownStarted and ownDurable are the highest sequence numbers of this node's stream in a started commit and in a
-	// finished commit. Invariant: ownDurable <= ownStarted, and they are equal while inFlight is nil.
+	// ownStarted is the sequence number of this node's last own record whose commit has started. ownDurable is that of the
+	// last one whose commit has finished. Invariant: ownDurable <= ownStarted, and they are equal while inFlight is nil.
 	ownStarted, ownDurable uint64
 
-	// complete is the value of Config.Complete for the next process run, and completeStored is its value on disk.
-	// Invariant: completeStored implies complete, and neither is ever cleared.
+	// complete is true if this data directory has ever caught up with its cluster (see Config.Complete). completeStored is
+	// true once that fact is on disk. Invariant: completeStored implies complete, and neither is ever cleared.
 	complete, completeStored bool
 }
 
@@ -69,10 +71,10 @@ func (q *commitQueue) isFull() bool { return len(q.records) >= maxUncommitted }
 // hasBulkCommit reports whether enough records are waiting to be written as one sorted table.
 func (q *commitQueue) hasBulkCommit() bool { return len(q.records) >= transferCommit }
 
-// reserveBulkCommit grows the buffer once, so that it can take the parts of a large snapshot without further copying.
+// reserveBulkCommit grows the record buffer in advance, so that it need not be reallocated as a large snapshot arrives.
 func (q *commitQueue) reserveBulkCommit() {
 	if cap(q.records) < transferCommit {
-		q.records = append(slices.Grow(q.spare, transferCommit+snapshotPartSize), q.records...)
+		q.records = append(slices.Grow(q.spare, transferCommit+snapshotPageSize), q.records...)
 		q.spare = nil
 	}
 }
@@ -98,9 +100,9 @@ func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
 // due returns when a delayed commit starts, or 0 if no commit is being delayed.
 func (q *commitQueue) due() time.Duration { return q.gatherUntil }
 
-// hasWork reports whether there is a reason to commit now. metadata states that the Core has changed metadata to
-// store. Without records, metadata is stored at most once per persistView, or immediately if an
-// acknowledgement is waiting for it.
+// hasWork reports whether there is a reason to commit now. Waiting records are always a reason. metadata is true if the
+// Core has unsaved metadata, and awaited is true if an acknowledgement is waiting for it. Metadata alone is committed
+// immediately if it is awaited, and otherwise at most once per persistView.
 func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
 	if len(q.records) > 0 {
 		return true
@@ -118,7 +120,7 @@ func (q *commitQueue) delay(now time.Duration, own uint64, joining bool) bool {
 	}
 	if q.gatherUntil == 0 {
 		q.gatherUntil = now + gather
-		if joining && len(q.records) >= largePart {
+		if joining && len(q.records) >= largePage {
 			q.gatherUntil = now + transferGather
 		}
 	}

@@ -29,17 +29,20 @@ type Config struct {
 	// Name is the node's name, for display and for Members.
 	Name string
 
-	// Previous is the durable end of this node's previous epoch. It is zero if the data directory is new.
+	// Previous is the epoch and the last committed sequence number of this node's previous process run. It is zero if the
+	// data directory is new.
 	Previous Position
 
-	// Former is the origin that this data directory had under the first release, or 0.
+	// Former is the origin (node ID) that this data directory had before it was converted from the format of Rescind's
+	// first release. It is 0 if the directory was not converted.
 	Former Origin
 
-	// HoldsLegacy reports whether the node holds records of the first release. nil means never.
+	// HoldsLegacy reports whether the node holds records that Rescind's first release stored. A nil function counts as
+	// false.
 	HoldsLegacy func() bool
 
-	// FeedsOutdated reports whether a follower or feed reader of the node does not enforce suspensions. nil means
-	// never.
+	// FeedsOutdated reports whether any follower or feed reader of this node fails to enforce suspensions. A nil function
+	// counts as false.
 	FeedsOutdated func() bool
 
 	// Watermarks is the stored version vector, as the commits of earlier runs left it. It has an entry for this
@@ -65,27 +68,28 @@ type Config struct {
 	// heartbeats. 0 means 24, which fit in a datagram.
 	HeartbeatViews int
 
-	// Complete states that this data directory has caught up with its cluster at least once. Until then it may hold
-	// only part of an interrupted snapshot. See Commit.Complete.
+	// Complete is true if this data directory has caught up with its cluster at least once. A directory that never has may
+	// hold an incomplete snapshot from an interrupted download. See Commit.Complete.
 	Complete bool
 
-	// Founder is the cluster's identity as of the last commit, or 0 if none was known.
+	// Founder is the stored cluster ID, or 0 if none was stored.
 	Founder Origin
 
-	// ForgetAfter is how long an unreachable member stays on the member list. Its watermark is kept far longer,
-	// for nodes that return late.
+	// ForgetAfter is how long an unreachable member stays on the member list. The member's watermark is kept far longer,
+	// in case a node returns after a long absence.
 	ForgetAfter time.Duration
 
-	// Confirmed is the last result of Core.Lapsing that an earlier process run stored. If it is 0, no record expires
-	// until BelieveAfter has passed.
+	// Confirmed is the last reading of the expiry clock (Core.Lapsing) that an earlier process run stored. If it is 0, no
+	// record expires until BelieveAfter has passed.
 	Confirmed rescind.Millis
 
-	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. If it is empty, this
-	// run must wait for the whole of BelieveAfter.
+	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. It lets the wait before a
+	// jump of the wall clock is trusted continue across a restart. If it is empty, that wait starts over and takes all of
+	// BelieveAfter.
 	ClockTrials ClockTrials
 
-	// BelieveAfter is how long a wall clock that has jumped ahead must run steadily before records expire by it.
-	// 0 means one hour.
+	// BelieveAfter is how long the wall clock must run steadily after a forward jump before the new time is used to expire
+	// records. 0 means one hour.
 	BelieveAfter time.Duration
 
 	// Members lists the members of a static cluster, and must include Name. nil means that membership is dynamic:

@@ -19,17 +19,19 @@ const (
 	// aliveWithin is how long a peer counts as reachable after its last heartbeat.
 	aliveWithin = 5 * HeartbeatEvery
 
-	// coldStart is how long a starting node waits before it catches up with peers that are starting too.
+	// coldStart is how long a starting node waits for a peer that has already caught up. After that time, it may count as
+	// caught up by matching peers that are also still starting.
 	coldStart = time.Second
 
-	// knownByOthers is how long a starting node waits for an echo from a member that only its peers can reach.
+	// knownByOthers is how long a starting node waits for an answer from a member that it knows only from other members'
+	// reports.
 	knownByOthers = 10 * time.Second
 
 	// rememberFor is how long the watermark of an unreachable member is kept.
 	rememberFor = 100 * 24 * time.Hour
 
-	// maxForgotten bounds the unlisted members that stay in the peer table. Heartbeats then still fit in a datagram
-	// in deployments where every restart creates a new data directory.
+	// maxForgotten limits how many peers stay in the peer table after they have dropped off the member list. The limit
+	// keeps heartbeats within one datagram in deployments where every restart creates a new data directory.
 	maxForgotten = 16
 )
 
@@ -44,11 +46,11 @@ type Core struct {
 	// own is this node's stream in the current epoch. It never has a gap.
 	own stream
 
-	// previous is the end of this node's earlier epochs, as far as this node holds them. It grows if a snapshot brings
-	// back records that the data directory had lost.
+	// previous is the position of the last record that this node holds from its own earlier process runs. It grows if a
+	// snapshot brings back records that the data directory had lost.
 	previous Position
 
-	// started is the time of New, and tickedAt is the time of the last Tick.
+	// started is when New was called, and tickedAt is when Tick was last called.
 	started, tickedAt time.Duration
 
 	refused Refused
@@ -91,7 +93,7 @@ func New(cfg Config, now time.Duration, wall rescind.Millis) *Core {
 	return c
 }
 
-// buildReplication creates the machines that move records. Each machine depends only on those created before it.
+// buildReplication creates the state machines that replicate records. Each depends only on those created before it.
 func (c *Core) buildReplication(now time.Duration) {
 	cfg := &c.cfg
 	c.clones = &cloneDetector{self: cfg.Origin, epoch: cfg.Epoch}
@@ -141,7 +143,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 	}
 	if c.heartbeats.isFromEndedStream(m) {
 		c.heartbeats.remind(now, m)
-		return // The sender's stream has ended, so the message is late.
+		return // The sender has left the cluster since the process run that sent this message.
 	}
 	if wire.IsSigned(m.Body) {
 		c.heartbeats.step(now, m, at, fresh)
@@ -151,8 +153,8 @@ func (c *Core) Step(now time.Duration, m Message) {
 	c.progressOf(now, c.peers.get(m.From))
 }
 
-// stepUnsigned processes a message that has no signature. Unless it has a valid MAC, anybody may have sent it, so it
-// can only deliver records, make a request, or report that the cluster is full.
+// stepUnsigned processes a message that has no signature. Anybody may have sent such a message, unless it has a valid
+// MAC. Without a MAC, a message can therefore only deliver records, make a request, or report that the cluster is full.
 func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 	p := c.peers.get(m.From)
 	if p == nil {
@@ -199,7 +201,8 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 	}
 }
 
-// handleOwnOrigin processes a message that carries this node's origin, and announces a running clone.
+// handleOwnOrigin processes a received message that names this node as its sender. If the message proves that a second
+// process is running on a copy of the data directory, this node announces that to the cluster.
 func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
 	own := ownProgress{heartbeats: c.heartbeats.sent(), head: c.own.head}
 	if epoch := c.clones.stepOwn(now, m, fresh, own); epoch != 0 {
@@ -209,9 +212,10 @@ func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
 	}
 }
 
-// stepRecords processes records of p's stream that start at sequence number first. head is the length of the stream,
-// or 0 if the message does not state it. The records are applied whoever sent them, because a surplus revocation is
-// harmless. They advance the watermark only if their numbers are trusted and belong to p's current epoch.
+// stepRecords processes records of p's stream that start at sequence number first. head is the length of the stream, or
+// 0 if the message does not state it. The records are applied even if the sender is not authenticated, because an extra
+// revocation is harmless. They advance the watermark only if their sequence numbers are trusted and belong to p's
+// current epoch.
 func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind.Record, trusted bool) {
 	current := trusted && epoch == p.epoch
 	if current && !p.reaches(max(head, first+uint64(len(records)))) {
@@ -243,7 +247,7 @@ func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind
 	}
 }
 
-// stepAck processes p's acknowledgement of this node's stream up to at.
+// stepAck processes p's acknowledgement that it has stored this node's records up to the position at.
 func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
 	if at.Epoch != c.cfg.Epoch || at.Seq > c.own.received {
 		return
@@ -267,14 +271,15 @@ func (c *Core) stepRangeReply(now time.Duration, sender *peer, r *RangeReply) {
 	c.repair.replyApplied(now, p, sender)
 }
 
-// stepStateReply processes one part of a snapshot. After the last part, it adopts the snapshot's version vector.
+// stepStateReply processes one message of a snapshot download. After the last message, it adopts the snapshot's version
+// vector.
 func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 	vector, done := c.snapshot.stepReply(now, source, r, c.readiness.hasCaughtUp())
 	if !done {
 		return
 	}
-	// The source's latest heartbeat may cover more of this node's earlier epochs than the parts did, so only the
-	// snapshot's own vector counts.
+	// Use the version vector that came with the snapshot, not the one in the source's latest heartbeat. The heartbeat may
+	// cover records from this node's earlier process runs that the snapshot did not contain.
 	c.previous = later(c.previous, priorEpochsIn(vector[c.cfg.Origin], c.cfg.Epoch))
 	for _, p := range c.peers.all() {
 		if v, ok := vector[p.origin]; ok {
@@ -284,8 +289,9 @@ func (c *Core) stepStateReply(now time.Duration, source *peer, r *StateReply) {
 	c.antiEntropy.snapshotInstalled(now, source.origin)
 }
 
-// matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic
-// membership, this node has then caught up if p has, even if an unfinished download leaves its watermarks unknown.
+// matchedPeer is called when anti-entropy has proven that this node holds all of p's records. With dynamic membership,
+// this node then counts as caught up, provided that p has caught up. That holds even if this node's snapshot download
+// is unfinished and its watermarks are therefore unknown.
 func (c *Core) matchedPeer(now time.Duration, p *peer) {
 	if c.readiness.hasCaughtUp() || !c.membership.catchesUpByAntiEntropy() {
 		return
@@ -303,7 +309,8 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.observeWall(now, wall)
 	c.heartbeats.tick(now)
 	c.repair.tick(now)
-	// A static cluster that does not list this node would ignore its requests.
+	// Do not request snapshots from a cluster whose fixed member list omits this node: the members would ignore the
+	// requests.
 	if c.membership.namedElsewhere() == nil {
 		c.snapshot.tick(now, c.previous)
 	}
@@ -313,7 +320,7 @@ func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.membership.tick(now)
 }
 
-// observeWall passes a reading of the wall clock to both clocks.
+// observeWall passes a reading of the wall clock to the clock skew tracker and to the expiry clock.
 func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 	offset := c.wall.observe(now, wall)
 	c.expiry.observe(now, offset, c.wall.isOff(now))

@@ -52,7 +52,7 @@ type Surroundings = ReadinessInput
 // Deprecated: Use [DecodeMemberConfigState].
 func DecodeRollState(b []byte) (RollState, error) { return DecodeMemberConfigState(b) }
 
-// Found declares this node the first of its cluster.
+// Found declares that this node is the first node of a new cluster.
 //
 // Deprecated: Use [Core.MarkFirstNode].
 func (c *Core) Found() { c.MarkFirstNode() }

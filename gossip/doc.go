@@ -24,9 +24,9 @@
 //
 // A node's watermark in a stream is the sequence number up to which it holds every record. The watermarks of all
 // origins form its version vector. A new epoch builds on everything that the origin held before, so a watermark is
-// valid only once the node also holds the origin's earlier epochs. Heartbeats state where the previous epoch ended,
-// and a node that has not reached that point downloads a snapshot. The node that serves a snapshot notes its version
-// vector before it reads its records, so the receiver of a complete snapshot can adopt that vector.
+// valid only once the node also holds the records of the origin's earlier epochs. Heartbeats state where the previous
+// epoch ended, and a node that has not reached that point downloads a snapshot. The node that serves a snapshot notes
+// its version vector before it reads its records, so the receiver of a complete snapshot can adopt that vector.
 //
 // Anti-entropy finds the differences that sequence numbers cannot reveal. About every 30 seconds, a node compares
 // checksums with one peer ([Compare]), and each supplies the records that the other lacks.

@@ -9,19 +9,20 @@ import (
 	"time"
 )
 
-// A peer whose stream has ended keeps its repair log for lingerFor, so that others can be repaired from it. At most
-// maxLinger peers do so.
+// After a peer has left, this node keeps that peer's recent records in a repair log for lingerFor, so that other nodes
+// can still fetch them. It does so for at most maxLinger peers.
 const (
 	lingerFor = 30 * time.Second
 	maxLinger = 64
 )
 
-// dynamicMembership is the membership of a cluster without a member list. Every node that echoes this node is a member.
+// dynamicMembership is the membership of a cluster without a configured member list. A node becomes a member by echoing
+// (confirming) one of this node's heartbeats.
 //
-// It guarantees that the staleness bound covers every listed member, reachable or not, because any member may
-// acknowledge a write on its own. A member stops counting in only three ways: it leaves and all of its records are
-// here, it is unreachable for Config.ForgetAfter, or an administrator removes it. A starting node has caught up once it
-// holds everything in the version vector of a member that has itself caught up.
+// It guarantees that the staleness bound covers every current member, reachable or not, because any member may
+// acknowledge a write on its own. The bound stops covering a member in only three cases: the member leaves and this
+// node holds all of its records, the member is unreachable for Config.ForgetAfter, or an administrator removes it. A
+// starting node has caught up once it holds everything in the version vector of a member that has itself caught up.
 type dynamicMembership struct {
 	core  *Core
 	peers *peerTable
@@ -29,20 +30,23 @@ type dynamicMembership struct {
 	advertiser vectorAdvertiser
 	cluster    clusterIdentity
 
-	// rolledBack is true once a peer has turned out to hold more of this node's earlier epochs than this node does.
+	// rolledBack is true once this node has found that its data directory lost records: a peer holds records from this
+	// node's earlier process runs that this node lacks.
 	rolledBack bool
 
-	// staticNames is the member list that a node with static membership announced at staticAt. See namedElsewhere.
+	// staticNames is the fixed member list that another node announced, and staticAt is when it did so. They reveal that
+	// this node, which has no such list, has contacted a cluster that has one. See namedElsewhere.
 	staticNames []string
 	staticAt    time.Duration
 }
 
 // dynamicPeer is the state that dynamicMembership keeps for one epoch of a peer.
 type dynamicPeer struct {
-	endedAt time.Duration // when the peer's stream ended; 0 if it has not
+	endedAt time.Duration // when the peer had left and all of its records were stored here; 0 until then
 
-	// guideUpTo is the origin at which the last range of the full vector for this peer ended. guideOwed is the number
-	// of entries that the peer is still owed after it was unreachable. See vectorAdvertiser.guide.
+	// guideUpTo and guideOwed track the sending of the full version vector to this peer, which takes several heartbeats.
+	// guideUpTo is the last origin sent. guideOwed is the number of entries still to be sent because the peer was
+	// unreachable. See vectorAdvertiser.guide.
 	guideUpTo Origin
 	guideOwed int
 }
@@ -66,7 +70,8 @@ func (p *peer) hasEnded() bool {
 
 func (d *dynamicMembership) accepts(time.Duration, *peer, Message) bool { return true }
 
-// admit makes room for a node that has sent a signed message, if necessary by dropping a peer that has not.
+// admit adds a peer for o, which has sent a signed message, or returns nil if the cluster is full. If the peer table is
+// full, admit first tries to drop an unreachable peer that never became a member and has no stored watermark.
 func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 	if d.isAtMaxMembers(now, o) {
 		return nil
@@ -83,9 +88,9 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 	return d.peers.add(now, o, false)
 }
 
-// isAtMaxMembers reports whether Config.MaxMembers keeps the unknown origin o out. The limit does not apply to former
-// members, nor to nodes that another member has admitted and reported, which are peers already. Only directly
-// reachable peers count towards it, because anyone can invent the others.
+// isAtMaxMembers reports whether the unknown node o must be refused because the cluster has Config.MaxMembers members.
+// Former members are exempt. So are nodes that another member has admitted and reported, because they are peers
+// already. Only directly reachable peers count towards the limit, because reports about other peers can be forged.
 func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 	limit := d.core.cfg.MaxMembers
 	if _, known := d.peers.tombstoneOf(o); known || limit == 0 {
@@ -116,15 +121,16 @@ func (d *dynamicMembership) prune(now time.Duration) {
 	d.peers.tidy(now)
 }
 
-// pruneUnreachable drops unconfirmed peers. Of the peers that have been unreachable for Config.ForgetAfter, it keeps
-// the most recent maxForgotten and retires the rest.
+// pruneUnreachable drops the peers that have never proven that they exist. Of the peers that have been unreachable for
+// Config.ForgetAfter, it keeps the maxForgotten most recently seen, and replaces the rest with tombstones or deletes
+// them.
 func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 	var silent []*peer
 	for _, p := range slices.Clone(d.peers.all()) {
 		switch {
 		case p.isUnconfirmed(now):
 			d.peers.drop(p)
-		case now-p.heardAt > d.core.cfg.ForgetAfter: // a removed peer waits too, or a report would bring it back
+		case now-p.heardAt > d.core.cfg.ForgetAfter: // even removed peers stay this long, or gossip would re-add them
 			silent = append(silent, p)
 		}
 	}
@@ -138,7 +144,8 @@ func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 	}
 }
 
-// pruneEnded retires peers whose streams have ended, once they have lingered.
+// pruneEnded takes peers that have left out of the peer table. Such a peer normally stays for lingerFor, so that other
+// nodes can still fetch its records.
 func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	var lingering []*peer
 	for _, p := range d.peers.all() {
@@ -152,7 +159,7 @@ func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	slices.SortStableFunc(lingering, func(p, q *peer) int { return cmp.Compare(q.dynamic.endedAt, p.dynamic.endedAt) })
 	for i, p := range lingering {
 		switch {
-		case p.logged: // it gets no tombstone, so only the peer remembers that it left
+		case p.logged: // a peer that uses the shared log gets no tombstone, so only this entry shows that it left
 			if i >= maxDeparted {
 				d.peers.retire(now, p)
 			}
@@ -174,7 +181,7 @@ func (d *dynamicMembership) fillVector(now time.Duration, to Origin, b *Heartbea
 	if to == 0 {
 		d.advertiser.fillBroadcast(now, b)
 	} else {
-		b.Views = d.vector(now) // a joining node need not wait for the rotation
+		b.Views = d.vector(now) // send the whole vector, so a joining node need not wait for several heartbeats
 	}
 }
 
@@ -184,9 +191,9 @@ func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
 
 func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
 
-// observeOwnEntry requires an anti-entropy round if this node's data directory has lost records of its earlier epochs.
-// Restarted members do not remember where those epochs ended, so their version vectors would not reveal the loss. They
-// still hold the records, so anti-entropy finds them.
+// observeOwnEntry schedules an anti-entropy round if p holds records from this node's earlier process runs that this
+// node has lost. Version vectors alone may not reveal everything that was lost, because members that have restarted do
+// not remember where those runs ended. Those members still hold the records, so anti-entropy finds them.
 func (d *dynamicMembership) observeOwnEntry(now time.Duration, p *peer) {
 	c := d.core
 	if !c.readiness.hasCaughtUp() && !d.rolledBack && c.previous.Before(p.matchOfOurPriorEpochs) {
@@ -208,11 +215,13 @@ func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b recei
 	}
 }
 
-// formerOrigin returns the answer that names this node's origin under the first release, if it had one.
+// formerOrigin returns the heartbeat entry that announces this node's former origin (node ID). It returns nil unless
+// the data directory was converted from Rescind's first release.
 //
 // Origins of the first release have no key, so a converted data directory gets a new origin. The peers still list the
-// former one, which would hold back their staleness bounds until Config.ForgetAfter. So each heartbeat names it in an
-// Answer without an epoch. Earlier releases ignore an answer to another origin.
+// former origin as a member, and their staleness would grow while they wait Config.ForgetAfter for it. So each
+// heartbeat names the former origin in an Answer without an epoch. Earlier releases ignore an Answer that is not about
+// their own origin.
 func formerOrigin(cfg *Config) []Answer {
 	if cfg.Former == 0 {
 		return nil
@@ -220,9 +229,10 @@ func formerOrigin(cfg *Config) []Answer {
 	return []Answer{{Origin: cfg.Former}}
 }
 
-// retireFormer removes the former origins of p and of this node from the members. It does nothing until p is admitted,
-// because p's new stream builds on all records that its former origin acknowledged. An origin that has ever signed a
-// heartbeat has a name, and no member can retire it.
+// retireFormer removes from the member list the origins that p and this node had under Rescind's first release. It does
+// nothing until p is admitted as a member. From then on p stands in for its former origin, because p's new stream
+// builds on all records acknowledged under that origin. An origin that has ever signed a heartbeat cannot be removed
+// this way.
 func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 	if !p.admitted {
 		return
@@ -264,7 +274,7 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 			continue
 		}
 		if p.heartbeatN == 0 && now-c.started >= knownByOthers {
-			continue // only third nodes reach p, so waiting for p is pointless
+			continue // p is known only from other members' reports, so waiting for p is pointless
 		}
 		holds := d.holdsVectorOf(p)
 		if holds && p.synced && !p.lacksPriorEpochs() {
@@ -273,29 +283,30 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 		heard++
 		all = all && holds
 	}
-	// A data directory that was never complete, and that needs a snapshot, lacks records that some node had. Peers that
-	// know no more cannot make up for that.
+	// If this data directory has never caught up and still needs a snapshot, it lacks records that some node once had.
+	// Matching peers that lack the same records does not make this node caught up.
 	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
 	holdsAll := all && heard > 0
 	return holdsAll && now-c.started >= coldStart && !lacking
 }
 
-// awaitsPeer reports whether this node still lacks records that a peer had when it first echoed this node. The member
-// that this node catches up with may be cut off from that peer. Later records are left to the staleness bound, or a
-// busy cluster would never let a node become ready. The wait ends after knownByOthers, because the peer may not
-// receive this node's messages, or may announce records that no node has.
+// awaitsPeer reports whether this starting node still lacks records that some peer had when that peer first confirmed
+// one of this node's heartbeats. Catching up with a single member is not enough, because that member may be cut off
+// from the peer. This node does not wait for newer records, or it would never become ready in a busy cluster. The
+// staleness bound accounts for those. The wait ends after knownByOthers, because the peer may not receive this node's
+// messages, or may announce records that no node has.
 func (c *Core) awaitsPeer(now time.Duration) bool {
 	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
 		lacks := !p.hasPriorEpochs || p.received < p.headAtFirstEcho
 		if p.left || p.heartbeatN == 0 {
-			return p.met && lacks // leaving or restarting does not retract what p has announced
+			return p.met && lacks // records that p announced are still awaited after p leaves or restarts
 		}
 		return p.isDirectlyReachable(now) && (!p.echoes || lacks)
 	})
 }
 
-// lacksPriorEpochs reports whether p lacks the earlier epochs of a live member. p's version vector may then understate
-// what p once acknowledged.
+// lacksPriorEpochs reports whether p may be missing records from the earlier process runs of some live member. If so,
+// p's version vector may show fewer records than p once acknowledged.
 func (p *peer) lacksPriorEpochs() bool {
 	for _, v := range p.views {
 		isLive := !v.Left && v.Age < aliveWithin
@@ -328,7 +339,7 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 	asOf, known = now, true
 	counted := 0
 	uncovered := false              // a node may be acknowledging writes that the bound does not cover
-	gone := d.peers.hasTombstones() // a member has left or was removed
+	gone := d.peers.hasTombstones() // whether any member has left or was removed
 	for _, p := range d.peers.all() {
 		switch {
 		case !p.isMember(now):
@@ -346,7 +357,8 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 	if counted > 0 {
 		return asOf, known
 	}
-	// A member that left may have returned while this node was down.
+	// No other member counts towards the bound. But a member that left may have returned while this node was down, so in
+	// that case the staleness is unknown until this node has caught up.
 	return now, !uncovered && (!gone || d.isSynced())
 }
 
@@ -419,8 +431,8 @@ func (d *dynamicMembership) identity() string { return d.cluster.String() }
 
 func (d *dynamicMembership) meeting() (Meeting, time.Duration, bool) { return d.cluster.lastMeeting() }
 
-// namedElsewhere returns the announced member list while the announcing node is alive. The static members ignore this
-// node, so it cannot catch up with them.
+// namedElsewhere returns the fixed member list that another node has recently announced, or nil if there is none. The
+// members of such a cluster ignore this node, so it cannot catch up with them.
 func (d *dynamicMembership) namedElsewhere() []string {
 	if d.core.tickedAt-d.staticAt >= aliveWithin {
 		return nil

@@ -8,30 +8,32 @@ import (
 )
 
 const (
-	maxGuided      = 8  // how many peers get a range of the full vector in one heartbeat interval
-	maxReannounced = 64 // how many ended streams may wait to be announced again
+	maxGuided      = 8  // how many peers are sent an extra heartbeat (see guide) per heartbeat interval
+	maxReannounced = 64 // how many departures of members may be queued for a repeated announcement
 )
 
 // vectorAdvertiser chooses the entries of the version vector that the heartbeats of a dynamic cluster carry.
 //
-// It guarantees that a periodic heartbeat fits a datagram, and that every peer still learns of every stream. If there
-// are more than Config.HeartbeatViews streams, consecutive heartbeats carry consecutive ranges of the ring of origins.
-// A node's traffic then grows with the number of members, and not with its square. The rotation omits ended streams.
-// Three kinds of peers need those, and get them separately: joining nodes, peers that were unreachable, and peers that
-// report an ended stream as active.
+// It guarantees that a periodic heartbeat fits in a datagram, and that every peer still learns of every stream. If
+// there are more than Config.HeartbeatViews streams, the heartbeats rotate through the sorted origins: each carries the
+// next range, wrapping around at the end. A node's traffic then grows with the number of members, and not with its
+// square. The rotation omits ended streams, which are those of members that have left. Three kinds of peers need those
+// entries, and get them separately: joining nodes, peers that were unreachable, and peers that report an ended stream
+// as active.
 type vectorAdvertiser struct {
 	core  *Core
 	peers *peerTable
 
-	upTo   Origin // the end of the range in the last periodic heartbeat
-	guided Origin // the last peer that guide served
+	upTo   Origin // the last origin that the previous periodic heartbeat covered; the next one continues after it
+	guided Origin // the peer to which the guide method last sent a heartbeat
 
-	// reannounce holds the ended streams that some peer still considers active. It has at most maxReannounced keys.
+	// reannounce holds the origins that have left the cluster but that some peer still reports as active. Their departure
+	// will be announced again. The map has at most maxReannounced keys.
 	reannounce map[Origin]bool
 }
 
-// fillBroadcast sets the version vector of a periodic heartbeat: this node's own entry, the next range of the ring,
-// and some of the streams to announce again.
+// fillBroadcast sets the version vector entries of a periodic heartbeat. They are this node's own entry, the entries of
+// the next range of origins, and some entries of departed members that a peer still considers active.
 func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 	most := a.core.cfg.HeartbeatViews
 	ended := a.endedToReannounce(now, max(1, most/4))
@@ -43,8 +45,10 @@ func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 	b.Views = append(b.Views, ended...)
 }
 
-// fillRange gives b this node's own entry and up to most of the sorted entries, starting behind the origin after. It
-// returns the end of the range. If all entries fit, the range is the whole ring, which is written as 0 to 0.
+// fillRange sets b's version vector to this node's own entry plus a range of the sorted entries. The range starts with
+// the first origin greater than the argument after, wraps around, and has no more entries than the argument most.
+// fillRange returns the last origin in the range. If all entries fit, it returns 0, and b.After and b.UpTo stay 0,
+// which means that b covers all origins.
 func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, after Origin, most int) (upTo Origin) {
 	b.Views = []VectorEntry{a.core.ownEntry()}
 	if len(entries) <= most {
@@ -61,7 +65,8 @@ func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, after 
 	return b.UpTo
 }
 
-// omitsEnded reports whether periodic heartbeats omit ended streams.
+// omitsEnded reports whether periodic heartbeats omit the entries of members that have left. They do so when the whole
+// version vector does not fit in one heartbeat.
 func (a *vectorAdvertiser) omitsEnded() bool {
 	peers, departed := a.peers.all(), a.peers.allDeparted()
 	if len(peers)+len(departed) <= a.core.cfg.HeartbeatViews {
@@ -70,13 +75,13 @@ func (a *vectorAdvertiser) omitsEnded() bool {
 	return len(departed) > 0 || slices.ContainsFunc(peers, (*peer).hasEnded)
 }
 
-// shouldAdvertise reports whether heartbeats carry an entry for p. They do not if p may have been invented and this
-// node holds none of its records.
+// shouldAdvertise reports whether heartbeats carry a version vector entry for p. The entry is omitted if this node
+// holds none of p's records and has no proof that p exists, because another member may have made p up.
 func shouldAdvertise(now time.Duration, p *peer) bool {
 	return p.isEstablished() || p.isDirectlyReachable(now) || !claimsNothing(p.vectorEntry(now))
 }
 
-// entries returns the entries of all other origins, including ended streams, sorted by origin.
+// entries returns the version vector entries of all other origins, including those that have left, sorted by origin.
 func (a *vectorAdvertiser) entries(now time.Duration) []VectorEntry {
 	peers, departed := a.peers.all(), a.peers.allDeparted()
 	entries := make([]VectorEntry, 0, len(peers)+len(departed))
@@ -95,7 +100,7 @@ func (a *vectorAdvertiser) entries(now time.Duration) []VectorEntry {
 	return entries
 }
 
-// activeEntries is like entries, but omits ended streams.
+// activeEntries is like entries, but omits members that have left and whose records are all stored on this node.
 func (a *vectorAdvertiser) activeEntries(now time.Duration) []VectorEntry {
 	entries := make([]VectorEntry, 0, len(a.peers.all()))
 	for _, p := range a.peers.all() {
@@ -106,13 +111,15 @@ func (a *vectorAdvertiser) activeEntries(now time.Duration) []VectorEntry {
 	return entries
 }
 
-// oweFullVector schedules the full vector for p, which was unreachable. A member may have joined and left meanwhile.
+// oweFullVector arranges for p to be sent this node's whole version vector. p was unreachable, so it may have missed a
+// member that joined and left in the meantime.
 func (a *vectorAdvertiser) oweFullVector(p *peer) {
 	p.dynamic.guideOwed = len(a.peers.all()) + len(a.peers.allDeparted())
 }
 
-// guide sends the next range of the full vector to peers that are joining or were unreachable. It does nothing if the
-// periodic heartbeats carry the full vector anyway.
+// guide sends an extra heartbeat to peers that are joining or were unreachable. That heartbeat carries the next range
+// of the full version vector, including the members that have left. guide does nothing if the periodic heartbeats
+// include those members anyway.
 func (a *vectorAdvertiser) guide(now time.Duration) {
 	if !a.omitsEnded() {
 		return
@@ -136,7 +143,8 @@ func (a *vectorAdvertiser) guide(now time.Duration) {
 	}
 }
 
-// observeEntry schedules an announcement if v shows an ended stream as active, and the rotation would not correct that.
+// observeEntry checks whether a peer's version vector entry v shows a departed member as still active. If so, and if
+// the periodic heartbeats omit that member, it schedules another announcement of the departure.
 func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 	if v.Left || len(a.reannounce) >= maxReannounced {
 		return
@@ -153,7 +161,8 @@ func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 	}
 }
 
-// endedToReannounce returns up to most of the scheduled entries, and takes them off the schedule.
+// endedToReannounce dequeues and returns the entries of departed members that are to be announced again. The argument
+// most limits their number.
 func (a *vectorAdvertiser) endedToReannounce(now time.Duration, most int) (entries []VectorEntry) {
 	for _, o := range slices.Sorted(maps.Keys(a.reannounce)) {
 		if len(entries) == most {

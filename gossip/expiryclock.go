@@ -10,47 +10,49 @@ import (
 // believeAfter is the default of Config.BelieveAfter.
 const believeAfter = time.Hour
 
-// expiryClock is the clock by which records expire. It decides only when records are deleted. It guarantees that a
-// wall clock which jumps ahead for less than Config.BelieveAfter deletes no record early.
+// expiryClock is the clock that decides when expired records are deleted, and it has no other use. It guarantees that
+// no record is deleted early if the wall clock jumps ahead and is corrected within Config.BelieveAfter.
 //
-// Agreement between nodes cannot confirm a clock, because all of them may be wrong together: they may share a host or
-// a time server. Only elapsed time confirms a clock. When the wall clock gets ahead of the confirmed clock, a trial
-// starts. The lead is confirmed once it has stayed steady for Config.BelieveAfter, without a majority of the peers
-// contradicting it. Waiting only costs the memory of records that are kept longer. A wall clock that goes back is
-// accepted at once, because that also just keeps records longer.
+// Agreement between nodes cannot confirm a clock, because all of them may be wrong together: they may share a host or a
+// time server. Only elapsed time confirms a clock. When the wall clock gets ahead of the expiry clock, a waiting period
+// starts, called a trial. The expiry clock follows once the wall clock's lead has stayed steady for
+// Config.BelieveAfter, without a majority of the peers contradicting it. Waiting only costs the memory of records that
+// are kept longer. A wall clock that goes back is accepted at once, because that also just keeps records longer.
 //
-// A restart hides how much time has passed: a node that was off for a day looks like a clock that jumped by a day.
-// So each process run starts its own trial, and the trials of earlier runs continue with the lead that they had.
-// Records thus expire only by a time that the wall clock has reached or exceeded throughout the last
-// Config.BelieveAfter of running time, however many runs that took.
+// A restart hides how much time has passed: a node that was off for a day looks like a clock that jumped by a day. So
+// each process run starts its own trial, and the trials of earlier runs continue with the lead that they had. The
+// expiry clock thus never advances further than the wall clock has supported throughout the last Config.BelieveAfter of
+// running time, even if that time spans several process runs.
 //
 // An offset, here, is a wall clock time minus the monotonic clock.
 type expiryClock struct {
 	// period is Config.BelieveAfter.
 	period time.Duration
 
-	// confirmed is the offset by which records expire. Invariant: it is at most the last observed offset.
+	// confirmed is the trusted offset of the wall clock from the monotonic clock. Records expire according to the
+	// monotonic clock plus this offset. Invariant: it is at most the last observed offset.
 	confirmed time.Duration
 
-	// ahead is set while the wall clock leads the confirmed clock. current is then the trial of this process run, and
-	// first is the offset with which that trial started. Every offset since is within rescind.MaxClockSkew of first.
+	// ahead is set while the wall clock is ahead of the expiry clock. current then tracks this process run's wait for that
+	// lead to be confirmed, and first is the wall clock's offset when the wait started. Every offset observed since then
+	// is within rescind.MaxClockSkew of first.
 	ahead   bool
 	current trial
 	first   time.Duration
 
-	// resumed holds the trials that earlier process runs started, the oldest first. A reading that fails the current
-	// trial fails these too.
+	// resumed holds the unfinished trials of earlier process runs, the oldest first. A trial is the wait before a jump of
+	// the wall clock is trusted. If the current run's trial fails, these trials are discarded too.
 	resumed []trial
 }
 
-// trial is a lead of the wall clock that is waiting to be confirmed.
+// trial is the waiting period after a forward jump of the wall clock, before the expiry clock follows the jump.
 type trial struct {
-	lowest time.Duration // the lowest offset observed during the trial
+	lowest time.Duration // the lowest offset of the wall clock from the monotonic clock during the trial
 	since  time.Duration // when the trial started, on the monotonic clock
 }
 
-// newExpiryClock continues from the confirmed time and the trials that an earlier process run stored. If confirmed
-// is 0, the clock starts in 1970, and nothing expires until the first trial has passed.
+// newExpiryClock returns a clock that continues from the state that an earlier process run stored. If confirmed is 0,
+// the clock starts in 1970, and nothing expires until the wall clock has run steadily for period.
 func newExpiryClock(period, now time.Duration, confirmed rescind.Millis, trials ClockTrials) *expiryClock {
 	e := &expiryClock{period: period, confirmed: sinceEpoch(confirmed) - now}
 	for _, t := range trials {
@@ -59,8 +61,8 @@ func newExpiryClock(period, now time.Duration, confirmed rescind.Millis, trials 
 	return e
 }
 
-// observe takes a reading of the wall clock's offset. contradicted states that most reachable peers prove the wall
-// clock wrong, which restarts the trial.
+// observe processes a reading of the wall clock, given as its offset from the monotonic clock. contradicted is true if
+// most reachable peers prove the wall clock wrong. The wait before a forward jump is trusted then starts over.
 func (e *expiryClock) observe(now, offset time.Duration, contradicted bool) {
 	if offset <= e.confirmed {
 		e.confirmed = offset
@@ -69,7 +71,7 @@ func (e *expiryClock) observe(now, offset time.Duration, contradicted bool) {
 		return
 	}
 	if !e.ahead || contradicted || (offset-e.first).Abs() > rescind.MaxClockSkew {
-		if e.ahead { // Otherwise this is the first reading of a lead, and no trial has failed.
+		if e.ahead { // The running trial has failed, so the trials of earlier process runs fail too.
 			e.resumed = nil
 		}
 		e.startTrial(now, offset)
@@ -88,7 +90,8 @@ func (e *expiryClock) startTrial(now, offset time.Duration) {
 	e.current = trial{lowest: offset, since: now}
 }
 
-// observeResumed applies a reading to the resumed trials, and confirms those that have run for the whole period.
+// observeResumed applies a clock reading to the trials that earlier process runs started. If a trial has lasted for
+// Config.BelieveAfter, the expiry clock adopts that trial's offset.
 func (e *expiryClock) observeResumed(now, offset time.Duration) {
 	for i := range e.resumed {
 		e.resumed[i].lowest = min(e.resumed[i].lowest, offset)
@@ -99,12 +102,14 @@ func (e *expiryClock) observeResumed(now, offset time.Duration) {
 	}
 }
 
-// at returns the time by which records expire. offset is the wall clock's current offset.
+// at returns the expiry clock's reading, according to which records expire. offset is the wall clock's current offset
+// from the monotonic clock.
 func (e *expiryClock) at(now, offset time.Duration) rescind.Millis {
 	return rescind.Millis((min(offset, e.confirmed) + now).Milliseconds())
 }
 
-// trials returns the trials in progress. It omits a trial that started too soon after the one before.
+// trials returns the trials in progress, for storage. To keep the list short, it omits any trial that started less than
+// period/trialsPerPeriod after the previous trial in the list.
 func (e *expiryClock) trials(now time.Duration) ClockTrials {
 	if !e.ahead {
 		return nil
@@ -119,9 +124,9 @@ func (e *expiryClock) trials(now time.Duration) ClockTrials {
 	return trials
 }
 
-// Lapsing returns the time by which records expire. It follows the wall clock, but accepts a jump ahead only after
-// Config.BelieveAfter. A clock that jumps ahead briefly thus deletes nothing early, even if all nodes jump together,
-// and a clock that jumps back only keeps records longer.
+// Lapsing returns the current reading of the expiry clock. Records expire according to this clock. It follows the wall
+// clock, but accepts a jump ahead only after Config.BelieveAfter. A wall clock that jumps ahead briefly thus deletes
+// nothing early, even if all nodes jump together, and one that jumps back only keeps records longer.
 //
 // trusted is false until this node has caught up with a member or bootstrapped the cluster, and while most members
 // contradict its clock. The caller must not delete records then. While the time is trusted, the caller stores it at
@@ -130,6 +135,7 @@ func (c *Core) Lapsing(now time.Duration) (at rescind.Millis, trusted bool) {
 	return c.expiry.at(now, c.wall.offset), c.readiness.isInformed() && !c.wall.isOff(now)
 }
 
-// ClockTrials returns the trials in progress, for Config.ClockTrials of the next process run. The caller stores them
-// at intervals, also while Lapsing is not trusted, because a trial that has failed must not be resumed.
+// ClockTrials returns the forward jumps of the wall clock that are waiting to be trusted. The caller stores the result
+// at intervals, for Config.ClockTrials of the next process run. It must do so even while Lapsing reports an untrusted
+// time, or the next run could resume a trial that has already failed.
 func (c *Core) ClockTrials(now time.Duration) ClockTrials { return c.expiry.trials(now) }

@@ -9,9 +9,9 @@ import (
 
 // heartbeater sends this node's heartbeats and processes those of its peers.
 //
-// It guarantees that nothing is concluded about time from a heartbeat's mere arrival. Heartbeats are numbered, and
-// each one echoes the latest number received from every peer that it covers. The heartbeater remembers when it sent
-// its recent numbers. An echo of number n therefore proves that the echoing heartbeat was created after n was sent,
+// It never infers a heartbeat's age from its time of arrival. Instead, heartbeats are numbered, and each one echoes
+// (repeats) the latest number received from every peer that it reports on. The heartbeater remembers when it sent its
+// own recent heartbeats. An echo of number n therefore proves that the peer created its heartbeat after n was sent,
 // however long the network delayed it and whoever relayed it. Staleness bounds (staleness.go), clock skew and the
 // confirmation of epochs (indirect.go) all rest on that proof.
 type heartbeater struct {
@@ -19,25 +19,26 @@ type heartbeater struct {
 	peers *peerTable
 	relay heartbeatRelay
 
-	// count is the number of heartbeats sent in this epoch, and so the number of the latest one. sentAt holds the send
-	// time of heartbeat n at index n modulo its length. Echoes of older heartbeats are ignored.
+	// count is the number of heartbeats sent in this epoch, and so the number of the latest one. sentAt is a ring buffer
+	// with the send times of the latest heartbeats, indexed by heartbeat number. A peer's echo of a heartbeat that is no
+	// longer in the buffer is ignored.
 	count  uint64
 	sentAt [256]time.Duration
 
 	nextAt     time.Duration // when the next periodic heartbeat is due
-	remindedAt time.Duration // when remind last sent a message; 0 means never
+	remindedAt time.Duration // when a peer was last told that its epoch is outdated; 0 means never
 	olderUntil time.Duration // until when broadcasts use the older protocol version, see version.go
 }
 
 // receivedHeartbeat is a heartbeat together with what this node knows about its age.
 type receivedHeartbeat struct {
 	*Heartbeat
-	fresh  bool          // its effective send time is now
-	echoed bool          // it echoes a recent heartbeat of this node
+	fresh  bool          // the heartbeat counts as just sent, judging by its timestamp or its echo
+	echoed bool          // the heartbeat confirms receipt of a recent heartbeat of this node
 	sent   time.Duration // when this node sent the echoed heartbeat; meaningful only if echoed is true
 }
 
-// isRecent reports whether b cannot be an old recording.
+// isRecent reports whether b is known to be recent, so that it cannot be a replay of an old heartbeat.
 func (b receivedHeartbeat) isRecent() bool { return b.echoed || b.fresh }
 
 func newHeartbeater(c *Core, now time.Duration) *heartbeater {
@@ -50,7 +51,7 @@ func (h *heartbeater) due() time.Duration { return h.nextAt }
 // sent returns the number of the latest heartbeat.
 func (h *heartbeater) sent() uint64 { return h.count }
 
-// sendBy brings the next periodic heartbeat forward to the time at. With 0, the next tick sends it.
+// sendBy makes the next periodic heartbeat due no later than the given time. If that time is 0, the next tick sends it.
 func (h *heartbeater) sendBy(at time.Duration) { h.nextAt = min(h.nextAt, at) }
 
 // tick sends the periodic heartbeat if it is due.
@@ -70,7 +71,7 @@ func (h *heartbeater) send(now time.Duration, to Origin) {
 	h.core.out.sendTo(to, b)
 }
 
-// next numbers and returns a new heartbeat without a version vector.
+// next returns a new heartbeat with the next number, and records its send time. The caller adds the version vector.
 func (h *heartbeater) next(now time.Duration) *Heartbeat {
 	c := h.core
 	h.count++
@@ -104,7 +105,8 @@ func (h *heartbeater) sendTime(epoch, n uint64) (at time.Duration, ok bool) {
 	return h.sentAt[n%uint64(len(h.sentAt))], epoch == h.core.cfg.Epoch && recent
 }
 
-// echoed returns when this node sent the heartbeat that b echoes. ok is false if b echoes no recent one.
+// echoed looks in the peer's heartbeat b for the confirmation (echo) of a heartbeat of this node, and returns when this
+// node sent that heartbeat. ok is false if b confirms no recent heartbeat.
 func (h *heartbeater) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
 	self := h.core.cfg.Origin
 	for _, v := range b.Views {
@@ -121,8 +123,8 @@ func (h *heartbeater) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
 	return sent, ok
 }
 
-// step processes a Heartbeat or a Leave of another origin. at is the message's effective send time, and fresh is true
-// if its date is within the allowed clock skew.
+// step processes a Heartbeat or a Leave from another node. at is when the message counts as sent, judging by its
+// timestamp. fresh is true if that timestamp is within the allowed clock skew.
 func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh bool) {
 	c := h.core
 	if _, leaves := m.Body.(*Leave); leaves && h.peers.get(m.From) == nil {
@@ -163,8 +165,9 @@ func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh
 	c.progressOf(now, p)
 }
 
-// sender returns the peer that sent a message with the effective send time at, or nil if there is no capacity for it.
-// A replay of an old message creates at most an unlisted peer.
+// sender returns the peer for the origin o, and creates it if necessary. It returns nil if there is no capacity for a
+// new peer. at is when o's message counts as sent. If that is longer ago than Config.ForgetAfter, the message may be a
+// replay, so the new peer is kept off the member list.
 func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
 	p := h.peers.get(o)
 	switch {
@@ -181,14 +184,15 @@ func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
 	return p
 }
 
-// stepHeartbeat processes the newest heartbeat of p's current epoch. at is its effective send time.
+// stepHeartbeat processes the newest heartbeat of p's current epoch. at is when the heartbeat counts as sent, judging
+// by its timestamp.
 func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartbeat) {
 	c := h.core
 	b := receivedHeartbeat{Heartbeat: beat}
 	if b.sent, b.echoed = h.echoed(beat); b.echoed {
 		at = max(at, b.sent)
 		c.readiness.observeEcho()
-		p.left = p.left && p.leave != nil // the echo refutes a departure that only third nodes reported
+		p.left = p.left && p.leave != nil // p is alive, so undo a departure that p itself did not announce
 	}
 	if b.fresh = at == now; b.fresh {
 		c.readiness.observeMember(now)
@@ -220,7 +224,7 @@ func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartb
 func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeartbeat) {
 	self := h.core.cfg.Origin
 	h.clearCoveredEntries(p, b.Heartbeat)
-	for _, v := range b.Views { // the echo comes first, because only a peer that echoes can vouch for others
+	for _, v := range b.Views { // handle p's echo of this node first: without it, p cannot vouch for other nodes
 		if v.Origin == self {
 			h.stepEcho(now, p, v, b.Heartbeat)
 		}
@@ -232,7 +236,7 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 			continue
 		}
 		report := aged(v, now-at)
-		finished := v.Left && h.peers.holds(v) // there is nothing to fetch or to wait for
+		finished := v.Left && h.peers.holds(v) // the origin has left, and this node holds all of its records
 		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, report)
 		if tracked && !finished {
 			overflowed = overflowed || !p.recordEntry(v)
@@ -249,8 +253,9 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 	}
 }
 
-// clearCoveredEntries deletes the entries of p's version vector that b replaces. If b omits ended streams, an entry
-// stays until this node holds its records, because the omission does not retract it.
+// clearCoveredEntries deletes the entries that p's heartbeat b replaces from this node's copy of p's version vector. If
+// b omits members that have left, a missing entry does not mean that p has withdrawn it. Each entry is then kept until
+// this node holds the records that the entry describes.
 func (h *heartbeater) clearCoveredEntries(p *peer, b *Heartbeat) {
 	if p.views == nil {
 		p.views = map[Origin]VectorEntry{}
@@ -269,8 +274,8 @@ func (p *peer) recordEntry(v VectorEntry) bool {
 	return true
 }
 
-// stepEcho processes p's entry about this node. It states how many of this node's records p has committed, and which
-// heartbeat of this node p had received when it sent b.
+// stepEcho processes v, the entry about this node in p's heartbeat b. The entry states how many of this node's records
+// p has committed, and which heartbeat of this node p had last received.
 func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
 	c := h.core
 	p.matchOfOurPriorEpochs = priorEpochsIn(v, c.cfg.Epoch)
@@ -284,7 +289,7 @@ func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Hea
 		c.ackGate.observeWitness(p)
 	}
 	if !p.admitted {
-		p.admitted, p.greet = true, true // the greeting notifies p at once that it is a member here
+		p.admitted, p.greet = true, true // an immediate heartbeat tells p that this node counts it as a member
 	}
 	if v.Based {
 		c.stepAck(p, v.At, b.Roll)
@@ -292,7 +297,8 @@ func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Hea
 	c.wall.measureSkew(now, p, sent, b.Clock)
 }
 
-// priorEpochsIn returns how much v covers of its origin's epochs before epoch.
+// priorEpochsIn returns the latest position that the version vector entry v shows as held, considering only epochs
+// before the given one.
 func priorEpochsIn(v VectorEntry, epoch uint64) (past Position) {
 	if v.Past.Epoch < epoch {
 		past = v.Past
@@ -310,21 +316,21 @@ func covers(b *Heartbeat, o Origin) bool {
 }
 
 // vectorCoverage tracks whether this node has seen a peer's whole version vector. In a large cluster, each heartbeat
-// carries only one range of the ring of origins. Until the ranges add up to the whole ring, the peer may hold streams
-// that this node does not know.
+// carries the entries of only one range of origins. Until the ranges received cover all origins, the peer may hold
+// streams that this node does not know.
 type vectorCoverage struct {
-	width uint64 // the size of the contiguous range seen since the peer first echoed this node
-	upTo  Origin // the end of that range
-	full  bool   // the range has been the whole ring, and no entry was dropped since
+	width uint64 // the size of the contiguous range of origins that the peer's heartbeats have covered so far
+	upTo  Origin // the last origin that the peer's latest heartbeat covered
+	full  bool   // the heartbeats have covered all origins, and this node has dropped no entry since
 }
 
-// observe adds the range of b. A heartbeat counts only once the peer has echoed this node, because earlier
-// heartbeats may predate this process run.
+// observe adds the range of origins that b covers. echoes is true once the peer has confirmed a heartbeat of this node.
+// Until then b is not counted, because it may have been sent before this process started.
 func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
 	if b.Living {
-		return // b omits ended streams; a joining node gets the full vector in separate heartbeats
+		return // b omits members that have left; a joining node gets the full vector in separate heartbeats
 	}
-	width := uint64(b.UpTo - b.After) // 0 stands for the whole ring
+	width := uint64(b.UpTo - b.After) // 0 means that b covers all origins
 	if !echoes || b.After != v.upTo {
 		v.width = 0
 	}
@@ -335,7 +341,8 @@ func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
 	v.upTo = b.UpTo
 }
 
-// invalidate records that an entry was dropped, so the peer's vector cannot prove that this node has caught up.
+// invalidate notes that this node had to drop an entry of the peer's version vector. The incomplete vector cannot prove
+// that this node has caught up.
 func (v *vectorCoverage) invalidate() { v.full = false }
 
 func (v *vectorCoverage) isFull() bool { return v.full }

@@ -19,26 +19,29 @@ import (
 
 // Limits on what other nodes can make this node remember and send.
 const (
-	maxLead       = 1 << 20 // how many records a stream may be ahead of its origin's last heartbeat
-	maxIntroduced = 256     // how many peers the reports of one member may create
+	maxLead       = 1 << 20 // how far a claimed sequence number may exceed the stream's known length
+	maxIntroduced = 256     // how many unknown nodes one member's reports may add to the peer table
 
 	// forgetUnheard is how long an origin is kept if nothing confirms that it exists.
 	forgetUnheard = 10 * time.Second
 
-	// maxEpochLead is how far an epoch may be ahead of the wall clock, in milliseconds (139 years). A node that learns
-	// of a later epoch of its own restarts above it, so a higher number must always exist.
+	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds (139 years). Messages
+	// with higher epochs are refused. The cap ensures that a higher epoch always exists, because a node that sees a
+	// message with its own origin and a later epoch must restart with a still higher one.
 	maxEpochLead = 1 << 42
 )
 
 // Refused counts claims that were rejected as impossible or unauthenticated.
 type Refused struct {
-	// Epochs counts reported epochs that their origin contradicted, and epochs that no clock can have produced.
+	// Epochs counts two kinds of false epochs: those that a member reported for another node and that node then disproved,
+	// and those that are impossibly far ahead of the wall clock.
 	Epochs uint64
 
 	// Numbers counts sequence numbers that their origin did not assign, or cannot have reached.
 	Numbers uint64
 
-	// Newcomers counts unknown streams that a member reported beyond its limit.
+	// Newcomers counts reports of unknown nodes that were ignored because the reporting member had already introduced too
+	// many nodes.
 	Newcomers uint64
 
 	// Acks counts acknowledgements and replies with a wrong MAC, and public keys that collide with a known origin.
@@ -48,8 +51,8 @@ type Refused struct {
 // Refused returns the counts since the Core was created.
 func (c *Core) Refused() Refused { return c.refused }
 
-// applyIndirectReport processes a member's entry about another origin. This node thereby notices a gap even if that
-// origin is permanently unreachable.
+// applyIndirectReport processes v, which is what the member from reports about a third node. Such reports let this node
+// notice that it lacks some of the third node's records, even if that node is permanently unreachable.
 func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
@@ -77,7 +80,8 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v Vecto
 	}
 }
 
-// introduce creates the peer for an origin that from has reported. It returns nil if the report is to be ignored.
+// introduce adds a peer for the unknown node that v describes. from is the member that sent v. introduce returns nil if
+// the report is to be ignored.
 func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *peer {
 	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
 		return nil
@@ -93,11 +97,12 @@ func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *p
 	}
 	p.introducer = from.origin
 	from.introduced++
-	p.fromDisk = true // until a report states an age
+	p.fromDisk = true // p.heardAt is only a guess until a report says when p was last seen
 	return p
 }
 
-// ignores reports whether v is about an origin that is too old to be listed, and for which there is no capacity.
+// ignores reports whether to discard the report v. It does so if the node that v describes has been unreachable for
+// longer than Config.ForgetAfter, and the peer table has no capacity for more such nodes.
 func (h *heartbeater) ignores(now time.Duration, v VectorEntry) bool {
 	return v.Age != wire.AgeUnknown && v.Age > h.core.cfg.ForgetAfter && h.peers.isUnlistedFull(now)
 }
@@ -107,14 +112,14 @@ func aged(v VectorEntry, by time.Duration) VectorEntry {
 	switch {
 	case by == 0:
 	case v.Age == wire.AgeUnknown:
-		v.Age = by // a lower bound
+		v.Age = by // the true age is unknown, but is at least the message's delay
 	default:
 		v.Age = min(v.Age+by, wire.AgeUnknown-1)
 	}
 	return v
 }
 
-// acceptEpoch processes the epoch of p's signed message m, and reports whether it is p's current epoch.
+// acceptEpoch updates p's epoch from p's signed message m, and reports whether m belongs to p's current epoch.
 func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
 	if m.Epoch < p.epoch && !p.epochConfirmed {
 		b, ok := m.Body.(*Heartbeat)
@@ -123,7 +128,7 @@ func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
 		}
 		if sent, echoed := h.echoed(b); !echoed || sent <= p.enteredAt {
 			p.disputed = later(p.disputed, Position{Epoch: m.Epoch, Seq: b.N})
-			return false // m may be older than the report
+			return false // m may predate the higher epoch that another member reported for p
 		}
 		h.retractEpoch(p, m.Epoch)
 	}
@@ -134,8 +139,8 @@ func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
 	return current
 }
 
-// retractEpoch discards a reported epoch of p, because p has proven that it is in the given earlier one. Watermarks up
-// to that earlier epoch stay.
+// retractEpoch discards the epoch that other members reported for p, because p has proven that it is in the given,
+// lower epoch. Watermarks that do not go beyond that lower epoch are kept.
 func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 	h.core.refused.Epochs++
 	if p.committed.Epoch > epoch {
@@ -156,9 +161,10 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 	h.core.repair.cancel(p)
 }
 
-// answers echoes the heartbeats of peers whose own epoch is lower than the one that third nodes report for them. The
-// peer's next heartbeat then settles the dispute. Without answers, two peers with falsely reported epochs would each
-// wait for the other's echo. A peer that does not fit is answered later.
+// answers returns the Answer entries for the next heartbeat. An Answer confirms a heartbeat of a peer whose epoch is
+// disputed: the peer states a lower epoch than other members report for it. The peer's next heartbeat then settles the
+// dispute. Without Answers, two peers with falsely reported epochs would each wait for the other's confirmation. If
+// there are too many disputes for one heartbeat, the rest are answered later.
 //
 // The result also names this node's former origin, see dynamicMembership.retireFormer.
 func (h *heartbeater) answers() []Answer {
@@ -172,9 +178,9 @@ func (h *heartbeater) answers() []Answer {
 	return answers
 }
 
-// remind handles a heartbeat whose epoch is older than one that its sender has signed before. The sender was restored
-// from an old copy, and its clock is behind. remind sends it the signed message of the later epoch, so that it restarts
-// with a higher one. Until then, every node ignores it.
+// remind handles a heartbeat whose epoch is lower than one that its sender has used before. That happens if the sender
+// was restored from an old copy and its clock is behind. remind sends back a message that the sender signed in the
+// higher epoch, which makes the sender restart with a still higher one. Until then, every node ignores the sender.
 func (h *heartbeater) remind(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave
@@ -192,8 +198,9 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 	}
 }
 
-// isFromEndedStream reports whether m belongs to an epoch in which its sender has left. It is false if m refutes the
-// departure: only third nodes reported it, and m echoes a recent heartbeat of this node.
+// isFromEndedStream reports whether m comes from a process run that has left the cluster. The result is false if m
+// disproves the departure. For that, the departure must be known only from other members' reports, and m must confirm a
+// recent heartbeat of this node.
 func (h *heartbeater) isFromEndedStream(m Message) bool {
 	if !h.peers.isOver(m.From, Position{Epoch: m.Epoch}) {
 		return false
@@ -206,7 +213,7 @@ func (h *heartbeater) isFromEndedStream(m Message) bool {
 	return !echoed
 }
 
-// reach returns the highest number that p's stream can plausibly have reached.
+// reach returns the highest sequence number that p's stream can plausibly have reached.
 func (p *peer) reach() uint64 {
 	most := max(p.stated, p.received)
 	return most + min(maxLead, ^uint64(0)-most)
@@ -214,7 +221,8 @@ func (p *peer) reach() uint64 {
 
 func (p *peer) reaches(number uint64) bool { return number <= p.reach() }
 
-// isUnconfirmed reports whether p has had time to show that it exists, and has left neither a heartbeat nor a record.
+// isUnconfirmed reports whether there is still no evidence that p exists after forgetUnheard has passed: p is not a
+// member, is not directly reachable, and has no records on this node.
 func (p *peer) isUnconfirmed(now time.Duration) bool {
 	isPresent := p.isEstablished() || p.isDirectlyReachable(now)
 	hasRecords := p.received > 0 || p.past != Position{} || p.committed != Position{}

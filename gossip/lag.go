@@ -2,26 +2,26 @@ package gossip
 
 import "rescind/gossip/internal/wire"
 
-// Lag describes how far one member is behind another, according to its heartbeats. It is a diagnostic: no guarantee
-// of the protocol depends on it.
+// Lag describes how far one member is behind another, according to the lagging member's heartbeats. It is a diagnostic:
+// no guarantee of the protocol depends on it.
 type Lag struct {
 	Of      Origin // the member that is ahead
-	Records uint64 // how many announced records of Of's current epoch the lagging member had not stored
-	Earlier bool   // the lagging member may also lack records of earlier epochs
-	Unheard bool   // Of's heartbeats do not reach the lagging member
+	Records uint64 // how many records the lagging member lacks from the leading member's current process run
+	Earlier bool   // the lagging member may also lack records from the leading member's earlier process runs
+	Unheard bool   // the heartbeats of the member that is ahead do not reach the lagging member
 }
 
 const (
 	// MaxLagged is the number of members that Lags compares. The cost grows with the square of that number.
 	MaxLagged = 64
 
-	// maxMissed is how many heartbeats an echo may be behind on a working link. In a large cluster, a heartbeat echoes
-	// only some of the members.
+	// maxMissed is how many of a member's latest heartbeats a peer may leave unconfirmed before the link between them
+	// counts as broken. Some delay is normal, because in a large cluster each heartbeat confirms only some of the members.
 	maxMissed = 20
 )
 
-// Lags compares the first MaxLagged members with each other, and returns for each one the members that it is behind.
-// It omits members that have left, and pairs in which nothing is missing.
+// Lags compares the first MaxLagged members with each other. The result maps each member to a list of the members that
+// are ahead of it. It omits members that have left, and pairs in which nothing is missing.
 func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	var peers []*peer
 	for _, m := range members[:min(len(members), MaxLagged)] {
@@ -40,7 +40,8 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	return lags
 }
 
-// lagIn compares another member's entry about p with what this node knows of p. v is zero if there is no entry.
+// lagIn returns how far another member is behind p. v is that member's version vector entry for p, or zero if it has
+// none.
 func (p *peer) lagIn(v VectorEntry) Lag {
 	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
 	switch {

@@ -27,10 +27,11 @@ type authenticator struct {
 
 // peerKeys is the authenticator's state for one peer.
 type peerKeys struct {
-	// public is the key of which the peer's origin is the hash. It is zero until it is pinned, and then never changes.
+	// public is the peer's public key; the peer's origin is a hash of it. public is zero until the peer's first signed
+	// message pins it, and then never changes.
 	public [identity.PublicSize]byte
 
-	// mac is derived from public when it is first needed.
+	// mac is the MAC key shared with the peer. It is derived from the peer's public key on first use.
 	mac *wire.MACKey
 }
 

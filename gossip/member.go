@@ -11,10 +11,10 @@ type Member struct {
 	// Protocol is the protocol version that this node uses with the member. It is 0 before the first heartbeat.
 	Protocol int
 
-	// These are the fields of the same names in the member's latest Heartbeat.
+	// These flags are copied from the fields of the same names in the member's latest Heartbeat.
 	ReadsLegacy, EnforcesSuspensions, FeedsOutdated bool
 
-	Alive  bool          // the member was heard within the last few heartbeat intervals
+	Alive  bool          // the member's heartbeat arrived within the last few heartbeat intervals
 	Left   bool          // the member announced that it is leaving
 	Echoes bool          // the member has echoed a heartbeat of this node
 	Heard  time.Duration // the time since the member's last heartbeat
@@ -40,7 +40,7 @@ type Member struct {
 	Acked  uint64 // the number of this node's records that the member has committed
 }
 
-// member describes p. The membership sets Counts.
+// member returns the exported description of peer p. It leaves Member.Counts for the caller to set.
 func (p *peer) member(now time.Duration) Member {
 	beat := p.latestHeartbeat()
 	return Member{
@@ -63,7 +63,7 @@ func (c *Core) Members(now time.Duration) []Member { return c.membership.members
 // listed again when its next heartbeat arrives. Remove fails with static membership.
 func (c *Core) Remove(now time.Duration, name string) error { return c.membership.remove(now, name) }
 
-// Room returns the highest possible number of other members.
+// Room returns the maximum number of other members that this node can track.
 func (c *Core) Room() int { return c.membership.capacity() }
 
 // Staleness returns a time asOf such that this node holds every record that any listed member had acknowledged by
@@ -92,21 +92,22 @@ func (c *Core) Identity() string { return c.membership.identity() }
 // none during this process run.
 func (c *Core) Meeting() (m Meeting, at time.Duration, ok bool) { return c.membership.meeting() }
 
-// NamedElsewhere returns the member list that another node is announcing, if this node has no list. This node then
-// belongs to no majority, and should run as a follower.
+// NamedElsewhere detects a configuration mismatch. If this node has no cluster.members setting but another node
+// announces a member list, it returns that list. This node then belongs to no majority, and should run as a follower.
 func (c *Core) NamedElsewhere() []string { return c.membership.namedElsewhere() }
 
 // Quorum describes the state of static membership. ok is false with dynamic membership.
 func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) { return c.membership.quorum(now) }
 
-// Majority returns the highest numbers of this node's stream that a majority of the members, and that all members,
-// have stored. Both are 0 with dynamic membership.
+// Majority returns two sequence numbers in this node's own stream. A majority of the members has stored the records up
+// to majority, and all members have stored those up to everywhere. Both are 0 with dynamic membership.
 func (c *Core) Majority() (majority, everywhere uint64) {
 	majority, everywhere = c.membership.replicated()
 	return min(majority, c.Durable()), min(everywhere, c.Durable())
 }
 
-// Replaced reports whether a majority of the static members counts another data directory under this node's name.
+// Replaced reports whether this node has been replaced: a majority of the named members has recorded a different data
+// directory under this node's name.
 func (c *Core) Replaced() bool { return c.membership.replaced() }
 
 // SetMembers changes Membership.Names, as a restart with that setting would. names must be sorted.

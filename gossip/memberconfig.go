@@ -13,22 +13,23 @@ import (
 type MemberConfigState struct {
 	Cluster ClusterID `json:"cluster"`
 
-	// List is the number of the member list Names. It is 1 after the bootstrap. Before is the list that Names replaced.
-	// It is kept until a majority of Names holds everything that a majority of Before acknowledged. Caught is true once
-	// this node holds that. Both lists are sorted.
+	// List is the version number of the member list in Names, and is 1 after the bootstrap. During a reconfiguration,
+	// Before is the previous member list. It is kept until a majority of the new list holds every record that a majority
+	// of the previous list acknowledged. Caught is true once this node holds those records. Both lists are sorted.
 	List   uint64   `json:"list"`
 	Names  []string `json:"names"`
 	Before []string `json:"before,omitempty"`
 	Caught bool     `json:"caught,omitempty"`
 
-	// Configured is the latest setting. Requested is true from a change of the setting until the list equals it.
+	// Configured is the latest value of the cluster.members setting. Requested becomes true when that setting changes, and
+	// stays true until the active member list (Names) equals the setting.
 	Configured []string `json:"configured"`
 	Requested  bool     `json:"requested,omitempty"`
 
 	// Whole is true if the data directory is intact: it holds everything that was acknowledged under its name.
 	Whole bool `json:"whole"`
 
-	// Opened is true if the data directory has records from a time with dynamic membership.
+	// Opened is true if the data directory holds records that were stored while the node used dynamic membership.
 	Opened bool `json:"opened,omitempty"`
 
 	Number uint64                 `json:"number"`         // this directory's incarnation number; 0 if it has none yet
@@ -44,7 +45,7 @@ type MemberConfigState struct {
 func (s MemberConfigState) Encode() []byte {
 	b, err := json.Marshal(s)
 	if err != nil {
-		panic(err) // maps of strings and numbers only
+		panic(err) // cannot happen: the state holds only types that JSON can encode
 	}
 	return b
 }
@@ -64,7 +65,7 @@ func (s MemberConfigState) clone() MemberConfigState {
 	s.Names, s.Before = slices.Clone(s.Names), slices.Clone(s.Before)
 	s.Configured = slices.Clone(s.Configured)
 	s.Known = maps.Clone(s.Known)
-	s.Stated = maps.Clone(s.Stated) // the inner maps are replaced, never changed
+	s.Stated = maps.Clone(s.Stated) // a shallow copy suffices: the inner maps are never modified in place
 	return s
 }
 

@@ -25,7 +25,7 @@ type admissionPolicy interface {
 	// admit creates the peer for the sender of a recent signed message. It returns nil if there is no capacity.
 	admit(now time.Duration, o Origin) *peer
 
-	// capacity returns the highest possible number of other members.
+	// capacity returns the maximum number of other members that this node can track.
 	capacity() int
 
 	// peerLeft is called after p's signed Leave has been recorded.
@@ -52,7 +52,8 @@ type heartbeatPolicy interface {
 	// afterBroadcast is called after each periodic heartbeat, and may send further ones.
 	afterBroadcast(now time.Duration)
 
-	// trustsPrevious reports whether b.Previous can be believed.
+	// trustsPrevious reports whether to believe b.Previous, the position at which the heartbeat's sender says that its
+	// previous epoch ended.
 	trustsPrevious(b *Heartbeat) bool
 
 	// peerResumed is called for the first fresh heartbeat after p was unreachable.
@@ -61,10 +62,10 @@ type heartbeatPolicy interface {
 	// observeOwnEntry is called after p has reported how much it holds of this node's earlier epochs.
 	observeOwnEntry(now time.Duration, p *peer)
 
-	// observeEntry is called for each entry about another origin in a fresh heartbeat.
+	// observeEntry is called for each version vector entry about another origin in a fresh heartbeat.
 	observeEntry(v VectorEntry)
 
-	// observeHeartbeat is called last for each new heartbeat of p.
+	// observeHeartbeat is called for each new heartbeat from p, after all other processing of that heartbeat.
 	observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat)
 
 	// observeAck takes p's acknowledgement of this node's records up to seq, and reports whether it counts. config is
@@ -74,7 +75,7 @@ type heartbeatPolicy interface {
 
 // progressPolicy decides when this node has caught up, and how stale it may be.
 type progressPolicy interface {
-	// advance draws the conclusions from watermarks that have moved.
+	// advance updates the membership's state after watermarks have advanced.
 	advance(now time.Duration)
 
 	// needsAdvance reports whether advance must follow every message. Otherwise the next Tick is soon enough.
@@ -86,7 +87,8 @@ type progressPolicy interface {
 	// isCaughtUp reports whether this node now holds enough to answer checks. The Core latches the result.
 	isCaughtUp(now time.Duration) bool
 
-	// catchesUpByAntiEntropy reports whether a clean anti-entropy round with one member can replace isCaughtUp.
+	// catchesUpByAntiEntropy reports whether this node may count as caught up after a clean anti-entropy round with one
+	// member, even if isCaughtUp is false.
 	catchesUpByAntiEntropy() bool
 
 	// isSynced implements Core.Synced.
@@ -95,7 +97,7 @@ type progressPolicy interface {
 	// staleness implements Core.Staleness.
 	staleness(now time.Duration) (asOf time.Duration, known bool)
 
-	// replicated implements Core.Majority, without regard to this node's own disk.
+	// replicated implements Core.Majority, but does not cap the results at what this node has committed to its own disk.
 	replicated() (majority, everywhere uint64)
 }
 
@@ -107,7 +109,7 @@ type storagePolicy interface {
 	// persists reports whether p's watermark may be stored. Storing it makes p a member after a restart.
 	persists(p *peer) bool
 
-	// hasDeparted reports whether p is to be stored with the status Left.
+	// hasDeparted reports whether peer p should be stored with the PeerStatus Left, as a member that has left the cluster.
 	hasDeparted(p *peer) bool
 
 	// addOwnWatermark adds this node's own entry to the watermarks of a commit, if it must be stored.

@@ -31,7 +31,7 @@ type Batch = wire.Batch
 // Heartbeat reports that the sender is alive, the length of its stream, and its version vector.
 type Heartbeat = wire.Heartbeat
 
-// Answer echoes a heartbeat without reporting any records as held.
+// Answer confirms (echoes) a peer's heartbeat. Unlike a VectorEntry, it does not state which records the sender holds.
 type Answer = wire.Answer
 
 // VectorEntry is one entry of a version vector: how much of one origin's streams the sender holds.
@@ -58,7 +58,7 @@ type Leave = wire.Leave
 // Compare is one step of an anti-entropy round.
 type Compare = wire.Compare
 
-// Part describes one range in a [Compare], by a checksum or by listing its records.
+// Part describes one range of the record set in a [Compare] message, either by a checksum or by listing its records.
 type Part = wire.Part
 
 // Supply carries records that an anti-entropy round found missing at the receiver.

@@ -21,7 +21,7 @@ type outbox struct {
 	// broadcastLimit is how many records the transports can carry in one broadcast, or 0 if that is unknown.
 	broadcastLimit int
 
-	// pending never has Commit or Due set. Core.Ready fills them in.
+	// pending is the work queued since the last drain. Its Commit and Due fields stay unset; Core.Ready fills them in.
 	pending Ready
 }
 
@@ -56,8 +56,8 @@ func (o *outbox) batchCapacity(peers int) int {
 // queues several copies of the batch.
 func (o *outbox) broadcastBatch(b *Batch) {
 	macs := o.auth.batchMACs(b)
-	// The last copy overlaps the previous one so that it is full too: a receiver assumes that a batch with fewer MACs
-	// has those of all members.
+	// Each copy of the batch carries MaxBatchMACs of the MACs. The last copy repeats some MACs to reach that number,
+	// because a receiver assumes that a batch with fewer MACs includes the MAC for every member.
 	for ; len(macs) > wire.MaxBatchMACs; macs = macs[min(wire.MaxBatchMACs, len(macs)-wire.MaxBatchMACs):] {
 		extra := *b
 		extra.Codes = macs[:wire.MaxBatchMACs]
@@ -95,16 +95,16 @@ func (o *outbox) heal(records []rescind.Record) {
 // reportAck tells the caller that a peer has committed records of this node.
 func (o *outbox) reportAck(a PeerAck) { o.pending.Acks = append(o.pending.Acks, a) }
 
-// maxScans and maxCompares bound the reads of the record set that wait for the caller.
+// maxScans and maxCompares limit how many snapshot scans and anti-entropy steps may be queued for the caller.
 const (
 	maxScans    = 4
 	maxCompares = 16
 )
 
-// canScan reports whether requestScan may be called.
+// canScan reports whether the queue has capacity for another snapshot scan.
 func (o *outbox) canScan() bool { return len(o.pending.Scans) < maxScans }
 
-// requestScan asks the caller to read one part of a snapshot.
+// requestScan asks the caller to read one page of a snapshot from its record set.
 func (o *outbox) requestScan(s Scan) { o.pending.Scans = append(o.pending.Scans, s) }
 
 // canCompare reports whether there is capacity for an anti-entropy step that a peer has sent.

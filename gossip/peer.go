@@ -20,10 +20,11 @@ type peer struct {
 	admission
 
 	stored storedState    // owned by peerTable
-	bound  stalenessBound // advanced by proveEchoes and by Core.Vouch
+	bound  stalenessBound // how current this node's copy of the peer's records is; see proveEchoes and Core.Vouch
 
-	// vectorProof is owned by staticMembership, and is nil until the peer has proven something. It outlives the
-	// epoch, because the records that it covers stay stored.
+	// vectorProof is the latest proof that this node holds every record that the peer had stored at a given time, or nil
+	// if there is none. It is owned by staticMembership. It survives a restart of the peer, because the records stay
+	// stored.
 	vectorProof *vectorProof
 
 	// leaveRelayedAt is owned by heartbeatRelay. It is when the peer's Leave was last relayed.
@@ -45,12 +46,12 @@ type peerEpoch struct {
 	ownClaims
 	echoState
 
-	// hasPriorEpochs is true if this node holds everything that the origin held before this epoch. Only then is the
-	// field received a valid watermark. hasPriorEpochs becomes true when watermarks.past reaches watermarks.previous,
-	// or through a snapshot.
+	// hasPriorEpochs is true if this node holds all records of the origin's earlier epochs, as far as the origin itself
+	// held them. Only then is stream.received a valid watermark. hasPriorEpochs becomes true when watermarks.past reaches
+	// watermarks.previous, or through a snapshot.
 	hasPriorEpochs bool
 
-	known   bool   // the origin has stated watermarks.previous in this epoch
+	known   bool   // the origin has reported, in this epoch, where its previous epoch ended
 	lost    bool   // no repair log has the missing range, so a snapshot is needed
 	logged  bool   // the origin writes its records to the shared log, see Core.Vouch
 	left    bool   // the origin has left, according to itself or to a third node
@@ -59,7 +60,8 @@ type peerEpoch struct {
 
 	enteredAt time.Duration // when this node first learned of the epoch
 
-	// views is the peer's version vector, as far as its heartbeats have carried it. It is nil before the first one.
+	// views is the peer's version vector, assembled from the entries that its heartbeats have carried so far. It is nil
+	// before the first heartbeat.
 	views    map[Origin]VectorEntry
 	coverage vectorCoverage
 
@@ -69,7 +71,8 @@ type peerEpoch struct {
 	repair  peerRepair            // owned by repairer
 }
 
-// ownClaims is what a peer has signed in its current epoch. Indirect reports never change it.
+// ownClaims holds what a peer has stated in its own signed messages during its current epoch. Reports from other nodes
+// never change it.
 type ownClaims struct {
 	epochConfirmed bool     // a signed message of this epoch has arrived during this process run
 	heartbeatN     uint64   // the number of the latest heartbeat; 0 before the first
@@ -78,8 +81,8 @@ type ownClaims struct {
 	stated         uint64   // the highest stream length that the peer has stated
 	synced         bool     // the peer has caught up with a member
 
-	// disputed is the (epoch, number) of the peer's latest heartbeat from an earlier epoch. It is set only while the
-	// current epoch rests on indirect reports alone. See heartbeater.answers.
+	// disputed is set only if other nodes report a newer epoch for the peer than the peer itself has confirmed. It holds
+	// the epoch and the number of the peer's latest heartbeat from an older epoch. See heartbeater.answers.
 	disputed Position
 }
 
@@ -88,15 +91,15 @@ type watermarks struct {
 	previous Position // the end of the previous epoch, as the origin states it
 	past     Position // how much of the earlier epochs this node holds
 
-	// needsSnapshotEpoch is the epoch in which the origin turned out to have more earlier records than this node
-	// holds. A snapshot resets it to 0.
+	// needsSnapshotEpoch is nonzero if the origin has reported records of its earlier epochs that this node lacks. The
+	// value is the epoch in which the origin reported them. A snapshot supplies the records and resets the value to 0.
 	needsSnapshotEpoch uint64
 
-	committing   Position // the position in the commit that is in progress
+	committing   Position // this node's position in the origin's stream when the running commit began
 	committed    Position // the stored entry of the version vector; only retractEpoch lowers it
 	acknowledged Position // the last position that was acknowledged to the origin
 
-	// matchOfOurPriorEpochs points the other way: it is how much the peer holds of this node's earlier epochs.
+	// matchOfOurPriorEpochs is the position up to which the peer holds the records of this node's earlier epochs.
 	matchOfOurPriorEpochs Position
 }
 
@@ -105,7 +108,7 @@ type liveness struct {
 	// heardAt is when this node, or a peer that reported it, last received the peer's heartbeat.
 	heardAt time.Duration
 
-	fromDisk bool // the peer is known from storage only, so heardAt is a guess
+	fromDisk bool // the peer was loaded from disk and has not been heard since, so heardAt is a guess
 	met      bool // a fresh heartbeat of any epoch has arrived during this process run
 	removed  bool // an administrator has removed the peer, see Core.Remove
 }
@@ -120,7 +123,7 @@ func (l *liveness) heardDirectly(now, at time.Duration, echoed bool) {
 	l.heardAt = max(l.heardAt, at)
 }
 
-// heardIndirectly records a third node's report that the peer was heard age ago.
+// heardIndirectly records a third node's report that it last received the peer's heartbeat the duration age ago.
 func (l *liveness) heardIndirectly(now, age time.Duration) {
 	switch {
 	case age == wire.AgeUnknown:
@@ -157,7 +160,7 @@ func (p *peer) isMember(now time.Duration) bool {
 // isEstablished reports whether p is a member even while it is unreachable.
 func (p *peer) isEstablished() bool { return p.admitted || p.logged }
 
-// holdsToHead reports whether this node holds all of p's records that it knows of.
+// holdsToHead reports whether this node holds every record that p is known to have written, in any epoch.
 func (p *peer) holdsToHead() bool { return p.hasPriorEpochs && p.received >= p.head }
 
 // shown returns p's name for display, or its origin if the name is not known.
@@ -168,7 +171,7 @@ func (p *peer) shown() string {
 	return p.name
 }
 
-// noHeartbeat stands for the heartbeat of a peer that has sent none. It is never changed.
+// noHeartbeat is the empty placeholder for a peer that has not sent a heartbeat yet. It must not be modified.
 var noHeartbeat Heartbeat
 
 // latestHeartbeat returns p's latest heartbeat, or an empty one. The caller must not change it.
@@ -181,7 +184,8 @@ func (p *peer) latestHeartbeat() *Heartbeat {
 	return &noHeartbeat
 }
 
-// enter moves p to an epoch if that epoch is newer, and reports whether it is now p's current one.
+// enter switches peer p to the given epoch if that is newer than p's current epoch. It reports whether p is in the
+// given epoch afterwards.
 func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	if epoch > p.epoch {
 		p.beginEpoch(now, epoch)
@@ -191,12 +195,13 @@ func (c *Core) enter(now time.Duration, p *peer, epoch uint64) bool {
 	return epoch == p.epoch
 }
 
-// beginEpoch starts a new stream. The records held of the old stream may be what the new one builds on.
+// beginEpoch resets p's per-epoch state for a new epoch. It first saves in p.past how much of the earlier epochs this
+// node holds, which later decides whether any of their records are missing.
 func (p *peer) beginEpoch(now time.Duration, epoch uint64) {
 	if p.hasPriorEpochs {
 		p.past = later(p.past, p.at())
 	}
-	// committed is ahead if this node acknowledged records and later found earlier ones to be missing.
+	// p.committed can be ahead of p.past if this node acknowledged p's records and then learned that it lacks older ones.
 	p.past = later(p.past, p.committed)
 	p.peerEpoch = peerEpoch{stream: stream{epoch: epoch}, enteredAt: now, echoState: echoState{greet: true}}
 }
@@ -218,15 +223,16 @@ func (p *peer) settle() {
 // buildsOn records p's statement of where its previous epoch ended.
 func (p *peer) buildsOn(previous Position) {
 	if p.known && p.previous.Before(previous) && p.past.Before(previous) {
-		// p has recovered more of its earlier epochs than it stated before.
+		// p now reports that its previous epoch ended later than it first said, and this node lacks the extra records.
 		p.hasPriorEpochs, p.needsSnapshotEpoch = false, p.epoch
 	}
 	p.previous, p.known = previous, true
 	p.settle()
 }
 
-// stateHead records p's signed statement of its stream's length. Records that arrived with higher numbers may be
-// forged. They stay applied, but are requested again if p later states such a length.
+// stateHead records the stream length that p has stated in a signed message. Records that have arrived with sequence
+// numbers beyond that length may be forged. They stay applied, but this node requests those sequence numbers again if
+// p's stream later grows to include them.
 func (p *peer) stateHead(head uint64) {
 	p.stated = max(p.stated, head)
 	p.endAt(p.stated)
@@ -258,7 +264,8 @@ func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
 
 // vectorEntry returns the entry for p in this node's version vector. It leaves Counts unset.
 func (p *peer) vectorEntry(now time.Duration) VectorEntry {
-	// A departure is reported only once all of p's records are durable, because the receiver stops counting p.
+	// Report that p has left only once all of p's records are durable here. A node that receives the report stops
+	// including p in its staleness bound.
 	left := p.left && p.hasPriorEpochs && p.durable >= p.head
 	at, past, based := p.durableView()
 	v := VectorEntry{

@@ -12,12 +12,13 @@ import (
 // Limits of the peer table.
 const (
 	maxDeparted   = 1000            // departed members that are still listed and are advertised to joining nodes
-	maxLeft       = 2 * maxDeparted // peers that have left and are not tombstones yet
+	maxLeft       = 2 * maxDeparted // peers that have left but have not been reduced to tombstones yet
 	maxShown      = 64              // departed members that Core.Members lists
-	maxTombstones = 1 << 16         // each takes about 300 bytes
+	maxTombstones = 1 << 16         // tombstones kept in memory; each takes about 300 bytes
 	tidyEvery     = 10 * time.Second
 
-	// sayFullEvery limits how often this node sends Full. Every heartbeat of a rejected node would trigger one.
+	// sayFullEvery is the minimum interval between Full messages, which notify a node that the peer table has no capacity
+	// for it. Without the limit, every heartbeat of a rejected node would trigger one.
 	sayFullEvery = 50 * time.Millisecond
 )
 
@@ -28,17 +29,18 @@ const (
 // with its stored watermark, and an origin that returns resumes from that tombstone. A tombstone is deleted, on disk
 // too, only after rememberFor or when there are maxTombstones. The membership decides which peers to retire.
 type peerTable struct {
-	cfg     *Config // the Core's, so that SetForgetAfter takes effect
+	cfg     *Config // points to the Core's Config, so that changes by SetForgetAfter apply here too
 	commits *commitQueue
 
-	// byOrigin and sorted hold the same peers. Loops use sorted, because map order would make runs differ.
+	// byOrigin and sorted hold the same peers. Loops use sorted, because map iteration order is not deterministic.
 	byOrigin map[Origin]*peer
 	sorted   []*peer
 
-	// tombstones and byOrigin have no key in common.
+	// tombstones holds what remains of retired peers. An origin is never in both tombstones and byOrigin.
 	tombstones map[Origin]tombstone
 
-	// departed holds copies of the tombstones of members that left and that are advertised, sorted by origin.
+	// departed holds copies of the tombstones that this node advertises to other nodes, sorted by origin. All of them
+	// belong to members that have left the cluster.
 	departed []departed
 	tidyAt   time.Duration // when tidy next rebuilds departed
 
@@ -55,7 +57,7 @@ type tombstone struct {
 	heardAt  time.Duration
 	name     string
 	left     bool     // the peer left, and at is the end of its stream
-	admitted bool     // the peer is a member as soon as it returns; otherwise it must echo this node first
+	admitted bool     // if true, the peer is a member again as soon as it returns, without first echoing this node
 	leave    *Message // the peer's signed Leave, or nil if this node does not have it
 }
 
@@ -71,7 +73,7 @@ func (d departed) vectorEntry(now time.Duration) VectorEntry {
 	return VectorEntry{Origin: d.origin, At: d.at, Based: true, Left: true, Age: age}
 }
 
-// Crowded counts what a node had no capacity for.
+// Crowded counts the entries that a node dropped or omitted because its peer table had reached a size limit.
 type Crowded struct {
 	Untold int    // departed members that are still listed, but are not advertised to joining nodes
 	Aside  uint64 // entries of the version vector that were dropped
@@ -94,7 +96,7 @@ func (t *peerTable) get(o Origin) *peer { return t.byOrigin[o] }
 // all returns the peers, sorted by origin. The caller must not change the slice.
 func (t *peerTable) all() []*peer { return t.sorted }
 
-// rank returns the index in all of the first peer whose origin is at least o.
+// rank returns the index in t.sorted of the first peer whose origin is at least o.
 func (t *peerTable) rank(o Origin) int {
 	i, _ := slices.BinarySearchFunc(t.sorted, o, func(p *peer, o Origin) int { return cmp.Compare(p.origin, o) })
 	return i
@@ -116,7 +118,8 @@ func (t *peerTable) findDeparted(o Origin) (int, bool) {
 	return slices.BinarySearchFunc(t.departed, o, func(d departed, o Origin) int { return cmp.Compare(d.origin, o) })
 }
 
-// isListed reports whether p was heard within Config.ForgetAfter and has not been removed.
+// isListed reports whether p belongs on the member list: p was last heard within Config.ForgetAfter, and no
+// administrator has removed it.
 func (t *peerTable) isListed(now time.Duration, p *peer) bool {
 	return !p.removed && now-p.heardAt <= t.cfg.ForgetAfter
 }
@@ -144,8 +147,8 @@ func (t *peerTable) isOver(o Origin, at Position) bool {
 	return ok && kept.left && !kept.at.Before(at)
 }
 
-// add returns the peer with origin o, and creates it if necessary. It returns nil if there is no capacity. Peers that
-// have left have a limit of their own, which left selects.
+// add returns the peer with origin o, and creates it if necessary. It returns nil if there is no capacity. Active peers
+// and peers that have left have separate limits; pass left as true to check the limit for the latter.
 func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
 	p := t.byOrigin[o]
 	if p == nil && t.hasCapacity(left) {
@@ -158,7 +161,8 @@ func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
 	return p
 }
 
-// addUnlisted creates a peer that is not listed. It returns nil if there is no capacity.
+// addUnlisted creates a peer that is tracked but does not appear on the member list. It returns nil if there is no
+// capacity.
 func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
 	if t.isUnlistedFull(now) {
 		return nil
@@ -224,7 +228,7 @@ func (t *peerTable) unlink(p *peer) {
 	t.sorted = slices.DeleteFunc(t.sorted, func(q *peer) bool { return q == p })
 }
 
-// drop forgets p and leaves no tombstone. Nothing of p may be stored.
+// drop removes p from the table and leaves no tombstone. Call it only for a peer that has no state on disk.
 func (t *peerTable) drop(p *peer) {
 	if by := t.byOrigin[p.introducer]; by != nil && by.introduced > 0 {
 		by.introduced--
@@ -251,7 +255,7 @@ func (t *peerTable) retire(now time.Duration, p *peer) {
 	}
 }
 
-// bury adds a tombstone for an origin that is not a peer.
+// bury adds a tombstone for origin o, which must not have an active entry in the peer table.
 func (t *peerTable) bury(o Origin, kept tombstone) {
 	t.tombstones[o] = kept
 	if kept.left {
@@ -267,7 +271,7 @@ func (t *peerTable) tidy(now time.Duration) {
 		return
 	}
 	if now < t.tidyAt-tidyEvery+time.Second && len(t.departed) < 2*maxDeparted {
-		return // slightly over the limit, which does not justify a rebuild more than once a second
+		return // the departed list is only slightly over its limit, so rebuild it at most once a second
 	}
 	t.tidyAt = now + tidyEvery
 	t.departed = t.departed[:0]

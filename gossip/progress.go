@@ -16,8 +16,8 @@ type StreamProgress struct {
 	// Based is true if this node also holds all of the origin's earlier epochs.
 	Based bool
 
-	// Past is the position up to which this node holds the earlier epochs. If Based is true, zero means that their
-	// end is unknown.
+	// Past is the position up to which this node holds the origin's earlier epochs. If Based is true and Past is zero,
+	// this node holds all of those epochs but does not know where they end.
 	Past Position
 
 	// Entry is the origin's entry in this node's version vector, including progress that is not durable yet.

@@ -11,9 +11,9 @@ const (
 	StateSynchronising              // the node has reached a member and has not caught up yet
 	StateFull                       // a member has no capacity for this node
 	StateForeign                    // another node is present, but uses a different key
-	StateEmpty                      // the data directory was never complete, and other members may exist
-	StateOwnDiskOnly                // the node has only its own disk, and may not answer from it
-	StateOwnDisk                    // the node has only its own disk, and answers from it
+	StateEmpty                      // the data directory has never caught up, and other members may exist
+	StateOwnDiskOnly                // no member was reached, and answering from local data is not allowed
+	StateOwnDisk                    // no member was reached, so the node answers from its local data
 	StateFirst                      // there is no other node
 	StateSynced                     // the node has caught up
 )
@@ -23,14 +23,14 @@ func (s State) Ready() bool { return s >= StateOwnDisk }
 
 // ReadinessInput holds the facts for Core.Standing that only the caller knows.
 type ReadinessInput struct {
-	Waited    bool // the time to look for members has passed
+	Waited    bool // the startup period in which the node looks for members is over
 	Nobody    bool // every transport works and confirms that there is no other node
 	Foreign   bool // another node is present, but uses a different key
 	Bootstrap bool // the operator has declared this node the first of its cluster
-	OwnDisk   bool // a node that was once complete may answer from its own disk
+	OwnDisk   bool // a node that has caught up in the past may answer checks from its local data alone
 }
 
-// fullFor is how long a Full message stays in effect.
+// fullFor is how long a node stays in StateFull after a member reports that it has no capacity for the node.
 const fullFor = 10 * time.Second
 
 // readiness tracks whether this node knows enough to answer checks.
@@ -39,7 +39,7 @@ const fullFor = 10 * time.Second
 // transport or the operator must confirm that it may run alone. The membership decides what catching up means, and
 // readiness latches the result. All boolean fields only change from false to true.
 type readiness struct {
-	commits *commitQueue // knows whether the data directory was ever complete
+	commits *commitQueue // records whether the data directory has ever caught up with the cluster
 
 	caughtUp  bool // this node has caught up during this process run
 	firstNode bool // the caller has called MarkFirstNode
@@ -75,8 +75,9 @@ func (r *readiness) observeFull(now time.Duration, fresh bool) {
 	}
 }
 
-// awaitsMember reports whether this node must catch up with a member that it has heard. A sender that never echoes
-// could be anyone who has the cluster key. It delays a node that was once complete by knownByOthers at most.
+// awaitsMember reports whether this node must wait to catch up with a member whose messages it has received. A sender
+// that never echoes this node's heartbeats could be anyone who has the cluster key. If the data directory has caught up
+// in the past, this node therefore stops waiting once that sender has been silent for knownByOthers.
 func (r *readiness) awaitsMember(now time.Duration) bool {
 	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= knownByOthers
 	return r.met && !mayGiveUp

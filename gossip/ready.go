@@ -12,7 +12,7 @@ type Ready struct {
 	Heal     []rescind.Record // records that anti-entropy found missing; the caller merges those that are live
 	Send     []Outgoing       // messages to send
 	Commit   *Commit          // state to make durable, or nil
-	Scans    []Scan           // snapshot parts to read and pass to Core.Scanned
+	Scans    []Scan           // snapshot pages to read and pass to Core.Scanned
 	Compares []Comparison     // anti-entropy steps to run and pass to Core.Compared
 	Acks     []PeerAck        // new acknowledgements of this node's records
 
@@ -84,7 +84,8 @@ func (c *Core) Ready(now time.Duration) Ready {
 	return r
 }
 
-// nextCommit collects the unstored state of all machines and starts a commit. It returns nil if none is due.
+// nextCommit collects the unsaved state of all the Core's state machines and starts a commit. It returns nil if no
+// commit is due.
 func (c *Core) nextCommit(now time.Duration) *Commit {
 	if c.commits.isBusy() {
 		return nil
@@ -96,7 +97,7 @@ func (c *Core) nextCommit(now time.Duration) *Commit {
 		return nil
 	}
 	if c.commits.delay(now, c.own.received, c.snapshot.isActive() && !c.readiness.hasCaughtUp()) {
-		c.peers.rescan() // The delayed commit must collect the notes again.
+		c.peers.rescan() // The commit is postponed, so the changed peers must be collected again later.
 		return nil
 	}
 	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes}
@@ -117,7 +118,7 @@ func (c *Core) Advance() {
 	c.membership.committed(done)
 	c.watermarksStored(done.Watermarks)
 	if c.peers.peersStored(done.Notes) {
-		c.heartbeats.sendBy(0) // A returning peer is waiting for its echo.
+		c.heartbeats.sendBy(0) // Send a heartbeat now: a peer that has come back is waiting for this node to echo it.
 	}
 }
 

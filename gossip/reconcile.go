@@ -10,8 +10,8 @@ import (
 
 // These constants bound one step of an anti-entropy round.
 const (
-	fanOut    = 16   // the number of parts into which a range is split
-	leafSize  = 32   // a range with at most this many records is listed instead of split
+	fanOut    = 16   // the number of subranges into which a differing range is split
+	leafSize  = 32   // a range with at most this many records is sent as a list of records, not split further
 	maxListed = 2048 // the limit on records listed in one step
 )
 
@@ -33,28 +33,30 @@ type RangeSet interface {
 type Comparison struct {
 	with  Origin
 	round uint64
-	hop   uint64 // the hop of the step that this one answers
-	cut   bool   // an earlier step has left differences to a later round
+	hop   uint64 // the index, within the round, of the message that this step answers
+	cut   bool   // an earlier step of this round postponed some differences to a later round
 	parts []Part // the ranges that the peer sent; nil for the first step of a round
-	most  int    // the limit on records and parts in the reply
+	most  int    // the maximum number of records plus ranges in the reply
 
-	// includesExpiring and resume determine where a first step starts. They have the same meaning as in round.
+	// includesExpiring and resume determine where the first step of a round starts comparing. includesExpiring adds the
+	// bucket of records that are about to expire. resume is where the previous round stopped.
 	includesExpiring bool
 	resume           recordfmt.Bound
 
-	// fetches makes the peer list its records, instead of this node listing its own. This node then has its missing
-	// records when the pass ends, and need not wait for a Supply.
+	// fetches makes this node ask for the peer's list of records in a differing range, instead of sending its own list.
+	// This node then receives its missing records during the round, and need not wait for a separate Supply message.
 	fetches bool
 }
 
-// isInitiator reports whether this node started the round. The initiator sends the even hops.
+// isInitiator reports whether this node started the anti-entropy round. The two nodes take turns, and the initiator
+// sends the even-numbered messages. c.hop is the number of the message that this node is answering.
 func (c Comparison) isInitiator() bool { return c.parts == nil || c.hop%2 == 1 }
 
 // Outcome is the result of [Comparison.Against]. The caller passes it to [Core.Compared].
 type Outcome struct {
 	reply  []Part
 	listed int // the number of records listed in reply
-	most   int // the limit on records and parts in reply; the answer to the first part may exceed it
+	most   int // the maximum number of records plus ranges in reply; the first range's answer may exceed it
 
 	// lacking holds the records that only the peer has, and surplus those that only this node has.
 	lacking, surplus []rescind.Record
@@ -105,11 +107,12 @@ func summed(set RangeSet, g recordfmt.Range) Part {
 	return Part{Part: recordfmt.Part{Range: g, Sum: set.SumRange(g)}}
 }
 
-// maxReplyParts returns how many parts the reply may hold. The minimum allows two halves and the remainder.
+// maxReplyParts returns how many ranges the reply may hold. It is at least 3: two for the halves of a split range, and
+// one that summarizes all the ranges that did not fit.
 func (o *Outcome) maxReplyParts() int { return max(3, min(wire.MaxParts, o.most)) }
 
-// add appends the answer to one of the peer's parts, and reports whether it fit. Unless that part is the last, add
-// keeps one place free for the remainder.
+// add appends to the reply the answer to one of the peer's ranges, and reports whether the answer fit. Unless that
+// range is the peer's last, add keeps one slot free for a summary of the ranges that will not fit.
 func (o *Outcome) add(answer []Part, last bool) bool {
 	parts, listed := len(o.reply)+len(answer), o.listed
 	if !last {
@@ -126,8 +129,9 @@ func (o *Outcome) add(answer []Part, last bool) bool {
 	return true
 }
 
-// narrow answers the peer's checksum of a range. If the checksums differ, it splits the range, lists its records, or
-// leaves both to the peer.
+// narrow compares the peer's checksum of a range with this node's. If they differ, it returns one of three answers:
+// checksums of subranges, a list of this node's records in the range, or this node's checksum of the whole range, which
+// asks the peer to split or list the range.
 func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	mine := summed(set, theirs.Range)
 	if mine.Sum == theirs.Sum {
@@ -136,7 +140,7 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	here, there := mine.Sum.Count, theirs.Sum.Count
 	o.short += there - min(here, there)
 	switch {
-	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // The list's own part and the remainder also count.
+	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // Too many records to list; 2 reply slots are overhead.
 		return o.divide(set, theirs.Range)
 	case there > leafSize || here == 0 || o.fetches && there > 0:
 		return []Part{mine} // The peer splits or lists the range.

@@ -9,14 +9,15 @@ import (
 )
 
 const (
-	// relayAfter is the shortest wait before a heartbeat is relayed. The echoes before and after add half a second.
+	// relayAfter is the minimum time that a peer must lack another peer's heartbeat before this node relays it. Waiting
+	// for the echoes that reveal the loss adds about half a second.
 	relayAfter = HeartbeatEvery / 2
 
 	// maxRelayed is how many messages are relayed in response to one heartbeat.
 	maxRelayed = 8
 
-	// probeEvery is the number of copies after which a relay path pauses. An echo does not show by which route a
-	// heartbeat arrived, so only a pause reveals whether the copies are still needed.
+	// probeEvery is how many heartbeats this node relays from one peer to another before it pauses. An echo does not show
+	// by which route a heartbeat arrived, so only a pause reveals whether relaying is still needed.
 	probeEvery = 16
 )
 
@@ -39,17 +40,18 @@ type heartbeatRelay struct {
 // relayPath tracks how far the heartbeats of one peer, the author, have reached another peer, the receiver. Its
 // positions are pairs of an epoch and a heartbeat number.
 type relayPath struct {
-	// awaited is the heartbeat that must arrive by another route before due. An older one does not suffice, because a
-	// trickle of heartbeats could fall ever further behind.
+	// awaited is the heartbeat that the receiver must get by another route before the time due, or this node starts
+	// relaying. An older heartbeat does not suffice, because a slow route could fall ever further behind.
 	awaited Position
 
 	relayed Position      // the latest heartbeat that this node has relayed; zero if there is none
 	due     time.Duration // the next copy is sent once the receiver echoes a heartbeat that this node sent after due
-	copies  int           // copies since the last pause
-	lost    int           // copies since the last one that was echoed
+	copies  int           // the number of heartbeats relayed since relaying last paused
+	lost    int           // the number of heartbeats relayed since the receiver last echoed one of them
 
-	// next is the author's latest heartbeat whose version vector covers the receiver, or nil if none has arrived since
-	// the path was created. In a large cluster, the very latest heartbeat might never cover the receiver.
+	// next is the heartbeat to relay next: the author's latest one whose version vector covers the receiver. It is nil if
+	// no such heartbeat has arrived since the path was created. In a large cluster a heartbeat carries only a portion of
+	// the vector, so always relaying the newest heartbeat might never cover the receiver.
 	next *Message
 }
 
@@ -91,7 +93,8 @@ func isLeaveDue(now time.Duration, p *peer, v VectorEntry) bool {
 	return hasLeft && v.At.Epoch <= p.epoch && now-p.leaveRelayedAt >= HeartbeatEvery
 }
 
-// offer gives the author's latest heartbeat b to the paths that carry its heartbeats.
+// offer makes b, the latest heartbeat of author, the next one to relay to each peer that has a relay path from author
+// and that b's version vector covers.
 func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 	for _, q := range r.peers.all() {
 		if path := q.relays[author.origin]; path != nil && covers(b, q.origin) {
@@ -100,8 +103,8 @@ func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 	}
 }
 
-// advance updates the paths to q from the echoes in its heartbeat b. It returns the authors of which q is due a copy,
-// the most overdue first.
+// advance updates the relay paths to peer q from the echoes in q's heartbeat b. It returns the peers whose heartbeats
+// should now be relayed to q, the most overdue first.
 func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due []*peer) {
 	maps.DeleteFunc(q.relays, func(o Origin, _ *relayPath) bool { return r.peers.get(o) == nil })
 	for _, p := range r.peers.all() {
@@ -123,7 +126,7 @@ func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due 
 		}
 		path.observe(now, r.patience(p, q), echo, latest)
 		if max(echo.Epoch, path.relayed.Epoch) < p.epoch {
-			// The first heartbeat of an epoch does not wait. Until it arrives, q may leave p out of its bound.
+			// Relay the first heartbeat of p's new epoch at once. Until q receives it, q may leave p out of its staleness bound.
 			path.next, path.due = p.heartbeat, -1
 		}
 		isMissing := path.next != nil && echo.Before(numberOf(path.next))
@@ -141,8 +144,9 @@ func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
 	return p.heartbeat != nil && p.heartbeat.Epoch == p.epoch && p.alive(now)
 }
 
-// patience returns how long q may lack a heartbeat of p before this node relays it. The possible relays step in by
-// the order of their origins after p's: first one, then two, then four. So a few lost heartbeats do not involve all.
+// patience returns how long q may lack a heartbeat of p before this node relays it. The wait is staggered, so that a
+// few lost heartbeats do not make every node relay. The nodes are ordered by origin, starting after p. One node relays
+// first, two more join a heartbeat interval later, then four more, and so on.
 func (r *heartbeatRelay) patience(p, q *peer) time.Duration {
 	n := len(r.peers.all())
 	between := (r.peers.rank(r.self) - r.peers.rank(p.origin) - 1 + n) % n
@@ -152,7 +156,8 @@ func (r *heartbeatRelay) patience(p, q *peer) time.Duration {
 	return relayAfter + time.Duration(bits.Len(uint(between+1))-1)*HeartbeatEvery
 }
 
-// delivered reports whether echo confirms the copy in flight. A nil path has none.
+// delivered reports whether the receiver's echo confirms the heartbeat that this node relayed last. It returns false
+// for a nil path.
 func (r *relayPath) delivered(echo Position) bool {
 	return r != nil && r.copies > 0 && echo == r.relayed
 }
@@ -170,7 +175,8 @@ func (r *relayPath) observe(now, patience time.Duration, echo, latest Position) 
 	}
 }
 
-// sent records that next was relayed. The interval between copies grows while the receiver echoes none of them.
+// sent records that the heartbeat r.next was relayed. The wait before the next relay grows for as long as the receiver
+// echoes none of the relayed heartbeats.
 func (r *relayPath) sent(now time.Duration) {
 	r.relayed = numberOf(r.next)
 	r.awaited = Position{Epoch: r.relayed.Epoch, Seq: r.relayed.Seq + 1}

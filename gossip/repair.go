@@ -16,8 +16,9 @@ const (
 	retryFirst = 100 * time.Millisecond
 	retryMost  = 2 * time.Second
 
-	// slowAttempts requests take 1.5 s. Until then the reply may just be slow, and smaller requests would only make
-	// a distant node fall further behind.
+	// slowAttempts is how many repair requests may go unanswered before this node asks for fewer records at a time. These
+	// attempts take 1.5 s. Until then the reply may just be slow, and smaller requests would only make a distant node fall
+	// further behind.
 	slowAttempts = 4
 )
 
@@ -59,10 +60,12 @@ type gapRepair struct {
 	due      time.Duration // when to send the next request
 	attempts int
 
-	// asked holds the number of records that each holder was asked for. Any of these holders may still answer.
+	// asked maps each peer that was asked for the missing records to the number of records requested. Any of these peers
+	// may still answer.
 	asked map[Origin]int
 
-	// awaited is the holder that was asked last, or 0 if there was none or it has replied that the records are gone.
+	// awaited is the peer that was last asked for the missing records. It is 0 if no peer was asked, or if that peer has
+	// replied that it no longer has them.
 	awaited Origin
 }
 
@@ -118,9 +121,9 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 	g.attempts++
 }
 
-// missing returns the range of p's stream to ask for. For a lost stream, that is the range beyond what the running
-// snapshot download will cover. If repair waited for a long download to end, those records would have left the repair
-// logs too, and the node would need another snapshot.
+// missing returns the range of p's stream to request. If p.lost is set, a snapshot must fill the gap, and missing
+// returns only the records beyond what the running snapshot download will cover. If repair waited for a long download
+// to end, those records would have left the repair logs too, and the node would need another snapshot.
 func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	if !p.lost {
 		return p.gap(p.received)
@@ -132,8 +135,8 @@ func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	return p.gap(covered.Seq)
 }
 
-// holder returns the peer to ask for record from of p's stream in the given attempt, or 0 if no reachable peer is
-// known to hold that record.
+// holder returns the peer to ask for the record with sequence number from in p's stream. Successive attempts rotate
+// through the reachable peers that are known to hold the record. It returns 0 if there is none.
 func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
 	var holders []Origin
 	if p.alive(now) {
@@ -198,7 +201,7 @@ func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply)
 		p.lost = true
 	}
 	if sender.origin == g.awaited {
-		g.awaited = 0 // The holder has answered, so its batch size must not shrink.
+		g.awaited = 0 // The peer did answer, so the next retry must not treat the request as timed out.
 	}
 	return nil, false
 }

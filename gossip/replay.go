@@ -36,8 +36,9 @@ type Replayed struct {
 // Replayed returns the counts since the Core was created.
 func (c *Core) Replayed() Replayed { return c.replay.stats }
 
-// effectiveSendTime returns the time at which m counts as sent, judging by its timestamp alone. fresh means that this
-// time is now. The age is capped just above forgetAfter, which is enough to keep the sender off the member list.
+// effectiveSendTime estimates from m's timestamp when m was sent. If the timestamp is within rescind.MaxClockSkew of
+// the wall clock, it returns now, and fresh is true. Otherwise the difference counts as the message's age. The age is
+// capped just above forgetAfter, which is enough to keep the sender off the member list.
 func (g *replayGuard) effectiveSendTime(
 	now time.Duration, m Message, forgetAfter time.Duration,
 ) (at time.Duration, fresh bool) {
@@ -73,8 +74,8 @@ func (g *replayGuard) reply(to Origin, b Body, records int) {
 	g.out.sendTo(to, b)
 }
 
-// The budget lets a peer download a snapshot of 12 million records at full speed. In the long run it allows far less
-// than a network can carry.
+// These constants size each peer's token bucket for replies. The burst lets a peer download a snapshot of 12 million
+// records at full speed. The sustained rate is far below what a network can carry.
 const (
 	answerRate    = 32 << 20  // bytes per second
 	answerBurst   = 384 << 20 // bytes

@@ -21,7 +21,8 @@ import (
 // An origin that is known only from the log is remembered, so that its records need no snapshot. It is not listed as a
 // member, because it cannot acknowledge anything that the log does not contain.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
-	// The peer table may fill up. The newest epochs go first, because peers are most likely to still report those.
+	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because peers
+	// are most likely to still report those.
 	latest := func(a, b Origin) int {
 		return cmp.Or(cmp.Compare(positions[b].Epoch, positions[a].Epoch), cmp.Compare(a, b))
 	}

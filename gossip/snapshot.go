@@ -8,17 +8,17 @@ import (
 )
 
 const (
-	// snapshotPartSize is how many records a transfer asks for at first, which is 512 KiB. Parts are large because
-	// each costs a round trip, and over memberlist also a connection.
-	snapshotPartSize = wire.MaxRecords
+	// snapshotPageSize is how many records a download initially requests per snapshot page, which is 512 KiB. Pages are
+	// large because each costs a round trip, and over memberlist also a connection.
+	snapshotPageSize = wire.MaxRecords
 
-	// largePart is the number of records from which a part is assumed to belong to a large snapshot.
-	largePart = 1024
+	// largePage is a threshold: a snapshot page with at least this many records is assumed to belong to a large snapshot.
+	largePage = 1024
 
-	// snapshotRetry is how long a transfer first waits for a part.
+	// snapshotRetry is the initial time-out of a request for one snapshot page.
 	snapshotRetry = time.Second
 
-	// stuckAfter is how many requests for one part may be sent before the transfer counts as stuck.
+	// stuckAfter is how many requests for the same snapshot page may be sent before the download counts as stuck.
 	stuckAfter = 4
 )
 
@@ -26,9 +26,9 @@ const (
 // downloads to them. It guarantees that the version vector which a finished download returns covers only records that
 // this node has received, even if the source changed along the way.
 //
-// The set is read in parts, in the order of the digests. A cursor means the same on every node, so any source can
-// continue where another stopped. A source notes its version vector before it scans a part, so the part contains every
-// live record in its range that the vector covers. The minimum of the vectors of all parts therefore holds for the
+// The set is read in pages, in the order of the digests. A cursor means the same on every node, so any source can
+// continue where another stopped. A source notes its version vector before it scans a page, so the page contains every
+// live record in its range that the vector covers. The minimum of the vectors of all pages therefore holds for the
 // whole set. At most one download runs at a time, and it pauses while the disk is behind.
 type snapshotTransfer struct {
 	peers   *peerTable
@@ -42,23 +42,25 @@ type snapshotTransfer struct {
 
 // download is the progress of one snapshot download.
 type download struct {
-	// source is the peer that was asked last, and cursor is where the requested part starts. The cursor only grows.
+	// source is the peer that was asked last. cursor is the digest at which the requested page starts, and only grows.
 	source Origin
 	cursor rescind.Digest
 
-	// vector is the minimum of the version vectors of all parts so far. It is nil before the first part.
+	// vector is the entry-wise minimum of the version vectors that came with the snapshot pages so far. It is nil before
+	// the first page.
 	vector map[Origin]VectorEntry
 
-	// paused is set between two parts while the commit queue is too long. No request is outstanding then.
+	// paused is true while the download waits between two pages for the commit queue to drain. No request is outstanding
+	// then.
 	paused bool
 
-	// The remaining fields describe the requests for the current part.
+	// The remaining fields describe the requests for the snapshot page that is being fetched.
 	deadline time.Duration
 	requests int
 	failed   map[Origin]bool // the sources that have timed out
 
-	// asked holds the number of records that each source was asked for. Any of these sources may still answer:
-	// if all sources are slow, the answer never comes from the one that was asked last.
+	// asked maps each source that was asked for the current page to the number of records requested. A reply from any of
+	// them is accepted, because a slow source answers only after the download has moved on to the next source.
 	asked map[Origin]int
 }
 
@@ -69,7 +71,7 @@ func (d *download) request() *StateRequest {
 // isActive reports whether a download is in progress.
 func (s *snapshotTransfer) isActive() bool { return s.download != nil }
 
-// isStuck reports whether the download has asked for its current part more than stuckAfter times.
+// isStuck reports whether the download has requested the same snapshot page more than stuckAfter times.
 func (s *snapshotTransfer) isStuck() bool {
 	return s.download != nil && s.download.requests > stuckAfter
 }
@@ -100,7 +102,7 @@ func (s *snapshotTransfer) tick(now time.Duration, previous Position) {
 func (s *snapshotTransfer) start(now time.Duration, source Origin) {
 	if s.download == nil && s.peers.get(source) != nil {
 		s.download = &download{source: source, failed: map[Origin]bool{}, asked: map[Origin]int{}}
-		s.requestPart(now)
+		s.requestPage(now)
 	}
 }
 
@@ -108,22 +110,22 @@ func (s *snapshotTransfer) start(now time.Duration, source Origin) {
 func (s *snapshotTransfer) resume(now time.Duration) {
 	if d := s.download; d != nil && d.paused && !s.commits.hasBulkCommit() {
 		d.paused = false
-		s.requestPart(now)
+		s.requestPage(now)
 	}
 }
 
-// repeatFirstRequest sends the request again at once if no part has arrived yet.
+// repeatFirstRequest immediately resends the request for the first snapshot page, if that page has not arrived yet.
 func (s *snapshotTransfer) repeatFirstRequest() {
 	if d := s.download; d != nil && d.vector == nil {
 		s.out.sendTo(d.source, d.request())
 	}
 }
 
-func (s *snapshotTransfer) requestPart(now time.Duration) {
+func (s *snapshotTransfer) requestPage(now time.Duration) {
 	d := s.download
-	size := snapshotPartSize
+	size := snapshotPageSize
 	if p := s.peers.get(d.source); p != nil {
-		size = p.batchSize.forRequest(snapshotPartSize)
+		size = p.batchSize.forRequest(snapshotPageSize)
 	}
 	// The time-out grows slowly, because retries ask for fewer records and a late answer is still accepted.
 	d.deadline = now + snapshotRetry<<min(d.requests/4, 2)
@@ -132,8 +134,9 @@ func (s *snapshotTransfer) requestPart(now time.Duration) {
 	s.out.sendTo(d.source, d.request())
 }
 
-// changeSource continues the download with a source that has not failed yet. Once all have failed, it prefers any
-// source to the last one. If no source is left, the download is abandoned, and a later tick starts a new one.
+// changeSource switches the download to a source that has not timed out yet. If all have timed out, it tries them
+// again, and picks the one that just failed only as a last resort. If there is no source at all, the download is
+// abandoned, and a later tick starts a new one.
 func (s *snapshotTransfer) changeSource(now time.Duration, previous Position) {
 	d := s.download
 	last := d.source
@@ -154,7 +157,7 @@ func (s *snapshotTransfer) changeSource(now time.Duration, previous Position) {
 		return
 	}
 	d.source = source
-	s.requestPart(now)
+	s.requestPage(now)
 }
 
 // bestSource returns the reachable peer whose snapshot would advance the most streams, or 0 if none would help.
@@ -218,27 +221,27 @@ func wouldAdvance(source, p *peer) bool {
 	}
 }
 
-// stepReply processes one part of a snapshot from p. caughtUp states whether this node has caught up since it
-// started. After the last part, stepReply ends the download and returns the version vector that it has reached.
+// stepReply processes one page of a snapshot from p. caughtUp states whether this node has caught up since it started.
+// After the last page, stepReply ends the download and returns the version vector that the snapshot covers.
 func (s *snapshotTransfer) stepReply(
 	now time.Duration, p *peer, r *StateReply, caughtUp bool,
 ) (vector map[Origin]VectorEntry, done bool) {
 	d := s.download
 	requested := d != nil && d.asked[p.origin] > 0 && r.Cursor == d.cursor
-	if !requested || s.commits.isFull() { // If the queue is full, the time-out requests the part again.
+	if !requested || s.commits.isFull() { // If the commit queue is full, the page is requested again later.
 		return nil, false
 	}
 	if p.logged { // The shared log already stores everything that p holds.
 		s.out.apply(r.Records)
 	} else {
-		if len(r.Records) >= largePart && !caughtUp {
+		if len(r.Records) >= largePage && !caughtUp {
 			s.commits.reserveBulkCommit()
 		}
 		s.out.applyShared(r.Records)
 		s.commits.add(r.Records)
 	}
 	if !r.Done && !d.cursor.Less(r.Next) {
-		return nil, false // The part makes no progress. The time-out will choose another source.
+		return nil, false // The page does not advance the cursor. After the time-out, another source is tried.
 	}
 	d.lowerVector(r.Views)
 	s.dropCoveredRuns()
@@ -256,8 +259,8 @@ func (s *snapshotTransfer) stepReply(
 	return nil, false
 }
 
-// dropCoveredRuns forgets out-of-order runs that the download will cover anyway, if they leave too little capacity
-// for the runs that arrive during the download.
+// dropCoveredRuns frees capacity for records that arrive out of order during a download. If a stream tracks too many
+// out-of-order ranges, it forgets those that the snapshot will cover anyway.
 func (s *snapshotTransfer) dropCoveredRuns() {
 	for _, p := range s.peers.all() {
 		if at := s.expected(p.origin); p.lost && at.Epoch == p.epoch {
@@ -266,7 +269,8 @@ func (s *snapshotTransfer) dropCoveredRuns() {
 	}
 }
 
-// lowerVector lowers the download's vector to what another part covers too. An origin that either lacks drops out.
+// lowerVector sets d.vector to the entry-wise minimum of itself and entries, the version vector of a new snapshot page.
+// An origin that is missing from either vector is dropped.
 func (d *download) lowerVector(entries []VectorEntry) {
 	next := make(map[Origin]VectorEntry, len(entries))
 	for _, v := range entries {
@@ -334,8 +338,8 @@ type peerSnapshot struct {
 	cursor      rescind.Digest
 	requestedAt time.Duration
 
-	// lastPart is the number of records in the last part that was sent to the peer.
-	lastPart int
+	// lastPage is the number of records in the last snapshot page that was sent to the peer.
+	lastPage int
 }
 
 // peerRestarted forgets the last request of p, which has started a new epoch.
@@ -343,11 +347,11 @@ func (s *snapshotTransfer) peerRestarted(p *peer) { p.snapshot.requestedAt = 0 }
 
 // isServing reports whether p is still catching up and is downloading a large snapshot from this node.
 func (s *snapshotTransfer) isServing(now time.Duration, p *peer) bool {
-	return !p.synced && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPart >= largePart
+	return !p.synced && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPage >= largePage
 }
 
-// stepRequest asks the caller to scan the part that p requests. vector returns this node's version vector. A request
-// is dropped if it is a duplicate from another transport, or if too many scans are waiting; p then asks again.
+// stepRequest asks the caller to scan the snapshot page that p requests. vector returns this node's version vector. A
+// request is dropped if it is a duplicate from another transport, or if too many scans are waiting; p then asks again.
 func (s *snapshotTransfer) stepRequest(
 	now time.Duration, p *peer, r *StateRequest, vector func(now time.Duration) []VectorEntry,
 ) {
@@ -358,30 +362,31 @@ func (s *snapshotTransfer) stepRequest(
 	}
 	last.cursor, last.requestedAt = r.Cursor, now
 	p.batchSize.setPeerLimit(r.Most)
-	s.out.requestScan(Scan{Cursor: r.Cursor, Most: p.batchSize.forSnapshotPart(), to: p.origin, vector: vector(now)})
+	s.out.requestScan(Scan{Cursor: r.Cursor, Most: p.batchSize.forSnapshotPage(), to: p.origin, vector: vector(now)})
 }
 
-// Scan is a peer's request for one part of a snapshot. The caller reads the part from its record set and passes it to
+// Scan is a peer's request for one page of a snapshot. The caller reads the page from its record set and passes it to
 // [Core.Scanned].
 type Scan struct {
-	Cursor rescind.Digest // where the part starts
-	Most   int            // roughly how many records the part should hold
+	Cursor rescind.Digest // the digest at which the snapshot page starts
+	Most   int            // roughly how many records the snapshot page should hold
 
 	to     Origin
 	vector []VectorEntry // this node's version vector from before the scan
 }
 
-// Scanned answers s with the records that the caller found. next is the cursor of the following part, and done
-// states that there is no such part.
+// Scanned answers the snapshot request s with the records that the caller found. next is the cursor of the following
+// page, and done is true if this page is the last.
 func (c *Core) Scanned(s Scan, records []rescind.Record, next rescind.Digest, done bool) {
-	c.snapshot.sendPart(s, records, next, done)
+	c.snapshot.sendPage(s, records, next, done)
 }
 
-func (s *snapshotTransfer) sendPart(scan Scan, records []rescind.Record, next rescind.Digest, done bool) {
-	// A scan exceeds a message only if digests cluster in a way that no hash produces. Anti-entropy supplies the rest.
+func (s *snapshotTransfer) sendPage(scan Scan, records []rescind.Record, next rescind.Digest, done bool) {
+	// Truncate the page to fit one message. That is needed only if digests cluster far more densely than a hash function
+	// would make them. Anti-entropy later supplies any records that are cut off.
 	records = records[:min(len(records), wire.MaxRecords)]
 	if p := s.peers.get(scan.to); p != nil {
-		p.snapshot.lastPart = len(records)
+		p.snapshot.lastPage = len(records)
 	}
 	reply := &StateReply{Cursor: scan.Cursor, Next: next, Done: done, Views: scan.vector, Records: records}
 	s.replay.reply(scan.to, reply, len(records)+len(scan.vector))

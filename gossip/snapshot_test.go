@@ -62,8 +62,8 @@ func TestLargeTransferIsGathered(t *testing.T) {
 		records, own int
 		wait         time.Duration
 	}{
-		"a small part": {largePart - 1, 0, gather}, "a large part": {largePart, 0, transferGather},
-		"enough for a table": {transferCommit, 0, 0}, "with an own record": {largePart, 1, 0},
+		"a small part": {largePage - 1, 0, gather}, "a large part": {largePage, 0, transferGather},
+		"enough for a table": {transferCommit, 0, 0}, "with an own record": {largePage, 1, 0},
 	} {
 		r := newReplayRig(time.Hour)
 		r.Advance()
@@ -85,7 +85,7 @@ func TestNoComparisonDuringTransfer(t *testing.T) {
 	r.say(1, 0, &Heartbeat{N: 1})
 	p := r.peers.get(1)
 	r.readiness.caughtUp, p.hasPriorEpochs, p.echoes = true, true, true
-	r.Scanned(r.say(1, 0, &StateRequest{}).Scans[0], freshRecords(1, largePart), rescind.Digest{Hi: 1}, false)
+	r.Scanned(r.say(1, 0, &StateRequest{}).Scans[0], freshRecords(1, largePage), rescind.Digest{Hi: 1}, false)
 	if r.antiEntropy.choosePeer(r.now) != nil {
 		t.Error("it compares during the transfer")
 	}
@@ -112,7 +112,7 @@ func asksForState(r Ready) bool {
 // part returns part n of a snapshot, counting from 0.
 func part(n uint64) *StateReply {
 	return &StateReply{
-		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, snapshotPartSize),
+		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, snapshotPageSize),
 	}
 }
 
@@ -131,7 +131,7 @@ func TestFirstPartIsAskedForOnceConnected(t *testing.T) {
 
 // One commit is written while the next is collected. The download then pauses until the disk is free.
 func TestTransferKeepsPaceWithTheDisk(t *testing.T) {
-	const parts = 2 * transferCommit / snapshotPartSize
+	const parts = 2 * transferCommit / snapshotPageSize
 	r := pulling()
 	for n := range uint64(parts) {
 		if asks := asksForState(r.say(1, 0, part(n))); asks != (n < parts-1) {

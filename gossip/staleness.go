@@ -15,14 +15,15 @@ type echoState struct {
 	// greet is true while this node owes the peer a heartbeat, so that each can echo the other in one round trip.
 	greet bool
 
-	// headAtFirstEcho is the greatest stream length in the peer's heartbeats, up to and including the first one that
-	// echoes this node. That heartbeat is the first that was certainly sent after this node started.
+	// headAtFirstEcho is the greatest stream length that the peer had announced when it first echoed one of this node's
+	// heartbeats. That echo is the peer's first heartbeat that was certainly sent after this node started.
 	headAtFirstEcho uint64
 
-	pending []echo // the unproven echoes, oldest first, at most maxPending
+	pending []echo // echoes that wait for the peer's records to arrive; oldest first, at most maxPending
 }
 
-// echo is a pending proof: once the watermark reaches head, this node is complete as of sent.
+// echo is a pending proof of a staleness bound. Once this node holds the peer's stream up to sequence number head, it
+// holds every record that the peer had acknowledged by the time sent.
 type echo struct {
 	head uint64
 	sent time.Duration
@@ -31,7 +32,7 @@ type echo struct {
 // stalenessBound states that this node holds every record that a peer had acknowledged by the time asOf.
 type stalenessBound struct {
 	asOf   time.Duration // never decreases
-	proven bool          // asOf is meaningful
+	proven bool          // false until asOf has been set for the first time
 }
 
 func (b *stalenessBound) advance(asOf time.Duration) { b.asOf, b.proven = max(b.asOf, asOf), true }
@@ -42,13 +43,15 @@ func (s *echoState) recordEcho(e echo, countsUs bool) {
 	s.pending = queueEcho(s.pending, e)
 }
 
-// queueEcho appends e to a queue. In a full queue, e replaces the newest element. If it replaced the oldest one, a
-// stream that grows faster than it is repaired would never prove anything.
+// queueEcho appends e to a queue of pending echoes. If the queue is full, e replaces the newest element. The oldest
+// echoes are kept, because otherwise the staleness bound would never advance while a stream grows faster than it is
+// repaired.
 func queueEcho[E any](queue []E, e E) []E {
 	return append(queue[:min(len(queue), maxPending-1)], e)
 }
 
-// proveEchoes advances p's staleness bound by the echoes whose head the watermark has reached.
+// proveEchoes advances p's staleness bound. Each pending echo carries the length that p's stream had at the time, and
+// takes effect once this node holds the stream up to that length.
 func (p *peer) proveEchoes() {
 	if !p.hasPriorEpochs {
 		return

@@ -18,17 +18,17 @@ type Membership struct {
 	// Bootstrap lets this node bootstrap the cluster with a majority if the other members are unavailable.
 	Bootstrap bool
 
-	// State is the value of the data directory's last commit. The zero value means that there is none.
+	// State is the member configuration that the data directory last committed. The zero value means that there is none.
 	State MemberConfigState
 
-	// Holds is true if the data directory has no State, but has records from a time with dynamic membership.
+	// Holds is true if the data directory has no State, but has records that were stored under dynamic membership.
 	Holds bool
 
 	// Fresh is a random value. It becomes the cluster's identity if this node bootstraps the cluster.
 	Fresh ClusterID
 }
 
-// maxRefused bounds the number of ignored processes that Quorum.Notes explains.
+// maxRefused limits how many rejected nodes are remembered, each with the reason that Quorum.Notes reports.
 const maxRefused = 64
 
 // staticMembership is the membership of a cluster with a configured list of names.
@@ -55,26 +55,29 @@ type staticMembership struct {
 	freshID      ClusterID // Membership.Fresh
 	lossAccepted bool      // an administrator has called Core.AcceptLoss, and this node has not recovered since
 
-	// persisted is the state in the data directory. Peers are sent only that, so a crash cannot retract a statement.
-	// pending also contains the decisions since the last commit. An entry of pending.Known never goes back. If the
-	// entry for self is later than own(), this directory is not a voter.
+	// persisted is the member configuration that is on disk. Only it is sent to peers, so a crash cannot retract what this
+	// node has announced. pending is persisted plus the changes since the last commit. The incarnations in pending.Known
+	// never decrease. If pending.Known has a later incarnation of this node's name than own(), this node is not a voter.
 	pending, persisted MemberConfigState
 
-	// majorities is derived from pending. Every change of pending, except of Stated, must be followed by decided.
+	// majorities decides which sets of members form a majority. It is derived from pending, so call decided after every
+	// change to pending, except a change to pending.Stated.
 	majorities quorum.Config
 
 	dirty       bool          // pending must be committed at once
-	statedDirty bool          // only pending.Stated has changed, which may wait for persistView
+	statedDirty bool          // only pending.Stated has changed; its commit may be delayed by persistView
 	writtenAt   time.Duration // when pending was last put into a commit
 
 	rollback rollbackCheck
 	recovery recovery
 	tally    tally
 
-	// firstHeard is when the first heartbeat of this process run arrived. Silence before then proves nothing.
+	// firstHeard is when this process first received a heartbeat from any peer. Only the time since then counts as
+	// evidence that a member is unreachable.
 	firstHeard time.Duration
 
-	// candidates holds the time of the last heartbeat from each node that is in the setting but not yet in the list.
+	// candidates holds the time of the last heartbeat from each node that the cluster.members setting names, but that is
+	// not in the active member list yet.
 	candidates map[string]time.Duration
 
 	// refused maps the names of ignored processes to the reason. It has at most maxRefused entries.
@@ -84,16 +87,17 @@ type staticMembership struct {
 // staticPeer is the state that staticMembership keeps for one epoch of a peer.
 type staticPeer struct {
 	config *MemberConfig // from the peer's latest heartbeat; nil if it has no member list
-	list   uint64        // the highest list number that the peer is known to have
+	list   uint64        // the highest version of the member list that the peer is known to have
 	echoed bool          // the peer has echoed this node in a heartbeat with a member list
 
-	// checked is true if the peer's version vector is not behind the one that this node remembers of it.
+	// checked is true if the peer has passed this node's rollback check: the peer's version vector is not behind the one
+	// that this node has stored for it.
 	checked bool
 
 	unproven []vectorEcho // echoes whose version vectors this node does not hold yet, oldest first
 
-	// acked is the highest number of this node's stream that the peer acknowledged as a voter. knew holds the latest
-	// incarnations that the peer knew at that time or has learned since.
+	// acked is the highest sequence number of this node's stream that the peer has acknowledged as a voter. knew maps each
+	// member name to the latest incarnation that the peer has reported in its acknowledgements and heartbeats.
 	acked uint64
 	knew  map[string]Incarnation
 }
@@ -114,7 +118,8 @@ func (p *peer) incarnation() Incarnation {
 	return Incarnation{Number: p.static.config.Number, Origin: p.origin}
 }
 
-// newStaticMembership also sets c.previous, see rollbackCheck.watermark.
+// newStaticMembership creates the static membership for c from the stored state. It also sets c.previous, the end of
+// this node's previous epoch, to the stored watermark (see rollbackCheck.watermark).
 func newStaticMembership(c *Core) *staticMembership {
 	cfg, m := &c.cfg, c.cfg.Members
 	s := &staticMembership{
@@ -142,7 +147,7 @@ func newStaticMembership(c *Core) *staticMembership {
 	return s
 }
 
-// decided must be called after pending has changed.
+// decided schedules a commit of s.pending and recomputes the majorities. Call it after changing s.pending.
 func (s *staticMembership) decided() {
 	s.dirty, s.tally.stale = true, true
 	s.majorities = quorum.New(s.pending.Names, s.pending.Before)
@@ -153,7 +158,8 @@ func (s *staticMembership) own() Incarnation {
 	return Incarnation{Number: s.pending.Number, Origin: s.origin}
 }
 
-// isIntact reports whether this data directory is durably recovered, and is not known to be replaced.
+// isIntact reports whether this data directory holds every record acknowledged under this node's name. That status must
+// be committed, and no later incarnation of the name may be known.
 func (s *staticMembership) isIntact() bool {
 	return s.persisted.Whole && s.pending.Whole && !s.isOutdated()
 }
@@ -177,8 +183,9 @@ func (s *staticMembership) isRecorded(p *peer) bool {
 	return s.pending.Known[p.name].Origin == p.origin
 }
 
-// isImpostor reports whether p's statements about the list must be ignored. Anyone who has the cluster key can use a
-// member's name. A node that is not intact has no reliable record of the directories, and cannot make this check.
+// isImpostor reports whether p uses a member's name without being the data directory recorded under that name. Anyone
+// who has the cluster key could do so, and p's statements about the member list must then be ignored. The result is
+// false while this node is not intact, because it then has no reliable record of the directories.
 func (s *staticMembership) isImpostor(p *peer) bool { return s.isIntact() && !s.isRecorded(p) }
 
 // isForeign reports whether r belongs to another cluster.
@@ -247,7 +254,8 @@ func (s *staticMembership) capacity() int { return s.core.cfg.MaxPeers }
 
 func (s *staticMembership) peerLeft(*peer) {}
 
-// prune retires no peers, because majorities rest on their watermarks (W2), and there are few of them.
+// prune drops only the unconfirmed peers that are not recorded under a member's name. It never replaces a peer by a
+// tombstone: there are few peers, and majorities depend on their watermarks (rule W2 in docs/protocol.md).
 func (s *staticMembership) prune(now time.Duration) {
 	for _, p := range slices.Clone(s.peers.all()) {
 		if !s.isRecorded(p) && p.isUnconfirmed(now) {
@@ -279,15 +287,15 @@ func (s *staticMembership) config() *MemberConfig {
 func (s *staticMembership) vector(now time.Duration) []VectorEntry {
 	own := s.core.ownEntry()
 	if !s.isVoter() {
-		// Records of earlier epochs that were recovered since the last commit are not claimed. After a crash, their
-		// absence would look like a rollback.
+		// Report only the committed watermark of this node's earlier epochs, without records recovered since. A crash could
+		// lose those records, and peers would mistake the loss for a rollback.
 		own.Based, own.Past = false, earlier(s.core.previous, s.rollback.watermark)
 	}
 	entries := append(make([]VectorEntry, 0, len(s.peers.all())+1), own)
 	for _, p := range s.peers.all() {
 		v := s.peers.vectorEntry(now, p)
 		if s.pending.Known[p.name] != s.persisted.Known[p.name] {
-			v.Echo = 0 // the echo would prove a bound to p before the change of incarnation is durable
+			v.Echo = 0 // do not echo p until its new incarnation is on disk; p would derive a staleness bound from it
 		}
 		if !claimsNothing(v) || v.Echo != 0 {
 			entries = append(entries, v)
@@ -296,7 +304,8 @@ func (s *staticMembership) vector(now time.Duration) []VectorEntry {
 	return entries
 }
 
-// fillVector always sends the whole vector, because a proof needs all of it from one moment (R1).
+// fillVector puts the whole version vector into every heartbeat. The receiver can prove a staleness bound only from a
+// complete vector that was taken at one moment (rule R1 in docs/protocol.md).
 func (s *staticMembership) fillVector(now time.Duration, to Origin, b *Heartbeat) {
 	b.Views = s.vector(now)
 	if s.pending.Whole && !s.rollback.passed {
@@ -306,8 +315,9 @@ func (s *staticMembership) fillVector(now time.Duration, to Origin, b *Heartbeat
 
 func (s *staticMembership) afterBroadcast(time.Duration) {}
 
-// trustsPrevious believes only voters. Any other member may have been rolled back, and a node that accepted its
-// statement would no longer notice that records are missing.
+// trustsPrevious believes a heartbeat's statement of where the sender's previous epoch ended only if the sender is a
+// voter. Any other member may have been rolled back, and a node that accepted its statement would no longer notice that
+// records are missing.
 func (s *staticMembership) trustsPrevious(b *Heartbeat) bool { return b.Roll.IsVoter() }
 
 func (s *staticMembership) peerResumed(*peer) {}
@@ -323,7 +333,8 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		return
 	}
 	if p.name == s.self {
-		// If p is intact, nothing is lost, and accepting a loss would put two voters under one name.
+		// p has this node's name. If p is intact, no data was lost, so cancel any AcceptLoss. Otherwise two voters would
+		// share one name.
 		s.lossAccepted = s.lossAccepted && !r.Whole
 		return
 	}
@@ -334,7 +345,7 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	s.adoptClusterID(r)
 	s.recordIncarnation(now, p)
 	if len(s.pending.Before) == 1 {
-		s.tally.stale = true // growsFromOne also depends on members without an incarnation
+		s.tally.stale = true // recompute: growth from one member also depends on peers that have no incarnation yet
 	}
 	s.learnOutgrown(p)
 	if s.isImpostor(p) {
@@ -344,7 +355,7 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		s.learnList(now, r)
 	}
 	s.learnOwnRollback(p)
-	if b.echoed { // otherwise b may be older than the vector that this node stored before its restart
+	if b.echoed { // without an echo, b may predate the version vector that this node has stored for p
 		s.checkPeerRollback(p, b.Heartbeat)
 	}
 	if b.echoed && r.Whole && r.HasChecked(s.self) {
@@ -371,7 +382,7 @@ func (s *staticMembership) adoptClusterID(r *MemberConfig) {
 	}
 }
 
-// observeAck counts only the acknowledgements of voters (I3).
+// observeAck counts an acknowledgement only if its sender is a voter (rule I3 in docs/protocol.md).
 func (s *staticMembership) observeAck(p *peer, seq uint64, r *MemberConfig) bool {
 	if r.IsVoter() {
 		p.static.recordAck(r, seq)
@@ -397,7 +408,8 @@ func (s *staticMembership) restore(now time.Duration, o Origin, at Position, sto
 	s.peers.restore(now, o, at, stored)
 }
 
-// persists also keeps every stream for which a member has a watermark, such as the stream of a replaced directory.
+// persists reports whether p's watermark may be stored. It is true for admitted peers and recorded members. It is also
+// true for any origin for which a recorded member has a watermark, such as a data directory that was replaced.
 func (s *staticMembership) persists(p *peer) bool {
 	return p.admitted || s.isRecorded(p) || slices.ContainsFunc(s.peers.all(), func(q *peer) bool {
 		v := q.views[p.origin]
@@ -459,7 +471,8 @@ func (s *staticMembership) remove(time.Duration, string) error {
 	return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")
 }
 
-// identity falls back on the identity that the data directory had with dynamic membership.
+// identity returns the cluster ID in hexadecimal. If there is none yet, it returns the identity that the data directory
+// had under dynamic membership, or "".
 func (s *staticMembership) identity() string {
 	switch {
 	case s.persisted.Cluster != ClusterID{}:

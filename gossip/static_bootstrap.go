@@ -9,8 +9,8 @@ import (
 // the cluster and records its voters as the first incarnations. Each directory votes once and stores its vote before
 // announcing it, so two nodes cannot both win.
 
-// waitForAll is how long a node with records from dynamic membership waits for all members. After that, a majority of
-// such nodes may bootstrap the cluster.
+// waitForAll applies when a cluster moves from dynamic to static membership. A node that already holds records waits
+// this long for all named members. After that, a majority of such nodes may bootstrap the cluster.
 const waitForAll = 5 * time.Second
 
 // mayBootstrap reports whether the operator lets this node bootstrap the cluster with only a majority.
@@ -63,9 +63,10 @@ func (s *staticMembership) tryBootstrap(now time.Duration) bool {
 	return true
 }
 
-// establishedPeer returns a running peer that is in the list and belongs to an existing cluster, or nil. That peer
-// ignores this node until the peer's setting names this node, which must not bootstrap a second cluster meanwhile. If
-// this node has records from dynamic membership, it does not wait for peers that still run without the list.
+// establishedPeer returns a running peer that this node's member list names and that already belongs to a cluster, or
+// nil. Such a peer ignores this node until its own cluster.members includes this node. Meanwhile this node must not
+// bootstrap a second cluster. A peer that still uses dynamic membership does not count if this node also has records
+// from dynamic membership.
 func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 	for _, p := range s.peers.all() {
 		if p.name == s.self || !s.isListed(p.name) || !p.alive(now) {
@@ -79,8 +80,8 @@ func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 	return nil
 }
 
-// bootstrapPeers returns two groups of responsive members, sorted by name. The electors have never been part of a
-// cluster, and have the same list as this node. The others are intact.
+// bootstrapPeers returns two groups of responsive members, each sorted by name. electors holds those that have never
+// been part of a cluster and have the same member list as this node. intact holds those with an intact data directory.
 func (s *staticMembership) bootstrapPeers(now time.Duration) (electors, intact []*peer) {
 	for _, name := range s.majorities.Names() {
 		p := s.peerNamed(name)
@@ -117,7 +118,7 @@ func (s *staticMembership) lacksLegacy(p *peer) bool {
 func (s *staticMembership) chooseCandidate(electors []*peer, late bool) Origin {
 	present := s.majorities.SetOf(s.self)
 	first, allHaveRecords := s.self, s.persisted.Opened
-	var designated string // the first name that may bootstrap
+	var designated string // the alphabetically first member that may bootstrap with only a majority
 	if s.mayBootstrap() {
 		designated = s.self
 	}

@@ -14,13 +14,13 @@ type tally struct {
 	stale bool // an input has changed since the results were computed
 
 	bound   time.Duration // this node holds every record that a majority had acknowledged by then
-	bounded bool          // bound is meaningful
+	bounded bool          // true if the field bound holds a proven staleness bound
 
 	majority, everywhere uint64 // see Core.Majority
 	replaced             bool   // see Core.Replaced
 
-	// listAt is when the majorities last changed. Echoes of earlier heartbeats do not count. If hasEarlier is true,
-	// earlier is the bound at that time.
+	// listAt is when the member list last changed. Echoes of heartbeats sent before then do not count. If hasEarlier is
+	// true, the field earlier holds the staleness bound that was in effect at that change.
 	listAt     time.Duration
 	earlier    time.Duration
 	hasEarlier bool
@@ -88,7 +88,8 @@ func (s *staticMembership) replicated() (majority, everywhere uint64) {
 
 func (s *staticMembership) replaced() bool { return s.tally.replaced }
 
-// proveVector turns p's echoes into a proof if this node holds their version vectors.
+// proveVector updates p.vectorProof from p's pending echoes. An echo becomes a proof once this node holds every record
+// in the version vector that came with it.
 func (s *staticMembership) proveVector(p *peer) {
 	kept := p.static.unproven[:0]
 	for _, e := range p.static.unproven {
@@ -116,7 +117,7 @@ func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
 			continue
 		}
 		if !v.Based {
-			v.At, v.Based = v.Past, true // no record of an epoch is acknowledged without the earlier epochs (W1)
+			v.At, v.Based = v.Past, true // the peer lacks earlier epochs, so it has acknowledged only up to v.Past
 		}
 		if !s.peers.holds(v) {
 			return false
@@ -137,8 +138,9 @@ func (s *staticMembership) hasCompatibleList(p *peer, r *MemberConfig) bool {
 	return p.static.list <= s.pending.List+1 && !s.conflictsWith(r)
 }
 
-// conflictsWith reports whether r has a different list under this node's list number, which happens if two
-// administrators change the list at once, or a next list that differs by more than one name.
+// conflictsWith reports whether the member list in r conflicts with this node's. The lists conflict if they have the
+// same version number but different names, which happens if two administrators change the list at once. They also
+// conflict if r has the next version and that is not a valid single step from this node's list.
 func (s *staticMembership) conflictsWith(r *MemberConfig) bool {
 	names, _ := r.Lists()
 	switch r.List {
@@ -181,8 +183,9 @@ func (s *staticMembership) bound(now time.Duration) (asOf time.Duration, ok bool
 	return time.Duration(upTo), ok
 }
 
-// confirmedUpTo returns the highest numbers of this node's stream that a majority and that all members have
-// acknowledged (W3). This node counts as having acknowledged every number.
+// confirmedUpTo returns two sequence numbers in this node's stream: the highest that a majority has acknowledged, and
+// the highest that all members have acknowledged (rule W3 in docs/protocol.md). This node counts as having acknowledged
+// all of its own records.
 func (s *staticMembership) confirmedUpTo() (majority, everywhere uint64) {
 	if !s.isVoter() {
 		return 0, 0

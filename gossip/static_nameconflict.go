@@ -5,11 +5,11 @@ import (
 	"time"
 )
 
-// A replacement machine uses the name of its predecessor. It differs from a second process that was given the name by
-// mistake only in that the predecessor is unreachable.
+// A machine that replaces a member reuses that member's name. So does a second process that was given the name by
+// mistake. The only way to tell the two apart is that a replaced member is no longer reachable.
 
-// recordIncarnation records p's data directory under p's name if it is a later incarnation. Only an intact member does
-// so, and only if no live process has the name.
+// recordIncarnation records p's data directory under p's name if it is a later incarnation than the recorded one. It
+// does so only if this node is intact and no other live process competes with p for the name.
 func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
 	claimed, known := p.incarnation(), s.pending.Known[p.name]
 	isLater := claimed.Number != 0 && known.Before(claimed) && isPlausible(known.Number, claimed.Number)
@@ -17,7 +17,7 @@ func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
 	if !isLater || !isMember || !s.isIntact() {
 		return
 	}
-	tooSoon := known.Number > 0 && now-s.firstHeard < aliveWithin // the predecessor may not have been heard yet
+	tooSoon := known.Number > 0 && now-s.firstHeard < aliveWithin // the name's old holder may still be running
 	if !s.isRecorded(p) && (tooSoon || s.competitor(now, p) != nil) {
 		return
 	}
@@ -27,8 +27,9 @@ func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
 	s.decided()
 }
 
-// competitor returns a live process that keeps p from getting its name, or nil. If p is intact, a majority has given it
-// the name, perhaps while this node was away. Only the recorded directory then competes with p.
+// competitor returns another live process that uses p's name and so keeps p from being recorded under it, or nil. If p
+// is intact, a majority has already given it the name, perhaps while this node was away. In that case, only the data
+// directory that this node has recorded under the name counts as a competitor.
 func (s *staticMembership) competitor(now time.Duration, p *peer) *peer {
 	for _, q := range s.peers.all() {
 		if q == p || q.name != p.name || !q.alive(now) {
@@ -51,14 +52,14 @@ func (s *staticMembership) incumbent(now time.Duration) *peer {
 	return nil
 }
 
-// nameTakenBy returns the message for a process whose name q is using.
+// nameTakenBy returns the error text for a process that cannot join because the running peer q has the same name.
 func nameTakenBy(q *peer) string {
 	return fmt.Sprintf("another process with this name is running, with the data directory %v; stop one of "+
 		"them", q.origin)
 }
 
-// successorAt returns the later data directory that the member p has recorded under this node's name, or 0. If there is
-// one, no majority contains both p and this node (R2, W3).
+// successorAt returns the origin of the data directory that has replaced this node according to member p, or 0 if there
+// is none. If there is one, no majority may contain both p and this node (rules R2 and W3 in docs/protocol.md).
 func (s *staticMembership) successorAt(p *peer) Origin {
 	if !p.static.isIntact() || p.name == s.self || !s.isRecorded(p) {
 		return 0

@@ -25,8 +25,8 @@ func (s *staticMembership) setMembers(now time.Duration, names []string) error {
 	return nil
 }
 
-// configure applies the setting. Only a setting that has changed requests a change of the list, so a node that starts
-// late with an older setting changes nothing.
+// configure applies the cluster.members setting. It requests a change of the member list only if the setting differs
+// from this node's previous setting. So a node that starts late with an outdated setting does not undo a change.
 func (s *staticMembership) configure(names []string) {
 	if s.pending.Configured != nil && !slices.Equal(s.pending.Configured, names) {
 		s.pending.Requested = true
@@ -59,7 +59,8 @@ func nextList(from, goal []string) []string {
 	return quorum.Without(from, removed[len(removed)-1:])
 }
 
-// asksFor reports whether names is this node's setting, or a step on the way there.
+// asksFor reports whether names equals this node's cluster.members setting, or is one of the intermediate lists between
+// the current member list and that setting.
 func (s *staticMembership) asksFor(names []string) bool {
 	goal := s.pending.Configured
 	for step := nextList(s.pending.Names, goal); step != nil; step = nextList(step, goal) {
@@ -85,8 +86,8 @@ func (s *staticMembership) proposeList(now time.Duration) {
 	}
 }
 
-// canGrowTo reports whether the cluster would keep its majority with the list next. A longer list may need a larger
-// majority, and an added member counts only after such a majority has witnessed it.
+// canGrowTo reports whether enough members are reachable to form a majority of the member list next. A longer list may
+// need a larger majority. An added member cannot help, because it votes only after catching up with such a majority.
 func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
 	if len(next) < len(s.pending.Names) {
 		return true
@@ -106,9 +107,9 @@ func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
 	return voters > len(next)/2
 }
 
-// learnList adopts a later list from r, or learns from r that a reconfiguration is complete. A single member may be
-// compromised. So a later list is adopted only if this node's own setting asks for it, or if a majority has it. Until
-// then, members that are one list ahead still count.
+// learnList adopts a newer member list from a peer's configuration r, or learns from r that a reconfiguration is
+// complete. Any one peer may be compromised. So a newer list is adopted only if this node's own cluster.members setting
+// leads to it, or if a majority has it. Until then, members whose list is one version ahead still count.
 func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
 	if r == nil || !r.Whole || s.isForeign(r) {
 		return
@@ -127,9 +128,9 @@ func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
 	}
 }
 
-// majorityHasList reports whether a majority of the members announces this list. A node with a new directory knows only
-// its setting, which may hold more names than the list that adds the node. For such a node, a majority of that shorter
-// list is enough.
+// majorityHasList reports whether a majority of the members announces the member list with this version number and
+// these names. A node with a new data directory knows only its cluster.members setting, which may have more names than
+// the announced list. If the announced list includes such a node, a majority of that shorter list is enough.
 func (s *staticMembership) majorityHasList(number uint64, names []string) bool {
 	var agree quorum.Set
 	for _, p := range s.peers.all() {
@@ -155,10 +156,11 @@ func isPlausible(known, claimed uint64) bool {
 	return claimed <= 1<<62 && (known == 0 || claimed <= known+maxLead)
 }
 
-// setList makes names the list. before is the list whose majority is needed too, or nil.
+// setList makes names the active member list, with the given version number. During a reconfiguration, before is the
+// previous list, of which a majority is also required. Otherwise before is nil.
 //
-// Echoes of earlier heartbeats prove nothing under the new majorities, because their senders may not have caught up
-// yet. The bound that those echoes have proved stays true, and ages until new echoes arrive.
+// Echoes of heartbeats sent before this change prove nothing under the new list, because their senders may not have
+// caught up yet. The staleness bound that is already proven stays valid, but does not advance until new echoes arrive.
 func (s *staticMembership) setList(now time.Duration, number uint64, names, before []string) {
 	if asOf, known := s.staleness(now); known {
 		s.tally.earlier, s.tally.hasEarlier = asOf, true
@@ -186,7 +188,7 @@ func (s *staticMembership) changeList(now time.Duration) {
 			}
 		}
 		if s.majorities.Outgoing().IsMajority(reported) {
-			s.pending.Caught = true // committed together with all records received so far
+			s.pending.Caught = true // this flag is committed together with all records received so far
 			s.decided()
 		}
 	}
@@ -204,8 +206,8 @@ func (s *staticMembership) changeList(now time.Duration) {
 	}
 }
 
-// growsFromOne reports whether a list of one name is becoming a list of three, and each added member other than this
-// node reports that it is not a voter yet. The first member then holds every acknowledged record.
+// growsFromOne reports whether the member list is growing from one name to three, and each added member other than this
+// node reports that it is not intact yet. The original member then holds every acknowledged record.
 func (s *staticMembership) growsFromOne(now time.Duration) bool {
 	if len(s.pending.Before) != 1 {
 		return false
@@ -218,19 +220,20 @@ func (s *staticMembership) growsFromOne(now time.Duration) bool {
 	return true
 }
 
-// firstSuffices reports whether set contains the first member of a list that grows from one name, and that member is
-// the only witness that this node needs (I4). In a list of three, no directory becomes a voter without the first member
-// as a witness. If the first member knows no earlier directory under this node's name, then no such directory has
-// acknowledged a record.
+// firstSuffices handles a cluster that grows from one member to three. It reports whether set contains the original
+// member, and whether this node may catch up from that member alone (rule I4 in docs/protocol.md). In a list of three,
+// no data directory becomes a voter without catching up from the original member. So if that member knows no earlier
+// directory under this node's name, no such directory has acknowledged a record.
 func (s *staticMembership) firstSuffices(now time.Duration, set quorum.Set) bool {
 	known := s.pending.Known[s.self]
 	isFirstDirectory := known == Incarnation{} || known == Incarnation{Number: 1, Origin: s.origin}
 	return isFirstDirectory && s.growsFromOne(now) && set&s.majorities.SetOf(s.pending.Before...) != 0
 }
 
-// learnOutgrown makes a single member stop voting if p, which its setting names, has a later list of the same cluster.
-// Only the single member can have proposed that list, so its directory is a copy from before the change. No peer
-// checks a list of one for a rollback, and the member would remain a second majority beside the grown cluster.
+// learnOutgrown detects a rollback of a node that believes it is the cluster's only member. If p is named in this
+// node's cluster.members and has a newer member list of the same cluster, this node stops voting and starts recovery.
+// Only this node can have proposed that list, so its data directory must be a copy from before the change. A sole
+// member skips the usual rollback check, and would otherwise act as a second majority beside the grown cluster.
 func (s *staticMembership) learnOutgrown(p *peer) {
 	r := p.static.config
 	isSingle := s.isIntact() && len(s.pending.Names) == 1

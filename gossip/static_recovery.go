@@ -19,20 +19,21 @@ import (
 type recovery struct {
 	witnesses map[string]*witness // by name
 
-	confirming   bool          // round 2 is in progress
-	confirmingAt time.Duration // when it began; only echoes of later heartbeats confirm a witness
+	confirming   bool          // the second round of recovery, which confirms the witnesses, is in progress
+	confirmingAt time.Duration // when the second round began; only echoes of later heartbeats confirm a witness
 }
 
 // witness is a voter that has recorded the new incarnation of this data directory.
 type witness struct {
 	quorum.Vote
-	vector    []VectorEntry // what the witness had stored at that time
+	vector    []VectorEntry // the witness's version vector when it first reported the new incarnation
 	held      bool          // this node holds everything in vector
-	confirmed bool          // the witness has answered in round 2
+	confirmed bool          // the witness has echoed a heartbeat sent during the second round of recovery
 }
 
-// observe processes a heartbeat of the voter v that echoes this node's heartbeat of the time sent. A new witness, or a
-// new incarnation of one, restarts round 2.
+// observe records the voter v as a witness of this node's recovery, or confirms it. vector is v's version vector, and
+// sent is when this node sent the heartbeat that v echoed. A new witness, or a new incarnation of a witness, restarts
+// the second (confirmation) round.
 func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
 	if w := r.witnesses[v.Name]; w != nil && w.Is == v.Is {
 		w.Knows = v.Knows
@@ -49,7 +50,7 @@ func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Durati
 	}
 }
 
-// markHeld marks the witnesses whose vectors this node holds.
+// markHeld marks each witness for which this node holds every record in the witness's version vector.
 func (r *recovery) markHeld(holds func([]VectorEntry) bool) {
 	for _, w := range r.witnesses {
 		w.held = w.held || holds(w.vector)
@@ -66,7 +67,8 @@ func (r *recovery) votes() (votes []quorum.Vote) {
 	return votes
 }
 
-// finishRound is called when votes returns enough witnesses. It reports whether that was the last round.
+// finishRound ends the current round of recovery, and reports whether that was the second and last round. Call it once
+// votes returns enough witnesses.
 func (r *recovery) finishRound(now time.Duration) (done bool) {
 	if r.confirming {
 		return true
@@ -100,8 +102,9 @@ func (s *staticMembership) restartRecovery() {
 	s.decided()
 }
 
-// chooseIncarnation numbers this directory once it has heard which incarnations a majority of the other members knows
-// (I2). The setting may differ from the cluster's list, so the list must be learned first.
+// chooseIncarnation gives this data directory an incarnation number, once a majority of the other members has reported
+// the incarnations that they know (rule I2 in docs/protocol.md). It first learns the active member list from them,
+// because that list may differ from this node's cluster.members setting.
 func (s *staticMembership) chooseIncarnation(now time.Duration) {
 	var heard []string
 	for _, p := range s.peers.all() {
@@ -119,8 +122,9 @@ func (s *staticMembership) chooseIncarnation(now time.Duration) {
 	}
 }
 
-// canRecoverFrom reports whether the sender of r may be a witness. After an accepted loss, an intact member suffices
-// even if it is not a voter. It may have been restarted, with too few members left to check it for a rollback.
+// canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally that member
+// must be a voter. After Core.AcceptLoss, it only has to be intact, because it may have restarted with too few members
+// left to check it for a rollback.
 func (s *staticMembership) canRecoverFrom(r *MemberConfig) bool {
 	isIntact := r != nil && r.Whole
 	return r.IsVoter() || s.lossAccepted && isIntact
@@ -157,8 +161,8 @@ func (s *staticMembership) observeWitness(p *peer, b receivedHeartbeat) {
 	s.recovery.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
 }
 
-// areEnoughWitnesses reports whether the witnesses contain a majority without this node, in which no member knows that
-// another has been replaced.
+// areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally they must form
+// a majority without this node. No member of that majority may know that another one has been replaced.
 func (s *staticMembership) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
 	self := s.majorities.SetOf(s.self)
 	_, ok := s.majorities.Best(s.ownVote(), witnesses, func(set quorum.Set) bool {
@@ -172,7 +176,8 @@ func (s *staticMembership) areEnoughOthers(now time.Duration, set quorum.Set) bo
 	return s.majorities.IsMajority(set) || s.lossSuffices(set) || s.firstSuffices(now, set)
 }
 
-// lossSuffices reports whether set replaces a majority, because an administrator has accepted a loss.
+// lossSuffices reports whether the members in set are enough to recover from, even without a majority. Any non-empty
+// set is enough once an administrator has called Core.AcceptLoss.
 func (s *staticMembership) lossSuffices(set quorum.Set) bool { return s.lossAccepted && set != 0 }
 
 // becomeIntact ends the recovery. The result is committed together with all records received so far, and peers learn
@@ -180,7 +185,7 @@ func (s *staticMembership) lossSuffices(set quorum.Set) bool { return s.lossAcce
 func (s *staticMembership) becomeIntact() {
 	s.pending.Whole, s.rollback.passed = true, true
 	s.recovery, s.lossAccepted = recovery{}, false
-	s.tally.hasEarlier = false // if the directory was rolled back, that bound was wrong
+	s.tally.hasEarlier = false // discard the saved staleness bound, which is wrong if the directory was rolled back
 	s.decided()
 }
 

@@ -14,11 +14,12 @@ import (
 // finds a rollback voids the incarnation, and the directory must then recover like a new one.
 type rollbackCheck struct {
 	clearedBy map[string]bool // the members that have found no rollback during this process run
-	passed    bool            // they are enough, or the directory has recovered during this process run
+	passed    bool            // enough members found no rollback, or the directory has recovered in this process run
 	announced bool            // peers have been notified that this node may vote, or will be by the next heartbeat
 
-	// watermark is the stored watermark of this node's own stream. It enters the current epoch only after the check
-	// has passed. Otherwise new writes would hide, at the next start, what a rolled-back directory lacks.
+	// watermark is the stored watermark of this node's own stream. It stays in an earlier epoch until the rollback check
+	// has passed. Otherwise new writes would advance it, and the next start could not detect that the directory was rolled
+	// back and lacks records.
 	watermark Position
 	isStored  bool // the data directory contains watermark, even if it is zero
 }
@@ -27,7 +28,7 @@ func newRollbackCheck(cfg *Config) rollbackCheck {
 	r := rollbackCheck{clearedBy: map[string]bool{}}
 	r.watermark, r.isStored = cfg.Watermarks[cfg.Origin]
 	if state := &cfg.Members.State; !r.isStored && (state.Whole || len(state.Names) == 0) {
-		r.watermark = cfg.Previous // written by a release without this watermark, or with dynamic membership
+		r.watermark = cfg.Previous // the directory comes from an older release or from dynamic membership
 	}
 	return r
 }
@@ -40,18 +41,21 @@ func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position
 	if r.passed && r.watermark.Before(own) {
 		return own, true
 	}
-	// An intact directory without the watermark would pass for one of an older release, whose last epoch is believed.
+	// An intact directory must store the watermark, even if it has not advanced. Without one, the next start would assume
+	// that an older release wrote the directory, and would trust Config.Previous instead.
 	return r.watermark, intact && !r.isStored
 }
 
 func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
 
-// finishRollbackCheck passes the check once enough peers have cleared this node. When that is durable, it sends a
-// heartbeat at once, because peers acknowledge no records of this epoch before then (see trustsPrevious).
+// finishRollbackCheck marks the rollback check as passed once enough peers have found no rollback of this node. When
+// that result is durable, it sends a heartbeat at once, because peers acknowledge no records of this epoch until they
+// learn of the result (see trustsPrevious).
 func (s *staticMembership) finishRollbackCheck(now time.Duration) {
 	r, c := &s.rollback, s.core
 	cleared := s.majorities.SetOf(s.self) | s.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
-	// No peer could check the first member of a list that grows from one name.
+	// While a cluster grows from one member to three, no other voter exists that could check the original member for a
+	// rollback, so that member passes without a check.
 	onlyVoter := slices.Equal(s.pending.Before, []string{s.self}) && s.growsFromOne(now)
 	enough := onlyVoter || s.majorities.IsMajority(cleared)
 	if s.pending.Whole && !r.passed && enough {
@@ -106,7 +110,8 @@ func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
 	p.static.checked = !rolledBack
 }
 
-// baseLacks reports whether an epoch that builds on previous lacks records up to the position at.
+// baseLacks reports whether a peer has lost some of its own records. The peer is now in the given epoch, and says that
+// its earlier epochs end at previous. The argument at is the position that the peer reported before.
 func baseLacks(previous, at Position, epoch uint64) bool {
 	return at.Epoch < epoch && previous.Before(at)
 }
@@ -122,8 +127,9 @@ func statesAll(vector []VectorEntry, before map[Origin]Position) bool {
 	return true
 }
 
-// entryStates reports whether v covers the position at. Within one epoch it ignores Based, because a node that finds
-// earlier records to be missing has lost nothing.
+// entryStates reports whether the version vector entry v covers the position at. If both are in the same epoch, it
+// ignores v.Based. A node also clears that flag when it learns of older records that it never had, which is no
+// rollback.
 func entryStates(v VectorEntry, at Position) bool {
 	switch {
 	case at == Position{} || !v.Past.Before(at):
@@ -135,7 +141,8 @@ func entryStates(v VectorEntry, at Position) bool {
 	}
 }
 
-// mergeStated returns, for each origin in vector, the later of its watermark there and in before.
+// mergeStated merges a peer's new version vector with its stored one, before. For each origin in the new vector, the
+// result has the later of the two watermarks.
 func mergeStated(before map[Origin]Position, vector []VectorEntry) (stated map[Origin]Position, changed bool) {
 	stated = make(map[Origin]Position, len(vector))
 	changed = len(before) != len(vector)
@@ -150,9 +157,9 @@ func mergeStated(before map[Origin]Position, vector []VectorEntry) (stated map[O
 	return stated, changed
 }
 
-// lowerToStartup lowers a version vector to what the data directory held at startup. It is applied until the rollback
-// check has passed. Otherwise a rolled-back node could catch up with what one peer remembers, and hide that it lacks
-// more.
+// lowerToStartup caps an outgoing version vector at what the data directory held at startup. It is applied until the
+// rollback check has passed. Otherwise a rolled-back node could fetch just the records that one peer remembers it
+// having, and pass that peer's check while it still lacks other records.
 func lowerToStartup(vector []VectorEntry, cfg *Config) {
 	for i := range vector {
 		switch v, stored := &vector[i], cfg.Watermarks[vector[i].Origin]; {

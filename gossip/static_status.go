@@ -10,13 +10,13 @@ import (
 
 // Quorum describes a cluster with static membership, as one member sees it.
 type Quorum struct {
-	List    uint64   // the number of the member list; it increases with each change
+	List    uint64   // the version number of the member list; it increases with each change
 	Names   []string // the member list
 	Before  []string // the previous list, while a reconfiguration is in progress
 	Size    int      // the length of Names
 	Need    int      // how many of Names form a majority
 	Reached int      // how many voters are alive and have echoed this node, including this node if it is a voter
-	Missing []string // the other members that Reached does not count
+	Missing []string // the other members that are not reachable voters, and so are not counted in Reached
 	Whole   bool     // this node is a voter
 
 	Blocked string   // why this node cannot state a staleness bound; empty if it can
@@ -45,7 +45,7 @@ func (s *staticMembership) quorum(now time.Duration) (q Quorum, ok bool) {
 	return q, true
 }
 
-// blocked explains why this node is not a voter or has no staleness bound. It returns "" if neither is the case.
+// blocked explains why this node is not a voter or has no staleness bound. It returns "" for a voter that has a bound.
 func (s *staticMembership) blocked(now time.Duration) string {
 	names := strings.Join(s.pending.Names, ",")
 	switch {

@@ -27,7 +27,7 @@ type StoredPeer struct {
 	Fate  PeerStatus
 	Epoch uint64         // the epoch in which the member was last heard
 	Heard rescind.Millis // when the member was last heard, by this node's wall clock
-	Leave string         // the member's signed Leave message, encoded; other nodes accept no other proof
+	Leave string         // the member's signed Leave message, encoded; peers require it as proof of the departure
 }
 
 // storedState mirrors what the data directory holds about a peer.
@@ -36,10 +36,11 @@ type storedState struct {
 	loaded bool // the peer's watermark came from storage or from a tombstone
 }
 
-// silentAfter is how long a member must be unreachable before that is stored. A lost heartbeat causes no write.
+// silentAfter is how long a member must be unreachable before its status is stored as Silent. The delay keeps a single
+// lost heartbeat from causing a disk write.
 const silentAfter = 10 * time.Second
 
-// differsFrom reports whether s is worth a write. A change of Heard alone is not.
+// differsFrom reports whether s differs enough from stored to be written to disk. It ignores the Heard timestamp.
 func (s StoredPeer) differsFrom(stored StoredPeer) bool {
 	s.Heard = stored.Heard
 	return s != stored
@@ -67,15 +68,16 @@ func encodeLeave(leave *Message) string {
 
 // silence estimates for how long the member has been unreachable when this node starts.
 //
-// It uses the confirmed clock, which a wrong clock at startup cannot move. That clock lags by the node's downtime, so
-// the member may be listed for longer than necessary. The upper limit keeps the watermark from being deleted if the
-// clock was wrong when s was stored.
+// The estimate uses Config.Confirmed, which a wrong wall clock at startup cannot move. That time lags by the node's
+// downtime, so the member may be listed for longer than necessary. The result is capped, so that the member's watermark
+// is not deleted if the clock was wrong when s was stored.
 func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
 	return min(max(0, sinceEpoch(confirmed)-sinceEpoch(s.Heard)), rememberFor/2)
 }
 
-// hasUnstoredReturn reports whether p is back while storage still records it as gone. In a dynamic cluster, it is also
-// true while storage has an earlier epoch of p, because a relayed Leave of that epoch would end p after a restart.
+// hasUnstoredReturn reports whether p has come back while storage still records it as gone. In a dynamic cluster, it is
+// also true while storage has an earlier epoch of p. If this node restarted in that state, a relayed Leave message from
+// that epoch would make it treat p as departed.
 //
 // This node does not echo such a peer. Once echoed, p acknowledges writes, and this node's staleness bound must cover
 // these even after a restart.

@@ -11,7 +11,7 @@ import (
 // These constants bound the memory that one stream uses.
 const (
 	maxAhead   = 1 << 15 // out-of-order records that are kept for the repair log
-	maxAheads  = 64      // out-of-order runs
+	maxAheads  = 64      // separate ranges of out-of-order records that are tracked
 	maxPending = 8       // echoes that wait for the watermark to advance
 )
 
@@ -29,8 +29,8 @@ type stream struct {
 	// log holds the most recent records, ending at sequence number received.
 	log repairLog
 
-	// ahead holds the runs that arrived out of order. Invariant: the runs are in ascending order, they neither
-	// overlap nor touch, and the first starts after received+1.
+	// ahead holds the runs (ranges of consecutive records) that arrived out of order. Invariant: the runs are in ascending
+	// order, they neither overlap nor touch, and the first starts after received+1.
 	ahead []run
 }
 
@@ -84,7 +84,8 @@ func (s *stream) seen(first uint64) uint64 {
 	return 0
 }
 
-// unseen returns the distance from sequence number first to the next run, or the largest uint64 if no run follows.
+// unseen returns how many consecutive records are missing, starting at sequence number first. It returns the largest
+// uint64 if no later record has arrived.
 func (s *stream) unseen(first uint64) uint64 {
 	for _, a := range s.ahead {
 		if a.first > first {
@@ -125,7 +126,7 @@ func (s *stream) remember(a run) {
 	s.ahead = slices.Delete(s.ahead, min(len(s.ahead), maxAheads), len(s.ahead))
 }
 
-// join advances the watermark over the runs that it has reached.
+// join advances the watermark over the out-of-order records that no gap separates from it any more.
 func (s *stream) join() {
 	for len(s.ahead) > 0 && s.ahead[0].first <= s.received+1 {
 		a := s.ahead[0]
@@ -170,8 +171,8 @@ func (s *stream) skip(seq uint64) {
 	s.join()
 }
 
-// gap returns the first and the last missing sequence number above after. One request for that whole range repairs
-// many losses in a single round trip.
+// gap returns the first and the last missing sequence number that are greater than the argument after. The range may
+// include records that have arrived, because one request for all of it repairs many losses in a single round trip.
 func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	if after >= s.head {
 		return 0, 0, false

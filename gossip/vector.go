@@ -18,8 +18,9 @@ func (p *peer) entry() Position {
 	return p.past
 }
 
-// advancedWatermarks returns the entries that have advanced since they were stored. awaited is true if an origin is
-// waiting for one of them: its records are on disk, but were not acknowledged while its earlier epochs were missing.
+// advancedWatermarks returns the version vector entries that have advanced since they were last stored. awaited is true
+// if an origin is waiting for one of them to be committed. That happens when the origin's records are on disk, but this
+// node could not acknowledge them while it lacked the origin's earlier epochs.
 func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) {
 	entries = map[Origin]Position{}
 	for _, p := range c.peers.all() {
@@ -36,7 +37,8 @@ func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) 
 	return entries, awaited
 }
 
-// watermarksStored records that a commit with these entries is durable, and acknowledges those of current epochs.
+// watermarksStored records that a commit with these version vector entries is durable. It sends an acknowledgement to
+// each peer whose entry has advanced within that peer's current epoch.
 func (c *Core) watermarksStored(entries map[Origin]Position) {
 	for _, p := range c.peers.all() {
 		if at, ok := entries[p.origin]; ok && p.committed.Before(at) {
@@ -58,8 +60,8 @@ func (c *Core) acknowledge(p *peer, at Position) {
 	c.out.sendTo(p.origin, &Ack{At: at, Roll: c.membership.config()})
 }
 
-// durableView returns how much of p's streams is stored. If based is false, at covers only records of the current epoch
-// and acknowledges nothing.
+// durableView returns how much of p's streams this node has stored: at for p's current epoch, and past for the earlier
+// epochs. based is true if at also implies all earlier epochs. Otherwise at does not count as an acknowledgement.
 func (p *peer) durableView() (at, past Position, based bool) {
 	switch {
 	case p.logged:
@@ -68,7 +70,7 @@ func (p *peer) durableView() (at, past Position, based bool) {
 		return p.committed, p.past, true
 	case p.committed.Epoch < p.epoch:
 		return Position{Epoch: p.epoch, Seq: p.durable}, p.committed, false
-	default: // earlier records turned out to be missing, see buildsOn
+	default: // this node has learned that it lacks records of p's earlier epochs; see peer.buildsOn
 		return Position{Epoch: p.epoch, Seq: p.durable}, p.past, false
 	}
 }

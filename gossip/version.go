@@ -17,7 +17,8 @@ func (h *heartbeater) observeVersion(now time.Duration, m Message) {
 	}
 }
 
-// writesOlder reports whether a message to one node or, if to is 0, to all must use the older protocol version.
+// writesOlder reports whether a message to the given node must use the older protocol version. An origin of 0 stands
+// for a broadcast.
 func (h *heartbeater) writesOlder(now time.Duration, to Origin) bool {
 	if p := h.peers.get(to); p != nil && p.heartbeat != nil {
 		return wire.NeedsOlder(*p.heartbeat)

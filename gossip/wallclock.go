@@ -48,8 +48,8 @@ func sinceEpoch(m rescind.Millis) time.Duration {
 // observe takes a reading of the wall clock, which may have jumped, and returns the new offset.
 func (w *wallClock) observe(now time.Duration, wall rescind.Millis) (offset time.Duration) {
 	offset = sinceEpoch(wall) - now
-	// The peers' clocks are assumed not to have jumped. A local jump therefore disagrees with all of them at once,
-	// until they are measured again.
+	// If the local wall clock has jumped, shift every peer's skew by the size of the jump. The peers' clocks are assumed
+	// not to have jumped. The shifted values apply until each skew is measured again.
 	for _, p := range w.peers.all() {
 		p.skew.least -= offset - w.offset
 		p.skew.most -= offset - w.offset
