@@ -8,20 +8,20 @@ import (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// mask is how Pebble stores a checksum; unmask undoes it.
+// mask converts a CRC to the form that Pebble stores. unmask is the inverse.
 func mask(sum uint32) uint32   { return bits.RotateLeft32(sum, -15) + 0xa282ead8 }
 func unmask(sum uint32) uint32 { return bits.RotateLeft32(sum-0xa282ead8, 15) }
 
-// A disk writes whole sectors. A write that was torn between two left old bytes
-// in one of them; only if those are few may they differ from the new ones by a
-// single bit, and not be damage.
+// A disk writes whole sectors, so a torn write leaves old bytes in some sectors. If fewer than few bytes of a chunk lie
+// in such a sector, the old bytes may differ from the new ones by a single bit by chance. Only then is a one-bit
+// difference not treated as damage.
 const (
 	sector = 512
 	few    = 32
 )
 
-// oneBitOff reports whether one flipped bit makes the bytes at i a chunk. Such a
-// chunk was complete and has been damaged since.
+// oneBitOff reports whether flipping one bit would make the bytes at offset i a valid chunk. Such a chunk was written
+// completely and damaged later.
 func (c chunks) oneBitOff(i int) bool {
 	if i+c.form.header > len(c.data) {
 		return false
@@ -45,19 +45,18 @@ func (c chunks) oneBitOff(i int) bool {
 	return false
 }
 
-// tearable reports whether the byte at may be an old one in the chunk from start
-// to end. Behind a manifest there is nothing old but zeros.
+// tearable reports whether a torn write could explain a wrong byte at offset at, in the chunk from start to end. A
+// manifest never overwrites old data, so a torn write leaves only zeros there.
 func (c chunks) tearable(at, start, end int) bool {
 	from, to := max(at/sector*sector, start), min((at/sector+1)*sector, end)
 	return to-from < few && (c.form.numbered || zero(c.data[from:to]))
 }
 
-// flipExplains returns where in body there is a bit that changes its checksum by
-// diff, if body with that bit flipped is a chunk of this file, else -1.
+// flipExplains looks for a bit in body whose flip changes the checksum by diff and gives a valid header for this file.
+// It returns the offset of that bit's byte, or -1.
 //
-// A checksum is linear, so that the change depends on the distance from the end
-// alone: it is that of a last byte with this bit set, moved on by a zero byte for
-// each byte of distance.
+// A CRC is linear, so the effect of a flip depends only on the bit's distance from the end. The loop starts with the
+// effect of each bit in the last byte, and advances it by one zero byte for each byte of distance.
 func (c chunks) flipExplains(body []byte, diff uint32) int {
 	var moved [8]uint32
 	for bit := range moved {

@@ -19,19 +19,19 @@ import (
 	"rescind"
 )
 
-// This file makes it cheap to commit many records, as a new member does.
+// This file speeds up large commits, such as those of a joining member that downloads a snapshot.
 
-// From minSorted records on a batch is sorted, so that Pebble need not search its skip list from the top for
-// each. From minTable on, one of a transfer becomes a table of its own.
+// A batch of at least minSorted records is sorted first, so that Pebble need not search its skip list from the top for
+// each record. During a snapshot transfer, a batch of at least minTable records is written directly as a table.
 const (
 	minSorted = 1 << 10
 	minTable  = 1 << 14
 )
 
-// sorter sorts batches, one at a time, in memory that it keeps. The zero value is ready for use.
+// sorter sorts one batch at a time and reuses its buffer between batches. The zero value is ready for use.
 type sorter struct{ memory []uint64 }
 
-// inKeyOrder yields records in the order of their keys, those of one key joined.
+// inKeyOrder yields records in key order. It merges records that have the same key into one.
 func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 	return func(yield func(rescind.Record) bool) {
 		if len(records) == 0 {
@@ -39,7 +39,7 @@ func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 		}
 		order := s.order(records)
 		last := records[order[0]%MaxBatch]
-		var fetched [128]rescind.Record // in a loop of their own, so that the cache misses overlap
+		var fetched [128]rescind.Record // filled in a separate loop, so that the cache misses overlap
 		for part := range slices.Chunk(order, len(fetched)) {
 			for i, at := range part {
 				fetched[i] = records[at%MaxBatch]
@@ -57,7 +57,7 @@ func (s *sorter) inKeyOrder(records []rescind.Record) iter.Seq[rescind.Record] {
 	}
 }
 
-// order is roughOrder, with the records that share a rank in the order of their keys.
+// order returns the result of roughOrder with ties broken by the full key, so that it is in exact key order.
 func (s *sorter) order(records []rescind.Record) []uint64 {
 	s.memory = slices.Grow(s.memory, 2*len(records))
 	order := roughOrder(records, s.memory[:2*len(records)])
@@ -80,9 +80,9 @@ func compareKeys(a, b rescind.Record) int {
 	return cmp.Or(cmp.Compare(a.Digest.Hi, b.Digest.Hi), cmp.Compare(a.Digest.Lo, b.Digest.Lo))
 }
 
-// roughOrder returns rank*MaxBatch + index for each record, in ascending order. The rank is the first 44 bits
-// in which keys can differ, so few records share one. It is a radix sort, which takes linear time, and
-// memory twice as long as records.
+// roughOrder sorts records by rank and returns rank*MaxBatch + index for each. A record's rank is the first 44 bits in
+// which the keys can differ, so ties are rare. The radix sort takes linear time. memory must have twice as many
+// elements as records.
 func roughOrder(records []rescind.Record, memory []uint64) []uint64 {
 	const digit = 1 << 11
 	keys, spare := memory[:len(records)], memory[len(records):]
@@ -113,9 +113,9 @@ func roughOrder(records []rescind.Record, memory []uint64) []uint64 {
 	return keys
 }
 
-// ingest makes records durable as one sorted table, which passes Pebble's log and memory by.
+// ingest makes records durable as one sorted table, bypassing Pebble's log and memtable.
 func (s *Store) ingest(records []rescind.Record) error {
-	// Pebble removes a file of such a name when it opens the folder, if a crash has left it.
+	// If a crash leaves this file behind, Pebble recognizes the name as temporary and deletes it at the next Open.
 	path := s.fs.PathJoin(s.dir, fmt.Sprintf("temporary.%06d.dbtmp", s.compactions.tables.Add(1)))
 	return s.guardedWrite("commit a table", func() error {
 		file, err := s.failStop.Create(path, vfs.WriteCategoryUnspecified)
@@ -124,7 +124,7 @@ func (s *Store) ingest(records []rescind.Record) error {
 		}
 		table := sstable.NewWriter(objstorageprovider.NewFileWritable(file), sstable.WriterOptions{
 			TableFormat: s.db.TableFormat(), MergerName: joins.Name,
-			// The compaction that follows makes blocks as usual.
+			// Large uncompressed blocks are fast to write. A later compaction rewrites them with the usual settings.
 			BlockSize: 32 << 10, Compression: sstable.NoCompression,
 		})
 		sorting := cmp.Or(s.compactions.sorter.Swap(nil), new(sorter))
@@ -142,25 +142,25 @@ func (s *Store) ingest(records []rescind.Record) error {
 	})
 }
 
-// maxPostponed bounds the tables whose compaction is postponed, far below the number at which
-// Pebble stops writes, and below openFiles. They hold some 13 M records.
+// maxPostponed is the number of tables at which postponed compactions resume. That many tables hold about 13 million
+// records. The limit is below openFiles, and far below the number at which Pebble stops writes.
 const maxPostponed = 192
 
-// compactions postpones Pebble's compactions while the folder is filled. Every table of a transfer
-// overlaps every other, so that they would write all that has come again and again, and take
-// the processor from a node that is not ready yet.
+// compactions postpones Pebble's compactions during a snapshot transfer. All tables of a transfer overlap, so
+// compactions would rewrite the received data repeatedly and take CPU time from a node that is not ready yet.
 type compactions struct {
 	pebble.CompactionScheduler
 
 	postponed atomic.Bool
-	tables    atomic.Int64 // written since the folder was opened
+	tables    atomic.Int64 // the number of tables written since Open
 
-	// sorter waits here from one table to the next, until the postponement ends. A sync.Pool would
-	// lose it, since garbage is collected more often than a table is written.
+	// sorter caches the sort buffer between tables until compactions resume. A sync.Pool would lose the buffer, because
+	// garbage collection runs more often than a table is written.
 	sorter atomic.Pointer[sorter]
 }
 
-// TrySchedule is part of pebble.CompactionScheduler. Once refused, Pebble waits to be given a turn.
+// TrySchedule implements pebble.CompactionScheduler. After a refusal, Pebble waits until the scheduler grants it a
+// compaction.
 func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	if c.postponed.Load() {
 		return false, nil
@@ -168,7 +168,7 @@ func (c *compactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return c.CompactionScheduler.TrySchedule()
 }
 
-// postpone begins or ends the postponement, and reports whether it is in force.
+// postpone suspends or resumes compactions, and reports whether they are now suspended.
 func (c *compactions) postpone(wanted bool) bool {
 	postpone := wanted && c.tables.Load() < maxPostponed
 	if !postpone {
@@ -176,7 +176,7 @@ func (c *compactions) postpone(wanted bool) bool {
 	}
 	if c.postponed.Swap(postpone) && !postpone {
 		if free, turn := c.CompactionScheduler.TrySchedule(); free {
-			turn.Done() // which passes the turn on to what waits
+			turn.Done() // releasing the slot grants it to a waiting compaction
 		}
 	}
 	return postpone

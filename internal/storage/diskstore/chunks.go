@@ -11,16 +11,15 @@ import (
 //	checksum 4, length 2, kind 1, payload                                   manifest
 //	checksum 4, length 2, kind 1, log number 4, synced offset 8, payload    log
 //
-// little-endian, where the checksum covers all from kind on. "Synced offset" is
-// how much of the log was surely synced when the chunk was written. A block that
-// has no room for another header ends in zeros. A log may be a used file written
-// over: what follows its end then has another log number.
+// All numbers are little-endian, and the checksum covers everything from kind on. "Synced offset" is how much of the
+// log was known to be synced when the chunk was written. A block without space for another header ends in zeros. A log
+// may overwrite a recycled file; the old chunks after its end then have another log number.
 const (
 	blockLen     = 32 << 10
-	checksumFrom = 6 // of a header
+	checksumFrom = 6 // the offset in a chunk header at which the checksummed bytes start
 )
 
-// chunkForm tells the two apart.
+// chunkForm describes the chunk header of either a manifest or a log.
 type chunkForm struct {
 	header           int
 	minKind, maxKind byte
@@ -51,7 +50,7 @@ func (c chunks) at(i, length int) []byte {
 
 func (c chunks) length(i int) int { return int(binary.LittleEndian.Uint16(c.data[i+4:])) }
 
-// mine reports whether body can be a chunk of this file, checksum apart.
+// mine reports whether body has a chunk kind and log number that fit this file. It does not verify the checksum.
 func (c chunks) mine(body []byte) bool {
 	kind := body[0]
 	return kind >= c.form.minKind && kind <= c.form.maxKind &&
@@ -70,8 +69,8 @@ func (c chunks) valid(i int) int {
 	return checksumFrom + len(body)
 }
 
-// inspect returns ErrCorrupt if the chunks end for another reason than that
-// nothing was written after them or that the last write was torn.
+// inspect returns ErrCorrupt if the valid chunks end because of damage. A clean end and a torn last write are not
+// errors.
 func (c chunks) inspect() error {
 	end := c.end()
 	if later, ok := c.provesMore(end); ok {
@@ -83,7 +82,7 @@ func (c chunks) inspect() error {
 	return nil
 }
 
-// end returns where the first chunk should be that is not valid.
+// end returns the offset at which the run of valid chunks from the start of the file ends.
 func (c chunks) end() int {
 	i := 0
 	for {
@@ -99,9 +98,9 @@ func (c chunks) end() int {
 	}
 }
 
-// provesMore looks for a chunk after end that was written when the one at end
-// was on disk already. A manifest is synced after each record; a chunk of a log
-// says itself how much was.
+// provesMore looks for a valid chunk after end which proves that the invalid chunk at end had been synced, and so was
+// not torn. In a manifest any later chunk proves that, because each record is synced. In a log, the later chunk's
+// synced offset must exceed end.
 func (c chunks) provesMore(end int) (later int, ok bool) {
 	for i := end + 1; i+c.form.header <= len(c.data); i++ {
 		if !c.mine(c.data[i+checksumFrom:]) || c.valid(i) == 0 {

@@ -12,19 +12,19 @@ import (
 	"rescind"
 )
 
-// Clock is what the folder remembers of the wall clock, so that a node that starts
-// with one that is far ahead does not take what it holds for lapsed. The zero
-// value is that of a new folder.
+// Clock is the stored state of the clock that decides when records expire. It keeps a node that starts with a wall
+// clock far in the future from treating its records as expired. A new data directory has the zero value.
 type Clock struct {
-	// Confirmed is the time up to which records in memory have lapsed.
+	// Confirmed is the time up to which records in memory have expired.
 	Confirmed rescind.Millis
 
-	// Waiting is the time up to which records on disk will have lapsed once it has
-	// waited long enough, and Waited for how long the node has run meanwhile.
+	// Waiting is a pending cutoff: records on disk that expire by then are deleted after a waiting period. Waited is how
+	// long the node has run since that period began.
 	Waiting rescind.Millis
 	Waited  time.Duration
 
-	// Trials holds the leads of the wall clock that are not confirmed yet. The store does not interpret it.
+	// Trials encodes the forward jumps of the wall clock that the node does not trust yet. The store does not interpret
+	// it.
 	Trials string
 }
 
@@ -68,9 +68,9 @@ func (s *Store) Clock() (c Clock, err error) {
 	return c, err
 }
 
-// trialsOf returns the trials that were stored together with clock. It returns "" if the trials belong to another
-// clock: a release without trials overwrites only the clock, and the trials then miss all that the wall clock has
-// done since.
+// trialsOf returns the Clock.Trials that was stored together with the encoded clock, or "" if the stored Trials belongs
+// to another clock value. That happens when an older release overwrites only the clock. The stored Trials then lacks
+// the later jumps of the wall clock.
 func (s *Store) trialsOf(clock []byte) (string, error) {
 	b, err := s.get(keyTrials)
 	if err != nil && !errors.Is(err, pebble.ErrNotFound) {
@@ -82,10 +82,10 @@ func (s *Store) trialsOf(clock []byte) (string, error) {
 	return "", nil
 }
 
-// KeepClock stores c durably. Pebble keeps a write without a sync in memory, so an idle node that
-// is killed would lose every clock of its run. The errors are those of Commit.
+// KeepClock stores c durably. It syncs because Pebble buffers unsynced writes in memory, so an idle node that is killed
+// would lose every clock update since it started. It returns the same errors as Commit.
 func (s *Store) KeepClock(c Clock) error {
-	s.measureSpace() // here, since this is called each minute and may wait for the disk
+	s.measureSpace() // done here because KeepClock runs every minute and may block on the disk
 	return s.shared(func() error {
 		return s.write("store the clock", func(b *pebble.Batch) error {
 			clock := c.append(nil)

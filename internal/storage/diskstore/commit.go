@@ -16,35 +16,34 @@ import (
 // holds a batch in memory and takes at most 4 GiB.
 const MaxBatch = 1 << 20
 
-// Batch is what is made durable together. Nothing in it but Forget takes away
-// anything that is stored.
+// Batch is a set of changes that Commit makes durable together. Only the field Forget deletes stored data.
 type Batch struct {
-	// Records are joined by the caller with what it knows of their digests. The
-	// store joins only within an expiry bucket: a record that has moved on to a
-	// later one must take along what its older self said, which goes earlier.
+	// Records holds the revocations to store. The caller must first merge each record with the record that it already has
+	// for the same digest. The store merges only within one expiry bucket, so a record that moves to a later bucket must
+	// include the older version, which is deleted first.
 	Records []rescind.Record
 
-	// Own says that this node's own records of the epoch up to that number are
-	// in this batch or in one whose Commit has returned nil. 0 means unchanged.
+	// Own is the sequence number up to which this node's own records of the current epoch are stored, either in this batch
+	// or in one that was committed successfully. 0 means unchanged.
 	Own uint64
 
-	// Complete says that the folder holds all that there was when its node became
-	// ready: see Identity.
+	// Complete marks the data directory as holding every revocation that existed when the node became ready. See
+	// Identity.Complete.
 	Complete bool
 
-	// Filling says that the node is not ready, and that a transfer may bring much more. Compactions are
-	// postponed until a batch comes without it, Drop is called, or very many tables wait. After a crash
-	// during the commit, the records of such a batch may be there without the rest.
+	// Filling indicates that the node is not ready and that a snapshot transfer may bring many more records. The store
+	// then postpones compactions until a batch has Filling unset, Drop is called, or too many tables accumulate. Such a
+	// batch is not atomic: a crash during Commit may store its records without its other fields.
 	Filling bool
 
-	Founder    uint64      // the identity of an open cluster; 0: unchanged
-	Watermarks []Watermark // those that have moved
-	Roll       []byte      // what this node knows of the named members; nil: unchanged
-	Notes      []Note      // each replaces the one of its origin
-	Forget     []uint64    // origins whose watermark and note are dropped, also where this batch has one
+	Founder    uint64      // the cluster ID of an open cluster; 0 means unchanged
+	Watermarks []Watermark // the watermarks that have advanced
+	Roll       []byte      // the encoded member configuration; nil means unchanged
+	Notes      []Note      // each note replaces the stored note with the same origin
+	Forget     []uint64    // origins whose watermark and note are deleted, even if this batch sets them
 }
 
-// Validate refuses what can not be stored.
+// Validate returns an error if b exceeds MaxBatch or contains an invalid record.
 func (b Batch) Validate() error {
 	if len(b.Records) > MaxBatch || len(b.Watermarks)+len(b.Notes)+len(b.Forget) > MaxBatch {
 		return fmt.Errorf("a batch of %d records and %d positions of streams; %d are allowed",
@@ -115,12 +114,11 @@ func withdrawals(records []rescind.Record) (found []rescind.Record) {
 	return found
 }
 
-// Commit makes b durable: once it returns nil, b survives a crash as a whole.
-// Commits may run at once, also of one digest, and then share an fsync.
+// Commit makes b durable: once it returns nil, all of b survives a crash. Commits may run concurrently, even for the
+// same digest, and then share an fsync.
 //
-// After an error that is ErrFailed, b may be there or not after a restart, and
-// every later call fails likewise. A batch that is too large or holds a record
-// that is none is refused, and the store goes on.
+// After ErrFailed, b may or may not be present after a restart, and every later call also fails. Commit rejects a batch
+// that is too large or contains an invalid record; the store then remains usable.
 func (s *Store) Commit(b Batch) error {
 	if err := b.Validate(); err != nil {
 		return err
@@ -133,7 +131,7 @@ func (s *Store) Commit(b Batch) error {
 			if err := s.ingest(b.Records); err != nil {
 				return err
 			}
-			b.Records = withdrawals(b.Records) // for their second key
+			b.Records = withdrawals(b.Records) // issuer withdrawals are also stored under prefixWithdrawal
 		}
 		return s.write("commit", b.fill, pebble.Sync)
 	})
@@ -143,19 +141,18 @@ func (s *Store) Commit(b Batch) error {
 	return err
 }
 
-// Drop forgets the records whose expiry bucket has lapsed as a whole at now; a
-// clock that was set back drops nothing. It does not wait for the disk: a crash
-// may bring dropped records back, which Load then leaves out. Its errors are
-// those of Commit.
+// Drop deletes the expiry buckets in which every record has expired at now. If the clock was set back, it deletes
+// nothing. Drop does not sync, so deleted records may reappear after a crash; Load skips them. Drop returns the same
+// errors as Commit.
 func (s *Store) Drop(now rescind.Millis) error {
 	return s.shared(func() error {
-		s.compactions.postpone(false) // in a quiet cluster no batch may come to end it
+		s.compactions.postpone(false) // resume compactions: in an idle cluster, no commit may come to do so
 		end := firstLive(now)
 		if err := s.endLegacy(end); err != nil {
 			return err
 		}
 		some, err := s.any(bucketKey(prefixRecord, 0), bucketKey(prefixRecord, end))
-		if err != nil || !some { // a range deletion a minute of nothing would add up
+		if err != nil || !some { // skip empty ranges, or a useless range deletion would be added every minute
 			return err
 		}
 		return s.write("delete expired revocations", func(b *pebble.Batch) error {
@@ -167,7 +164,7 @@ func (s *Store) Drop(now rescind.Millis) error {
 	})
 }
 
-// any reports whether there is a key from start to before end.
+// any reports whether a key exists in the range [start, end).
 func (s *Store) any(start, end []byte) (bool, error) {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {
@@ -180,7 +177,7 @@ func (s *Store) any(start, end []byte) (bool, error) {
 	return some, nil
 }
 
-// shared runs f while the store can't be closed.
+// shared runs f under the read lock, which keeps the store open. It returns ErrClosed if the store is closed.
 func (s *Store) shared(f func() error) error {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
@@ -201,9 +198,9 @@ func (s *Store) write(what string, fill func(*pebble.Batch) error, sync *pebble.
 	})
 }
 
-// guardedWrite runs a write. The failStopFS is asked before, so that nothing is tried after a failure, and after,
-// because Pebble does not know of failures: the failStopFS learns of one before any commit that it may
-// concern returns.
+// guardedWrite runs write and checks failStopFS for a failure before and after it. The first check prevents writes
+// after a failure. The second is needed because failStopFS hides failures from Pebble. It records a failure before any
+// affected commit returns.
 func (s *Store) guardedWrite(what string, write func() error) error {
 	err := s.failStop.err()
 	if err == nil {

@@ -11,8 +11,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// canonical names dir in one way only: the lock is the process's, so that within
-// one process it is the name that keeps two stores apart.
+// canonical returns the absolute path of dir with symbolic links resolved. The file lock belongs to the whole process,
+// so within a process only the path reveals that two stores use the same directory.
 func canonical(dir string) (string, error) {
 	dir, err := filepath.Abs(dir)
 	if err != nil {
@@ -22,14 +22,14 @@ func canonical(dir string) (string, error) {
 	if err == nil {
 		return resolved, nil
 	}
-	// It is not there yet: its parent may be reached through a link.
+	// dir does not exist yet, but the path of its parent may contain a symbolic link.
 	if parent, err := filepath.EvalSymlinks(filepath.Dir(dir)); err == nil {
 		return filepath.Join(parent, filepath.Base(dir)), nil
 	}
 	return dir, nil
 }
 
-// lockFolder makes the folder and takes it for this process.
+// lockFolder creates the data directory if necessary and locks it for this process.
 func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	if err := makeFolder(fs, dir); err != nil {
 		return nil, err
@@ -46,9 +46,8 @@ func lockFolder(fs vfs.FS, dir string) (*pebble.Lock, error) {
 	}
 }
 
-// makeFolder makes dir and its missing parents for this user alone, and their
-// entries durable: otherwise a power failure could take the folder with all that
-// was synced inside it.
+// makeFolder creates dir and its missing parents with access for the current user only, and syncs their directory
+// entries. Otherwise a power failure could lose dir with all the synced files in it.
 func makeFolder(fs vfs.FS, dir string) error {
 	parents := []string{fs.PathDir(dir)}
 	for p := parents[0]; ; p = fs.PathDir(p) {

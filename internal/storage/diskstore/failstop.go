@@ -27,24 +27,24 @@ type failStopFS struct {
 	onTrip  func(error)           // called once
 	scratch *vfs.MemFS            // holds what Pebble creates after the failure
 
-	// After a failure, a compaction would copy the disk into memory, so it blocks until the store closes released.
-	// It does not block until opened is true, because Pebble's Open waits for running compactions.
+	// After a write failure, a compaction would copy the data on disk into memory. So a compaction blocks until the
+	// channel released is closed. Compactions block only once opened is true, because Pebble's Open waits for them.
 	opened   atomic.Bool
 	released chan struct{}
 	once     sync.Once
 
-	syncs *telemetry.Histogram // of the log
+	syncs *telemetry.Histogram // the durations of the write-ahead log's syncs
 
 	descriptorWaits  atomic.Uint64 // how often a file could not be opened for lack of a descriptor
 	onDescriptorWait func(error)   // called when an operation starts to wait for a descriptor
-	giveUp           chan struct{} // closed when nothing waits for a descriptor any more
+	giveUp           chan struct{} // closed to make operations stop waiting for a descriptor
 	closed           sync.Once     // schedules the closing of giveUp
 }
 
-// descriptorPause is how long to wait before a file is opened again.
+// descriptorPause is the pause between attempts to open a file while the process has no free file descriptor.
 const descriptorPause = 20 * time.Millisecond
 
-// descriptorGrace is how long a closing store still waits.
+// descriptorGrace is how long operations keep waiting for a free file descriptor after Close is called.
 const descriptorGrace = time.Second
 
 // opening runs op, which opens a file, and retries until the process has a free descriptor. EMFILE and ENFILE say
@@ -77,7 +77,8 @@ func (f *failStopFS) closing() {
 	f.closed.Do(func() { time.AfterFunc(descriptorGrace, func() { close(f.giveUp) }) })
 }
 
-// errStopped is returned to Pebble for tables, the only files whose errors it survives.
+// errStopped is returned to Pebble for table writes after a failure. Tables are the only files whose write errors
+// Pebble survives.
 var errStopped = errors.New("an earlier write failed")
 
 // mergeCategory is Pebble's category for the files that compactions write.
@@ -89,7 +90,7 @@ func newFailStopFS(disk vfs.FS, dir string, onTrip func(error)) *failStopFS {
 		syncs: telemetry.NewHistogram(SyncBounds),
 	}
 	if err := f.scratch.MkdirAll(dir, 0o700); err != nil {
-		f.trip(err) // it is memory: this does not happen
+		f.trip(err) // cannot happen on an in-memory file system
 	}
 	return f
 }
@@ -112,7 +113,7 @@ func (f *failStopFS) trip(cause error) {
 // release lets waiting background work end with an error.
 func (f *failStopFS) release() { f.once.Do(func() { close(f.released) }) }
 
-// do runs op unless a write has failed before, and hides its error.
+// do runs op unless an earlier write has failed. If op fails, do records the error instead of returning it.
 func (f *failStopFS) do(op func() error) {
 	if f.err() != nil {
 		return
@@ -128,7 +129,8 @@ func isTable(name string) bool {
 
 func isLog(name string) bool { return strings.HasSuffix(name, ".log") }
 
-// create makes a file by op or, when writing has failed, in memory.
+// create creates a file on disk by calling op. After a write failure, it creates the file in memory instead, or returns
+// errStopped for a compaction's output.
 func (f *failStopFS) create(
 	name string, category vfs.DiskWriteCategory, op func() (vfs.File, error),
 ) (vfs.File, error) {

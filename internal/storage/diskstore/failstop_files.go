@@ -48,14 +48,14 @@ func (f *failStopFS) OpenDir(name string) (vfs.File, error) {
 	return &failStopFile{File: dir, failStop: f, name: name, isDir: true}, nil
 }
 
-// Link returns its error: Pebble links only tables that it ingests, and copies one where that fails, as
-// on a file system without hard links.
+// Link returns the disk's error without stopping the store. Pebble links only the tables that it ingests, and copies a
+// table if linking fails, for example on a file system without hard links.
 func (f *failStopFS) Link(from, to string) error {
 	if f.err() != nil {
 		return errStopped
 	}
 	if err := f.FS.Link(from, to); err != nil {
-		return errors.New(err.Error()) // Linux says EPERM there, at which Pebble would give up
+		return errors.New(err.Error()) // hide the errno: without hard links Linux returns EPERM, and Pebble would not copy
 	}
 	return nil
 }
@@ -197,14 +197,14 @@ func (f *failStopFile) sync(sync func() error) error {
 	return f.do(func() error { return f.failStop.timed(sync) })
 }
 
-// zeros is the most that a log is filled ahead.
+// zeros is the padding that fillAhead appends to a log. Its length is the most that one call writes.
 var zeros [256 << 10]byte
 
-// fillAhead writes zeros behind a log that has outgrown its file, as many as it is long. Later commits then
-// overwrite blocks that the file has already, so that their syncs need not write its size as well (as with
-// PostgreSQL's wal_init_zero). Large commits would use them up too soon to gain by it. Pebble takes zeros for
-// the end of the newest log, and ends older ones with a trailer. WriteAt works because Pebble does not open a log
-// with O_APPEND, which it does not promise.
+// fillAhead extends a log that has reached the end of its file with zeros: as many as the log is long, up to 256 KiB.
+// Later commits then overwrite existing blocks, so their syncs need not update the file size (as with PostgreSQL's
+// wal_init_zero). It does nothing after a large commit, because such commits consume the zeros too quickly to benefit.
+// Pebble treats zeros as the end of the newest log, and ends older logs with a trailer. WriteAt relies on Pebble not
+// opening logs with O_APPEND, which Pebble does not guarantee.
 func (f *failStopFile) fillAhead() error {
 	large := f.end-f.synced > int64(len(zeros)/8)
 	if f.synced = f.end; large || f.end < f.filled {
@@ -220,7 +220,7 @@ func (f *failStopFile) SyncTo(length int64) (full bool, err error) {
 	return full, err
 }
 
-// Close closes the file on the disk also after a failure, for its descriptor.
+// Close closes the file on disk even after a write failure, to release its descriptor.
 func (f *failStopFile) Close() error {
 	if err := f.File.Close(); err != nil {
 		f.failStop.trip(err)

@@ -29,9 +29,8 @@ import (
 //	r <bucket 8> <digest 16>  record: issued before 8, expires at 8
 //	w <bucket 8> <digest 16>  a record that withdraws an issuer, once more; missing in folders of older versions
 //
-// All numbers are big-endian. A record whose expiry moves to a later bucket is
-// written again there; the old one stays until its bucket goes, which is
-// harmless because records join.
+// All numbers are big-endian. If a record's expiry moves to a later bucket, the record is written there again. The old
+// copy stays until its bucket is deleted, which is harmless because records merge.
 const format = 1
 
 // legacyFormat replaces format while a directory may hold legacy records (see package legacy). Earlier
@@ -65,9 +64,9 @@ var (
 	keyFounder  = []byte{prefixFounder}
 )
 
-// BucketWidth is how much later than its time a record may leave the disk. A
-// wider bucket keeps the dead longer; a narrower one costs more range
-// deletions and lets more records be stored twice when their expiry moves.
+// BucketWidth is the time span of an expiry bucket, the unit in which records are deleted. A record may stay on disk
+// this long after it expires. Wider buckets keep expired records longer. Narrower buckets need more range deletions,
+// and store more records twice when their expiry is extended.
 const BucketWidth = 10 * time.Minute
 
 // bucketOf returns the bucket of the records that expire at t.
@@ -81,15 +80,15 @@ const (
 	recordKeyLen = bucketKeyLen + 16
 )
 
-// bucketKey is where a bucket of records or of withdrawals starts.
+// bucketKey returns the lowest key of an expiry bucket. prefix is prefixRecord or prefixWithdrawal.
 func bucketKey(prefix byte, bucket uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{prefix}, bucket)
 }
 
-// firstLive returns the first bucket that may hold a record which has not lapsed at now.
+// firstLive returns the first expiry bucket that may hold a record that has not expired at now.
 func firstLive(now rescind.Millis) uint64 {
 	margin := rescind.Millis(rescind.RetentionMargin.Milliseconds())
-	if now < margin { // the subtraction could wrap round and everything look lapsed
+	if now < margin { // the subtraction could wrap around and make every record look expired
 		return 0
 	}
 	return bucketOf(now - margin)
@@ -98,13 +97,13 @@ func firstLive(now rescind.Millis) uint64 {
 // entry is the key of a record, followed by its value.
 type entry [bucketKeyLen + recordfmt.Size]byte
 
-// set makes e the entry of r, and returns its parts.
+// set encodes r into e and returns the key and the value, which point into e.
 func (e *entry) set(prefix byte, r rescind.Record) (key, value []byte) {
 	r.Append(binary.BigEndian.AppendUint64(append(e[:0], prefix), bucketOf(r.ExpiresAt)))
 	return e[:recordKeyLen], e[recordKeyLen:]
 }
 
-// damaged says what was found that this software does not write.
+// damaged returns an ErrCorrupt that describes the invalid data that was found.
 func damaged(what string, args ...any) error {
 	return fmt.Errorf("%w: found "+what, append([]any{ErrCorrupt}, args...)...)
 }
@@ -138,8 +137,7 @@ func noteKey(origin uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{prefixNote}, origin)
 }
 
-// withLeave is set in the first byte of a note, the fate, if its member's word that it
-// left stands before the name.
+// withLeave is a flag in the first byte of an encoded Note. It means that Note.Leave is stored before the name.
 const withLeave = 1 << 7
 
 func noteValue(n Note) []byte {

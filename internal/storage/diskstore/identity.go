@@ -12,50 +12,50 @@ import (
 	"rescind/internal/identity"
 )
 
-// Position is a place in an origin's streams: the first Seq records of Epoch.
+// Position identifies a point in the records that one origin has accepted: the first Seq records of Epoch.
 type Position struct{ Epoch, Seq uint64 }
 
-// Watermark says that everything of an origin's streams up to Position is held.
+// Watermark states that this node holds all records of Origin up to Position.
 type Watermark struct {
 	Origin uint64
 	Position
 }
 
-// Note is what is kept of a member beside its watermark. What Fate means is gossip's.
+// Note is what the store keeps about a member in addition to its watermark. The gossip layer defines the values of
+// Fate; the store does not interpret them.
 type Note struct {
 	Origin uint64
 	Name   string
 	Fate   uint8
-	Epoch  uint64 // in which it was last heard
+	Epoch  uint64 // the member's epoch when this node last heard from it
 	Heard  rescind.Millis
-	Leave  string // its signed word that it left; empty: none, and none if longer than 64 KiB
+	Leave  string // the member's signed leave announcement, or empty; not stored if 64 KiB or longer
 }
 
-// Identity names a data folder and the time since it was opened.
+// Identity identifies a data directory and its current epoch, which starts when the directory is opened.
 type Identity struct {
-	Origin uint64 // that of Key, never 0
+	Origin uint64 // the data directory's ID, derived from Key; never 0
 
-	// Key is made with the folder. A folder of a version that made none gets one when
-	// it is opened, and with it a new origin, which builds on what the folder held:
-	// Previous stays, so others ask it for that.
+	// Key is generated when the data directory is created. A directory from a release without keys gets a key, and so a
+	// new origin, when it is opened. It keeps its records and Previous, so that peers ask the new origin for the previous
+	// epoch's records.
 	Key identity.Key
 
-	// Epoch is the larger of the stored one plus 1 and Unix milliseconds, so
-	// that a folder rolled back to an older copy does not repeat one as long as
-	// the clock moved on.
+	// Epoch is the stored epoch plus 1 or the Unix time in milliseconds, whichever is larger (see also BeginAbove). So a
+	// data directory restored from an older copy does not reuse an epoch, provided that the clock has advanced.
 	Epoch uint64
 
-	// Previous is the epoch before, and the last own number that was durable in
-	// it; zero in a new folder.
+	// Previous holds the preceding epoch and the sequence number of this node's last durable record in that epoch. It is
+	// zero in a new data directory.
 	Previous Position
 
-	// Complete says that a node was once ready with this folder, so that it held
-	// all that there was. What else is in it may be a part of a transfer that was
-	// interrupted. Folders of versions that did not note it count as complete.
+	// Complete is true if a node has ever become ready with this data directory, which then held all revocations. If it is
+	// false, the directory may hold only part of an interrupted snapshot transfer. Directories from releases without this
+	// flag count as complete.
 	Complete bool
 
-	// Founder is the identity of the open cluster that the folder belongs to, the
-	// origin of the member that founded it. 0: none was known.
+	// Founder is the ID of the open cluster that the data directory belongs to: the origin of the member that bootstrapped
+	// the cluster. It is 0 if unknown.
 	Founder uint64
 
 	// Former is the origin that the data directory had before it got a key, or 0.
@@ -84,7 +84,7 @@ func (m meta) append(b []byte) []byte {
 	return b
 }
 
-// metaOf reads what append wrote. Of another format only the number is read.
+// metaOf decodes the output of meta.append. It returns ErrFormat if the format number is unknown.
 func metaOf(b []byte) (m meta, err error) {
 	if len(b) < 8 {
 		return m, damaged("an identity of %d bytes", len(b))
@@ -110,8 +110,7 @@ func metaOf(b []byte) (m meta, err error) {
 	return m, nil
 }
 
-// begin reads the identity, or makes it in a new folder, and starts the next
-// epoch.
+// begin reads the stored identity, or creates one in a new data directory, and starts the next epoch.
 func (s *Store) begin(opt Options) error {
 	m, own, err := s.readIdentity(opt.KeyCheck)
 	if err != nil {
@@ -161,19 +160,20 @@ func (s *Store) begin(opt Options) error {
 			b.Set(keySeed, seed[:], nil),
 			s.storeFormer(b),
 			b.Set(keyMeta, m.append(nil), nil),
-			b.Set(keyOwn, make([]byte, 8), nil), // a set, not a merge: numbers start again
+			b.Set(keyOwn, make([]byte, 8), nil), // Set, not Merge: sequence numbers restart in each epoch
 		)
 	}, pebble.Sync)
 	if err != nil || s.identity.Previous.Epoch > 0 {
 		return err
 	}
-	// Pebble writes the first log of a new folder in an older form, in which
-	// damage passes for a torn end more easily. Nothing else is in it yet.
+	// Flush to start a new log before any record is committed. Pebble writes the first log of a new directory in an older
+	// format, in which damage is more easily mistaken for a torn write.
 	return errors.Join(s.flush(), s.failStop.err())
 }
 
-// BeginAbove has the folder's next epoch be above one that others have heard it in: it is an older copy, and the
-// clock that epochs are taken from is behind. Its errors are those of Commit.
+// BeginAbove makes the next Open choose an epoch greater than epoch. It is needed when peers have already seen this
+// data directory at that epoch, because the directory is an older copy and the wall clock is behind. It returns the
+// same errors as Commit.
 func (s *Store) BeginAbove(epoch uint64) error {
 	return s.shared(func() error {
 		return s.write("note the epoch that others know", func(b *pebble.Batch) error {
@@ -196,7 +196,7 @@ func (s *Store) readReached() (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// readKey reads the folder's key, which speaks for the given origin, or makes one.
+// readKey loads the data directory's key and checks that it matches origin. If no key is stored, it generates one.
 func (s *Store) readKey(origin uint64) error {
 	stored, err := s.get(keySeed)
 	switch {
@@ -234,8 +234,8 @@ func (s *Store) readIdentity(keyCheck [16]byte) (m meta, own uint64, err error) 
 	return m, binary.BigEndian.Uint64(number), nil
 }
 
-// readComplete returns what keyComplete is to say: 0 in a new folder, 1 in one of a
-// version that did not write it.
+// readComplete returns the value stored under keyComplete. If there is none, it returns 0 for a new data directory and
+// 1 for a directory from a release that did not write the key.
 func (s *Store) readComplete() (byte, error) {
 	value, err := s.get(keyComplete)
 	switch {
@@ -266,7 +266,8 @@ func (s *Store) readFounder() error {
 	return nil
 }
 
-// mustBeEmpty keeps a folder that lost its identity from passing for a new one.
+// mustBeEmpty returns ErrCorrupt if the database has any key. This prevents a data directory that lost its identity
+// from being treated as new.
 func (s *Store) mustBeEmpty() error {
 	iter, err := s.db.NewIter(nil)
 	if err != nil {

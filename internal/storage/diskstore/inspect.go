@@ -11,10 +11,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// inspect looks for damage that Pebble would take for the end of a file. Pebble
-// reads a log or a manifest up to the first chunk that does not check out. In the
-// manifest that may hide every later table, which it then deletes; in the log,
-// commits that were acknowledged.
+// inspect looks for damage that Pebble would mistake for the end of a file. Pebble reads a log or manifest only up to
+// the first invalid chunk. In a manifest, that may hide all later tables, which Pebble then deletes. In a log, it may
+// hide acknowledged commits.
 func inspect(fs vfs.FS, dir string) error {
 	names, err := fs.List(dir)
 	if err != nil {
@@ -42,8 +41,8 @@ func inspect(fs vfs.FS, dir string) error {
 	return nil
 }
 
-// mustBeFresh refuses a folder that holds data but does not say which file
-// describes it: Pebble would begin anew and remove the rest.
+// mustBeFresh returns ErrCorrupt if a directory without a manifest contains tables or logs. Pebble would create a new
+// database there and delete those files.
 func mustBeFresh(names []string) error {
 	for _, name := range names {
 		if isTable(name) || isLog(name) {
@@ -53,7 +52,8 @@ func mustBeFresh(names []string) error {
 	return nil
 }
 
-// logNumber reads "000012.log". The file's chunks carry the low 32 bits.
+// logNumber parses a file name such as "000012.log". It returns the low 32 bits of the number, which the log's chunk
+// headers contain.
 func logNumber(name string) (uint32, bool) {
 	digits, ok := strings.CutSuffix(name, ".log")
 	n, err := strconv.ParseUint(digits, 10, 64)

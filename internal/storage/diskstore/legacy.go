@@ -101,7 +101,8 @@ func (s *Store) storeFormer(b *pebble.Batch) error {
 	return b.Set(keyFormer, binary.BigEndian.AppendUint64(nil, s.identity.Former), nil)
 }
 
-// admitLegacy durably raises the format and the latest expiry before records are stored.
+// admitLegacy prepares for storing records. If they include legacy records, it durably switches the directory to
+// legacyFormat and stores their latest expiry.
 func (s *Store) admitLegacy(records []rescind.Record) error {
 	until := recordfmt.LegacyUntil(records)
 	if until == 0 {
@@ -115,7 +116,8 @@ func (s *Store) admitLegacy(records []rescind.Record) error {
 	return s.setLegacyUntilLocked(until)
 }
 
-// endLegacy lowers the format if all legacy records are in the expired buckets before end.
+// endLegacy switches the directory from legacyFormat back to format if all legacy records are in the expired buckets
+// before end.
 func (s *Store) endLegacy(end uint64) error {
 	s.meta.mu.Lock()
 	defer s.meta.mu.Unlock()

@@ -12,24 +12,25 @@ import (
 	"rescind"
 )
 
-// Records are read in sections of the digests' range, so that a set can build each of its shards
-// once, at the right size, and in the processor's cache.
+// Loading splits the range of digests into sections and reads one section at a time. The in-memory set can then build
+// each of its shards once, at the right size and within the CPU cache.
 const (
 	maxSections = 64
 	maxReaders  = 4
-	// minStretch is how many bytes a section has of an average bucket, at least: each costs a seek.
+	// minStretch is the minimum average number of bytes that a section reads from each expiry bucket. Each such read costs
+	// a seek.
 	minStretch = 24 << 10
-	// maxHeld is after how many records a reader hands over before its section ends: 8 MiB.
+	// maxHeld is the number of buffered records (8 MiB) at which a reader delivers them before its section ends.
 	maxHeld = 1 << 18
 )
 
-// Load yields every record that was committed before the call and has not lapsed at now. Those
-// that withdraw an issuer come first, unless an older version wrote them, so that a set need not
-// take in what they replace. One digest may come several times: the caller joins. It returns the
-// watermarks of the other nodes' streams as of the call: what they claim is among the records.
+// Load yields every record that was committed before the call and has not expired at now. Records that withdraw an
+// issuer come first, unless an older release wrote them, so that the caller can skip the records that they replace. A
+// digest may appear several times, and the caller must merge those records. Load returns the other nodes' watermarks as
+// of the call; the yielded records include all unexpired records that these cover.
 //
-// yield must not call the store. After ErrCorrupt the caller must not go on with what it got,
-// since records are missing.
+// yield must not call the store. After ErrCorrupt, the caller must discard the yielded records, because some are
+// missing.
 func (s *Store) Load(now rescind.Millis, yield func(rescind.Record)) ([]Watermark, error) {
 	return s.load(now, 1, func(records []rescind.Record) {
 		for _, r := range records {
@@ -38,9 +39,9 @@ func (s *Store) Load(now rescind.Millis, yield func(rescind.Record)) ([]Watermar
 	})
 }
 
-// LoadShards is Load for filling a set quickly. Each call of take brings records whose digests begin
-// with the same byte, from whole buckets. Up to four goroutines call it at once. It must not
-// keep the slice.
+// LoadShards is like Load, but delivers records in batches to fill a set quickly. In each call of take, all digests
+// have the same first byte, and no expiry bucket of that shard is split across calls. Up to four goroutines call take
+// concurrently. take must not retain the slice.
 func (s *Store) LoadShards(now rescind.Millis, take func([]rescind.Record)) ([]Watermark, error) {
 	return s.load(now, min(runtime.GOMAXPROCS(0), maxReaders), take)
 }
@@ -89,7 +90,7 @@ func (s *Store) readRecords(now rescind.Millis, readers int, take func([]rescind
 	for sections < maxSections && int64(2*sections*buckets)*minStretch <= size {
 		sections *= 2
 	}
-	var begun atomic.Int64 // sections
+	var begun atomic.Int64 // the number of sections that readers have started
 	read := func(iter *pebble.Iterator) (err error) {
 		r := sectionReader{iter: iter, now: now, take: take, shards: make([][]rescind.Record, 256/sections)}
 		for n := int(begun.Add(1)); n <= sections && err == nil; n = int(begun.Add(1)) {
@@ -134,12 +135,12 @@ type sectionReader struct {
 	now  rescind.Millis
 	take func([]rescind.Record)
 
-	shards [][]rescind.Record // one for each first byte that digests of the section have
+	shards [][]rescind.Record // the buffered records, grouped by the first byte of the digest
 	held   int                // records in shards
-	last   rescind.Record     // of them
+	last   rescind.Record     // the record that was added to shards last
 }
 
-// read reads the section that begins with the byte first.
+// read reads the section whose lowest digests start with the byte first.
 func (s *sectionReader) read(first int) error {
 	for s.iter.First(); s.iter.Valid(); {
 		r, err := recordAt(s.iter)
@@ -157,14 +158,15 @@ func (s *sectionReader) read(first int) error {
 		}
 	}
 	s.handOver()
-	return corrupt(s.iter.Error()) // the next seek would forget it
+	return corrupt(s.iter.Error()) // check now, because the next seek clears the iterator's error
 }
 
 func (s *sectionReader) hold(shard int, r rescind.Record) {
 	if r.Lapsed(s.now) {
 		return
 	}
-	// What a shard has of a bucket stays together: it is sorted, and a part would crowd one end of a table.
+	// Deliver only where the bucket or the shard changes. A bucket's records are sorted by digest, so an incomplete run of
+	// them would crowd one end of the shard's hash table.
 	if s.held >= maxHeld && (bucketOf(r.ExpiresAt) != bucketOf(s.last.ExpiresAt) || shardOf(r) != shardOf(s.last)) {
 		s.handOver()
 	}
@@ -177,13 +179,13 @@ func (s *sectionReader) handOver() {
 			s.take(records)
 		}
 		if s.shards[i] = records[:0]; len(records) > 2*maxHeld/len(s.shards) {
-			s.shards[i] = nil // or each shard in turn would keep that much
+			s.shards[i] = nil // free a large buffer, or every shard would eventually keep one
 		}
 	}
 	s.held = 0
 }
 
-// Notes returns what is kept of members, by origin.
+// Notes returns the stored notes about members, sorted by origin.
 func (s *Store) Notes() (notes []Note, err error) {
 	err = s.shared(func() error {
 		return s.scan([]byte{prefixNote}, []byte{prefixNote + 1}, func(key, value []byte) error {
@@ -198,7 +200,7 @@ func (s *Store) Notes() (notes []Note, err error) {
 	return notes, nil
 }
 
-// Roll returns the latest Batch.Roll, or nil if there has been none.
+// Roll returns the member configuration that was last committed as Batch.Roll, or nil if there is none.
 func (s *Store) Roll() (roll []byte, err error) {
 	err = s.shared(func() error {
 		roll, err = s.get(keyRoll)
@@ -213,7 +215,7 @@ func (s *Store) Roll() (roll []byte, err error) {
 	return roll, nil
 }
 
-// scan calls f for every key from start to before end.
+// scan calls f for every key in the range [start, end).
 func (s *Store) scan(start, end []byte, f func(key, value []byte) error) error {
 	return s.iterate(start, end, func(iter *pebble.Iterator) error {
 		for iter.First(); iter.Valid(); iter.Next() {
@@ -229,7 +231,7 @@ func (s *Store) scan(start, end []byte, f func(key, value []byte) error) error {
 	})
 }
 
-// iterate calls f with an iterator over the keys from start to before end.
+// iterate calls f with an iterator over the keys in the range [start, end).
 func (s *Store) iterate(start, end []byte, f func(*pebble.Iterator) error) (err error) {
 	iter, err := s.db.NewIter(&pebble.IterOptions{LowerBound: start, UpperBound: end})
 	if err != nil {

@@ -7,18 +7,17 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// joins makes Pebble join values of one key instead of letting the last one
-// win. Hence two commits of one digest may run at once: whichever comes second,
-// both are contained in what is read. Its name is stored in the folder and
-// never changes.
+// joins is the merge operator that makes Pebble combine the values of a key instead of keeping the last one. So two
+// commits of the same digest may run concurrently: a read reflects both, in whichever order they finish. The operator's
+// name is stored on disk and must never change.
 var joins = &pebble.Merger{Name: "rescind.join", Merge: newJoin}
 
 // join is the maximum of the values of one key, field by field.
 type join struct {
-	// field is how many bytes are compared at a time. Numbers are big-endian
-	// and not negative, so that their order is that of their bytes.
+	// field is the width in bytes of each field that is compared. Numbers are big-endian and non-negative, so byte order
+	// equals numeric order.
 	field uint8
-	size  uint8    // of value
+	size  uint8    // the number of bytes of value that are in use
 	value [16]byte // not a slice: a join is allocated for every record that is read
 }
 
@@ -26,8 +25,8 @@ func newJoin(key, value []byte) (pebble.ValueMerger, error) {
 	j := &join{field: 8}
 	j.size = uint8(copy(j.value[:], value))
 	switch {
-	case len(key) > 0 && key[0] == prefixRecord && len(value) == 16: // each time by itself
-	case len(key) > 0 && key[0] == prefixWatermark && len(value) == 16: // the epoch before the number
+	case len(key) > 0 && key[0] == prefixRecord && len(value) == 16: // the two timestamps merge separately
+	case len(key) > 0 && key[0] == prefixWatermark && len(value) == 16: // compare the epoch, then the sequence
 		j.field = 16
 	case len(key) > 0 && key[0] == prefixOwn && len(value) == 8:
 	default:

@@ -17,21 +17,21 @@ import (
 )
 
 const (
-	// slowAfter is when an operation on the disk is worth a warning.
+	// slowAfter is how long a disk operation may take before the store logs a warning.
 	slowAfter = 5 * time.Second
 
-	// tableFormat pins Pebble's own format. A newer library must not move a folder
-	// on by itself, since there is no way back.
+	// tableFormat pins Pebble's on-disk format. A newer Pebble must not upgrade a data directory automatically, because an
+	// upgrade cannot be undone.
 	tableFormat = pebble.FormatValueSeparation
 
 	cacheSize = 8 << 20
 
-	// blockSize suits tables that are only ever scanned: a load reads them with a third less processor
-	// time than with Pebble's 4 KiB, and no faster with 32.
+	// blockSize is tuned for tables that are only scanned. Loading takes a third less CPU time than with Pebble's default
+	// of 4 KiB, and 32 KiB is no faster.
 	blockSize = 16 << 10
 
-	// openFiles is how many tables are kept open, at most: the rest of the process's
-	// descriptors are for connections (package admission keeps these free).
+	// openFiles is the maximum number of tables that Pebble keeps open. Package admission reserves file descriptors for
+	// them; the rest are for connections.
 	openFiles = 256
 )
 
@@ -48,18 +48,16 @@ func (s *Store) openPebble(memTable uint64) (db *pebble.DB, err error) {
 			MaxOpenFiles:       openFiles,
 			MemTableSize:       memTable,
 			Cleaner:            remover{},
-			// A commit that waits for tables to be written could wait for ever
-			// on a disk that fails, so this is far off.
+			// This limit is high because on a failing disk, a commit that waits for a flush could block forever.
 			MemTableStopWritesThreshold: 16,
 			L0CompactionThreshold:       4,
 			L0StopWritesThreshold:       1000,
-			// Else the space of dropped buckets stays in use until 16 MiB more
-			// are written.
+			// Without a timed flush, deleted buckets would occupy disk space until another 16 MiB is written.
 			FlushDelayDeleteRange: time.Minute,
 		}
 		opts.Levels[0].BlockSize = blockSize // the lower levels inherit it
-		// Pebble's own scheduler looks ten times a second whether more compactions may run
-		// than before. Here at most one does, so the end of that one is when to look.
+		// Pebble's default scheduler polls ten times a second for a higher concurrency limit. This store runs at most one
+		// compaction at a time, so it is enough to check when a compaction ends.
 		s.compactions.CompactionScheduler = pebble.NewConcurrencyLimitSchedulerWithNoPeriodicGrantingForTest()
 		opts.Experimental.CompactionScheduler = &s.compactions
 		opts.Experimental.DisableIngestAsFlushable = func() bool { return true } // logs hold only batches
@@ -69,17 +67,18 @@ func (s *Store) openPebble(memTable uint64) (db *pebble.DB, err error) {
 	return db, openError(err)
 }
 
-// remover removes what Pebble no longer needs, logs included. Pebble keeps those
-// for another use unless a cleaner wants to see them: up to seventeen after a time of
-// many writes, each as long as it once was, which the disk may lack for records.
+// remover deletes Pebble's obsolete files, including logs. Pebble normally keeps up to seventeen old logs for reuse,
+// each at its full size, which wastes disk space. It stops doing so if the cleaner needs file contents, so remover
+// embeds ArchiveCleaner to declare that need.
 type remover struct {
-	pebble.DeleteCleaner // decides: it is less deep
+	pebble.DeleteCleaner // its methods win over ArchiveCleaner's, which is embedded one level deeper
 	looksAtLogs
 }
 
 type looksAtLogs struct{ pebble.ArchiveCleaner }
 
-// openError tells apart why Pebble did not open. It marks only corruption.
+// openError maps an error from opening Pebble to ErrFormat or ErrCorrupt where one applies. It matches format errors by
+// their text, because Pebble marks only corruption errors.
 func openError(err error) error {
 	if err == nil {
 		return nil
@@ -94,7 +93,7 @@ func openError(err error) error {
 	return corrupt(err)
 }
 
-// corrupt marks the errors of Pebble that mean damage.
+// corrupt wraps err in ErrCorrupt if err indicates damaged data. It returns other errors unchanged.
 func corrupt(err error) error {
 	if err == nil || errors.Is(err, ErrCorrupt) {
 		return err
@@ -102,7 +101,7 @@ func corrupt(err error) error {
 	// A file that is missing or ends too early is damage as well; Pebble returns the
 	// file system's error for it.
 	missing, cut := errors.Is(err, iofs.ErrNotExist), errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	cut = cut || strings.Contains(err.Error(), "object size mismatch") // which Pebble does not mark
+	cut = cut || strings.Contains(err.Error(), "object size mismatch") // not marked as corruption by Pebble
 	if pebble.IsCorruptionError(err) || missing || cut {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
@@ -113,8 +112,7 @@ func (s *Store) events() *pebble.EventListener {
 	return &pebble.EventListener{
 		BackgroundError: func(err error) {
 			s.unwellOnce.Do(func() { close(s.unwell) })
-			// Pebble tries again at once, so that only the first few and then
-			// ever fewer are worth a line.
+			// Pebble retries immediately, so log the first few errors and then less and less often.
 			if n := s.counters.background.Add(1); telemetry.ShouldLog(n) {
 				s.log.Warn("store: background work failed", "error", err.Error(), "times", n)
 			}
@@ -130,7 +128,7 @@ func (s *Store) diskSlow(i vfs.DiskSlowInfo) {
 	s.log.Warn("store: the disk is slow", "operation", i.String())
 }
 
-// logger passes Pebble's words on. Its chatter is for debugging only.
+// logger forwards Pebble's messages to slog. Informational messages are logged at debug level.
 type logger struct {
 	log      *slog.Logger
 	failStop *failStopFS
@@ -159,7 +157,7 @@ type fatalError struct{ text string }
 
 func (e fatalError) Error() string { return e.text }
 
-// guard turns a fatal error on this goroutine into one that is returned.
+// guard runs f and converts a panic from logger.Fatalf on this goroutine into a returned error.
 func guard(f func() error) (err error) {
 	defer func() {
 		switch v := recover().(type) {

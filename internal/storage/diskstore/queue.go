@@ -12,18 +12,16 @@ import (
 // MaxQueued bounds the value of an entry of a queue, in bytes.
 const MaxQueued = 64 << 10
 
-// Queued is an entry of a queue: the store keeps some beside the revocations, by
-// name, in the order of their numbers.
+// Queued is an entry in a durable queue. The store keeps named queues next to the revocations, each ordered by Seq.
 type Queued struct {
 	Queue string // 1 to 64 letters, digits, - and _
-	Seq   uint64 // chosen by the caller; an entry that has it already is replaced
+	Seq   uint64 // chosen by the caller; replaces an existing entry with the same Queue and Seq
 	Value []byte // at most MaxQueued
 }
 
 var queueNames = regexp.MustCompile(`^[A-Za-z0-9_-]{1,64}$`)
 
-// queueKey is where an entry is kept. The NUL keeps a queue from another whose
-// name goes on.
+// queueKey returns the key of a queue entry. A NUL ends the queue's name, so that the keys of "a" and "ab" do not mix.
 func queueKey(queue string, seq uint64) []byte {
 	key := append([]byte{prefixQueue}, queue...)
 	return binary.BigEndian.AppendUint64(append(key, 0), seq)
@@ -52,8 +50,7 @@ func (s *Store) Enqueue(entries []Queued) error {
 	})
 }
 
-// Dequeue removes entries, whatever their Value. It does not wait for the disk: a
-// crash may bring them back.
+// Dequeue removes entries by Queue and Seq. It does not sync, so the entries may reappear after a crash.
 func (s *Store) Dequeue(entries []Queued) error {
 	return s.shared(func() error {
 		return s.write("dequeue", func(b *pebble.Batch) error {
@@ -68,8 +65,8 @@ func (s *Store) Dequeue(entries []Queued) error {
 
 var errEnough = errors.New("enough")
 
-// ReadQueue yields the entries of a queue from the number on, in order, until
-// yield returns false. yield must neither keep the value nor call the store.
+// ReadQueue yields a queue's entries in order, starting at sequence number from, until yield returns false. yield must
+// neither retain the value nor call the store.
 func (s *Store) ReadQueue(queue string, from uint64, yield func(seq uint64, value []byte) bool) error {
 	end := append(append([]byte{prefixQueue}, queue...), 1)
 	err := s.shared(func() error {

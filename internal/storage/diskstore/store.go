@@ -17,22 +17,22 @@ import (
 
 // Errors that callers can tell apart with errors.Is.
 var (
-	// ErrLocked: another process, or another Store of this one, uses the folder.
+	// ErrLocked means that another process, or another Store in this process, has the data directory open.
 	ErrLocked = errors.New("the data directory is in use by another process")
 
-	// ErrOtherCluster: the folder was written under another cluster name or key,
-	// whose digests mean nothing here.
+	// ErrOtherCluster means that the data was stored under another cluster name or key. Digests depend on both, so the
+	// stored records would never match a token.
 	ErrOtherCluster = errors.New("the stored revocations belong to another cluster name or cluster key; " +
 		"start the node with the name and the key that they were stored under")
 
-	// ErrFormat: the data was written by a version that this one can't read.
+	// ErrFormat means that the data was written in a format that this release cannot read.
 	ErrFormat = errors.New("the data was written by another version of the software; keep it, and run that version")
 
-	// ErrCorrupt: what is on disk is not what was written. An empty folder is
-	// the way on: the node gets a new identity and its peers' revocations.
+	// ErrCorrupt means that the data on disk is damaged. To recover, start the node with an empty data directory: it gets
+	// a new identity and loads the revocations from its peers.
 	ErrCorrupt = errors.New("the data directory is damaged")
 
-	// ErrFailed: a write failed; nothing more is accepted until a restart.
+	// ErrFailed means that a write has failed. The store refuses all further writes until a restart.
 	ErrFailed = errors.New("the store has failed")
 
 	// ErrClosed: the store was used after Close.
@@ -41,8 +41,8 @@ var (
 
 // Options configures Open.
 type Options struct {
-	// KeyCheck is a fingerprint of the cluster's key and name, under which
-	// digests are made. Zero is a fingerprint like any other.
+	// KeyCheck is a fingerprint of the cluster's key and name, on which all digests depend. Open compares it with the
+	// stored fingerprint. The zero value has no special meaning.
 	KeyCheck [16]byte
 
 	// LegacyKeyCheck is the fingerprint that the first release stored for the same cluster. Open
@@ -55,13 +55,12 @@ type Options struct {
 	// Now is the wall clock that epochs are taken from. nil means time.Now.
 	Now func() time.Time
 
-	// MemTable is how many bytes are gathered in memory before a table is
-	// written. Up to twice as much is used, and up to sixteen times when the
-	// disk can't follow. 0 means 16 MiB.
+	// MemTable is the size in bytes of the buffer in which Pebble collects writes before it flushes them to a table file.
+	// Pebble normally holds up to two such buffers, and up to sixteen if the disk is too slow. 0 means 16 MiB.
 	MemTable uint64
 
-	// FS holds the folder. nil means the operating system's file system, watched
-	// for operations that take longer than five seconds.
+	// FS is the file system of the data directory. nil means the operating system's, with a warning for each operation
+	// that takes longer than five seconds.
 	FS vfs.FS
 }
 
@@ -78,7 +77,7 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// Store is an open data folder. Its methods are safe for concurrent use.
+// Store is an open data directory. Its methods are safe for concurrent use.
 type Store struct {
 	dir      string
 	fs       vfs.FS
@@ -87,32 +86,29 @@ type Store struct {
 	meta     storedMeta
 	failStop *failStopFS
 	counters counters
-	space    atomic.Pointer[vfs.DiskUsage] // nil: not known
+	space    atomic.Pointer[vfs.DiskUsage] // the file system's usage; nil if unknown
 
 	compactions compactions
 
-	// mu is held shared by every call that uses db and alone by Close, which so
-	// waits for calls in progress.
+	// Every call that uses db holds mu for reading. Close locks mu for writing, and so waits for those calls.
 	mu     sync.RWMutex
 	db     *pebble.DB // nil once closed
 	lock   *pebble.Lock
-	health io.Closer // of the watch for slow operations
+	health io.Closer // stops the monitor that detects slow disk operations
 
 	descriptorLog telemetry.LogLimiter // limits the warnings about too many open files
 
-	// unwell is closed when a table could not be written, after which waiting
-	// for one may take for ever.
+	// unwell is closed when Pebble fails to write a table in the background. From then on, a flush may never finish.
 	unwell     chan struct{}
 	unwellOnce sync.Once
 }
 
-// counters are those that Stats shows and the failStopFS doesn't know.
+// counters holds the counters for Stats, except those that failStopFS maintains.
 type counters struct{ commits, slow, background atomic.Uint64 }
 
-// Open opens the folder dir, making it for this user alone if it does not exist,
-// and raises its epoch durably. It fails with ErrLocked, ErrOtherCluster,
-// ErrSuperseded, ErrFormat or ErrCorrupt, or with the file system's error, and then leaves the
-// folder unlocked and the records in it as they were.
+// Open opens the data directory dir and durably starts a new epoch. If dir does not exist, Open creates it with access
+// for the current user only. Open fails with ErrLocked, ErrOtherCluster, ErrSuperseded, ErrFormat, ErrCorrupt or a file
+// system error. After a failure, the directory is unlocked and its records are unchanged.
 func Open(dir string, opt Options) (_ *Store, err error) {
 	opt = opt.withDefaults()
 	defer func() {
@@ -147,7 +143,7 @@ func (s *Store) open(fs vfs.FS, opt Options) (err error) {
 		return err
 	}
 	s.failStop = newFailStopFS(fs, s.dir, func(cause error) {
-		// the text: Pebble's errors print stacks
+		// Log only the error's text, because Pebble's errors would print a stack trace.
 		s.log.Error("store: a write failed; no more revocations are accepted until a restart", "error", cause.Error())
 	})
 	s.failStop.onDescriptorWait = func(cause error) {
@@ -161,17 +157,16 @@ func (s *Store) open(fs vfs.FS, opt Options) (err error) {
 	}
 	s.failStop.opened.Store(true)
 	if err := s.failStop.err(); err != nil {
-		return err // hidden from Pebble, which carried on in memory
+		return err // a write failed during Open, and failStopFS hid the failure from Pebble
 	}
 	return s.begin(opt)
 }
 
-// Identity returns who this node is in this epoch.
+// Identity returns the data directory's identity and the epoch that Open started.
 func (s *Store) Identity() Identity { return s.identity }
 
-// Close waits for calls in progress, writes what is only in the log into tables,
-// and releases the folder. What was committed is safe without it. It returns
-// nil when called again.
+// Close waits for calls in progress, flushes the write-ahead log into tables, and unlocks the data directory. Committed
+// batches are durable even if Close is never called. A second call returns nil.
 func (s *Store) Close() error {
 	s.failStop.closing() // before the lock: a commit may hold it while it waits for a descriptor
 	s.mu.Lock()
@@ -179,8 +174,8 @@ func (s *Store) Close() error {
 	if s.db == nil {
 		return nil
 	}
-	// Every block of a table has a checksum and is read by Load; the end of a
-	// log has less to tell a flipped bit from a torn write.
+	// Flush, because damage is easier to detect in a table: every block has a checksum, which Load verifies. At the end of
+	// a log, a flipped bit is harder to distinguish from a torn write.
 	flushed := s.flush()
 	return errors.Join(s.failStop.err(), flushed, s.release())
 }
@@ -200,13 +195,13 @@ func (s *Store) flush() error {
 	})
 }
 
-// release gives back whatever Open got hold of.
+// release closes every resource that Open has acquired.
 func (s *Store) release() error {
 	var errs []error
 	if s.db != nil {
 		s.failStop.release()
 		closed := guard(s.db.Close)
-		if s.failStop.err() == nil { // else Pebble misses what the failStopFS held back
+		if s.failStop.err() == nil { // after a failure, Pebble's error is only a result of the suppressed writes
 			errs = append(errs, closed)
 		}
 		s.db = nil

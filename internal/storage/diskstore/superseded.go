@@ -8,13 +8,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// ErrSuperseded: another process has gone on from a copy of the folder. Under a supervisor
-// that starts what has ended, the two would supersede one another for ever; so the
-// folder that was superseded stays closed until somebody says which of them is to go on.
+// ErrSuperseded means that another process has taken over with a copy of this data directory. If a supervisor restarted
+// both processes, they would displace each other forever. So the superseded directory cannot be opened until an
+// operator decides which copy to keep.
 var ErrSuperseded = errors.New("the data directory was superseded")
 
-// supersededFile is there in a folder that was superseded. Whoever removes it says that no
-// other process uses a copy.
+// supersededFile is the name of the file that marks a superseded data directory. By removing it, an operator confirms
+// that no other process uses a copy.
 const supersededFile = "SUPERSEDED"
 
 const supersededText = `Another process runs from a later copy of this data directory, so Rescind will not open it.
@@ -22,8 +22,8 @@ Give this node an empty data directory: it gets a new identity and loads the rev
 Or, if the other process has stopped and its data directory will not be used again, remove this file.
 `
 
-// Supersede notes durably that another process has gone on from a copy of the folder: Open
-// returns ErrSuperseded from now on.
+// Supersede durably records that another process has taken over with a copy of this data directory. From then on, Open
+// returns ErrSuperseded.
 func (s *Store) Supersede() error {
 	path := s.fs.PathJoin(s.dir, supersededFile)
 	f, err := s.fs.Create(path, vfs.WriteCategoryUnspecified)
@@ -37,7 +37,7 @@ func (s *Store) Supersede() error {
 	return nil
 }
 
-// refuseSuperseded returns ErrSuperseded where Supersede was called.
+// refuseSuperseded returns ErrSuperseded if dir contains the marker file that Supersede writes.
 func refuseSuperseded(fs vfs.FS, dir string) error {
 	path := fs.PathJoin(dir, supersededFile)
 	switch _, err := fs.Stat(path); {

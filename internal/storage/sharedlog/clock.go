@@ -28,8 +28,8 @@ type clocks struct {
 	outgoing atomic.Pointer[diskstore.Clock] // sent with this node's marks; nil: none is sent
 }
 
-// Clock returns the Confirmed and Trials that any node stored last, as far as the stream has been read. Call it after
-// Load.
+// Clock returns the expiry clock from the latest mark that carried one, whichever node wrote it. Only Confirmed and
+// Trials are set. Call Clock after Load.
 func (l *Log) Clock() (diskstore.Clock, error) {
 	if c := l.clocks.received.Load(); c != nil {
 		return *c, nil
@@ -63,8 +63,8 @@ func (l *Log) markHeaders(s *stream, n uint64) nats.Header {
 	return nats.Header{clockHeader: {base64.RawURLEncoding.EncodeToString(l.cfg.Keys[l.sealingKey()].Seal(plain))}}
 }
 
-// takeClock notes the clock that came with the mark in m. It ignores a clock that it cannot authenticate: without a
-// clock, a node only keeps records for longer.
+// takeClock stores the expiry clock from the header of m, the message that carries the mark. It ignores a clock that it
+// cannot authenticate. That is safe: a node without a clock merely keeps records for longer.
 func (l *Log) takeClock(m jetstream.Msg, of mark) {
 	sealed, err := base64.RawURLEncoding.DecodeString(m.Headers().Get(clockHeader))
 	if err != nil || len(sealed) == 0 {

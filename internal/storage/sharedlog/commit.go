@@ -20,12 +20,12 @@ import (
 // maxInFlight bounds the messages of one commit that wait for an answer.
 const maxInFlight = 16
 
-// Commit makes b's records durable, and then that all own ones up to b.Own are.
-// It tries until it has or ctx ends; see Trouble for what is in the way. A batch
-// that is too large or holds a record that is none is refused.
+// Commit makes b.Records durable, and then stores that this node's records up to b.Own are durable. It retries until it
+// succeeds or ctx ends; meanwhile, Trouble reports the cause. Commit rejects a batch that is too large or contains an
+// invalid record.
 //
-// Watermarks and Forget are not stored: a node without a disk begins with what the
-// stream says of others.
+// Commit does not store b.Watermarks or b.Forget. A node without a disk learns the other nodes' positions from the
+// stream when it starts.
 func (l *Log) Commit(ctx context.Context, b diskstore.Batch) error {
 	if err := b.Validate(); err != nil {
 		return err
@@ -44,8 +44,8 @@ func (l *Log) Commit(ctx context.Context, b diskstore.Batch) error {
 	return nil
 }
 
-// commit sends the parts of b and tries those again that get no answer. What
-// the last one says of our numbers is true once the others are there.
+// commit publishes b as one or more messages and retries those that fail. The last message carries this node's
+// position, and is sent only after the others are stored.
 func (l *Log) commit(ctx context.Context, b diskstore.Batch) error {
 	s := l.stream.Load()
 	if s == nil {
@@ -57,7 +57,7 @@ func (l *Log) commit(ctx context.Context, b diskstore.Batch) error {
 	}
 	for own := l.own.Load(); own < b.Own && !l.own.CompareAndSwap(own, b.Own); own = l.own.Load() {
 	}
-	if len(b.Records) == 0 { // a mark says it
+	if len(b.Records) == 0 { // no record message carries the new position, so publish it in a mark
 		if err := l.persuade(ctx, l.unlessLost, func(ctx context.Context) error {
 			_, err := l.mark(ctx, s, l.reader.sending(l.cfg.Steady()))
 			return err
@@ -69,8 +69,8 @@ func (l *Log) commit(ctx context.Context, b diskstore.Batch) error {
 	return nil
 }
 
-// persistAll makes parts durable, the last one at the end, with what it says of
-// this node's numbers. Parts of one bucket go in order.
+// persistAll publishes each part as one message. The last part carries the position own, and is sent after all others
+// are acknowledged. Parts of the same expiry bucket are sent in order.
 func (l *Log) persistAll(ctx context.Context, s *stream, parts []part, own uint64, allowed func() error) error {
 	if len(parts) == 0 {
 		return nil
@@ -104,7 +104,7 @@ func (l *Log) persistAll(ctx context.Context, s *stream, parts []part, own uint6
 	return l.persist(ctx, s, *last, allowed)
 }
 
-// number numbers the messages that parts become.
+// number assigns this node's next message numbers to parts.
 func (l *Log) number(parts []part) []part {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -115,7 +115,7 @@ func (l *Log) number(parts []part) []part {
 	return parts
 }
 
-// part is what goes into one message.
+// part is the content of one message: some or all of a batch's records for one expiry bucket.
 type part struct {
 	bucket  uint64
 	number  uint64
@@ -123,8 +123,8 @@ type part struct {
 	at      diskstore.Position
 }
 
-// split puts records of one expiry bucket together, so that they can leave
-// together.
+// split groups records into messages by expiry bucket, so that each message can be deleted with its bucket. It also
+// keeps each message within the size limit.
 func (l *Log) split(records []rescind.Record) (parts []part) {
 	most := maxRecords
 	if payload := l.link.MaxPayload(); payload > 0 {
@@ -144,8 +144,8 @@ func (l *Log) split(records []rescind.Record) (parts []part) {
 	return parts
 }
 
-// persist publishes p until the stream has it under a key that is not retired. Attempts
-// under one ID are one message to the stream, which keeps it once.
+// persist publishes p until the stream has stored it, encrypted with a key that is not retired. Retries normally reuse
+// the message ID, so that the stream stores the message only once.
 func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() error) error {
 	e := entry{
 		origin: l.identity.Origin, at: cmp.Or(p.at, diskstore.Position{Epoch: l.identity.Epoch}), number: p.number,
@@ -162,9 +162,9 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 		}
 		age, _ := l.history.state()
 		if err := allowed(); err != nil {
-			return err // a loss was noticed meanwhile; from here on, the age tells
+			return err // a loss was detected meanwhile; a later loss shows as a change of age
 		}
-		m.Header = nil // the client adds to it
+		m.Header = nil // discard the headers that the NATS client added in the last attempt
 		seq, err := l.send(ctx, s, m, jetstream.WithMsgID(id))
 		if err == nil {
 			err = l.checkNotRetired(ctx, s, key, seq)
@@ -175,7 +175,7 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 			id = newID()
 			return err
 		case errors.Is(err, ErrLost), errors.Is(err, errSuperseded):
-			id = newID() // what was sent may be gone with the rest
+			id = newID() // the stream may have lost the message but still remember its ID
 			return err
 		case err != nil:
 			return err
@@ -191,8 +191,7 @@ func (l *Log) persist(ctx context.Context, s *stream, p part, allowed func() err
 	})
 }
 
-// persuade tries until it succeeds or ctx ends. allowed says why it may not be
-// tried now.
+// persuade calls try, with backoff, until it succeeds or ctx ends. It skips an attempt if allowed returns an error.
 func (l *Log) persuade(ctx context.Context, allowed func() error, try func(context.Context) error) error {
 	start := l.cfg.Steady()
 	for pauses := retry.Backoff(retryPause, retryMost); ; {
@@ -210,7 +209,7 @@ func (l *Log) persuade(ctx context.Context, allowed func() error, try func(conte
 	}
 }
 
-// unlessLost lets nothing be acknowledged while the stream lacks something.
+// unlessLost returns an error while the stream is missing acknowledged messages. That blocks new commits.
 func (l *Log) unlessLost() error {
 	_, lost := l.history.state()
 	return lost

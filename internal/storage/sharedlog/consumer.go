@@ -32,8 +32,8 @@ const (
 	heartbeat     = 500 * time.Millisecond
 	slowHeartbeat = silence / 2
 
-	// silence is how long a consumer may deliver no message before it is replaced. Marks come more often, so either
-	// the consumer's server lags behind the leader, or nothing can be written.
+	// silence is how long a consumer may deliver no message before it is replaced. Nodes write marks more often than this,
+	// so such a gap means that the consumer's server lags behind the leader or that all writes fail.
 	silence = 5 * time.Second
 
 	// deleteWait bounds the wait for the answer to a deletion. The answer comes from the consumer's server, which may
@@ -51,7 +51,7 @@ type consumers struct {
 	slow      bool     // the last consumer missed its heartbeats before it delivered a message
 
 	failing      bool          // no message has been read since a failure
-	failingSince time.Duration // on Config.Steady
+	failingSince time.Duration // the time of the first failure, read from Config.Steady
 	trouble      atomic.Pointer[error]
 }
 
@@ -69,7 +69,7 @@ type consumer struct {
 func (l *Log) consume(ctx context.Context, s *stream) (*consumer, error) {
 	created, err := l.createConsumer(ctx, s, 1)
 	if natsconn.Code(err) == natsconn.CodeNoTier && s.replicas > 1 {
-		created, err = l.createConsumer(ctx, s, s.replicas) // the account has only the stream's tier
+		created, err = l.createConsumer(ctx, s, s.replicas) // the account permits only the stream's replica count
 	}
 	if natsconn.Code(err) == natsconn.CodeConsumers {
 		// A consumer on a dead server does not expire, and counts towards the limit until it is deleted.
@@ -170,7 +170,8 @@ func (l *Log) ReadTrouble() error {
 	return nil
 }
 
-// readFailed reports err if it needs an operator or has lasted too long for an election.
+// readFailed makes err visible through ReadTrouble and the log if err needs an operator, or if reads have failed for
+// longer than a leader election takes.
 func (l *Log) readFailed(err error) {
 	if _, own := l.history.lastMark(); errors.Is(err, nats.ErrTimeout) && own.seq < l.reader.next {
 		l.readSucceeded() // the consumer sends heartbeats, and no message is known to be missing

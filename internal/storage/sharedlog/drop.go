@@ -16,10 +16,9 @@ import (
 // dropTimeout bounds one Drop.
 const dropTimeout = 20 * time.Second
 
-// Drop removes the records whose expiry bucket has lapsed as a whole at now, and by
-// the server's clock as well: it removes them for all nodes, and a node that is
-// alone has nobody else to tell it that its clock is ahead. What it can't remove, a
-// later call will, of this node or of another.
+// Drop deletes the expiry buckets in which every record has expired, both at now and by the NATS server's clock. It
+// checks both because the deletion affects all nodes, and a node without peers cannot detect that its own clock is
+// ahead. If Drop fails, a later call on any node deletes the rest.
 func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
@@ -42,7 +41,7 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 	for subject := range info.State.Subjects {
 		bucket, err := strconv.ParseUint(strings.TrimPrefix(subject, s.prefix+"r."), 10, 63)
 		if err != nil || !lapsed(bucket, now) {
-			continue // a stranger's stays until the stream is full of them
+			continue // not expired, or not a bucket; messages that other clients put in such subjects are never purged
 		}
 		if err := s.Purge(ctx, jetstream.WithPurgeSubject(subject)); err != nil {
 			return fmt.Errorf("delete expired revocations from the stream %s: %w", l.cfg.Stream, err)
@@ -57,15 +56,15 @@ func (l *Log) Drop(ctx context.Context, now rescind.Millis) error {
 	return l.adjustFormat(ctx, s, info.Config, now)
 }
 
-// dropped notes that nothing of a bucket need be in the stream any more.
+// dropped records that bucket was purged, so that its messages are not reported as lost.
 func (r *reader) dropped(bucket uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.seen, bucket)
 }
 
-// gone returns the subjects of the marks of nodes that have not written one for
-// so long that nobody needs them.
+// gone returns the mark subjects of other nodes that have written no mark for markLives. It returns each subject only
+// once, for the caller to purge.
 func (r *reader) gone(s *stream, self uint64) (subjects []string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,7 +77,7 @@ func (r *reader) gone(s *stream, self uint64) (subjects []string) {
 	return subjects
 }
 
-// lapsed reports whether all records of bucket have lapsed at now.
+// lapsed reports whether all records of bucket have expired at now, including the retention margin.
 func lapsed(bucket uint64, now rescind.Millis) bool {
 	width := uint64(BucketWidth.Milliseconds())
 	margin := rescind.Millis(rescind.RetentionMargin.Milliseconds())

@@ -17,9 +17,9 @@ import (
 // records of such an entry are read as legacy records (see takeLegacy).
 type entry struct {
 	origin uint64
-	at     diskstore.Position // all of origin's records up to here are in the stream; a Seq of 0 says nothing
-	number uint64             // counts origin's messages of records; 0: it does not count them
-	// records are in the binary form of rescind.Record.
+	at     diskstore.Position // the stream has all of origin's records up to this position; unknown if Seq is 0
+	number uint64             // the message's number among origin's record messages; 0 in the first release
+	// records holds the revocations. Each is encoded with rescind.Record.Append.
 	records []rescind.Record
 }
 
@@ -27,8 +27,8 @@ const (
 	entryVersion = 1
 	entryHeader  = 1 + 4*8
 
-	// maxRecords is how many a message may hold: half a MiB, within what NATS
-	// servers take by default.
+	// maxRecords is the maximum number of records in a message. They take 512 KiB, which is below the default payload
+	// limit of NATS.
 	maxRecords = 1 << 14
 )
 
@@ -48,14 +48,14 @@ func appendNumbers(b []byte, numbers ...uint64) []byte {
 	return b
 }
 
-// errEntry: the message opens and is none that this version reads. errEarlier: it
-// is a mark of a node of an earlier version, which proves nothing.
+// errEntry means that a message was decrypted but has a format that this release cannot read. errEarlier means that the
+// message is a mark in an earlier release's format, which this release does not rely on.
 var (
 	errEntry   = errors.New("not an entry of this version")
 	errEarlier = errors.New("a mark of an earlier version")
 )
 
-// entryOf reads what append wrote, and nothing else.
+// entryOf decodes the output of entry.append and rejects any other input.
 func entryOf(b []byte) (e entry, err error) {
 	if len(b) < entryHeader || b[0] != entryVersion || (len(b)-entryHeader)%recordfmt.Size != 0 {
 		return e, errEntry
@@ -80,8 +80,8 @@ func entryOf(b []byte) (e entry, err error) {
 	return e, nil
 }
 
-// bucket returns the one bucket that all of e's records are of, or false: then
-// somebody has put them together who is not one of us.
+// bucket returns the expiry bucket that all of e's records share. It returns false if e is empty or mixes buckets; a
+// node never writes such a record message.
 func (e entry) bucket() (bucket uint64, one bool) {
 	for i, r := range e.records {
 		if b := bucketOf(r.ExpiresAt); i == 0 {
@@ -93,19 +93,19 @@ func (e entry) bucket() (bucket uint64, one bool) {
 	return bucket, len(e.records) > 0
 }
 
-// mark is what a node says of itself now and then. Before it is sealed it is
+// mark is the message in which a node periodically reports its progress. Before encryption, its layout is
 //
 //	version 2 | stream 8 | origin 8 | epoch 8 | own 8 | number 8 | tallies: bucket 8, messages 8
 type mark struct {
-	stream  uint64 // the stream's ID: in another stream it says nothing
+	stream  uint64 // the stream's ID; the mark is invalid in any other stream
 	origin  uint64
-	at      diskstore.Position // as of entry
-	number  uint64             // counts origin's marks
-	written []tally            // what origin has written and has not lapsed
+	at      diskstore.Position // the stream has all of origin's records up to this position
+	number  uint64             // the mark's number among origin's marks
+	written []tally            // how many messages origin has written to each unexpired bucket
 }
 
-// tally says how many messages somebody has written into a bucket, or, as the
-// last of a mark's, into that bucket and all later ones.
+// tally is the number of messages that a node has written to one expiry bucket. If a mark has maxTallies tallies, the
+// last one also includes all later buckets.
 type tally struct{ bucket, messages uint64 }
 
 const (
@@ -113,8 +113,8 @@ const (
 	markHeader  = 1 + 5*8
 	tallySize   = 2 * 8
 
-	// maxTallies is for how many buckets a mark has a tally of its own. More than
-	// can lapse while a mark is in the stream.
+	// maxTallies is the maximum number of per-bucket counts in a mark. It exceeds the number of buckets that can expire
+	// while the mark is in the stream.
 	maxTallies = 24
 )
 
@@ -127,7 +127,7 @@ func (m mark) append(b []byte) []byte {
 	return b
 }
 
-// markOf reads what append wrote, and nothing else.
+// markOf decodes the output of mark.append and rejects any other input.
 func markOf(b []byte) (m mark, err error) {
 	if len(b) < markHeader || b[0] != markVersion || (len(b)-markHeader)%tallySize != 0 ||
 		len(b) > markHeader+maxTallies*tallySize {

@@ -8,22 +8,21 @@ import (
 	"time"
 )
 
-// patience is for how long a request may go unanswered before that is worth
-// telling: servers elect a leader in less.
+// patience is how long requests may fail before the failure is reported. A NATS leader election takes less time.
 const patience = 4 * time.Second
 
-// trouble is why nothing can be made durable at the moment.
+// trouble holds the errors that currently prevent durable writes.
 type trouble struct {
 	mu      sync.Mutex // guards the fields below
-	lost    error      // what the stream lacks of what it had acknowledged
-	commit  error      // of the commit under way
-	rest    error      // of whatever else is written or read
+	lost    error      // set while the stream is missing acknowledged messages
+	commit  error      // the error of the commit in progress
+	rest    error      // the error of loading the stream or of a periodic write
 	changed chan struct{}
 }
 
 func (t *trouble) init() { t.changed = make(chan struct{}) }
 
-// set notes the trouble in one of the fields; a nil err is its end.
+// set stores err in field, one of t's error fields, and wakes those who wait for a change. nil clears the field.
 func (t *trouble) set(field *error, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -35,8 +34,7 @@ func (t *trouble) set(field *error, err error) {
 	t.changed = make(chan struct{})
 }
 
-// tell sets the trouble where it is worth it: err after so many attempts since
-// start.
+// tell stores err in field if err needs an operator, or if since, the duration of the failure, has reached patience.
 func (t *trouble) tell(field *error, err error, since time.Duration) {
 	if needsOperator(err) || since >= patience {
 		t.set(field, err)
@@ -49,13 +47,12 @@ func needsOperator(err error) bool {
 	return slices.ContainsFunc(lasting, func(target error) bool { return errors.Is(err, target) })
 }
 
-// Trouble says why nothing can be made durable at the moment, or nil. changed
-// is closed when that may be no longer true. While there is trouble, commits
-// wait and none is lost.
+// Trouble returns the error that currently prevents durable writes, or nil. The channel changed is closed when the
+// result may have changed. While the error lasts, commits wait and none is lost.
 func (l *Log) Trouble() (changed <-chan struct{}, err error) {
 	l.trouble.mu.Lock()
 	defer l.trouble.mu.Unlock()
-	if errors.Is(l.trouble.rest, ErrReplaced) { // the cause of whatever else is wrong
+	if errors.Is(l.trouble.rest, ErrReplaced) { // a replaced stream is the cause of any other error
 		return l.trouble.changed, l.trouble.rest
 	}
 	return l.trouble.changed, cmp.Or(l.trouble.lost, l.trouble.commit, l.trouble.rest)

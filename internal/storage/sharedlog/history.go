@@ -7,35 +7,35 @@ import (
 	"sync"
 )
 
-// Errors that say that the stream lacks what it had acknowledged.
+// These errors mean that the stream has lost acknowledged messages.
 var (
-	// ErrLost: messages are gone that nobody of the cluster has dropped.
+	// ErrLost means that messages are missing from the stream although no node of the cluster deleted them.
 	ErrLost = errors.New("the stream of revocations has lost messages that it had acknowledged: its server restarted " +
 		"from an older copy, or the stream was purged")
 
-	// errSuperseded: a message was sent before it was noticed that some are gone.
+	// errSuperseded means that a loss was detected while a message was in flight, so the message must be sent again.
 	errSuperseded = errors.New("the stream was rolled back during the write")
 )
 
-// history is what is known of the order of the stream: numbers that it has given
-// are not given again, unless it has become an older one.
+// history tracks the stream's sequence numbers to detect lost messages. A stream reuses a sequence number only if it
+// was rolled back to an older copy.
 type history struct {
 	mu   sync.Mutex         // guards the fields below
-	age  uint64             // counts how often the stream was found to lack something
-	lost error              // what it lacks and nobody has written back yet; nil: nothing
-	top  uint64             // the highest number of a message that was seen in this age
-	stop context.CancelFunc // ends the reading in progress
-	mark ownMark            // this node's last one
+	age  uint64             // the number of losses detected so far
+	lost error              // the current loss; nil once the missing records are written back
+	top  uint64             // the highest sequence number seen since the last loss
+	stop context.CancelFunc // cancels the read in progress
+	mark ownMark            // this node's latest mark
 }
 
-// ownMark is a message of this node's that must stay what it is: nothing but
-// this node removes it.
+// ownMark is a mark that this node has published. Only this node deletes its latest mark, so a missing or changed one
+// proves that the stream has lost messages.
 type ownMark struct {
-	seq    uint64 // 0: none in this age
+	seq    uint64 // the mark's sequence number in the stream; 0 if none was written since the last loss
 	sealed []byte
 }
 
-// attempt is what was known when a message was sent.
+// attempt holds the values of history.age and history.top at the time when a message was sent.
 type attempt struct{ age, top uint64 }
 
 func (h *history) begin() attempt {
@@ -44,7 +44,8 @@ func (h *history) begin() attempt {
 	return attempt{h.age, h.top}
 }
 
-// took notes that the stream has given number seq to a message of attempt a.
+// took records that the stream assigned seq to the message sent in attempt a. It returns ErrLost if seq is not above
+// the numbers seen before the attempt, and errSuperseded if a loss was detected since the attempt began.
 func (h *history) took(a attempt, seq uint64) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -65,8 +66,7 @@ func (h *history) saw(seq uint64) {
 	h.top = max(h.top, seq)
 }
 
-// watch returns a context that ends with ctx, and when the stream is found to lack
-// something. done must be called.
+// watch returns a context that ends when ctx ends or a loss of messages is detected. The caller must call done.
 func (h *history) watch(ctx context.Context) (inner context.Context, age uint64, done func(), lost error) {
 	inner, cancel := context.WithCancel(ctx)
 	h.mu.Lock()
@@ -75,15 +75,15 @@ func (h *history) watch(ctx context.Context) (inner context.Context, age uint64,
 	return inner, h.age, cancel, h.lost
 }
 
-// state returns what the stream lacks, and since which age.
+// state returns the number of losses detected so far, and the loss that is not yet repaired, if any.
 func (h *history) state() (age uint64, lost error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.age, h.lost
 }
 
-// lose notes that the stream lacks something, as was found in an age; what was
-// found in an earlier one is known already.
+// lose records that the stream has lost messages. age is the loss count that the caller read before its check. If the
+// count has changed since, the loss is already known and lose returns false.
 func (h *history) lose(age uint64, err error) (news bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,7 +98,8 @@ func (h *history) lose(age uint64, err error) (news bool) {
 	return true
 }
 
-// mend notes that nothing is missing any more, if that was found in this age.
+// mend records that the loss is repaired. It returns false and does nothing if another loss was detected since the
+// caller read age.
 func (h *history) mend(age uint64) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -123,8 +124,8 @@ func (h *history) marked(age uint64, m ownMark) {
 	}
 }
 
-// lose raises trouble: nothing is acknowledged until what this node holds is in
-// the stream again.
+// lose reports that the stream has lost messages. No commit is acknowledged until the stream again has every record
+// that this node holds.
 func (l *Log) lose(age uint64, err error) {
 	if !l.history.lose(age, err) {
 		return

@@ -17,25 +17,23 @@ import (
 	"rescind/internal/retry"
 )
 
-// A stream may come to lack what it had acknowledged: its server is started with
-// an older copy of its folder, or somebody purges it or deletes messages. Nodes
-// notice by the number that comes back with each message, by their own last mark,
-// and by the counts of each live bucket. Nothing is acknowledged from then on.
-// Each node reads the stream again from the beginning; one of them, that which
-// gets a message into the claim's subject first, writes back what it holds and the
-// stream does not; the others look whether anything is missing then.
+// A stream can lose acknowledged messages: its server restarts from an older copy of its data, or somebody purges the
+// stream or deletes messages. A node detects this when a sequence number is reused, when its own latest mark is
+// missing, or when an unexpired bucket has too few messages. The node then stops acknowledging commits and rereads the
+// stream from the beginning. The first node to publish a claim message writes back the records that it holds and the
+// stream lacks. The other nodes wait, and then check whether anything is still missing.
 
 const (
-	// claimPatience is how long a node waits for the one that writes back, after the last
-	// thing that it wrote.
+	// claimPatience is how long a node waits for further progress from the node that is writing back lost records.
 	claimPatience = 5 * time.Second
 
-	// maxClaims is after how many claims that others got in a node writes all the
-	// same: somebody may fill that subject with junk.
+	// maxClaims is how many times a node yields to another node's claim to write back lost records. After that it writes
+	// them back itself, because somebody may be filling the claim subject with junk.
 	maxClaims = 3
 )
 
-// compareCounts compares the stream's counts now and then until ctx ends.
+// compareCounts periodically checks the stream's per-bucket message counts for losses, until ctx ends. It also restores
+// the notice of retired keys and turns off roll-up headers if necessary.
 func (l *Log) compareCounts(ctx context.Context) {
 	every := time.NewTicker(l.cfg.countEvery)
 	defer every.Stop()
@@ -58,8 +56,8 @@ func (l *Log) compareCounts(ctx context.Context) {
 	}
 }
 
-// compareOnce raises trouble if a bucket lacks messages, twice in a row: a server
-// that has just become the leader may be about to catch up.
+// compareOnce reports a loss if two consecutive checks find too few messages in a bucket. One check is not enough,
+// because a newly elected leader may still be catching up.
 func (l *Log) compareOnce(ctx context.Context, s *stream) error {
 	age, lost := l.history.state()
 	if lost != nil {
@@ -89,7 +87,8 @@ func endOf(bucket uint64) string {
 	return time.UnixMilli(int64(bucket+1) * BucketWidth.Milliseconds()).UTC().Format(time.RFC3339)
 }
 
-// expected returns what the stream must hold at least, from now on.
+// expected returns the minimum number of messages that the stream must hold in each unexpired bucket. It also discards
+// the state of expired buckets and of long-inactive origins.
 func (r *reader) expected() map[uint64]uint64 {
 	lapsed := r.lapsing()
 	r.mu.Lock()
@@ -104,7 +103,7 @@ func (r *reader) expected() map[uint64]uint64 {
 	return maps.Clone(r.seen)
 }
 
-// lacking returns a live bucket of which the stream has too little, and how much.
+// lacking returns the unexpired bucket that is missing the most messages, and how many it is missing.
 func lacking(
 	expected map[uint64]uint64, info *jetstream.StreamInfo, s *stream, lapsed func(uint64) bool,
 ) (bucket, missing uint64) {
@@ -116,9 +115,9 @@ func lacking(
 	return bucket, missing
 }
 
-// forbidRollup takes back what streams of earlier versions allow: that one message
-// of whoever may publish removes all others. Nodes of those versions need it for
-// their marks, so it waits until a minute after the last of these.
+// forbidRollup turns off roll-up headers, which streams created by earlier releases allow. With such a header, any
+// publisher can delete all other messages. Nodes of those releases need roll-up for their marks, so forbidRollup does
+// nothing until a minute after the last such mark.
 func (l *Log) forbidRollup(ctx context.Context, s *stream) {
 	if l.reader.withEarlier() {
 		return
@@ -137,15 +136,15 @@ func (l *Log) forbidRollup(ctx context.Context, s *stream) {
 	l.log.Info("turned off roll-up headers on the stream of revocations", "stream", l.cfg.Stream)
 }
 
-// withEarlier reports whether a node of an earlier version runs.
+// withEarlier reports whether a node of an earlier release has written a mark within the last minute.
 func (r *reader) withEarlier() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.earlier > 0 && r.clock < r.earlier.Add(time.Minute)
 }
 
-// contents is what the stream holds, by fingerprints of 64 bits: eight bytes a
-// record, for as long as it takes to find out what is missing.
+// contents holds a 64-bit fingerprint of each record in the stream. It exists only during loss recovery, to find the
+// missing records.
 type contents struct {
 	seed         maphash.Seed
 	fingerprints []uint64
@@ -158,7 +157,7 @@ func (c *contents) fingerprint(r rescind.Record) uint64 {
 
 func (c *contents) add(r rescind.Record) { c.fingerprints = append(c.fingerprints, c.fingerprint(r)) }
 
-// lacks returns what of holding is not there and has not lapsed, and empties c.
+// lacks returns the unexpired records of holding that are not in c. It also empties c.
 func (c *contents) lacks(holding iter.Seq[rescind.Record], now rescind.Millis) (missing []rescind.Record) {
 	sorted := c.fingerprints
 	c.fingerprints = nil
@@ -174,9 +173,9 @@ func (c *contents) lacks(holding iter.Seq[rescind.Record], now rescind.Millis) (
 	return missing
 }
 
-// recover reads the stream from the beginning and returns once it lacks nothing
-// that this node held by then, or ctx ends. What comes later is for its origin to write: in a busy
-// cluster there is no moment at which the stream has all of that.
+// recover rereads the stream from the beginning and notes which of this node's records are missing. It returns once the
+// stream has those records, or ctx ends. Records that arrive later are left to their origins to write, because in a
+// busy cluster the stream never has all of them at once.
 func (l *Log) recover(
 	ctx context.Context, age uint64, handle func(entry), holding iter.Seq[rescind.Record], held func(),
 ) error {
@@ -192,7 +191,7 @@ func (l *Log) recover(
 	if err := l.readToEnd(ctx, read); err != nil {
 		return err
 	}
-	now := l.reader.now() // it stands still while another writes, or what lapses would pass for its progress
+	now := l.reader.now() // fixed while another node writes back, or expiring records would look like progress
 	missing := there.lacks(holding, now)
 	readOn := func() (left int, err error) {
 		if err = l.readToEnd(ctx, read); err == nil {
@@ -200,9 +199,9 @@ func (l *Log) recover(
 		}
 		return len(missing), err
 	}
-	own := uint64(0) // number of this node's claim
+	own := uint64(0) // the sequence number of this node's claim to write back
 	for claims := 0; len(missing) > 0; {
-		// Who has read another's claim, and not yet all that it writes back, waits.
+		// If another node has recently claimed the write-back, wait for that node instead of claiming.
 		won := false
 		if !l.reader.claimedLately(own) || claims == maxClaims {
 			var err error
@@ -239,8 +238,8 @@ func (r *reader) now() rescind.Millis {
 	return r.clock
 }
 
-// mended ends the trouble: what this node has written is from now on what the
-// stream has of it.
+// mended ends loss recovery. It resets this node's counts of written messages to what it has read from the stream, and
+// lets commits continue.
 func (l *Log) mended(age uint64) {
 	l.writing.Lock()
 	l.written = l.reader.judge(l.identity.Origin)
@@ -252,8 +251,8 @@ func (l *Log) mended(age uint64) {
 	l.log.Warn("finished writing this node's revocations back to the stream", "stream", l.cfg.Stream)
 }
 
-// judge returns what was read of this node, and has its marks compared with what
-// is read from now on.
+// judge ends the reader's recovery mode and returns the counts of this node's messages that were read. Only marks that
+// this node sends from now on are checked for lost messages.
 func (r *reader) judge(self uint64) counts {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -263,9 +262,9 @@ func (r *reader) judge(self uint64) counts {
 	return maps.Clone(o.counts)
 }
 
-// claim returns the number of this node's claim if it is the one that writes back: of
-// those that have read the claim's subject up to the same message, one gets the next
-// into it. The others get 0.
+// claim tries to make this node the one that writes back lost records. It publishes a claim on the condition that the
+// last claim it has read is still the latest, so only one competing node succeeds. It returns the claim's sequence
+// number, or 0 if another node won.
 func (l *Log) claim(ctx context.Context, s *stream) (own uint64, err error) {
 	m := &nats.Msg{Subject: s.prefix + "w", Data: l.sealMark(s, l.reader.sending(l.cfg.Steady()))}
 	own, err = l.send(ctx, s, m, jetstream.WithExpectLastSequencePerSubject(l.reader.lastClaim()))
@@ -275,8 +274,8 @@ func (l *Log) claim(ctx context.Context, s *stream) (own uint64, err error) {
 	return own, err
 }
 
-// claimedLately reports whether the last claim that was read is not own, and so young
-// that whoever made it may be writing.
+// claimedLately reports whether another node claimed the write-back less than claimPatience ago, and so may still be
+// writing. own is the sequence number of this node's claim, or 0.
 func (r *reader) claimedLately(own uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -289,8 +288,9 @@ func (r *reader) lastClaim() uint64 {
 	return r.claim
 }
 
-// watchOther reads on while another writes back, until nothing of what is missing has come for some time.
-// It waits that long even if all has come, since the other may hold more than this node.
+// watchOther keeps reading while another node writes back lost records. It returns when no missing record has arrived
+// for claimPatience. It waits that long even if none is missing any more, because the other node may hold more records
+// than this one.
 func watchOther(ctx context.Context, missing int, readOn func() (left int, err error)) error {
 	for quiet := time.Now().Add(claimPatience); time.Now().Before(quiet); {
 		if !retry.Pause(ctx, retryMost/4) {

@@ -13,21 +13,21 @@ import (
 )
 
 const (
-	// markLives is how long the marks of a node that is gone stay in the stream, and
-	// with them what newcomers are told of its position.
+	// markLives is how long the marks of a stopped node stay in the stream. Until they are deleted, joining nodes learn
+	// the stopped node's position from them.
 	markLives = time.Hour
 
-	// marksKept is about how many marks of a node are in the stream. It removes the
-	// earlier ones itself; the stream allows nobody to do so with a message.
+	// marksKept is roughly how many marks each node keeps in the stream. A node purges its older marks itself, because the
+	// stream does not allow roll-up headers.
 	marksKept = 16
 )
 
-// mark publishes this node's mark number n. If the one before is not the last of
-// its subject any more, somebody wrote there or the stream has become an older
-// one.
+// mark publishes this node's mark number n. If the node's previous mark is no longer the last message in its subject,
+// either another client has written there or the stream was rolled back. mark returns ErrLost if the previous mark is
+// gone.
 func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err error) {
 	select {
-	case l.marking <- struct{}{}: // one after the other, as each removes earlier ones
+	case l.marking <- struct{}{}: // write one mark at a time, because writing a mark may purge older marks
 	case <-ctx.Done():
 		return 0, context.Cause(ctx)
 	}
@@ -59,7 +59,7 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 	return seq, nil
 }
 
-// sealMark returns what this node says of itself now.
+// sealMark returns the encrypted mark number n, with this node's current position and message counts.
 func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.writing.Lock()
 	m := mark{
@@ -71,8 +71,8 @@ func (l *Log) sealMark(s *stream, n uint64) []byte {
 	return l.cfg.Keys[l.sealingKey()].Seal(m.append(nil))
 }
 
-// removeMarks removes the marks of a subject from before message seq. Where it
-// fails it will succeed later; who may not is told by Drop, too.
+// removeMarks purges the marks in subject that precede sequence number seq. It only logs a failure: a later call
+// removes the same marks, and Drop reports a missing purge permission.
 func (l *Log) removeMarks(ctx context.Context, s *stream, subject string, seq uint64) {
 	ctx, cancel := l.attempt(ctx, "STREAM.PURGE")
 	defer cancel()
@@ -81,8 +81,8 @@ func (l *Log) removeMarks(ctx context.Context, s *stream, subject string, seq ui
 	}
 }
 
-// writeMarks writes one now and then until ctx ends, and so notices at the
-// latest a few seconds after it happens that nothing can be written.
+// writeMarks publishes a mark every Config.MarkEvery until ctx ends. So even an idle node notices within a few seconds
+// that the stream is not writable.
 func (l *Log) writeMarks(ctx context.Context) {
 	every := time.NewTicker(l.cfg.MarkEvery)
 	defer every.Stop()
@@ -112,7 +112,7 @@ func (l *Log) writeMarks(ctx context.Context) {
 	}
 }
 
-// replaced reports whether the servers know the stream s no more.
+// replaced reports whether the stream s has been deleted or recreated.
 func (l *Log) replaced(ctx context.Context, s *stream) bool {
 	ctx, cancel := l.attempt(ctx, "STREAM.INFO")
 	defer cancel()
@@ -124,7 +124,7 @@ func (l *Log) replaced(ctx context.Context, s *stream) bool {
 	return err != nil || now.prefix != s.prefix
 }
 
-// idOf returns the number that is in a stream's subjects, in hexadecimal.
+// idOf parses the stream ID, which appears in the stream's subjects as 16 hexadecimal digits.
 func idOf(text string) (id uint64, ok bool) {
 	b, err := hex.DecodeString(text)
 	if err != nil || len(b) != 8 {

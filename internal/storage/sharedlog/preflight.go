@@ -7,8 +7,8 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// Errors that say why the servers can't hold the stream. They pass once an
-// operator has changed something, so they are waited for.
+// These errors explain why the NATS servers cannot host the stream. An operator can fix each cause while the node runs,
+// so the node keeps retrying.
 var (
 	ErrDenied  = natsconn.ErrDenied
 	ErrRefused = natsconn.ErrRefused
@@ -17,13 +17,13 @@ var (
 	ErrQuota   = natsconn.ErrQuota
 )
 
-// attempt bounds one request, and ends it when a subject that contains one of
-// these words is denied.
+// attempt returns the context for one request. The context ends after attemptTimeout, or when the server denies
+// permission for a subject that contains about.
 func (l *Log) attempt(ctx context.Context, about string) (context.Context, context.CancelFunc) {
 	return l.link.Attempt(ctx, attemptTimeout, about)
 }
 
-// cause returns why a request failed, as ErrFull or one of the errors above if it is one.
+// cause translates the error of a request into ErrFull, ErrDenied or another of this package's errors, if one applies.
 func (l *Log) cause(ctx context.Context, err error) error {
 	if natsconn.Code(err) == natsconn.CodeStoreFailed {
 		return fmt.Errorf("%w (%v)", ErrFull, err)

@@ -13,21 +13,20 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// errDuplicate: the stream says that it has a message already, and what it has is
-// another one under the same ID.
+// errDuplicate means that the stream reported a duplicate message ID, but does not hold the message that this node
+// sent.
 var errDuplicate = errors.New("another client wrote to the stream of revocations with one of this node's message IDs")
 
-// newID returns an ID that nobody can guess. Whoever reads the subjects sees it
-// with the message, and may use it for junk from then on: see send.
+// newID returns an unguessable message ID. Once the message is published, any subscriber can see the ID and reuse it
+// for junk; send guards against that.
 func newID() string {
 	var b [16]byte
 	rand.Read(b[:]) // never fails
 	return hex.EncodeToString(b[:])
 }
 
-// send publishes m and returns its number in the stream once it is there. An
-// answer that says "I have that already" is not an acknowledgement by itself: it
-// compares IDs alone. What is there must be m.
+// send publishes m and returns its sequence number once the stream has stored it. The server detects duplicates by
+// message ID alone. So if it reports a duplicate, send checks that the stored message equals m.
 func (l *Log) send(ctx context.Context, s *stream, m *nats.Msg, opts ...jetstream.PublishOpt) (seq uint64, err error) {
 	a := l.history.begin()
 	start := time.Now()
@@ -56,12 +55,13 @@ func (l *Log) publish(ctx context.Context, m *nats.Msg, opts ...jetstream.Publis
 	defer cancel()
 	ack, err := l.js.PublishMsg(ctx, m, append(opts, jetstream.WithExpectStream(l.cfg.Stream))...)
 	if err = l.cause(ctx, err); errors.Is(err, ErrQuota) {
-		err = fmt.Errorf("%w: %w", ErrFull, err) // of a message, not of a stream
+		err = fmt.Errorf("%w: %w", ErrFull, err) // on a publish, an exceeded quota means that no space is left
 	}
 	return ack, err
 }
 
-// holds returns nil if message seq of the stream is this one.
+// holds returns nil if the stream's message seq has the given subject and data. It returns errDuplicate if the message
+// is missing or different.
 func (l *Log) holds(ctx context.Context, s *stream, seq uint64, subject string, data []byte) error {
 	ctx, cancel := l.attempt(ctx, "STREAM.MSG.GET")
 	defer cancel()
@@ -77,8 +77,8 @@ func (l *Log) holds(ctx context.Context, s *stream, seq uint64, subject string, 
 	return nil
 }
 
-// wrongLast reports whether the stream refused a message because another one was
-// the last of its subject than was expected.
+// wrongLast reports whether the stream refused a conditional publish because the subject's last sequence number was not
+// the expected one.
 func wrongLast(err error) bool {
 	var api *jetstream.APIError
 	return errors.As(err, &api) && (api.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence ||

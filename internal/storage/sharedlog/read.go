@@ -20,42 +20,42 @@ import (
 	"rescind/internal/telemetry"
 )
 
-// maxPositions bounds the origins whose positions are remembered; beyond,
-// the eldest go, which costs a newcomer a transfer from a peer at the worst.
+// maxPositions limits the number of origins whose positions the reader keeps. Beyond it, the origin with the oldest
+// epoch is evicted. At worst, a joining node then needs a transfer from a peer.
 const maxPositions = 512
 
-// reader is how far the stream has been read, and what that has shown.
+// reader tracks how far this node has read the stream and what it has learned from the messages.
 type reader struct {
-	next    uint64        // the first number in the stream that has not been read
-	taken   atomic.Uint64 // the last number that has had its effect
+	next    uint64        // the sequence number of the first unread message
+	taken   atomic.Uint64 // the sequence number of the last fully processed message
 	retired retirement
 
 	mu         sync.Mutex                    // guards the fields below
-	positions  map[uint64]diskstore.Position // of the origins whose last mark agrees with what was read
+	positions  map[uint64]diskstore.Position // by origin; only if all messages in its last mark were read
 	origins    map[uint64]*origin
-	seen       map[uint64]uint64 // by bucket, the messages that must still be there
-	clock      rescind.Millis    // the latest time that a server has stamped
-	earlier    rescind.Millis    // when a node of an earlier version wrote a mark; 0: none did
-	claim      uint64            // number of the last message that says who writes back
-	claimAt    rescind.Millis    // when the server got it
+	seen       map[uint64]uint64 // how many messages the stream must hold in each bucket
+	clock      rescind.Millis    // the latest timestamp from a NATS server
+	earlier    rescind.Millis    // when an earlier release last wrote a mark; 0 if never
+	claim      uint64            // the sequence number of the last claim to write back lost records
+	claimAt    rescind.Millis    // when the server received that claim
 	batches    uint64            // messages of records that were read since the start
-	marks      uint64            // that this node has sent, counting from 1
-	recovering bool              // what the stream lacks is about to be written back
-	judged     uint64            // its marks up to here are not compared with what was read
-	sentAt     [64]time.Duration // of mark n, at n modulo the length
-	asOf       time.Duration     // all that was acknowledged by then has been read
+	marks      uint64            // the number of marks that this node has sent
+	recovering bool              // true while the node recovers from a loss of messages
+	judged     uint64            // own marks up to this number are not checked for lost messages
+	sentAt     [64]time.Duration // when this node sent mark n, at index n modulo 64
+	asOf       time.Duration     // everything acknowledged before this time has been read
 }
 
-// origin is what was read of one.
+// origin holds what the reader has learned about one node that writes to the stream.
 type origin struct {
 	counts   counts
 	markedAt rescind.Millis // when it wrote its last mark; 0: it has written none
 	cleared  bool           // its marks have been removed from the stream
-	missing  bool           // that mark tells of messages that were not there to be read
+	missing  bool           // its last mark counts messages that the reader did not find
 }
 
-// reset forgets what was read, to read again from the beginning; recovering says
-// that the stream has been found to lack something.
+// reset discards the reader's progress, so that it reads the stream from the beginning. recovering is true if the
+// reason is a loss of messages.
 func (r *reader) reset(recovering bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +67,7 @@ func (r *reader) reset(recovering bool) {
 	r.claim, r.claimAt, r.earlier = 0, 0, 0
 }
 
-// ofLocked returns what was read of an origin.
+// ofLocked returns the reader's state for origin id, creating it if necessary. The caller must hold r.mu.
 func (r *reader) ofLocked(id uint64) *origin {
 	o := r.origins[id]
 	if o == nil {
@@ -77,8 +77,8 @@ func (r *reader) ofLocked(id uint64) *origin {
 	return o
 }
 
-// lapsing returns who tells whether a bucket may have left the stream because its
-// records have lapsed: by the servers' clock, since nobody's counts for more.
+// lapsing returns a function that reports whether a bucket may have been deleted because its records expired. It uses
+// the NATS servers' clock, because Drop never deletes ahead of that clock.
 func (r *reader) lapsing() func(bucket uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -93,7 +93,7 @@ func (r *reader) lapsingLocked() func(bucket uint64) bool {
 // serverSkew is by how much one server's clock may be ahead of another's.
 const serverSkew = time.Minute
 
-// sending returns the number of the mark that is sent now.
+// sending allocates the number of this node's next mark and records now as its send time.
 func (r *reader) sending(now time.Duration) uint64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -102,8 +102,8 @@ func (r *reader) sending(now time.Duration) uint64 {
 	return r.marks
 }
 
-// counted notes a message in the subject of a bucket. Only the buckets count that
-// somebody of the cluster has written into; what expires by itself never does.
+// counted counts a message in a bucket's subject. ours is true if a node of this cluster wrote the message. Counting
+// for a bucket starts with the first such message. The caller omits messages that have a TTL.
 func (r *reader) counted(bucket uint64, ours bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -113,7 +113,7 @@ func (r *reader) counted(bucket uint64, ours bool) {
 	}
 }
 
-// takeEntry notes what e says, after its records have been put in force.
+// takeEntry updates the message count and the position of e's origin. Call it after e's records have been applied.
 func (r *reader) takeEntry(e entry, bucket, self uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -126,8 +126,9 @@ func (r *reader) takeEntry(e entry, bucket, self uint64) {
 	}
 }
 
-// takeMark notes what m says, and reports whether that is worth telling at once,
-// and whether this node's own mark tells of messages that are not there.
+// takeMark processes the mark m, which the server received at time at. news is true if the result of Held has changed
+// enough to notify the caller of Follow. lost is true if m is this node's own mark and counts messages that are missing
+// from the stream.
 func (r *reader) takeMark(m mark, at rescind.Millis, self uint64) (news, lost bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -168,7 +169,7 @@ func before(a, b diskstore.Position) bool {
 	return a.Epoch < b.Epoch || a.Epoch == b.Epoch && a.Seq < b.Seq
 }
 
-// limitLocked forgets the eldest of too many.
+// limitLocked evicts the position with the oldest epoch if there are more than maxPositions.
 func (r *reader) limitLocked() {
 	if len(r.positions) <= maxPositions {
 		return
@@ -182,8 +183,8 @@ func (r *reader) limitLocked() {
 	delete(r.positions, eldest)
 }
 
-// wholeLocked reports whether no node that lives tells of messages that are not
-// there: then what was read is all that was acknowledged.
+// wholeLocked reports whether the reader has found every message that the marks of other live nodes count. If so, no
+// acknowledged message is known to be missing.
 func (r *reader) wholeLocked(self uint64) bool {
 	for id, o := range r.origins {
 		if id != self && o.missing && r.clock < o.markedAt.Add(alive) {
@@ -193,21 +194,20 @@ func (r *reader) wholeLocked(self uint64) bool {
 	return true
 }
 
-// alive is for how long after its last mark a node is waited for.
+// alive is how long a node counts as running after its last mark.
 const alive = 10 * time.Second
 
-// Held returns up to where the streams of other origins are held by whoever has
-// read this log as far as this node, and as of when that is all that any of
-// them had acknowledged, on Config.Steady. An origin that is listed here writes
-// all its records into the log.
+// Held returns, for each other origin, the position up to which this node has read that origin's records from the log.
+// Everything that those origins acknowledged before asOf, a time on Config.Steady, has been read. A listed origin
+// writes all its records to the log.
 func (l *Log) Held() (positions map[uint64]diskstore.Position, asOf time.Duration) {
 	l.reader.mu.Lock()
 	defer l.reader.mu.Unlock()
 	return maps.Clone(l.reader.positions), l.reader.asOf
 }
 
-// Whole reports whether the stream has all that this node and those that live say
-// they have written. Until then nobody knows what else was acknowledged.
+// Whole reports whether the stream has every message that this node and the other live nodes report having written.
+// While it is false, acknowledged revocations may be missing.
 func (l *Log) Whole() bool {
 	if _, lost := l.history.state(); lost != nil {
 		return false
@@ -217,7 +217,7 @@ func (l *Log) Whole() bool {
 	return l.reader.wholeLocked(l.identity.Origin)
 }
 
-// Blank reports whether nobody else has left anything in the stream.
+// Blank reports whether the reader has found no records in the stream and no marks from other nodes.
 func (l *Log) Blank() bool {
 	l.reader.mu.Lock()
 	defer l.reader.mu.Unlock()
@@ -229,9 +229,9 @@ func (l *Log) Blank() bool {
 	return len(l.reader.seen) == 0
 }
 
-// Load yields every record that has not lapsed at now and was acknowledged before
-// the call, as often as it was written. It waits for the servers until ctx ends.
-// yield must not call the log. Watermarks are told by Held.
+// Load yields every record that was acknowledged before the call and has not expired at now. A record that was written
+// several times is yielded several times. Load waits for the servers until ctx ends. yield must not call the Log. The
+// returned watermarks are always nil; use Held instead.
 func (l *Log) Load(ctx context.Context, now rescind.Millis, yield func(rescind.Record)) ([]diskstore.Watermark, error) {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
@@ -295,9 +295,8 @@ func (l *Log) readToEnd(ctx context.Context, handle func(entry)) error {
 	}, func() {})
 }
 
-// end returns the number of the last message in the stream, as of some moment
-// after the call. A mark of our own is surely behind all that was acknowledged
-// before; where it finds no room, the leader is asked.
+// end returns a sequence number at or after every message that was acknowledged before the call. It publishes a mark
+// and returns the mark's number. If the stream is full, it asks the leader for the last message instead.
 func (l *Log) end(ctx context.Context, s *stream) (seq uint64, err error) {
 	seq, err = l.mark(ctx, s, l.reader.sending(l.cfg.Steady()))
 	if !errors.Is(err, ErrFull) {
@@ -315,10 +314,9 @@ func (l *Log) end(ctx context.Context, s *stream) (seq uint64, err error) {
 	return last.Sequence, nil
 }
 
-// Follow goes on where Load has ended, until ctx ends or the log is closed: it
-// hands what others write to merge, and calls held when there is news for
-// whoever asks Held. Both are called by one goroutine at a time. When the stream
-// is found to lack something, holding yields what this node holds.
+// Follow continues reading where Load stopped, until ctx ends or the Log is closed. It passes other nodes' records to
+// merge, and calls held when the result of Held should be read again. merge and held are never called concurrently.
+// holding must yield all of this node's records; Follow writes them back if the stream has lost them.
 func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func()) {
 	ctx, done, ok := l.during(ctx)
 	if !ok {
@@ -339,7 +337,7 @@ func (l *Log) Follow(ctx context.Context, merge func(rescind.Record), holding it
 	}
 }
 
-// followOn reads on until something is in the way.
+// followOn reads the stream until an error occurs. If the stream has lost messages, it runs loss recovery instead.
 func (l *Log) followOn(
 	ctx context.Context, merge func(rescind.Record), holding iter.Seq[rescind.Record], held func(),
 ) error {
@@ -358,9 +356,8 @@ func (l *Log) followOn(
 	return l.read(ctx, l.stream.Load(), func(_ uint64, e entry) (more bool) { handle(e); return true }, held)
 }
 
-// read hands the messages of s from the first unread one on to handle until that
-// wants no more. Positions move, and held is told of it, after handle has put what
-// they stand for in force.
+// read passes the messages of s to handle, starting at the first unread one, until handle returns false. Positions
+// advance, and held is called, only after handle has applied the records that the positions cover.
 func (l *Log) read(
 	ctx context.Context, s *stream, handle func(seq uint64, e entry) (more bool), held func(),
 ) (err error) {
@@ -393,7 +390,7 @@ func (l *Log) read(
 	}
 }
 
-// take takes one message.
+// take processes one message according to its subject, and returns whether handle wants more messages.
 func (l *Log) take(
 	s *stream, m jetstream.Msg, seq uint64, at rescind.Millis, handle func(uint64, entry) bool, held func(),
 ) (more bool) {
@@ -429,10 +426,10 @@ func (l *Log) take(
 	return handle(seq, entry{})
 }
 
-// errMoved: the message is ours and stands where none of us has put it.
+// errMoved means that a message is encrypted with this cluster's key but was copied to the wrong subject or stream.
 var errMoved = errors.New("a message of this cluster that was copied to another subject")
 
-// takeRecords takes a message of records in the subject of a bucket.
+// takeRecords processes a record message. text is the bucket number from the message's subject.
 func (l *Log) takeRecords(m jetstream.Msg, text string, seq uint64, handle func(uint64, entry) bool) (more bool) {
 	e, err := l.entryIn(m)
 	bucket, one := e.bucket()
@@ -491,8 +488,8 @@ func (l *Log) markIn(s *stream, m jetstream.Msg) (mark, error) {
 	return found, err
 }
 
-// skip counts a message that says nothing to this node, and notes one of an
-// earlier version.
+// skip counts and logs an unreadable message. For a mark from an earlier release, it only records that such a node is
+// running.
 func (l *Log) skip(m jetstream.Msg, err error) {
 	if errors.Is(err, errEarlier) {
 		l.reader.metEarlier()

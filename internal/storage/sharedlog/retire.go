@@ -14,32 +14,32 @@ import (
 	"rescind/internal/retry"
 )
 
-// The stream outlives the cluster's keys. What was written under a key before it was retired
-// must still be read, and what its thief writes afterwards must not. The order of the stream tells
-// the two apart: a node that knows of retired keys writes a notice under the oldest key that is not
-// retired, and no message behind that notice is opened with an older one.
+// The stream outlives the cluster's keys. Messages written before a key was retired must stay readable, but messages
+// that a thief writes with the key afterwards must be rejected. The stream's order separates the two. A node that knows
+// of retired keys publishes a notice, encrypted with the oldest key that is not retired. Readers reject every later
+// message that uses an older key.
 
-// noticeSubject is the end of the subject of notices. They are never dropped.
+// noticeSubject is the last token of the subject for key retirement notices. Nodes never delete these notices.
 const noticeSubject = "k"
 
 var errRetired = errors.New("it is encrypted with a key that was retired before it was written")
 
 func (s *stream) notice() []byte { return appendNumbers([]byte("older keys are retired"), s.id) }
 
-// retirement is what notices have told this node.
+// retirement holds what this node has learned from key retirement notices.
 type retirement struct {
-	// last is the last notice before the reader's place, or nil.
+	// last is the latest retirement notice that the reader has read, or nil.
 	last atomic.Pointer[readNotice]
 
-	// since holds, for each retired key, when the server got the first notice of that. It outlasts a
-	// reset of the reader, because the stream may have lost the notice. It is a time because a
-	// stream that comes back older gives its numbers again. Only the reader uses it.
+	// since holds, for each retired key, the time at which the server received the first notice that retired it. It
+	// survives a reset of the reader, because the stream may have lost the notice. It uses times because a rolled-back
+	// stream reuses sequence numbers. Only the reader accesses it.
 	since []time.Time
 	keys  atomic.Int64 // len(since), for writers
 }
 
 type readNotice struct {
-	key    int // that sealed it
+	key    int // the index in Config.Keys of the key that encrypted the notice
 	seq    uint64
 	sealed []byte
 }
@@ -56,14 +56,15 @@ func (r *retirement) refuses(key int, m jetstream.Msg) bool {
 }
 
 func stampOf(m jetstream.Msg) time.Time {
-	meta, _ := m.Metadata() // read takes no message without
+	meta, _ := m.Metadata() // cannot fail: consumer.next rejects messages without metadata
 	return meta.Timestamp
 }
 
-// sealingKey returns which of Config.Keys seals: the current one, unless others have retired it.
+// sealingKey returns the index in Config.Keys of the key that encrypts new messages. That is Config.Current, or the
+// oldest unretired key if another node has retired the current one.
 func (l *Log) sealingKey() int { return max(l.cfg.Current, int(l.reader.retired.keys.Load())) }
 
-// unseal opens the next message of the stream, and returns which of Config.Keys did.
+// unseal decrypts m, the reader's next message, and returns the index in Config.Keys of the key that it used.
 func (l *Log) unseal(m jetstream.Msg) (plain []byte, key int, err error) {
 	return l.unsealPart(m, m.Data())
 }
@@ -81,7 +82,7 @@ func (l *Log) unsealPart(m jetstream.Msg, sealed []byte) (plain []byte, key int,
 	return plain, key, err
 }
 
-// takeNotice takes a message in the subject of notices.
+// takeNotice processes a key retirement notice. It skips a message that is not a valid notice.
 func (l *Log) takeNotice(s *stream, m jetstream.Msg, seq uint64) {
 	plain, key, err := l.unseal(m)
 	if err == nil && !bytes.Equal(plain, s.notice()) {
@@ -103,14 +104,15 @@ func (l *Log) takeNotice(s *stream, m jetstream.Msg, seq uint64) {
 	r.keys.Store(int64(len(r.since)))
 }
 
-// checkNotRetired returns nil if no notice makes others skip message seq, which this node has sealed
-// with key. That costs a request, but only while the node has a newer key that it does not use yet.
+// checkNotRetired returns errRetired if key, with which this node encrypted message seq, has been retired, because
+// other nodes may then skip the message. The check costs a request, but only while the node has a newer key that it
+// does not use yet.
 func (l *Log) checkNotRetired(ctx context.Context, s *stream, key int, seq uint64) error {
 	if key == len(l.cfg.Keys)-1 {
 		return nil
 	}
 	if _, lost := l.history.state(); lost != nil {
-		return nil // the reader itself is writing back, and then reads what has arrived
+		return nil // the reader is writing back lost records, and will reread the stream to check them
 	}
 	ctx, cancel := l.attempt(ctx, "STREAM.MSG.GET")
 	defer cancel()
@@ -118,7 +120,8 @@ func (l *Log) checkNotRetired(ctx context.Context, s *stream, key int, seq uint6
 	if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) {
 		return fmt.Errorf("ask for notices of retired keys: %w", l.cause(ctx, err))
 	}
-	// The last one may be junk that hides a real one, so the reader has to judge.
+	// The last message in the notice subject may be junk that hides a real notice. So wait until the reader has processed
+	// that message or message seq.
 	for err == nil && l.reader.taken.Load() < min(seq, last.Sequence) {
 		if !retry.Pause(ctx, retryPause) {
 			return fmt.Errorf("read the notices of retired keys: %w", context.Cause(ctx))
@@ -130,7 +133,8 @@ func (l *Log) checkNotRetired(ctx context.Context, s *stream, key int, seq uint6
 	return nil
 }
 
-// giveNotice writes the notice unless it has been read. Several do no harm.
+// giveNotice publishes a key retirement notice if keys are retired and this node has not read a notice for them.
+// Duplicate notices are harmless.
 func (l *Log) giveNotice(ctx context.Context, s *stream) error {
 	key := max(l.cfg.Retired, int(l.reader.retired.keys.Load()))
 	if last := l.reader.retired.last.Load(); key == 0 || last != nil && last.key >= key {
@@ -139,7 +143,7 @@ func (l *Log) giveNotice(ctx context.Context, s *stream) error {
 	return l.writeNotice(ctx, s, key)
 }
 
-// keepNotice writes the last notice again if it has left the stream.
+// keepNotice republishes the latest key retirement notice if it is missing from the stream.
 func (l *Log) keepNotice(ctx context.Context, s *stream) error {
 	last := l.reader.retired.last.Load()
 	if last == nil {

@@ -19,82 +19,83 @@ import (
 
 // Errors that callers can tell apart with errors.Is.
 var (
-	// ErrFull: the stream has reached its limit and refuses what is new.
+	// ErrFull means that the stream has reached its size limit and refuses new messages.
 	ErrFull = errors.New("the stream of revocations is full; raise its limit (nats stream edit) and store.max-bytes, " +
 		"or wait for revocations to expire")
 
-	// ErrMayNotSync: the servers are not known to sync what they acknowledge.
+	// ErrMayNotSync means that the NATS servers are not known to sync a write to disk before they acknowledge it.
 	ErrMayNotSync = errors.New("a node cannot check that the NATS servers sync each write, and without that a power " +
 		"failure can lose acknowledged revocations; set sync_interval: always on every server, then set " +
 		"store.dangerously-assume-sync")
 
-	// ErrWrongStream: the stream could not keep the promise.
+	// ErrWrongStream means that the stream's configuration cannot guarantee that acknowledged revocations are kept.
 	ErrWrongStream = errors.New("the stream's configuration is unsuitable")
 
-	// ErrReplaced: the stream that this node has read is gone.
+	// ErrReplaced means that the stream was deleted or recreated after this node opened it.
 	ErrReplaced = errors.New("the stream of revocations was deleted or recreated, so its revocations exist only in " +
 		"the nodes' memory; back up one node, restart all nodes, and restore the backup")
 )
 
-// Sealer encrypts and authenticates what is stored. It must open what it sealed
-// in earlier lives, and so not follow the rotation of transport keys.
+// Sealer encrypts and authenticates stored messages. It must be able to decrypt messages from earlier process runs, so
+// its key must not rotate with the transport keys.
 type Sealer interface {
 	Seal(plain []byte) []byte
 	Open(sealed []byte) ([]byte, error)
 }
 
-// Config says which stream. All nodes of a cluster use the same.
+// Config specifies the stream and how to reach it. All nodes of a cluster must use the same stream.
 type Config struct {
 	// Cluster is part of the subjects: letters, digits, - and _.
 	Cluster string
 
 	URL   string         // the servers, separated by commas
-	Login natsconn.Login // who this node is there, and which servers it believes
+	Login natsconn.Login // this node's credentials, and which servers it trusts
 
-	// Domain is the JetStream domain that the stream is in. Empty: that of the server.
+	// Domain is the stream's JetStream domain. Empty means the domain of the connected server.
 	Domain string
 
-	// Stream is its name. Empty means "rescind-log-" and the cluster's.
+	// Stream is the stream's name. Empty means "rescind-log-" followed by Cluster.
 	Stream string
 
-	// Replicas is how many servers hold it: 1, 3 or 5. 0 means 1. It counts when
-	// the stream is made; an operator may change it later.
+	// Replicas is the number of servers that store the stream: 1, 3 or 5. 0 means 1. It applies only when the stream is
+	// created; an operator may change it later.
 	Replicas int
 
-	// MaxBytes bounds the stream, likewise. 0 means 1 GiB, about 30 million
-	// revocations that came in large batches.
+	// MaxBytes limits the stream's size, and is applied when the stream is created. 0 means 1 GiB, which holds about 30
+	// million revocations if they are committed in large batches.
 	MaxBytes int64
 
-	// SyncingServer and DangerouslyAssumeSync are those of onetime.Config.
+	// SyncingServer names a NATS server that is known to sync every write. DangerouslyAssumeSync assumes that all servers
+	// do. Both work as in onetime.Config.
 	SyncingServer         string
 	DangerouslyAssumeSync bool
 
-	// KeyCheck and LegacyKeyCheck are those of store.Options.
+	// KeyCheck and LegacyKeyCheck are fingerprints of the cluster's key and name, as in diskstore.Options.
 	KeyCheck, LegacyKeyCheck [16]byte
 
-	// Keys are all that the cluster has had, oldest first; one is required. Keys[Current] seals,
-	// or the next one once another node has retired it.
-	// The first Retired of them open only what was written before they were retired.
+	// Keys holds every key that the cluster has had, oldest first; at least one is required. New messages are encrypted
+	// with Keys[Current], or with the oldest unretired key if another node has retired Keys[Current]. The first Retired
+	// keys decrypt only messages that were written before their retirement.
 	Keys             []Sealer
 	Current, Retired int
 
-	Steady func() time.Duration // a clock that counts suspended time; required
+	Steady func() time.Duration // a monotonic clock that includes time spent suspended; required
 
-	// MarkEvery is how often a mark is written. 0 means DefaultMarkEvery.
+	// MarkEvery is how often the node writes a mark, a message that reports its progress. 0 means DefaultMarkEvery.
 	MarkEvery time.Duration
 
 	// Logger receives what an operator should know. nil means slog.Default().
 	Logger *slog.Logger
 
-	anyClock   bool          // Drop believes any time, for tests that can't wait for it
-	countEvery time.Duration // how often the stream's counts are compared; 0 means 15 s
+	anyClock   bool          // for tests: Drop does not check its time against the server's clock
+	countEvery time.Duration // how often to check the stream for lost messages; 0 means 15 s
 }
 
-// DefaultMarkEvery is the meaning of a Config.MarkEvery of 0. What is known of the
-// staleness is this old and the way to the servers and back.
+// DefaultMarkEvery is the default for Config.MarkEvery. A node's staleness bound grows to this interval plus a round
+// trip to the servers before it is renewed.
 const DefaultMarkEvery = time.Second
 
-// DefaultMaxBytes is the meaning of a Config.MaxBytes of 0.
+// DefaultMaxBytes is the default for Config.MaxBytes.
 const DefaultMaxBytes = 1 << 30
 
 var names = regexp.MustCompile(`^[A-Za-z0-9_-]{1,100}$`)
@@ -120,8 +121,8 @@ func (c *Config) validate() error {
 	return nil
 }
 
-// Log is the stream as one node uses it. Its methods are safe for concurrent
-// use, but for Load and Follow: first the one, then the other.
+// Log is one node's handle on the shared stream. Its methods are safe for concurrent use, except that Load must return
+// before Follow is called.
 type Log struct {
 	cfg      Config
 	log      *slog.Logger
@@ -135,7 +136,7 @@ type Log struct {
 	calls   sync.WaitGroup
 
 	stream    atomic.Pointer[stream] // nil until it has been opened
-	own       atomic.Uint64          // the durable end of this node's own numbers
+	own       atomic.Uint64          // the sequence number up to which this node's records are durable
 	reader    reader
 	consumers consumers
 	history   history
@@ -144,20 +145,20 @@ type Log struct {
 
 	legacyUntil atomic.Int64 // the latest expiry of the legacy records that were read or written
 
-	marking chan struct{} // holds something while a mark is being written
+	marking chan struct{} // a semaphore that is held while a mark is being written
 
-	writing sync.Mutex // guards the two below; never held during I/O
-	numbers uint64     // of the messages of records that this node has begun to write
-	written counts     // those that the stream has
+	writing sync.Mutex // guards numbers and written; never held during I/O
+	numbers uint64     // the last number that this node has assigned to a record message
+	written counts     // this node's acknowledged record messages, counted by expiry bucket
 
 	trouble  trouble
 	counters struct{ commits, batches, skipped, duplicates, losses, rewritten atomic.Uint64 }
 
-	published *telemetry.Histogram // messages, until they were acknowledged
+	published *telemetry.Histogram // the time from publishing a message to its acknowledgement
 }
 
-// Open returns before there is a connection, and fails only for settings that
-// can't work: it dials for ever. The caller must Close the Log.
+// Open returns a Log without waiting for a connection, and keeps dialing in the background. It fails only if cfg is
+// invalid. The caller must Close the Log.
 func Open(cfg Config) (*Log, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("the shared log: %w", err)
@@ -181,17 +182,17 @@ func Open(cfg Config) (*Log, error) {
 	return l, nil
 }
 
-// newIdentity makes an origin of this process, which has no past.
+// newIdentity generates a new identity for this process run. A node without a disk keeps none across restarts.
 func newIdentity() diskstore.Identity {
 	key := identity.New()
 	return diskstore.Identity{Origin: key.Origin(), Key: key, Epoch: uint64(max(time.Now().UnixMilli(), 1))}
 }
 
-// Identity returns who this node is in this life.
+// Identity returns this node's identity, which is new in every process run.
 func (l *Log) Identity() diskstore.Identity { return l.identity }
 
-// Close ends calls in progress with store.ErrClosed and disconnects. What was
-// committed is safe. It may be called again.
+// Close aborts calls in progress with diskstore.ErrClosed and disconnects. Committed batches remain durable. Close may
+// be called more than once.
 func (l *Log) Close() error {
 	l.closing.Lock()
 	l.close()
@@ -201,8 +202,8 @@ func (l *Log) Close() error {
 	return nil
 }
 
-// during returns a context that ends with ctx and with Close, or false after
-// Close. done must be called.
+// during registers a call in progress and returns a context that ends when ctx ends or the Log is closed. ok is false
+// if the Log is already closed. Otherwise the caller must call done.
 func (l *Log) during(ctx context.Context) (inner context.Context, done func(), ok bool) {
 	l.closing.Lock()
 	defer l.closing.Unlock()
@@ -215,8 +216,8 @@ func (l *Log) during(ctx context.Context) (inner context.Context, done func(), o
 	return inner, func() { stop(); cancel(nil); l.calls.Done() }, true
 }
 
-// Stats returns counters since Open. Syncs are messages that were acknowledged,
-// and their time is the time until then.
+// Stats returns the counters since Open. Stats.Syncs measures the time from publishing each message to its
+// acknowledgement.
 func (l *Log) Stats() diskstore.Stats {
 	_, err := l.Trouble()
 	st := diskstore.Stats{

@@ -10,8 +10,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// size is how large the stream is, as of the last look and with what has been
-// read since.
+// size estimates the stream's size: the size that the server last reported, plus the messages read since then.
 type size struct {
 	mu           sync.Mutex // guards the fields below
 	bytes, limit uint64     // a limit of 0: none
@@ -36,8 +35,8 @@ func (s *size) get() (bytes, limit uint64) {
 	return s.bytes, s.limit
 }
 
-// fits reports whether a message leaves the reserve free that marks need: a full
-// stream must not make nodes state no bound. known is when that was looked at.
+// fits reports whether a message of the given size leaves the space reserved for marks free. Without marks, nodes could
+// not bound their staleness when the stream is full. known is when the server last reported the size.
 func (s *size) fits(bytes int) (ok bool, known time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -47,12 +46,12 @@ func (s *size) fits(bytes int) (ok bool, known time.Duration) {
 
 const (
 	maxReserve      = 4 << 20
-	messageOverhead = 256 // subject, headers and the server's own, at the most
+	messageOverhead = 256 // an upper bound for the subject, the headers and the server's metadata
 	lookAgain       = time.Second
 )
 
-// room returns ErrFull where a message of records would take the room that is kept
-// for marks. It looks anew before it says so, but not all the time.
+// room returns ErrFull if a record message of the given size would use the space reserved for marks. Before it fails,
+// it refreshes the stream's size if the last report is at least lookAgain old.
 func (l *Log) room(ctx context.Context, s *stream, bytes int) error {
 	ok, known := l.size.fits(bytes)
 	if ok {
@@ -70,7 +69,7 @@ func (l *Log) room(ctx context.Context, s *stream, bytes int) error {
 	return fmt.Errorf("%w (it uses %d of %d bytes; 1/16 is reserved for the nodes' progress marks)", ErrFull, used, limit)
 }
 
-// look asks for the stream's size and for its counts by bucket.
+// look fetches the stream's size and its message count per expiry bucket, and updates l.size.
 func (l *Log) look(ctx context.Context, s *stream) (*jetstream.StreamInfo, error) {
 	ctx, cancel := l.attempt(ctx, "STREAM.INFO")
 	defer cancel()
@@ -79,7 +78,7 @@ func (l *Log) look(ctx context.Context, s *stream) (*jetstream.StreamInfo, error
 		return nil, fmt.Errorf("ask for the state of the stream: %w", l.cause(ctx, err))
 	}
 	if !slices.Contains(info.Config.Subjects, s.prefix+">") {
-		return nil, ErrReplaced // it was asked for by name; another stream has lost nothing of ours
+		return nil, ErrReplaced // a different stream now has this name, so its counts do not indicate a loss
 	}
 	l.size.set(info, l.cfg.Steady())
 	return info, nil

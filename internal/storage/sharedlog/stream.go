@@ -25,13 +25,12 @@ import (
 //	rescind.CLUSTER.log.ID.w          who writes back what the stream has lost
 //	rescind.CLUSTER.log.ID.k          notices that keys are retired
 //
-// where ID is random. A node that knows an ID can't write into another stream of
-// the same name.
+// where ID is random. So a node cannot accidentally write to a recreated stream of the same name.
 type stream struct {
 	jetstream.Stream
-	prefix string // of the subjects, up to the dot before r, m and w
+	prefix string // "rescind.CLUSTER.log.ID.", the common prefix of the stream's subjects
 	id     uint64
-	rollup atomic.Bool // it still allows roll-up headers, see Log.forbidRollup
+	rollup atomic.Bool // the stream still allows roll-up headers; see Log.forbidRollup
 
 	replicas          int           // as of when the stream was opened
 	inactiveThreshold time.Duration // for consumers; the stream may demand a shorter one than ours
@@ -45,25 +44,24 @@ func (l *Log) StreamID() uint64 {
 	return 0
 }
 
-// keyCheckName is where the stream's metadata hold Config.KeyCheck.
+// keyCheckName is the key under which the stream's metadata stores Config.KeyCheck.
 const keyCheckName = "rescind-key-check"
 
 // attemptTimeout bounds one request.
 const attemptTimeout = 2 * time.Second
 
-// retryPause and retryMost are the pauses between attempts.
+// retryPause is the initial pause between retries, and retryMost is the longest.
 const (
 	retryPause = 100 * time.Millisecond
 	retryMost  = time.Second
 )
 
-// BucketWidth is how much later than its time a record may leave the stream: a
-// wider bucket keeps the dead longer, a narrower one makes more subjects, which
-// the servers keep in memory.
+// BucketWidth is the time span of an expiry bucket, the unit in which records are deleted. A record may stay in the
+// stream this long after it expires. Wider buckets keep expired records longer. Narrower buckets need more subjects,
+// which the servers keep in memory.
 const BucketWidth = time.Hour
 
-// open opens the stream, making it if there is none. Whoever else does so at the
-// same time opens the same.
+// open opens the stream, creating it if it does not exist. Nodes that do so concurrently get the same stream.
 func (l *Log) open(ctx context.Context) (*stream, error) {
 	if err := l.checkSyncing(); err != nil {
 		return nil, err
@@ -128,8 +126,8 @@ func (l *Log) make(ctx context.Context) (s jetstream.Stream, made bool, err erro
 	return l.js.Create(ctx, l.newStream(), func(natsconn.Quota) int64 { return l.cfg.MaxBytes })
 }
 
-// unmake removes a stream that this node has just made and that turned out not to
-// be what it asked for: it would be in the way after an upgrade.
+// unmake deletes a stream that this node has just created if the server did not apply the requested configuration. The
+// unsuitable stream would otherwise still block the node after the server is upgraded.
 func (l *Log) unmake(ctx context.Context) {
 	ctx, cancel := l.attempt(ctx, "STREAM.DELETE")
 	defer cancel()
@@ -140,7 +138,7 @@ func (l *Log) unmake(ctx context.Context) {
 	}
 }
 
-// checkSyncing refuses servers that may forget what they have acknowledged.
+// checkSyncing returns ErrMayNotSync unless the server is known or assumed to sync each write before acknowledging it.
 func (l *Log) checkSyncing() error {
 	if err := l.link.Down(); err != nil {
 		return err
@@ -170,11 +168,11 @@ func (l *Log) newStream() jetstream.StreamConfig {
 
 func (l *Log) subjects() string { return "rescind." + l.cfg.Cluster + ".log." }
 
-// check refuses a stream that can't keep the promise. Replicas, limits in bytes
-// and the servers that hold it are the operator's.
+// check returns an error if the stream's configuration could lose acknowledged revocations or does not belong to this
+// cluster. The replica count, the size limit and the placement are left to the operator.
 //
-// Streams that earlier versions made let messages expire by themselves, which
-// can't be undone and harms nobody: what has such a header is not counted.
+// Streams created by earlier releases allow per-message TTLs. That setting cannot be turned off, but it is harmless:
+// loss detection does not count messages that have a TTL header.
 func (l *Log) check(found jetstream.Stream) (*stream, error) {
 	c := found.CachedInfo().Config
 	subjects, err := l.checkFormat(c)
@@ -221,7 +219,7 @@ func (s *stream) bucketSubject(bucket uint64) string {
 
 func (s *stream) markSubject(origin uint64) string { return fmt.Sprintf("%sm.%016x", s.prefix, origin) }
 
-// fatal reports whether trying again can't help.
+// fatal reports whether err is permanent, so that retrying cannot help.
 func fatal(err error) bool {
 	return errors.Is(err, diskstore.ErrOtherCluster) || errors.Is(err, diskstore.ErrFormat) ||
 		errors.Is(err, ErrWrongStream) || errors.Is(err, ErrMayNotSync)
