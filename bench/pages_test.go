@@ -48,9 +48,9 @@ func TestCommandsFillTheirPages(t *testing.T) {
 			[]string{"followers.lost", "followers.understated"}, nil,
 		},
 		{
-			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10"},
+			[]string{"verify", "--rounds", "1", "--tokens", "2", "--repeats", "2", "--revoked", "10", "--active", "50"},
 			[]string{"check.http.ratio.empty", "check.grpc.allocs", "verify.cached.es256.ratio.golang_jwt",
-				"verify.first.hs256.ns"}, nil,
+				"verify.first.hs256.ns", "verify.active.50.ratio.golang_jwt"}, nil,
 			[]string{"verify.first.hs256.ns"},
 		},
 		{
