@@ -152,6 +152,7 @@ func TestPrint(t *testing.T) {
 		`tokens:
   leeway: 1m # node.yaml:2
   max-lifetime: 720h # default
+  signature-cache: 1200000 # default
   # node.yaml:4
   issuers:
     - issuer: x
