@@ -172,7 +172,7 @@ func (l *loop) handleEvents(ctx context.Context) error {
 			}
 			l.advance()
 		case c := <-l.commands:
-			c.done <- c.run(l.core)
+			l.execute(c)
 		case <-l.network.changed:
 			l.core.Connected()
 		case <-logProgress:
@@ -378,4 +378,13 @@ func (l *loop) sendIfSnapshotRequest(out gossip.Outgoing) bool {
 		runtime.Gosched() // Let the transport's goroutine run.
 	}
 	return isRequest
+}
+
+// execute runs a command and publishes a new view before it answers, so that the caller's next call sees the effect.
+// A Revoke right after Forget, for example, must not wait for the removed member.
+func (l *loop) execute(c command) {
+	err := c.run(l.core)
+	l.processReady()
+	l.publish()
+	c.done <- err
 }

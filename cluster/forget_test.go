@@ -1,0 +1,25 @@
+package cluster
+
+import (
+	"testing"
+
+	"rescind/internal/testing/fixtures"
+)
+
+// A revocation right after Forget must not wait for the removed member.
+func TestForgetTakesEffectBeforeItReturns(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 2, true, false)
+	r.stop(0) // n0 stops first, so it never learns that n1 has left
+	r.stop(1)
+	n := r.start(0)
+	fixtures.Eventually(t, "n1 is loaded from disk", func() bool {
+		return len(n.Status().Members) == 1 && len(n.state.ackMembers()) == 1
+	})
+	if err := n.Forget(t.Context(), "n1"); err != nil {
+		t.Fatal(err)
+	}
+	if waitsFor := n.state.ackMembers(); len(waitsFor) != 0 {
+		t.Errorf("a revocation would still wait for %v", waitsFor)
+	}
+}
