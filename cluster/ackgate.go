@@ -36,7 +36,8 @@ func dependsOnMembers(ack rescind.Ack) bool {
 	return ack == rescind.AckAll || ack == rescind.AckMajority
 }
 
-// guard makes the waiter w also wait until blockedBy reports no obstacle, and until enough peers are known for ack.
+// guard adds two conditions to the waiter w. The method blockedBy has to report no obstacle, and this node has to know
+// enough peers for the acknowledgement level in the parameter ack.
 func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)
@@ -71,7 +72,8 @@ func (g ackGate) countOnceReady(ack rescind.Ack) func(*ackWaiter) bool {
 	}
 }
 
-// blockedBy returns why the node cannot confirm ack yet, as text for a receipt, or "" if nothing prevents it.
+// blockedBy explains why the node cannot yet confirm a revocation at the acknowledgement level in the parameter ack.
+// The text is meant for a receipt. It is empty if nothing prevents the confirmation.
 func (g ackGate) blockedBy(ack rescind.Ack) string {
 	v := g.state.latest()
 	mustMeetPeer := g.expectsPeers && !g.bootstrap

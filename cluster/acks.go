@@ -25,11 +25,13 @@ type ackWaiter struct {
 	by      []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
 	origins []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
 	missing map[gossip.Origin]string // The names of the members that have not acknowledged yet.
-	static  bool                     // Config.Members is set, so a key of missing may be a placeholder ID.
+	// static is true if Config.Members is set. The map in the field missing may then use a placeholder ID as the key for a
+	// member that has never been reached.
+	static bool
 }
 
-// newAckWaiter returns a waiter for a call that began at start and requires ack. listed maps the other current
-// members to their names.
+// newAckWaiter returns a waiter for one call. The parameter start is the time at which the call began, and ack says
+// which acknowledgements the call requires. The parameter listed maps the other current members to their names.
 func newAckWaiter(start time.Time, ack rescind.Ack, listed map[gossip.Origin]string) *ackWaiter {
 	w := &ackWaiter{start: start, stored: make(chan struct{}), missing: listed}
 	others := len(listed)
@@ -155,7 +157,7 @@ func (t *ackTracker) Again() {
 }
 
 // Acked records that a peer has stored this node's records up to sequence number a.Seq. It adds the propagation delay
-// of each newly acknowledged record to the histogram window.
+// of each newly acknowledged record to the given histogram.
 func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

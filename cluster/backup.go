@@ -104,8 +104,8 @@ func (n *Node) restore(ctx context.Context, r io.Reader, retired bool) (Restored
 }
 
 // confirmStream waits until every record that this node has accepted is stored on as many nodes as the default ack
-// level requires. It does so by replicating record once more, although the set already holds it. Acknowledgements are
-// cumulative, so a peer that acknowledges this last record also has all the records before it.
+// level requires. To do so, it replicates the given record once more, although the set already holds that record.
+// Acknowledgements are cumulative, so a peer that acknowledges the repeated record also has all earlier records.
 func (w *writer) confirmStream(ctx context.Context, record rescind.Record) error {
 	ack := w.replica.Ack(rescind.AckDefault)
 	if ack == rescind.AckLocal {
@@ -174,8 +174,9 @@ func (c Config) followerSealers() (all []sharedlog.Sealer, err error) {
 	return all, nil
 }
 
-// backupKeys holds one sealer for each cluster key, oldest first, and encrypts with sealers[current]. The sealers
-// before index refused belong to retired keys: Open returns backup.ErrRetired for data that one of them encrypted.
+// backupKeys holds one sealer for each cluster key, oldest first, and encrypts with sealers[current]. The sealers in
+// sealers[:refused] belong to retired keys. Open returns backup.ErrRetired for data that was encrypted with a retired
+// key's sealer.
 type backupKeys struct {
 	sealers          []sharedlog.Sealer
 	current, refused int

@@ -19,9 +19,10 @@ func (n *Node) KnowsTime() bool {
 	return v != nil && n.state.answersChecks() && !n.state.clockJumped(v)
 }
 
-// ClocksAhead returns how far the fastest member's wall clock is proven to be ahead of this machine's, up to
-// rescind.MaxClockSkew. Timestamps that members have already issued can be that far in the future; see
-// token.PeersChecker. The result is 0 if no member is known to be ahead. ClocksAhead never waits.
+// ClocksAhead returns the largest amount by which another member's wall clock is proven to be ahead of this machine's
+// wall clock. The result is capped at rescind.MaxClockSkew, and is 0 if no member is known to be ahead. A timestamp
+// that a member has already issued can lie in this machine's future by that amount; see token.PeersChecker. ClocksAhead
+// never waits.
 func (n *Node) ClocksAhead() time.Duration {
 	v := n.state.latest()
 	if v == nil {

@@ -11,8 +11,9 @@ import (
 	"rescind/internal/natsconn"
 )
 
-// Config configures a node. Only DataDir is required, or SharedLog together with NATS. Numbers and durations must
-// not be negative. No value means "never" or "no limit" unless the field's comment says so.
+// Config configures a node. The only required setting is the storage: set either DataDir, or both SharedLog and NATS.
+// Numbers and durations must not be negative. A field has a special value for "never" or "no limit" only if the field's
+// comment says so.
 type Config struct {
 	// Cluster is the name that all members share. The node ignores messages from other clusters. Empty means
 	// "rescind".
@@ -81,23 +82,25 @@ type Config struct {
 	// longer-lived tokens is rejected; see [Node.MaxLifetime].
 	MaxLifetime time.Duration
 
-	// MaxRevocations limits the number of unexpired revocations on this node. At the limit, Revoke fails with
-	// rescind.ErrFull. Revocations by an administrator (see rescind.AsAdministrator) and revocations of a key, an
-	// issuer or a client may exceed the limit by a reserve of 1/64 of it, or 1,024 if that is more. 0 means ten
-	// million.
+	// MaxRevocations limits the number of unexpired revocations on this node. 0 means ten million. At the limit, Revoke
+	// fails with rescind.ErrFull.
+	//
+	// Two kinds of revocation may use a reserve beyond the limit: revocations by an administrator (see
+	// rescind.AsAdministrator), and revocations of a key, an issuer or a client. The reserve is MaxRevocations/64 or 1,024
+	// revocations, whichever is larger.
 	MaxRevocations int
 
-	// IssuerShare is the percentage of MaxRevocations that this node accepts for any one issuer. Administrators are
-	// exempt. Set it if you trust several issuers, or one issuer can fill the node and prevent the users of the
-	// others from logging out. 0 means no quota.
+	// IssuerShare is the percentage of MaxRevocations that this node accepts for any one issuer. 0 means no quota.
+	// Administrators are exempt from the quota. Set IssuerShare if you trust several issuers. Without a quota, one issuer
+	// can fill the node, and the other issuers' users then cannot log out.
 	IssuerShare int
 
 	// MaxBytes limits the memory that unexpired revocations use, including the tables and the Bloom filter. It
 	// applies in addition to MaxRevocations, and is enforced in the same way. 0 means no limit.
 	MaxBytes int
 
-	// Ack says how many nodes must store a revocation whose caller passes rescind.AckDefault. 0 means rescind.AckMajority
-	// if Members is set, and otherwise rescind.AckLocal.
+	// Ack is the default for how many nodes must store a revocation. It applies when the caller passes rescind.AckDefault.
+	// If Members is set, 0 means rescind.AckMajority. If Members is empty, 0 means rescind.AckLocal.
 	Ack rescind.Ack
 
 	// RefuseIsolated makes Revoke fail with rescind.ErrIsolated once the node has had no contact with any peer for
@@ -194,9 +197,10 @@ type NATS struct {
 	// TLS, if not nil, is used instead of CAFile, CertFile and KeyFile.
 	TLS *tls.Config
 
-	// Conn is an existing connection from which the node copies the servers, credentials, TLS settings and dialer, instead
-	// of using the other connection fields of NATS. The node opens a separate connection, because it needs different
-	// buffers, pings and handlers. It never sends over Conn and does not close it.
+	// Conn is an existing connection that serves only as a template. The node copies the servers, credentials, TLS
+	// settings and dialer from Conn, and does not use the other connection fields of this struct. The node then opens its
+	// own connection, because the node needs different buffers, pings and handlers. The node never sends over Conn and
+	// does not close Conn.
 	Conn *nats.Conn
 
 	// Embed, if not nil, is a NATS server that runs inside this node, such as embedded.At("127.0.0.1:4222") from

@@ -29,7 +29,8 @@ func (c *counters) countRevokeError(err error) {
 	}
 }
 
-// countFirstDelivery counts records that the transport named via delivered before any other transport did.
+// countFirstDelivery counts records that one transport delivered before any other transport did. The parameter via is
+// the name of that transport.
 func (c *counters) countFirstDelivery(via string, records int) {
 	if via == "gossip" {
 		c.FirstByGossip.Add(uint64(records))

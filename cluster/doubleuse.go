@@ -61,9 +61,10 @@ type useLog struct {
 	log      *slog.Logger
 	detected chan struct{} // This channel wakes the reporter when a double use is queued.
 
-	mu      sync.Mutex
-	own     map[rescind.Digest]*ownUse
-	order   []rescind.Digest // A ring buffer of the keys of own. Once it is full, order[next] is the oldest.
+	mu  sync.Mutex
+	own map[rescind.Digest]*ownUse
+	// order is a ring buffer of the keys in the map useLog.own. Once the buffer is full, order[next] is the oldest key.
+	order   []rescind.Digest
 	next    int
 	pending []conflict // The double uses that have not been reported yet.
 }
@@ -90,8 +91,9 @@ func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *use
 	}
 }
 
-// accept looks up the one-time token with digest d in the set, and passes the result to add. If add succeeds, accept
-// remembers own as this node's use of the token. No other use enters the set while add runs.
+// accept looks up the one-time token with digest d in the set, and passes the result to the callback add. If the
+// callback succeeds, accept remembers the parameter own as this node's use of the token. No other use enters the set
+// while the callback runs.
 func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Record, found bool) error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -138,8 +140,9 @@ func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
 	u.own[d] = own
 }
 
-// recallLocked copies this node's use of the one-time token d from the set back into the log, which loses uses through
-// restarts and eviction. The restored entry has no session, because the set does not store one.
+// recallLocked copies this node's use of the one-time token d from the revocation set back into the useLog. The useLog
+// may have lost the use through a restart or an eviction. The restored entry has no session, because the set does not
+// store one.
 func (u *useLog) recallLocked(d rescind.Digest) {
 	held, _ := u.set.Lookup(d)
 	if use, ok := held.Use(); ok && use.Node == u.node {
@@ -147,8 +150,8 @@ func (u *useLog) recallLocked(d rescind.Digest) {
 	}
 }
 
-// detectLocked queues a report if this node has accepted the token d, and other is a different use that has not been
-// reported yet.
+// detectLocked queues a report of a double use if this node has accepted the token with digest d. It does so only if
+// the use in the parameter other differs from this node's use and has not been reported yet.
 func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
 	own := u.own[d]
 	if own == nil || other == own.use {

@@ -297,8 +297,8 @@ func (f followerRequests) validateAndConsume(ctx context.Context, u *follow.Use)
 // checkUsable returns an error if the one-time token is consumed or revoked, or if this node is unready or too stale to
 // tell. It does the same as Replica.Usable, but works from the token's digests.
 func (f followerRequests) checkUsable(u *follow.Use) error {
-	// Read readiness and staleness before the set. In the opposite order, the node could catch up between the two reads,
-	// and an outdated lookup would pass as current.
+	// Read the node's readiness and staleness first, and look up the token in the set afterwards. In the opposite order,
+	// the node could catch up between the two steps. The result of an outdated lookup would then be treated as current.
 	nodeErr := f.replica.Usable(&rescind.Token{}, u.Digests[0])
 	for i, d := range u.Digests {
 		if i > 0 && d.Scope() == rescind.ScopeJTI {
@@ -316,8 +316,9 @@ func (f followerRequests) checkUsable(u *follow.Use) error {
 	return nodeErr
 }
 
-// legacyJTI returns the token's digest as Rescind's first release computed it, or zero if digests has none. A follower
-// sends that digest as a second one in scope jti.
+// legacyJTI returns the token's legacy jti digest, which is the digest as Rescind's first release computed it. A
+// follower sends the legacy digest as the second digest with scope jti. legacyJTI returns zero if the list digests
+// contains no legacy digest.
 func legacyJTI(digests []rescind.Digest) rescind.Digest {
 	i := slices.IndexFunc(digests[1:], func(d rescind.Digest) bool { return d.Scope() == rescind.ScopeJTI })
 	if i < 0 {

@@ -116,8 +116,8 @@ func (o *outdatedNodes) note(name string, now time.Duration) {
 	}
 }
 
-// remaining returns the names of the tracked nodes of the first release. It first drops each node that has stopped
-// sending heartbeats and for which settled returns true.
+// remaining returns the names of the tracked nodes of the first release. Before that, it stops tracking each node that
+// meets two conditions: the node no longer sends heartbeats, and the callback settled returns true for the node.
 func (o *outdatedNodes) remaining(
 	now time.Duration, settled func(name string, stoppedFor time.Duration) bool,
 ) []string {
@@ -176,9 +176,10 @@ type upgradeGate struct {
 
 // blockedBy returns a reason if nodes of the first release keep this node from being ready, or nil.
 //
-// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. A node
-// that has never been ready therefore waits until it has caught up with a member of that name, or until
-// Config.ForgetAfter has passed. With a shared log it need not wait, because the log holds those revocations.
+// An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. So if this
+// node has never been ready, it waits until it has caught up with a member that has the outdated node's name. The wait
+// also ends once Config.ForgetAfter has passed. With a shared log, this node need not wait, because the log holds the
+// outdated node's revocations.
 func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 	names := g.outdated.remaining(v.at, func(name string, stoppedFor time.Duration) bool {
 		if wasReady || g.state.traits.sharedStorage || name == g.cfg.Name {

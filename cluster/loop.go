@@ -93,7 +93,8 @@ func signal(ch chan<- struct{}) {
 func (l *loop) start(stored storedState, set *filter.Set, log *slog.Logger) (err error) {
 	id := l.store.Identity()
 	if !l.state.traits.hasPeers {
-		id.Key = identity.Key{} // Skip signing heartbeats: no peer checks them, and it would dominate idle CPU use.
+		// Do not sign heartbeats. No peer checks the signatures, and signing would dominate an idle node's CPU use.
+		id.Key = identity.Key{}
 	}
 	watermarks := make(map[gossip.Origin]gossip.Position, len(stored.watermarks))
 	for _, w := range stored.watermarks {
@@ -234,12 +235,13 @@ func (l *loop) publish() {
 	}
 }
 
-// recordSuperseded is called when the peers have seen a higher epoch (process run number) for this data directory than
-// this process has. It returns the error with which the node fails.
+// recordSuperseded is called when the peers have seen an epoch (process run number) for this data directory that is
+// higher than the epoch of this process. It returns the error with which the node fails.
 //
-// If another process runs from a copy of the data directory, this directory is marked as superseded. Without the mark,
-// a restart would take a higher epoch and make the other process fail in turn. If there is no such process, the
-// directory was restored from an old copy, and the next start uses an epoch above the one that the peers have seen.
+// The parameter copied is true if another process runs from a copy of the data directory. recordSuperseded then marks
+// this node's directory as superseded. Without the mark, this node would take a higher epoch at its next start, and the
+// other process would fail in turn. If copied is false, this node's directory was restored from an old copy. The next
+// start then uses an epoch above the one that the peers have seen.
 func (l *loop) recordSuperseded(copied bool) error {
 	const prefix = "the cluster knows a later epoch of this data directory: "
 	disk, keepsEpochs := l.store.(epochStorage)
@@ -270,8 +272,8 @@ func (l *loop) advance() {
 }
 
 // gatherProposals waits briefly, so that the callers of Revoke whose records were just stored can submit their next
-// records. Busy callers do so at once, and without this wait each group commit would hold the records of only half of
-// them. The function yields instead of sleeping, because the shortest sleep takes about a millisecond.
+// records. A busy caller submits its next record at once. Without the wait, each group commit would include only half
+// of the busy callers. The function yields instead of sleeping, because the shortest sleep takes about a millisecond.
 func (l *loop) gatherProposals(released int) {
 	const (
 		perCaller     = 5 * time.Microsecond // This is about twice the time that a call of Revoke takes.

@@ -142,13 +142,14 @@ const (
 	BoundListed   BoundKind = "listed"   // Revocations that any member in this node's member list has acknowledged.
 )
 
-// AcceptLoss recovers a cluster with Config.Members that has lost a majority of its disks. It gives up the
-// revocations that only the lost data directories held. Call it on a node that cannot vote because its data directory
-// is new or incomplete. The node becomes a voter once it has caught up with the reachable members. If all their data
-// directories are new, the node bootstraps the cluster together with a majority of them.
+// AcceptLoss recovers a cluster that uses Config.Members and has lost a majority of its disks. The cluster gives up the
+// revocations that only the lost data directories held. Call AcceptLoss on a node that cannot vote because its data
+// directory is new or incomplete. The node becomes a voter once it has caught up with the reachable members. If all the
+// reachable members have new data directories, the node bootstraps the cluster together with a majority of them.
 //
-// AcceptLoss fails if the node is already a voter, if Config.Members is empty, or if another process with this node's
-// name and an intact data directory is reachable. If such a process appears later, the call is undone.
+// AcceptLoss fails if the node is already a voter, or if Config.Members is empty. It also fails if another reachable
+// process has this node's name and an intact data directory. If such a process appears later, the effect of AcceptLoss
+// is undone.
 func (n *Node) AcceptLoss(ctx context.Context) error {
 	var refused error
 	err := n.loop.do(ctx, func(c *gossip.Core) error {
@@ -183,12 +184,14 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	return nil
 }
 
-// Forget removes an unreachable member of an open cluster without waiting for Config.ForgetAfter. The member then
-// stops counting in this node's staleness bound and in the ack levels "all" and "majority". name is the member's name
-// or its origin. Call Forget on every node, because the removal is not replicated.
+// Forget removes an unreachable member without waiting for Config.ForgetAfter. It applies only to a cluster without
+// Config.Members. The member then stops counting in this node's staleness bound and in the ack levels "all" and
+// "majority". The parameter name is the member's name or its origin. Call Forget on every node, because the removal is
+// not replicated.
 //
-// The removal is stored with the next commit, and ends when the member becomes reachable again. Until then this node
-// lacks any revocations that only the removed member holds, and the staleness bound does not show that.
+// The removal is stored with the next commit, and ends when the member becomes reachable again. While the member is
+// removed, this node lacks any revocations that only that member holds. The staleness bound does not reveal that these
+// revocations are missing.
 //
 // The error is a *rescind.InvalidError if the member is unknown or reachable, or if Config.Members is set.
 func (n *Node) Forget(ctx context.Context, name string) error {

@@ -258,10 +258,10 @@ func (m *sharedLogMode) decideReady(core *gossip.Core, v *view) ([]Reason, bool)
 	return m.openMode.decideReady(core, v)
 }
 
-// logSuffices reports whether reading the shared log has given this node every acknowledged record. That requires that
-// the node has read for long enough, that the log has lost no records, and that no peer is reachable that could have
-// more. If the log is new, the node also waits for the join timeout, because a peer with records on its own disk may
-// still appear.
+// logSuffices reports whether reading the shared log has given this node every acknowledged record. Three conditions
+// are required: the node has read the log for long enough, the log has lost no records, and no peer is reachable. A
+// reachable peer could have records that the log lacks. If the log is new, the node also waits for the join timeout,
+// because a peer with records on its own disk may still appear.
 func (m *sharedLogMode) logSuffices(v *view) bool {
 	wait := logSettleTime
 	if m.stream.Blank() {

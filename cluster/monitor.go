@@ -212,8 +212,8 @@ func (m *monitor) stalledTransfer(core *gossip.Core) []Reason {
 	return []Reason{{ReasonNarrow, text}}
 }
 
-// recentMerge returns a reason if this cluster has recently merged with one that was bootstrapped separately. It logs
-// each merge once.
+// recentMerge returns a warning for Status if this cluster has recently merged with another cluster that was
+// bootstrapped separately. It logs each merge once.
 func (m *monitor) recentMerge(core *gossip.Core, now time.Duration) []Reason {
 	merge, at, merged := core.Meeting()
 	if !merged || now-at > mergeWarningFor {
@@ -264,8 +264,9 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 // gaps maps each peer from which this node is missing records (a gap) to the time at which the gap was first seen.
 type gaps map[gossip.Origin]time.Duration
 
-// update starts timing new gaps, and records the duration of each closed gap in ended. It discards the gap of a
-// member that has been removed, because that gap never closed.
+// update starts timing each new gap. For each gap that has closed, it adds the gap's duration to the histogram named
+// ended. If a member has been removed, update discards that member's gap without measuring it, because the gap never
+// closed.
 func (g gaps) update(now time.Duration, members []gossip.Member, ended *telemetry.Histogram) {
 	if len(g) > 0 {
 		listed := make(map[gossip.Origin]bool, len(members))

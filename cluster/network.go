@@ -26,8 +26,8 @@ type messageTransport interface {
 	Broadcast(msg []byte)
 	Send(to transport.Node, msg []byte) bool
 
-	// Limit returns the maximum size in bytes of a message to one node, or to all nodes if to is 0. The result is 0 if
-	// the transport currently has no route.
+	// Limit returns the maximum size in bytes of a message to the given node. If the parameter to is 0, Limit returns the
+	// maximum size of a broadcast. The result is 0 if the transport currently has no route.
 	Limit(to transport.Node) int
 
 	Status() transport.Status
@@ -172,7 +172,8 @@ func (n *network) send(out gossip.Outgoing) {
 	}
 }
 
-// receive handles an encrypted message from the transport named via. It does not retain sealed.
+// receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
+// receive keeps no reference to the slice sealed after it returns.
 func (n *network) receive(via string, sealed []byte) {
 	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
 	path := pathOf(via)
@@ -213,7 +214,7 @@ func (n *network) receive(via string, sealed []byte) {
 	}
 }
 
-// pathOf returns the number by which the replay guard identifies the transport named via.
+// pathOf converts the name of a transport to the number by which the replay guard identifies that transport.
 func pathOf(via string) int {
 	if via == "gossip" {
 		return 0
@@ -257,8 +258,9 @@ func (n *network) noteOtherVersion(path int, sealed, plain []byte) {
 	}
 }
 
-// countDuplicate counts a message that has arrived before. A copy over the other transport is normal. A copy over
-// the same transport means that someone replays messages, or that the network duplicates datagrams.
+// countDuplicate counts a message that has arrived before. It is normal for a message to arrive once over each
+// transport. If it arrives twice over the same transport, then someone is replaying messages, or the network is
+// duplicating datagrams.
 func (n *network) countDuplicate(err error) {
 	if errors.Is(err, transport.ErrDuplicate) {
 		n.counters.Duplicates.Add(1)

@@ -217,8 +217,9 @@ func (n *Node) run(ctx context.Context) {
 // cache. It does not retain the strings in t, so they may point into a buffer that the caller reuses.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
-// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit: it returns Stale instead of
-// Valid if this node may be more than max behind. A node is usually less than 500 ms behind.
+// CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
+// node's staleness may exceed that limit, CheckWithin returns Stale instead of Valid. A node's staleness is usually
+// below 500 ms.
 func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 	v, fresh := n.replica.CheckWithin(&t, max)
 	if !fresh {
@@ -227,8 +228,9 @@ func (n *Node) CheckWithin(t rescind.Token, max time.Duration) rescind.Verdict {
 	return v
 }
 
-// FreshWithin reports whether this node is known to be at most max behind. Call it before Check, so that the answer
-// also holds for the records that Check sees. It does no I/O and never waits.
+// FreshWithin reports whether this node's staleness is known to be within the limit given by the parameter max. Call
+// FreshWithin before Check, so that its result also holds for the records that Check sees. FreshWithin does no I/O and
+// never waits.
 func (n *Node) FreshWithin(max time.Duration) bool {
 	if n.replica.FreshWithin(max) {
 		return true

@@ -74,7 +74,7 @@ func (o *oneTimeTokens) checkAccepting(mode rescind.Mode) error {
 	return o.state.checkAccepting()
 }
 
-// useAt returns a rescind.Use which says that this node consumed a one-time token at the time now.
+// useAt returns a rescind.Use which says that this node consumed a one-time token at the given time.
 func (o *oneTimeTokens) useAt(now time.Time) rescind.Use {
 	return rescind.Use{At: rescind.MillisOf(now), Node: o.node}
 }

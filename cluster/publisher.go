@@ -26,7 +26,9 @@ type publisher struct {
 	log      *slog.Logger
 	upgrade  upgradeGate
 
-	lastEcho time.Duration // When a peer last confirmed this node's heartbeat; initially the first view's time.
+	// lastEcho is when a peer last confirmed a heartbeat of this node. Until the first confirmation, lastEcho is the time
+	// at which the first view was published.
+	lastEcho time.Duration
 }
 
 // publish makes a view of core, publishes it, and returns it. The loop must already have applied the records that the
@@ -57,7 +59,9 @@ func (p *publisher) publish(core *gossip.Core) *view {
 
 	p.versions.Publish(core.Held())
 	if ready && !p.life.isReady() {
-		p.set.Loaded() // Loaded takes milliseconds. Run it first, so that markReady closely follows the new view.
+		// set.Loaded takes milliseconds. Call it before the view is published, so that little time passes between publishing
+		// the view and calling markReady.
+		p.set.Loaded()
 	}
 	p.feed.publish(core, v)
 	previous := p.state.publish(v)

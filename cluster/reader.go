@@ -12,17 +12,18 @@ import (
 )
 
 const (
-	// maxReads limits each queue of peers' requests to read the set. If a queue is full, the request is dropped, and the
-	// peer sends it again.
+	// maxReads is the capacity of each of the two read queues. The queues hold requests from peers to read the revocation
+	// set. A request that finds its queue full is dropped, and the peer sends the request again.
 	maxReads = 32
 
-	// comparePause throttles anti-entropy reads: the goroutine sleeps this many times as long as it works, and so uses at
-	// most a fifth of one processor.
+	// comparePause throttles anti-entropy reads. It is the ratio of sleeping time to working time for the goroutine that
+	// does those reads. A ratio of 4 limits the goroutine to a fifth of one processor.
 	comparePause = 4
 
-	// maxDeferredRest is how much sleep the throttled anti-entropy goroutine may owe before it actually sleeps. This
-	// allows bursts. A delayed anti-entropy step causes extra work, because every revocation that arrives in the meantime
-	// looks like a difference between the two nodes.
+	// maxDeferredRest lets the anti-entropy goroutine work in bursts. Each read adds to the time that the goroutine has to
+	// sleep (see comparePause), but the goroutine sleeps only when that time exceeds maxDeferredRest. Bursts help because
+	// a delayed anti-entropy step causes extra work: every revocation that arrives during the delay looks like a
+	// difference between the two nodes.
 	maxDeferredRest = 8 * time.Second
 )
 
@@ -50,7 +51,7 @@ func newReaders(set *filter.Set, now func() time.Time, c *counters) *readers {
 	}
 }
 
-// submit queues the reads that the core has requested in ready.
+// submit queues the reads that the protocol core requests in ready.Scans and ready.Compares.
 func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 	for _, s := range ready.Scans {
 		var (
@@ -67,7 +68,8 @@ func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 		var found gossip.Outcome
 		r.enqueue(r.compares, &read{
 			execute: func() {
-				// Skip expired records by the wall clock. The clock by which nodes delete records never runs ahead of it.
+				// Use the wall clock to decide which records to skip as expired. Nodes delete records according to a separate
+				// expiry clock, which is never ahead of the wall clock.
 				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},
 			deliver: func() { core.Compared(steady(), c, found) },
@@ -91,10 +93,12 @@ func (r *readers) run(ctx context.Context) {
 	r.serve(ctx, r.compares, comparePause)
 }
 
-// serve executes the reads in queue one at a time. To limit CPU use, it sleeps on average restRatio times as long as
-// the reads take.
+// serve executes the queued reads one at a time. To limit CPU use, it sleeps between reads. On average, the sleeping
+// time is the reading time multiplied by restRatio.
 func (r *readers) serve(ctx context.Context, queue chan *read, restRatio time.Duration) {
-	var restUntil time.Time // Sleeping until this time would pay off all the sleep that the throttle requires.
+	// The throttle requires some sleep after each read, but that sleep can be postponed. restUntil is when the goroutine
+	// would wake up if it took all the postponed sleep right after the latest read.
+	var restUntil time.Time
 	for {
 		var one *read
 		select {

@@ -74,9 +74,12 @@ func revocableByHolder(s rescind.Scope) bool {
 	return s == rescind.ScopeJTI || s == rescind.ScopeSID || s == rescind.ScopeSub
 }
 
-// maxWithdrawn limits how many issuers can be withdrawn at the same time. Withdrawing an issuer revokes all its tokens
-// and deletes its other records. Every chunk of a snapshot repeats all withdrawals, and they may fill at most half of
-// the smallest chunk, which is one datagram. Concurrent calls can each exceed the limit by one.
+// maxWithdrawn limits how many issuers can be in the withdrawn state at the same time. Withdrawing an issuer revokes
+// all of the issuer's tokens and deletes the issuer's other records.
+//
+// The limit exists because every chunk of a snapshot repeats all withdrawals. The smallest chunk is one datagram, and
+// the withdrawals must not fill more than half of it. The limit is not exact: each concurrent request to withdraw an
+// issuer can exceed it by one.
 const maxWithdrawn = 8
 
 // exceedsWithdrawals reports whether r would withdraw more issuers than maxWithdrawn allows.
@@ -126,7 +129,8 @@ func (s *recordSet) merge(r rescind.Record) (joined rescind.Record, changed bool
 // mergeAll merges records that peers have sent, and returns how many of them changed the set.
 func (s *recordSet) mergeAll(records []rescind.Record) (changed int) {
 	for len(records) > 0 {
-		// Merge in bulk up to the next use of a one-time token, which needs its own check for a double use.
+		// A record of a one-time token's use must be merged on its own, to check for a double use. Find the next such record,
+		// and merge all the records before it in bulk.
 		plain := slices.IndexFunc(records, isUse)
 		if plain < 0 {
 			plain = len(records)
@@ -201,7 +205,9 @@ func (s *recordSet) sweep(ctx context.Context) {
 		reported.update(s.set, s.state.members(), s.log)
 		now, trusted := s.state.expiryTime()
 		if !trusted {
-			now = 0 // With an untrusted clock, expire nothing. Sweep still deletes withdrawn issuers' records, as peers do.
+			// The clock is not trusted, so pass the time 0, at which no record has expired. Sweep still deletes the records of
+			// withdrawn issuers, because the peers delete those records too.
+			now = 0
 		}
 		swept, corrupted := s.replica.Sweep(now, auditShards)
 		s.counters.Swept.Add(uint64(swept))

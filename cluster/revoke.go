@@ -275,8 +275,8 @@ func (w *writer) awaitStored(ctx context.Context, waiter *ackWaiter) error {
 	}
 }
 
-// extendDeadline returns a context whose deadline is later than that of ctx by extra. Cancelling ctx still cancels
-// the returned context at once.
+// extendDeadline returns a context whose deadline is the deadline of ctx plus the duration extra. Cancelling ctx still
+// cancels the returned context at once.
 func extendDeadline(ctx context.Context, extra time.Duration) (context.Context, context.CancelFunc) {
 	deadline, _ := ctx.Deadline()
 	extended, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline.Add(extra))

@@ -92,8 +92,9 @@ func (l *logStorage) loadingReason() Reason {
 
 func (l *logStorage) commit(ctx context.Context, b diskstore.Batch) error { return l.Commit(ctx, b) }
 
-// maintain reads the other nodes' records from the shared log, stores the clock by which records expire there, and
-// deletes expired records. A failed deletion is not fatal, because any node can repeat it later.
+// maintain does three jobs on the shared log: it reads the other nodes' records, stores the expiry clock, and deletes
+// expired records. The expiry clock is the time that decides which records have expired. A failed deletion is not
+// fatal, because any node can repeat it later.
 func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()

@@ -232,9 +232,9 @@ func (s *nodeState) checkAccepting() error {
 	return nil
 }
 
-// isIsolated reports whether the peers may not count this node as a member, so that their staleness bounds ignore its
-// records. That is the case if no peer has confirmed a heartbeat from this node since it started, or if the last
-// confirmation is older than ForgetAfter.
+// isIsolated reports whether the peers might not be counting this node as a member. Their staleness bounds would then
+// ignore this node's records. This node is isolated if no peer has confirmed any of its heartbeats since the node
+// started, or if the last confirmation is older than ForgetAfter.
 func (s *nodeState) isIsolated(v *view) bool {
 	if s.traits.acksNeedEcho && !v.counted {
 		return true
@@ -260,8 +260,9 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	return names
 }
 
-// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It returns false
-// until the loop has published a view after the time since, because an older view may miss the last revocation.
+// handedOver reports whether every reachable member has acknowledged all of this node's revocations. The parameter
+// since is a point in time. handedOver returns false until the loop has published a view that is newer than that time,
+// because an older view may not include the last revocation.
 func (s *nodeState) handedOver(since time.Duration) bool {
 	v := s.latest()
 	if v == nil {

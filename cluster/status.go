@@ -101,8 +101,8 @@ type Following struct {
 }
 
 // Refused counts the requests that the node has rejected since it started, by reason. Both maps have the keys
-// invalid, full, not_ready, isolated, closed, timeout and failed. Uses also has used, revoked, undecided and stale.
-// A key is present even if its count is 0.
+// "invalid", "full", "not_ready", "isolated", "closed", "timeout" and "failed". The map Uses also has the keys "used",
+// "revoked", "undecided" and "stale". A key is present even if its count is 0.
 type Refused struct {
 	Revocations map[string]uint64
 	Uses        map[string]uint64 // rejected uses of one-time tokens
@@ -113,7 +113,7 @@ type StoreStats struct {
 	DiskBytes uint64    // the size of all files in the data directory
 	LogBytes  uint64    // the size of the write-ahead log that has not been flushed to tables
 	FreeBytes uint64    // free space on the data directory's file system, measured about once a minute
-	Capacity  uint64    // the size of that file system in bytes; 0 if it and FreeBytes are unknown
+	Capacity  uint64    // the file system's total size in bytes; 0 means that Capacity and FreeBytes are unknown
 	Syncs     Histogram // the duration of each sync of the write-ahead log
 
 	SharedBytes uint64 // the size of the shared log
@@ -201,8 +201,8 @@ type Counts[T any] struct {
 	// Epochs counts rejected reports of a member's epoch (its process run number). A report is rejected if the number is
 	// implausible, or if that member contradicts it.
 	Epochs T `json:"epochs"`
-	// Numbers counts sequence numbers that were rejected because the member that they are attributed to did not assign
-	// them, or cannot have reached them.
+	// Numbers counts the sequence numbers that this node rejected. Each sequence number belongs to the stream of one
+	// member. It is rejected if that member never assigned it, or if the stream cannot have grown that long.
 	Numbers T `json:"numbers"`
 	// Newcomers counts unknown members that a peer reported and this node ignored, because each peer may introduce only a
 	// limited number of new members.
@@ -221,24 +221,28 @@ type Counts[T any] struct {
 	TurnedAway   T `json:"turned_away"`   // messages ignored because the cluster was full
 	// Crowded counts replication streams that were not tracked because there were too many.
 	Crowded T `json:"streams_crowded_out"`
-	// Copies counts reports from members that another process is running from a copy of their data directory.
+	// Copies counts the reports of a copied data directory. A member sends such a report when another process is running
+	// from a copy of that member's data directory.
 	Copies T `json:"copies"`
-	// ReadsDropped counts requests from peers to read the set that were dropped because the queue was full.
+	// ReadsDropped counts the peer requests that this node dropped because its read queue was full. These requests ask
+	// this node to read its revocation set.
 	ReadsDropped T `json:"reads_dropped"`
 	CompareBytes T `json:"compare_bytes"` // bytes sent for anti-entropy, before encryption
 	// FirstByGossip counts new records from other nodes that memberlist delivered before NATS did.
 	FirstByGossip T `json:"first_by_gossip"`
 	FirstByNATS   T `json:"first_by_nats"` // new records that NATS delivered before memberlist did
 	Duplicates    T `json:"duplicates"`    // messages that also arrived over a second transport
-	// Replayed counts messages that had already arrived over the same transport, or were too old to check for that.
+	// Replayed counts the messages that arrived a second time over the same transport. It also counts the messages that
+	// were too old for this node to tell whether they had arrived before.
 	Replayed T `json:"replayed"`
 	// Undated counts requests that were not answered because they may be replays of old messages.
 	Undated T `json:"undated"`
-	// Deferred counts requests that were not answered because the requesting member had exhausted its send budget.
+	// Deferred counts the requests that this node did not answer because the requesting member had used up its reply
+	// budget. That budget limits how much this node sends in reply to one member.
 	Deferred T `json:"deferred"`
 
 	Consumed         T `json:"consumed"`          // one-time tokens consumed on this node
-	ConsumeRefused   T `json:"consume_refused"`   // uses rejected because the token was used or revoked
+	ConsumeRefused   T `json:"consume_refused"`   // one-time tokens rejected as already used or revoked
 	ConsumeUndecided T `json:"consume_undecided"` // strict one-time token uses that JetStream could not decide
 	// DoubleUses counts tokens that this node accepted although another node had consumed them earlier. See
 	// [DoubleUse].

@@ -61,8 +61,9 @@ type remoteStorage interface {
 	readWarnings(outageReported bool) []Reason
 }
 
-// outageOf returns why commits to s are currently stalled, or nil. changed is closed when the answer may have
-// changed. It is nil for a disk, which has no temporary outages.
+// outageOf returns an error that explains why commits to s are currently stalled, or nil if they are not stalled. The
+// returned channel is closed when that answer may have changed. If s is a disk, both results are nil, because a disk
+// has no temporary outages.
 func outageOf(s storage) (changed <-chan struct{}, err error) {
 	if remote, ok := s.(remoteStorage); ok {
 		return remote.Trouble()
@@ -109,9 +110,11 @@ func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
 	return min(stored.Confirmed, rescind.MillisOf(now))
 }
 
-// The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery. Each deletion also
-// saves to disk how long the node has been observing its wall clock before trusting it (gossip.ClockTrials). The short
-// early intervals mean that a crash loses at most about half of the time observed since the start.
+// The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery.
+//
+// A node observes its wall clock for a while before it trusts that clock (gossip.ClockTrials). Each deletion also saves
+// the observation time so far to disk. Because the early intervals are short, a crash loses at most about half of the
+// observation time since the node started.
 const (
 	firstDrop = time.Second
 	dropEvery = time.Minute
@@ -159,8 +162,8 @@ func (d *diskStorage) load(
 		})
 	}
 	if withdrawals := set.Withdrawals(); err == nil && len(withdrawals) > 0 {
-		// The store loads the records that withdraw an issuer before all other records, but not if an older release wrote
-		// them. Write them again, so that they are loaded first at the next start.
+		// The store normally loads issuer withdrawals before all other records. It does not do so for withdrawals that an
+		// older release wrote. Write the withdrawals again, so that the store loads them first at the next start.
 		err = d.Commit(diskstore.Batch{Records: withdrawals})
 	}
 	if err != nil {
@@ -208,8 +211,9 @@ const diskLag = 6 * time.Hour
 // diskClock delays the deletion of expired records from disk by diskLag.
 type diskClock struct{ diskstore.Clock }
 
-// advance records that memory now expires records at expiryTime, and that the node has run for elapsed since the
-// previous call. It returns the time up to which the disk may delete expired records, or 0 to delete nothing.
+// advance updates the clock. The parameter expiryTime is the time that the in-memory set now uses to expire records.
+// The parameter elapsed is how long the node has run since the previous call. advance returns the time up to which the
+// disk may delete expired records, or 0 if the disk must delete nothing.
 func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (cutoff rescind.Millis) {
 	c.Confirmed = expiryTime
 	c.Waiting = min(c.Waiting, expiryTime) // If the clock was set back, the pending cutoff moves back with it.
@@ -291,7 +295,7 @@ func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
 	return b
 }
 
-// withGracePeriod returns a context that is cancelled when grace has passed after the end of ctx.
+// withGracePeriod returns a context that outlives ctx by the duration grace, and is then cancelled.
 func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {

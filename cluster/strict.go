@@ -109,10 +109,11 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 	if err != nil || !out.Won || !both {
 		return out, err
 	}
-	// Write the first release's digest too. Only reading it would be unsafe, because a lagging JetStream replica may
-	// answer the read and miss an earlier use.
+	// Also claim the token under the digest that Rescind's first release used. It would be unsafe merely to look that
+	// digest up, because a lagging JetStream replica may answer the lookup and miss an earlier use.
 	out, err = s.buckets.Claim(ctx, p.legacyDigest, p.use, p.record.ExpiresAt)
-	if errors.Is(err, rescind.ErrNotConsumed) { // The token is already consumed under its current digest.
+	if errors.Is(err, rescind.ErrNotConsumed) {
+		// The first claim has already consumed the token under its current digest, so the error must not be ErrNotConsumed.
 		cause := strings.TrimPrefix(err.Error(), rescind.ErrNotConsumed.Error()+": ")
 		err = fmt.Errorf("%w: %s", rescind.ErrUndecided, cause)
 	}
@@ -122,10 +123,10 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 // notConsumed wraps an error that occurred before the token was claimed.
 func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err) }
 
-// legacyClaimsKey identifies a placeholder record in the format of Rescind's first release. The record revokes no
-// token. It exists because a member sends followers the hash key for that release's digests only while it holds a
-// record in that format. Followers must compute those digests themselves, because the member cannot derive them from
-// the current digests.
+// legacyClaimsKey identifies a placeholder record in the legacy format, which is the format of Rescind's first release.
+// The record revokes no token. Its purpose is to make a member send its followers the hash key for legacy digests. A
+// member sends that key only while it holds a record in the legacy format. Followers need the key to compute legacy
+// digests themselves, because the member cannot derive a legacy digest from a current one.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
 
 // hasLegacyClaims reports whether the buckets may hold claims that Rescind's first release made. The buckets can

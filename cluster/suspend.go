@@ -56,8 +56,9 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 type NotEnforcing struct {
 	Members []string
 
-	// Followers describes the followers and feed readers that are too old to enforce suspensions. Those of this member get
-	// one entry each. For any other member that has some, there is a single entry with that member's name.
+	// Followers describes the followers and feed readers that are too old to enforce suspensions. Each one that reads from
+	// this node has its own entry. All that read from the same other member share one entry, which contains that member's
+	// name.
 	Followers []string
 }
 
@@ -110,7 +111,9 @@ func (s *suspender) outdatedNodes() (found NotEnforcing) {
 	for _, m := range v.members {
 		switch {
 		case m.Protocol == 0: // No heartbeat has arrived from the member, so its release is unknown.
-		case m.Left && v.quorum == nil: // Skip a member that left an open cluster. Named members are expected back.
+		case m.Left && v.quorum == nil:
+			// Skip a member that has left an open cluster. With static membership, a member that has left is expected to return,
+			// so it is not skipped.
 		case !m.EnforcesSuspensions:
 			found.Members = append(found.Members, m.Name)
 		case m.FeedsOutdated:

@@ -30,8 +30,8 @@ type Event struct {
 	Kind EventKind
 	At   time.Time
 
-	// Record is the revocation of an EventRevoked. It has only a digest, because raw identifiers never leave the
-	// node that accepted them. Here reports whether this node accepted the revocation.
+	// Record is the revocation that an EventRevoked reports. It holds a digest instead of the raw identifier, because a
+	// raw identifier never leaves the node that accepted it. The field Here is true if this node accepted the revocation.
 	Record rescind.Record
 	Here   bool
 
@@ -101,8 +101,9 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
 	}
-	// If s and members have the same length, no member was removed. The exception is when s has the key 0: all named
-	// members that this node has not reached yet share that origin, so the lengths prove nothing.
+	// If the map s and the slice members have the same length, no member was removed. This shortcut does not work if s has
+	// an entry for origin 0. Every configured member that this node has not reached yet has origin 0, so one entry of s
+	// may stand for several members.
 	if _, unmet := s[0]; !unmet && len(s) == len(members) {
 		return
 	}

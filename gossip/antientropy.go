@@ -21,9 +21,10 @@ const (
 	CompareSpan = 30 * time.Second
 
 	// Records are grouped into buckets by expiry time. A starting node also compares the bucket whose records are expiring
-	// right now. That bucket may never match, because each node deletes expired records at its own pace. So the node skips
-	// the bucket once it has compared for fruitlessFor and gained fewer than fruitful unexpired records from it. The
-	// threshold is above zero because a few records are always in flight.
+	// right now. That bucket may never match, because each node deletes expired records at its own pace. So the node gives
+	// up on the bucket if comparing it yields too few unexpired records. The constant fruitful is the number of records
+	// required, and fruitlessFor is the comparison time allowed for gaining them. The required number is above zero
+	// because a few records are always in flight.
 	fruitlessFor = settle + time.Second
 	fruitful     = leafSize
 
@@ -82,9 +83,10 @@ type antiEntropy struct {
 	// enough for the node to count as caught up.
 	verifying bool
 
-	// expiringTime and expiringFound measure whether it still pays to compare the records that are about to expire.
-	// expiringTime is the time spent comparing, and expiringFound is the number of such records gained in that time. Both
-	// are reset when expiringFound reaches the constant fruitful. See fruitlessFor.
+	// expiringTime and expiringFound show whether it is still useful to compare the records that are about to expire.
+	// expiringTime is the time that this node has spent comparing. expiringFound is the number of soon-to-expire records
+	// that this node gained during that time. Both fields are reset when expiringFound reaches the threshold in the
+	// constant fruitful. See fruitlessFor.
 	expiringTime  time.Duration
 	expiringFound int
 
@@ -188,9 +190,9 @@ func (a *antiEntropy) peerRestarted(p *peer) {
 	a.abandonPass(p)
 }
 
-// peerCaughtUp restarts the comparison with p, which has just reported that it has caught up. If that interrupts a
-// round, other peers are preferred for a while. Otherwise p could interrupt every round before its time-out, and no
-// other peer would get a turn.
+// peerCaughtUp is called when p reports that p has caught up. It restarts this node's comparison with p. If the restart
+// interrupts a round, this node prefers other peers for a while. Without this preference, p could interrupt every round
+// before the round times out, and no other peer would get a turn.
 func (a *antiEntropy) peerCaughtUp(now time.Duration, p *peer) {
 	if a.round.isWith(p.origin) {
 		a.demote(now, p)
@@ -412,9 +414,9 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 	}
 }
 
-// mayCountExpired reports whether s belongs to a round that a starting peer initiated with this caught-up node. The
-// record counts of such a peer may include expired records that this node has deleted, so a higher count is no reason
-// to download a snapshot.
+// mayCountExpired reports whether the peer's record counts in s may include expired records that this node has already
+// deleted. This is possible if the peer is still starting, the peer initiated the round, and this node has caught up.
+// In that case, a higher count at the peer is no reason for this node to download a snapshot.
 func (a *antiEntropy) mayCountExpired(s Comparison) bool {
 	p := a.peers.get(s.with)
 	starting := p != nil && !p.synced
@@ -533,7 +535,8 @@ func (a *antiEntropy) settleSuspects(now time.Duration) {
 		if m == nil || len(m.Records) >= a.batchSizeOf(s.lackedBy).forReply(maxBatch) {
 			m = new(Supply)
 			supplies[s.lackedBy] = m
-			a.out.sendTo(s.lackedBy, m) // m has no MAC, so records can still be appended after it is queued.
+			// The message m carries no MAC, so this loop may still append records to m after m is queued for sending.
+			a.out.sendTo(s.lackedBy, m)
 		}
 		m.Records = append(m.Records, s.record)
 	}
@@ -553,7 +556,7 @@ type difference struct {
 	record   rescind.Record
 }
 
-// suspect is a difference that waits in the suspectQueue. It will be repaired at the time due.
+// suspect is a difference that waits in the suspectQueue. The field due is the time at which it will be repaired.
 type suspect struct {
 	difference
 	due time.Duration
@@ -562,7 +565,7 @@ type suspect struct {
 // suspectQueue delays the repair of each difference by the constant settle, because the missing record may merely be in
 // flight. It holds each difference once, even if several rounds find it. The zero value is an empty queue.
 type suspectQueue struct {
-	queue  []suspect           // ordered by due
+	queue  []suspect           // ordered by the field suspect.due
 	queued map[difference]bool // exactly the differences in queue
 }
 

@@ -15,7 +15,8 @@ type ClockTrial struct {
 	// Time is what Core.Lapsing would return if the node already trusted the wall clock's jump.
 	Time rescind.Millis
 
-	// Ran is how long the wall clock has stayed at least this far ahead, counting only the time that the node was running.
+	// Ran is how long the wall clock has stayed ahead by at least the size of this trial's jump. Only the time during
+	// which the node was running counts.
 	Ran time.Duration
 }
 

@@ -125,9 +125,9 @@ func announcesClone(m Message) bool {
 // restored from an old copy on a machine whose clock is behind. The caller must stop using this epoch.
 func (c *Core) Superseded() bool { return c.clones.superseded }
 
-// Copied is for use after [Core.Superseded] has returned true. It reports whether the other process that used this
-// node's data directory is still running. If that process is not running, this node's directory is an old copy. known
-// is false until the answer is certain, which takes at most 1.25 s.
+// Copied reports whether the other process that used this node's data directory is still running. Call Copied only
+// after [Core.Superseded] has returned true. If the other process is not running, this node's directory is an old copy.
+// The result named known is false until the answer is certain, which takes at most 1.25 s.
 func (c *Core) Copied(now time.Duration) (copied, known bool) { return c.clones.verdict(now) }
 
 // Reached returns the highest epoch in which another process is known to have used this node's data directory, or 0 if

@@ -69,7 +69,8 @@ func (c *clusterIdentity) committed(commit *Commit) {
 	}
 }
 
-// observe processes the cluster ID, theirs, that the named member announced in a heartbeat.
+// observe processes a cluster ID that a member announced in a heartbeat. The parameter theirs is the ID, and the
+// parameter name is the member's name.
 func (c *clusterIdentity) observe(now time.Duration, name string, theirs Origin) {
 	switch {
 	case theirs == 0 || theirs == c.id:

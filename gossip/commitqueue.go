@@ -100,9 +100,10 @@ func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
 // due returns when a delayed commit starts, or 0 if no commit is being delayed.
 func (q *commitQueue) due() time.Duration { return q.gatherUntil }
 
-// hasWork reports whether there is a reason to commit now. Waiting records are always a reason. metadata is true if the
-// Core has unsaved metadata, and awaited is true if an acknowledgement is waiting for it. Metadata alone is committed
-// immediately if it is awaited, and otherwise at most once per persistView.
+// hasWork reports whether there is a reason to commit now. Waiting records are always a reason. The parameter metadata
+// is true if the Core has unsaved metadata. The parameter awaited is true if an acknowledgement is waiting for that
+// metadata to be committed. If no records are waiting, awaited metadata is committed immediately, and other metadata at
+// most once per persistView.
 func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
 	if len(q.records) > 0 {
 		return true
@@ -111,8 +112,9 @@ func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
 	return changed && (awaited || now >= q.startedAt+persistView)
 }
 
-// delay reports whether the next commit should wait for more records, and starts or ends that wait. own is the last
-// sequence number of this node's stream. joining states that the node is downloading a snapshot to catch up.
+// delay reports whether the next commit should wait for more records, and starts or ends that wait. The parameter own
+// is the last sequence number of this node's stream. The parameter joining is true if the node is downloading a
+// snapshot to catch up.
 func (q *commitQueue) delay(now time.Duration, own uint64, joining bool) bool {
 	if len(q.records) == 0 || own > q.ownStarted || q.hasBulkCommit() {
 		q.gatherUntil = 0

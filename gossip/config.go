@@ -45,8 +45,8 @@ type Config struct {
 	// counts as false.
 	FeedsOutdated func() bool
 
-	// Watermarks is the stored version vector, as the commits of earlier runs left it. It has an entry for this
-	// node's own origin only if Members is set.
+	// Watermarks is the version vector that the commits of earlier process runs stored. It has an entry for this node's
+	// own origin only if the field Members is set.
 	Watermarks map[Origin]Position
 
 	// Notes holds the stored state of the peers in Watermarks. A peer without an entry counts as [Present].
@@ -83,9 +83,9 @@ type Config struct {
 	// record expires until BelieveAfter has passed.
 	Confirmed rescind.Millis
 
-	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. It lets the wait before a
-	// jump of the wall clock is trusted continue across a restart. If it is empty, that wait starts over and takes all of
-	// BelieveAfter.
+	// ClockTrials is the last result of Core.ClockTrials that an earlier process run stored. After the wall clock jumps
+	// forward, the node waits for the duration BelieveAfter before it trusts the new time. ClockTrials lets the node
+	// continue this wait after a restart. If ClockTrials is empty, the wait starts again from the beginning.
 	ClockTrials ClockTrials
 
 	// BelieveAfter is how long the wall clock must run steadily after a forward jump before the new time is used to expire

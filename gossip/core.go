@@ -19,8 +19,8 @@ const (
 	// aliveWithin is how long a peer counts as reachable after its last heartbeat.
 	aliveWithin = 5 * HeartbeatEvery
 
-	// coldStart is how long a starting node waits for a peer that has already caught up. After that time, it may count as
-	// caught up by matching peers that are also still starting.
+	// coldStart is how long a starting node waits for a peer that has already caught up. After this wait, the node may
+	// also count as caught up if its records match those of peers that are still starting.
 	coldStart = time.Second
 
 	// knownByOthers is how long a starting node waits for an answer from a member that it knows only from other members'
@@ -143,7 +143,7 @@ func (c *Core) Step(now time.Duration, m Message) {
 	}
 	if c.heartbeats.isFromEndedStream(m) {
 		c.heartbeats.remind(now, m)
-		return // The sender has left the cluster since the process run that sent this message.
+		return // The message comes from a process run of the sender that has already left the cluster.
 	}
 	if wire.IsSigned(m.Body) {
 		c.heartbeats.step(now, m, at, fresh)
@@ -247,7 +247,8 @@ func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind
 	}
 }
 
-// stepAck processes p's acknowledgement that it has stored this node's records up to the position at.
+// stepAck processes an acknowledgement from p. The parameter at is the position up to which p has stored this node's
+// records.
 func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
 	if at.Epoch != c.cfg.Epoch || at.Seq > c.own.received {
 		return
@@ -302,8 +303,9 @@ func (c *Core) matchedPeer(now time.Duration, p *peer) {
 	}
 }
 
-// Tick does the work that is due: heartbeats, repairs and time-outs. The caller must call it within [TickWithin] of
-// any other input, and at the time that Next returns. wall is the wall clock's reading at now.
+// Tick does the work that is due: heartbeats, repairs and time-outs. The caller must call Tick within [TickWithin]
+// after any other input, and also at the time that Next returns. The parameters now and wall are readings of the
+// monotonic clock and the wall clock, taken at the same moment.
 func (c *Core) Tick(now time.Duration, wall rescind.Millis) {
 	c.tickedAt = now
 	c.observeWall(now, wall)
@@ -326,9 +328,9 @@ func (c *Core) observeWall(now time.Duration, wall rescind.Millis) {
 	c.expiry.observe(now, offset, c.wall.isOff(now))
 }
 
-// Next returns when Tick is due if no other input arrives. While the Core is waiting for something, such as a reply,
-// that is at most [TickWithin] after the last Tick. Otherwise it is the time of the next heartbeat, so an idle cluster
-// uses almost no processor time.
+// Next returns the time at which Tick is due if no other input arrives. While the Core is waiting for something, such
+// as a reply, the result is at most [TickWithin] after the last Tick. Otherwise the result is the time of the next
+// heartbeat, so an idle cluster uses almost no processor time.
 func (c *Core) Next() time.Duration {
 	busy := c.snapshot.isActive() || c.antiEntropy.isBusy() || c.repair.hasGaps()
 	if busy || !c.Synced() {
@@ -350,8 +352,8 @@ func (c *Core) Connected() {
 // SetForgetAfter replaces Config.ForgetAfter.
 func (c *Core) SetForgetAfter(d time.Duration) { c.cfg.ForgetAfter = d }
 
-// SetLimit sets how many records the transports can carry in one message to the given member, or in one broadcast
-// if to is 0. A limit of 0 means as many records as the protocol allows.
+// SetLimit sets how many records the transports can carry in one message to the given member. If the parameter to is 0,
+// SetLimit sets the limit for broadcasts instead. A limit of 0 means as many records as the protocol allows.
 func (c *Core) SetLimit(to Origin, records int) {
 	if to == 0 {
 		c.out.setBroadcastLimit(records)

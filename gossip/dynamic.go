@@ -42,11 +42,13 @@ type dynamicMembership struct {
 
 // dynamicPeer is the state that dynamicMembership keeps for one epoch of a peer.
 type dynamicPeer struct {
-	endedAt time.Duration // when the peer had left and all of its records were stored here; 0 until then
+	// endedAt is the time at which this node found that the peer had left and that all of the peer's records were stored
+	// here. It is 0 until both are true.
+	endedAt time.Duration
 
-	// guideUpTo and guideOwed track the sending of the full version vector to this peer, which takes several heartbeats.
-	// guideUpTo is the last origin sent. guideOwed is the number of entries still to be sent because the peer was
-	// unreachable. See vectorAdvertiser.guide.
+	// This node needs several heartbeats to send its full version vector to this peer. guideUpTo is the origin of the last
+	// entry that was sent. A peer that was unreachable must receive the full vector again, and guideOwed is the number of
+	// entries that such a peer still has to be sent. See vectorAdvertiser.guide.
 	guideUpTo Origin
 	guideOwed int
 }
@@ -88,9 +90,10 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 	return d.peers.add(now, o, false)
 }
 
-// isAtMaxMembers reports whether the unknown node o must be refused because the cluster has Config.MaxMembers members.
-// Former members are exempt. So are nodes that another member has admitted and reported, because they are peers
-// already. Only directly reachable peers count towards the limit, because reports about other peers can be forged.
+// isAtMaxMembers reports whether this node has to refuse the unknown node o because the cluster has Config.MaxMembers
+// members. A former member is never refused for this reason. Neither is a node that another member has admitted and
+// reported, because such a node is already in the peer table. Only directly reachable peers count towards the limit,
+// because reports about other peers can be forged.
 func (d *dynamicMembership) isAtMaxMembers(now time.Duration, o Origin) bool {
 	limit := d.core.cfg.MaxMembers
 	if _, known := d.peers.tombstoneOf(o); known || limit == 0 {
@@ -121,16 +124,18 @@ func (d *dynamicMembership) prune(now time.Duration) {
 	d.peers.tidy(now)
 }
 
-// pruneUnreachable drops the peers that have never proven that they exist. Of the peers that have been unreachable for
-// Config.ForgetAfter, it keeps the maxForgotten most recently seen, and replaces the rest with tombstones or deletes
-// them.
+// pruneUnreachable drops the peers that have never proven that they exist. It also prunes the peers that have been
+// unreachable for Config.ForgetAfter. It keeps up to maxForgotten of these unreachable peers, and prefers the most
+// recently seen. Each of the others is replaced with a tombstone or deleted.
 func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 	var silent []*peer
 	for _, p := range slices.Clone(d.peers.all()) {
 		switch {
 		case p.isUnconfirmed(now):
 			d.peers.drop(p)
-		case now-p.heardAt > d.core.cfg.ForgetAfter: // even removed peers stay this long, or gossip would re-add them
+		case now-p.heardAt > d.core.cfg.ForgetAfter:
+			// Even a peer that was removed from the member list stays in the peer table for Config.ForgetAfter. Otherwise the
+			// reports of other members would add the peer again.
 			silent = append(silent, p)
 		}
 	}
@@ -159,7 +164,8 @@ func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	slices.SortStableFunc(lingering, func(p, q *peer) int { return cmp.Compare(q.dynamic.endedAt, p.dynamic.endedAt) })
 	for i, p := range lingering {
 		switch {
-		case p.logged: // a peer that uses the shared log gets no tombstone, so only this entry shows that it left
+		case p.logged:
+			// p uses the shared log, so p gets no tombstone. Only p's entry in the peer table shows that p has left.
 			if i >= maxDeparted {
 				d.peers.retire(now, p)
 			}
@@ -229,10 +235,10 @@ func formerOrigin(cfg *Config) []Answer {
 	return []Answer{{Origin: cfg.Former}}
 }
 
-// retireFormer removes from the member list the origins that p and this node had under Rescind's first release. It does
-// nothing until p is admitted as a member. From then on p stands in for its former origin, because p's new stream
-// builds on all records acknowledged under that origin. An origin that has ever signed a heartbeat cannot be removed
-// this way.
+// retireFormer removes two former origins from the member list: p's and this node's. A former origin is the node ID
+// that a node had under Rescind's first release. retireFormer does nothing until p is admitted as a member. Once
+// admitted, p takes the place of its former origin, because p's new stream builds on all records that were acknowledged
+// under the former origin. retireFormer never removes an origin that has signed a heartbeat.
 func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
 	if !p.admitted {
 		return
@@ -283,23 +289,26 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 		heard++
 		all = all && holds
 	}
-	// If this data directory has never caught up and still needs a snapshot, it lacks records that some node once had.
-	// Matching peers that lack the same records does not make this node caught up.
+	// If this data directory has never caught up and still needs a snapshot, it lacks records that some node once had. The
+	// peers may lack the same records, so this node has not caught up even if it holds everything that the peers hold.
 	lacking := !c.commits.isComplete() && len(c.snapshot.needy()) > 0
 	holdsAll := all && heard > 0
 	return holdsAll && now-c.started >= coldStart && !lacking
 }
 
-// awaitsPeer reports whether this starting node still lacks records that some peer had when that peer first confirmed
-// one of this node's heartbeats. Catching up with a single member is not enough, because that member may be cut off
-// from the peer. This node does not wait for newer records, or it would never become ready in a busy cluster. The
-// staleness bound accounts for those. The wait ends after knownByOthers, because the peer may not receive this node's
-// messages, or may announce records that no node has.
+// awaitsPeer reports whether this starting node still has to wait for the records of some peer. For each peer, this
+// node waits for the records that the peer had when the peer first confirmed one of this node's heartbeats. Catching up
+// with a single member is not enough, because that member may be cut off from other peers.
+//
+// This node does not wait for newer records, because it would then never become ready in a busy cluster. The staleness
+// bound accounts for the newer records. The wait lasts at most for the duration knownByOthers, because a peer may not
+// receive this node's messages, or may announce records that no node has.
 func (c *Core) awaitsPeer(now time.Duration) bool {
 	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
 		lacks := !p.hasPriorEpochs || p.received < p.headAtFirstEcho
 		if p.left || p.heartbeatN == 0 {
-			return p.met && lacks // records that p announced are still awaited after p leaves or restarts
+			// Even after p has left or restarted, this node waits for the records that p announced.
+			return p.met && lacks
 		}
 		return p.isDirectlyReachable(now) && (!p.echoes || lacks)
 	})
@@ -317,8 +326,8 @@ func (p *peer) lacksPriorEpochs() bool {
 	return false
 }
 
-// holdsVectorOf reports whether p has echoed this node and sent its whole version vector, and this node holds every
-// record in that vector.
+// holdsVectorOf reports whether three things are true: p has echoed (confirmed) one of this node's heartbeats, p has
+// sent its whole version vector, and this node holds every record that p's vector covers.
 func (d *dynamicMembership) holdsVectorOf(p *peer) bool {
 	if !p.bound.proven || !p.coverage.isFull() || d.core.previous.Before(p.matchOfOurPriorEpochs) {
 		return false
@@ -338,7 +347,7 @@ func (d *dynamicMembership) isSynced() bool { return d.core.readiness.isInformed
 func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
 	asOf, known = now, true
 	counted := 0
-	uncovered := false              // a node may be acknowledging writes that the bound does not cover
+	uncovered := false              // whether some node may acknowledge writes that the staleness bound misses
 	gone := d.peers.hasTombstones() // whether any member has left or was removed
 	for _, p := range d.peers.all() {
 		switch {
@@ -357,8 +366,8 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 	if counted > 0 {
 		return asOf, known
 	}
-	// No other member counts towards the bound. But a member that left may have returned while this node was down, so in
-	// that case the staleness is unknown until this node has caught up.
+	// No other member counts towards the staleness bound. However, a member that left earlier may have returned while this
+	// node was down. So if any member has left or was removed, the staleness is unknown until this node has caught up.
 	return now, !uncovered && (!gone || d.isSynced())
 }
 

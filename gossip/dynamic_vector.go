@@ -46,9 +46,11 @@ func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 }
 
 // fillRange sets b's version vector to this node's own entry plus a range of the sorted entries. The range starts with
-// the first origin greater than the argument after, wraps around, and has no more entries than the argument most.
-// fillRange returns the last origin in the range. If all entries fit, it returns 0, and b.After and b.UpTo stay 0,
-// which means that b covers all origins.
+// the first origin that is greater than the value of the parameter after, and wraps around at the end. The parameter
+// most limits the number of entries in the range.
+//
+// fillRange returns the last origin in the range. If all entries fit, it returns 0 and leaves b.After and b.UpTo at 0.
+// Those zero values mean that b covers all origins.
 func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, after Origin, most int) (upTo Origin) {
 	b.Views = []VectorEntry{a.core.ownEntry()}
 	if len(entries) <= most {
@@ -161,8 +163,8 @@ func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 	}
 }
 
-// endedToReannounce dequeues and returns the entries of departed members that are to be announced again. The argument
-// most limits their number.
+// endedToReannounce takes departed members from the queue a.reannounce, and returns their version vector entries so
+// that the departures can be announced again. The last parameter is the maximum number of entries to return.
 func (a *vectorAdvertiser) endedToReannounce(now time.Duration, most int) (entries []VectorEntry) {
 	for _, o := range slices.Sorted(maps.Keys(a.reannounce)) {
 		if len(entries) == most {

@@ -33,9 +33,10 @@ type expiryClock struct {
 	// monotonic clock plus this offset. Invariant: it is at most the last observed offset.
 	confirmed time.Duration
 
-	// ahead is set while the wall clock is ahead of the expiry clock. current then tracks this process run's wait for that
-	// lead to be confirmed, and first is the wall clock's offset when the wait started. Every offset observed since then
-	// is within rescind.MaxClockSkew of first.
+	// The field ahead is true while the wall clock is ahead of the expiry clock. The next two fields apply only then. The
+	// field current is this process run's trial: the wait before the wall clock's lead is trusted. The field first is the
+	// wall clock's offset at the start of the trial. Every offset observed during the trial differs from this starting
+	// offset by at most rescind.MaxClockSkew.
 	ahead   bool
 	current trial
 	first   time.Duration
@@ -61,8 +62,9 @@ func newExpiryClock(period, now time.Duration, confirmed rescind.Millis, trials 
 	return e
 }
 
-// observe processes a reading of the wall clock, given as its offset from the monotonic clock. contradicted is true if
-// most reachable peers prove the wall clock wrong. The wait before a forward jump is trusted then starts over.
+// observe processes a reading of the wall clock, given as its offset from the monotonic clock. The parameter
+// contradicted is true if most reachable peers prove the wall clock wrong. In that case the current trial starts over.
+// A trial is the waiting period between a forward jump of the wall clock and the moment when the jump is trusted.
 func (e *expiryClock) observe(now, offset time.Duration, contradicted bool) {
 	if offset <= e.confirmed {
 		e.confirmed = offset

@@ -63,7 +63,8 @@ func (h *heartbeater) tick(now time.Duration) {
 	}
 }
 
-// send sends a heartbeat to one peer or, if to is 0, to all.
+// send sends a heartbeat to the peer that the parameter to names. If that parameter is 0, the heartbeat goes to all
+// peers.
 func (h *heartbeater) send(now time.Duration, to Origin) {
 	b := h.next(now)
 	h.core.membership.fillVector(now, to, b)
@@ -123,8 +124,8 @@ func (h *heartbeater) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
 	return sent, ok
 }
 
-// step processes a Heartbeat or a Leave from another node. at is when the message counts as sent, judging by its
-// timestamp. fresh is true if that timestamp is within the allowed clock skew.
+// step processes a Heartbeat or a Leave from another node. The parameter at is the message's send time, as estimated
+// from the message's timestamp. The parameter fresh is true if the timestamp is within the allowed clock skew.
 func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh bool) {
 	c := h.core
 	if _, leaves := m.Body.(*Leave); leaves && h.peers.get(m.From) == nil {
@@ -165,9 +166,9 @@ func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh
 	c.progressOf(now, p)
 }
 
-// sender returns the peer for the origin o, and creates it if necessary. It returns nil if there is no capacity for a
-// new peer. at is when o's message counts as sent. If that is longer ago than Config.ForgetAfter, the message may be a
-// replay, so the new peer is kept off the member list.
+// sender returns the peer for the origin o, and creates the peer if necessary. It returns nil if there is no capacity
+// for a new peer. The parameter at is the estimated send time of the message from o. A message older than
+// Config.ForgetAfter may be a replay, so a peer created for such a message is kept off the member list.
 func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
 	p := h.peers.get(o)
 	switch {
@@ -184,8 +185,8 @@ func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
 	return p
 }
 
-// stepHeartbeat processes the newest heartbeat of p's current epoch. at is when the heartbeat counts as sent, judging
-// by its timestamp.
+// stepHeartbeat processes the newest heartbeat of p's current epoch. The parameter at is the heartbeat's send time, as
+// estimated from the heartbeat's timestamp.
 func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartbeat) {
 	c := h.core
 	b := receivedHeartbeat{Heartbeat: beat}
@@ -253,9 +254,12 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 	}
 }
 
-// clearCoveredEntries deletes the entries that p's heartbeat b replaces from this node's copy of p's version vector. If
-// b omits members that have left, a missing entry does not mean that p has withdrawn it. Each entry is then kept until
-// this node holds the records that the entry describes.
+// clearCoveredEntries prepares this node's copy of p's version vector for p's new heartbeat b. It deletes the entries
+// in the range of origins that b covers, because b replaces them.
+//
+// The exception is a heartbeat that omits the members that have left (b.Living). If an entry is missing from such a
+// heartbeat, p may still have the entry. In that case, an entry is deleted only if this node already holds the records
+// that the entry describes.
 func (h *heartbeater) clearCoveredEntries(p *peer, b *Heartbeat) {
 	if p.views == nil {
 		p.views = map[Origin]VectorEntry{}
@@ -297,8 +301,8 @@ func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Hea
 	c.wall.measureSkew(now, p, sent, b.Clock)
 }
 
-// priorEpochsIn returns the latest position that the version vector entry v shows as held, considering only epochs
-// before the given one.
+// priorEpochsIn returns the latest position that the sender of the version vector entry v reports holding. It considers
+// only positions whose epoch is lower than the parameter epoch.
 func priorEpochsIn(v VectorEntry, epoch uint64) (past Position) {
 	if v.Past.Epoch < epoch {
 		past = v.Past
@@ -324,11 +328,14 @@ type vectorCoverage struct {
 	full  bool   // the heartbeats have covered all origins, and this node has dropped no entry since
 }
 
-// observe adds the range of origins that b covers. echoes is true once the peer has confirmed a heartbeat of this node.
-// Until then b is not counted, because it may have been sent before this process started.
+// observe adds the range of origins that the heartbeat b covers. The parameter echoes is true once the peer has
+// confirmed a heartbeat of this node. While echoes is false, b does not count, because the peer may have sent b before
+// this process started.
 func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
 	if b.Living {
-		return // b omits members that have left; a joining node gets the full vector in separate heartbeats
+		// b omits the members that have left, so b does not count towards the coverage. A joining node receives the full
+		// version vector in separate heartbeats.
+		return
 	}
 	width := uint64(b.UpTo - b.After) // 0 means that b covers all origins
 	if !echoes || b.After != v.upTo {

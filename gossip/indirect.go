@@ -25,16 +25,19 @@ const (
 	// forgetUnheard is how long an origin is kept if nothing confirms that it exists.
 	forgetUnheard = 10 * time.Second
 
-	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds (139 years). Messages
-	// with higher epochs are refused. The cap ensures that a higher epoch always exists, because a node that sees a
-	// message with its own origin and a later epoch must restart with a still higher one.
+	// maxEpochLead is how far an epoch number may exceed the wall clock's Unix time in milliseconds. The value equals 139
+	// years. Messages with higher epochs are refused.
+	//
+	// A node that sees a message with its own origin and a later epoch has to restart with a still higher epoch. The cap
+	// ensures that such an epoch always exists.
 	maxEpochLead = 1 << 42
 )
 
 // Refused counts claims that were rejected as impossible or unauthenticated.
 type Refused struct {
-	// Epochs counts two kinds of false epochs: those that a member reported for another node and that node then disproved,
-	// and those that are impossibly far ahead of the wall clock.
+	// Epochs counts false epochs, of which there are two kinds. In the first kind, a member reported an epoch for another
+	// node, and the other node then disproved the report. In the second kind, the epoch is impossibly far ahead of the
+	// wall clock.
 	Epochs uint64
 
 	// Numbers counts sequence numbers that their origin did not assign, or cannot have reached.
@@ -51,8 +54,9 @@ type Refused struct {
 // Refused returns the counts since the Core was created.
 func (c *Core) Refused() Refused { return c.refused }
 
-// applyIndirectReport processes v, which is what the member from reports about a third node. Such reports let this node
-// notice that it lacks some of the third node's records, even if that node is permanently unreachable.
+// applyIndirectReport processes v, a member's report about a third node. The parameter from is the member that sent the
+// report. Such reports let this node notice that it lacks some of the third node's records, even if the third node is
+// permanently unreachable.
 func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
@@ -80,8 +84,8 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v Vecto
 	}
 }
 
-// introduce adds a peer for the unknown node that v describes. from is the member that sent v. introduce returns nil if
-// the report is to be ignored.
+// introduce adds a peer for the unknown node that the report v describes. The parameter from is the member that sent
+// the report. introduce returns nil if the caller should ignore the report.
 func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *peer {
 	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
 		return nil
@@ -170,7 +174,8 @@ func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
-		if p.disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-1 { // the encoder may add one
+		// Leave room for one more Answer, which the encoder may add to state the newest protocol version.
+		if p.disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-1 {
 			answers = append(answers, Answer{Origin: p.origin, Epoch: p.disputed.Epoch, N: p.disputed.Seq})
 			p.disputed = Position{}
 		}
@@ -178,9 +183,10 @@ func (h *heartbeater) answers() []Answer {
 	return answers
 }
 
-// remind handles a heartbeat whose epoch is lower than one that its sender has used before. That happens if the sender
-// was restored from an old copy and its clock is behind. remind sends back a message that the sender signed in the
-// higher epoch, which makes the sender restart with a still higher one. Until then, every node ignores the sender.
+// remind handles a heartbeat whose sender has used a higher epoch before. This happens if the sender was restored from
+// an old copy and the sender's clock is behind. remind replies with a message that the sender itself signed in the
+// higher epoch. On receiving that message, the sender restarts with an epoch above both. Every node ignores the sender
+// until that restart.
 func (h *heartbeater) remind(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave
@@ -198,9 +204,9 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 	}
 }
 
-// isFromEndedStream reports whether m comes from a process run that has left the cluster. The result is false if m
-// disproves the departure. For that, the departure must be known only from other members' reports, and m must confirm a
-// recent heartbeat of this node.
+// isFromEndedStream reports whether m comes from a process run that has left the cluster. It returns false if m proves
+// that the process is in fact still running. m proves this if two conditions hold: this node knows of the departure
+// only from other members' reports, and m confirms a recent heartbeat of this node.
 func (h *heartbeater) isFromEndedStream(m Message) bool {
 	if !h.peers.isOver(m.From, Position{Epoch: m.Epoch}) {
 		return false

@@ -40,8 +40,8 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	return lags
 }
 
-// lagIn returns how far another member is behind p. v is that member's version vector entry for p, or zero if it has
-// none.
+// lagIn returns how far some other member is behind the peer p. v is the entry for p in the other member's version
+// vector. v is zero if the vector has no entry for p.
 func (p *peer) lagIn(v VectorEntry) Lag {
 	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
 	switch {

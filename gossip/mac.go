@@ -37,8 +37,9 @@ type peerKeys struct {
 
 func (k *peerKeys) isPinned() bool { return k.public != [identity.PublicSize]byte{} }
 
-// pin records the key that signed m, and reports whether it is the key that p has used so far. An origin has only
-// 64 bits, so an attacker could find a second key with the same hash.
+// pin reports whether m was signed with the same public key as p's earlier messages. If m is p's first signed message,
+// pin stores the key. Comparing origins would not be enough: an origin is only a 64-bit hash of the key, so an attacker
+// could find a second key with the same origin.
 func (a *authenticator) pin(p *peer, m Message) bool {
 	switch {
 	case m.Proof == nil: // The message was built in this process, not decoded.
@@ -113,8 +114,9 @@ func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
 	return macs
 }
 
-// verifyBatchMAC reports whether p gave the records of b their sequence numbers. Verification also fails while either
-// node lacks the other's public key. Repair then fetches the records.
+// verifyBatchMAC reports whether the batch b has a valid MAC from p, which proves that p assigned the sequence numbers
+// of b's records. Verification also fails if this node lacks p's public key, or if p lacks this node's public key.
+// After a failure, this node fetches the records through repair.
 func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 	if a.key.IsZero() {
 		return true

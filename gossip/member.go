@@ -66,20 +66,21 @@ func (c *Core) Remove(now time.Duration, name string) error { return c.membershi
 // Room returns the maximum number of other members that this node can track.
 func (c *Core) Room() int { return c.membership.capacity() }
 
-// Staleness returns a time asOf such that this node holds every record that any listed member had acknowledged by
-// then. A member that left stops counting once all of its records are here. An unreachable member still counts,
-// because it may go on acknowledging writes behind a partition. If no member is listed, asOf is now.
+// Staleness returns a time, asOf. This node holds every record that any listed member had acknowledged by that time. A
+// member that has left is ignored once this node holds all of its records. An unreachable member is still included,
+// because it may go on acknowledging writes behind a partition. If no member is listed, asOf equals the parameter now.
 //
-// known is false while a listed member has proven nothing. It is also false if the last members became unreachable
-// and were forgotten, because this node may be the one that is cut off.
+// The result known is false while this node has no proof (see below) for some listed member. It is also false if the
+// last members became unreachable and were forgotten, because this node may be the one that is cut off.
 //
-// The proof is an echo. Suppose that a member's heartbeat names this node's heartbeat n and its own stream length h.
-// The member sent it after receiving n, so every record that the member acknowledged before n was sent has a number
-// up to h. Once this node holds all records up to h, it is complete as of the time it sent n. Only this node's clock
-// is involved. The mere arrival of a heartbeat proves nothing, because it may be late or replayed.
+// The proof is an echo. Suppose that this node sends heartbeat n at time t. Later, a member sends a heartbeat that
+// echoes n and gives the length h of the member's own stream. The member sent that heartbeat after time t. So every
+// record that the member had acknowledged by time t has a sequence number of at most h. Once this node holds the
+// member's records up to h, it is up to date with the member as of time t. Only this node's clock is involved. The mere
+// arrival of a heartbeat proves nothing, because the heartbeat may be late or replayed.
 //
-// With static membership, the bound covers every record that a majority acknowledged, and an unreachable minority does
-// not hold it back.
+// With static membership, the bound covers every record that a majority acknowledged. An unreachable minority does not
+// keep the bound from advancing.
 func (c *Core) Staleness(now time.Duration) (asOf time.Duration, known bool) {
 	return c.membership.staleness(now)
 }
@@ -99,8 +100,9 @@ func (c *Core) NamedElsewhere() []string { return c.membership.namedElsewhere() 
 // Quorum describes the state of static membership. ok is false with dynamic membership.
 func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) { return c.membership.quorum(now) }
 
-// Majority returns two sequence numbers in this node's own stream. A majority of the members has stored the records up
-// to majority, and all members have stored those up to everywhere. Both are 0 with dynamic membership.
+// Majority returns two sequence numbers in this node's own stream. The first result is the number up to which a
+// majority of the members has stored the records. The second is the number up to which all members have stored them.
+// Both are 0 with dynamic membership.
 func (c *Core) Majority() (majority, everywhere uint64) {
 	majority, everywhere = c.membership.replicated()
 	return min(majority, c.Durable()), min(everywhere, c.Durable())
@@ -115,7 +117,8 @@ func (c *Core) SetMembers(now time.Duration, names []string) error {
 	return c.membership.setMembers(now, names)
 }
 
-// AcceptLoss gives up the records that only lost data directories held. This node then becomes a voter as soon as it
-// has caught up with the reachable members. If all of these have new data directories, they bootstrap the cluster
-// without the missing members. AcceptLoss fails with dynamic membership, and on a node that has lost nothing.
+// AcceptLoss accepts that some records are gone for good, because every data directory that held them was lost. This
+// node then becomes a voter as soon as it has caught up with the reachable members. If all reachable members have new
+// data directories, they bootstrap the cluster without the missing members. AcceptLoss fails with dynamic membership.
+// It also fails on a node that has lost nothing.
 func (c *Core) AcceptLoss() error { return c.membership.acceptLoss() }

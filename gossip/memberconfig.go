@@ -13,9 +13,11 @@ import (
 type MemberConfigState struct {
 	Cluster ClusterID `json:"cluster"`
 
-	// List is the version number of the member list in Names, and is 1 after the bootstrap. During a reconfiguration,
-	// Before is the previous member list. It is kept until a majority of the new list holds every record that a majority
-	// of the previous list acknowledged. Caught is true once this node holds those records. Both lists are sorted.
+	// List is the version number of the member list in Names, and is 1 after the bootstrap. Names and Before are sorted.
+	//
+	// Before and Caught describe a reconfiguration. Before is the previous member list. The new members have to take over
+	// every record that a majority of the previous members acknowledged. Caught is true once this node holds all those
+	// records. Before is kept until a majority of the new members holds them.
 	List   uint64   `json:"list"`
 	Names  []string `json:"names"`
 	Before []string `json:"before,omitempty"`
@@ -36,8 +38,8 @@ type MemberConfigState struct {
 	Vote   Origin                 `json:"vote,omitempty"` // the node that this one elected to bootstrap the cluster
 	Known  map[string]Incarnation `json:"known"`          // the latest known incarnation of each name
 
-	// Stated holds the last version vector of each other member. If the same data directory later reports less, it was
-	// restored from an older copy.
+	// Stated holds the last version vector that each other member has reported. If a member later reports a lower position
+	// from the same data directory, then that directory was restored from an older copy.
 	Stated map[string]map[Origin]Position `json:"stated,omitempty"`
 }
 

@@ -46,7 +46,8 @@ type heartbeatPolicy interface {
 	// vector returns this node's whole version vector, with its own entry first.
 	vector(now time.Duration) []VectorEntry
 
-	// fillVector sets the version vector of a heartbeat to one peer or, if to is 0, to all.
+	// fillVector sets the version vector of the outgoing heartbeat b. The parameter to is the peer that will receive b, or
+	// 0 if b goes to all peers.
 	fillVector(now time.Duration, to Origin, b *Heartbeat)
 
 	// afterBroadcast is called after each periodic heartbeat, and may send further ones.
@@ -68,8 +69,8 @@ type heartbeatPolicy interface {
 	// observeHeartbeat is called for each new heartbeat from p, after all other processing of that heartbeat.
 	observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat)
 
-	// observeAck takes p's acknowledgement of this node's records up to seq, and reports whether it counts. config is
-	// the member configuration that came with it, or nil.
+	// observeAck processes p's acknowledgement of this node's records up to the sequence number seq. It reports whether
+	// the acknowledgement counts. config is the member configuration that p sent with the acknowledgement, or nil.
 	observeAck(p *peer, seq uint64, config *MemberConfig) bool
 }
 
@@ -78,7 +79,8 @@ type progressPolicy interface {
 	// advance updates the membership's state after watermarks have advanced.
 	advance(now time.Duration)
 
-	// needsAdvance reports whether advance must follow every message. Otherwise the next Tick is soon enough.
+	// needsAdvance reports whether the Core has to call the advance method after every message. If the result is false,
+	// calling advance at the next Tick is soon enough.
 	needsAdvance() bool
 
 	// tick is called at the end of Core.Tick.
@@ -112,7 +114,8 @@ type storagePolicy interface {
 	// hasDeparted reports whether peer p should be stored with the PeerStatus Left, as a member that has left the cluster.
 	hasDeparted(p *peer) bool
 
-	// addOwnWatermark adds this node's own entry to the watermarks of a commit, if it must be stored.
+	// addOwnWatermark adds this node's own watermark to the watermarks of a commit. It does nothing if the membership does
+	// not need this node's watermark to be stored.
 	addOwnWatermark(watermarks map[Origin]Position)
 
 	// unsaved reports whether there is state to commit. Urgent state forces a commit. Lazy state is written as often

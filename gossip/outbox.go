@@ -25,8 +25,8 @@ type outbox struct {
 	pending Ready
 }
 
-// sendTo queues a message for one peer, or for all peers if to is 0. It drops a message that needs a MAC while the
-// peer's key is unknown, because the peer would reject that message.
+// sendTo queues a message for the peer that the parameter to identifies. The value 0 stands for all peers. If the
+// message needs a MAC and the peer's key is not known yet, sendTo drops the message, because the peer would reject it.
 func (o *outbox) sendTo(to Origin, b Body) {
 	if b, needsMAC := b.(wire.Tagged); needsMAC && !o.auth.addMAC(to, b) {
 		return

@@ -8,8 +8,8 @@ import (
 
 // peer is this node's state for one other origin. Each state machine keeps its part in one field.
 //
-// The embedded peerEpoch describes the origin's current epoch only. The other fields survive a restart of the
-// origin, except where their owner's peerRestarted method resets a part.
+// The embedded peerEpoch describes the origin's current epoch only. The other fields survive a restart of the origin.
+// The exception is that a state machine may reset some of its own state in its peerRestarted method.
 type peer struct {
 	origin Origin
 	name   string // from the latest heartbeat or from storage; empty if there was neither
@@ -46,9 +46,9 @@ type peerEpoch struct {
 	ownClaims
 	echoState
 
-	// hasPriorEpochs is true if this node holds all records of the origin's earlier epochs, as far as the origin itself
-	// held them. Only then is stream.received a valid watermark. hasPriorEpochs becomes true when watermarks.past reaches
-	// watermarks.previous, or through a snapshot.
+	// hasPriorEpochs is true if this node holds every record that the origin itself still held from its earlier epochs.
+	// stream.received is a valid watermark only while hasPriorEpochs is true. The field becomes true when watermarks.past
+	// reaches watermarks.previous, or when a snapshot supplies the records.
 	hasPriorEpochs bool
 
 	known   bool   // the origin has reported, in this epoch, where its previous epoch ended
@@ -79,10 +79,11 @@ type ownClaims struct {
 	heartbeat      *Message // the latest heartbeat, kept for relaying
 	leave          *Message // the Leave, kept for relaying
 	stated         uint64   // the highest stream length that the peer has stated
-	synced         bool     // the peer has caught up with a member
+	synced         bool     // the peer's latest heartbeat says that the peer has caught up with a member
 
-	// disputed is set only if other nodes report a newer epoch for the peer than the peer itself has confirmed. It holds
-	// the epoch and the number of the peer's latest heartbeat from an older epoch. See heartbeater.answers.
+	// disputed is set only while the peer's epoch is in dispute: other nodes have reported a newer epoch than the peer
+	// states in its own heartbeats. The field identifies the latest of those heartbeats by its epoch and its heartbeat
+	// number. See heartbeater.answers.
 	disputed Position
 }
 
@@ -95,8 +96,8 @@ type watermarks struct {
 	// value is the epoch in which the origin reported them. A snapshot supplies the records and resets the value to 0.
 	needsSnapshotEpoch uint64
 
-	committing   Position // this node's position in the origin's stream when the running commit began
-	committed    Position // the stored entry of the version vector; only retractEpoch lowers it
+	committing   Position // how far this node had received the origin's stream when the current commit began
+	committed    Position // the origin's watermark in this node's storage; only retractEpoch lowers it
 	acknowledged Position // the last position that was acknowledged to the origin
 
 	// matchOfOurPriorEpochs is the position up to which the peer holds the records of this node's earlier epochs.
@@ -113,8 +114,9 @@ type liveness struct {
 	removed  bool // an administrator has removed the peer, see Core.Remove
 }
 
-// heardDirectly records a heartbeat whose effective send time is at. echoed is true if the heartbeat echoes this node.
-// A replayed heartbeat neither undoes a removal nor makes the peer look alive.
+// heardDirectly records a heartbeat from the peer. The parameter at is the heartbeat's effective send time. The
+// parameter echoed is true if the heartbeat echoes one of this node's heartbeats. A replayed heartbeat neither undoes a
+// removal nor makes the peer look alive.
 func (l *liveness) heardDirectly(now, at time.Duration, echoed bool) {
 	fresh := at == now
 	l.met = l.met || fresh
@@ -123,7 +125,8 @@ func (l *liveness) heardDirectly(now, at time.Duration, echoed bool) {
 	l.heardAt = max(l.heardAt, at)
 }
 
-// heardIndirectly records a third node's report that it last received the peer's heartbeat the duration age ago.
+// heardIndirectly records a third node's report about the peer. The parameter age says how long ago the third node last
+// received a heartbeat from the peer.
 func (l *liveness) heardIndirectly(now, age time.Duration) {
 	switch {
 	case age == wire.AgeUnknown:
@@ -136,12 +139,14 @@ func (l *liveness) heardIndirectly(now, age time.Duration) {
 
 // admission records the evidence that a peer is a real member, and not an origin that another node invented.
 type admission struct {
-	admitted bool // the peer has echoed this node, or was loaded from storage; it never becomes false
+	// admitted becomes true when the peer echoes a heartbeat of this node, or when the peer is loaded from storage. Once
+	// true, it stays true.
+	admitted bool
 	vouched  bool // an admitted peer counts this peer as a member
 	witness  bool // the peer has counted this node as a member during this process run, see ackGate
 
 	introducer Origin // the peer whose indirect report created this entry, or 0
-	introduced int    // the number of entries that this peer's reports created, at most maxIntroduced
+	introduced int    // how many peer table entries were created from this peer's reports; at most maxIntroduced
 }
 
 func (p *peer) at() Position { return Position{Epoch: p.epoch, Seq: p.received} }
@@ -201,7 +206,8 @@ func (p *peer) beginEpoch(now time.Duration, epoch uint64) {
 	if p.hasPriorEpochs {
 		p.past = later(p.past, p.at())
 	}
-	// p.committed can be ahead of p.past if this node acknowledged p's records and then learned that it lacks older ones.
+	// p.committed can be ahead of p.past. This happens if this node acknowledged records from p, and later learned that
+	// older records from p are missing here.
 	p.past = later(p.past, p.committed)
 	p.peerEpoch = peerEpoch{stream: stream{epoch: epoch}, enteredAt: now, echoState: echoState{greet: true}}
 }
@@ -238,7 +244,7 @@ func (p *peer) stateHead(head uint64) {
 	p.endAt(p.stated)
 }
 
-// learn records that this node now holds everything that v covers of p's streams.
+// learn records that this node now holds all of p's records that the version vector entry v covers.
 func (c *Core) learn(now time.Duration, p *peer, v VectorEntry) {
 	if p.isDirectlyReachable(now) && v.At.Epoch > p.epoch {
 		return // while p is reachable, only p itself may announce its next epoch

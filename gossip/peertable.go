@@ -24,10 +24,11 @@ const (
 
 // peerTable holds every other origin that this node knows, either as a peer with full state or as a tombstone.
 //
-// It guarantees that memory stays bounded however many origins appear, and that an entry of the version vector does
-// not go back when its peer is retired (rule W2 of docs/protocol.md). To that end, a retired peer leaves a tombstone
-// with its stored watermark, and an origin that returns resumes from that tombstone. A tombstone is deleted, on disk
-// too, only after rememberFor or when there are maxTombstones. The membership decides which peers to retire.
+// The table guarantees that memory stays bounded however many origins appear. It also guarantees that retiring a peer
+// does not lower the peer's entry in the version vector (rule W2 of docs/protocol.md). To that end, a retired peer
+// leaves a tombstone with its stored watermark, and an origin that returns resumes from that tombstone. A tombstone is
+// dropped only when the period rememberFor has passed, or when the table already holds maxTombstones tombstones. It is
+// then deleted from the disk too. The membership decides which peers to retire.
 type peerTable struct {
 	cfg     *Config // points to the Core's Config, so that changes by SetForgetAfter apply here too
 	commits *commitQueue
@@ -53,10 +54,11 @@ type peerTable struct {
 
 // tombstone is what remains of a peer that has left or has been unreachable for a long time.
 type tombstone struct {
-	at       Position // the stored watermark
-	heardAt  time.Duration
-	name     string
-	left     bool     // the peer left, and at is the end of its stream
+	at      Position // the stored watermark
+	heardAt time.Duration
+	name    string
+	// left is true if the peer has left the cluster. The position in the field at is then the end of its stream.
+	left     bool
 	admitted bool     // if true, the peer is a member again as soon as it returns, without first echoing this node
 	leave    *Message // the peer's signed Leave, or nil if this node does not have it
 }
@@ -140,15 +142,16 @@ func (t *peerTable) isObsolete(now, heardAt time.Duration) bool {
 	return now-heardAt > max(rememberFor, t.cfg.ForgetAfter)
 }
 
-// isOver reports whether a position of origin o lies in a stream that has ended. A message about it is late or
-// replayed.
+// isOver reports whether origin o has left the cluster and the given position is at or before the end of o's stream. A
+// message about such a position is late or replayed.
 func (t *peerTable) isOver(o Origin, at Position) bool {
 	kept, ok := t.tombstones[o]
 	return ok && kept.left && !kept.at.Before(at)
 }
 
 // add returns the peer with origin o, and creates it if necessary. It returns nil if there is no capacity. Active peers
-// and peers that have left have separate limits; pass left as true to check the limit for the latter.
+// and peers that have left the cluster have separate limits. If the parameter left is true, add checks the limit for
+// peers that have left.
 func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
 	p := t.byOrigin[o]
 	if p == nil && t.hasCapacity(left) {
@@ -264,8 +267,9 @@ func (t *peerTable) bury(o Origin, kept tombstone) {
 	}
 }
 
-// tidy periodically deletes obsolete tombstones and chooses the departed members to advertise. These are the most
-// recent maxDeparted that are still listed, and the most recent maxForgotten that are not.
+// tidy periodically deletes obsolete tombstones and chooses the departed members to advertise. It chooses up to
+// maxDeparted members that are still on the member list, and up to maxForgotten members that have dropped off the list.
+// In both groups it prefers the members that were heard most recently.
 func (t *peerTable) tidy(now time.Duration) {
 	if now < t.tidyAt && len(t.departed) < maxDeparted+maxForgotten {
 		return
@@ -303,7 +307,8 @@ func (t *peerTable) vectorEntry(now time.Duration, p *peer) VectorEntry {
 	return v
 }
 
-// holds reports whether this node holds every record that v covers. v must not be about this node.
+// holds reports whether this node holds every record that v covers. The caller must not pass the entry for this node's
+// own origin.
 func (t *peerTable) holds(v VectorEntry) bool {
 	p := t.byOrigin[v.Origin]
 	kept := t.tombstones[v.Origin].at

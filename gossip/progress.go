@@ -66,8 +66,9 @@ func (c *Core) Held() []StreamProgress {
 	return slices.Insert(held, at, own)
 }
 
-// heldPast returns the position up to which this node holds p's earlier epochs. If p runs from an old copy of its data
-// directory, this node may hold more than the end that p reports, and the result is the later of the two.
+// heldPast returns the position up to which this node holds the records of p's earlier epochs. p reports where those
+// epochs end. If p runs from an old copy of its data directory, this node may hold records beyond the reported end.
+// heldPast then returns the position that this node has reached, because that position is later than the reported end.
 func (p *peer) heldPast() Position {
 	switch {
 	case !p.hasPriorEpochs:
@@ -81,9 +82,10 @@ func (p *peer) heldPast() Position {
 	}
 }
 
-// Gapless reports whether Held accounts for every record that the Core has passed to the caller. It is false while
-// there are records beyond a gap or from an epoch whose predecessors are missing, and during a snapshot download. If
-// it is true, a reader that has reached the positions in Held lacks only records that arrive later.
+// Gapless reports whether the positions that Held returns cover every record that the Core has passed to the caller.
+// The result is false during a snapshot download. It is also false while this node holds a record that follows a gap,
+// or holds a record of an epoch but lacks the origin's earlier epochs. If the result is true, a reader that has reached
+// the positions from Held lacks only records that arrive later.
 func (c *Core) Gapless() bool {
 	if c.snapshot.isActive() {
 		return false

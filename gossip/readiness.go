@@ -5,7 +5,8 @@ import "time"
 // State reports whether a node is ready, and why.
 type State uint8
 
-// The states, from least to most informed. A node is ready from StateOwnDisk on.
+// The states are ordered from least to most informed. A node is ready in StateOwnDisk and in all states listed below
+// it.
 const (
 	StateLooking       State = iota // the node is looking for a member
 	StateSynchronising              // the node has reached a member and has not caught up yet
@@ -27,7 +28,7 @@ type ReadinessInput struct {
 	Nobody    bool // every transport works and confirms that there is no other node
 	Foreign   bool // another node is present, but uses a different key
 	Bootstrap bool // the operator has declared this node the first of its cluster
-	OwnDisk   bool // a node that has caught up in the past may answer checks from its local data alone
+	OwnDisk   bool // allows the node to answer checks from local data alone, if it has caught up in the past
 }
 
 // fullFor is how long a node stays in StateFull after a member reports that it has no capacity for the node.
@@ -75,9 +76,11 @@ func (r *readiness) observeFull(now time.Duration, fresh bool) {
 	}
 }
 
-// awaitsMember reports whether this node must wait to catch up with a member whose messages it has received. A sender
-// that never echoes this node's heartbeats could be anyone who has the cluster key. If the data directory has caught up
-// in the past, this node therefore stops waiting once that sender has been silent for knownByOthers.
+// awaitsMember reports whether this node must wait until it has caught up with a member that it has heard from.
+//
+// A sender that never echoes this node's heartbeats could be anyone who has the cluster key. This node therefore stops
+// waiting for such a sender after a silence of the duration knownByOthers. It does so only if its data directory has
+// caught up in the past.
 func (r *readiness) awaitsMember(now time.Duration) bool {
 	mayGiveUp := !r.echoed && r.commits.isComplete() && now-r.metAt >= knownByOthers
 	return r.met && !mayGiveUp
@@ -106,9 +109,13 @@ func (r *readiness) state(now time.Duration, in ReadinessInput, transferring, al
 	}
 }
 
-// Standing returns whether a node with dynamic membership is ready, and why. No timeout makes the node ready once a
-// member has echoed it or a snapshot transfer has begun, or while a node with a different key is present. A node whose
-// data directory was never complete may lack any record, so it is ready without a member only if it is the first node.
+// Standing returns whether a node with dynamic membership is ready, and why.
+//
+// In three cases, no timeout makes the node ready: a member has echoed one of the node's heartbeats, a snapshot
+// transfer has begun, or a node with a different key is present.
+//
+// If the node's data directory has never caught up, any record may be missing from it. Such a node becomes ready
+// without reaching a member only if it is the first node of the cluster.
 func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 	if c.Synced() {
 		return StateSynced
@@ -120,8 +127,8 @@ func (c *Core) Standing(now time.Duration, s ReadinessInput) State {
 // Met reports whether this node has heard another member since it started.
 func (c *Core) Met() bool { return c.readiness.hasMet() }
 
-// MarkFirstNode declares this node the first of its cluster. Its records are then all that exist, and joining nodes
-// can catch up with it. The next commit stores that.
+// MarkFirstNode declares this node the first of its cluster. No records then exist other than this node's, so joining
+// nodes can catch up with this node. The next commit marks the data directory as complete.
 func (c *Core) MarkFirstNode() {
 	c.readiness.markFirstNode()
 	c.commits.markComplete()

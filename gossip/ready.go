@@ -27,13 +27,14 @@ type Outgoing struct {
 	Message Message
 }
 
-// Commit is the state that the caller must make durable before it calls [Core.Advance]. The fields other than Records
-// must be stored atomically, and no earlier than the records.
+// Commit is the state that the caller must make durable before it calls [Core.Advance]. The caller must store all
+// fields except Records in one atomic write. That write must not become durable before the records do.
 type Commit struct {
 	// Records may contain the same digest more than once. The caller must not use the slice after Advance.
 	Records []rescind.Record
 
-	// Own is the highest sequence number of this node's stream in this commit and all earlier ones.
+	// Own is the highest sequence number of this node's own stream that is stored once this commit is durable. It also
+	// covers the records of all earlier commits.
 	Own uint64
 
 	// Watermarks and Notes replace the stored entries of the same origins. Entries of other origins stay.

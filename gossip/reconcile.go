@@ -56,9 +56,12 @@ func (c Comparison) isInitiator() bool { return c.parts == nil || c.hop%2 == 1 }
 type Outcome struct {
 	reply  []Part
 	listed int // the number of records listed in reply
-	most   int // the maximum number of records plus ranges in reply; the first range's answer may exceed it
+	// most limits the size of the reply, counted as the number of records plus the number of ranges. The answer to the
+	// peer's first range may exceed this limit.
+	most int
 
-	// lacking holds the records that only the peer has, and surplus those that only this node has.
+	// The field lacking holds the records that only the peer has. The field surplus holds the records that only this node
+	// has.
 	lacking, surplus []rescind.Record
 
 	// short is a lower bound on the number of records that this node lacks.
@@ -67,15 +70,16 @@ type Outcome struct {
 	fetches bool // copied from the Comparison
 }
 
-// Against runs the step: it compares the ranges that the peer sent with set, and prepares the reply. It only reads
-// set, so it may run on any goroutine while the Core continues.
+// Against runs the step: it compares the peer's ranges with this node's record set, and prepares the reply. It only
+// reads the record set, so it may run on any goroutine while the Core continues.
 //
-// from is the first bucket that no node deletes as expired within [CompareSpan]. The first step of a round sends one
-// checksum of the records from that bucket on, or from where the previous round left off.
+// The parameter from is the first bucket that no node will delete as expired within [CompareSpan]. The first step of a
+// round sends one checksum. That checksum covers the records starting at this bucket, or starting where the previous
+// round stopped.
 //
-// Later steps answer the peer's ranges in order. The ranges that do not fit in the reply are merged into one range
-// with one checksum, which the next step splits again. So no difference is dropped, and everything before the first
-// range of a step has been compared.
+// Later steps answer the peer's ranges in order. The ranges that do not fit in the reply are merged into one range with
+// one checksum, which the next step splits again. So no difference is dropped, and everything before the first range of
+// a step has been compared.
 func (c Comparison) Against(set RangeSet, from recordfmt.Bucket) Outcome {
 	o := Outcome{most: cmp.Or(c.most, wire.MaxRecords), fetches: c.fetches}
 	if c.parts == nil {
@@ -111,8 +115,9 @@ func summed(set RangeSet, g recordfmt.Range) Part {
 // one that summarizes all the ranges that did not fit.
 func (o *Outcome) maxReplyParts() int { return max(3, min(wire.MaxParts, o.most)) }
 
-// add appends to the reply the answer to one of the peer's ranges, and reports whether the answer fit. Unless that
-// range is the peer's last, add keeps one slot free for a summary of the ranges that will not fit.
+// add appends an answer to the reply, and reports whether the answer fit. Each answer belongs to one of the peer's
+// ranges. The parameter last is true for the peer's final range. For any other range, add keeps one slot of the reply
+// free. That slot is for a summary of the ranges that do not fit.
 func (o *Outcome) add(answer []Part, last bool) bool {
 	parts, listed := len(o.reply)+len(answer), o.listed
 	if !last {
@@ -140,7 +145,7 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	here, there := mine.Sum.Count, theirs.Sum.Count
 	o.short += there - min(here, there)
 	switch {
-	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // Too many records to list; 2 reply slots are overhead.
+	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // too many to list; the 2 allows for the reply's overhead
 		return o.divide(set, theirs.Range)
 	case there > leafSize || here == 0 || o.fetches && there > 0:
 		return []Part{mine} // The peer splits or lists the range.
@@ -159,8 +164,9 @@ func (o *Outcome) divide(set RangeSet, g recordfmt.Range) (parts []Part) {
 	return parts
 }
 
-// differences compares the peer's list of the records in a small range with set. It returns an answer only if the
-// range is too large on this node and must be split.
+// differences compares the records that the peer listed for a small range with this node's records in that range. It
+// returns nil unless this node has too many records in the range. In that case, it splits the range and returns the
+// subranges.
 func (o *Outcome) differences(set RangeSet, theirs Part) []Part {
 	mine, ok := set.RecordsIn(theirs.Range, 4*leafSize)
 	if !ok {

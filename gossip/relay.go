@@ -24,13 +24,15 @@ const (
 // heartbeatRelay forwards signed heartbeats and Leave messages between peers that cannot reach each other.
 //
 // It guarantees that two such peers can still prove staleness bounds to each other, and that overload alone causes no
-// relaying. Each copy costs its receiver a signature check, and every member is a possible relay. If delay were taken
-// for a broken path, the copies would add delay, and an overloaded cluster would never recover. So a heartbeat counts
-// as missed only once its receiver has echoed a later heartbeat of this node, which the receiver's queues delay just
-// as much. Each path has one copy in flight, and stops when a newer heartbeat arrives by another route. Compare TCP's
+// relaying. Each relayed copy costs its receiver a signature check, and every member is a possible relay. If nodes
+// mistook a delay for a broken path, their copies would add more delay, and an overloaded cluster would never recover.
+//
+// A peer's heartbeat therefore counts as missed only after the receiver has echoed a later heartbeat from this node.
+// The receiver's queues delay both heartbeats equally, so overload does not look like loss. Each relay path has one
+// copy in flight. Relaying on a path stops when the receiver gets a newer heartbeat by another route. Compare TCP's
 // self-clocking: Jacobson, "Congestion Avoidance and Control", 1988.
 //
-// Its state is in peer.relays and peer.leaveRelayedAt.
+// The state of the heartbeatRelay is in peer.relays and peer.leaveRelayedAt.
 type heartbeatRelay struct {
 	self  Origin
 	peers *peerTable
@@ -40,22 +42,26 @@ type heartbeatRelay struct {
 // relayPath tracks how far the heartbeats of one peer, the author, have reached another peer, the receiver. Its
 // positions are pairs of an epoch and a heartbeat number.
 type relayPath struct {
-	// awaited is the heartbeat that the receiver must get by another route before the time due, or this node starts
-	// relaying. An older heartbeat does not suffice, because a slow route could fall ever further behind.
+	// awaited is the author's heartbeat that the receiver is expected to get by another route. If the receiver does not
+	// get it by the time in the field due, this node starts relaying. An older heartbeat does not suffice, because a slow
+	// route could fall ever further behind.
 	awaited Position
 
-	relayed Position      // the latest heartbeat that this node has relayed; zero if there is none
-	due     time.Duration // the next copy is sent once the receiver echoes a heartbeat that this node sent after due
-	copies  int           // the number of heartbeats relayed since relaying last paused
-	lost    int           // the number of heartbeats relayed since the receiver last echoed one of them
+	relayed Position // the latest heartbeat that this node has relayed; zero if there is none
+	// due is a point in time. This node relays the author's next heartbeat once the receiver echoes a heartbeat that this
+	// node itself sent after that time.
+	due    time.Duration
+	copies int // the number of heartbeats relayed since relaying last paused
+	lost   int // the number of heartbeats relayed since the receiver last echoed one of them
 
-	// next is the heartbeat to relay next: the author's latest one whose version vector covers the receiver. It is nil if
-	// no such heartbeat has arrived since the path was created. In a large cluster a heartbeat carries only a portion of
-	// the vector, so always relaying the newest heartbeat might never cover the receiver.
+	// next is the heartbeat to relay next. It is the author's latest heartbeat whose version vector covers the receiver,
+	// or nil if no such heartbeat has arrived since the path was created. In a large cluster, each heartbeat carries only
+	// a portion of the vector. If this node always relayed the newest heartbeat, the receiver might never get the portion
+	// that covers it.
 	next *Message
 }
 
-// step sends q the signed messages that it has missed, according to its heartbeat b.
+// step processes b, a heartbeat from peer q. It relays to q the signed messages that b shows q to have missed.
 func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 	r.offer(q, b)
 	if !q.echoes {
@@ -87,14 +93,15 @@ func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 	}
 }
 
-// isLeaveDue reports whether p's Leave is to be relayed to a peer whose entry v shows p as active. p may be nil.
+// isLeaveDue reports whether this node should now relay p's Leave message to another peer, which still considers p
+// active. v is the entry for p in that other peer's version vector. p may be nil.
 func isLeaveDue(now time.Duration, p *peer, v VectorEntry) bool {
 	hasLeft := p != nil && p.left && p.leave != nil
 	return hasLeft && v.At.Epoch <= p.epoch && now-p.leaveRelayedAt >= HeartbeatEvery
 }
 
-// offer makes b, the latest heartbeat of author, the next one to relay to each peer that has a relay path from author
-// and that b's version vector covers.
+// offer processes b, the latest heartbeat of the peer author. For each relay path from that peer, offer makes b the
+// next heartbeat to relay, provided that b's version vector covers the path's receiver.
 func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 	for _, q := range r.peers.all() {
 		if path := q.relays[author.origin]; path != nil && covers(b, q.origin) {

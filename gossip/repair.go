@@ -106,7 +106,8 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 	g.awaited = r.holder(now, p, from, g.attempts)
 	if holder := r.peers.get(g.awaited); holder != nil {
 		n := holder.batchSize.forRequest(int(min(to-from+1, wire.MaxRecords)))
-		if g.attempts > 0 { // The path may drop large replies, so a retry asks for the first gap only.
+		if g.attempts > 0 {
+			// The network path may drop large replies, so a retry asks only for the first gap.
 			n = int(min(uint64(n), p.unseen(from)))
 		}
 		if g.asked == nil {
@@ -121,9 +122,10 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 	g.attempts++
 }
 
-// missing returns the range of p's stream to request. If p.lost is set, a snapshot must fill the gap, and missing
-// returns only the records beyond what the running snapshot download will cover. If repair waited for a long download
-// to end, those records would have left the repair logs too, and the node would need another snapshot.
+// missing returns the range of p's stream to request. If p.lost is set, only a snapshot can fill the gap. The range
+// then includes only the records beyond what the running snapshot download will cover. Those later records are
+// requested during the download, because they could leave the repair logs before a long download ends. The node would
+// then need another snapshot.
 func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	if !p.lost {
 		return p.gap(p.received)
@@ -135,8 +137,9 @@ func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	return p.gap(covered.Seq)
 }
 
-// holder returns the peer to ask for the record with sequence number from in p's stream. Successive attempts rotate
-// through the reachable peers that are known to hold the record. It returns 0 if there is none.
+// holder returns the peer to ask for one record of p's stream. The record's sequence number is the value of the
+// parameter from. Successive attempts rotate through the reachable peers that are known to hold the record. holder
+// returns 0 if there is no such peer.
 func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
 	var holders []Origin
 	if p.alive(now) {
@@ -155,8 +158,8 @@ func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) 
 	return holders[attempt%len(holders)]
 }
 
-// stepRequest answers p's request from a repair log. ended states that the requested stream belongs to a departed
-// member, whose log has been discarded.
+// stepRequest answers p's request from a repair log. The parameter ended is true if the requested stream belongs to a
+// departed member, whose log has been discarded.
 func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, ended bool) {
 	state := &p.repair
 	if state.lastRequestAt != 0 && state.lastRequest == *req && now-state.lastRequestAt < retryFirst/2 {
@@ -215,9 +218,10 @@ func (r *repairer) replyApplied(now time.Duration, p, sender *peer) {
 	}
 }
 
-// trustsThirdParty reports whether a reply from sender may assign sequence numbers in p's stream. The sender must have
-// been asked, and the records must lie within the stream. While p is directly reachable, only p's own heartbeats and
-// batches determine the length of the stream.
+// trustsThirdParty reports whether this node can trust the sequence numbers in a reply that carries p's records but
+// comes from another peer, sender. It returns true only if this node has asked that sender, and the records lie within
+// the known length of p's stream. While p is directly reachable, only p's own heartbeats and batches determine that
+// length.
 func trustsThirdParty(now time.Duration, p, sender *peer, reply *RangeReply) bool {
 	length := p.head
 	if p.isDirectlyReachable(now) {

@@ -6,8 +6,9 @@ import "rescind"
 const (
 	logChunk = 1 << 8  // records in one chunk: 8 KiB, the least that a non-empty log uses
 	maxLog   = 1 << 16 // records in one log: 2 MiB
-	// maxLogs bounds the records in all logs together, at 32 MiB. The node's fixed memory reserve includes this
-	// amount. Beyond it the longest logs are trimmed, and a peer that needs the trimmed records downloads a snapshot.
+	// maxLogs limits the number of records in all logs together. That many records take 32 MiB, which the node's fixed
+	// memory reserve includes. When the limit is exceeded, the longest logs are trimmed. A peer that needs the trimmed
+	// records then downloads a snapshot.
 	maxLogs = 1 << 20
 )
 

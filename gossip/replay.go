@@ -10,11 +10,14 @@ import (
 // replayGuard limits the effect of messages that somebody has recorded and sends again. A node that has restarted
 // cannot recognize such a message as a duplicate, so the guard relies on the sender's timestamp and on echoes.
 //
-// The guard gives two guarantees. First, an old message does not make its sender look reachable: a message is fresh
-// only if its timestamp is within rescind.MaxClockSkew of this node's wall clock, and otherwise counts as that old.
-// A peer with a wrong clock is still reachable through its echoes, because a message that names a heartbeat of this
-// process run was sent after that heartbeat. Second, the replies that one peer's requests can cause are limited by a
-// token bucket.
+// The guard gives two guarantees.
+//
+// First, an old message does not make its sender look reachable. A message is fresh only if its timestamp is within
+// rescind.MaxClockSkew of this node's wall clock. Otherwise the difference between the two times counts as the
+// message's age. A peer with a wrong clock still counts as reachable if it echoes a heartbeat of this node's current
+// process run, because the echo cannot be older than the heartbeat.
+//
+// Second, a token bucket for each peer limits the replies that the peer's requests can cause.
 type replayGuard struct {
 	peers *peerTable
 	wall  *wallClock
@@ -37,8 +40,9 @@ type Replayed struct {
 func (c *Core) Replayed() Replayed { return c.replay.stats }
 
 // effectiveSendTime estimates from m's timestamp when m was sent. If the timestamp is within rescind.MaxClockSkew of
-// the wall clock, it returns now, and fresh is true. Otherwise the difference counts as the message's age. The age is
-// capped just above forgetAfter, which is enough to keep the sender off the member list.
+// the wall clock, the result is the value of the parameter now, and fresh is true. Otherwise the difference between the
+// timestamp and the wall clock counts as the message's age. The age is capped just above forgetAfter, which is enough
+// to keep the sender off the member list.
 func (g *replayGuard) effectiveSendTime(
 	now time.Duration, m Message, forgetAfter time.Duration,
 ) (at time.Duration, fresh bool) {
@@ -52,8 +56,9 @@ func (g *replayGuard) effectiveSendTime(
 	return max(now-age, now-forgetAfter-1), false
 }
 
-// admitRequest reports whether a request that p sent in the given epoch may be answered. The epoch must be p's current
-// one, the request must be fresh unless p has echoed this process run, and p must have budget left.
+// admitRequest reports whether this node may answer a request that p sent in the given epoch. There are three
+// conditions. The epoch is p's current epoch. The request is fresh, or p has echoed a heartbeat of this node's current
+// process run. Finally, p has not used up its budget for replies.
 func (g *replayGuard) admitRequest(now time.Duration, p *peer, epoch uint64, fresh bool) bool {
 	if epoch != p.epoch || !fresh && !p.echoes {
 		g.stats.Undated++

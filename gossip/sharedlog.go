@@ -7,19 +7,24 @@ import (
 	"time"
 )
 
-// The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node
-// follows that log in addition to receiving messages. The caller merges what it reads there, and reports its progress
-// with Vouch.
+// The nodes of a cluster may share one durable log, to which each node writes the records that it accepts. A node reads
+// the shared log in addition to receiving messages. The code that drives the Core does the reading: it merges the log's
+// records into the revocation set, and reports its progress by calling Vouch.
 //
-// This node does not commit the records of a peer that writes to the shared log. It acknowledges them as soon as they
-// are in memory, because a client that waits for the acknowledgement also waits for the log.
+// If a peer writes to the shared log, this node does not commit that peer's records. This node acknowledges those
+// records as soon as they are in memory. That is safe because a client that waits for the acknowledgement also waits
+// for the write to the log.
 
-// Vouch reports the caller's progress in a log that the nodes share. The caller asserts that the given origins write
-// their records to that log, that its set holds their records up to the given positions, and that the set holds every
-// record that those origins acknowledged before asOf.
+// Vouch reports how far the caller has read the log that the nodes share. For each origin in the positions map, the
+// caller asserts three things:
 //
-// An origin that is known only from the log is remembered, so that its records need no snapshot. It is not listed as a
-// member, because it cannot acknowledge anything that the log does not contain.
+//   - The origin writes its records to the shared log.
+//   - The caller's revocation set holds the origin's records up to the given position.
+//   - The caller's revocation set holds every record that the origin acknowledged before the time asOf.
+//
+// This node remembers an origin that it knows only from the log, so that it needs no snapshot to get that origin's
+// records. Such an origin is not listed as a member, because the origin cannot acknowledge anything that the log does
+// not contain.
 func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 	// The peer table may not have capacity for every origin. Add the origins with the newest epochs first, because peers
 	// are most likely to still report those.

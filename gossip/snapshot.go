@@ -84,8 +84,8 @@ func (s *snapshotTransfer) expected(o Origin) Position {
 	return s.download.vector[o].At
 }
 
-// tick starts a download if a peer's snapshot would help, and changes the source of a download that has timed out.
-// previous is the end of this node's previous epoch, as far as this node holds it.
+// tick starts a download if a peer's snapshot would help, and changes the source of a download that has timed out. The
+// parameter previous is the position up to which this node holds the records of its own previous epoch.
 func (s *snapshotTransfer) tick(now time.Duration, previous Position) {
 	if d := s.download; d != nil {
 		if !d.paused && now >= d.deadline {
@@ -187,8 +187,8 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 	return best
 }
 
-// needy returns the peers whose streams only a snapshot can complete: records have left the repair logs, or the
-// origin's earlier epochs are missing.
+// needy returns the peers whose streams only a snapshot can complete. For such a peer, either the missing records are
+// no longer in the repair logs, or this node lacks the peer's earlier epochs.
 func (s *snapshotTransfer) needy() (peers []*peer) {
 	for _, p := range s.peers.all() {
 		if p.lost || !p.hasPriorEpochs && p.epoch != 0 {
@@ -231,7 +231,8 @@ func (s *snapshotTransfer) stepReply(
 	if !requested || s.commits.isFull() { // If the commit queue is full, the page is requested again later.
 		return nil, false
 	}
-	if p.logged { // The shared log already stores everything that p holds.
+	if p.logged {
+		// p writes its records to the shared log, so that log already stores everything that p holds.
 		s.out.apply(r.Records)
 	} else {
 		if len(r.Records) >= largePage && !caughtUp {
@@ -269,8 +270,8 @@ func (s *snapshotTransfer) dropCoveredRuns() {
 	}
 }
 
-// lowerVector sets d.vector to the entry-wise minimum of itself and entries, the version vector of a new snapshot page.
-// An origin that is missing from either vector is dropped.
+// lowerVector takes entries, the version vector of a new snapshot page. It sets d.vector to the entry-wise minimum of
+// the two vectors. An origin that is missing from either vector is dropped.
 func (d *download) lowerVector(entries []VectorEntry) {
 	next := make(map[Origin]VectorEntry, len(entries))
 	for _, v := range entries {
@@ -315,8 +316,8 @@ type Transfer struct {
 	Portion    int    // records asked for in the last request
 }
 
-// Transfer returns the snapshot download in progress. under is false if there is none, or if the download is waiting
-// for this node's disk.
+// Transfer returns the snapshot download in progress. The boolean result is false if there is no download, or if the
+// download is waiting for this node's disk.
 func (c *Core) Transfer() (t Transfer, under bool) { return c.snapshot.status() }
 
 func (s *snapshotTransfer) status() (t Transfer, waiting bool) {
@@ -350,8 +351,9 @@ func (s *snapshotTransfer) isServing(now time.Duration, p *peer) bool {
 	return !p.synced && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPage >= largePage
 }
 
-// stepRequest asks the caller to scan the snapshot page that p requests. vector returns this node's version vector. A
-// request is dropped if it is a duplicate from another transport, or if too many scans are waiting; p then asks again.
+// stepRequest asks the caller to scan the snapshot page that p requests. The parameter vector is a function that
+// returns this node's version vector. stepRequest drops the request if it is a duplicate from another transport, or if
+// too many scans are waiting. p then asks again.
 func (s *snapshotTransfer) stepRequest(
 	now time.Duration, p *peer, r *StateRequest, vector func(now time.Duration) []VectorEntry,
 ) {

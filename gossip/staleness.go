@@ -12,18 +12,21 @@ type echoState struct {
 	echoedAt time.Duration // when this node sent the heartbeat that was echoed last
 	countsUs bool          // the peer's staleness bound covers this node
 
-	// greet is true while this node owes the peer a heartbeat, so that each can echo the other in one round trip.
+	// greet is true while this node still has to send the peer an immediate heartbeat. That heartbeat lets the two nodes
+	// echo each other within one round trip.
 	greet bool
 
-	// headAtFirstEcho is the greatest stream length that the peer had announced when it first echoed one of this node's
-	// heartbeats. That echo is the peer's first heartbeat that was certainly sent after this node started.
+	// headAtFirstEcho is the greatest stream length that the peer had announced by the time of its first echo. The first
+	// echo matters because it proves that the peer sent that heartbeat after this node started. No earlier heartbeat of
+	// the peer proves this.
 	headAtFirstEcho uint64
 
 	pending []echo // echoes that wait for the peer's records to arrive; oldest first, at most maxPending
 }
 
-// echo is a pending proof of a staleness bound. Once this node holds the peer's stream up to sequence number head, it
-// holds every record that the peer had acknowledged by the time sent.
+// echo is a pending proof of a staleness bound. The proof is complete once this node holds the peer's stream up to the
+// sequence number echo.head. This node then holds every record that the peer had acknowledged by the time echo.sent,
+// which is when this node sent the echoed heartbeat.
 type echo struct {
 	head uint64
 	sent time.Duration
@@ -50,8 +53,8 @@ func queueEcho[E any](queue []E, e E) []E {
 	return append(queue[:min(len(queue), maxPending-1)], e)
 }
 
-// proveEchoes advances p's staleness bound. Each pending echo carries the length that p's stream had at the time, and
-// takes effect once this node holds the stream up to that length.
+// proveEchoes advances p's staleness bound. Each pending echo carries the length that p's stream had when p sent the
+// echo. The echo advances the bound once this node holds p's stream up to that length.
 func (p *peer) proveEchoes() {
 	if !p.hasPriorEpochs {
 		return
@@ -79,8 +82,9 @@ func (c *Core) progress(now time.Duration) {
 	}
 }
 
-// progressOf is called after a message of p, which may be nil. If the membership allows it, only p is examined, and
-// the other peers wait for the next Tick. That keeps the cost of a message independent of the cluster's size.
+// progressOf is a cheaper form of the method progress. It is called after a message from peer p, and p may be nil.
+// Unless the membership needs a full update, progressOf updates only p's staleness bound. The bounds of the other peers
+// are updated at the next Tick. This keeps the cost of a message independent of the cluster's size.
 func (c *Core) progressOf(now time.Duration, p *peer) {
 	switch {
 	case c.membership.needsAdvance():

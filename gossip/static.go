@@ -55,13 +55,15 @@ type staticMembership struct {
 	freshID      ClusterID // Membership.Fresh
 	lossAccepted bool      // an administrator has called Core.AcceptLoss, and this node has not recovered since
 
-	// persisted is the member configuration that is on disk. Only it is sent to peers, so a crash cannot retract what this
-	// node has announced. pending is persisted plus the changes since the last commit. The incarnations in pending.Known
-	// never decrease. If pending.Known has a later incarnation of this node's name than own(), this node is not a voter.
+	// persisted is the member configuration that is on disk. pending is persisted plus the changes since the last commit.
+	// Peers receive only the persisted configuration, so a crash cannot retract what this node has announced.
+	//
+	// The incarnations in pending.Known never decrease. This node is not a voter if the incarnation that pending.Known
+	// holds for this node's name is later than own().
 	pending, persisted MemberConfigState
 
-	// majorities decides which sets of members form a majority. It is derived from pending, so call decided after every
-	// change to pending, except a change to pending.Stated.
+	// majorities decides which sets of members form a majority. It is derived from the field pending. Call the method
+	// decided after every change to that field, unless only pending.Stated has changed.
 	majorities quorum.Config
 
 	dirty       bool          // pending must be committed at once
@@ -94,7 +96,9 @@ type staticPeer struct {
 	// that this node has stored for it.
 	checked bool
 
-	unproven []vectorEcho // echoes whose version vectors this node does not hold yet, oldest first
+	// unproven holds the peer's echoes, oldest first, for which this node does not yet hold every record in the
+	// accompanying version vector.
+	unproven []vectorEcho
 
 	// acked is the highest sequence number of this node's stream that the peer has acknowledged as a voter. knew maps each
 	// member name to the latest incarnation that the peer has reported in its acknowledgements and heartbeats.
@@ -158,8 +162,8 @@ func (s *staticMembership) own() Incarnation {
 	return Incarnation{Number: s.pending.Number, Origin: s.origin}
 }
 
-// isIntact reports whether this data directory holds every record acknowledged under this node's name. That status must
-// be committed, and no later incarnation of the name may be known.
+// isIntact reports whether this data directory holds every record acknowledged under this node's name. It returns true
+// only if the intact status has been committed, and this node knows no later incarnation of its own name.
 func (s *staticMembership) isIntact() bool {
 	return s.persisted.Whole && s.pending.Whole && !s.isOutdated()
 }
@@ -216,8 +220,9 @@ func (s *staticMembership) peerNamed(name string) (best *peer) {
 	return best
 }
 
-// accepts takes heartbeats only from members, and other messages only from peers. So only a member's heartbeat can
-// create a peer.
+// accepts reports whether this node processes the message m. It accepts a heartbeat only from a member, and any other
+// message only from a sender that is already in the peer table. So only a member's heartbeat can add a peer to the
+// table.
 func (s *staticMembership) accepts(now time.Duration, p *peer, m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	if !ok {
@@ -315,9 +320,9 @@ func (s *staticMembership) fillVector(now time.Duration, to Origin, b *Heartbeat
 
 func (s *staticMembership) afterBroadcast(time.Duration) {}
 
-// trustsPrevious believes a heartbeat's statement of where the sender's previous epoch ended only if the sender is a
-// voter. Any other member may have been rolled back, and a node that accepted its statement would no longer notice that
-// records are missing.
+// trustsPrevious reports whether this node believes what the heartbeat b says about the end of the sender's previous
+// epoch. This node believes only a voter. Any other member may have been rolled back, and may therefore report too
+// early an end. If this node accepted such a report, it would no longer notice that records are missing.
 func (s *staticMembership) trustsPrevious(b *Heartbeat) bool { return b.Roll.IsVoter() }
 
 func (s *staticMembership) peerResumed(*peer) {}
@@ -333,8 +338,8 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		return
 	}
 	if p.name == s.self {
-		// p has this node's name. If p is intact, no data was lost, so cancel any AcceptLoss. Otherwise two voters would
-		// share one name.
+		// p has the same name as this node. If p is intact, no data was lost, so cancel any earlier call of AcceptLoss. If
+		// AcceptLoss stayed in effect, this node and p could both be voters under one name.
 		s.lossAccepted = s.lossAccepted && !r.Whole
 		return
 	}
@@ -345,7 +350,9 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 	s.adoptClusterID(r)
 	s.recordIncarnation(now, p)
 	if len(s.pending.Before) == 1 {
-		s.tally.stale = true // recompute: growth from one member also depends on peers that have no incarnation yet
+		// The cluster is growing from one member. The tally then also depends on peers that have no incarnation yet, so it
+		// must be recomputed.
+		s.tally.stale = true
 	}
 	s.learnOutgrown(p)
 	if s.isImpostor(p) {

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// If all data directories are new, there is no member to recover from. The members then elect one node, which creates
-// the cluster and records its voters as the first incarnations. Each directory votes once and stores its vote before
-// announcing it, so two nodes cannot both win.
+// If all data directories are new, there is no member to recover from. The members then elect one node. The winner
+// creates the cluster, and records each directory that voted for it as the first incarnation of that member's name.
+// Each directory votes once and stores its vote before announcing it, so two nodes cannot both win.
 
 // waitForAll applies when a cluster moves from dynamic to static membership. A node that already holds records waits
 // this long for all named members. After that, a majority of such nodes may bootstrap the cluster.
@@ -63,10 +63,12 @@ func (s *staticMembership) tryBootstrap(now time.Duration) bool {
 	return true
 }
 
-// establishedPeer returns a running peer that this node's member list names and that already belongs to a cluster, or
-// nil. Such a peer ignores this node until its own cluster.members includes this node. Meanwhile this node must not
-// bootstrap a second cluster. A peer that still uses dynamic membership does not count if this node also has records
-// from dynamic membership.
+// establishedPeer returns a running peer that is in this node's member list and already belongs to a cluster. It
+// returns nil if there is no such peer. An established peer ignores this node until the peer's cluster.members setting
+// includes this node. Meanwhile this node must not bootstrap a second cluster.
+//
+// A peer that still uses dynamic membership does not count as established if this node has records from dynamic
+// membership too.
 func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 	for _, p := range s.peers.all() {
 		if p.name == s.self || !s.isListed(p.name) || !p.alive(now) {
@@ -108,13 +110,15 @@ func (s *staticMembership) lacksLegacy(p *peer) bool {
 	return holdsLegacy != nil && !p.latestHeartbeat().ReadsLegacy && holdsLegacy()
 }
 
-// chooseCandidate returns the origin that this node votes for, or 0 if it cannot vote yet. The first rule that applies
-// decides:
+// chooseCandidate returns the origin that this node votes for, or 0 if it cannot vote yet. The members that are present
+// are this node and the electors. The first rule that applies decides:
 //
-//  1. If a majority is present, and one of its nodes may bootstrap, the first such name wins.
-//  2. If all members are present, the first name wins.
-//  3. If late is true, and a majority is present in which all have records from dynamic membership, the first name
-//     wins. So a running cluster can be given a list by restarting one node at a time.
+//  1. A majority is present, and at least one present member may bootstrap with only a majority. Of the members that
+//     may do so, the one with the alphabetically first name wins.
+//  2. All members are present. The one with the alphabetically first name wins.
+//  3. The parameter late is true, a majority is present, and every present member has records from dynamic membership.
+//     The present member with the alphabetically first name wins. This rule lets an operator give a running cluster a
+//     member list by restarting one node at a time.
 func (s *staticMembership) chooseCandidate(electors []*peer, late bool) Origin {
 	present := s.majorities.SetOf(s.self)
 	first, allHaveRecords := s.self, s.persisted.Opened

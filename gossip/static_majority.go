@@ -13,8 +13,10 @@ import (
 type tally struct {
 	stale bool // an input has changed since the results were computed
 
-	bound   time.Duration // this node holds every record that a majority had acknowledged by then
-	bounded bool          // true if the field bound holds a proven staleness bound
+	// bound is the staleness bound, a point in time. This node holds every record that a majority had acknowledged by that
+	// time.
+	bound   time.Duration
+	bounded bool // true if the field bound holds a proven staleness bound
 
 	majority, everywhere uint64 // see Core.Majority
 	replaced             bool   // see Core.Replaced
@@ -26,8 +28,8 @@ type tally struct {
 	hasEarlier bool
 }
 
-// vectorEcho is a voter's heartbeat that echoes this node. It becomes a vectorProof once this node holds every record
-// in its version vector.
+// vectorEcho describes a voter's heartbeat that echoes one of this node's heartbeats. The vectorEcho becomes a
+// vectorProof once this node holds every record in the voter's version vector.
 type vectorEcho struct {
 	sent   time.Duration // when this node sent the echoed heartbeat
 	vector []VectorEntry
@@ -40,7 +42,8 @@ type vectorProof struct {
 	config *MemberConfig // from the heartbeat that gave the proof
 }
 
-// recordAck records a voter's acknowledgement of this node's stream up to seq. r came with the acknowledgement.
+// recordAck records that a voter has acknowledged this node's stream up to sequence number seq. r is the member
+// configuration that the voter sent with the acknowledgement.
 func (s *staticPeer) recordAck(r *MemberConfig, seq uint64) {
 	if s.knew == nil {
 		s.knew = map[string]Incarnation{}
@@ -105,7 +108,8 @@ func (s *staticMembership) proveVector(p *peer) {
 	p.static.unproven = kept
 }
 
-// holdsAll reports whether this node holds every record that the owner of a version vector may have acknowledged.
+// holdsAll takes a peer's version vector. It reports whether this node holds every record that the peer may have
+// acknowledged, according to that vector.
 func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
 	previous := s.core.previous
 	for _, v := range vector {
@@ -117,7 +121,8 @@ func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
 			continue
 		}
 		if !v.Based {
-			v.At, v.Based = v.Past, true // the peer lacks earlier epochs, so it has acknowledged only up to v.Past
+			// The peer lacks earlier epochs of v.Origin, so it has acknowledged that origin's records only up to v.Past.
+			v.At, v.Based = v.Past, true
 		}
 		if !s.peers.holds(v) {
 			return false
@@ -132,15 +137,15 @@ func (s *staticMembership) canVote(p *peer, r *MemberConfig) bool {
 	return r.IsVoter() && isOtherMember && s.hasCompatibleList(p, r)
 }
 
-// hasCompatibleList reports whether the majorities of p's list certainly intersect those of this node's list. They may
-// not if the lists differ by more than one name.
+// hasCompatibleList reports whether every majority of p's member list is certain to overlap every majority of this
+// node's member list. The overlap is not guaranteed if the two lists differ by more than one name.
 func (s *staticMembership) hasCompatibleList(p *peer, r *MemberConfig) bool {
 	return p.static.list <= s.pending.List+1 && !s.conflictsWith(r)
 }
 
-// conflictsWith reports whether the member list in r conflicts with this node's. The lists conflict if they have the
-// same version number but different names, which happens if two administrators change the list at once. They also
-// conflict if r has the next version and that is not a valid single step from this node's list.
+// conflictsWith reports whether the member list in r conflicts with this node's list. Two lists conflict if they have
+// the same version number but different names, which happens if two administrators change the list at once. They also
+// conflict if r's version number is one higher, but no single valid change turns this node's list into r's list.
 func (s *staticMembership) conflictsWith(r *MemberConfig) bool {
 	names, _ := r.Lists()
 	switch r.List {
@@ -161,8 +166,9 @@ func (s *staticMembership) ownVote() quorum.Vote {
 	return quorum.Vote{Name: s.self, Is: s.own(), Knows: func(name string) Incarnation { return s.pending.Known[name] }}
 }
 
-// bound returns the latest time T such that a majority, this node included, has echoed a heartbeat sent at or after T,
-// and this node holds all records in their version vectors (R1, R2).
+// bound returns this node's staleness bound. That is the latest time T for which two conditions hold. First, each
+// member of a majority has echoed a heartbeat that this node sent at or after T; this node counts towards the majority.
+// Second, this node holds all records in the version vectors of those members. See rules R1 and R2 in docs/protocol.md.
 func (s *staticMembership) bound(now time.Duration) (asOf time.Duration, ok bool) {
 	if !s.isVoter() {
 		return 0, false

@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// A machine that replaces a member reuses that member's name. So does a second process that was given the name by
-// mistake. The only way to tell the two apart is that a replaced member is no longer reachable.
+// A machine that replaces a member reuses that member's name. A second process that was given the name by mistake also
+// reuses it. Only one thing distinguishes a replacement from a mistake: after a replacement, the original member is no
+// longer reachable.
 
 // recordIncarnation records p's data directory under p's name if it is a later incarnation than the recorded one. It
 // does so only if this node is intact and no other live process competes with p for the name.
@@ -27,9 +28,9 @@ func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
 	s.decided()
 }
 
-// competitor returns another live process that uses p's name and so keeps p from being recorded under it, or nil. If p
-// is intact, a majority has already given it the name, perhaps while this node was away. In that case, only the data
-// directory that this node has recorded under the name counts as a competitor.
+// competitor returns another live process that uses p's name, or nil. Such a process keeps this node from recording p
+// under that name. If p is intact, a majority has already given the name to p, perhaps while this node was away. In
+// that case, a process is a competitor only if this node has recorded that process's data directory under the name.
 func (s *staticMembership) competitor(now time.Duration, p *peer) *peer {
 	for _, q := range s.peers.all() {
 		if q == p || q.name != p.name || !q.alive(now) {
@@ -70,9 +71,9 @@ func (s *staticMembership) successorAt(p *peer) Origin {
 	return 0
 }
 
-// hasNameConflict reports whether this node and p are both intact, and one has recorded a later directory under the
-// other's name. That cannot be undone even if the later directory is gone, because it may have acknowledged records
-// that the earlier one lacks.
+// hasNameConflict reports whether this node and p have a name conflict. They have one if both are intact, and one of
+// them has recorded a newer data directory under the name of the other. The conflict remains even if the newer
+// directory is gone, because the newer directory may have acknowledged records that the older one lacks.
 func (s *staticMembership) hasNameConflict(p *peer) bool {
 	if !s.isIntact() || !p.static.isIntact() {
 		return false
@@ -82,8 +83,8 @@ func (s *staticMembership) hasNameConflict(p *peer) bool {
 	return peerIsReplaced || s.successorAt(p) != 0
 }
 
-// nameConflictNote explains why a name conflict keeps the live peer p from counting, and what to do. It returns "" if
-// there is no conflict.
+// nameConflictNote returns a message for the operator about a name conflict that involves the live peer p. The message
+// explains why p does not count toward this node's majority, and what to do. It is "" if there is no conflict.
 func (s *staticMembership) nameConflictNote(now time.Duration, p *peer) string {
 	const advice = "if that one is gone for good, and a majority of the other members count each other, " +
 		"start the node of the data directory %v with a new directory, and it joins again"

@@ -8,8 +8,9 @@ import (
 	"rescind/gossip/internal/quorum"
 )
 
-// The setting cluster.members is a goal. Members move the list towards it one name at a time, and each step takes
-// effect before the next begins (see changeList). All members derive the same steps from the same setting.
+// The setting cluster.members is the member list that the operator wants. The members change the active list towards
+// that goal in steps, one name at a time. Each step takes effect before the next begins (see changeList). All members
+// derive the same steps from the same setting.
 
 func (s *staticMembership) setMembers(now time.Duration, names []string) error {
 	if err := CheckMembers(names); err != nil {
@@ -40,9 +41,10 @@ func (s *staticMembership) configure(names []string) {
 	s.decided()
 }
 
-// nextList returns the list that follows from on the way to goal, or nil if there is none. Names are added before any
-// is removed. They are added in ascending and removed in descending order, which is how a StatefulSet numbers its
-// pods. No list has two names, so a single member can only grow to exactly three, and no list shrinks to one.
+// nextList returns the member list after one step from the current list (the parameter from) towards the list goal. It
+// returns nil if there is no such step. All additions come before any removal. Names are added in ascending order and
+// removed in descending order, which matches how a StatefulSet numbers its pods. A list never has exactly two names. So
+// a list of one name can only grow to exactly three, and no list shrinks to one name.
 func nextList(from, goal []string) []string {
 	added, removed := quorum.Without(goal, from), quorum.Without(from, goal)
 	switch {
@@ -86,8 +88,9 @@ func (s *staticMembership) proposeList(now time.Duration) {
 	}
 }
 
-// canGrowTo reports whether enough members are reachable to form a majority of the member list next. A longer list may
-// need a larger majority. An added member cannot help, because it votes only after catching up with such a majority.
+// canGrowTo reports whether enough members are reachable to form a majority of the proposed member list (the parameter
+// next). A longer list may need a larger majority. A newly added member does not count as part of that majority,
+// because it votes only after it has caught up with a majority of the proposed list.
 func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
 	if len(next) < len(s.pending.Names) {
 		return true
@@ -108,8 +111,11 @@ func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
 }
 
 // learnList adopts a newer member list from a peer's configuration r, or learns from r that a reconfiguration is
-// complete. Any one peer may be compromised. So a newer list is adopted only if this node's own cluster.members setting
-// leads to it, or if a majority has it. Until then, members whose list is one version ahead still count.
+// complete.
+//
+// Any single peer may be compromised. So this node adopts a newer list only if its own cluster.members setting leads to
+// that list, or if a majority of the members has that list. Until this node adopts the list, members whose list is one
+// version ahead of this node's list still count towards majorities.
 func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
 	if r == nil || !r.Whole || s.isForeign(r) {
 		return
@@ -128,9 +134,12 @@ func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
 	}
 }
 
-// majorityHasList reports whether a majority of the members announces the member list with this version number and
-// these names. A node with a new data directory knows only its cluster.members setting, which may have more names than
-// the announced list. If the announced list includes such a node, a majority of that shorter list is enough.
+// majorityHasList reports whether a majority of the members announces the member list with the given version number and
+// names.
+//
+// There is one special case. If this node has a new data directory, it knows only its cluster.members setting, which
+// may have more names than the announced list. A majority of the shorter, announced list is then enough, provided that
+// the announced list includes this node.
 func (s *staticMembership) majorityHasList(number uint64, names []string) bool {
 	var agree quorum.Set
 	for _, p := range s.peers.all() {
@@ -156,11 +165,13 @@ func isPlausible(known, claimed uint64) bool {
 	return claimed <= 1<<62 && (known == 0 || claimed <= known+maxLead)
 }
 
-// setList makes names the active member list, with the given version number. During a reconfiguration, before is the
-// previous list, of which a majority is also required. Otherwise before is nil.
+// setList replaces the active member list with the given names and version number. During a reconfiguration, the
+// parameter before is the previous list, and decisions need a majority of both lists. At other times, that parameter is
+// nil.
 //
-// Echoes of heartbeats sent before this change prove nothing under the new list, because their senders may not have
-// caught up yet. The staleness bound that is already proven stays valid, but does not advance until new echoes arrive.
+// An echo of a heartbeat that this node sent before the change proves nothing under the new list, because the echoing
+// peer may not have caught up yet. The staleness bound that is already proven stays valid, but does not advance until
+// new echoes arrive.
 func (s *staticMembership) setList(now time.Duration, number uint64, names, before []string) {
 	if asOf, known := s.staleness(now); known {
 		s.tally.earlier, s.tally.hasEarlier = asOf, true
@@ -176,8 +187,9 @@ func (s *staticMembership) setList(now time.Duration, number uint64, names, befo
 	s.decided()
 }
 
-// changeList completes a reconfiguration. The new list takes effect once a majority of its members has stored
-// everything reported by a majority of the old one. Only reports made after a member learned of the change count.
+// changeList completes a reconfiguration. The new list takes effect once a majority of the new list has stored every
+// record that a majority of the old list has reported. A member's report counts only if the member made it after
+// learning of the new list.
 func (s *staticMembership) changeList(now time.Duration) {
 	list := s.pending.List
 	if !s.pending.Caught && s.persisted.List == list && s.isVoter() {
@@ -220,20 +232,27 @@ func (s *staticMembership) growsFromOne(now time.Duration) bool {
 	return true
 }
 
-// firstSuffices handles a cluster that grows from one member to three. It reports whether set contains the original
-// member, and whether this node may catch up from that member alone (rule I4 in docs/protocol.md). In a list of three,
-// no data directory becomes a voter without catching up from the original member. So if that member knows no earlier
-// directory under this node's name, no such directory has acknowledged a record.
+// firstSuffices handles a cluster that grows from one member to three. It returns true if both of these are true:
+//
+//   - The given set contains the original member.
+//   - This node may catch up from the original member alone (rule I4 in docs/protocol.md).
+//
+// In a list of three, no data directory becomes a voter without catching up from the original member. So if the
+// original member knows no earlier directory under this node's name, no earlier directory has acknowledged a record.
 func (s *staticMembership) firstSuffices(now time.Duration, set quorum.Set) bool {
 	known := s.pending.Known[s.self]
 	isFirstDirectory := known == Incarnation{} || known == Incarnation{Number: 1, Origin: s.origin}
 	return isFirstDirectory && s.growsFromOne(now) && set&s.majorities.SetOf(s.pending.Before...) != 0
 }
 
-// learnOutgrown detects a rollback of a node that believes it is the cluster's only member. If p is named in this
-// node's cluster.members and has a newer member list of the same cluster, this node stops voting and starts recovery.
-// Only this node can have proposed that list, so its data directory must be a copy from before the change. A sole
-// member skips the usual rollback check, and would otherwise act as a second majority beside the grown cluster.
+// learnOutgrown detects that this node was rolled back to a time when it was the cluster's only member.
+//
+// The evidence is a peer p that is named in this node's cluster.members setting and has a newer member list of the same
+// cluster. Only this node can have proposed the newer list, so this node's data directory must be a copy from before
+// the proposal. This node then stops voting and starts recovery.
+//
+// A sole member skips the usual rollback check. Without learnOutgrown, this node would act as a second majority beside
+// the grown cluster.
 func (s *staticMembership) learnOutgrown(p *peer) {
 	r := p.static.config
 	isSingle := s.isIntact() && len(s.pending.Names) == 1

@@ -12,10 +12,14 @@ import (
 // recovery makes a new or rolled-back data directory intact.
 //
 // It guarantees that the directory holds everything that its predecessor may have acknowledged as part of a majority
-// (I1 to I3). The directory first takes an incarnation number above all that a majority of the other members knows.
-// Then it collects witnesses in two rounds. Round 1 records a voter's version vector, once that voter knows the new
-// incarnation. Round 2 begins when this node holds the vectors of a majority, and confirms that those voters' own
-// incarnations have not changed. If all directories are new, the members bootstrap instead (static_bootstrap.go).
+// (rules I1 to I3 in docs/protocol.md). First, a majority of the other members reports the incarnations that they know,
+// and the directory takes a higher incarnation number. Then this node collects witnesses in two rounds:
+//
+//   - In round 1, this node records each voter's version vector, once that voter knows the new incarnation.
+//   - Round 2 begins when this node holds all records in the vectors of a majority. It confirms that the incarnations
+//     of those voters have not changed.
+//
+// If all directories are new, the members bootstrap instead (static_bootstrap.go).
 type recovery struct {
 	witnesses map[string]*witness // by name
 
@@ -31,9 +35,9 @@ type witness struct {
 	confirmed bool          // the witness has echoed a heartbeat sent during the second round of recovery
 }
 
-// observe records the voter v as a witness of this node's recovery, or confirms it. vector is v's version vector, and
-// sent is when this node sent the heartbeat that v echoed. A new witness, or a new incarnation of a witness, restarts
-// the second (confirmation) round.
+// observe records the voter v as a witness of this node's recovery, or confirms v if v is a witness already. The
+// parameter vector is v's version vector. The parameter sent is the time at which this node sent the heartbeat that v
+// echoed. A new witness, or a new incarnation of a witness, restarts the second (confirmation) round.
 func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
 	if w := r.witnesses[v.Name]; w != nil && w.Is == v.Is {
 		w.Knows = v.Knows
@@ -122,9 +126,9 @@ func (s *staticMembership) chooseIncarnation(now time.Duration) {
 	}
 }
 
-// canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally that member
-// must be a voter. After Core.AcceptLoss, it only has to be intact, because it may have restarted with too few members
-// left to check it for a rollback.
+// canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally only a voter
+// qualifies. After Core.AcceptLoss, any intact member qualifies. The reason is that an intact member may be unable to
+// become a voter: if it has restarted, too few members may be left to check it for a rollback.
 func (s *staticMembership) canRecoverFrom(r *MemberConfig) bool {
 	isIntact := r != nil && r.Whole
 	return r.IsVoter() || s.lossAccepted && isIntact
@@ -138,7 +142,8 @@ func (s *staticMembership) nextIncarnation() {
 	s.decided()
 }
 
-// adoptIncarnations takes over the later incarnations that the sender of r knows.
+// adoptIncarnations copies each incarnation from a peer's configuration r, if that incarnation is later than the one
+// that this node knows for the same name.
 func (s *staticMembership) adoptIncarnations(r *MemberConfig) {
 	for _, e := range r.Entries {
 		if known := s.pending.Known[e.Name]; known.Before(e.Known) && isPlausible(known.Number, e.Known.Number) {
@@ -161,8 +166,9 @@ func (s *staticMembership) observeWitness(p *peer, b receivedHeartbeat) {
 	s.recovery.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
 }
 
-// areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally they must form
-// a majority without this node. No member of that majority may know that another one has been replaced.
+// areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally the witnesses
+// are enough if they form a majority without this node. A majority does not count if one of its witnesses knows that
+// the data directory of another of its witnesses has been replaced.
 func (s *staticMembership) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
 	self := s.majorities.SetOf(s.self)
 	_, ok := s.majorities.Best(s.ownVote(), witnesses, func(set quorum.Set) bool {

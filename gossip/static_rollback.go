@@ -8,10 +8,11 @@ import (
 
 // rollbackCheck detects that this node's data directory was restored from an older copy.
 //
-// It guarantees that a rolled-back directory does not vote if a majority remembers a later state of it. Every member
-// stores the last version vector of every other member. After a restart, peers compare this node's vector with the one
-// that they stored. This node votes only after enough of them have done so to intersect every majority. A peer that
-// finds a rollback voids the incarnation, and the directory must then recover like a new one.
+// It guarantees that a rolled-back directory does not vote if a majority remembers a later state of that directory.
+// Every member stores the last version vector of every other member. After this node restarts, each peer compares this
+// node's new vector with the stored one. This node votes only after enough peers have made that comparison: the group
+// that has checked must overlap with every possible majority. A peer that finds a rollback declares this node's
+// incarnation void. The directory must then recover like a new one.
 type rollbackCheck struct {
 	clearedBy map[string]bool // the members that have found no rollback during this process run
 	passed    bool            // enough members found no rollback, or the directory has recovered in this process run
@@ -21,7 +22,7 @@ type rollbackCheck struct {
 	// has passed. Otherwise new writes would advance it, and the next start could not detect that the directory was rolled
 	// back and lacks records.
 	watermark Position
-	isStored  bool // the data directory contains watermark, even if it is zero
+	isStored  bool // the field watermark has been stored in the data directory; the stored value may be zero
 }
 
 func newRollbackCheck(cfg *Config) rollbackCheck {
@@ -36,7 +37,8 @@ func newRollbackCheck(cfg *Config) rollbackCheck {
 // isStoredFor reports whether a commit has recorded that the check passed in the given epoch.
 func (r *rollbackCheck) isStoredFor(epoch uint64) bool { return r.watermark.Epoch == epoch }
 
-// watermarkToStore returns this node's own watermark for the next commit, if any. own is the end of its stream.
+// watermarkToStore returns the watermark of this node's own stream that the next commit should store. ok is false if
+// there is nothing to store. The parameter own is the position at which this node's stream currently ends.
 func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position, ok bool) {
 	if r.passed && r.watermark.Before(own) {
 		return own, true
@@ -48,9 +50,9 @@ func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position
 
 func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
 
-// finishRollbackCheck marks the rollback check as passed once enough peers have found no rollback of this node. When
-// that result is durable, it sends a heartbeat at once, because peers acknowledge no records of this epoch until they
-// learn of the result (see trustsPrevious).
+// finishRollbackCheck marks the rollback check as passed once enough peers have found no rollback of this node. As soon
+// as the result has been committed, finishRollbackCheck sends a heartbeat to announce it. The heartbeat is urgent,
+// because peers acknowledge no records of this node's current epoch until they learn the result (see trustsPrevious).
 func (s *staticMembership) finishRollbackCheck(now time.Duration) {
 	r, c := &s.rollback, s.core
 	cleared := s.majorities.SetOf(s.self) | s.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
@@ -71,9 +73,10 @@ func (s *staticMembership) finishRollbackCheck(now time.Duration) {
 
 // learnOwnRollback processes the incarnation that p has recorded under this node's name.
 //
-// Any intact member may report that this node was rolled back, unless that member has already cleared it during this
-// process run. Without that exception, one faulty member could send all others into recovery, and none would be left
-// to recover from. The claim that another directory has taken the name needs a majority, see isReplaced.
+// This node believes any intact member that reports a rollback of this node, with one exception. It ignores a member
+// that has already checked this node during this process run and found no rollback. Without the exception, one faulty
+// member could send all other members into recovery, and no member would be left to recover from. A report that another
+// data directory has taken this node's name is different: it needs a majority (see isReplaced).
 func (s *staticMembership) learnOwnRollback(p *peer) {
 	known := p.static.config.Known(s.self)
 	mayReport := p.static.isIntact() && !s.rollback.clearedBy[p.name]
@@ -110,13 +113,14 @@ func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
 	p.static.checked = !rolledBack
 }
 
-// baseLacks reports whether a peer has lost some of its own records. The peer is now in the given epoch, and says that
-// its earlier epochs end at previous. The argument at is the position that the peer reported before.
+// baseLacks reports whether a peer has lost some of its own records. The parameter epoch is the peer's current epoch.
+// The parameter previous is where the peer now says that its earlier epochs end. The parameter at is the position that
+// the peer reported for its own stream in the past.
 func baseLacks(previous, at Position, epoch uint64) bool {
 	return at.Epoch < epoch && previous.Before(at)
 }
 
-// statesAll reports whether a version vector covers every position in before.
+// statesAll reports whether a version vector covers every position in the given map.
 func statesAll(vector []VectorEntry, before map[Origin]Position) bool {
 	for o, at := range before {
 		i := slices.IndexFunc(vector, func(v VectorEntry) bool { return v.Origin == o })
@@ -127,9 +131,9 @@ func statesAll(vector []VectorEntry, before map[Origin]Position) bool {
 	return true
 }
 
-// entryStates reports whether the version vector entry v covers the position at. If both are in the same epoch, it
-// ignores v.Based. A node also clears that flag when it learns of older records that it never had, which is no
-// rollback.
+// entryStates reports whether the version vector entry v covers the given position. If the entry and the position are
+// in the same epoch, entryStates ignores v.Based. The reason is that a cleared Based flag does not prove a rollback: a
+// node also clears the flag when it learns of older records that it never had.
 func entryStates(v VectorEntry, at Position) bool {
 	switch {
 	case at == Position{} || !v.Past.Before(at):
@@ -141,8 +145,8 @@ func entryStates(v VectorEntry, at Position) bool {
 	}
 }
 
-// mergeStated merges a peer's new version vector with its stored one, before. For each origin in the new vector, the
-// result has the later of the two watermarks.
+// mergeStated merges a peer's new version vector with the vector that this node has stored for the peer. The first
+// parameter is the stored vector. For each origin in the new vector, the result has the later of the two watermarks.
 func mergeStated(before map[Origin]Position, vector []VectorEntry) (stated map[Origin]Position, changed bool) {
 	stated = make(map[Origin]Position, len(vector))
 	changed = len(before) != len(vector)

@@ -162,8 +162,9 @@ func (s *staticMembership) notes(now time.Duration) (notes []string) {
 	return notes
 }
 
-// changeNote explains what a reconfiguration is waiting for. A removed member is needed until the new list is in
-// effect. Without a majority of the old list, records that it acknowledged could be missed, as gossip/model shows.
+// changeNote explains what a reconfiguration is waiting for. A member that is being removed is still needed until the
+// new member list is in effect. The reason is that the change needs a majority of the old list. Otherwise the cluster
+// could miss records that were acknowledged under the old list, as gossip/model shows.
 func (s *staticMembership) changeNote(now time.Duration) string {
 	var absent []string
 	for _, name := range s.majorities.Names() {
@@ -183,7 +184,7 @@ func (s *staticMembership) changeNote(now time.Duration) string {
 		note, strings.Join(absent, ","))
 }
 
-// settingNote explains why the list differs from this node's setting.
+// settingNote explains why the active member list differs from the cluster.members setting of this node.
 func (s *staticMembership) settingNote() string {
 	switch next := nextList(s.pending.Names, s.pending.Configured); {
 	case next == nil && len(s.pending.Names) == 1:

@@ -40,7 +40,8 @@ type storedState struct {
 // lost heartbeat from causing a disk write.
 const silentAfter = 10 * time.Second
 
-// differsFrom reports whether s differs enough from stored to be written to disk. It ignores the Heard timestamp.
+// differsFrom reports whether s needs to be written to disk. It compares s with the parameter stored, which is the
+// value already on disk, and ignores the Heard timestamp.
 func (s StoredPeer) differsFrom(stored StoredPeer) bool {
 	s.Heard = stored.Heard
 	return s != stored
@@ -66,21 +67,22 @@ func encodeLeave(leave *Message) string {
 	return string(leave.Append(nil))
 }
 
-// silence estimates for how long the member has been unreachable when this node starts.
+// silence estimates how long the member has already been unreachable at the time when this node starts.
 //
-// The estimate uses Config.Confirmed, which a wrong wall clock at startup cannot move. That time lags by the node's
-// downtime, so the member may be listed for longer than necessary. The result is capped, so that the member's watermark
-// is not deleted if the clock was wrong when s was stored.
+// The estimate uses Config.Confirmed as the current time, because a wrong wall clock at startup cannot change that
+// value. Config.Confirmed is behind the real time by this node's downtime, so the member may stay on the member list
+// longer than necessary. The result is capped. The cap keeps the member's watermark from being deleted if the clock was
+// wrong when s was stored.
 func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
 	return min(max(0, sinceEpoch(confirmed)-sinceEpoch(s.Heard)), rememberFor/2)
 }
 
-// hasUnstoredReturn reports whether p has come back while storage still records it as gone. In a dynamic cluster, it is
-// also true while storage has an earlier epoch of p. If this node restarted in that state, a relayed Leave message from
-// that epoch would make it treat p as departed.
+// hasUnstoredReturn reports whether p has come back while this node's storage still records p as gone. In a dynamic
+// cluster, the result is also true while the storage still records an earlier epoch of p. If this node restarted before
+// storing the new epoch, a relayed Leave message from the earlier epoch would make this node treat p as departed.
 //
-// This node does not echo such a peer. Once echoed, p acknowledges writes, and this node's staleness bound must cover
-// these even after a restart.
+// This node does not echo p's heartbeats while the result is true. An echo would allow p to acknowledge writes, and
+// this node's staleness bound has to cover those writes even after this node restarts.
 func (p *peer) hasUnstoredReturn() bool {
 	restarted := p.epoch > p.stored.Epoch
 	switch p.stored.Fate {
@@ -122,7 +124,7 @@ func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPe
 	return p
 }
 
-// remove stops listing p, and has the next commit store that.
+// remove takes p off the member list, and makes the next commit store the removal.
 func (t *peerTable) remove(now time.Duration, p *peer) {
 	p.removed = true
 	t.scannedAt = now - persistView
@@ -143,8 +145,8 @@ func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
 	return Present
 }
 
-// changedPeers returns the StoredPeer values that the next commit must write. It looks for them once per persistView,
-// and at once if a peer waits for its return to be stored.
+// changedPeers returns the StoredPeer values that the next commit must write. It normally scans the peers only once per
+// persistView interval. It scans at once if a peer has come back and storage does not record the return yet.
 func (t *peerTable) changedPeers(now time.Duration, m membership, wall *wallClock) map[Origin]StoredPeer {
 	if now < t.scannedAt+persistView && !slices.ContainsFunc(t.sorted, (*peer).hasUnstoredReturn) {
 		return nil
@@ -166,11 +168,12 @@ func (t *peerTable) changedPeers(now time.Duration, m membership, wall *wallCloc
 	return changed
 }
 
-// rescan makes the next call of changedPeers look again, because the last result was not written.
+// rescan makes the next call of changedPeers scan the peers again. Call it when the previous result of changedPeers was
+// not written to storage.
 func (t *peerTable) rescan() { t.scannedAt = 0 }
 
-// peersStored records that a result of changedPeers is durable. It reports whether a peer can now be echoed that
-// could not before.
+// peersStored records that a result of changedPeers is durable. This node does not echo the heartbeats of a returning
+// peer until the peer's return is stored. canEcho is true if this write has stored such a return.
 func (t *peerTable) peersStored(written map[Origin]StoredPeer) (canEcho bool) {
 	for o, s := range written {
 		if p := t.byOrigin[o]; p != nil {

@@ -15,8 +15,9 @@ const (
 	maxPending = 8       // echoes that wait for the watermark to advance
 )
 
-// stream tracks which records of one origin's epoch have arrived. Records may arrive in any order and more than once.
-// The watermark advances only over records that have arrived, or that skip declares to be held.
+// stream tracks which records have arrived from one origin in one epoch. Records may arrive in any order and more than
+// once. The watermark advances only over records that have arrived, with one exception: the method skip advances it
+// over records that this node has obtained in another way.
 type stream struct {
 	epoch uint64
 
@@ -37,10 +38,11 @@ type stream struct {
 // run is a range of consecutive sequence numbers whose records have been passed to the caller.
 type run struct {
 	first, last uint64
-	records     []rescind.Record // all records of the run, or nil if they would exceed maxAhead
+	records     []rescind.Record // all records of the run; nil if keeping them would exceed the limit maxAhead
 }
 
-// followedBy returns the concatenation of s and next, which must start right after s.
+// followedBy returns the concatenation of the runs s and next. The caller must ensure that the second run starts right
+// after the first one ends.
 func (s run) followedBy(next run) run {
 	if s.records == nil || next.records == nil {
 		return run{first: s.first, last: next.last}
@@ -126,7 +128,7 @@ func (s *stream) remember(a run) {
 	s.ahead = slices.Delete(s.ahead, min(len(s.ahead), maxAheads), len(s.ahead))
 }
 
-// join advances the watermark over the out-of-order records that no gap separates from it any more.
+// join advances the watermark over the out-of-order runs that now follow the watermark without a gap.
 func (s *stream) join() {
 	for len(s.ahead) > 0 && s.ahead[0].first <= s.received+1 {
 		a := s.ahead[0]
@@ -171,8 +173,9 @@ func (s *stream) skip(seq uint64) {
 	s.join()
 }
 
-// gap returns the first and the last missing sequence number that are greater than the argument after. The range may
-// include records that have arrived, because one request for all of it repairs many losses in a single round trip.
+// gap returns the range from the first to the last missing sequence number. It considers only sequence numbers that are
+// greater than its argument. The range may include records that have already arrived, because one request for the whole
+// range repairs many losses in a single round trip.
 func (s *stream) gap(after uint64) (from, to uint64, ok bool) {
 	if after >= s.head {
 		return 0, 0, false

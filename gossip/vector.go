@@ -4,13 +4,13 @@ package gossip
 // Two rules apply with both kinds of membership:
 //
 //   - W1: a position is acknowledged only after it has been committed together with the records that it covers,
-//     including all earlier epochs. Records of an epoch whose predecessors are missing form no watermark. After the
-//     origin's next restart, no node would notice the gap.
-//   - W2: an entry never goes back, whether its origin starts a new epoch, earlier records turn out to be missing, or
-//     this node restarts.
+//     including all earlier epochs. While an earlier epoch is missing, the records of a later epoch do not advance the
+//     watermark. If they did, no node would notice the gap after the origin's next restart.
+//   - W2: an entry never decreases. This holds even if its origin starts a new epoch, if earlier records turn out to be
+//     missing, or if this node restarts.
 
-// entry returns the position up to which this node holds p's streams, in memory or on disk. The stored value is
-// p.committed.
+// entry returns the position up to which this node holds p's streams, including records that are only in memory. The
+// position that has been stored on disk is in p.committed.
 func (p *peer) entry() Position {
 	if p.hasPriorEpochs {
 		return p.at()
@@ -18,9 +18,9 @@ func (p *peer) entry() Position {
 	return p.past
 }
 
-// advancedWatermarks returns the version vector entries that have advanced since they were last stored. awaited is true
-// if an origin is waiting for one of them to be committed. That happens when the origin's records are on disk, but this
-// node could not acknowledge them while it lacked the origin's earlier epochs.
+// advancedWatermarks returns the version vector entries that have advanced since they were last stored. The result
+// awaited is true if a peer is waiting for its entry to be committed. A peer is waiting if this node stored the peer's
+// records earlier, but could not acknowledge them then because the peer's earlier epochs were missing.
 func (c *Core) advancedWatermarks() (entries map[Origin]Position, awaited bool) {
 	entries = map[Origin]Position{}
 	for _, p := range c.peers.all() {
@@ -55,13 +55,14 @@ func (c *Core) watermarksStored(entries map[Origin]Position) {
 	}
 }
 
-// acknowledge notifies p that this node has committed p's records up to at.
+// acknowledge notifies p that this node has committed p's records up to the given position.
 func (c *Core) acknowledge(p *peer, at Position) {
 	c.out.sendTo(p.origin, &Ack{At: at, Roll: c.membership.config()})
 }
 
-// durableView returns how much of p's streams this node has stored: at for p's current epoch, and past for the earlier
-// epochs. based is true if at also implies all earlier epochs. Otherwise at does not count as an acknowledgement.
+// durableView returns how much of p's streams this node has stored. The first result is the position in p's current
+// epoch. The second is the position in p's earlier epochs. The third is true if the first position also implies that
+// all earlier epochs are stored. If the third result is false, the first position does not count as an acknowledgement.
 func (p *peer) durableView() (at, past Position, based bool) {
 	switch {
 	case p.logged:

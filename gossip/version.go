@@ -9,8 +9,9 @@ import (
 // olderFor is how long broadcasts use the older protocol version after the last heartbeat of a node that needs it.
 const olderFor = 5 * time.Second
 
-// observeVersion switches broadcasts to the older protocol version if the sender of m needs that. It is called for
-// every sender, because even a node that is turned away must be able to read the reason.
+// observeVersion switches broadcasts to the older protocol version if the sender of m needs the older version. It is
+// called for every sender, even one that this node rejects, because a rejected node must be able to read why it was
+// rejected.
 func (h *heartbeater) observeVersion(now time.Duration, m Message) {
 	if wire.NeedsOlder(m) {
 		h.olderUntil = now + olderFor

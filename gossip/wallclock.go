@@ -11,9 +11,10 @@ import (
 // wallClock tracks this node's wall clock and compares it with the wall clocks of the peers. It reports the clock as
 // wrong only if that is proven, so network delay never causes a false alarm.
 //
-// A peer's heartbeat that echoes one of this node's was sent after this node sent its own and before the echo arrived.
-// The timestamp in the echo therefore bounds the skew from both sides (Cristian, "Probabilistic Clock
-// Synchronization", 1989). A delayed message makes the bounds wider, but never wrong.
+// This node sends a heartbeat, and a peer echoes (confirms) it in a timestamped heartbeat of its own. The peer took the
+// timestamp after this node sent the first heartbeat, and before this node received the echo. The timestamp therefore
+// gives a lower and an upper bound for the skew (Cristian, "Probabilistic Clock Synchronization", 1989). A delayed
+// message makes the bounds wider, but never wrong.
 type wallClock struct {
 	peers *peerTable
 
@@ -21,8 +22,8 @@ type wallClock struct {
 	offset time.Duration
 }
 
-// skew is the wallClock's state for one peer. If known is set, the peer's wall clock is ahead of this node's by an
-// amount between least and most.
+// skew is the wallClock's state for one peer. The fields least and most are the lower and the upper bound on how far
+// the peer's wall clock is ahead of this node's wall clock. The bounds are valid only if the field known is true.
 type skew struct {
 	least, most time.Duration
 	known       bool
@@ -31,7 +32,7 @@ type skew struct {
 // estimate returns the middle of the bounds.
 func (s skew) estimate() time.Duration { return s.least + s.uncertainty() }
 
-// uncertainty returns the largest possible error of estimate.
+// uncertainty returns the largest possible error in the result of the method estimate.
 func (s skew) uncertainty() time.Duration { return (s.most - s.least) / 2 }
 
 // tooLarge reports whether the clocks are proven to differ by more than rescind.MaxClockSkew.
@@ -68,8 +69,9 @@ func (w *wallClock) distance(now time.Duration, timestamp rescind.Millis) time.D
 	return (sinceEpoch(timestamp) - now - w.offset).Abs()
 }
 
-// measureSkew updates p's skew from a heartbeat that arrives now. The heartbeat has the timestamp clock, and echoes
-// a heartbeat that this node sent at sent.
+// measureSkew updates p's skew from a heartbeat that has just arrived from p. The parameter clock is the timestamp in
+// p's heartbeat. p's heartbeat echoes one of this node's heartbeats, and the parameter sent is the time at which this
+// node sent the echoed heartbeat.
 func (w *wallClock) measureSkew(now time.Duration, p *peer, sent time.Duration, clock rescind.Millis) {
 	theirs := time.Duration(clock) * time.Millisecond
 	p.skew = skew{least: theirs - w.offset - now, most: theirs + time.Millisecond - w.offset - sent, known: true}
@@ -102,7 +104,8 @@ func (w *wallClock) isOff(now time.Duration) bool {
 }
 
 // ClockOff reports whether this node's wall clock is proven to differ by more than [rescind.MaxClockSkew] from the
-// clocks of most reachable members. behind is the median of those differences, and is negative if this node is ahead.
+// clocks of most reachable members. The result named behind is the median of those differences. It is positive if this
+// node's clock is behind, and negative if this node's clock is ahead.
 //
 // A node that starts with such a clock does not become synchronized until the clock is corrected, because it would
 // expire the wrong records and misjudge the current time.
