@@ -24,7 +24,8 @@ func (t *table) decision(d rescind.Digest) recordfmt.Decision {
 	if !ok {
 		return recordfmt.Decision{}
 	}
-	return recordfmt.DecisionOf(rescind.Record{Digest: d, IssuedBefore: rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))})
+	issuedBefore := rescind.Millis(atomic.LoadUint64(&t.issuedBefore[i]))
+	return recordfmt.DecisionOf(rescind.Record{Digest: d, IssuedBefore: issuedBefore})
 }
 
 // InEffect is like Lookup. For a subject, the returned record also covers the tokens that the subject's suspension or

@@ -147,7 +147,8 @@ func checkSums(t *rapid.T, s *Set, model map[rescind.Digest]rescind.Record) {
 		want.add(s.summing, r)
 	}
 	for b, sum := range want.sums {
-		if got := s.SumRange(recordfmt.Range{From: recordfmt.Bound{Bucket: b}, To: recordfmt.Bound{Bucket: b + 1}}); got != sum {
+		bucket := recordfmt.Range{From: recordfmt.Bound{Bucket: b}, To: recordfmt.Bound{Bucket: b + 1}}
+		if got := s.SumRange(bucket); got != sum {
 			t.Fatalf("bucket %d has the sum %v, want %v", b, got, sum)
 		}
 	}

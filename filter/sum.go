@@ -115,7 +115,9 @@ func (s *Set) ShardSums(from recordfmt.Bucket) (all [numShards]uint64) {
 		w := &s.writers[shard]
 		w.mu.Lock()
 		all[shard] = w.total.Lo
-		early := recordfmt.Range{From: recordfmt.Bound{Bucket: recordfmt.BucketOf(w.soonest)}, To: recordfmt.Bound{Bucket: from}}
+		early := recordfmt.Range{
+			From: recordfmt.Bound{Bucket: recordfmt.BucketOf(w.soonest)}, To: recordfmt.Bound{Bucket: from},
+		}
 		for b, sum := range w.sums.within(early) {
 			if b < from {
 				all[shard] -= sum.Lo

@@ -79,7 +79,8 @@ func TestForgedAcknowledgements(t *testing.T) {
 		real = append(real, exchange(t, now, b, a)...)
 	}
 	if len(real) == 0 || a.peers.get(from).acked != 3 || a.Refused().Acks != 1 {
-		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused", len(real), a.peers.get(from).acked, a.Refused().Acks)
+		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused",
+			len(real), a.peers.get(from).acked, a.Refused().Acks)
 	}
 	changed := *real[0]
 	changed.At.Seq++

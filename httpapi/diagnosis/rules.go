@@ -48,7 +48,8 @@ func reach(v View) []Problem {
 		if v.Follows != nil {
 			where = "Its parents are unreachable or stale themselves: run 'rescind status' against them."
 		}
-		return []Problem{{"stale", Critical, fmt.Sprintf("This node may be %s behind.", telemetry.FormatDuration(v.Staleness.Bound)),
+		return []Problem{{"stale", Critical,
+			fmt.Sprintf("This node may be %s behind.", telemetry.FormatDuration(v.Staleness.Bound)),
 			"This node may be missing logouts that other nodes accepted in that time. With checks.on-stale set to " +
 				"reject, checks get 503 once the staleness exceeds checks.max-staleness.",
 			where + " This node catches up by itself once they are reachable again."}}

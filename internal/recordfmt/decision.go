@@ -57,7 +57,8 @@ var tiers = [...]struct {
 	{Suspend, 15 * minute, MaxDecisionSpan/(15*minute) + 2},
 }
 
-// DecisionDigests returns the digests under which the decisions about a subject are stored. The second is for LiftUnknown.
+// DecisionDigests returns the digests under which the decisions about a subject are stored. The second is
+// for LiftUnknown.
 func DecisionDigests(subject rescind.Digest) (main, liftUnknown rescind.Digest) {
 	return subject.OfIssuer(subject.Issuer() ^ 1), subject.OfIssuer(subject.Issuer() ^ 2)
 }

@@ -13,7 +13,9 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-var metadataDocument = netpolicy.Document{Name: "the issuer's metadata", Accept: "application/json", MaxBytes: 256 << 10}
+var metadataDocument = netpolicy.Document{
+	Name: "the issuer's metadata", Accept: "application/json", MaxBytes: 256 << 10,
+}
 
 // keysOf asks an issuer where its keys are: by OpenID Connect Discovery 1.0 section 4, and
 // where it has no such document by RFC 8414 section 3.

@@ -169,6 +169,7 @@ func FuzzRead(f *testing.F) {
 // every program that follows.
 func record(n uint64) rescind.Record {
 	return rescind.Record{
-		Digest: recordfmt.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever, ExpiresAt: rescind.Millis(4e12),
+		Digest: recordfmt.MakeDigest(rescind.ScopeJTI, n+1, n<<8), IssuedBefore: rescind.Ever,
+		ExpiresAt: rescind.Millis(4e12),
 	}
 }

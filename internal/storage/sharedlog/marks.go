@@ -63,7 +63,8 @@ func (l *Log) mark(ctx context.Context, s *stream, n uint64) (seq uint64, err er
 func (l *Log) sealMark(s *stream, n uint64) []byte {
 	l.writing.Lock()
 	m := mark{
-		stream: s.id, origin: l.identity.Origin, at: diskstore.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()}, number: n,
+		stream: s.id, origin: l.identity.Origin, at: diskstore.Position{Epoch: l.identity.Epoch, Seq: l.own.Load()},
+		number: n,
 	}
 	l.written.forget(l.reader.lapsing())
 	m.written = l.written.tallies()

@@ -169,7 +169,10 @@ func Open(cfg Config) (*Log, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the shared log: %w", err)
 	}
-	l := &Log{cfg: cfg, log: cfg.Logger, link: link, identity: newIdentity(), published: telemetry.NewHistogram(diskstore.SyncBounds)}
+	l := &Log{
+		cfg: cfg, log: cfg.Logger, link: link, identity: newIdentity(),
+		published: telemetry.NewHistogram(diskstore.SyncBounds),
+	}
 	l.closed, l.close = context.WithCancel(context.Background())
 	l.written, l.marking = counts{}, make(chan struct{}, 1)
 	l.reader.reset(false)

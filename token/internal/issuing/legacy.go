@@ -14,6 +14,7 @@ func (i *Issuer) usedUnderFirstRelease(v *Verified) bool {
 	checker, ok := i.Config.Checker.(explainer)
 	return ok && slices.ContainsFunc(checker.Explain(v.Token), func(f rescind.Finding) bool {
 		used := f.Record.IssuedBefore
-		return f.Scope == rescind.ScopeJTI && f.Covers && recordfmt.IsLegacy(f.Record) && (used == rescind.Ever || !i.inGrace(used))
+		isLegacyUse := f.Scope == rescind.ScopeJTI && f.Covers && recordfmt.IsLegacy(f.Record)
+		return isLegacyUse && (used == rescind.Ever || !i.inGrace(used))
 	})
 }
