@@ -146,7 +146,7 @@ func table() []setting {
 				"its parent's value, and a shorter value on a follower limits only the tokens that it accepts"),
 		row("tokens.signature-cache", "1200000", number(func(c *Config) *int { return &c.Tokens.SignatureCache }, 0),
 			"number of good token signatures to remember, so that a repeated token skips the signature check; memory "+
-				"grows with use, to 45 MB at the default, which is lower under a memory limit; 0 means none"),
+				"grows with use, to 45 MB at the default, which is lower under a memory limit; 0 means none").own(),
 		row("tokens.issuers", "", issuerList(),
 			"list of the trusted issuers and how to verify their tokens; as a flag or environment variable, the path of a "+
 				"YAML or JSON file with that list").live().of(described(issuerFields)),
