@@ -174,12 +174,13 @@ type upgradeGate struct {
 	metPeerAt time.Duration // The time at which this node met its first peer, or 0.
 }
 
-// blockedBy returns a reason if nodes of the first release keep this node from being ready, or nil.
+// blockedBy returns a reason if outdated nodes keep this node from being ready, or nil. An outdated node is one that
+// runs Rescind's first release.
 //
 // An outdated node that has stopped is probably being upgraded, and its revocations are still missing here. So if this
-// node has never been ready, it waits until it has caught up with a member that has the outdated node's name. The wait
-// also ends once Config.ForgetAfter has passed. With a shared log, this node need not wait, because the log holds the
-// outdated node's revocations.
+// node has never been ready, it waits until the upgraded node returns under the same name, and catches up with it. The
+// wait also ends once Config.ForgetAfter has passed. With a shared log, this node need not wait, because the log holds
+// the outdated node's revocations.
 func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 	names := g.outdated.remaining(v.at, func(name string, stoppedFor time.Duration) bool {
 		if wasReady || g.state.traits.sharedStorage || name == g.cfg.Name {

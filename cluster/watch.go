@@ -35,7 +35,8 @@ type Event struct {
 	Record rescind.Record
 	Here   bool
 
-	// Decision is the suspension or reinstatement of an EventDecided. For such an event, do not interpret Record.
+	// Decision says whether a user was suspended or reinstated. It is set only if the event's kind is EventDecided.
+	// Ignore the times in Record for such an event, because they encode the decision.
 	Decision rescind.Decision
 
 	// Member and State are set for EventMember. State is MemberRemoved if the member was removed from the list.

@@ -19,8 +19,8 @@ type Member struct {
 	Echoes bool          // the member has echoed a heartbeat of this node
 	Heard  time.Duration // the time since the member's last heartbeat
 
-	// Staleness bounds how far this node is behind the member: this node holds every record that the member
-	// acknowledged longer ago than that. It is meaningful only if Known is true.
+	// Staleness bounds how far this node is behind the member. If Staleness is 2 s, this node holds every revocation
+	// that the member acknowledged to a client more than 2 s ago. The field is meaningful only if Known is true.
 	Staleness time.Duration
 	Known     bool
 

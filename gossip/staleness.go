@@ -21,7 +21,10 @@ type echoState struct {
 	// the peer proves this.
 	headAtFirstEcho uint64
 
-	pending []echo // echoes that wait for the peer's records to arrive; oldest first, at most maxPending
+	// pending holds the peer's confirmations of this node's heartbeats that prove nothing yet. Each states a length of
+	// the peer's stream, and this node still lacks records up to that length. The oldest comes first, and there are at
+	// most maxPending.
+	pending []echo
 }
 
 // echo is a pending proof of a staleness bound. The proof is complete once this node holds the peer's stream up to the

@@ -61,8 +61,8 @@ func nextList(from, goal []string) []string {
 	return quorum.Without(from, removed[len(removed)-1:])
 }
 
-// asksFor reports whether names equals this node's cluster.members setting, or is one of the intermediate lists between
-// the current member list and that setting.
+// asksFor reports whether this node's cluster.members setting calls for the given member list. The list changes in
+// steps of one member, so the setting calls for the list after each step, as well as for the final list.
 func (s *staticMembership) asksFor(names []string) bool {
 	goal := s.pending.Configured
 	for step := nextList(s.pending.Names, goal); step != nil; step = nextList(step, goal) {

@@ -179,7 +179,7 @@ func (l *link) work(ctx context.Context) {
 		l.feed.Interrupt()
 	}
 	l.set.MergeAll(r.Apply, func(joined rescind.Record) { l.replica.Notify(joined, false) })
-	l.set.MergeAll(r.Heal, l.mended)
+	l.set.MergeAll(r.Heal, l.onRepaired)
 	if l.feed != nil && !r.Loading {
 		l.feed.Append(r.Apply...)
 	}
@@ -221,8 +221,8 @@ func (l *link) work(ctx context.Context) {
 	}
 }
 
-// mended handles a missing record that anti-entropy has found.
-func (l *link) mended(r rescind.Record) {
+// onRepaired handles a missing record that anti-entropy has found.
+func (l *link) onRepaired(r rescind.Record) {
 	l.replica.Notify(r, false)
 	if l.feed != nil {
 		l.feed.Append(r)

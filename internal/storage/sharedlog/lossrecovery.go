@@ -227,7 +227,7 @@ func (l *Log) recover(
 			return err
 		}
 	}
-	l.mended(age)
+	l.endRecovery(age)
 	held()
 	return nil
 }
@@ -238,9 +238,9 @@ func (r *reader) now() rescind.Millis {
 	return r.clock
 }
 
-// mended ends loss recovery. It resets this node's counts of written messages to what it has read from the stream, and
+// endRecovery ends loss recovery. It resets this node's counts of written messages to what it has read from the stream, and
 // lets commits continue.
-func (l *Log) mended(age uint64) {
+func (l *Log) endRecovery(age uint64) {
 	l.writing.Lock()
 	l.written = l.reader.judge(l.identity.Origin)
 	l.writing.Unlock()
