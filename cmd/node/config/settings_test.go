@@ -56,7 +56,7 @@ var good = map[string][3]string{
 	"data.dir":          {"d1", "/d 2", "null"}, "tokens.issuers": {"i1.yaml", "i2.yaml", "i3.yaml"},
 	"tokens.leeway": {"0s", "1s", "60s"}, "tokens.max-lifetime": {"1m", "90m", "43920h"},
 	"tokens.signature-cache": {"0", "1", "3_000"},
-	"memory.limit": {"1MiB", "3GiB", "1537KiB"}, "revocations.max": {"1", "2", "3_000"},
+	"memory.limit":           {"1MiB", "3GiB", "1537KiB"}, "revocations.max": {"1", "2", "3_000"},
 	"revocations.issuer-share": {"1", "100", "3_0"}, "revocations.ack": {"majority", "all", "3"},
 	"revocations.isolated": {"refuse", "accept", "refuse"},
 	"checks.on-stale":      {"reject", "serve", "reject"}, "checks.max-staleness": {"1ns", "2s", "3s"},

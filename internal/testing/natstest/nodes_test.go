@@ -15,7 +15,7 @@ import (
 var long = flag.Bool("nats.long", false, "also run the rows and tests that need three NATS servers")
 
 func TestMain(m *testing.M) {
-	fixtures.RunInParallel(16)
+	fixtures.RunInParallel(3) // With more, the race detector slows NATS requests beyond their deadlines.
 	m.Run()
 }
 
