@@ -11,18 +11,18 @@ import (
 	"rescind/gossip"
 )
 
-// Pace of a child.
+// These constants set a child's timeouts and retry delays.
 const (
 	probeEvery   = 250 * time.Millisecond
-	silentFor    = 1250 * time.Millisecond // without an echo, then the parent is given up
-	greetWait    = 5 * time.Second         // for a welcome, and for the next part of the set
-	firstPause   = 100 * time.Millisecond  // between attempts to reach a parent, at most; it doubles
+	silentFor    = 1250 * time.Millisecond // the child leaves a parent that is silent this long
+	greetWait    = 5 * time.Second         // the timeout for a Welcome, and for each part of a snapshot
+	firstPause   = 100 * time.Millisecond  // the first limit on the pause between rounds of dialling; it doubles
 	mostPause    = 10 * time.Second
 	hurriedPause = 250 * time.Millisecond
-	calmAfter    = 30 * time.Second // without a late echo, then earlier silences are forgotten
-	maxProbes    = 64               // that wait for their echoes
-	// drift is by what part of it a duration is taken to be longer than it was measured:
-	// clocks differ in rate by less.
+	calmAfter    = 30 * time.Second // Child.silences is reset after this long without a late echo
+	maxProbes    = 64               // the maximum number of unanswered probes
+	// drift allows for clocks that run at slightly different rates. Each measured duration is lengthened by 1/drift,
+	// which is more than the rates differ.
 	drift = 1000
 )
 
@@ -33,7 +33,7 @@ type Now struct {
 	Wall   rescind.Millis
 }
 
-// since returns how much time has passed since t, at least.
+// since returns the time that has passed from t to n, by whichever clock has advanced more.
 func (n Now) since(t Now) time.Duration {
 	return max(n.Steady-t.Steady, time.Duration(n.Wall-t.Wall)*time.Millisecond, 0)
 }
@@ -76,22 +76,22 @@ type Child struct {
 	cfg   ChildConfig
 	state State
 
-	vector Vector // what is held, over all parents
-	whole  bool   // see Mark
-	loaded bool   // the whole set has been held once in this life
+	vector Vector // the child's position in each member's stream, kept across parents
+	whole  bool   // the latest Mark.Whole; false once further records have arrived
+	loaded bool   // this process has received a complete snapshot at least once
 
-	parents  int           // to choose from, at least 1
-	failures int           // attempts since a parent was last followed
-	busy     time.Duration // for how long a parent said that it is
+	parents  int           // the number of parents that can be dialled, at least 1
+	failures int           // connections lost or failed since the last echo
+	busy     time.Duration // the wait that a parent's Busy frame asked for
 	dialAt   time.Duration
 	dialing  bool
 	hurried  bool          // see Hurry
-	until    time.Duration // when the connection is given up
+	until    time.Duration // the child hangs up if the parent is silent until this time
 
-	silences int           // parents that were given up as silent, see patience
-	lateAt   time.Duration // when that last happened, or would have without patience
+	silences int           // the number of parents abandoned for silence; see patience
+	lateAt   time.Duration // when a parent was last silent for silentFor or longer
 
-	probes  uint64 // sent in this life
+	probes  uint64 // the number of probes that this process has sent
 	sent    [maxProbes]Now
 	probeAt time.Duration
 	search  search
@@ -103,12 +103,12 @@ type Child struct {
 
 	proof  Proof
 	told   Told
-	skew   [2]time.Duration // by how much the parent's wall clock is ahead, at least and at most
+	skew   [2]time.Duration // the lower and upper bound on how far the parent's wall clock is ahead
 	parent string
 
-	version    uint64 // of the connection
+	version    uint64 // the protocol version of this connection
 	comparison comparison
-	sweptAt    time.Duration // sweptWithin after the latest withdrawal
+	sweptAt    time.Duration // anti-entropy pauses until this time: sweptWithin after the latest withdrawal
 
 	ready Ready
 }
@@ -150,7 +150,9 @@ func (c *Child) Ready() Ready {
 
 // Connected notifies the child that the caller has connected to a parent.
 func (c *Child) Connected(now Now) {
-	if len(c.vector) > maxHeld/2 { // members that are long gone: with the whole set come those of now
+	// The vector has filled up with members that left long ago. Dropping it forces a snapshot, which lists only the
+	// current streams.
+	if len(c.vector) > maxHeld/2 {
 		c.vector = nil
 	}
 	c.state, c.dialing, c.until = Greeted, false, now.Steady+greetWait
@@ -175,7 +177,7 @@ func (c *Child) Lost(now Now) {
 	pause := time.Duration(0)
 	if rounds := c.failures / c.parents; rounds > 0 && c.failures%c.parents == 0 {
 		pause = c.jitter(min(firstPause<<min(rounds-1, 10), mostPause))
-		if c.busy > 0 { // a parent knows better
+		if c.busy > 0 { // a busy parent's requested wait overrides the backoff
 			pause = c.busy/2 + c.jitter(c.busy)
 		}
 	}
@@ -209,16 +211,16 @@ func (c *Child) hangUp(now Now, why string) {
 	c.Lost(now)
 }
 
-// patience is how long a parent may be silent. Two parents may hang one after the other. If more seem to,
-// they are probably overloaded, and each new connection adds to that. So it then doubles, up to 5 s.
-// The staleness bound grows meanwhile all the same.
+// patience returns how long a parent may be silent before the child hangs up. Two parents in a row may really hang. If
+// more seem to, they are probably overloaded, and each new connection adds to the load. From the third silence on, the
+// timeout therefore doubles, up to 5 s. The staleness bound keeps growing during the wait.
 func (c *Child) patience() time.Duration { return silentFor << min(max(c.silences-2, 0), 2) }
 
 // Next returns the time on the monotonic clock at which Tick is due. Any call of another method may change it.
 func (c *Child) Next() time.Duration {
 	switch {
 	case c.dialing:
-		return c.dialAt + time.Hour // Connected or Lost comes before
+		return c.dialAt + time.Hour // the caller calls Connected or Lost long before this
 	case c.state == Seeking:
 		return c.dialAt
 	case c.state != Following:
@@ -262,7 +264,7 @@ func (c *Child) probe(now Now) {
 		c.ready.Send = append(c.ready.Send, &Report{behind, oldest.Or(Oldest{c.cfg.Name, behind})})
 	}
 	if _, off := c.ClockOff(); off || c.cfg.Set == nil || now.Steady < c.sweptAt {
-		return // the two sides would not agree on what still counts
+		return // skip anti-entropy: the two sides could disagree on which records are live
 	}
 	if compare := c.comparison.ask(now); compare != nil {
 		c.ready.Send = append(c.ready.Send, compare)
@@ -317,7 +319,7 @@ func (c *Child) step(now Now, f Frame) error {
 			c.sweptAt = now.Steady + sweptWithin
 		}
 		c.ready.Loading, c.whole = c.state == Loading, false
-		c.until = now.Steady + c.patience() // it is there, if the network is slow
+		c.until = now.Steady + c.patience() // records prove that the parent is alive, even if its echoes are delayed
 		if c.state == Loading {
 			c.until = now.Steady + greetWait
 		}
@@ -379,7 +381,7 @@ func (c *Child) welcome(now Now, w *Welcome) error {
 	return nil
 }
 
-// follow begins to follow, with a probe at once.
+// follow enters the state Following and sends the first probe immediately.
 func (c *Child) follow(now Now) {
 	c.state, c.until = Following, now.Steady+c.patience()
 	c.comparison = comparison{due: now.Steady + c.jitter(c.cfg.compareEvery)}
@@ -400,9 +402,9 @@ func (c *Child) mark(now Now, m *Mark) error {
 	return nil
 }
 
-// echo takes a proof: the parent held, when it answered probe n, all that was
-// acknowledged longer than its bound before, and by now that is here. It answered after
-// the probe was sent.
+// echo updates the child's staleness proof from e. When the parent answered the probe, it held every revocation
+// acknowledged more than e.Bound earlier, and it sent those records ahead of the echo. The parent answered after the
+// probe was sent, so the proof is dated e.Bound before the probe.
 func (c *Child) echo(now Now, e *Echo) error {
 	if e.N == 0 || e.N > c.probes || e.N+maxProbes <= c.probes {
 		return fmt.Errorf("%w: an echo of what was not asked", ErrUnexpected)
@@ -418,12 +420,12 @@ func (c *Child) echo(now Now, e *Echo) error {
 	}
 	c.told, c.failures, c.until = e.Told, 0, now.Steady+c.patience()
 	c.noteBound(now, e)
-	if !e.Known { // nor may it know the time
-		c.told.Kind = kind // that of the proof, which stands
+	if !e.Known { // a parent without a bound may also have a wrong clock
+		c.told.Kind = kind // the existing proof stays in effect, so keep its kind
 		return nil
 	}
 	if e.Kind != kind {
-		c.proof = Proof{} // a bound of another kind speaks of something else
+		c.proof = Proof{} // the old proof covers different revocations; see Told.Kind
 	}
 	clock := time.Duration(e.Clock) * time.Millisecond
 	c.skew = [2]time.Duration{
@@ -438,7 +440,7 @@ func (c *Child) echo(now Now, e *Echo) error {
 	return nil
 }
 
-// longer returns a duration that is at least as long as the one that was measured as d.
+// longer returns an upper bound on the true length of the measured duration d. See drift.
 func longer(d time.Duration) time.Duration { return d + d/drift }
 
 // Proof records a time as of which a set is known to have every revocation that the parents' staleness bounds

@@ -11,8 +11,7 @@ import (
 // Code is the result of a Write or a Use, as a Receipt carries it. 0 means success.
 type Code uint8
 
-// codes are the errors that callers can tell apart, at the number by which they
-// travel. None is ever taken out.
+// codes lists the errors that callers can tell apart, indexed by their wire code. Never remove or renumber an entry.
 var codes = [...]error{
 	1: rescind.ErrFull, 2: rescind.ErrNotReady, 3: rescind.ErrUnavailable, 4: rescind.ErrClosed, 5: rescind.ErrIsolated,
 	6: rescind.ErrUnconfirmed, 7: rescind.ErrConsumed, 8: rescind.ErrRevoked, 9: rescind.ErrStale,
@@ -40,7 +39,7 @@ func CodeOf(err error) (code Code, problem string) {
 			return Code(i), strings.TrimPrefix(strings.TrimPrefix(err.Error(), known.Error()), ": ")
 		}
 	}
-	return 3, err.Error() // not available: trying again is harmless
+	return 3, err.Error() // any other error becomes ErrUnavailable, which is safe to retry
 }
 
 // Outcome returns a Receipt that carries only err, which may be nil.
@@ -98,7 +97,7 @@ func (r *Receipt) Err() error {
 	return &remoteError{codes[r.Code], r.Problem}
 }
 
-// remoteError is an error of a member's with what that says of it.
+// remoteError is a sentinel error from a member, together with the member's description of the problem.
 type remoteError struct {
 	error
 	problem string
@@ -108,8 +107,8 @@ func (e *remoteError) Error() string { return e.error.Error() + ": " + e.problem
 
 func (e *remoteError) Unwrap() error { return e.error }
 
-// Is recognises the errors that refine an ErrFull or an ErrUndecided. They have no code of their own, so that
-// older followers still see the general error; the problem starts with their words.
+// Is recognises the errors that refine ErrFull or ErrUndecided. They have no wire code of their own, so that older
+// followers still see the general error. Instead, Is matches the start of the message.
 func (e *remoteError) Is(target error) bool {
 	switch target {
 	case rescind.ErrStoreFull, rescind.ErrTooManyWithdrawals:

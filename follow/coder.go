@@ -19,14 +19,14 @@ const (
 	maxHeld    = 4096
 	maxText    = 1024
 	maxNames   = 4096
-	maxPath    = 8 // relays between a follower and a member
+	maxPath    = 8 // the maximum number of relays between a follower and a member
 	maxSpan    = 100 * 365 * 24 * time.Hour
 )
 
 // ErrMalformed means that a frame is not in the form that Append writes.
 var ErrMalformed = errors.New("malformed frame")
 
-// kinds makes a frame of each kind, by its number.
+// kinds holds a constructor for each type of frame, indexed by the frame's kind byte.
 var kinds = [...]func() Frame{
 	1: func() Frame { return new(Hello) }, 2: func() Frame { return new(Welcome) }, 3: func() Frame { return new(Busy) },
 	4: func() Frame { return new(Records) }, 5: func() Frame { return new(Mark) },
@@ -211,8 +211,8 @@ func (f *Offer) code(c *coder) {
 	f.Cluster.code(c)
 }
 
-// coder writes fields to b, or reads them from it. So a frame has one description for
-// both. After the first failure it yields zeros.
+// coder either appends fields to b or parses them from b, so that one method per frame defines both directions. After
+// the first failure, reads yield zero values.
 type coder struct {
 	b      []byte
 	writes bool
@@ -229,8 +229,8 @@ func (c *coder) take(n int) []byte {
 	return p
 }
 
-// number refuses encodings that are longer than needed, so that every frame has one
-// form.
+// number codes an unsigned varint. It rejects encodings that are longer than needed, so that every frame has exactly
+// one encoding.
 func (c *coder) number(v *uint64) {
 	if c.writes {
 		c.b = binary.AppendUvarint(c.b, *v)
@@ -250,13 +250,13 @@ func (c *coder) flag(v *bool) {
 		n = 1
 	}
 	c.number(&n)
-	if !c.writes { // what is written may be read by others at the same time
+	if !c.writes { // encoding must not assign: other goroutines may be reading the frame
 		*v = n == 1
 	}
 	c.failed = c.failed || n > 1
 }
 
-// text is cut where it is too long.
+// text codes a string, and truncates it to maxText bytes when encoding.
 func (c *coder) text(v *string) {
 	n := c.count(min(len(*v), maxText), maxText, 1)
 	if c.writes {
@@ -266,7 +266,7 @@ func (c *coder) text(v *string) {
 	*v = string(c.take(n))
 }
 
-// span is a duration in whole microseconds, rounded up: never less than it is.
+// span codes a duration in whole microseconds. It rounds up, so that a staleness bound is never understated.
 func (c *coder) span(v *time.Duration) {
 	n := uint64((min(max(*v, 0), maxSpan) + time.Microsecond - 1) / time.Microsecond)
 	c.number(&n)
@@ -286,7 +286,7 @@ func (c *coder) instant(v *rescind.Millis) {
 }
 
 func (c *coder) ack(v *rescind.Ack) {
-	n := uint64(*v - rescind.AckAll) // the least
+	n := uint64(*v - rescind.AckAll) // AckAll is the smallest Ack, so n is not negative
 	c.number(&n)
 	if !c.writes {
 		*v = rescind.Ack(min(n, 2*rescind.MaxAckNodes)) + rescind.AckAll
@@ -318,7 +318,7 @@ func (c *coder) position(v *gossip.Position) {
 	c.number(&v.Seq)
 }
 
-// held are in ascending order of their origins, each of which occurs once.
+// held codes a version vector. Its origins must be in strictly ascending order.
 func (c *coder) held(all *[]gossip.StreamProgress) {
 	last := gossip.Origin(0)
 	each(c, all, maxHeld, 6, func(h *gossip.StreamProgress) {
@@ -331,8 +331,8 @@ func (c *coder) held(all *[]gossip.StreamProgress) {
 	})
 }
 
-// count is the length of a list, which must be at most limit and must fit what is
-// left, each element taking at least size bytes.
+// count codes the length of a list, which must not exceed limit. When decoding, the remaining input must also be long
+// enough for that many elements of size bytes each.
 func (c *coder) count(n, limit, size int) int {
 	v := uint64(n)
 	c.number(&v)

@@ -8,37 +8,39 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// A child compares its set with its parent's, for what the feed can't tell: memory that has
-// failed, or a mistake of ours. It subtracts the sum of each of its shards from the parent's.
-// Records that are on their way make another difference at each look. One that is the same at
-// two looks is real, and the child asks for that shard.
+// Anti-entropy: a child compares its set with its parent's to find losses that the feed cannot reveal, such as
+// corrupted memory or a bug. The child subtracts the checksum of each of its shards from the parent's. Records in
+// transit cause a difference that changes from one comparison to the next. A difference that is the same twice in a row
+// is real, and the child then asks for that shard.
 
 const (
 	numShards  = 256
 	shardShift = 56
 
 	compareEvery = 30 * time.Second
-	lookAgain    = time.Second // after a look that found something; a parent answers no faster
-	maxResend    = 16          // shards that one Compare asks for
+	lookAgain    = time.Second // the delay after a comparison found a difference; also a parent's rate limit
+	maxResend    = 16          // the maximum number of shards that one Compare asks for
 
-	// Shards are sent in parts of maxResent records, one for each probe: a megabit a second. All
-	// children of a parent together get one in resendEvery.
+	// A parent sends a shard in parts of maxResent records, one part per probe, which is a megabit a second. Across all
+	// its children, it sends at most one part every resendEvery.
 	maxResent   = 1 << 10
 	resendEvery = 5 * time.Millisecond
 
-	// sweptWithin is by when both sides have dropped what a withdrawal replaces.
+	// sweptWithin is how long both sides may take to drop the records that a withdrawal replaces.
 	sweptWithin = 30 * time.Second
 )
 
-// comparison is a child's side of it, over one connection.
+// comparison is a child's anti-entropy state for one connection.
 type comparison struct {
-	due     time.Duration     // the next Compare
-	asked   bool              // one is not answered yet
-	from    recordfmt.Bucket  // of that
-	again   bool              // it follows a look that found something
-	resend  []uint64          // for the next one
-	last    [numShards]uint64 // the differences at the last look
-	surplus [numShards]uint64 // those that a shard was sent for; if they stay, the child holds more
+	due    time.Duration     // when to send the next Compare
+	asked  bool              // a Compare is unanswered
+	from   recordfmt.Bucket  // the From of the latest Compare
+	again  bool              // the next Compare is an early repeat, because a difference was found
+	resend []uint64          // the shards to request in the next Compare
+	last   [numShards]uint64 // each shard's difference in the previous comparison
+	// The difference for which each shard was last requested. If it persists, the child has records that the parent
+	// lacks, and asking again would not help.
+	surplus [numShards]uint64
 }
 
 // ask returns the Compare that is due, or nil.
@@ -50,7 +52,7 @@ func (c *comparison) ask(now Now) *Compare {
 	return &Compare{From: c.from, Resend: c.resend}
 }
 
-// look takes both sides' sums, and returns whether to look again soon.
+// look compares the parent's shard sums with the child's, and reports whether to compare again soon.
 func (c *comparison) look(parents, own [numShards]uint64) (again bool) {
 	c.asked, c.resend = false, nil
 	suspect := false
@@ -67,7 +69,8 @@ func (c *comparison) look(parents, own [numShards]uint64) (again bool) {
 		}
 		c.last[shard] = d
 	}
-	c.again = len(c.resend) > 0 || suspect && !c.again // under load something is always on its way
+	// Repeat only once for a changing difference, because under load some records are always in transit.
+	c.again = len(c.resend) > 0 || suspect && !c.again
 	return c.again
 }
 
@@ -75,7 +78,7 @@ func (c *comparison) look(parents, own [numShards]uint64) (again bool) {
 func (p *Parent) compared(now time.Duration) Frame {
 	c := p.compare
 	if c == nil || now < p.compareAt {
-		return nil // the next probe brings it here again
+		return nil // the child's next probe causes another call
 	}
 	if len(c.Resend) == 0 {
 		p.compare, p.compareAt = nil, now+lookAgain

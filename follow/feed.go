@@ -11,7 +11,7 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// maxPoints is how many places of a feed are remembered at which a child may go on.
+// maxPoints is the maximum number of checkpoints that a feed keeps for children to resume from.
 const maxPoints = 128
 
 // Set is a node's set of revocations. *filter.Set implements it.
@@ -43,32 +43,32 @@ type FeedConfig struct {
 // Feed is the log of recent records that a node streams to its children. It is safe for concurrent use.
 type Feed struct {
 	cfg FeedConfig
-	id  uint64 // drawn, for cursors
+	id  uint64 // a random number that identifies this feed in cursors
 
 	mu      sync.Mutex
-	open    bool // the node holds all that it must, and takes children in
+	open    bool // the node's set is complete, so the feed accepts children
 	life    uint64
 	ring    ring
-	held    Vector // replaced and never changed
+	held    Vector // the vector from the latest Publish; replaced, never modified in place
 	whole   bool
-	heldAt  uint64 // where the feed was when held was stated
+	heldAt  uint64 // ring.end at the latest Publish
 	points  []point
-	tickets []ticket      // the latest
-	loading int           // children that are sent the whole set
-	taken   int           // children that are taken in
+	tickets []ticket      // the most recently finished snapshots of polling readers
+	loading int           // the number of snapshot transfers in progress
+	taken   int           // the number of accepted children
 	news    chan struct{} // closed when there is something to send
-	awaited bool          // by somebody
+	awaited bool          // News has handed out the current channel
 
 	cluster   Cluster // see Describe
 	described uint64  // counts the changes of cluster
 
-	resendAt time.Duration // see resendEvery
+	resendAt time.Duration // the earliest time for the next Shard frame; see resendEvery
 
 	outdated outdated
 }
 
-// point is a place in the feed at which the node held what a vector says, and no
-// record beyond it. So whoever holds as much lacks nothing of what came before.
+// point is a checkpoint: a position in the feed at which the node held exactly the records that the vector covers. A
+// child whose own vector covers that one has every earlier record, so it can resume at this position.
 type point struct {
 	at   uint64
 	held Vector
@@ -129,21 +129,22 @@ func (f *Feed) Publish(held []gossip.StreamProgress, whole bool) {
 	}
 }
 
-// sendCost is what sending a frame to one child may take of the time between two frames:
-// about five times what it does take, so that a parent has most of its time for others.
+// sendCost is the batching delay that each connected child adds. It is about five times the cost of sending one frame,
+// so a parent spends most of its time on other work.
 const sendCost = 40 * time.Microsecond
 
-// flushLocked returns how long records are gathered: the longer, the more children there are.
+// flushLocked returns how long records are batched before they are sent. The delay grows with the number of children.
 func (f *Feed) flushLocked() time.Duration { return min(time.Duration(f.taken)*sendCost, f.cfg.Flush) }
 
 func sameHeld(v Vector, held []gossip.StreamProgress) bool {
 	return slices.EqualFunc(v, held, func(a, b gossip.StreamProgress) bool { b.Entry = gossip.Position{}; return a == b })
 }
 
-// noteLocked remembers the place. Older ones become rarer.
+// noteLocked adds a checkpoint at the end of the feed. When there are too many, it drops every second checkpoint of the
+// older half.
 func (f *Feed) noteLocked() {
 	if n := len(f.points); n > 0 && f.points[n-1].at == f.ring.end {
-		return // whoever holds less may go on there
+		return // keep the existing checkpoint: its older vector lets more children resume
 	}
 	f.points = append(f.points, point{f.ring.end, f.held})
 	if len(f.points) > maxPoints {
@@ -184,7 +185,7 @@ func (f *Feed) wakeLocked() {
 	}
 }
 
-// placeLocked returns the latest place from which whoever holds v lacks nothing.
+// placeLocked returns the position of the latest checkpoint that v covers. A child with that vector can resume there.
 func (f *Feed) placeLocked(v Vector) (at uint64, ok bool) {
 	for _, p := range slices.Backward(f.points) {
 		if p.at < f.ring.start() {

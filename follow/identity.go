@@ -34,8 +34,8 @@ type Cluster struct {
 	// Feed fills them in.
 	Origins []uint64
 
-	MaxLifetime    time.Duration // of a token
-	MaxRevocations uint64        // the limit of the list
+	MaxLifetime    time.Duration // the members' maximum token lifetime
+	MaxRevocations uint64        // the maximum number of revocations that the members hold
 	Reachable      uint64        // how many members the describing member can reach, itself included
 }
 
@@ -118,7 +118,7 @@ func (c *Child) checkIdentity(parent string, theirs *Cluster) error {
 	return err
 }
 
-// describe takes a description from a parent whose identity has been checked.
+// describe adopts the cluster description d from a parent whose identity has been checked.
 func (c *Child) describe(d *Cluster) {
 	c.cluster, c.ready.Described = c.cluster.updated(d), true
 }

@@ -28,11 +28,11 @@ const (
 // outdated remembers the children and readers of a feed that do not enforce suspensions.
 type outdated struct {
 	mu    sync.Mutex
-	until map[string]time.Time // by description
+	until map[string]time.Time // the expiry of each entry, keyed by its description
 }
 
-// NoteOutdated records that a child or reader does not enforce suspensions. who describes it to an operator. The
-// feed forgets it at until, unless it is noted again.
+// NoteOutdated records that a child or reader does not enforce suspensions. The argument who is a description for
+// operators. The entry expires at the given time, unless another call renews it.
 func (f *Feed) NoteOutdated(who string, until time.Time) {
 	o := &f.outdated
 	o.mu.Lock()

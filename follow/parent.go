@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// maxSent is how many records one frame brings: 512 KiB.
+// maxSent is the maximum number of records in one frame: 512 KiB.
 const maxSent = 1 << 14
 
 // These errors end a Parent's connection.
@@ -29,12 +29,12 @@ var (
 type Parent struct {
 	feed  *Feed
 	child Hello
-	life  uint64 // of the feed
+	life  uint64 // Feed.life when the child was accepted
 
-	greeting []Frame // to be sent first
-	over     bool    // after that
+	greeting []Frame // the unsent frames of the answer to the Hello
+	over     bool    // the connection ends once the greeting is sent
 	greeted  bool
-	taken    bool // it counts in feed.taken
+	taken    bool // this connection is counted in Feed.taken
 
 	described uint64 // feed.described when the child was last sent a Cluster
 
@@ -42,23 +42,23 @@ type Parent struct {
 	delayed Frame // the frame to send after that key, or nil
 
 	snapshot *snapshot // nil unless the whole set is being sent
-	loaded   bool      // it has been, which is still to be said
-	base     Vector    // what the node held before it
+	loaded   bool      // the snapshot is complete, and the Mark that reports this is still unsent
+	base     Vector    // the node's vector when the snapshot began
 
-	at     uint64        // the next record of the feed
-	sent   Vector        // what the child was told that it holds
-	whole  bool          // the latest mark said so, and no record has followed
-	sentAt time.Duration // when records were, the last time
+	at     uint64        // the number of the next feed record to send
+	sent   Vector        // the positions that Marks have reported to the child
+	whole  bool          // the latest Mark had Whole set, and no record has followed it
+	sentAt time.Duration // when records were last sent
 
-	probe     *Probe // the latest that is to be answered
+	probe     *Probe // the latest unanswered probe, or nil
 	followers uint64
-	echo      *Echo // the answer, once the child has read up to echoAt
+	echo      *Echo // the pending echo, which is sent once at has reached echoAt
 	echoAt    uint64
 
-	compare   *Compare      // what is left to be answered of one
-	resentTo  uint64        // how far its first shard has been sent
-	compareAt time.Duration // when one may be answered again
-	probed    bool          // since a part of a shard was last sent
+	compare   *Compare      // the unanswered part of the child's Compare, or nil
+	resentTo  uint64        // the scan position within the shard compare.Resend[0]
+	compareAt time.Duration // the earliest time at which to answer the next Compare
+	probed    bool          // a probe has arrived since the last Shard frame was sent
 }
 
 // NewParent returns the parent's side of a new connection to a child.
@@ -109,12 +109,12 @@ func (p *Parent) Step(f Frame) error {
 		p.compare = f
 		return nil
 	case *Report, *Outdated:
-		return nil // it is for the caller
+		return nil
 	}
 	return fmt.Errorf("%w: %T", ErrUnexpected, f)
 }
 
-// greet takes the child in or turns it away.
+// greet accepts or rejects the child, and returns the frames that answer its Hello.
 func (p *Parent) greet() []Frame {
 	f, h := p.feed, p.child
 	path := f.tell().Path
@@ -195,26 +195,28 @@ func (p *Parent) afterGreeting(now time.Duration) (f Frame, again time.Duration,
 	if p.probe != nil && p.echo == nil {
 		p.echo, p.probe = &Echo{N: p.probe.N, Told: p.feed.tell()}, nil
 		p.feed.mu.Lock()
-		p.echoAt = p.feed.ring.end // after the bound was read: all that it speaks of came before
+		// Read the position after the bound, so that all records covered by the bound precede it.
+		p.echoAt = p.feed.ring.end
 		p.feed.mu.Unlock()
 	}
 	if f, again, err = p.follow(now); f == nil && again == 0 && err == nil {
-		f = p.compared(now) // news goes first
+		f = p.compared(now) // anti-entropy runs only when no new records are waiting
 	}
 	return f, again, err
 }
 
-// scan returns the next part of the set.
+// scan returns the next part of the snapshot.
 func (p *Parent) scan() Frame {
 	records, done := p.snapshot.next(p.feed)
 	if p.at = p.snapshot.at; done {
 		p.endScan()
 		p.loaded = true
 	}
-	return &Records{records[:min(len(records), maxRecords)]} // more would need digests that nobody's hash makes
+	// A part could exceed maxRecords only if far more digests shared a prefix than a hash produces.
+	return &Records{records[:min(len(records), maxRecords)]}
 }
 
-// follow returns what is new in the feed.
+// follow returns the next frame for a child that is not receiving a snapshot. Its results are those of Next.
 func (p *Parent) follow(now time.Duration) (Frame, time.Duration, error) {
 	f := p.feed
 	f.mu.Lock()

@@ -27,23 +27,22 @@ var (
 // members.
 const maxCursor = 4 << 10
 
-// Reading is the answer to a reader that polls instead of keeping a connection, such as a
-// program in another language that uses HTTP. Once a reader has merged all of its records,
-// it holds everything that the node held when it was asked, and therefore everything that
-// was acknowledged more than Bound before that.
+// Reading is the answer to a reader that polls instead of keeping a connection, such as an HTTP client in another
+// language. A reader that has merged all records of a Reading holds everything that the node held at the time of the
+// request. That includes every revocation acknowledged more than Bound before the request.
 type Reading struct {
 	Told
 	All   bool   // the records are the whole set, not only what is new
 	After string // the cursor for the next Read, at any node of the cluster
 
-	MaxLifetime time.Duration // of a token, as the members state it; 0: not stated
+	MaxLifetime time.Duration // the members' maximum token lifetime; 0 if they have not stated it
 
 	// LegacyKey is the digest key of the first release, or nil if no record needs it. See ReadLegacy.
 	LegacyKey *LegacyKey
 
 	feed     *Feed     // nil: the end has been read
-	at, end  uint64    // of the records of the feed, if not All
-	life     uint64    // of the feed, if All
+	at, end  uint64    // the range of feed records left to return; unused if All is set
+	life     uint64    // Feed.life when the snapshot began; this and the next fields need All
 	snapshot *snapshot // likewise
 	ticket   uint64    // likewise
 }
@@ -59,9 +58,9 @@ type cursor struct {
 	traits []uint64
 }
 
-// ticket says where in the feed a snapshot has ended. Its reader is given a cursor before that is known, so
-// that cursor has the ticket's id in place of the feed's. Once the ticket is forgotten, the position in the
-// streams decides, as at any other node.
+// ticket records the feed position at which a reader's snapshot ended. The reader gets its cursor before that position
+// is known, so the cursor carries the ticket's ID in place of the feed's ID. If the feed has since dropped the ticket,
+// the reader resumes by the cursor's vector, as it would at any other node.
 type ticket struct{ id, at uint64 }
 
 const maxTickets = 256
@@ -101,12 +100,13 @@ func parseCursor(s string) (p cursor, err error) {
 	return p, nil
 }
 
-// Read returns what the node has learned since after, the cursor of an earlier Reading, or
-// everything if after is "". If there is nothing new, it waits until there is or ctx ends.
-// Records that arrive within FeedConfig.Flush are returned together, so that readers do not
-// send one request per record under load. The caller must close the Reading. The error is
-// ErrOtherCluster if after came from a node of another cluster, and ErrLegacy while the node
-// holds revocations of the first release.
+// Read returns the records that the node has received since the cursor in the argument after, which comes from an
+// earlier Reading. An empty cursor asks for the whole set. If there is nothing new, Read waits until there is or ctx
+// ends. Records that arrive within FeedConfig.Flush are returned together, so that readers do not send one request per
+// record under load. The caller must close the Reading.
+//
+// The error is ErrOtherCluster if the cursor came from a node of another cluster, and ErrLegacy while the node holds
+// revocations of the first release.
 func (f *Feed) Read(ctx context.Context, after string) (*Reading, error) {
 	if f.legacyKey() != nil {
 		return nil, ErrLegacy
@@ -134,13 +134,13 @@ func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 	}
 	gathered := time.After(f.cfg.Flush)
 	for gathering := true; ; {
-		news := f.News() // before read, which then misses nothing
+		news := f.News() // subscribe before reading, so that no wake-up is missed
 		r, err := f.read(f.cfg.Tell(), after != "", from)
 		if err != nil || r.All || r.at < r.end && !gathering {
 			return r, err
 		}
 		if r.at < r.end {
-			news = nil // more is on its way
+			news = nil // records are waiting, so only the batching delay matters
 		}
 		select {
 		case <-news:
@@ -152,7 +152,8 @@ func (f *Feed) await(ctx context.Context, after string) (*Reading, error) {
 	}
 }
 
-// read returns what there is beyond from now. What told speaks of is in it.
+// read returns the records beyond the cursor, without waiting. The caller obtains told first, so the result includes
+// every record that told.Bound covers.
 func (f *Feed) read(told Told, resumes bool, from cursor) (*Reading, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -219,7 +220,7 @@ func (r *Reading) next() ([]rescind.Record, error) {
 	return records, nil
 }
 
-// scan returns the next part of the set.
+// scan returns the next part of the snapshot.
 func (r *Reading) scan() ([]rescind.Record, error) {
 	f := r.feed
 	records, done := r.snapshot.next(f)

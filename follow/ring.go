@@ -11,12 +11,11 @@ const (
 	maxRing = 1 << 17 // 4 MiB: two minutes of 1,000 revocations a second
 )
 
-// ring is the latest records of a feed, which are numbered from 0 on. Its zero value
-// is empty. It grows up to most records, or maxRing if that is 0, and then forgets the
-// oldest ones.
+// ring holds the latest records of a feed, numbered from 0. The zero value is an empty ring. The ring grows until it
+// reaches its limit, and then overwrites the oldest records.
 type ring struct {
-	records []rescind.Record // the one with number n is at n modulo the length
-	end     uint64           // the number of the next one
+	records []rescind.Record // record n is at index n modulo the length
+	end     uint64           // the number that the next record gets
 	held    int
 	most    int
 }
@@ -45,8 +44,8 @@ func (r *ring) grow(to int) {
 	r.records = grown
 }
 
-// from returns a copy of the records from a number on that is still held, at most so
-// many.
+// from returns a copy of the records that start at number n, limited to the count in most. The ring must still hold
+// record n.
 func (r *ring) from(n uint64, most int) []rescind.Record {
 	count := min(int(r.end-n), most)
 	copied := make([]rescind.Record, 0, count)

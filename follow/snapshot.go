@@ -4,16 +4,18 @@ import (
 	"rescind"
 )
 
-// snapshot reads the whole set in parts. What the feed takes in meanwhile goes between the parts once it
-// piles up. Else the feed would have forgotten it when a long snapshot ends, and the next one would begin.
+// snapshot reads the whole set in parts. When new records pile up in the feed during the transfer, the snapshot returns
+// them between its parts. Otherwise the feed could drop them before a long transfer ends, and the child would need yet
+// another snapshot.
 type snapshot struct {
 	at     uint64         // the first record of the feed that the snapshot may lack
-	cursor rescind.Digest // of the scan
-	fed    bool           // the last part came from the feed; the next does not, so that the snapshot ends
+	cursor rescind.Digest // where the scan of the set continues
+	// The last part came from the feed. The next part then comes from the set, so that the scan always progresses.
+	fed bool
 }
 
-// snapshotLocked takes one of FeedConfig.Snapshots, which endSnapshot gives back. What has come until here is in the set,
-// which is read from now on.
+// snapshotLocked starts a snapshot in one of the FeedConfig.Snapshots slots, which endSnapshot releases. Every record
+// that the feed has received so far is already in the set, so the scan will find it.
 func (f *Feed) snapshotLocked() *snapshot {
 	f.loading++
 	return &snapshot{at: f.ring.end}
@@ -36,8 +38,8 @@ func (s *snapshot) next(f *Feed) (records []rescind.Record, done bool) {
 	return records, done
 }
 
-// backlog returns the next records of the feed if they fill an eighth of it. If it has forgotten them, whoever
-// goes on from s.at finds that out.
+// backlog returns the next unsent records of the feed once they fill an eighth of its capacity. If the feed has already
+// dropped them, backlog returns nil, and the loss is detected when streaming resumes at s.at.
 func (s *snapshot) backlog(f *Feed) []rescind.Record {
 	f.mu.Lock()
 	defer f.mu.Unlock()

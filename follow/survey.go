@@ -10,7 +10,8 @@ import (
 // another one has offered a better bound, so a survey that finds nothing costs no transfer.
 
 const (
-	// staleAfter is the bound from which a parent is stale. A healthy member on a shared log states up to 2 s.
+	// A parent is stale if its staleness bound is staleAfter or more. A healthy member on a shared log reports up to 2
+	// s.
 	staleAfter = 3 * time.Second
 
 	// A parent is fresher if its bound is smaller by fresherBy, and equally stale if its bound is larger by at most
@@ -43,7 +44,7 @@ type Inquiry struct{ Hello }
 // Offer says what a parent could do for the child that sent an Inquiry.
 type Offer struct {
 	Name    string
-	Known   bool          // whether Bound has a meaning
+	Known   bool          // whether Bound is valid
 	Bound   time.Duration // the parent's staleness
 	Busy    bool          // the parent would turn the child away now
 	Cluster Cluster
@@ -75,15 +76,15 @@ type search struct {
 
 	running  bool          // a survey is under way
 	deferred bool          // that survey has found a better parent, which is busy
-	surveys  int           // how many have ended on this connection since the parent was last fresh
+	surveys  int           // the surveys completed on this connection since the parent was last fresh
 	due      time.Duration // the earliest time for the next survey
 
 	blindMoves int           // moves to a parent of unknown bound since a parent was last fresh
 	blindAt    time.Duration // the earliest time for the next such move
-	transfers  int           // of the whole set, since a parent was last fresh
+	transfers  int           // snapshots received since a parent was last fresh
 
 	settled  bool          // the child may be ready: its proof was fresh, or no better proof is available
-	settleAt time.Duration // when it is settled in any case; 0 before the first proof
+	settleAt time.Duration // when settled becomes true at the latest; 0 before the first proof
 }
 
 // noteBound records the bound that an echo states, and starts a survey if the parent is stale and one is due.

@@ -39,7 +39,8 @@ func holds(own, h gossip.StreamProgress) bool {
 	return own.Covers(h.Past) && (h.At.Seq == 0 || own.Covers(h.At))
 }
 
-// join returns v with what h says. v is not changed: others may read it.
+// join returns a copy of v that also covers the given positions. It does not modify v, which other goroutines may be
+// reading.
 func (v Vector) join(news []gossip.StreamProgress) Vector {
 	joined := slices.Clone(v)
 	for _, h := range news {
@@ -52,12 +53,13 @@ func (v Vector) join(news []gossip.StreamProgress) Vector {
 	return joined
 }
 
-// joinHeld returns what is held by whoever holds both. Whether an epoch has a base
-// is as the latest word says: it may have turned out that it has none.
+// joinHeld merges two positions in the same stream into the position of a node that holds the records of both. Within
+// one epoch, Based is taken from the newer report h, because the epoch may have turned out to have no base.
 func joinHeld(old, h gossip.StreamProgress) gossip.StreamProgress {
 	switch {
 	case h.At.Epoch < old.At.Epoch:
-		// To leave h out is not the safe side: a relay would let a child go on that lacks it.
+		// Ignoring h would be unsafe. A relay would understate what it holds, and so let a child resume that lacks h's
+		// records.
 		if !old.Covers(pastOf(h)) {
 			old.Past = pastOf(h)
 		}
@@ -67,13 +69,13 @@ func joinHeld(old, h gossip.StreamProgress) gossip.StreamProgress {
 		h.Past = later(h.Past, old.Past)
 		return h
 	case h.Based && h.Past == (gossip.Position{}):
-		return h // all that came before, wherever it ended
+		return h // h already covers all earlier epochs, wherever they ended
 	}
 	h.Past = later(h.Past, pastOf(old))
 	return h
 }
 
-// pastOf returns what h is worth once a later epoch has begun.
+// pastOf returns the position that h still proves once a later epoch has begun.
 func pastOf(h gossip.StreamProgress) gossip.Position {
 	if h.Based {
 		return later(h.Past, h.At)
@@ -88,7 +90,7 @@ func later(p, q gossip.Position) gossip.Position {
 	return p
 }
 
-// without returns what w says and v does not say in the same words.
+// without returns the entries of w that are missing from v or differ from v's.
 func (w Vector) without(v Vector) []gossip.StreamProgress {
 	var news []gossip.StreamProgress
 	for _, h := range w {

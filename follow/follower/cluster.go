@@ -31,8 +31,9 @@ func (n *Node) MaxLifetime() time.Duration {
 // parent has stated a lifetime, it is Config.MaxLifetime, or 30 days. It does not block.
 func (n *Node) ClusterLifetime() time.Duration { return n.replica.MaxLifetime() }
 
-// checkExpiry returns rescind.ErrNotReady if rev expires beyond the assumed lifetime and the node has had no parent
-// yet. The members' lifetime may be longer, so rev is not known to be invalid.
+// checkExpiry handles a revocation that is made before the node has had any parent. It returns rescind.ErrNotReady if
+// rev expires beyond the lifetime that the node assumes. The members' lifetime may be longer, so rev is not known to be
+// invalid.
 func (n *Node) checkExpiry(rev rescind.Revocation) error {
 	if n.linkState.Load().parent == "" && time.Until(rev.ExpiresAt) > n.ClusterLifetime()+rescind.MaxLeeway {
 		return fmt.Errorf("%w: no parent has stated the maximum token lifetime yet%s", rescind.ErrNotReady, n.why())
@@ -63,7 +64,7 @@ type conflicts struct {
 	changed notice // the latest change of the members' lifetime
 }
 
-// refuse reports a parent of another cluster.
+// refuse records and logs that the child has rejected a parent of another cluster.
 func (l *link) refuse(err error) {
 	c := &l.conflicts
 	c.refused, c.orphaned = notice{err.Error(), replica.SteadyClock()}, true

@@ -34,7 +34,7 @@ type Node struct {
 
 	feed         *follow.Feed // nil if this node is not a relay
 	readerTokens []string
-	followers    *stream.Server // likewise
+	followers    *stream.Server // nil if this node is not a relay
 
 	readyCh chan struct{}
 	alive   context.Context // ends with the node
@@ -175,7 +175,7 @@ func (n *Node) now() follow.Now {
 // not block, and retains none of t's strings.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
-// CheckWithin is like Check, but returns Stale instead of Valid if this node may lag by more than most.
+// CheckWithin is like Check, but returns Stale instead of Valid if this node may lag by more than the given duration.
 func (n *Node) CheckWithin(t rescind.Token, most time.Duration) rescind.Verdict {
 	v, _ := n.replica.CheckWithin(&t, most)
 	return v
@@ -307,7 +307,8 @@ func (n *Node) Close() (err error) {
 // auditShards is the number of shards audited per sweep: the whole set in half a minute.
 const auditShards = 9
 
-// sweep drops the records that have expired by the members' time, and audits the set.
+// sweep periodically drops expired records, judged by the time that the members report. It also checks the set for
+// memory corruption.
 func (n *Node) sweep(ctx context.Context) {
 	tick := time.NewTicker(replica.SweepEvery)
 	defer tick.Stop()

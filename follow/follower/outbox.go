@@ -26,9 +26,10 @@ type pendingWrite struct {
 	record        rescind.Record // the join of all calls for the digest
 	open          openExpiry     // from the latest call that named no expiry
 	administrator bool
-	ack           rescind.Ack // the callers' ack: an explicit ack replaces AckDefault, and both replace AckLocal
+	// The strongest ack that a caller asked for: an explicit ack replaces AckDefault, and both replace AckLocal.
+	ack rescind.Ack
 
-	requests int  // queued or under way; a background retry starts only at 0
+	requests int  // requests that are queued or in flight; a background retry starts only at 0
 	listed   bool // in outbox.retries
 	overdue  bool // a call has failed to deliver the record
 	invalid  bool // a member has rejected the record as invalid
@@ -46,7 +47,7 @@ func (p *pendingWrite) write(ack rescind.Ack) *follow.Write {
 // expires. A refusal never removes an entry: the record cannot be taken out of the set again,
 // and the operator may yet fix the cause. writes.mu guards the outbox.
 type outbox struct {
-	ledger *replica.Ledger // each entry keeps one call open there
+	ledger *replica.Ledger // each entry counts as one unfinished call in the ledger
 	log    *slog.Logger
 
 	byDigest  map[rescind.Digest]*pendingWrite
@@ -55,13 +56,13 @@ type outbox struct {
 
 	overdue  int    // how many entries are overdue
 	refusal  string // a member's latest refusal; empty while no entry is overdue
-	refusals int    // how many since overdue was last 0, for sampling the log
+	refusals int    // the refusals since overdue was last 0, for sampling the log
 
 	drained chan struct{} // created when the shutdown starts, and closed once the outbox is empty
 }
 
-// add enters a revocation, applies it, and counts one request for it. If the outbox is full,
-// add does nothing and returns nil.
+// add records a revocation in the outbox, calls apply, and counts one request for the entry. If the outbox is full, add
+// does nothing and returns nil.
 func (o *outbox) add(w *follow.Write, apply func()) *pendingWrite {
 	d := w.Record.Digest
 	p := o.byDigest[d]

@@ -52,9 +52,9 @@ func (n *Node) revoke(ctx context.Context, rev rescind.Revocation, ack rescind.A
 	}
 	w := &follow.Write{Record: record, Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
 	receipt, err := n.write(ctx, &request{write: w, open: open}, func() { n.replica.Merge(record, true) })
-	// A relay's followers normally get the record after a member has stored it. If no member answers, the
-	// relay sends the record itself, but only when it is stale, and its followers with it. A fresh follower
-	// would treat the record as durable and refuse the retry of the logout.
+	// A relay's followers normally get the record after a member has stored it. If no member answers, the relay sends
+	// the record itself, but only while the relay is stale, which makes its followers stale too. A fresh follower would
+	// treat the record as durable and refuse the retry of the logout.
 	if n.feed != nil && errors.Is(err, rescind.ErrPending) && !n.FreshWithin(replica.DoubtAfter) {
 		n.feed.Append(record)
 	}
@@ -119,7 +119,7 @@ func (n *Node) Consume(ctx context.Context, t rescind.Token, mode rescind.Mode) 
 		if _, used := f.Record.Use(); f.Covers && used {
 			return rescind.ErrConsumed
 		}
-		if f.Covers { // members may not know it yet
+		if f.Covers { // reject here, because the members may not have this revocation yet
 			return rescind.ErrRevoked
 		}
 		if f.Digest != (rescind.Digest{}) {
@@ -160,7 +160,7 @@ func (n *Node) accepting() error {
 	switch s := n.linkState.Load(); {
 	case n.alive.Err() != nil:
 		return rescind.ErrClosed
-	case s.clockOff != 0: // "now" would be wrong
+	case s.clockOff != 0: // a wrong clock would give the record wrong timestamps
 		return fmt.Errorf("%w: its clock is %v off its parent's", rescind.ErrNotReady, s.clockOff.Abs().Round(time.Second))
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// Suspend has a member suspend a subject; see cluster.Node.Suspend. It returns that member's receipt once the
-// suspension has arrived here, or else with a warning.
+// Suspend asks a member to suspend a subject; see cluster.Node.Suspend. It waits for the suspension to reach this
+// follower, and returns the member's receipt. If the wait times out, the receipt carries a warning.
 //
 // Unlike Revoke, Suspend has no effect while no member is reachable, and the follower does not retry it. A member
 // may have to refuse a suspension, and a late retry could undo a later reinstatement. If no member answers, the error
@@ -25,7 +25,7 @@ func (n *Node) Suspend(ctx context.Context, s rescind.Suspension, ack rescind.Ac
 	return n.decide(ctx, s.Key(), d, ack)
 }
 
-// Reinstate has a member lift the suspension of a subject; see cluster.Node.Reinstate. It needs a reachable member,
+// Reinstate asks a member to lift the suspension of a subject; see cluster.Node.Reinstate. It needs a reachable member,
 // as Suspend does.
 func (n *Node) Reinstate(ctx context.Context, r rescind.Reinstatement, ack rescind.Ack) (rescind.Receipt, error) {
 	d, err := n.replica.Reinstatement(r, ack, n.wallClock())
@@ -41,7 +41,7 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 	return n.replica.SuspendedUntil(issuer, subject, n.wallClock())
 }
 
-// decide sends d to a member, which gives it its final stamp.
+// decide sends the suspension or reinstatement d to a member, which assigns its final timestamp.
 func (n *Node) decide(
 	ctx context.Context, key rescind.Key, d recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {
@@ -51,7 +51,7 @@ func (n *Node) decide(
 	w := &follow.Write{Record: d.Record(), Administrator: rescind.ByAdministrator(ctx), Ack: n.replica.Ack(ack)}
 	receipt, err := n.write(ctx, &request{write: w}, nil)
 	if invalid, ok := errors.AsType[*rescind.InvalidError](err); ok && invalid.Field == "expires_at" {
-		// Only a member that takes the decision for a revocation objects to how long it is kept.
+		// Only an old member, which mistakes the decision for a revocation, objects to its expiry.
 		return rescind.Receipt{}, fmt.Errorf("%w: upgrade the members first", rescind.ErrMemberTooOld)
 	}
 	if errors.Is(err, rescind.ErrPending) {

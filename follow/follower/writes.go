@@ -15,7 +15,7 @@ import (
 
 const (
 	maxKept     = 1 << 16 // bounds the pending revocations, and separately the unsent requests
-	maxUnderWay = 1000    // requests that await an answer; a parent takes 1,024
+	maxUnderWay = 1000    // the maximum number of unanswered requests; a parent allows 1,024
 )
 
 // request is one write or one use of a one-time token, on its way to a member.
@@ -33,7 +33,7 @@ type request struct {
 	pending *pendingWrite
 
 	sentUnder time.Duration // the maximum token lifetime when the write was last sent
-	shortened bool          // that lifetime has cut short an expiry that the caller had named
+	shortened bool          // sentUnder was too short for the expiry that the caller had named
 }
 
 func (q *request) reply(r *follow.Receipt) {
@@ -43,9 +43,9 @@ func (q *request) reply(r *follow.Receipt) {
 	}
 }
 
-// writes is the queue between a follower's callers and its link. A revocation made here is
-// sent until a member has it. The use of a one-time token is sent once, because a member could
-// not distinguish a second one from a theft. All methods are safe for concurrent use.
+// writes is the queue between a follower's callers and its link. A revocation made here is sent until a member has it.
+// The use of a one-time token is sent once, because a member could not distinguish a retry from the replay of a stolen
+// token. All methods are safe for concurrent use.
 type writes struct {
 	replica *replica.Replica
 	wake    chan struct{} // signals the link that something may be due

@@ -11,8 +11,8 @@ import (
 	"rescind/internal/promtable"
 )
 
-// Of returns the metrics of n, for a registry of the caller's. Each scrape asks n.Status once.
-// Package token/tokenmetrics has those of verifiers and issuers.
+// Of returns a collector of n's metrics for the caller to register. Each scrape calls n.Status once. Package
+// token/tokenmetrics provides the metrics of verifiers and issuers.
 func Of(n *follower.Node) prometheus.Collector { return promtable.Of(n.Status, ofFollower) }
 
 type (

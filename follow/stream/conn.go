@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// writeWait is how long the other side may take to read what one call of Send
-	// brings: at most 512 KiB and little beside it.
+	// writeWait is how long the peer may take to read the frames of one Send, which are little more than 512 KiB at
+	// most.
 	writeWait = 10 * time.Second
 
-	// maxQuestion bounds a frame of a follower's, in bytes: a Hello with a full vector.
+	// maxQuestion is the maximum size in bytes of a frame from a follower. It fits a Hello with a full vector.
 	maxQuestion = 256 << 10
 
-	// keepBuffer is up to what size a buffer for frames is used again.
+	// keepBuffer is the capacity of the largest frame buffer that is returned to the pool.
 	keepBuffer = 1 << 20
 )
 
@@ -31,7 +31,7 @@ const (
 type Conn struct {
 	conn net.Conn
 	in   *bufio.Reader
-	most int // bytes of a frame of the other side's
+	most int // the maximum size in bytes of a received frame
 
 	address string // the parent's address, if a Dialer made the connection
 }
@@ -59,7 +59,7 @@ func (c *Conn) Send(frames ...follow.Frame) error {
 		*b = follow.Append(append(*b, 0, 0, 0, 0), f)
 		binary.BigEndian.PutUint32((*b)[at:], uint32(len(*b)-at-4)) // #nosec G115 -- bounded by what a frame may hold
 	}
-	_ = c.conn.SetWriteDeadline(time.Now().Add(writeWait)) // it fails only if Write does
+	_ = c.conn.SetWriteDeadline(time.Now().Add(writeWait)) // if this fails, Write fails too
 	if _, err := c.conn.Write(*b); err != nil {
 		return fmt.Errorf("send on the feed: %w", foreign(err))
 	}
@@ -78,7 +78,7 @@ func (c *Conn) Receive() (follow.Frame, error) {
 	}
 	b := buffers.Get().(*[]byte)
 	defer release(b)
-	// Memory is taken as the bytes come, not as they are promised.
+	// Grow the buffer as bytes arrive, so that a false length prefix cannot force a large allocation.
 	for *b = (*b)[:0]; len(*b) < int(n); {
 		have, more := len(*b), min(int(n)-len(*b), 64<<10)
 		*b = slices.Grow(*b, more)[:have+more]
@@ -101,8 +101,8 @@ func (c *Conn) Close() error { return c.conn.Close() }
 // RemoteAddr returns the address of the other side.
 func (c *Conn) RemoteAddr() net.Addr { return c.conn.RemoteAddr() }
 
-// foreign says in words of ours that the other side has refused our key, which TLS
-// tells by an alert behind the handshake.
+// foreign wraps err in ErrForeign if the peer has rejected this node's key. TLS reports such a rejection as an alert
+// after the handshake.
 func foreign(err error) error {
 	if text := err.Error(); strings.Contains(text, "tls: bad certificate") {
 		return fmt.Errorf("%w (%w)", ErrForeign, err)

@@ -16,17 +16,17 @@ import (
 	"rescind/internal/netpolicy"
 )
 
-// dialWait bounds a connection from the look-up of its name to the proof of the key.
+// dialWait limits one Dial, from the DNS lookup to the end of the TLS handshake.
 const dialWait = 5 * time.Second
 
-// A parent that has not answered within attemptDelay may hang, so the next one is tried beside it
-// (RFC 8305 section 5).
+// A parent that has not answered within attemptDelay may hang, so Dial tries the next one in parallel (RFC 8305 section
+// 5).
 const (
 	attemptDelay = 250 * time.Millisecond
 	maxAttempts  = 3
 )
 
-// dnsPrefix marks a name all of whose addresses are parents.
+// dnsPrefix marks a DNS name that stands for one parent per address.
 const dnsPrefix = "dns+"
 
 // CheckAddress returns an error unless address has the form host:port or dns+name:port.
@@ -41,11 +41,11 @@ func CheckAddress(address string) error {
 // Dialer connects to a different parent on each call of Dial. Except for Survey, its methods are not safe for
 // concurrent use.
 type Dialer struct {
-	addresses []string // as they were set
+	addresses []string // as configured, before DNS resolution
 	settings  *tls.Config
-	all       []string // of this round
-	round     []string // the end of all, which is still to be tried before any is tried again
-	last      string   // that was tried
+	all       []string // the resolved addresses of the current round
+	round     []string // the suffix of d.all that this round has not tried yet
+	last      string   // the address of the most recently finished attempt
 }
 
 // NewDialer returns a Dialer for the parents at addresses, each of which must pass [CheckAddress].
@@ -76,7 +76,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 			return nil, err
 		}
 	}
-	// Those that are tried beside the first may have had their turn in this round.
+	// Parallel attempts may fall back on addresses that this round has already tried.
 	idle := slices.Concat(d.round, d.all[:len(d.all)-len(d.round)])
 	type attempt struct {
 		address string
@@ -84,7 +84,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 		err     error
 	}
 	done, open := make(chan attempt), 0
-	defer func() { // ends those that were slower
+	defer func() { // cancel the slower attempts and close their connections
 		cancel()
 		for range open {
 			if late := <-done; late.conn != nil {
@@ -118,7 +118,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 				return nil, failed
 			}
 			if !errors.Is(a.err, ErrForeign) {
-				idle = append(idle, a.address) // it may be starting
+				idle = append(idle, a.address) // the parent may still be starting, so try it again
 			}
 		case <-pace.C:
 			due = true
@@ -129,7 +129,7 @@ func (d *Dialer) Dial(ctx context.Context) (*Conn, error) {
 func (d *Dialer) connect(ctx context.Context, address string) (*Conn, error) {
 	tcp, err := (&net.Dialer{Control: netpolicy.NarrowSegments}).DialContext(ctx, "tcp", address)
 	if err != nil {
-		return nil, err // it names the operation and the address
+		return nil, err // err already names the operation and the address
 	}
 	conn := tls.Client(tcp, d.settings)
 	if err := conn.HandshakeContext(ctx); err != nil {
@@ -151,7 +151,7 @@ func (d *Dialer) resolve(ctx context.Context) ([]string, error) {
 			all = append(all, a)
 			continue
 		}
-		host, port, _ := net.SplitHostPort(name) // see CheckAddress
+		host, port, _ := net.SplitHostPort(name) // NewDialer has validated the address
 		found, err := net.DefaultResolver.LookupHost(ctx, host)
 		if err != nil {
 			failed = errors.Join(failed, fmt.Errorf("resolve the parents' addresses: %w", err))
@@ -167,14 +167,14 @@ func (d *Dialer) resolve(ctx context.Context) ([]string, error) {
 	return all, nil
 }
 
-// newRound looks the parents up again.
+// newRound resolves the parents' addresses again and starts a new round of attempts.
 func (d *Dialer) newRound(ctx context.Context) error {
 	all, err := d.resolve(ctx)
 	if err != nil {
 		return err
 	}
 	if all[0] == d.last {
-		slices.Reverse(all) // it may be the one that has just been given up
+		slices.Reverse(all) // do not start with the parent that the child may just have left
 	}
 	d.all, d.round = all, all
 	return nil

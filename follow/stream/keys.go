@@ -18,7 +18,7 @@ import (
 	"rescind/internal/userfile"
 )
 
-// How the text of a key begins, so that people and secret scanners know what it is.
+// These prefixes start the text form of a key, so that people and secret scanners can recognise it.
 const (
 	followerPrefix = "rescind-follower-1:"
 	relayPrefix    = "rescind-relay-1:"
@@ -30,10 +30,10 @@ type Keys struct {
 	Digests [32]byte // the key for the digests of revocations
 
 	child  [ed25519.SeedSize]byte
-	parent ed25519.PublicKey // of all parents of the cluster
-	own    []byte            // its seed; nil: this node can't be a parent
+	parent ed25519.PublicKey // the public key that all parents of the cluster share
+	own    []byte            // the seed of the parents' private key; nil if this node cannot be a parent
 
-	// also are the keys that a parent accepts beside these while the cluster's key is changed.
+	// also holds the other keys that a parent accepts during a rotation of the cluster key.
 	also []Keys
 }
 
@@ -119,16 +119,17 @@ func parseKey(text string) (Keys, error) {
 // CanListen reports whether a node with these keys can be a parent.
 func (k Keys) CanListen() bool { return k.own != nil }
 
-// protocol is what both sides must name, so that nobody takes this for HTTPS.
+// protocol is the ALPN name of the feed, which keeps it from being mistaken for HTTPS.
 const protocol = "rescind-feed"
 
 // ErrForeign means that the other side does not have this cluster's key.
 var ErrForeign = errors.New("the other side does not have this cluster's key: compare the keys and cluster.name")
 
-// settings returns those of one side, which has seed and talks to whoever has peer.
+// settings returns the TLS configuration for one side of a connection. That side's private key comes from seed, and it
+// accepts only the public key peer.
 func settings(seed []byte, peer ed25519.PublicKey) (*tls.Config, error) {
 	key := ed25519.NewKeyFromSeed(seed)
-	// Nobody reads the certificate: TLS wants one to carry the key.
+	// The certificate exists only because TLS needs one to carry the public key. Its other fields are never checked.
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
 	cert, err := x509.CreateCertificate(nil, template, template, key.Public(), key)
 	if err != nil {

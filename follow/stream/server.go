@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	greetWait  = 5 * time.Second // from the connection to the end of the hello
-	closeWait  = time.Second     // for what followers have asked, and for them to read
+	greetWait  = 5 * time.Second // the time from accepting a connection to receiving its Hello
+	closeWait  = time.Second     // the time that Close allows for finishing and answering requests
 	sayingWait = 10 * time.Second
 )
 
@@ -87,9 +87,9 @@ type Server struct {
 	log      *slog.Logger
 	said     telemetry.LogLimiter
 
-	ctx     context.Context // ends when followers shall go
+	ctx     context.Context // ends when Close tells the followers to leave
 	stop    context.CancelFunc
-	over    context.Context // ends closeWait later, and with it all that goes on
+	over    context.Context // ends closeWait after ctx, and aborts all remaining work
 	end     context.CancelFunc
 	running sync.WaitGroup
 
@@ -135,7 +135,7 @@ func (s *Server) Close() error {
 	defer s.end()
 	defer time.AfterFunc(closeWait, s.end).Stop()
 	s.running.Wait()
-	if errors.Is(err, net.ErrClosed) { // it may be called again
+	if errors.Is(err, net.ErrClosed) { // Close may be called more than once
 		return nil
 	}
 	return err
@@ -147,7 +147,7 @@ func (s *Server) accept() {
 		switch {
 		case errors.Is(err, net.ErrClosed):
 			return
-		case err != nil: // too many open files, say
+		case err != nil: // for example, too many open files
 			s.say("could not accept a connection from a follower", err)
 			select {
 			case <-time.After(100 * time.Millisecond):
@@ -166,7 +166,7 @@ func (s *Server) accept() {
 		s.running.Go(func() {
 			defer conn.Close()
 			child, hello := s.greet(conn)
-			room.Release(from, 1) // it is not a stranger any more, or gone
+			room.Release(from, 1) // the handshake has succeeded or failed
 			if child == nil {
 				return
 			}
@@ -178,7 +178,7 @@ func (s *Server) accept() {
 	}
 }
 
-// greet lets a follower in that shows the key, and returns nil for others.
+// greet authenticates a follower and reads its Hello. It returns nil if that fails or the server is full.
 func (s *Server) greet(tcp net.Conn) (*session, *follow.Hello) {
 	ctx, cancel := context.WithTimeout(s.ctx, greetWait)
 	defer cancel()
@@ -234,7 +234,7 @@ func (s *Server) leave(c *session) {
 	delete(s.children, c)
 }
 
-// limiter bounds what is done to n a second, and as many at once; 0 is not a bound.
+// limiter returns a rate limiter for n events per second, with a burst of n. 0 means no limit.
 func limiter(n int) *rate.Limiter {
 	if n == 0 {
 		return rate.NewLimiter(rate.Inf, 0)

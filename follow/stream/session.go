@@ -16,22 +16,22 @@ import (
 )
 
 const (
-	// quietFor is how long a follower that has the whole set may send nothing. It
-	// sends four probes a second.
+	// quietFor is the read timeout for a follower that has loaded the whole set. A healthy follower sends four probes a
+	// second.
 	quietFor = 30 * time.Second
 
-	// reportWithin is how soon one report follows another while all is well.
+	// reportWithin is the longest gap between two Reports of a healthy follower.
 	reportWithin = time.Second
 
 	// outdatedFor is how long after its last frame a follower is reported as too old to enforce suspensions.
 	outdatedFor = 10 * time.Second
 
-	// loadFor is how long it may take to read the whole set, at most.
+	// loadFor is the longest time that a follower may take to read a snapshot.
 	loadFor = 15 * time.Minute
 
-	maxWrites  = 1024    // of one follower, that are not answered yet
-	maxAtOnce  = 32      // frames of one Send
-	largeFrame = 1 << 10 // records, behind which a Send ends
+	maxWrites  = 1024    // unanswered requests per follower
+	maxAtOnce  = 32      // frames per Send
+	largeFrame = 1 << 10 // a frame with this many records is sent without further batching
 	maxWait    = time.Minute
 )
 
@@ -43,18 +43,18 @@ type session struct {
 	address string
 	since   time.Duration
 	below   atomic.Int64
-	report  atomic.Pointer[report] // the latest; nil: none yet
+	report  atomic.Pointer[report] // the latest Report, or nil
 
 	mu     sync.Mutex // guards parent
 	parent *follow.Parent
 
 	stepped chan struct{}     // holds one token when parent has something to answer
-	answers chan follow.Frame // of writes; it has room for all that may be under way
-	writes  chan struct{}     // one for each that is under way
+	answers chan follow.Frame // receipts to send; it has capacity for every request in progress
+	writes  chan struct{}     // a semaphore with one token per request in progress
 	rate    *rate.Limiter
 }
 
-// report is a Report, and when it came.
+// report is a follow.Report with its time of arrival.
 type report struct {
 	follow.Report
 	at time.Duration
@@ -73,7 +73,7 @@ func (s *session) follower(now time.Duration) Follower {
 	f := Follower{Name: s.name, Address: s.address, Since: now - s.since, Below: int(s.below.Load())}
 	if r := s.report.Load(); r != nil {
 		f.Staleness, f.Known, f.Oldest = r.Behind, true, r.Oldest
-		if late := now - r.at; late > reportWithin { // it hangs, and falls behind
+		if late := now - r.at; late > reportWithin { // a follower that stops reporting is assumed to fall behind
 			f.Staleness, f.Oldest.Behind = r.Behind+late, r.Oldest.Behind+late
 		}
 	}
@@ -87,7 +87,7 @@ func (s *session) run(ctx context.Context, hello *follow.Hello) error {
 	defer s.parent.Close()
 	var reading sync.WaitGroup
 	defer reading.Wait()
-	defer s.conn.Close() // ends what follows
+	defer s.conn.Close() // unblocks the reading goroutine
 	defer context.AfterFunc(s.server.over, func() { s.conn.Close() })()
 	if err := s.step(hello); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (s *session) run(ctx context.Context, hello *follow.Hello) error {
 	return err
 }
 
-// read takes what the follower sends.
+// read handles the follower's frames until the connection fails.
 func (s *session) read() error {
 	wait := loadFor
 	for {
@@ -152,7 +152,7 @@ var (
 		"writes in progress")
 )
 
-// refused says why nothing more is done for the follower now, or returns nil.
+// refused returns the error with which to reject the follower's next request, or nil if the request is allowed.
 func (s *session) refused() error {
 	switch {
 	case s.server.cfg.ReadOnly:
@@ -163,12 +163,14 @@ func (s *session) refused() error {
 	return nil
 }
 
-// serve does what a follower asks of the members, beside everything else.
+// serve runs a follower's Write or Use in a new goroutine, and queues the receipt.
 func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) *follow.Receipt) {
 	select {
 	case s.writes <- struct{}{}:
 	default:
-		return // its answer would find no room; it keeps to the bound, if it is one of ours
+		// Drop the request, because s.answers has no capacity for its receipt. A correct follower never exceeds
+		// maxWrites.
+		return
 	}
 	if err := s.refused(); err != nil {
 		code, problem := follow.CodeOf(err)
@@ -176,7 +178,7 @@ func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) 
 		return
 	}
 	s.server.running.Go(func() {
-		// What was begun goes on when the follower is gone: it asks again.
+		// A request runs to completion even if the follower disconnects. The follower will repeat an unanswered Write.
 		ctx, cancel := context.WithTimeout(s.server.over, min(max(wait, time.Millisecond), maxWait))
 		defer cancel()
 		r := do(ctx)
@@ -185,7 +187,7 @@ func (s *session) serve(id uint64, wait time.Duration, do func(context.Context) 
 	})
 }
 
-// write sends what there is to send.
+// write sends frames and receipts to the follower until the connection must end.
 func (s *session) write(ctx context.Context) error {
 	age := s.server.cfg.MaxAge
 	old := time.NewTimer(age*2/3 + rand.N(age*2/3))
@@ -193,14 +195,14 @@ func (s *session) write(ctx context.Context) error {
 	again := time.NewTimer(0)
 	defer again.Stop()
 	for {
-		news := s.server.cfg.Feed.News() // before Next, which then misses nothing
+		news := s.server.cfg.Feed.News() // subscribe before flushing, so that no wake-up is missed
 		wait, err := s.flush()
 		if err != nil {
 			return errors.Join(err, s.bye(err.Error()))
 		}
 		if wait > 0 {
 			again.Reset(wait)
-			news = nil // what comes meanwhile goes with what waits
+			news = nil // records that arrive during the wait join the same batch
 		}
 		select {
 		case <-news:
@@ -211,7 +213,8 @@ func (s *session) write(ctx context.Context) error {
 				return err
 			}
 		case <-old.C:
-			if len(s.writes) > 0 { // the answers would be lost, and with them who used up a token
+			// Closing now would lose the pending receipts, and a follower would not learn whether it consumed a token.
+			if len(s.writes) > 0 {
 				old.Reset(10 * time.Millisecond)
 				break
 			}
@@ -220,7 +223,7 @@ func (s *session) write(ctx context.Context) error {
 			if s.server.ctx.Err() == nil {
 				return context.Cause(ctx)
 			}
-			for len(s.writes) > 0 { // all are answered soon, see Server.Close
+			for len(s.writes) > 0 { // Server.Close cancels these requests after closeWait
 				if err := s.answer(<-s.answers); err != nil {
 					return err
 				}
@@ -237,8 +240,8 @@ func (s *session) answer(a follow.Frame) error {
 
 func (s *session) bye(why string) error { return s.conn.Send(&follow.Bye{Reason: why}) }
 
-// flush sends all that the parent has for the follower by now, and returns how long to
-// wait for more; 0: until something happens.
+// flush sends every frame that is ready for the follower. It returns how long to wait before the next flush, or 0 to
+// wait for the next event.
 func (s *session) flush() (wait time.Duration, err error) {
 	var frames []follow.Frame
 	for {

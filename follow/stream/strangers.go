@@ -11,24 +11,26 @@ import (
 )
 
 const (
-	// maxHandshake bounds what a connection brings before it has shown the key, in bytes. Left to
-	// itself, crypto/tls would buffer far more than the 1.9 kB that a follower sends.
+	// maxHandshake is how many bytes a client may send before it has authenticated. Without a limit, crypto/tls would
+	// buffer far more than the 1.9 kB that a follower sends.
 	maxHandshake = 16 << 10
 
-	maxHandshakes = 512  // at one time in each room of the lobby
-	maxAcquainted = 4096 // addresses in one generation
+	maxHandshakes = 512  // concurrent handshakes in each of the lobby's two pools
+	maxAcquainted = 4096 // addresses in each of the two maps of acquaintances
 )
 
 var errHandshake = errors.New("the handshake is too long")
 
-// strangerConn yields maxHandshake bytes until it is admitted. One goroutine reads at a time.
+// strangerConn is a connection from which at most maxHandshake bytes can be read until admitted is set. Only one
+// goroutine may read at a time.
 type strangerConn struct {
 	net.Conn
 	read     int
 	admitted bool
 }
 
-// Read stops at the bound, so that what a follower sends right behind its handshake waits for it.
+// Read shortens a read that would cross the limit instead of failing it. Frames that a follower sends right after its
+// handshake then stay in the socket until the connection is admitted.
 func (c *strangerConn) Read(p []byte) (int, error) {
 	if c.admitted {
 		return c.Conn.Read(p)
@@ -41,22 +43,23 @@ func (c *strangerConn) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// lobby bounds the connections that have not said hello yet. Known addresses have a second room, since
-// every follower is sent away after a while and must connect anew. It is safe for concurrent use.
+// lobby limits the connections that have not sent a Hello yet. Addresses that have authenticated before get a second
+// pool of slots, because every follower must reconnect periodically and a flood must not lock it out. A lobby is safe
+// for concurrent use.
 type lobby struct {
 	forAll, forKnown *admission.Limiter
 	known            acquaintances
 }
 
 func newLobby(log *slog.Logger) *lobby {
-	silent := slog.New(slog.DiscardHandler) // whoever finds no place there may still find one in forAll
+	silent := slog.New(slog.DiscardHandler) // a full forKnown is not worth logging: forAll may have a slot
 	return &lobby{
 		forAll:   admission.NewLimiter("connections to the feed that have not shown their key", maxHandshakes, log),
 		forKnown: admission.NewLimiter("connections to the feed from addresses of followers", maxHandshakes, silent),
 	}
 }
 
-// enter takes a place, and returns the room to give it back to, or nil if there is none.
+// enter acquires a handshake slot and returns the pool to release it to. It returns nil if no slot is free.
 func (l *lobby) enter(from netip.Addr) *admission.Limiter {
 	switch {
 	case l.known.has(from) && l.forKnown.TryAcquire(from, 1):
@@ -67,7 +70,7 @@ func (l *lobby) enter(from netip.Addr) *admission.Limiter {
 	return nil
 }
 
-// acquaintances are the latest addresses from which the key was shown. The zero value is ready for use,
+// acquaintances holds the addresses from which clients have recently authenticated. The zero value is ready for use,
 // and safe for concurrent use.
 type acquaintances struct {
 	mu            sync.Mutex
