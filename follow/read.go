@@ -40,11 +40,11 @@ type Reading struct {
 	// LegacyKey is the digest key of the first release, or nil if no record needs it. See ReadLegacy.
 	LegacyKey *LegacyKey
 
-	feed     *Feed     // nil: the end has been read
-	at, end  uint64    // the range of feed records left to return; unused if All is set
-	life     uint64    // Feed.life when the snapshot began; this and the next fields need All
-	snapshot *snapshot // likewise
-	ticket   uint64    // likewise
+	feed     *Feed  // nil: the end has been read
+	at, end  uint64 // the range of feed records left to return; unused if All is set
+	life     uint64 // Feed.life when the snapshot began; this and the next fields need All
+	snapshot *snapshot
+	ticket   uint64
 }
 
 // cursor says how far a reader has read: its place in one node's feed, and, for all other
