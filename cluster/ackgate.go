@@ -6,14 +6,16 @@ import (
 	"rescind"
 )
 
-// ackGate delays the confirmation of a revocation while this node may not know all members, or they may not know it.
+// ackGate delays the confirmation of a revocation in two cases: this node may not know all members yet, or the members
+// may not know this node yet.
 //
 // In an open cluster, a node knows only the members that it has heard from. The gate therefore guarantees two things:
 //
-//   - After a restart, the node acknowledges nothing until a peer has echoed its heartbeat. Until then, no peer's
-//     staleness bound covers this node's records.
-//   - An empty or incomplete member list does not satisfy ack=all or ack=majority. Both wait until the node is ready
-//     and has met a member, and ack=majority also needs half as many peers as there are seeds.
+//   - After a restart, the node acknowledges nothing until a peer has answered one of its heartbeats. Before that, the
+//     peers may not know that this node is running, so their staleness bounds would ignore its records.
+//   - An empty or incomplete member list does not satisfy ack=all or ack=majority. Both levels wait until the node is
+//     ready and has met a member. For ack=majority, the number of acknowledging peers must also be at least half the
+//     number of configured seed addresses.
 //
 // An ackGate is immutable and safe for concurrent use.
 type ackGate struct {
@@ -36,8 +38,8 @@ func dependsOnMembers(ack rescind.Ack) bool {
 	return ack == rescind.AckAll || ack == rescind.AckMajority
 }
 
-// guard adds two conditions to the waiter w. The method blockedBy has to report no obstacle, and this node has to know
-// enough peers for the acknowledgement level in the parameter ack.
+// guard makes the waiter w stricter. Besides its usual acknowledgements, w then waits until blockedBy reports no
+// obstacle. For ack=all and ack=majority, w also waits until this node knows enough peers.
 func (g ackGate) guard(w *ackWaiter, ack rescind.Ack) {
 	if dependsOnMembers(ack) && !g.state.isReady() && g.expectsPeers {
 		w.need = g.countOnceReady(ack)

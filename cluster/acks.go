@@ -14,10 +14,12 @@ import (
 // ackWaiter tracks one call of Revoke until its record is durable on enough nodes.
 type ackWaiter struct {
 	start time.Time
-	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Its caller holds mu.
+	need  func(*ackWaiter) bool // need reports whether enough peers have acknowledged. Call it with mu held.
 
-	stored    chan struct{} // This channel is closed when this node has stored the record.
-	confirmed chan struct{} // Closed when enough peers have the record. Read it only after stored is closed.
+	stored chan struct{} // This channel is closed when this node has stored the record.
+	// This channel is closed when enough peers have the record. Do not read the field before the channel stored is
+	// closed.
+	confirmed chan struct{}
 
 	mu      sync.Mutex               // This mutex guards the fields below.
 	seq     uint64                   // The record's sequence number in this node's stream, or 0 until it has one.
@@ -25,8 +27,8 @@ type ackWaiter struct {
 	by      []rescind.NodeAck        // The peers' acknowledgements that have arrived so far.
 	origins []gossip.Origin          // origins[i] is the ID of the peer that sent the acknowledgement by[i].
 	missing map[gossip.Origin]string // The names of the members that have not acknowledged yet.
-	// static is true if Config.Members is set. The map in the field missing may then use a placeholder ID as the key for a
-	// member that has never been reached.
+	// static is true if Config.Members is set. A configured member that has never been reached has no known ID, so the
+	// map ackWaiter.missing lists it under a placeholder ID.
 	static bool
 }
 
@@ -86,9 +88,8 @@ type ackTracker struct {
 	unsaved []*ackWaiter // waiters whose records are not on this node's disk yet, by sequence number
 	waiting map[*ackWaiter]bool
 
-	// started is a ring buffer, indexed by sequence number, of the times at which recent calls of Revoke began.
-	// last is the latest sequence number. measured holds, for each peer, the highest sequence number whose delay
-	// has been recorded.
+	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
+	// number.
 	started  [1 << 14]time.Time
 	last     uint64
 	measured map[gossip.Origin]uint64
@@ -173,8 +174,8 @@ func (t *ackTracker) Acked(a gossip.PeerAck, window *telemetry.Histogram) {
 	t.measure(a, now, window)
 }
 
-// Meet starts measuring the propagation delay of new members. It skips records from before a member joined, because
-// their delay would measure catch-up rather than propagation.
+// Meet starts measuring the propagation delay to each member that is new in the list. Records from before a member
+// joined are not measured, because their delay would show how long the member took to catch up.
 func (t *ackTracker) Meet(members []gossip.Member) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -267,7 +268,7 @@ func (w *ackWaiter) acked(a gossip.PeerAck, now time.Time) (done bool) {
 	select {
 	case <-w.stored:
 		w.settle()
-	default: // the record is not on this node's disk yet; Durable will confirm it
+	default: // This node has not stored the record yet. ackTracker.Durable confirms w later.
 	}
 	return w.done
 }
@@ -279,5 +280,5 @@ func (t *ackTracker) Leave(w *ackWaiter) {
 	delete(t.waiting, w)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.done = true // keeps Durable from adding w to t.waiting later
+	w.done = true // Without this, a later call of Durable would add w to t.waiting again.
 }

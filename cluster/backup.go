@@ -48,9 +48,10 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (records int, err error)
 	return out.WriteSet(ctx, n.set, rescind.MillisOf(n.cfg.Now()))
 }
 
-// Restore merges a backup of a member or a follower of this cluster, which is safe at any time:
-// a merge never undoes a revocation. Restore returns once all records are as durable as Config.Ack requires. They
-// replicate like any revocation. A backup holds only revocations, so the node keeps its identity.
+// Restore merges a backup into this node. The backup may come from a member or a follower of this cluster. Restoring is
+// safe at any time, because a merge never undoes a revocation. The records replicate like new revocations, and Restore
+// returns once they are as durable as Config.Ack requires. A backup holds only revocations, so the node keeps its
+// identity.
 //
 // An error from package backup means that the file belongs to another cluster, uses a retired key, is truncated or
 // is forged. The authentic records before the error have been merged. Any other error is one that Revoke can
@@ -149,8 +150,8 @@ func (s *recordSet) addRestored(rec rescind.Record) (rescind.Record, error) {
 	return s.add(rec)
 }
 
-// backupSeal returns the encryption keys for backups, and the key fingerprint that identifies this cluster. Backups
-// that were made with a retired cluster key can be decrypted only if retired is true.
+// backupSeal returns the encryption keys for backups, and the key fingerprint that identifies this cluster. If the
+// parameter retired is true, the keys also decrypt backups that were made before a rotation of the cluster key.
 func (c Config) backupSeal(retired bool) (backupKeys, [16]byte, error) {
 	sealers, err := c.sealers("backup")
 	ring := c.ring()

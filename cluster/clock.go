@@ -46,13 +46,15 @@ func (s *nodeState) wallAhead() time.Duration {
 // negative if the clock has been set back.
 func (s *nodeState) clockStepSince(v *view) time.Duration { return s.wallAhead() - v.wallAhead }
 
-// clockJumped reports whether the wall clock has been adjusted by more than the permitted skew since v was made.
+// clockJumped reports whether the wall clock has been set forward or back by more than rescind.MaxClockSkew since the
+// view v was created.
 func (s *nodeState) clockJumped(v *view) bool {
 	return s.clockStepSince(v).Abs() > rescind.MaxClockSkew
 }
 
-// expiryTime returns the current time for the purpose of expiring records. trusted reports whether that time is
-// reliable enough to delete expired records: the node has no peers, or most members agree with this machine's clock.
+// expiryTime returns the time against which the node judges whether records have expired. The result trusted says
+// whether that time is reliable enough to delete them. It is true if the node has no peers, or if most members agree
+// with this machine's clock.
 func (s *nodeState) expiryTime() (at rescind.Millis, trusted bool) {
 	v := s.latest()
 	if v == nil {

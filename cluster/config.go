@@ -23,10 +23,11 @@ type Config struct {
 	// name.
 	Name string
 
-	// Key is the cluster's secret: the result of [LoadKey], or 32 random bytes. Stored revocations depend on it, so
-	// change it only with 'rescind keys cluster'. After that command, the key file lists several keys, and Key must
-	// hold the whole file, which is what LoadKey then returns. Empty means a publicly known key, which restricts the
-	// node to loopback addresses.
+	// Key is the cluster's secret: the result of [LoadKey], or 32 random bytes. Empty means a publicly known key, which
+	// restricts the node to loopback addresses.
+	//
+	// Stored revocations depend on the key, so change it only with 'rescind keys cluster'. That command leaves several
+	// keys in the key file. Key must then hold the whole file, and LoadKey returns it in that form.
 	Key []byte
 
 	// TransportKeys encrypt gossip and NATS traffic, and have 32 bytes each. The node encrypts with the first key
@@ -58,14 +59,18 @@ type Config struct {
 	// follower instead; see Followers. 0 means 64. MaxMembers has no effect if Members is set.
 	MaxMembers int
 
-	// JoinTimeout is how long a starting node looks for a peer before it becomes ready with only the revocations on its
-	// own disk. There are two exceptions. A node that has reached a peer stays unready until it has synchronised. A node
-	// whose data directory is empty, or was never fully synchronised, becomes ready without a peer only if the transports
-	// confirm that no other node exists, or if Bootstrap is set. 0 means 10 s; the maximum is one hour.
+	// JoinTimeout is how long a starting node looks for a peer. If it finds none, the node becomes ready with only the
+	// revocations on its own disk. 0 means 10 s; the maximum is one hour.
+	//
+	// The timeout does not apply once the node has reached a peer: the node then stays unready until it has
+	// synchronised.
+	//
+	// The timeout is also not enough if the data directory is empty or was never fully synchronised. Without a peer,
+	// such a node becomes ready only if the transports confirm that no other node exists, or if Bootstrap is set.
 	JoinTimeout time.Duration
 
-	// Bootstrap declares that this node is the first of its cluster, so it may become ready with an empty or
-	// incomplete data directory even though its seeds do not answer. Bootstrap has no effect once the node has
+	// Bootstrap declares that this node is the first of its cluster. The node may then become ready with an empty or
+	// incomplete data directory, even though no node in Gossip.Join answers. Bootstrap has no effect once the node has
 	// reached a peer, or has detected a node with a different key.
 	//
 	// If Members is set, Bootstrap lets a majority of the members create the cluster while the others are
@@ -163,16 +168,18 @@ type OneTime struct {
 
 // Gossip configures the memberlist transport.
 type Gossip struct {
-	Bind      string   // host:port to listen on, UDP and TCP; port 0 picks one
-	Advertise string   // host:port at which peers reach this node; empty derives it from Bind
-	Join      []string // seeds, as host:port, dns+name:port or dnssrv+name; retried indefinitely
+	Bind      string // host:port to listen on, UDP and TCP; port 0 picks one
+	Advertise string // host:port at which peers reach this node; empty derives it from Bind
+	// Join lists nodes to contact when joining (seeds). Each is host:port, dns+name:port or dnssrv+name. The node
+	// retries them indefinitely.
+	Join []string
 
-	// Regional declares that members in other regions are reachable only through NATS, so the node does not report
-	// it as a problem when gossip cannot reach them.
+	// Regional declares that members in other regions are reachable only through NATS. The node then does not warn when
+	// gossip cannot reach those members.
 	Regional bool
 
-	// MaxStreamBytes limits the total memory that incoming connections may use before they have proved that they
-	// have the key. 0 means 64 MiB.
+	// MaxStreamBytes limits the total memory that incoming connections may use before they have authenticated with the
+	// cluster key. 0 means 64 MiB.
 	MaxStreamBytes int64
 }
 

@@ -14,7 +14,9 @@ import (
 // counters counts events since the node started. The whole node shares one instance, which is safe for concurrent use.
 type counters struct {
 	Counts[atomic.Uint64]
-	nextVersion atomic.Uint64 // Counts messages in the next protocol version, only to rate-limit their logging.
+	// nextVersion counts the messages from nodes that speak the next protocol version. It serves only to limit how
+	// often such messages are logged.
+	nextVersion atomic.Uint64
 
 	accepted [recordfmt.NumScopes]atomic.Uint64 // The revocations that this node accepted, by scope.
 
@@ -48,7 +50,8 @@ func (c *counters) acceptedByScope() map[rescind.Scope]uint64 {
 	return accepted
 }
 
-// countSent counts an outgoing repair request, snapshot request or anti-entropy message.
+// countSent updates the counters for an outgoing message. Only requests for missing records, requests for snapshots and
+// anti-entropy messages are counted.
 func (c *counters) countSent(b gossip.Body, bytes int) {
 	switch b.(type) {
 	case *gossip.RangeRequest:

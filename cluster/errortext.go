@@ -26,8 +26,8 @@ func withFieldNames(text string) string {
 // word matches one word, which may be the name of a setting, a host name or a path.
 var word = regexp.MustCompile(`[\w./-]*\w`)
 
-// phrases rewrites whole phrases of an error text. It handles the phrases that would make no sense if only the
-// setting's name were replaced by a field's name.
+// phrases replaces whole phrases in an error text. These phrases would make no sense if only the setting's name were
+// swapped for a field's name.
 var phrases = strings.NewReplacer(
 	"checks.on-stale is reject", "Config.RejectStale is set",
 	"set cluster.follow", "use package follower",

@@ -79,8 +79,8 @@ func (n *Node) SetTransportKeys(keys [][]byte) error {
 	return nil
 }
 
-// CheckTransportKeys returns an error if keys are not valid transport keys for a cluster whose Config.Key is
-// clusterKey.
+// CheckTransportKeys returns an error if the given keys are not valid as Config.TransportKeys. The parameter clusterKey
+// is the cluster's Config.Key.
 func CheckTransportKeys(clusterKey []byte, keys [][]byte) error {
 	if slices.ContainsFunc(keys, Config{Key: clusterKey}.ring().IsRetired) {
 		return errors.New("cluster: a transport key is a retired key of the cluster; rotate the transport keys first")

@@ -22,12 +22,13 @@ type staticMode struct {
 	state *nodeState
 	disk  *diskStorage
 
-	// A majority of the members has stored this node's records up to the sequence number storedByMajority, and all
-	// members have stored them up to storedByAll. Only the loop writes these two fields.
+	// These two fields are sequence numbers of this node's records. A majority of the members has stored every record
+	// up to storedByMajority, and all members have stored every record up to storedByAll. Only the event loop writes
+	// them.
 	storedByMajority, storedByAll atomic.Uint64
 
 	quorum   *gossip.Quorum // The cached result of Core.Quorum.
-	quorumAt time.Duration  // The time at which quorum was computed.
+	quorumAt time.Duration  // The time at which the field quorum was computed.
 }
 
 // quorumEvery is how often a ready node recomputes the quorum state that Status shows.
@@ -105,8 +106,8 @@ func (m *staticMode) currentQuorum(core *gossip.Core, now time.Duration) *gossip
 	return m.quorum
 }
 
-// quorumTracker is implemented by the mode whose acknowledgements depend on majorities of a fixed list. Only the loop
-// calls its methods.
+// quorumTracker is the extra interface of staticMode, in which a majority of Config.Members must acknowledge a record.
+// Only the event loop calls its methods.
 type quorumTracker interface {
 	trackStored(core *gossip.Core) (changed bool)
 	currentQuorum(core *gossip.Core, now time.Duration) *gossip.Quorum
@@ -166,12 +167,13 @@ func (n *Node) AcceptLoss(ctx context.Context) error {
 	return nil
 }
 
-// SetMembers changes Config.Members while the node runs. Call it with the same names on every member that stays in the
-// cluster. The members then add or remove one name at a time until the list equals names; Status().Quorum shows the
-// progress. Each step needs a majority of the list both before and after that step, so the members that stay must be a
-// majority of the old list.
+// SetMembers changes Config.Members while the node runs. Call it with the same list on every member that stays in the
+// cluster. The members then add or remove one name at a time until they reach the new list; Status().Quorum shows the
+// progress. Each step needs a majority of the members both before and after that step, so the members that stay must be
+// a majority of the old list.
 //
-// names must include this node. If the node started without Config.Members, only a restart can set a member list.
+// The new list must include this node. If the node started without Config.Members, only a restart can set a member
+// list.
 func (n *Node) SetMembers(ctx context.Context, names []string) error {
 	changed := n.cfg
 	changed.Members = sorted(names)
@@ -186,12 +188,12 @@ func (n *Node) SetMembers(ctx context.Context, names []string) error {
 
 // Forget removes an unreachable member without waiting for Config.ForgetAfter. It applies only to a cluster without
 // Config.Members. The member then stops counting in this node's staleness bound and in the ack levels "all" and
-// "majority". The parameter name is the member's name or its origin. Call Forget on every node, because the removal is
-// not replicated.
+// "majority". The parameter name is the member's name or its ID (Member.Origin). Call Forget on every node, because the
+// removal is not replicated.
 //
-// The removal is stored with the next commit, and ends when the member becomes reachable again. While the member is
-// removed, this node lacks any revocations that only that member holds. The staleness bound does not reveal that these
-// revocations are missing.
+// The removal becomes durable with the node's next write to its storage. It is undone when the member becomes reachable
+// again. While the member is removed, this node lacks any revocations that only that member holds, and its staleness
+// bound does not reveal that they are missing.
 //
 // The error is a *rescind.InvalidError if the member is unknown or reachable, or if Config.Members is set.
 func (n *Node) Forget(ctx context.Context, name string) error {

@@ -25,11 +25,11 @@ type mode interface {
 	// boundKind returns which acknowledged revocations the staleness bound covers.
 	boundKind() BoundKind
 
-	// requireAcks sets the condition under which w has enough acknowledgements for ack.
+	// requireAcks configures the waiter w to wait for the acknowledgements that the given ack level requires.
 	requireAcks(w *ackWaiter, ack rescind.Ack)
 
-	// memberList returns the member names to send to followers, including this node's. listID identifies a static
-	// list, and is 0 in the other modes.
+	// memberList returns the member names to send to followers, including this node's name. If Config.Members is set,
+	// listID is a hash of the names. Otherwise listID is 0.
 	memberList() (names []string, listID uint64)
 
 	// Only the loop's goroutine calls newCore, decideReady and completeAsOf.
@@ -41,8 +41,8 @@ type mode interface {
 	// if the node turns out to have no peer to catch up with.
 	decideReady(core *gossip.Core, v *view) (reasons []Reason, ready bool)
 
-	// completeAsOf returns a time such that the set holds every record that was acknowledged before it. known is false if
-	// the node cannot state such a time.
+	// completeAsOf returns the time up to which this node's set is complete: the set holds every record that was
+	// acknowledged before that time. The result known is false if the node cannot state such a time.
 	completeAsOf(core *gossip.Core, now time.Duration) (asOf time.Duration, known bool)
 }
 
@@ -84,8 +84,8 @@ func (standaloneMode) decideReady(core *gossip.Core, _ *view) ([]Reason, bool) {
 
 // openMode is the mode of a cluster whose members are the nodes that can reach each other.
 //
-// It guarantees that a node becomes ready only after it has caught up with a peer, has established that it is the
-// first node, or has waited for Config.JoinTimeout with a complete data directory.
+// In this mode, a node becomes ready in one of three ways. It catches up with a peer, it establishes that it is the
+// first node, or it has a complete data directory and finds no peer within Config.JoinTimeout.
 type openMode struct {
 	cfg     Config
 	state   *nodeState
@@ -93,7 +93,7 @@ type openMode struct {
 	network *network
 	log     *slog.Logger
 
-	loadedAt     time.Duration // The time at which the storage was loaded, which starts the join timeout.
+	loadedAt     time.Duration // When the storage finished loading. Config.JoinTimeout counts from then.
 	warnedNoPeer bool          // The node has logged that it serves without having reached a peer.
 }
 
@@ -222,7 +222,7 @@ func (m *sharedLogMode) newCore(cfg gossip.Config, set *filter.Set) (*gossip.Cor
 	return core, err
 }
 
-// reportProgress passes to the core how far the node has read each origin's records from the shared log.
+// reportProgress tells the protocol core how far this node has read each member's records from the shared log.
 func (m *sharedLogMode) reportProgress(core *gossip.Core) {
 	positions, asOf := m.stream.Held()
 	m.readAsOf = max(m.readAsOf, asOf)

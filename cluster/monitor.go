@@ -61,18 +61,19 @@ type Queue struct {
 
 func queueOf[T any](name string, ch chan T) Queue { return Queue{name, len(ch), cap(ch)} }
 
-// MaxLagged limits Member.Lags to the first MaxLagged entries of Status.Members.
+// MaxLagged is the number of members for which Member.Lags is computed. They are the first entries of Status.Members.
 const MaxLagged = gossip.MaxLagged
 
 // Lag is how far one member is behind in storing the revocations that another member accepted. It is computed from the
-// lagging member's latest heartbeat. Under load, it therefore includes revocations accepted after that heartbeat.
+// lagging member's latest heartbeat. Under load it overstates the lag, because revocations accepted after that
+// heartbeat count as missing.
 type Lag struct {
 	Records uint64 // How many records the lagging member lacks from the other member's current process run.
 	Earlier bool   // The lagging member may also lack records from before the other member's last restart.
 	Unheard bool   // The other member's heartbeats do not reach the lagging member.
 }
 
-// coreStats holds the protocol statistics in a view. Only Status reads them.
+// coreStats holds a snapshot of the protocol core's statistics. Only Status reads them.
 type coreStats struct {
 	compared   gossip.CompareStats
 	replays    gossip.Replayed
@@ -125,7 +126,7 @@ type monitor struct {
 	gapLengths  *telemetry.Histogram // The time from detecting a gap in a peer's stream to closing it.
 
 	sampledAt     time.Duration // The time of the last staleness sample.
-	lagsAt        time.Duration // The time at which lags was computed.
+	lagsAt        time.Duration // The time at which the field lags was computed.
 	lags          map[gossip.Origin][]gossip.Lag
 	gaps          gaps
 	memberStates  memberStates
@@ -141,8 +142,8 @@ func newMonitor(state *nodeState, s storage, n *network, o *oneTimeTokens, event
 	}
 }
 
-// sampleStaleness records the current staleness bound if a sample is due. Call it before publishing a new view, which
-// can lower the bound, so that the samples include the peaks.
+// sampleStaleness records the current staleness bound if a sample is due. Publishing a new view of the cluster can
+// lower the bound, so call sampleStaleness first. Otherwise the samples would miss the peaks.
 func (m *monitor) sampleStaleness(now time.Duration) {
 	if now-m.sampledAt < stalenessEvery {
 		return
@@ -153,7 +154,8 @@ func (m *monitor) sampleStaleness(now time.Duration) {
 	}
 }
 
-// observe fills in v.stats, publishes an event for each member whose state has changed, and measures gaps.
+// observe copies the core's statistics into v.stats, and publishes an event for each member whose state has changed. It
+// also measures how long records from each peer stay missing.
 func (m *monitor) observe(core *gossip.Core, v *view) {
 	if m.lagsAt == 0 || v.at-m.lagsAt >= lagsEvery {
 		m.lags, m.lagsAt = core.Lags(v.members), v.at
@@ -264,9 +266,9 @@ func (m *monitor) fillStatus(s *Status, delays map[gossip.Origin]rescind.Histogr
 // gaps maps each peer from which this node is missing records (a gap) to the time at which the gap was first seen.
 type gaps map[gossip.Origin]time.Duration
 
-// update starts timing each new gap. For each gap that has closed, it adds the gap's duration to the histogram named
-// ended. If a member has been removed, update discards that member's gap without measuring it, because the gap never
-// closed.
+// update measures how long records from each peer stay missing. It notes when such a gap opens, and adds the gap's
+// duration to the given histogram when it closes. The gap of a removed member is discarded without being measured,
+// because it never closed.
 func (g gaps) update(now time.Duration, members []gossip.Member, ended *telemetry.Histogram) {
 	if len(g) > 0 {
 		listed := make(map[gossip.Origin]bool, len(members))
@@ -320,8 +322,8 @@ func stateOf(m gossip.Member) MemberState {
 	return MemberUnreachable
 }
 
-// memberOf converts m to its public form. age is the age of the view that m comes from, and durable is the sequence
-// number of the last record that this node has stored in its own stream.
+// memberOf converts m to its public form. The parameter age is the time since m was copied from the protocol core. The
+// parameter durable is the sequence number of the last record that this node has accepted and stored.
 func memberOf(m gossip.Member, age time.Duration, durable uint64) Member {
 	return Member{
 		Name: m.Name, Origin: m.Origin.String(), Epoch: m.Epoch, State: stateOf(m), Protocol: m.Protocol,

@@ -46,13 +46,14 @@ type network struct {
 	counters *counters
 	log      *slog.Logger
 
-	keysMu sync.Mutex // This mutex makes each change of the transport keys atomic with respect to other changes.
+	keysMu sync.Mutex // This mutex serialises changes of the transport keys.
 	sealer *transport.Ring
 	guard  transport.Guard // The guard rejects duplicates and replays.
 
 	transports []messageTransport
-	memberlist *transport.Memberlist // The gossip entry of transports, or nil if gossip is off.
-	rotation   atomic.Uint64         // A round-robin counter that picks the transport for large messages.
+	// The memberlist transport, which is also in the slice above; nil if gossip is off.
+	memberlist *transport.Memberlist
+	rotation   atomic.Uint64 // A round-robin counter that picks the transport for large messages.
 
 	inbox   inbox
 	changed chan struct{} // A signal on changed tells the loop that a transport has gained or lost a connection.
@@ -137,9 +138,9 @@ var plaintexts = sync.Pool{New: func() any { return new([]byte) }}
 // smallMessage is the largest message, in bytes, that fits into one datagram.
 const smallMessage = 1200
 
-// send encrypts a message and gives it to the transports. Broadcasts and small messages go over all transports, and
-// the first copy to arrive wins. A large message, which is always the answer to a request, goes over one transport.
-// The transports take turns, so that a retry uses another route.
+// send encrypts a message and gives it to the transports. Broadcasts and small messages go over all transports, and the
+// receiver uses the first copy that arrives. A large message, which is always the answer to a request, goes over only
+// one transport. The transports take turns with large messages, so that a retry uses another route.
 func (n *network) send(out gossip.Outgoing) {
 	buffer := plaintexts.Get().(*[]byte)
 	defer plaintexts.Put(buffer)
@@ -173,7 +174,7 @@ func (n *network) send(out gossip.Outgoing) {
 }
 
 // receive handles an encrypted message. The parameter via is the name of the transport that delivered the message.
-// receive keeps no reference to the slice sealed after it returns.
+// receive does not retain the message's bytes after it returns.
 func (n *network) receive(via string, sealed []byte) {
 	telemetry.MarkStage(n.cfg.Name, telemetry.Arrived)
 	path := pathOf(via)
@@ -222,7 +223,8 @@ func pathOf(via string) int {
 	return 1
 }
 
-// handleUndecodable counts and logs a message that has the right key but that gossip.Decode has rejected with err.
+// handleUndecodable counts and logs a message that decrypted correctly but could not be decoded. err is the error from
+// gossip.Decode.
 func (n *network) handleUndecodable(path int, sealed, plain []byte, err error) {
 	switch {
 	case errors.Is(err, gossip.ErrNextVersion):
@@ -300,8 +302,9 @@ func (n *network) seedsTried() bool { return n.memberlist == nil || n.memberlist
 // peer's last message. A running peer makes contact every few seconds.
 const foreignKeyFor = time.Minute
 
-// survey reports what the transports know about other nodes. alone means that there is no other node, not even one
-// with another protocol version. foreignKey means that a node with another key has made contact recently.
+// survey reports what the transports know about other nodes. The result alone is true if they found no other node, not
+// even one with another protocol version. The result foreignKey is true if a node with a different cluster key has made
+// contact recently.
 func (n *network) survey() (alone, foreignKey bool) {
 	alone = n.lastOtherVersion.Load() == 0
 	lastForeign := time.Unix(0, n.lastForeignKey.Load())
@@ -364,7 +367,7 @@ type arrival struct {
 // inbox queues received messages for the loop.
 type inbox struct {
 	messages chan arrival
-	bytes    atomic.Int64 // The total size of the queued messages. It can briefly be too high, never too low.
+	bytes    atomic.Int64 // The total size of the queued messages. It may briefly be too high, but is never too low.
 }
 
 // put queues a message, and reports false if the inbox is full.

@@ -20,7 +20,8 @@ import (
 
 // Node is one member of the cluster. All its methods are safe for concurrent use.
 type Node struct {
-	cfg      Config // The configuration at start. For the settings that SetPolicy changes, use state.currentPolicy.
+	// The configuration at start. SetPolicy does not update it; state.currentPolicy has the current settings.
+	cfg      Config
 	log      *slog.Logger
 	started  time.Duration // When the node started, on the monotonic clock.
 	counters *counters
@@ -213,8 +214,8 @@ func (n *Node) run(ctx context.Context) {
 // be revoked is Revoked even while the node is not ready or is stale. No token is Valid while most members disagree
 // with this machine's clock, because the token's times were verified against that clock.
 //
-// Check does no I/O and never waits. It allocates only when it adds a frequently seen client and signing key to a
-// cache. It does not retain the strings in t, so they may point into a buffer that the caller reuses.
+// Check does no I/O and never waits. It allocates only when it caches the lookup for a frequently seen pair of client
+// and signing key. It does not retain the strings in t, so they may point into a buffer that the caller reuses.
 func (n *Node) Check(t rescind.Token) rescind.Verdict { return n.replica.Check(&t) }
 
 // CheckWithin is like [Node.Check], but also applies the caller's own staleness limit, the parameter max. If this
@@ -308,7 +309,8 @@ func (n *Node) Shutdown(ctx context.Context) (err error) {
 	return err
 }
 
-// awaitHandOver waits until every reachable member has acknowledged this node's revocations, for at most handOver.
+// awaitHandOver waits until every reachable member has acknowledged this node's revocations. The constant handOver
+// limits the wait.
 func (n *Node) awaitHandOver(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, handOver)
 	defer cancel()

@@ -18,9 +18,10 @@ import (
 //
 // With rescind.Available, a use is the first if this node knows of no other. Two nodes can therefore each accept the
 // token before they learn of each other's use. They detect that afterwards; see [DoubleUse]. With rescind.Strict, at
-// most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable. Use the same mode for
-// all tokens of one kind, because a use in Strict mode detects an earlier use in Available mode only after that
-// earlier use has replicated.
+// most one use succeeds in the whole cluster, and none succeeds while JetStream is unavailable.
+//
+// Use the same mode for all tokens of one kind. An Available use is not recorded in JetStream, so a later Strict use on
+// another node succeeds unless the earlier use has already replicated.
 //
 // The errors are rescind.ErrConsumed, ErrRevoked, ErrUndecided, ErrStrictOff, ErrStale (with Config.RejectStale),
 // *rescind.InvalidError, and those of Revoke. After ErrUndecided, the end of ctx or a disk failure, the token may be
@@ -102,8 +103,8 @@ func (o *oneTimeTokens) consume(ctx context.Context, t rescind.Token, mode resci
 	return o.commit(ctx, p)
 }
 
-// commit makes p the token's first use, or fails if another use came first. In strict mode it claims the token in
-// JetStream. It then adds the use to the set and stores it.
+// commit records p as the token's first use, or fails if another use came first. In strict mode, it first claims the
+// token in JetStream. In both modes, it then adds the use to the set and writes it to the storage.
 func (o *oneTimeTokens) commit(ctx context.Context, p pendingUse) error {
 	if p.mode == rescind.Strict {
 		if err := o.strict.claim(ctx, p); err != nil {
@@ -141,8 +142,8 @@ func (o *oneTimeTokens) countResult(err error) error {
 	return err
 }
 
-// monitorStrictMode waits for ready to be closed, and then probes the JetStream buckets until ctx ends. It returns at
-// once if strict mode is off.
+// monitorStrictMode checks the health of the JetStream buckets until ctx ends. It starts once the given channel is
+// closed, and returns at once if strict mode is off.
 func (o *oneTimeTokens) monitorStrictMode(ctx context.Context, ready <-chan struct{}) {
 	if o.strict == nil {
 		return

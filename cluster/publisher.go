@@ -31,8 +31,8 @@ type publisher struct {
 	lastEcho time.Duration
 }
 
-// publish makes a view of core, publishes it, and returns it. The loop must already have applied the records that the
-// core has returned.
+// publish takes a snapshot (view) of the protocol core, makes it visible to other goroutines, and returns it. The
+// caller must already have merged the records that the core has returned into the set.
 func (p *publisher) publish(core *gossip.Core) *view {
 	now, standalone := steady(), !p.state.traits.hasPeers
 	p.monitor.sampleStaleness(now)
@@ -59,8 +59,8 @@ func (p *publisher) publish(core *gossip.Core) *view {
 
 	p.versions.Publish(core.Held())
 	if ready && !p.life.isReady() {
-		// set.Loaded takes milliseconds. Call it before the view is published, so that little time passes between publishing
-		// the view and calling markReady.
+		// The call of set.Loaded takes milliseconds. Make it before the view is published, so that the node becomes
+		// ready right after publishing.
 		p.set.Loaded()
 	}
 	p.feed.publish(core, v)
@@ -75,8 +75,9 @@ func (p *publisher) publish(core *gossip.Core) *view {
 	return v
 }
 
-// trackEchoes returns the last time at which a peer is known to have received this node's heartbeat. A message from a
-// peer is not enough, because the link may work in one direction only.
+// trackEchoes returns the last time at which a peer is known to have received this node's heartbeat. Only the peer's
+// confirmation of a heartbeat proves that. Any other message from the peer does not, because the link may work in one
+// direction only.
 func (p *publisher) trackEchoes(now time.Duration, members []gossip.Member) time.Duration {
 	if p.lastEcho == 0 {
 		p.lastEcho = now

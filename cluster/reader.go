@@ -20,10 +20,11 @@ const (
 	// does those reads. A ratio of 4 limits the goroutine to a fifth of one processor.
 	comparePause = 4
 
-	// maxDeferredRest lets the anti-entropy goroutine work in bursts. Each read adds to the time that the goroutine has to
-	// sleep (see comparePause), but the goroutine sleeps only when that time exceeds maxDeferredRest. Bursts help because
-	// a delayed anti-entropy step causes extra work: every revocation that arrives during the delay looks like a
-	// difference between the two nodes.
+	// maxDeferredRest lets the anti-entropy goroutine work in bursts. Each read adds to the sleep that the goroutine
+	// owes (see comparePause), but the goroutine sleeps only when it owes more than maxDeferredRest.
+	//
+	// Sleeping in the middle of a comparison with a peer would cause extra work, because every revocation that arrives
+	// meanwhile looks like a difference between the two nodes.
 	maxDeferredRest = 8 * time.Second
 )
 
@@ -33,8 +34,9 @@ type read struct {
 	deliver func() // After the read, the loop calls deliver to give the result to the protocol core.
 }
 
-// readers reads the set for snapshot transfers and anti-entropy on two goroutines of its own, so that long reads do
-// not stall the loop. Its queues are bounded, and submit never blocks.
+// readers reads the revocation set on behalf of peers, for snapshot transfers and for anti-entropy (the periodic
+// comparison of two nodes' sets). It uses two goroutines of its own, so that long reads do not stall the event loop.
+// Its queues are bounded, and submit never blocks.
 type readers struct {
 	set      *filter.Set
 	now      func() time.Time
@@ -68,8 +70,9 @@ func (r *readers) submit(core *gossip.Core, ready gossip.Ready) {
 		var found gossip.Outcome
 		r.enqueue(r.compares, &read{
 			execute: func() {
-				// Use the wall clock to decide which records to skip as expired. Nodes delete records according to a separate
-				// expiry clock, which is never ahead of the wall clock.
+				// Leave records that have expired by the wall clock out of the comparison. That excludes every record
+				// that a node may have deleted, because the clock that nodes use for deletion is never ahead of the
+				// wall clock.
 				found = c.Against(r.set, recordfmt.FirstUnswept(rescind.MillisOf(r.now()), gossip.CompareSpan))
 			},
 			deliver: func() { core.Compared(steady(), c, found) },
@@ -96,8 +99,8 @@ func (r *readers) run(ctx context.Context) {
 // serve executes the queued reads one at a time. To limit CPU use, it sleeps between reads. On average, the sleeping
 // time is the reading time multiplied by restRatio.
 func (r *readers) serve(ctx context.Context, queue chan *read, restRatio time.Duration) {
-	// The throttle requires some sleep after each read, but that sleep can be postponed. restUntil is when the goroutine
-	// would wake up if it took all the postponed sleep right after the latest read.
+	// The goroutine owes some sleep after each read, and may postpone it. restUntil tracks this debt: it is the time at
+	// which all the owed sleep would be over.
 	var restUntil time.Time
 	for {
 		var one *read

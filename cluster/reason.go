@@ -22,9 +22,9 @@ const (
 	ReasonEmpty         ReasonKind = "no-peer-empty" // no peer was reached, and the local data is incomplete
 	ReasonNoRoom        ReasonKind = "no-room"       // a member reports that the cluster has its maximum size
 	ReasonForeignKey    ReasonKind = "foreign-key"   // another node is using a different key
-	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node is not a voter
+	ReasonNoMajority    ReasonKind = "no-majority"   // no majority is reachable, or this node cannot vote yet
 	ReasonMembers       ReasonKind = "members"       // the configured and the actual members differ
-	ReasonNotNamed      ReasonKind = "not-named"     // this node is not one of the named members
+	ReasonNotNamed      ReasonKind = "not-named"     // the peers' Config.Members does not list this node
 	ReasonClockOff      ReasonKind = "clock-off"     // the local clock disagrees with most peers' clocks
 	ReasonOtherVersion  ReasonKind = "other-version" // another node uses an unsupported protocol version
 	ReasonStoreAway     ReasonKind = "store-away"    // the shared log is unreachable
@@ -32,7 +32,7 @@ const (
 	ReasonStoreLost     ReasonKind = "store-lost"    // the shared log has lost acknowledged records
 	// ReasonStoreUnfit means that the shared log is unusable because of its permissions, version or settings.
 	ReasonStoreUnfit  ReasonKind = "store-unfit"
-	ReasonNarrow      ReasonKind = "path-narrow"     // small messages arrive, but snapshot chunks do not
+	ReasonNarrow      ReasonKind = "path-narrow"     // small messages reach this node, but large ones do not
 	ReasonUnreachable ReasonKind = "path-address"    // no peer can reach this node's advertised address
 	ReasonStoreRollup ReasonKind = "store-rollup"    // the shared log allows JetStream roll-ups, which erase records
 	ReasonStrangers   ReasonKind = "store-strangers" // a non-member is writing to the shared log

@@ -78,8 +78,8 @@ func revocableByHolder(s rescind.Scope) bool {
 // all of the issuer's tokens and deletes the issuer's other records.
 //
 // The limit exists because every chunk of a snapshot repeats all withdrawals. The smallest chunk is one datagram, and
-// the withdrawals must not fill more than half of it. The limit is not exact: each concurrent request to withdraw an
-// issuer can exceed it by one.
+// the withdrawals must not fill more than half of it. The limit is checked without a lock, so concurrent requests can
+// exceed it by one each.
 const maxWithdrawn = 8
 
 // exceedsWithdrawals reports whether r would withdraw more issuers than maxWithdrawn allows.
@@ -91,9 +91,9 @@ func (s *recordSet) exceedsWithdrawals(r rescind.Record) bool {
 	return !held.Withdraws() && len(s.set.Withdrawals()) >= maxWithdrawn
 }
 
-// addUse adds a use of a one-time token that this node accepts. In mode Available, it fails if the set already holds a
-// use or a revocation of the token. In mode Strict, JetStream has already confirmed that this use is the first, so the
-// use is added even if the set is full.
+// addUse adds the record of a one-time token that this node has just accepted. In the mode rescind.Available, it fails
+// if the token is already used or revoked. In the mode rescind.Strict, JetStream has already confirmed that this use is
+// the first, so the record is added even if the set is full.
 func (s *recordSet) addUse(record rescind.Record, own *ownUse, mode rescind.Mode) error {
 	return s.uses.accept(record.Digest, own, func(held rescind.Record, found bool) error {
 		if mode == rescind.Strict {
@@ -157,8 +157,8 @@ func (s *recordSet) mergeFromLog(r rescind.Record) {
 	}
 }
 
-// mergeRepairs merges the records that anti-entropy has found to be missing, and appends them to feed. It skips
-// expired records, which a member with a slow clock may still hold.
+// mergeRepairs merges records that a comparison with a peer (anti-entropy) has found to be missing, and passes them on
+// to the followers. It skips expired records, which a member with a slow clock may still hold.
 func (s *recordSet) mergeRepairs(records []rescind.Record, feed *followerFeed) {
 	now, trusted := s.state.expiryTime()
 	for _, r := range records {
@@ -191,7 +191,7 @@ func (s *recordSet) all(yield func(rescind.Record) bool) {
 const auditShards = 1
 
 // sweep removes expired records from memory, a few at a time, until ctx ends. It also checks the set against its
-// checksums, and logs changes in the state of legacy records.
+// checksums, and logs when records from Rescind's first release appear or have all expired.
 func (s *recordSet) sweep(ctx context.Context) {
 	ticker := time.NewTicker(replica.SweepEvery)
 	defer ticker.Stop()
@@ -233,7 +233,7 @@ type issuerQuota struct {
 type issuerUsage struct {
 	total  int
 	byHour map[int64]int // The number of records that expire in each hour.
-	swept  int64         // Records that expired before this hour have been subtracted from total.
+	swept  int64         // The hour up to which expired records have been subtracted from the field total.
 }
 
 func hourOf(m rescind.Millis) int64 { return int64(m) / time.Hour.Milliseconds() }

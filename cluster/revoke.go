@@ -27,9 +27,9 @@ import (
 //   - rescind.ErrNotReady: the storage is still loading, or this machine's clock is wrong.
 //   - rescind.ErrUnavailable: the node's disk has failed.
 //
-// The outcome is unknown if ctx ends before this node has stored the revocation. It is also unknown if, with
-// Config.SharedLog, the stream is unreachable (rescind.ErrUnavailable) or full (rescind.ErrFull): the revocation is in
-// effect here and replicates, but may never be stored.
+// In two cases the outcome is unknown. The first is that ctx ends before this node has stored the revocation. The
+// second is that the stream of Config.SharedLog is unreachable (rescind.ErrUnavailable) or full (rescind.ErrFull). The
+// revocation is then in effect here and replicates, but may never be stored.
 //
 // Until a revocation is as durable as ack requires, Explain reports it as Unconfirmed. Calling Revoke again is always
 // safe, and repeats any work that is unfinished.
@@ -60,7 +60,7 @@ const (
 	maxProposals = 1024
 )
 
-// proposal is a record that waits for the loop to append it to this node's stream.
+// proposal is a new record that waits for the event loop to give it a sequence number, store it and replicate it.
 type proposal struct {
 	record rescind.Record
 	waiter *ackWaiter
@@ -86,8 +86,9 @@ type writer struct {
 	dedup     dedupCache
 }
 
-// submit adds a record to the set, and waits until the record is as durable as ack requires. The record counts towards
-// the quota of issuer. start is the time of the request, from which the propagation delay is measured.
+// submit adds a record to the set, and waits until the record is as durable as the ack level requires. The record
+// counts towards the given issuer's quota. The parameter start is the time of the request, from which the propagation
+// delay is measured.
 func (w *writer) submit(
 	ctx context.Context, start time.Time, issuer string, record rescind.Record, ack rescind.Ack,
 ) (rescind.Receipt, error) {
@@ -137,13 +138,13 @@ func (w *writer) submitInternal(ctx context.Context, record rescind.Record) erro
 	return nil
 }
 
-// replicate makes a record that is already in the set as durable as ack requires. changed is false if the set held
-// the same record before this request.
+// replicate stores a record and waits for the acknowledgements that the ack level requires. The record must already be
+// in the set. The parameter changed is false if the set held the same record before this request.
 func (w *writer) replicate(
 	ctx context.Context, start time.Time, record rescind.Record, changed bool, ack rescind.Ack,
 ) (receipt rescind.Receipt, err error) {
-	// A record in the set may not be durable yet, because an earlier request may still be writing it. A record that did
-	// not change the set is therefore written again, unless dedup shows that it has enough acknowledgements.
+	// Even a record that was already in the set may not be durable, because an earlier request may still be writing it.
+	// So write the record again, unless the cache w.dedup shows that it has enough acknowledgements.
 	waiter := w.newWaiter(start, ack)
 	if changed || !w.dedup.satisfies(record, waiter) {
 		if !changed {
@@ -187,8 +188,8 @@ func (w *writer) newWaiter(start time.Time, ack rescind.Ack) *ackWaiter {
 	return waiter
 }
 
-// propose queues a record for the loop to store and replicate. The record must already be in the set. If the queue is
-// full, propose waits, but during an outage of the storage it returns an error instead.
+// propose queues a record for the event loop to store and replicate. The record must already be in the set. If the
+// queue is full, propose waits. It stops waiting and returns an error if the storage has an outage.
 func (w *writer) propose(ctx context.Context, record rescind.Record, waiter *ackWaiter) error {
 	p := proposal{record, waiter}
 	for {
@@ -288,7 +289,7 @@ func extendDeadline(ctx context.Context, extra time.Duration) (context.Context, 
 	return extended, func() { stop(); cancel() }
 }
 
-// dedupGeneration is the number of entries in one generation of a dedupCache. The cache holds up to two generations.
+// dedupGeneration is the capacity of each of the two maps in a dedupCache.
 const dedupGeneration = 1 << 14
 
 // dedupCache remembers the most recent revocations that this node has stored, and which peers acknowledged them. A
@@ -297,8 +298,8 @@ const dedupGeneration = 1 << 14
 type dedupCache struct {
 	mu sync.Mutex
 
-	// The cache evicts a whole generation at a time. A Go map keeps tombstones for entries that are deleted one by
-	// one, and would double in size after some days.
+	// The cache consists of two maps (generations). When the recent one is full, the older one is dropped as a whole.
+	// Deleting entries one by one would leave tombstones in a Go map, which would double its size after some days.
 	recent, older map[rescind.Digest]dedupEntry
 }
 
@@ -322,8 +323,8 @@ func (c *dedupCache) remember(record rescind.Record, w *ackWaiter) {
 	c.recent[record.Digest] = entry
 }
 
-// satisfies reports whether record is cached with all the acknowledgements that w needs. If the record is cached,
-// satisfies copies its acknowledgements into w, whatever the result.
+// satisfies reports whether the cache already has all the acknowledgements that the waiter w needs for the record. As a
+// side effect, it copies any cached acknowledgements into w, even if they are too few.
 func (c *dedupCache) satisfies(record rescind.Record, w *ackWaiter) bool {
 	c.mu.Lock()
 	entry, ok := c.recent[record.Digest]

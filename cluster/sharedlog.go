@@ -36,7 +36,8 @@ type SharedLog struct {
 
 // logStorage stores records in the shared log, and reads from the log what the other nodes store there.
 //
-// The node gets a new ID (origin) at every start, so the log stores no restart counter (epoch) and no list of peers.
+// With a shared log, a node gets a new ID at every start. The log therefore needs to store neither a restart counter
+// nor a list of peers for the node.
 type logStorage struct {
 	*sharedlog.Log
 	now func() time.Time
@@ -115,8 +116,9 @@ func (l *logStorage) maintain(ctx context.Context, host storageHost) error {
 	})
 }
 
-// shareClock periodically stores the expiry clock, the time by which records expire, in the shared log until ctx ends.
-// Starting nodes rely on the stored time, so shareClock stores nothing while this node's clock is not trusted.
+// shareClock periodically writes this node's expiry clock to the shared log, until ctx ends. The expiry clock is the
+// time that decides which records have expired. Starting nodes rely on the stored time, so shareClock stores nothing
+// while this node's clock is not trusted.
 func (l *logStorage) shareClock(ctx context.Context, state *nodeState) {
 	ticker := time.NewTicker(replica.SweepEvery)
 	defer ticker.Stop()

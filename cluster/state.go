@@ -16,9 +16,8 @@ import (
 
 // lifecycle tracks whether a node is starting, ready, closing, closed or failed.
 //
-// It guarantees that closed and failed are final: once alive has ended, the node never becomes ready again, and the
-// first cause is the one that callers see. Only the loop calls markReady and markUnready. All other methods are safe
-// for concurrent use.
+// The states closed and failed are final. The node never becomes ready again after either, and callers see whichever
+// cause came first. Only the event loop calls markReady and markUnready. All other methods are safe for concurrent use.
 type lifecycle struct {
 	log *slog.Logger
 
@@ -64,7 +63,7 @@ func (l *lifecycle) markReady() bool {
 		return false
 	}
 	l.ready.Store(true)
-	if l.alive.Err() != nil { // terminate ran concurrently, so undo the change: the node must stay unready.
+	if l.alive.Err() != nil { // The node was closed or failed concurrently, so it must stay unready.
 		l.ready.Store(false)
 		return false
 	}
@@ -90,7 +89,8 @@ func (l *lifecycle) fail(err error) {
 // terminate cancels the context l.alive and makes the node permanently unready.
 func (l *lifecycle) terminate(cause error) {
 	l.end(cause)
-	l.ready.Store(false) // Clear ready after cancelling alive, or a concurrent markReady could set it again.
+	// Clear l.ready only after cancelling the context. Otherwise a concurrent markReady could set it again.
+	l.ready.Store(false)
 }
 
 // err returns the error that made the node fail, or nil.
@@ -121,8 +121,8 @@ func (l *lifecycle) endReasons() []Reason {
 	return []Reason{{ReasonFailed, cause.Error()}}
 }
 
-// view is a snapshot of the protocol's state. The loop publishes views so that other goroutines never touch the
-// core. A published view is immutable. All its times, except expiryTime, are on the steady clock.
+// view is a snapshot of the protocol's state. The loop publishes views so that other goroutines never touch the core. A
+// published view is immutable. All its times, except expiryTime, are on the monotonic clock.
 type view struct {
 	at        time.Duration // The time at which the view was made.
 	wallAhead time.Duration // The wall clock minus the monotonic clock when the view was made.
@@ -162,9 +162,10 @@ type nodeState struct {
 	traits modeTraits
 	now    func() time.Time // The wall clock.
 
-	policy   atomic.Pointer[Policy] // The pointer is never nil.
-	view     atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
-	clockOff atomic.Bool            // A copy of view.clockOff, which Check can read without a nil test.
+	policy atomic.Pointer[Policy] // The pointer is never nil.
+	view   atomic.Pointer[view]   // The pointer is nil until the storage is loaded.
+	// A copy of view.clockOff, so that Check need not load the view and test it for nil.
+	clockOff atomic.Bool
 }
 
 func newNodeState(cfg Config, life *lifecycle) *nodeState {
@@ -232,9 +233,9 @@ func (s *nodeState) checkAccepting() error {
 	return nil
 }
 
-// isIsolated reports whether the peers might not be counting this node as a member. Their staleness bounds would then
-// ignore this node's records. This node is isolated if no peer has confirmed any of its heartbeats since the node
-// started, or if the last confirmation is older than ForgetAfter.
+// isIsolated reports whether the peers may have stopped counting this node as a member. Their staleness bounds would
+// then ignore this node's records. The node is isolated until a peer first confirms one of its heartbeats. It becomes
+// isolated again when the last confirmation is older than ForgetAfter.
 func (s *nodeState) isIsolated(v *view) bool {
 	if s.traits.acksNeedEcho && !v.counted {
 		return true
@@ -242,7 +243,7 @@ func (s *nodeState) isIsolated(v *view) bool {
 	return s.traits.hasPeers && steady()-v.lastEcho > s.currentPolicy().ForgetAfter
 }
 
-// ackMembers returns the names, by origin, of the members that the ack levels "all" and "majority" refer to.
+// ackMembers returns the members that count for the ack levels "all" and "majority", as a map from ID to name.
 func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	v := s.latest()
 	if len(v.members) == 0 {
@@ -260,9 +261,9 @@ func (s *nodeState) ackMembers() map[gossip.Origin]string {
 	return names
 }
 
-// handedOver reports whether every reachable member has acknowledged all of this node's revocations. The parameter
-// since is a point in time. handedOver returns false until the loop has published a view that is newer than that time,
-// because an older view may not include the last revocation.
+// handedOver reports whether every reachable member has acknowledged all of this node's revocations. It returns false
+// until the event loop has published a view after the given time, because an older view may not include the last
+// revocation.
 func (s *nodeState) handedOver(since time.Duration) bool {
 	v := s.latest()
 	if v == nil {

@@ -29,8 +29,8 @@ type Status struct {
 	Reasons []Reason // why the node is not ready, and any other conditions that need attention
 
 	Staleness Staleness
-	Bound     BoundKind // which revocations the Staleness bound covers
-	Quorum    *Quorum   // the quorum state of the named members; nil in an open cluster
+	Bound     BoundKind // says which revocations the field Staleness covers
+	Quorum    *Quorum   // the state of the majority; nil unless Config.Members is set
 	Members   []Member  // the other nodes
 	Room      int       // the maximum number of other members
 
@@ -43,7 +43,7 @@ type Status struct {
 	InForce [rescind.ScopeIss + 1]uint64
 	Filter  FilterStats // memory use and Bloom filter statistics
 
-	Comparisons CompareStats // the anti-entropy rounds that this node has started
+	Comparisons CompareStats // this node's periodic comparisons of its set with a peer's
 
 	Transports []TransportStatus
 	Counters   Counters
@@ -51,12 +51,12 @@ type Status struct {
 	// revocation and peer.
 	Window Histogram
 
-	Accepted map[rescind.Scope]uint64 // Counters.Revoked by scope
+	Accepted map[rescind.Scope]uint64 // the revocations that this node accepted, by scope
 	Refused  Refused
 
-	// StalenessSeen samples the staleness bound every 100 ms, except while the bound is unknown.
+	// StalenessSeen is a histogram of the staleness bound, sampled every 100 ms while the bound is known.
 	StalenessSeen Histogram
-	Gaps          Histogram // how long gaps in the members' replication streams lasted
+	Gaps          Histogram // how long it took to obtain records that were found to be missing
 	Queues        []Queue
 	InboxBytes    int64 // the size of the messages that are waiting in the queue named "inbox"
 
@@ -81,7 +81,7 @@ type KeyStatus struct {
 // FilterStats reports the memory use of the revocation set and the statistics of its Bloom filter.
 type FilterStats = filter.Stats
 
-// CompareStats counts anti-entropy rounds by result.
+// CompareStats counts anti-entropy rounds by result. In each round, a node compares its set with a peer's.
 type CompareStats = gossip.CompareStats
 
 // TransportStatus is the state of one transport, either memberlist or NATS.
@@ -173,9 +173,9 @@ type Member struct {
 	Window Histogram
 }
 
-// Staleness bounds how far a node may be behind the members on its list. The node has every revocation that any of
-// them acknowledged more than Bound ago. The bound is measured from echoed heartbeats, using only this node's
-// clock.
+// Staleness bounds how far a node may be behind the members in its member list. The node has every revocation that any
+// of those members acknowledged more than Bound ago. The node measures the bound from the members' replies to its
+// heartbeats, using only its own clock.
 type Staleness struct {
 	Known bool          // false if the node cannot give a bound
 	Bound time.Duration // 0 if the node has no peers
@@ -196,13 +196,13 @@ type Counts[T any] struct {
 	Refused T `json:"refused"`
 	// Unsigned counts messages that decrypted correctly but were not signed by their claimed sender.
 	Unsigned T `json:"unsigned"`
-	// ForgedAcks counts acknowledgements and echoes that did not come from the member that they name.
+	// ForgedAcks counts acknowledgements and heartbeat replies that did not come from the member that they name.
 	ForgedAcks T `json:"forged_acks"`
-	// Epochs counts rejected reports of a member's epoch (its process run number). A report is rejected if the number is
-	// implausible, or if that member contradicts it.
+	// Epochs counts the claims about a member's epoch (its process run number) that this node rejected. A claim is
+	// rejected if the number is implausible, or if that member contradicts it.
 	Epochs T `json:"epochs"`
-	// Numbers counts the sequence numbers that this node rejected. Each sequence number belongs to the stream of one
-	// member. It is rejected if that member never assigned it, or if the stream cannot have grown that long.
+	// Numbers counts the invalid sequence numbers that this node rejected. Each member numbers its own records. A
+	// number is invalid if that member never assigned it, or if the member cannot have written that many records.
 	Numbers T `json:"numbers"`
 	// Newcomers counts unknown members that a peer reported and this node ignored, because each peer may introduce only a
 	// limited number of new members.
@@ -215,11 +215,11 @@ type Counts[T any] struct {
 	WaitsRefused T `json:"waits_refused"` // calls of WaitFor rejected because too many were waiting
 	// TooStale counts checks for which the node could not meet the staleness limit of the route or the request.
 	TooStale     T `json:"too_stale"`
-	Healed       T `json:"healed"`        // missing records that only anti-entropy found
+	Healed       T `json:"healed"`        // missing records that only a comparison with a peer found
 	Unsound      T `json:"unsound"`       // checksum mismatches found in the in-memory set
 	OtherVersion T `json:"other_version"` // messages with an unsupported protocol version
 	TurnedAway   T `json:"turned_away"`   // messages ignored because the cluster was full
-	// Crowded counts replication streams that were not tracked because there were too many.
+	// Crowded counts the record streams of other nodes that this node did not track because there were too many.
 	Crowded T `json:"streams_crowded_out"`
 	// Copies counts the reports of a copied data directory. A member sends such a report when another process is running
 	// from a copy of that member's data directory.
@@ -235,7 +235,7 @@ type Counts[T any] struct {
 	// Replayed counts the messages that arrived a second time over the same transport. It also counts the messages that
 	// were too old for this node to tell whether they had arrived before.
 	Replayed T `json:"replayed"`
-	// Undated counts requests that were not answered because they may be replays of old messages.
+	// Undated counts the requests that this node did not answer because they may be replays of old messages.
 	Undated T `json:"undated"`
 	// Deferred counts the requests that this node did not answer because the requesting member had used up its reply
 	// budget. That budget limits how much this node sends in reply to one member.

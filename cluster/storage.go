@@ -16,15 +16,15 @@ import (
 // storage keeps a node's records durably, either in a data directory (diskStorage) or in a JetStream stream
 // (logStorage).
 //
-// It guarantees that once commit has returned nil, load returns the batch's records until they expire, even if every
-// node is killed in between.
+// Once the method commit has returned nil, its records are durable: the method load returns them until they expire,
+// even if every node is killed in between.
 type storage interface {
 	Identity() diskstore.Identity
 	Stats() diskstore.Stats
 	Close() error
 
-	// load merges the stored records into set, and returns the rest of the stored state. It calls changed for each
-	// record that changes the set, because a caller may already be watching the record's token.
+	// load merges the stored records into the given set, and returns the rest of the stored state. It invokes the
+	// callback for each record that changes the set, because a caller may already be watching the record's token.
 	load(ctx context.Context, set *filter.Set, changed func(rescind.Record)) (storedState, error)
 
 	// loadingReason describes to the operator what load is doing or waiting for.
@@ -44,20 +44,21 @@ type epochStorage interface {
 	// Supersede records durably that another process is running from a copy of this storage.
 	Supersede() error
 
-	// BeginAbove makes the next start use an epoch greater than epoch.
+	// BeginAbove makes the next start of the node use an epoch (process run number) above the given one.
 	BeginAbove(epoch uint64) error
 }
 
 // remoteStorage is a storage on other machines. Unlike a disk, it can be unavailable for a while and then recover.
 type remoteStorage interface {
-	// Trouble returns why commits are currently stalled, or nil. changed is closed when the answer may have changed.
+	// Trouble returns an error that explains why writes are currently stalled, or nil. The returned channel is closed
+	// when that answer may have changed.
 	Trouble() (changed <-chan struct{}, err error)
 
 	// StreamID identifies the stream that all nodes of the cluster share.
 	StreamID() uint64
 
-	// readWarnings returns the problems that the node has found while reading the storage. outageReported says that
-	// Status already reports the storage as unreachable.
+	// readWarnings returns the problems that the node has found while reading the storage. The parameter outageReported
+	// is true if Status already reports the storage as unreachable.
 	readWarnings(outageReported bool) []Reason
 }
 
@@ -103,25 +104,26 @@ func openStorage(cfg Config, natsURL string, log *slog.Logger) (storage, error) 
 	return &diskStorage{Store: s, now: cfg.Now}, nil
 }
 
-// loadCutoff returns the time before which load treats records as expired. A starting node cannot tell yet whether its
-// wall clock is right, so the cutoff is the earlier of the wall clock and the last stored time that was trusted.
-// Expired records stay in the storage for a while, but are loaded again only if the clock has been set back.
+// loadCutoff returns the time by which a starting node decides which stored records have expired and need not be
+// loaded. The node cannot tell yet whether its wall clock is right, so it uses the earlier of the wall clock and the
+// last trusted time that it stored. Expired records stay in the storage for a while, so setting the clock back makes
+// the node load them again.
 func loadCutoff(stored diskstore.Clock, now time.Time) rescind.Millis {
 	return min(stored.Confirmed, rescind.MillisOf(now))
 }
 
 // The interval between deletions of expired records starts at firstDrop and doubles up to dropEvery.
 //
-// A node observes its wall clock for a while before it trusts that clock (gossip.ClockTrials). Each deletion also saves
-// the observation time so far to disk. Because the early intervals are short, a crash loses at most about half of the
-// observation time since the node started.
+// The early intervals are short because each deletion also saves other state. A node observes its wall clock for a
+// while before it trusts that clock (gossip.ClockTrials), and the deletion stores how long it has observed. With
+// doubling intervals, a crash loses at most about half of the observation time since the node started.
 const (
 	firstDrop = time.Second
 	dropEvery = time.Minute
 )
 
-// dropPeriodically calls drop, with the time since the previous call, until drop fails or ctx ends. When ctx ends,
-// it calls drop one last time.
+// dropPeriodically calls the given function at growing intervals, until that function fails or ctx ends. It passes the
+// time since the previous call. When ctx ends, it makes one last call.
 func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) error) error {
 	interval := firstDrop
 	ticker := time.NewTicker(interval)
@@ -148,7 +150,7 @@ func dropPeriodically(ctx context.Context, drop func(elapsed time.Duration) erro
 type diskStorage struct {
 	*diskstore.Store
 	now   func() time.Time
-	clock diskClock // load initialises this field. Afterwards only maintain uses it.
+	clock diskClock // The method load initialises this field. Afterwards only the method maintain uses it.
 }
 
 var _ epochStorage = (*diskStorage)(nil)
@@ -180,8 +182,8 @@ func (*diskStorage) loadingReason() Reason {
 
 func (d *diskStorage) commit(_ context.Context, b diskstore.Batch) error { return d.Commit(b) }
 
-// maintain periodically stores the expiry clock and, if that clock is trusted, deletes the records that expired long
-// enough ago.
+// maintain periodically stores the expiry clock, which is the time that decides which records have expired. While that
+// clock is trusted, it also deletes from disk the records that expired at least diskLag ago.
 func (d *diskStorage) maintain(ctx context.Context, host storageHost) error {
 	return dropPeriodically(ctx, func(elapsed time.Duration) error {
 		v := host.state.latest()
@@ -226,7 +228,8 @@ func (c *diskClock) advance(expiryTime rescind.Millis, elapsed time.Duration) (c
 	return cutoff
 }
 
-// committer writes the core's commits to the storage on its own goroutine, so that the loop never waits for I/O.
+// committer writes batches of records (commits) to the storage on its own goroutine, so that the event loop never waits
+// for I/O.
 //
 // The core has at most one commit in flight. Records that arrive in the meantime form the next commit, which makes
 // this a group commit.
@@ -243,13 +246,15 @@ func newCommitter(s storage, set *filter.Set, life *lifecycle) *committer {
 	return &committer{store: s, set: set, life: life, commits: make(chan *gossip.Commit, 1), results: make(chan error, 1)}
 }
 
-// submit starts writing commit. It never blocks, because the previous commit has finished.
+// submit starts writing the given commit. It never blocks, because the core issues a commit only after the previous one
+// has finished.
 func (c *committer) submit(commit *gossip.Commit) { c.commits <- commit }
 
-// finish makes run return once the last commit is written.
+// finish makes committer.run return once the last commit is written.
 func (c *committer) finish() { close(c.commits) }
 
-// run writes commits until finish is called. After ctx ends, writes may continue for the duration handOver.
+// run writes commits until committer.finish is called. After ctx ends, the remaining writes get a grace period, the
+// constant handOver.
 func (c *committer) run(ctx context.Context) {
 	ctx, cancel := withGracePeriod(ctx, handOver)
 	defer cancel()
@@ -258,8 +263,8 @@ func (c *committer) run(ctx context.Context) {
 	}
 }
 
-// write stores b, split into several batches if it exceeds the store's batch limit. The sequence numbers and watermarks
-// go in the last batch, so that they never cover records that are not stored yet.
+// write stores b, split into several batches if it exceeds the store's batch limit. The replication progress (sequence
+// numbers and watermarks) goes in the last batch, so that a crash cannot leave progress stored without its records.
 func (c *committer) write(ctx context.Context, b diskstore.Batch) error {
 	for len(b.Records) > diskstore.MaxBatch {
 		if err := c.store.commit(ctx, diskstore.Batch{Records: b.Records[:diskstore.MaxBatch]}); err != nil {
@@ -295,7 +300,7 @@ func (c *committer) batchOf(commit *gossip.Commit) diskstore.Batch {
 	return b
 }
 
-// withGracePeriod returns a context that outlives ctx by the duration grace, and is then cancelled.
+// withGracePeriod returns a context that is cancelled the given duration after ctx ends.
 func withGracePeriod(ctx context.Context, grace time.Duration) (context.Context, context.CancelFunc) {
 	longer, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {

@@ -25,8 +25,8 @@ import (
 // record, under a key that no token has. A node that finds another identity in that record refuses all strict uses
 // until the record expires.
 //
-// A node whose buckets do not work reports that, but stays ready. Checks do not need the buckets, and all nodes share
-// them, so reporting not ready would turn a fault of NATS into an outage of every check.
+// If the buckets do not work, the node reports a warning but stays ready, because checks do not need them. All nodes
+// share the buckets, so if nodes became unready instead, one NATS fault would stop every check in the cluster.
 type strictClaims struct {
 	buckets      *onetime.Store
 	set          *filter.Set
@@ -36,8 +36,9 @@ type strictClaims struct {
 	log          *slog.Logger
 	hasFollowers bool
 
-	announcedAt atomic.Int64  // Monotonic time at which this node last told its peers which buckets it uses, or 0.
-	keyIndex    atomic.Uint64 // The index of the key that announcements currently use; see announcementDigest.
+	announcedAt atomic.Int64 // Monotonic time at which this node last told its peers which buckets it uses, or 0.
+	// Selects the record key under which this node announces its buckets; see announcementDigest.
+	keyIndex atomic.Uint64
 
 	problem  atomic.Pointer[Reason] // Why the JetStream health probes fail; nil unless they are failing.
 	probeNow chan struct{}          // A signal on probeNow cuts the pause between two probes short.
@@ -123,15 +124,17 @@ func (s *strictClaims) claimDigests(ctx context.Context, p pendingUse) (onetime.
 // notConsumed wraps an error that occurred before the token was claimed.
 func notConsumed(err error) error { return fmt.Errorf("%w: %w", rescind.ErrNotConsumed, err) }
 
-// legacyClaimsKey identifies a placeholder record in the legacy format, which is the format of Rescind's first release.
-// The record revokes no token. Its purpose is to make a member send its followers the hash key for legacy digests. A
-// member sends that key only while it holds a record in the legacy format. Followers need the key to compute legacy
-// digests themselves, because the member cannot derive a legacy digest from a current one.
+// legacyClaimsKey identifies a placeholder record that revokes no token. The record is in the legacy format, which is
+// the format of Rescind's first release.
+//
+// While the buckets hold claims from that release, followers must compute legacy digests, because a member cannot
+// derive one from a current digest. Followers need a hash key for that. A member sends the key only while it holds a
+// record in the legacy format, so the member stores this placeholder.
 var legacyClaimsKey = rescind.Key{Scope: rescind.ScopeJTI, Issuer: "rescind.invalid/one-time", ID: "legacy claims"}
 
-// hasLegacyClaims reports whether the buckets may hold claims that Rescind's first release made. The buckets can
-// outlive the data directories, so the set cannot answer this. If the result is true and the node has followers,
-// hasLegacyClaims also stores the placeholder record; see legacyClaimsKey.
+// hasLegacyClaims reports whether the JetStream buckets may list tokens that Rescind's first release consumed. It asks
+// the buckets and not the local set, because the buckets can outlive the data directories. If the result is true and
+// the node has followers, hasLegacyClaims also stores a placeholder record; see legacyClaimsKey.
 func (s *strictClaims) hasLegacyClaims(ctx context.Context) (bool, error) {
 	until, err := s.buckets.LegacyUntil(ctx)
 	if err != nil || until == 0 || recordfmt.LegacyOver(until, rescind.MillisOf(s.now())) {
@@ -177,8 +180,9 @@ func (s *strictClaims) announcementDigest() rescind.Digest {
 	}
 }
 
-// confirmSameBuckets returns nil if no node has recently announced that it uses different buckets, and a majority has
-// acknowledged this node's announcement. It renews the announcement if that is due.
+// confirmSameBuckets checks that all nodes use the same JetStream buckets. Each node announces its buckets in a
+// replicated record, and this call renews that announcement when it is due. The call fails if another node has recently
+// announced different buckets, or if no majority acknowledges this node's announcement.
 func (s *strictClaims) confirmSameBuckets(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, ackTimeout)
 	defer cancel()
@@ -243,9 +247,9 @@ func (s *strictClaims) warnings() []Reason {
 	return nil
 }
 
-// probeContinuously checks that the buckets work, until ctx ends. It does not wait for the first strict use, because
-// the first read of old buckets can take longer than a request may wait, and because followers need the key for
-// legacy digests in advance.
+// probeContinuously checks that the JetStream buckets work, until ctx ends. It starts before the first strict use for
+// two reasons. The first read of old buckets can take longer than a request may wait. And if the buckets hold tokens
+// from Rescind's first release, followers need that release's digest key in advance.
 func (s *strictClaims) probeContinuously(ctx context.Context) {
 	for lastWorked := steady(); ; {
 		err := s.probe(ctx)

@@ -56,9 +56,9 @@ func (n *Node) SuspendedUntil(issuer, subject string) (until time.Time, ok bool)
 type NotEnforcing struct {
 	Members []string
 
-	// Followers describes the followers and feed readers that are too old to enforce suspensions. Each one that reads from
-	// this node has its own entry. All that read from the same other member share one entry, which contains that member's
-	// name.
+	// Followers describes the followers and feed readers that are too old to enforce suspensions. Those that read from
+	// this node are listed individually. Those that read from another member are summarised in one entry that names the
+	// member.
 	Followers []string
 }
 
@@ -72,7 +72,7 @@ type suspender struct {
 	feed    *followerFeed
 }
 
-// decide carries out a suspension or a reinstatement. The resulting records count towards the quota of issuer.
+// decide carries out a suspension or a reinstatement. The resulting records count towards the given issuer's quota.
 func (s *suspender) decide(
 	ctx context.Context, issuer string, request recordfmt.Decision, ack rescind.Ack,
 ) (rescind.Receipt, error) {

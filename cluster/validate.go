@@ -192,8 +192,8 @@ func hostOfURL(s string) string {
 	return s
 }
 
-// checkMembers returns an error if Config.Members is invalid or conflicts with another setting, or if Bootstrap is
-// combined with SharedLog.
+// checkMembers returns an error if Config.Members is invalid or conflicts with another setting. It also rejects the
+// combination of Bootstrap and SharedLog.
 func (c Config) checkMembers() error {
 	if len(c.Members) == 0 {
 		if c.Bootstrap && c.SharedLog != nil {

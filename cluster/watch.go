@@ -91,7 +91,7 @@ func (h *hub) recordChanged(r rescind.Record, here bool) {
 	h.publish(Event{Kind: EventRevoked, Record: r, Here: here})
 }
 
-// memberStates holds the state of each member that was last reported to watchers.
+// memberStates holds, for each member, the state that was last reported to watchers.
 type memberStates map[gossip.Origin]Member
 
 // publishChanges publishes an event for each member whose state has changed or that has been removed, and updates s.
@@ -102,9 +102,9 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 			h.publish(Event{Kind: EventMember, Member: m.Name, State: state})
 		}
 	}
-	// If the map s and the slice members have the same length, no member was removed. This shortcut does not work if s has
-	// an entry for origin 0. Every configured member that this node has not reached yet has origin 0, so one entry of s
-	// may stand for several members.
+	// Skip the search for removed members if s has as many entries as there are members. That count is unreliable if s
+	// has an entry for origin 0: all configured members that this node has not reached yet share that origin, and so
+	// share one entry.
 	if _, unmet := s[0]; !unmet && len(s) == len(members) {
 		return
 	}
@@ -116,12 +116,13 @@ func (s memberStates) publishChanges(h *hub, members []gossip.Member) {
 	}
 }
 
-// WatchToken calls revoked once, as soon as this node has a revocation of any scope that covers t. If the node
-// already has one, the call is immediate. Use WatchToken for connections that outlive a check, such as a WebSocket
+// WatchToken calls the function revoked once, as soon as this node has a revocation of any scope that covers t. If the
+// node already has one, the call is immediate. Use WatchToken for connections that outlive a check, such as a WebSocket
 // or an event stream.
 //
-// All watches share the goroutine that calls revoked, so revoked must return quickly; cancelling a context is fine.
-// Call stop when the connection ends. A call of revoked may still be running, or about to start, when stop returns.
+// One goroutine runs the callbacks of all watches, so the callback must return quickly; cancelling a context is fine.
+// Call the returned function stop when the connection ends. The callback may still be running, or about to start, when
+// stop returns.
 //
 // A node that is closed or has failed receives no more revocations, so the caller must also watch [Node.Alive], as
 // token.UntilRevoked does.

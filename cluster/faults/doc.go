@@ -1,30 +1,28 @@
 // Package faults tests a cluster of real processes under real faults.
 //
-// A site has five members, two relays that follow them, a follower behind the
-// relays, and a NATS server, each in a network namespace of its own. A client
-// revokes and checks at all eight nodes over HTTP, through each node's loopback,
-// which no fault touches. Meanwhile members and followers are killed and paused,
-// links cut, thinned and slowed, a disk filled, and the NATS server killed and
-// silenced. Afterwards a checker judges the history:
+// The test deployment, called a site, has five members, two relays that follow them, a follower behind the relays, and
+// a NATS server. Each runs in its own network namespace. A client revokes and checks tokens at all eight nodes over
+// HTTP. It connects through each node's loopback interface, which no fault affects. Meanwhile the test kills and pauses
+// members and followers, cuts links, adds packet loss and delay, fills a disk, and kills or silences the NATS server.
+// Afterwards a checker verifies these properties of the recorded history:
 //
-//   - Nothing that was acknowledged is lost.
-//   - No node answered valid for a token whose revocation had been acknowledged
-//     longer ago than the staleness that the node vouched for.
+//   - No acknowledged revocation is lost.
+//   - Every node kept its staleness bound: it never accepted a token whose revocation was acknowledged longer ago than
+//     the bound that the node reported.
 //   - A process that refused a token never accepted it again.
-//   - After healing all nodes refuse everything revoked, and no token was ever
-//     refused that nobody revoked.
+//   - Once the faults are repaired, all nodes refuse every revoked token. No node ever refused a token that was not
+//     revoked.
 //
-// Tokens and their revocations expire after -faults.lifetime. So each is audited,
-// which means checked at every node of the healed site, once half of that has
-// passed. One token in 200 outlives the run and is audited at its end.
+// Tokens and their revocations expire after -faults.lifetime, so the test cannot wait until the end to verify them. It
+// audits each token once half of its lifetime has passed, by checking it at every node while no fault is active. One
+// token in 200 outlives the run and is audited at the end.
 //
-// # Entrances
+// # Ways to revoke
 //
-// Three of four revocations name a token by its ID. The others are spread over
-// every other route that logs out, the dashboard and the revoke command. A call
-// counts as acknowledged only if its protocol reports success, or a receipt says
-// that a member has the record. The client cannot reach polled events, restores
-// and Go methods; TestLogouts in cmd/node covers those.
+// Three out of four revocations name a token by its ID. The rest are spread over the other logout routes, the dashboard
+// and the revoke command. A call counts as acknowledged only if its protocol reports success, or if a receipt says that
+// a member has the record. The client cannot exercise polled events, restores or the Go methods; TestLogouts in
+// cmd/node covers those.
 //
 // # Kinds of site
 //
@@ -32,29 +30,28 @@
 //	named   named members; the bound covers only what a majority has acknowledged
 //	shared  members without disks, and one JetStream server that syncs every write
 //
-// A kill leaves the page cache alone, so these runs say nothing about power loss.
+// Killing a process does not discard the operating system's page cache, so these runs do not test power loss.
 //
 // # Resources
 //
-// All processes are killed at the beginning and at the end. In between, one member
-// and one relay suffer every fault but kills and the full disk, and are sampled
-// after each. The test fails if their descriptors or goroutines grow.
+// The test kills all processes at the beginning and at the end of a run. In between, one member and one relay keep
+// running, so that leaks can accumulate. These two suffer every fault except kills and the full disk, and their
+// resource use is sampled after each fault. The test fails if their file descriptors or goroutines grow.
 //
-// Memory and disk are stated as least-squares slopes, and not judged. They can be
-// flat only once records expire as fast as they come. So the slopes leave out
-// the first half of the run, and with the shared log at least 65 minutes, since a
-// node without a disk forgets nothing in its first hour. Those of too short a
-// run are marked "warming up". Even then a disk follows a sawtooth. The
-// shared log drops records by the hour. A member keeps lapsed records for six to
-// twelve hours, and its write-ahead log grows until a memory table is full. Over
-// less than a few teeth, the slope is that of a tooth, and not zero. Records that revoke sessions and subjects do
-// not expire during the run, so they increase every slope.
+// The growth of memory and disk use is reported as a least-squares slope, but cannot fail the test. Usage levels off
+// only once records expire as fast as they arrive, so the slopes exclude the first half of the run. With the shared log
+// they exclude at least 65 minutes, because a node without a disk deletes nothing in its first hour. If the run is too
+// short, its slopes are marked "warming up".
+//
+// Even after warming up, disk use follows a sawtooth. The shared log deletes records once an hour. A member keeps
+// expired records for six to twelve hours, and its write-ahead log grows until a memtable is full. A run that spans
+// only a few of these cycles therefore shows a slope other than zero. Revocations of sessions and subjects do not
+// expire during the run, so they increase every slope.
 //
 // # Running it
 //
-// It needs root, iproute2 and iptables, and is skipped without them and unless
-// it is told how long to take. It makes each fault once, which takes two to three
-// minutes, and then random ones:
+// The test needs root, iproute2 and iptables, and is skipped without them. It is also skipped unless -faults.for sets
+// its duration. It injects each fault once, which takes two to three minutes, and then injects random faults:
 //
 //	go test ./cluster/faults -v -run '^TestFaults$' -faults.for 3m
 //	go test ./cluster/faults -v -run '^TestFaults$' -faults.for 4h -timeout 5h \
@@ -63,6 +60,5 @@
 // Several runs may share a machine. The log of each site ends with a row for a
 // Markdown table.
 //
-// A run is named by -faults.seed, which it prints; it decides the order of
-// faults and not, of course, what comes of them.
+// Each run prints its -faults.seed. The seed determines the order of the faults, but not their outcome.
 package faults
