@@ -91,8 +91,8 @@ type ackTracker struct {
 	// started holds the start times of recent calls of Revoke. It is a ring buffer, indexed by the record's sequence
 	// number.
 	started  [1 << 14]time.Time
-	last     uint64
-	measured map[gossip.Origin]uint64
+	last     uint64                                 // the latest sequence number
+	measured map[gossip.Origin]uint64               // for each peer, the last sequence number measured
 	windows  map[gossip.Origin]*telemetry.Histogram // propagation delays by peer; at most maxAckWindows entries
 }
 
