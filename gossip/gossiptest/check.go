@@ -12,8 +12,8 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// check verifies the invariants of one node. It verifies only periodically those that the mere passage of time can
-// violate.
+// check verifies the invariants of one node. Invariants that the mere passage of time can violate are verified only
+// every few ticks.
 func (s *Sim) check(n *node) error {
 	if n.changed {
 		n.changed, n.vector = false, true
@@ -21,7 +21,8 @@ func (s *Sim) check(n *node) error {
 			return err
 		}
 	}
-	if n.vector && s.now%(5*tick) == 0 { // An entry that has decreased stays so for more than five ticks.
+	// Checking every fifth tick is enough, because a vector entry that has decreased stays low for longer.
+	if n.vector && s.now%(5*tick) == 0 {
 		n.vector = false
 		if err := s.checkVector(n); err != nil {
 			return err
@@ -51,7 +52,8 @@ func (s *Sim) checkChanged(n *node) error {
 	return s.checkReady(n)
 }
 
-// holds reports whether n enforces the revocation a, or is not required to.
+// holds reports whether node n enforces the given revocation. It also returns true if no node needs to enforce it,
+// because it has expired or an injected fault has lost or skipped it.
 func (s *Sim) holds(n *node, a acked) bool {
 	d := a.record.Digest
 	return n.refuses(a.record) || !s.required(a.record) || s.lost[d] || s.skipped[d]
@@ -64,8 +66,8 @@ func (n *node) refuses(r rescind.Record) bool {
 // required reports whether a verifier could still accept a token that r covers if r were missing.
 func (s *Sim) required(r rescind.Record) bool { return s.trueTime() <= r.ExpiresAt.Add(required) }
 
-// checkVector verifies that a node's version vector, in memory and on disk, covers everything that the node has
-// ever acknowledged (W2).
+// checkVector verifies that a node's version vector, in memory and on disk, covers everything that the node has ever
+// acknowledged (rule W2 in docs/protocol.md).
 func (s *Sim) checkVector(n *node) error {
 	held := n.core.Held()
 	for i := range s.nodes {
@@ -90,7 +92,8 @@ func (s *Sim) checkVector(n *node) error {
 // long stream would take quadratic time.
 const checkedAgain = 256
 
-// checkAcks verifies that the sender of each acknowledgement has committed both the records and the watermark (W1).
+// checkAcks verifies that the sender of each acknowledgement has the acknowledged records on its disk, and also the
+// watermark, which is its stored position in n's stream (rule W1 in docs/protocol.md).
 func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	for _, a := range acks {
 		peer := s.byOrigin(a.Origin)
@@ -111,7 +114,7 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 			return fmt.Errorf("at %v: n%d acknowledged %v of n%d; its watermark there is %v",
 				s.now, peer.index, at, n.index, peer.disk.watermarks[n.origin])
 		default:
-			continue // The sender had committed them before its directory was rolled back.
+			continue // The sender had committed the records before its directory was rolled back.
 		}
 		for _, r := range n.own[checked-min(checked, checkedAgain) : a.Seq] {
 			if !peer.disk.refuses(r) && !s.lost[r.Digest] && !s.skipped[r.Digest] {
@@ -123,8 +126,9 @@ func (s *Sim) checkAcks(n *node, acks []gossip.PeerAck) error {
 	return nil
 }
 
-// checkStaleness verifies a node's staleness bound. The node must hold every record that a counted member
-// acknowledged before the bound, even if that member has left and returned.
+// checkStaleness verifies a node's staleness bound. The node claims to be complete as of some time. It must then hold
+// every record that a member covered by the bound acknowledged before that time, even if that member has left and
+// returned.
 func (s *Sim) checkStaleness(n *node) error {
 	asOf, known := n.core.Staleness(s.now)
 	if !known || len(n.lacks) == 0 {
@@ -152,8 +156,8 @@ func (s *Sim) checkStaleness(n *node) error {
 	return nil
 }
 
-// checkReady verifies that a node that has caught up holds everything that some other node's disk covered when the
-// node started.
+// checkReady verifies a node that has just caught up. For at least one other node, it must hold every record that the
+// other node's disk covered when this node started.
 func (s *Sim) checkReady(n *node) error {
 	if n.others == nil || !n.core.Synced() {
 		return nil
@@ -169,7 +173,8 @@ func (s *Sim) checkReady(n *node) error {
 		s.now, n.index)
 }
 
-// checkKept verifies that a node keeps every record that it has received for as long as a verifier needs it.
+// checkKept verifies that a node keeps each record that it has received for as long as a token that the record covers
+// could still be accepted.
 func (s *Sim) checkKept(n *node) error {
 	lacks := make(map[acked]bool, len(n.lacks))
 	for _, a := range n.lacks {
@@ -230,8 +235,8 @@ func (s *Sim) converged() error {
 	return s.equal()
 }
 
-// unfindable reports whether anti-entropy cannot repair a skipped record, because all data directories that held it
-// have been replaced.
+// unfindable reports whether r is beyond repair: a node skipped it (Options.Skip), and all data directories that held
+// it have been replaced.
 func (s *Sim) unfindable(r rescind.Record) bool {
 	return s.opt.Named && s.skipped[r.Digest] && !slices.ContainsFunc(s.nodes, func(n *node) bool { return n.refuses(r) })
 }
@@ -242,8 +247,9 @@ func (d disk) refuses(r rescind.Record) bool {
 	return held.Join(r) == held || d.records[withdrawn(r.Digest.Issuer())].Replaces(r)
 }
 
-// usualStaleness returns the staleness that a cluster without faults stays below. A node gets one echo each time a
-// peer's heartbeats have cycled through its version vector.
+// usualStaleness returns an upper limit on the staleness bound in a cluster without faults. A heartbeat may carry only
+// a part of the sender's version vector, so a node may wait several heartbeats for the part that echoes its own
+// heartbeat.
 func (s *Sim) usualStaleness() time.Duration {
 	turns := 1
 	if s.opt.HeartbeatViews > 0 {

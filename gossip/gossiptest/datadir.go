@@ -28,8 +28,8 @@ func newFolder() *folder {
 	return &folder{fs: vfs.NewCrashableMem(), old: vfs.NewCrashableMem()}
 }
 
-// openFolder opens the data directory of n and returns its content. It fails if the content differs from n.disk,
-// whose next epoch must already have begun.
+// openFolder opens the data directory of n and returns its content. It fails if the content differs from the simulated
+// disk, n.disk. The caller must already have advanced n.disk to the new epoch.
 func (s *Sim) openFolder(n *node, previous gossip.Position) (disk, error) {
 	var err error
 	n.folder.store, err = diskstore.Open("data", diskstore.Options{

@@ -23,7 +23,8 @@ func (s *Sim) membership(n *node) *gossip.Membership {
 	}
 }
 
-// setting returns the list of members that the operator currently wants.
+// setting returns the member list that the simulated operator currently configures. The other comments call this list
+// "the setting".
 func (s *Sim) setting() []string {
 	names := make([]string, s.opt.Nodes)
 	for i := range names {
@@ -56,8 +57,8 @@ func (s *Sim) mayStart(n *node) bool {
 	return s.apart == 0 || n.index < s.opt.Nodes-s.apart || n.ghost || s.calm && n.setting != nil
 }
 
-// settleSetting gives all members the latest list as their setting, as their status advises. Otherwise the list
-// would keep changing.
+// settleSetting configures all members with the latest member list that any of them has stored, as their status output
+// advises an operator to do. While members are configured with different lists, the list would keep changing.
 func (s *Sim) settleSetting() {
 	if s.opt.Change == 0 {
 		return
@@ -195,7 +196,7 @@ func (s *Sim) remembered(n *node) bool {
 	return others > s.opt.Nodes/2
 }
 
-// others counts the members except n that have an intact data directory and satisfy is.
+// others counts the members, other than n, that have an intact data directory and satisfy the given predicate.
 func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	for _, q := range s.nodes[:s.opt.Nodes] {
 		if q != n && q.disk.roll.Whole && q.disk.roll.Number > q.void && is(q) {
@@ -205,8 +206,9 @@ func (s *Sim) others(n *node, is func(*node) bool) (count int) {
 	return count
 }
 
-// goesBack reports whether n may be rolled back to its old copy, and if so voids its incarnation. A majority of the
-// others must have stored that n held more, because otherwise no protocol could detect the rollback.
+// goesBack reports whether n may be rolled back to the old copy of its disk. If so, it marks n's current incarnation as
+// invalid. A rollback is allowed only if a majority of the members has stored proof that n held more than the copy
+// does, because otherwise no protocol could detect the rollback.
 func (s *Sim) goesBack(n *node) bool {
 	knows := func(q *node) bool {
 		for o, at := range q.disk.roll.Stated[n.name] {

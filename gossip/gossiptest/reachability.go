@@ -21,7 +21,7 @@ const heardLately = 2 * gossip.HeartbeatEvery
 // waitsFor is how long a starting node waits for a member that does not answer.
 const waitsFor = 10 * time.Second
 
-// listen resets the record of what n has heard.
+// listen clears the record of the heartbeats that n has received. It runs when n starts.
 func (s *Sim) listen(n *node) {
 	n.startedAt, n.heard = s.now, make([]hearing, len(s.nodes))
 	for i, q := range s.nodes {

@@ -35,8 +35,8 @@ func (s *Sim) replay(messages []delivery) {
 	}
 }
 
-// sleep runs briefly while recording messages, and then stops all nodes for Options.Night. The last node never
-// returns.
+// sleep simulates a long outage of the whole cluster. It runs briefly while recording messages, and then stops all
+// nodes for Options.Night. The last node never returns.
 func (s *Sim) sleep() error {
 	if s.opt.Night == 0 {
 		return nil

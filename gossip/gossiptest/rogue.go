@@ -15,8 +15,9 @@ type lie struct {
 	say  func(s *Sim, n *node) []gossip.Message
 }
 
-// lies lists the false messages about a member n that a holder of only the cluster key can send. None of them may
-// stop a node, remove a member, or prevent a node from stating a bound or becoming ready.
+// lies lists the false messages about a member n that a rogue can send. A rogue has the cluster key, but no member's
+// identity key. None of these messages may stop a node, remove a member, or prevent a node from stating a staleness
+// bound or becoming ready.
 var lies = []lie{
 	{"a leave in another's name, of an epoch that nobody reaches", func(s *Sim, n *node) []gossip.Message {
 		return []gossip.Message{s.forged(n, huge, &gossip.Leave{})}

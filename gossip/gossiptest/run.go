@@ -8,8 +8,8 @@ import (
 	"rescind"
 )
 
-// Day returns the options for a seed. Every kind of fault of an open cluster occurs with some seeds, and no seed
-// has all of them.
+// Day returns a mix of faults for an open cluster, chosen by the seed. Each kind of fault occurs with some seeds, and
+// no seed has all of them.
 func Day(seed uint64) Options {
 	opt := Options{
 		Nodes:     3 + int(seed%4),

@@ -48,12 +48,12 @@ type Options struct {
 	Slow     float64       // per node: its commits and incoming messages take ten times as long
 	Withdraw bool          // Some revocations withdraw an issuer.
 	Suspend  bool          // Some revocations suspend or reinstate a subject.
-	Named    bool          // The cluster has named members.
+	Named    bool          // The cluster has a fixed member list instead of being open.
 	Rogue    float64       // per tick: a simulated holder of the cluster key sends false messages
 	Wipe     float64       // per tick: a named member's data directory is replaced by an empty one
-	Ghost    float64       // per wipe: the process with the old directory keeps running
+	Ghost    float64       // per Wipe: the process with the old directory keeps running
 	Change   float64       // per tick: the last named member is removed from the list, or added again
-	Resize   float64       // per tick: running members load a list of another size; excludes Change
+	Resize   float64       // per tick: running members load a list of another size; do not combine with Change
 	Founders int           // the number of nodes in the first list; 0 means all
 	Replay   float64       // per tick: a recorded message is sent again, to its receiver or a random node
 	// Night is the length of an outage of all nodes early in the run. Messages from before the outage are replayed
@@ -94,7 +94,7 @@ type Sim struct {
 	history  []string                        // the log of events; nil disables logging
 	verified map[[identity.SigSize]byte]bool // caches the result of verifying each signature
 	folders  int                             // the number of data directories that were replaced
-	apart    int                             // the number of nodes, at the end of nodes, that are not in the list
+	apart    int                             // how many of the last entries of Sim.nodes are not in the member list
 	lost     map[rescind.Digest]bool         // records lost in a rollback, which the invariants exempt
 	broken   error                           // the errors of stores and cores, which end the run
 	recorded []delivery                      // the messages kept for replay
@@ -118,7 +118,7 @@ type acked struct {
 
 type disk struct {
 	records    map[rescind.Digest]rescind.Record
-	clock      rescind.Millis // the confirmed clock, by which records have expired in memory
+	clock      rescind.Millis // the last trusted time, by which records have expired in memory
 	trials     gossip.ClockTrials
 	epoch      uint64
 	own        uint64
@@ -152,9 +152,9 @@ type node struct {
 	origin     gossip.Origin // derived from key
 	name       string
 	void       uint64        // Incarnations up to this number were rolled back.
-	heartbeatN uint64        // the number of its latest heartbeat
-	setting    []string      // its configured list of members
-	reloadAt   time.Duration // when it reloads the list while running; 0 for never
+	heartbeatN uint64        // the number of the node's latest heartbeat
+	setting    []string      // the node's configured list of members
+	reloadAt   time.Duration // when the running node reloads the list; 0 for never
 	ghost      bool          // The process still runs although it was replaced.
 	core       *gossip.Core  // nil while the node is down
 	set        *filter.Set
@@ -170,20 +170,20 @@ type node struct {
 	works      bool          // The core has changed since the last Ready.
 	due        time.Duration // when Core.Ready must be called even without input; 0 for never
 	startedAt  time.Duration
-	heard      []hearing // what it has heard from each node, by index
+	heard      []hearing // the heartbeats received from each node, by index
 
 	rolledBack map[gossip.Origin]gossip.Position // the watermarks that rollbacks have discarded
-	own        []rescind.Record                  // its own records of this epoch, in order
-	told       uint64                            // how many of them it has acknowledged
-	lacks      []acked                           // acknowledged records that it has not received yet
+	own        []rescind.Record                  // the node's own records of this epoch, in order
+	told       uint64                            // how many of its own records the node has acknowledged
+	lacks      []acked                           // acknowledged records that the node has not received yet
 	// others holds, for each other node, the records that its disk covered when this node started. It is nil once
 	// this node has caught up.
 	others  [][]acked
 	sweeps  uint64
 	slow    bool
-	skew    time.Duration // the offset of its wall clock from the true time
-	rightAt time.Duration // when its clock is corrected after a jump
-	right   time.Duration // the offset after that correction
+	skew    time.Duration // the offset of the node's wall clock from the true time
+	rightAt time.Duration // when the node's clock is corrected after a jump
+	right   time.Duration // the clock's offset after the correction at rightAt
 }
 
 // trueTime returns the time that a correct wall clock shows.
@@ -448,7 +448,8 @@ func (s *Sim) write(n *node) {
 	s.note("n%d revokes its numbers up to %d, the last with digest %v", n.index, last, batch[len(batch)-1].Digest)
 }
 
-// One in every withdrawEvery records withdraws an issuer. The records are spread over a few issuers.
+// One in every withdrawEvery records withdraws an issuer. The constant issuers is the number of issuers that the
+// records are spread over.
 const (
 	withdrawEvery = 64
 	issuers       = 5
@@ -468,7 +469,7 @@ func withdrawn(issuer uint32) rescind.Digest {
 }
 
 // expiry returns a random expiry time. One record in ten expires during the run, to check that nodes keep it long
-// enough. The others stay subject to anti-entropy until the run ends.
+// enough. The others outlive the run, so anti-entropy always compares them.
 func (s *Sim) expiry() rescind.Millis {
 	if s.rng.IntN(10) == 0 && !s.lasting {
 		return s.trueTime().Add(s.upTo(8*time.Second) - required)

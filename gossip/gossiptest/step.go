@@ -110,8 +110,8 @@ func (s *Sim) verify(public [identity.PublicSize]byte, msg []byte, sig [identity
 	return s.verified[sig]
 }
 
-// keepClock periodically stores the confirmed clock, and drops expired records from a real store. It does so sooner
-// than a real node.
+// keepClock periodically stores the node's trusted time, and drops expired records from a real store. It drops them
+// sooner than a real node would.
 func (s *Sim) keepClock(n *node, lapsing rescind.Millis) {
 	if n.sweeps%dropEvery != 0 {
 		return
@@ -230,7 +230,7 @@ func (s *Sim) deliver(from, to int, bytes []byte) {
 	s.queue[at] = append(s.queue[at], delivery{from, to, bytes})
 }
 
-// upTo returns a random duration of at most most, in whole ticks.
+// upTo returns a random duration between 0 and the given limit, in whole ticks.
 func (s *Sim) upTo(most time.Duration) time.Duration {
 	return time.Duration(s.rng.Int64N(int64(most/tick)+1)) * tick
 }
@@ -264,10 +264,10 @@ func (s *Sim) persist(n *node) {
 	n.commit = nil
 }
 
-// acknowledge records the own revocations of n that have become durable. From now on, they must never be lost.
+// acknowledge records which of n's own revocations have become durable. From then on, they must never be lost.
 func (s *Sim) acknowledge(n *node) {
 	if s.opt.Named {
-		return // With named members, confirm does this once a majority has stored them.
+		return // With named members, Sim.confirm records a revocation once a majority has stored it.
 	}
 	if !n.core.Counted() {
 		return // A real node would not report the revocation as complete.

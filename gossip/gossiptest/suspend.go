@@ -19,14 +19,14 @@ func subjectKey(i int) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeSub, Issuer: "https://issuer.example", ID: subjects[i]}
 }
 
-// refused records which tokens of the subjects one process of a node has rejected.
+// refused records, for each test subject, which tokens one process of a node has rejected.
 type refused struct {
 	set  *filter.Set                   // identifies the process; a restart may lose unacknowledged decisions
 	upTo [len(subjects)]rescind.Millis // Tokens issued up to this time must stay rejected.
 }
 
-// decide returns the record of a random decision at n. A real node refuses to decide while its clock has jumped, so
-// the timestamp comes from the clock that n had before the jump.
+// decide returns the record of a random suspension or reinstatement at n. A real node refuses such requests while its
+// clock has jumped, so the timestamp comes from the clock that n had before the jump.
 func (s *Sim) decide(n *node) rescind.Record {
 	skew := n.skew
 	if n.rightAt != 0 {
@@ -73,7 +73,8 @@ func (s *Sim) checkRefused(n *node) error {
 	return nil
 }
 
-// checkLatestWins checks, in a cluster that has converged, that n follows the latest decision that has survived.
+// checkLatestWins verifies that n enforces the latest suspension or reinstatement of each subject, ignoring those that
+// were lost in a crash. The cluster must have converged.
 func (s *Sim) checkLatestWins(n *node) error {
 	for i := range subjects {
 		key := subjectKey(i)

@@ -13,7 +13,7 @@ type counters struct {
 	sentMessages, sentBytes         atomic.Uint64
 	receivedMessages, receivedBytes atomic.Uint64
 	dropped, errors, reconnects     atomic.Uint64
-	tooLarge                        atomic.Uint64 // a subset of dropped
+	tooLarge                        atomic.Uint64 // messages dropped for their size; also counted in dropped
 
 	foreign   atomic.Uint64
 	foreignAt atomic.Int64 // Unix nanoseconds, or 0 for never

@@ -9,13 +9,13 @@ import (
 
 // These limits bound the memory of a Guard, which uses about 8 KiB for each sending process.
 const (
-	// guardWindow is how many messages a message may lag behind the latest one from its process. This covers
-	// several seconds at the highest rates. A later message is rejected, and its content is repaired like any other
-	// loss.
+	// guardWindow is the size of the replay window, in messages. It covers several seconds at the highest rates. A
+	// message that is this far behind the latest one from its process is rejected, and the protocol repairs it like any
+	// other loss.
 	guardWindow = 1 << 15
 
-	maxGuarded   = 1024 // maximum number of processes that have sent a message with a current timestamp
-	maxDoubtful  = 64   // maximum number of other processes
+	maxGuarded   = 1024 // maximum number of tracked processes that have sent a current timestamp
+	maxDoubtful  = 64   // maximum number of tracked processes that have sent only outdated timestamps
 	guardedPaths = 2    // number of transports, each of which may deliver a message once
 )
 
@@ -32,9 +32,9 @@ var (
 // Guard admits each encrypted message at most once. For each sending process, it keeps a sliding window of the
 // message counters that each transport has delivered. The windows are bounded in number and are not persisted.
 //
-// A Guard admits the first message that it sees from a process, so the caller must judge that message by its
-// timestamp. After that, it admits messages with lower counters than the first only if their timestamps are
-// current. Replaying old messages cannot evict the window of a process that is sending current ones.
+// A Guard cannot tell whether the first message that it sees from a process is a replay. It admits that message, and
+// the caller must judge it by its timestamp. A message with a lower counter than that first one is admitted only if its
+// timestamp is current. Replaying old messages cannot evict the window of a process that is sending current ones.
 //
 // The zero value is ready for use. A Guard is safe for concurrent use.
 type Guard struct {
@@ -44,8 +44,8 @@ type Guard struct {
 	uses     atomic.Uint64
 }
 
-// process is the replay window of one sending process. For each counter in (top-guardWindow, top], seen records
-// which transports have delivered it.
+// process is the replay window of one sending process. The field top is the highest message counter so far. For each
+// counter in (top-guardWindow, top], the bitmaps in process.seen record which transports have delivered it.
 type process struct {
 	used atomic.Uint64 // the value of Guard.uses when a message last passed the window
 
@@ -54,8 +54,9 @@ type process struct {
 	seen       [guardedPaths][guardWindow / 64]uint64
 }
 
-// Seen returns an error if a message can be dropped without decrypting it. path is the index of the transport, 0 or
-// 1. Seen records nothing, because the message is not authenticated yet.
+// Seen returns an error if the encrypted message is a duplicate or a replay, so that the caller can drop it without
+// decrypting it. The parameter path is the index of the transport, 0 or 1. Seen records nothing, because the message is
+// not authenticated yet.
 func (g *Guard) Seen(path int, sealed []byte) error {
 	if len(sealed) < headerSize || path < 0 || path >= guardedPaths {
 		return nil
@@ -69,8 +70,8 @@ func (g *Guard) Seen(path int, sealed []byte) error {
 	return p.check(path, binary.BigEndian.Uint64(sealed[counterAt:]))
 }
 
-// Admit records a message that has been decrypted successfully, or returns why it must be dropped. path is the
-// index of the transport, 0 or 1, and fresh reports whether the message's timestamp is current.
+// Admit records a message that has been decrypted successfully, or returns why it must be dropped. The parameter path
+// is the index of the transport, 0 or 1. The parameter fresh says whether the message's timestamp is current.
 func (g *Guard) Admit(path int, sealed []byte, fresh bool) error {
 	if path < 0 || path >= guardedPaths {
 		return nil
@@ -170,7 +171,8 @@ func (p *process) mark(path int, counter uint64) {
 	p.seen[path][counter%guardWindow/64] |= 1 << (counter % 64)
 }
 
-// clear resets the bits for the counters from through to, which older counters used before.
+// clear resets the bits for the counters in the inclusive range [from, to]. The bitmap is circular, so these bits still
+// describe older counters.
 func (p *process) clear(from, to uint64) {
 	if to-from >= guardWindow-1 {
 		p.seen = [guardedPaths][guardWindow / 64]uint64{}

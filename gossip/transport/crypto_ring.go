@@ -8,8 +8,8 @@ import (
 	"sync/atomic"
 )
 
-// MaxKeys is the maximum number of keys in a [Ring], which is enough for a next, a current and a retiring key. It
-// is small because a message that no key decrypts costs one key derivation for each key.
+// MaxKeys is the maximum number of keys in a [Ring], which is enough for a next, a current and a retiring key. The
+// limit is small because every forged message costs the receiver one key derivation per key.
 const MaxKeys = 4
 
 // Ring encrypts with the first of several keys and decrypts with any of them, so that a key can be replaced while

@@ -16,14 +16,14 @@ import (
 
 // MemberlistConfig configures a [Memberlist] transport.
 type MemberlistConfig struct {
-	// Cluster is the cluster's name, of 1 to 64 bytes. It labels memberlist's packets and streams, and those with
-	// another label are rejected.
+	// Cluster is the cluster's name, of 1 to 64 bytes. Memberlist labels its packets and streams with this name, and
+	// rejects traffic that has another label.
 	Cluster string
 
 	// Name is this node's display name. It has at most 255 bytes, and need not be unique.
 	Name string
 
-	// Node is the address that other members pass to Send to reach this node.
+	// Node is this node's ID, which other members pass to Send to reach it.
 	Node Node
 
 	// Bind is the host:port to listen on, for both UDP and TCP. Port 0 picks a free port, and an empty host means
@@ -35,8 +35,9 @@ type MemberlistConfig struct {
 	// private address, and fails to start if that is ambiguous.
 	Advertise string
 
-	// Join lists the seeds, each as host:port, dns+name:port or dnssrv+name. Names are resolved again for every
-	// attempt, and all their addresses are tried. If Join is empty, the node waits for other members to join it.
+	// Join lists the nodes to contact when joining (seeds), each as host:port, dns+name:port or dnssrv+name. Names are
+	// resolved again for every attempt, and all their addresses are tried. If Join is empty, the node waits for other
+	// members to join it.
 	Join []string
 
 	// Regional declares that some members are meant to be reachable only through another transport. It is copied to
@@ -47,8 +48,8 @@ type MemberlistConfig struct {
 	// keys decrypt. Without keys, the traffic is not encrypted and only loopback addresses are allowed.
 	Keys [][]byte
 
-	// MaxStreamBytes limits the total memory of incoming connections, which are unauthenticated while they are
-	// read. 0 means 64 MiB.
+	// MaxStreamBytes limits the total memory that incoming connections may use. The limit is needed because a
+	// connection can be authenticated only after it has been read. 0 means 64 MiB.
 	MaxStreamBytes int64
 
 	// Handler receives the incoming messages. It is required.
@@ -95,7 +96,7 @@ type Memberlist struct {
 	marked    []byte // the buffer for an outgoing datagram; only sendDatagrams uses it
 	gate      gate
 	counters  counters
-	changed   chan struct{} // wakes notify; has capacity 1
+	changed   chan struct{} // wakes the goroutine that calls OnChange; has capacity 1
 
 	nobody    atomic.Bool // The latest round of joining found no other member.
 	paths     paths
@@ -114,8 +115,8 @@ type Memberlist struct {
 // maxDatagrams is the capacity of the queue of outgoing datagrams, which thus holds a few megabytes at most.
 const maxDatagrams = 4096
 
-// datagram is an entry in the queue of small messages. If flushed is set, the entry is only a marker, and the
-// sender closes that channel when it reaches the marker.
+// datagram is an entry in the queue of small outgoing messages. An entry whose channel flushed is set carries no
+// message. The sending goroutine closes that channel to signal that all earlier entries have been sent.
 type datagram struct {
 	to      *member // nil for a broadcast
 	msg     []byte
@@ -167,8 +168,8 @@ func (m *Memberlist) Advertised() string {
 // Peers returns the other members, sorted by name. It includes members that left or died in the last ten minutes.
 func (m *Memberlist) Peers() []Peer { return m.roster.peers(time.Now()) }
 
-// Limit returns the current size limit in bytes for a message to one member, or for a broadcast if to is 0. It
-// returns 0 if no such member is known to be alive.
+// Limit returns the current size limit in bytes for a message to the given member. Node 0 stands for a broadcast. The
+// result is 0 if no such member is known to be alive.
 func (m *Memberlist) Limit(to Node) int {
 	if to != 0 && m.roster.find(to) == nil || len(m.roster.reachable()) == 0 {
 		return 0
@@ -179,8 +180,8 @@ func (m *Memberlist) Limit(to Node) int {
 	return MaxMessage
 }
 
-// Status returns the transport's condition. It leaves Status.Paths empty, because a node calls Status every few
-// milliseconds.
+// Status returns the transport's condition. It must be cheap, because a node calls it every few milliseconds, so it
+// leaves Status.Paths empty; see [Memberlist.Paths].
 func (m *Memberlist) Status() Status {
 	members := len(m.roster.reachable())
 	s := Status{

@@ -80,8 +80,8 @@ func splitHostPort(hostport string) (host string, port uint16, err error) {
 	return host, uint16(n), err
 }
 
-// bindAddress resolves the listening address. Errors refer to it by the name in setting. The address is resolved
-// here because memberlist would treat a host that it cannot parse as "all interfaces".
+// bindAddress resolves the listening address. The parameter setting is the name by which errors refer to the address.
+// The address is resolved here because memberlist would treat a host that it cannot parse as "all interfaces".
 func bindAddress(setting, bind string) (netip.AddrPort, error) {
 	if strings.HasPrefix(bind, ":") {
 		found, err := candidates()
@@ -108,8 +108,8 @@ func everywhere(found []candidate) string {
 	return "0.0.0.0"
 }
 
-// advertiseAddress returns the address at which other members should reach this node. bound is the actual listening
-// address, and advertise is the value of gossip.advertise.
+// advertiseAddress returns the address at which other members should reach this node. The parameter bound is the actual
+// listening address, and the parameter advertise is the value of the setting gossip.advertise.
 func advertiseAddress(ctx context.Context, bound netip.AddrPort, advertise string) (netip.AddrPort, error) {
 	if advertise != "" {
 		addrs, err := resolve(ctx, advertise)

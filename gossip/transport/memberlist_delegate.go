@@ -81,7 +81,8 @@ func (delegate) LocalState(bool) []byte               { return nil }
 func (delegate) MergeRemoteState(buf []byte, _ bool)  {}
 func (d delegate) NotifyUpdate(node *memberlist.Node) { d.NotifyJoin(node) }
 
-// NotifyAlive rejects an announcement that contradicts the roster or exceeds its limits.
+// NotifyAlive rejects memberlist's announcement of a live member if it contradicts this node's member table (the
+// roster), or if that table is full.
 func (d delegate) NotifyAlive(node *memberlist.Node) error {
 	if node.Name == d.self.name {
 		return nil
@@ -114,8 +115,8 @@ func (d delegate) NotifyLeave(node *memberlist.Node) {
 	}
 }
 
-// lost stops sending to a member that left or died. It does nothing if member is nil, which means that the roster
-// already had this state.
+// lost stops sending to a member that left or died. A nil member means that the departure was already known, and lost
+// then does nothing.
 func (m *Memberlist) lost(member *member, state PeerState) {
 	if member == nil {
 		return

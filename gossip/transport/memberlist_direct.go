@@ -22,7 +22,7 @@ import (
 // it as their maximum but keep using version 0, so that older members accept them.
 const directVersion = 1
 
-// laneDial is the dial timeout, which limits how long an unreachable host blocks its lane.
+// laneDial is the dial timeout, which limits how long an unreachable host blocks its queue of outgoing messages.
 const laneDial = 3 * time.Second
 
 // sendStream sends msgs over one TCP connection.
@@ -43,7 +43,7 @@ func (m *Memberlist) sendStream(to *member, msgs [][]byte) error {
 // receiveStream reads a message from a direct connection whose marker byte has been consumed.
 func (m *Memberlist) receiveStream(conn *countedConn) {
 	defer conn.Close()
-	// The limiter counts errMemoryLimit itself.
+	// Do not count errMemoryLimit here, because the memory limiter has already counted it.
 	if err := readStream(conn, m.receive); err != nil && !errors.Is(err, errMemoryLimit) {
 		m.counters.fail(errFrame)
 	}
@@ -53,9 +53,9 @@ func (m *Memberlist) receiveStream(conn *countedConn) {
 // milliseconds.
 var streamMemory = sync.Pool{New: func() any { return new([]byte) }}
 
-// readStream reads one message and passes it to receive, which must not retain it. The sender is unauthenticated,
-// so readStream allocates the full buffer only after a sixteenth of the message has arrived. It then charges the
-// whole message to the memory budget.
+// readStream reads one message and passes it to the callback, which must not retain it. An unauthenticated sender could
+// announce a large message and send nothing, so readStream allocates the full buffer only after a sixteenth of the
+// message has arrived. It then charges the whole message to the memory budget.
 func readStream(conn *countedConn, receive func(msg []byte)) error {
 	var length [4]byte
 	if _, err := io.ReadFull(conn, length[:]); err != nil {
@@ -75,7 +75,7 @@ func readStream(conn *countedConn, receive func(msg []byte)) error {
 	memory := streamMemory.Get().(*[]byte)
 	defer streamMemory.Put(memory)
 	if int64(cap(*memory)) > inboundCost*size {
-		*memory = nil // The pooled buffer is larger than the amount charged.
+		*memory = nil // Discard the pooled buffer, because it is larger than the memory charged for this message.
 	}
 	*memory = slices.Grow(*memory, int(size))
 	msg := (*memory)[:size]

@@ -20,15 +20,16 @@ const (
 	encryptedStream = 10
 	paddedVersion   = 0
 	streamEnvelope  = 1 + 4 + 1   // the length of a stream's envelope, including the version
-	emptyEncrypted  = 1 + 12 + 16 // the length of an empty encrypted stream, which also makes memberlist panic
+	emptyEncrypted  = 1 + 12 + 16 // the length of an encrypted stream without content, which makes memberlist panic
 )
 
 var errEnvelope = errors.New("a memberlist message is empty, not encrypted, or was altered in transit")
 
-// envelopes filters the traffic for memberlist. The zero value admits everything, and is used by a member without a
-// key.
+// envelopes keeps messages that would crash memberlist away from it. The zero value admits everything, and is used by a
+// member without a key.
 type envelopes struct {
-	// label is the length of the label, including its header. Memberlist decrypts nothing that has another label.
+	// label is the length in bytes of the cluster label that starts memberlist's messages, including the label's
+	// header. Memberlist decrypts nothing that has another label.
 	label    int
 	counters *counters
 }
@@ -44,7 +45,7 @@ func (e envelopes) admitsPacket(p []byte) bool {
 	return false
 }
 
-// accepted filters an incoming connection, and dialled filters an outgoing one.
+// These two methods wrap a connection in the filter: accepted an incoming connection, and dialled an outgoing one.
 func (e envelopes) accepted(conn net.Conn) net.Conn { return e.guard(conn, e.label) }
 func (e envelopes) dialled(conn net.Conn) net.Conn  { return e.guard(conn, 0) }
 
@@ -55,8 +56,9 @@ func (e envelopes) guard(conn net.Conn, label int) net.Conn {
 	return &envelopeConn{Conn: conn, counters: e.counters, head: make([]byte, 0, label+streamEnvelope)}
 }
 
-// envelopeConn fails a read before memberlist has received all of an unsafe envelope. It checks only the first
-// envelope, because memberlist reads one message from each connection.
+// envelopeConn checks the header (envelope) of the memberlist message on a connection. If the header would crash
+// memberlist, the read fails before memberlist has received all of it. Only the first header needs checking, because
+// memberlist reads one message from each connection.
 type envelopeConn struct {
 	net.Conn
 	counters *counters

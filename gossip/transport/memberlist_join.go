@@ -19,8 +19,8 @@ import (
 const (
 	firstRetry  = 200 * time.Millisecond
 	maxRetry    = 5 * time.Second  // maximum pause between attempts while this node is alone
-	rejoinEvery = 30 * time.Second // maximum pause between attempts while it has peers
-	firstSettle = time.Second      // first pause once it has peers, which then grows
+	rejoinEvery = 30 * time.Second // maximum pause between attempts while this node has peers
+	firstSettle = time.Second      // first pause after this node has found peers; later pauses grow
 
 	// maxTargets limits the number of addresses contacted concurrently. Once that many have responded, the
 	// remaining addresses are skipped, because each contact exchanges the full member list.
@@ -53,9 +53,9 @@ func checkSeed(seed string) error {
 // every 30 seconds, because a cluster that started during a partition consists of groups that do not know of each
 // other. Seeds that are live members are skipped, so a healthy cluster pays nothing.
 //
-// During the first few rounds, keepJoined exchanges the member list with a random member even if all seeds are
-// skipped. When members start simultaneously, memberlist's gossip about one may miss another, which would otherwise
-// wait 30 seconds for the next exchange.
+// During the first few rounds, keepJoined exchanges the member list with a random member even if all seeds are skipped.
+// When members start simultaneously, memberlist's gossip about a new member may not reach every other member. Without
+// this exchange, those two would not learn of each other for up to 30 seconds.
 func (m *Memberlist) keepJoined(ctx context.Context) {
 	if len(m.cfg.Join) == 0 {
 		m.nobody.Store(true) // Without seeds, other members must join this one.
@@ -83,9 +83,9 @@ func (m *Memberlist) keepJoined(ctx context.Context) {
 	}
 }
 
-// join contacts the seeds that are not members yet, and returns all errors. It handles the seeds concurrently,
-// because a failing DNS lookup takes seconds. If no seed needed contacting and anyway is set, join contacts a
-// random member.
+// join contacts the seeds that are not members yet, and returns all errors. It handles the seeds concurrently, because
+// a failing DNS lookup takes seconds. If the parameter anyway is true and no seed needed contacting, join contacts a
+// random member instead.
 func (m *Memberlist) join(ctx context.Context, anyway bool) error {
 	c := contacts{skip: map[string]bool{m.Addr(): true, m.Advertised(): true}, slots: make(chan struct{}, maxTargets)}
 	members := m.roster.reachable()
@@ -171,17 +171,19 @@ func (m *Memberlist) joinSeed(ctx context.Context, seed string, c *contacts) err
 // successfully or not.
 func (m *Memberlist) SeedsTried() bool { return len(m.cfg.Join) == 0 || m.tried.Load() }
 
-// contact exchanges member lists with the process at addr. It first runs a path check, and does not join if that
-// process cannot reach this node, because both sides would then wait in vain for responses.
+// contact exchanges member lists with the process at addr. It first tests connectivity in both directions (a path
+// check). If that process cannot reach this node, contact does not join, because both sides would then wait in vain for
+// responses.
 func (m *Memberlist) contact(ctx context.Context, addr netip.AddrPort) error {
 	path, err := m.checkPath(ctx, addr.String())
-	if err == nil && !path.TCPOut && path.UDPOut { // The process may have started during the check.
+	// UDP worked but TCP did not. The process may have started during the check, so check again.
+	if err == nil && !path.TCPOut && path.UDPOut {
 		path, err = m.checkPath(ctx, addr.String())
 	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err() // Memberlist's Join would ignore the cancellation.
-	case err != nil: // The process has another key or version. Join reports the details.
+	case err != nil: // The process has another key or version. Let memberlist's Join below report the details.
 	case !path.TCPOut && path.UDPOut:
 		text := fmt.Sprintf("TCP to %s is blocked, although UDP works; joining needs TCP on that port: %s",
 			addr, path.Why)

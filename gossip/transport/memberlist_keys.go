@@ -17,7 +17,8 @@ func keyring(keys [][]byte) (*memberlist.Keyring, error) {
 	return memberlist.NewKeyring(keys, keys[0])
 }
 
-// pathKeys derives the keys for path checks. A node without keys uses only loopback, so a well-known key suffices.
+// pathKeys derives the keys that encrypt connectivity tests (path checks). A node without keys uses only loopback, so a
+// well-known key suffices.
 func pathKeys(keys [][]byte) [][32]byte {
 	if len(keys) == 0 {
 		return [][32]byte{DeriveKey([]byte("rescind without a key, on loopback only"), "path check")}
@@ -51,8 +52,8 @@ func (m *Memberlist) SetKeys(keys [][]byte) error {
 	if err := m.keys.UseKey(keys[0]); err != nil {
 		return fmt.Errorf("gossip: use a key: %w", err)
 	}
-	// Remove keys from the end, because memberlist shifts the later keys within the slice that it is using to
-	// decrypt.
+	// Remove the keys in reverse order. Memberlist removes a key by shifting the later keys within a slice, and it may
+	// be using that slice to decrypt at the same time.
 	for _, old := range slices.Backward(slices.Clone(m.keys.GetKeys())) {
 		if !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) }) {
 			if err := m.keys.RemoveKey(old); err != nil {

@@ -12,7 +12,8 @@ import (
 // debugLog returns a logger for memberlist that writes to slog at debug level. At a higher level, a flood of
 // invalid packets would flood the log. Status reports the important events.
 //
-// Memberlist reports decryption failures only through its log, so the logger calls foreign for each such line.
+// Memberlist reports decryption failures only through its log, so the logger invokes the given callback for each such
+// line.
 func debugLog(to *slog.Logger, foreign func()) *log.Logger {
 	return log.New(debugWriter{to, foreign}, "", 0)
 }

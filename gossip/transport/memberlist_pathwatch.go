@@ -40,10 +40,10 @@ func (m *Memberlist) watchPaths(ctx context.Context) {
 	}
 }
 
-// due returns the members that are due for a check, in order of priority. At most maxChecks checks start each
-// second, so a backlog forms above about 120 members. Members that were just reported gone come first, because they
-// receive no messages until a check revives them. Within each group, the longest wait comes first, so that no
-// member starves.
+// due returns the members that are due for a path check, in order of priority. The order matters above about 120
+// members, because at most maxChecks checks start each second and a backlog forms. Members that were just reported gone
+// come first, because they receive no messages until a check proves that they are alive. Otherwise the longest wait
+// comes first, so that no member starves.
 func (r *roster) due(now time.Time) []*member {
 	// Any holder of the key can report through memberlist that another member has left or died, in a way that the
 	// member cannot refute. Members that are reported gone are therefore checked directly.
@@ -61,8 +61,9 @@ func (r *roster) due(now time.Time) []*member {
 	return members
 }
 
-// checkFailed records an inconclusive check, which means that the member is overloaded or that another process has
-// its address. Only path checks can declare a revived member dead, so such a member is checked again soon.
+// checkFailed records an inconclusive path check, which means that the member is overloaded or that another process has
+// its address. This matters only for a revived member, which memberlist considers gone and no longer monitors. Such a
+// member is checked again soon, and is declared dead after maxInconclusive such checks in a row.
 func (m *Memberlist) checkFailed(to *member) {
 	switch {
 	case !to.revived:

@@ -23,7 +23,7 @@ type presence struct {
 	list      *memberlist.Memberlist
 	name      string
 	advertise netip.AddrPort
-	over      atomic.Bool // The presence was abandoned, so its list's callbacks must be ignored.
+	over      atomic.Bool // This entry was abandoned, so callbacks from its memberlist instance must be ignored.
 }
 
 // addressEvery is the interval between checks of the advertised address. Tests shorten it.
@@ -93,8 +93,8 @@ func (m *Memberlist) watchAddress(ctx context.Context) {
 	}
 }
 
-// stopWatchingAddress stops watchAddress and waits for it. Otherwise it could create a memberlist instance
-// that is never shut down.
+// stopWatchingAddress stops the goroutine watchAddress and waits for it. If that goroutine kept running during
+// shutdown, it could create a memberlist instance that is never shut down.
 func (m *Memberlist) stopWatchingAddress() {
 	m.settle()
 	m.moving.Wait()
@@ -117,7 +117,7 @@ func (m *Memberlist) addressNow(ctx context.Context, before netip.AddrPort) (net
 	return advertiseAddress(ctx, m.bound, m.cfg.Advertise)
 }
 
-// withdraw abandons the presence at the old address, and returns the members that it knew.
+// withdraw leaves the cluster under this node's old address, and returns the members that the node knew.
 func (m *Memberlist) withdraw(was *presence, to netip.AddrPort) (known []*member) {
 	m.log.Warn("gossip: the address of this node has changed", "before", was.advertise, "now", to)
 	// An error is normal here. Responses go to the old address, so all members appear dead.
@@ -149,8 +149,8 @@ func (m *Memberlist) rejoin(ctx context.Context, known []*member) error {
 	return errors.Join(errs...)
 }
 
-// otherFamily wraps the dial error err in a familyError if this host has no address in the IP family of address.
-// Otherwise it returns err.
+// otherFamily wraps a dial error in a familyError if this host has no address in the IP family (IPv4 or IPv6) of the
+// dialled address. Otherwise it returns the error unchanged.
 func otherFamily(address string, err error, found []candidate) error {
 	to, parsed := netip.ParseAddrPort(address)
 	if parsed != nil || len(found) == 0 {

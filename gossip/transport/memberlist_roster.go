@@ -52,12 +52,12 @@ func (r *roster) reportedGone() (reportedGone []*member) {
 	return reportedGone
 }
 
-// isReplaced reports whether another live process has the node or the address of m.
+// isReplaced reports whether another live process has the same node ID or the same address as m.
 func (r *roster) isReplaced(m *member) bool {
 	return slices.ContainsFunc(r.reachable(), m.overlaps)
 }
 
-// overlaps reports whether o is a different process with the same node or the same address as m.
+// overlaps reports whether o is a different process with the same node ID or the same address as m.
 func (m *member) overlaps(o *member) bool {
 	return o != m && (o.peer.Node == m.peer.Node || o.addr == m.addr)
 }
@@ -86,7 +86,7 @@ type member struct {
 	peer Peer // roster.mu guards State and Since. The other fields never change.
 	node *memberlist.Node
 	addr netip.AddrPort
-	seq  int64 // the order of joining; a negative value ranks behind all others (see join)
+	seq  int64 // the order of joining; a negative value ranks behind all others (see roster.join)
 	lane lane
 
 	revived bool // Memberlist considers the member gone, but a path check has revived it (see revive).
@@ -108,16 +108,19 @@ func (m *member) end(state PeerState, now time.Time) {
 // roster tracks the other members. Memberlist's own list is not enough: it does not distinguish a departure from a
 // crash, and reading it needs a lock that memberlist holds during its callbacks.
 type roster struct {
-	mu       sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
-	all      map[string]*member
-	seq      int64
-	goodbyes map[string]time.Time // when each process said goodbye, which may precede the news of its joining
+	mu  sync.Mutex // mu guards the fields below. Nothing is sent while it is held.
+	all map[string]*member
+	seq int64
+	// When each process's goodbye frame arrived. A goodbye may arrive before memberlist reports that the process
+	// joined.
+	goodbyes map[string]time.Time
 
 	reach atomic.Pointer[[]*member] // an immutable list of live members, newest first, one for each address
 }
 
-// join adds a new or returning member. It returns the replaced entry of the same process, if any, and the revived
-// members that the new one supersedes. It copies n, which belongs to memberlist.
+// join adds a new or returning member. The result old is the previous entry of the same process, if any. The result
+// ended lists the members that only a path check had kept alive and that the new member replaces. join copies n, which
+// belongs to memberlist.
 func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*member, err error) {
 	node := *n
 	id, name, err := parseMetadata(node.Meta)
@@ -138,9 +141,11 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	old = r.all[node.Name]
 	r.seq++
 	m.seq = r.seq
-	// Memberlist accepts replayed messages, so a returning process must not displace a live one. The exception is a
-	// revived member with the same node and address. That member may be this process's dead predecessor, revived by
-	// a path check that this process answered.
+	// Memberlist accepts replayed messages, so the report that a dead process has returned may be false. Such a process
+	// must not displace a live one.
+	//
+	// The exception is a live entry with the same node ID and address that only a path check has revived. That entry
+	// may be this process's dead predecessor, which looked alive because this process answered the check.
 	rival := func(o *member) bool {
 		mayBePredecessor := o.revived && o.peer.Node == id && o.addr == m.addr
 		return o.overlaps(m) && !mayBePredecessor
@@ -152,7 +157,7 @@ func (r *roster) join(n *memberlist.Node, now time.Time) (old *member, ended []*
 	takesOver := m.seq > 0 && m.peer.State == PeerAlive
 	for _, o := range r.all {
 		if takesOver && o.revived && o.peer.State == PeerAlive && o.overlaps(m) {
-			o.end(PeerDead, now) // The new process has taken over its node or its address.
+			o.end(PeerDead, now) // The new process has taken over o's node ID or address.
 			ended = append(ended, o)
 		}
 	}
@@ -197,8 +202,8 @@ func (r *roster) prune(now time.Time) {
 	}
 }
 
-// publish rebuilds the list that reachable returns. A node that restarts at the same address has two entries until
-// memberlist detects the crash, and publish keeps only the newer one. The caller must hold r.mu.
+// publish rebuilds the list of live members that roster.reachable returns. A node that restarts at the same address has
+// two entries until memberlist detects the crash, and publish keeps only the newer one. The caller must hold r.mu.
 func (r *roster) publish() {
 	alive := make([]*member, 0, len(r.all))
 	for _, m := range r.all {
@@ -219,12 +224,12 @@ func (r *roster) publish() {
 // reachable returns the members to send to. The caller must not modify the result.
 func (r *roster) reachable() []*member { return *r.reach.Load() }
 
-// has reports whether a live member has the IP address a.
+// has reports whether a live member has the given IP address.
 func (r *roster) has(a netip.Addr) bool {
 	return slices.ContainsFunc(r.reachable(), func(m *member) bool { return m.addr.Addr() == a })
 }
 
-// find returns the newest live member with the given node, or nil.
+// find returns the newest live member with the given node ID, or nil.
 func (r *roster) find(node Node) *member {
 	for _, m := range r.reachable() {
 		if m.peer.Node == node && node != 0 {

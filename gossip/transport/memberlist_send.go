@@ -87,8 +87,8 @@ func (m *Memberlist) sendDatagram(d datagram) {
 	}
 }
 
-// sendSmall sends m.marked as a datagram. If UDP to the member is known to be blocked, it sends msg over TCP
-// instead.
+// sendSmall sends one small message as a datagram. The caller has already put the marker byte and msg into the buffer
+// m.marked. If UDP to the member is known to be blocked, sendSmall sends msg over TCP instead.
 func (m *Memberlist) sendSmall(to *member, msg []byte) {
 	if to.streamsOnly() {
 		m.streams.push(to, msg)

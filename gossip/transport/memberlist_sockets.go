@@ -22,10 +22,11 @@ const (
 	// streamTimeout limits the lifetime of a TCP connection. It allows 1 MiB at about one megabit a second.
 	streamTimeout = 10 * time.Second
 
-	// maxInbound limits the number of concurrent incoming connections. maxInboundBytes limits the bytes read from
-	// any one connection, incoming or outgoing, which carries a member list or a message of at most MaxMessage
-	// bytes. Without the limit, memberlist would read up to 20 MiB from a client before finding that the client has
-	// no key.
+	// maxInbound limits the number of concurrent incoming connections.
+	//
+	// maxInboundBytes limits the bytes read from any one connection, incoming or outgoing. A connection carries only a
+	// member list or one message of at most MaxMessage bytes. Without the limit, memberlist would read up to 20 MiB
+	// from a client before finding that the client has no key.
 	maxInbound      = 64
 	maxInboundBytes = 4 << 20
 
@@ -36,9 +37,9 @@ const (
 	// defaultStreamBytes is the default memory budget for all incoming connections together.
 	defaultStreamBytes = 64 << 20
 
-	// answerBytes is the memory budget for responses on outgoing connections, since anyone may be listening at a
-	// dialled address. A member with a 63-byte name takes under 300 bytes in a member list, so eight lists of 1,000
-	// members use less than half of this budget.
+	// answerBytes is the memory budget for responses on outgoing connections. They need a limit too, because anyone may
+	// be listening at a dialled address. A member with a 63-byte name takes under 300 bytes in a member list, so eight
+	// lists of 1,000 members use less than half of this budget.
 	answerBytes = 16 << 20
 
 	// packetBacklog is the number of packets that can wait for memberlist to process them.
@@ -86,8 +87,8 @@ type transport struct {
 	running sync.WaitGroup
 }
 
-// newTransport opens the sockets. After start is called, data receives the application messages. It must not block
-// or retain them.
+// newTransport opens the sockets. Once transport.start has been called, the callback named data receives the
+// application messages. The callback must not block or retain them.
 func newTransport(
 	ctx context.Context, bind netip.AddrPort, loopbackOnly bool, streamBytes int64, log *slog.Logger,
 	data func(msg []byte),

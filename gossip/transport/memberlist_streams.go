@@ -7,7 +7,8 @@ import (
 )
 
 const (
-	// A lane holds about as much as a healthy member receives in a second. Further messages would only arrive late.
+	// maxLaneMessages limits the TCP queue (lane) of each member to about what a healthy member receives in a second.
+	// Further messages would only arrive late.
 	maxLaneMessages = 1024
 	// maxCoalescedBytes limits the bytes of queued messages that share one connection. Without sharing, each small
 	// message would need its own connection when UDP is blocked.
@@ -69,8 +70,8 @@ func (s *streams) start(m *member) bool {
 	return !s.closed
 }
 
-// work drains the lane of m. After a failure it drops the rest of the queue, because those messages would run into
-// the same timeout, and the caller repairs losses anyway.
+// work sends the queued messages for member m. After a failure it drops the rest of the queue, because those messages
+// would run into the same timeout, and the replication protocol repairs losses anyway.
 func (s *streams) work(m *member) {
 	for msgs, size := m.lane.next(); msgs != nil; msgs, size = m.lane.next() {
 		if err := s.transfer(m, msgs); err != nil {
@@ -84,8 +85,8 @@ func (s *streams) work(m *member) {
 	}
 }
 
-// transfer sends msgs over one connection. It acquires a slot for each transfer, so that a busy lane cannot starve
-// the others.
+// transfer sends msgs over one connection. It holds one of the maxStreams slots only for this transfer, so that a
+// member with a long queue cannot starve the others.
 func (s *streams) transfer(m *member, msgs [][]byte) error {
 	select {
 	case s.slots <- struct{}{}:
@@ -117,7 +118,7 @@ func (l *lane) next() (msgs [][]byte, size int) {
 	return msgs, size
 }
 
-// empty drops the queued messages. If shut is set, the lane also rejects all later messages.
+// empty drops the queued messages. If the parameter shut is true, the lane also rejects all later messages.
 func (s *streams) empty(l *lane, shut bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

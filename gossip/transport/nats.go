@@ -30,7 +30,7 @@ type NATSConfig struct {
 	// Name identifies this node in the server's monitoring. It has at most 255 bytes.
 	Name string
 
-	// Node is the address that other members pass to Send to reach this node.
+	// Node is this node's ID, which other members pass to Send to reach it.
 	Node Node
 
 	// InProcess, if not nil, is a server in this process, which is used instead of URL. See package embedded.
@@ -46,8 +46,8 @@ type NATSConfig struct {
 	// Logger receives messages for operators. nil means slog.Default().
 	Logger *slog.Logger
 
-	// OnChange, if not nil, is called after the connection is established or lost, and when the self-test of the
-	// subjects starts or stops failing. It must not close the transport.
+	// OnChange, if not nil, is called after the connection is established or lost. It is also called when the
+	// transport's periodic test of its NATS subjects starts or stops failing. It must not close the transport.
 	OnChange func()
 }
 
@@ -71,9 +71,9 @@ type NATS struct {
 	queue  chan publication
 	queued atomic.Int64 // the total size in bytes of the messages in queue
 
-	subsMu sync.Mutex // subsMu guards subs and lost.
+	subsMu sync.Mutex // subsMu guards the two fields below.
 	subs   []*nats.Subscription
-	lost   uint64 // the highest count that overrun has seen
+	lost   uint64 // the highest count of dropped messages seen so far; see NATS.overrun
 
 	gate       gate
 	counters   counters
@@ -98,17 +98,17 @@ const (
 	maxPendingBytes = 64 << 20
 )
 
-// publication is an entry in the outgoing queue. If flushed is set, the entry is only a marker, and the publisher
-// closes that channel when it reaches the marker.
+// publication is an entry in the outgoing queue. An entry whose channel flushed is set carries no message. The
+// publishing goroutine closes that channel to signal that all earlier entries have been published.
 type publication struct {
 	subject string
 	msg     []byte
 	flushed chan struct{}
 }
 
-// NewNATS starts the transport. It fails only for invalid settings: if the server is unreachable, it returns and
-// keeps connecting in the background. Messages sent while there is no connection are dropped and counted. The
-// caller must call Close.
+// NewNATS starts the transport. It fails only for invalid settings. If the server is unreachable, NewNATS still
+// succeeds, and the transport keeps connecting in the background. Messages sent while there is no connection are
+// dropped and counted. The caller must call Close.
 func NewNATS(cfg NATSConfig) (*NATS, error) {
 	if err := cfg.validate(); err != nil {
 		return nil, fmt.Errorf("nats: %w", err)

@@ -18,7 +18,7 @@ import (
 
 // link caches the state of the connection to the NATS server, so that readers never wait for the lock of nats.go.
 type link struct {
-	mu         sync.Mutex // mu serializes refresh, so that a stale reading cannot overwrite a newer one.
+	mu         sync.Mutex // mu serializes calls of link.refresh, so that a stale reading cannot overwrite a newer one.
 	up         atomic.Bool
 	maxPayload atomic.Int64           // the server's message size limit in bytes
 	server     atomic.Pointer[string] // the host:port of the latest connection
@@ -55,7 +55,8 @@ func (l *link) refresh(conn *nats.Conn) {
 // several heartbeats.
 const quietPeriod = 2 * time.Second
 
-// quiet reports whether the connection has been up long enough, without a denied subject, to hear any other member.
+// quiet reports whether this node would have heard from any other member by now. That requires a connection that has
+// been up for quietPeriod, and that the server has denied no subject.
 func (l *link) quiet() bool {
 	return l.up.Load() && !l.refused.Load() && time.Since(time.Unix(0, l.upSince.Load())) > quietPeriod
 }
@@ -75,7 +76,8 @@ func redialDelay(tries int) time.Duration {
 }
 
 func (n *NATS) options() []nats.Option {
-	// nats.go reports some failed handshakes to the ErrorHandler, and then once more as a failed attempt. It calls all
+	// nats.go reports some failed handshakes twice: to the ErrorHandler, and then as a failed connection attempt. This
+	// variable remembers the first report, so that the second is skipped. It needs no lock, because nats.go calls all
 	// handlers from one goroutine.
 	var reported error
 	options := []nats.Option{
@@ -86,8 +88,8 @@ func (n *NATS) options() []nats.Option {
 		// its credentials are refused twice.
 		nats.RetryOnFailedConnect(true), nats.MaxReconnects(-1), nats.IgnoreAuthErrorAbort(),
 		nats.CustomReconnectDelay(redialDelay),
-		// Do not buffer while disconnected. Repair recovers missed records more efficiently than a burst of old
-		// messages.
+		// Do not buffer while disconnected. The replication protocol fetches missed records more efficiently than a
+		// burst of old messages would deliver them.
 		nats.ReconnectBufSize(-1),
 		// Detect a dead connection within seconds instead of minutes.
 		nats.PingInterval(2 * time.Second), nats.MaxPingsOutstanding(2),

@@ -78,9 +78,9 @@ func (c Config) IsAll(s Set) bool { return s == 1<<len(c.names)-1 }
 // Vote is one member's confirmation of a value, such as a sequence number or a time, and of all lower values.
 type Vote struct {
 	Name string           // the voter's name
-	Is   wire.Incarnation // the voter's own incarnation
+	Is   wire.Incarnation // the voter's own incarnation, which identifies its data directory
 
-	// Knows returns the latest incarnation of a member that the voter knew when it voted.
+	// Knows returns the incarnation of the named member that the voter considered the latest when it voted.
 	Knows func(name string) wire.Incarnation
 
 	UpTo uint64 // the highest value that the voter confirms
@@ -91,9 +91,10 @@ func (v Vote) conflicts(w Vote) bool {
 	return w.Is.Before(v.Knows(w.Name)) || v.Is.Before(w.Knows(v.Name))
 }
 
-// Best returns the highest value that a sufficient set of voters confirms. The set includes self, and no two of
-// its votes conflict. Best ignores self.UpTo, and returns math.MaxUint64 if self alone suffices. If no set
-// suffices, ok is false. There are at most nine votes, so Best tries every subset.
+// Best returns the highest value that enough voters confirm; the callback suffices decides which sets of voters are
+// enough. Every set includes the vote self, whose UpTo is ignored, and contains no two conflicting votes. If that vote
+// alone is enough, the result is math.MaxUint64. If no set is enough, ok is false. There are at most nine votes, so
+// Best tries every subset.
 func (c Config) Best(self Vote, votes []Vote, suffices func(Set) bool) (upTo uint64, ok bool) {
 	votes = slices.DeleteFunc(slices.Clone(votes), self.conflicts)
 	conflicts := make([]uint32, len(votes)) // Bit j of conflicts[i] is set if votes i and j conflict.
@@ -134,7 +135,7 @@ func CheckChange(from, to []string) error {
 		strings.Join(from, ","), strings.Join(to, ","))
 }
 
-// Without returns the names of a that are not in b.
+// Without returns the names in the first list that are not in the second.
 func Without(a, b []string) []string {
 	return slices.DeleteFunc(slices.Clone(a), func(s string) bool { return slices.Contains(b, s) })
 }

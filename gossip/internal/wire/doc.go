@@ -5,7 +5,7 @@
 //   - Every message has exactly one encoding. [Decode] accepts only bytes that [Message.Append] would produce.
 //   - Decode never panics. It checks every length against a limit and against the remaining input before it
 //     allocates, and it bounds timestamps and ages so that arithmetic on them cannot overflow.
-//   - A decoded [Heartbeat] or [Leave] was signed by the key that its sender's [Origin] is the hash of.
+//   - A decoded [Heartbeat] or [Leave] has a valid signature, and the signing key hashes to the sender's [Origin].
 //
 // Acknowledgements, batches and replies carry MACs instead of signatures. Decode does not check MACs, because it
 // knows no keys: the receiver must use a [MACKey]. Encryption is left to package transport.

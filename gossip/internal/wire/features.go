@@ -1,7 +1,8 @@
 package wire
 
-// A heartbeat announces its sender's features in the upper bits of the Newest byte. Earlier releases only test
-// whether that byte is below their own version, so they treat the sender as a node of a later version.
+// A heartbeat announces its sender's features in the upper bits of the byte Heartbeat.Newest, which holds the sender's
+// newest protocol version. This is compatible with earlier releases: they only test whether that byte is below their
+// own version, so a feature bit just makes the sender look newer.
 const (
 	readsLegacyBit         = legacyBit
 	enforcesSuspensionsBit = 0x40
@@ -22,7 +23,8 @@ func (b *Heartbeat) features() [3]feature {
 	}
 }
 
-// packFeatures returns b in its wire form, in which the features of a heartbeat are bits of Newest.
+// packFeatures returns b in its wire form. For a heartbeat, that is a copy whose feature fields are encoded as bits of
+// Heartbeat.Newest.
 func packFeatures(b Body) Body {
 	beat, ok := b.(*Heartbeat)
 	if !ok {

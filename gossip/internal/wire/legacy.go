@@ -6,10 +6,12 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// legacyBit is set in the version byte of every message that carries a legacy record (see package recordfmt). A
-// release that knows only the current digests would store such records, become ready, and still accept the tokens
-// that they revoke. The bit makes that release reject the message as an unknown version. Its heartbeats from peers
-// still show the missing records, so it never considers itself caught up.
+// legacyBit is set in the version byte of every message that carries a legacy record, which is a record with a digest
+// of Rescind's first release (see package recordfmt).
+//
+// Some releases know only the current digests. Such a node would store legacy records, become ready, and still accept
+// the tokens that they revoke. The bit makes the node reject the message as an unknown version instead. Its peers'
+// heartbeats still show that it lacks records, so it never considers itself caught up.
 //
 // In Heartbeat.Newest, the same bit announces that the sender can read such messages.
 const legacyBit = 0x80

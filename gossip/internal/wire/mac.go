@@ -62,8 +62,8 @@ type MACKey struct {
 	buf    [MACSize]byte // A local array would escape to the heap on every call.
 }
 
-// NewMACKey derives the key that the owner of own shares with the owner of public. It returns nil
-// if public is not a valid key, which cannot happen for a key that has signed a message.
+// NewMACKey derives the key that this node shares with a peer, from this node's private key and the peer's public key.
+// It returns nil if the public key is invalid, which cannot happen for a key that has signed a message.
 func NewMACKey(own identity.Key, public [identity.PublicSize]byte) *MACKey {
 	secret, err := own.Shared(public)
 	if err != nil {

@@ -20,8 +20,8 @@ func (o Origin) String() string { return fmt.Sprintf("%016x", uint64(o)) }
 // LogValue makes structured logs show the origin as String does.
 func (o Origin) LogValue() slog.Value { return slog.StringValue(o.String()) }
 
-// Position is a point in an origin's streams. It covers all epochs before Epoch, and the first Seq records of
-// Epoch.
+// Position is a point in the sequence of records that one node has written. Each process run of the node is an epoch,
+// and numbers its records from 1. A Position covers all epochs before Epoch, and the first Seq records of Epoch.
 type Position struct{ Epoch, Seq uint64 }
 
 // Before reports whether p is earlier than q.
@@ -37,8 +37,8 @@ type Message struct {
 	Body  Body
 	Older bool // Older selects the previous protocol version instead of the newest.
 
-	// Proof is the sender's signature. Only a *Heartbeat and a *Leave have one, so only these messages can be
-	// trusted to come from From when another member relays them.
+	// Proof is the sender's signature. Only a *Heartbeat and a *Leave have one. When another member relays a message,
+	// only these two kinds can therefore be trusted to come from the node in Message.From.
 	Proof *Proof
 }
 
@@ -56,16 +56,17 @@ type Body interface {
 	read(r *reader)
 }
 
-// Batch carries consecutive records of the sender's current epoch. First is the sequence number of the first record
-// in the batch, and Head is that of the sender's latest record. Codes holds one MAC for each receiver, which proves
-// that the sender assigned these sequence numbers.
+// Batch carries consecutive records from the sender's current process run (epoch). First is the sequence number of the
+// first record in the batch, and Head is the sequence number of the sender's latest record. Codes holds one MAC for
+// each receiver, which proves that the sender assigned these sequence numbers.
 type Batch struct {
 	First, Head uint64
 	Records     []rescind.Record
 	Codes       []uint64
 }
 
-// Heartbeat reports that the sender is alive, the length of its stream, and how much of other streams it holds.
+// Heartbeat reports that the sender is alive, how many records it has written, and how many of the other nodes' records
+// it holds.
 type Heartbeat struct {
 	N        uint64         // the number of this heartbeat within the epoch
 	Name     string         // the sender's display name
@@ -80,22 +81,23 @@ type Heartbeat struct {
 	EnforcesSuspensions bool // The sender rejects the tokens of suspended subjects.
 	FeedsOutdated       bool // A follower or feed reader of the sender does not enforce suspensions.
 
-	// Views is a slice of the sender's version vector. It has the sender's own entry, and the entries for all known
-	// origins in the interval (After, UpTo], which wraps around after the largest origin. If After equals UpTo, the
-	// interval contains all origins.
+	// Views is a part of the sender's version vector, and After and UpTo say which part. Views has the sender's own
+	// entry, and the entries for all known origins in the interval (After, UpTo]. The interval wraps around after the
+	// largest origin. If After equals UpTo, it contains all origins.
 	After, UpTo Origin
 	Living      bool // If Living is set, Views omits most streams that have ended.
 	Views       []VectorEntry
 
-	// Answers echoes the heartbeats of peers whose own epoch is lower than the one that third parties report for
-	// them. An answer with epoch 0 names the sender's former origin instead.
+	// Answers confirms the heartbeats of those peers for which other members report a higher epoch than the peer itself
+	// does. As a special case, an answer with epoch 0 names the sender's former origin.
 	Answers []Answer
 
 	Roll    *MemberConfig // the sender's member configuration; nil in an open cluster
 	Founder Origin        // the identity of an open cluster, or 0 if the sender knows none yet
 }
 
-// Answer echoes heartbeat N of an origin's epoch. Unlike a VectorEntry, it does not report any records as held.
+// Answer confirms the receipt of heartbeat N from the given origin and epoch. Unlike a VectorEntry, it does not report
+// any records as held.
 type Answer struct {
 	Origin   Origin
 	Epoch, N uint64
@@ -104,7 +106,7 @@ type Answer struct {
 // VectorEntry is one entry of a version vector. It reports how much of one origin's streams the sender holds.
 type VectorEntry struct {
 	Origin Origin
-	At     Position // the origin's latest known epoch, and the sender's durable watermark in it
+	At     Position // the origin's latest known epoch, and how much of it the sender has stored
 	Based  bool     // The sender also holds all records of the origin's earlier epochs.
 	Past   Position // how much of the earlier epochs the sender remembers holding
 	Left   bool     // The origin left gracefully in At.Epoch.
@@ -129,9 +131,9 @@ type RangeRequest struct {
 	From, To uint64
 }
 
-// RangeReply answers a RangeRequest with consecutive records that start at From. It may hold fewer records than
-// were requested. Gone means that the range is not in the sender's repair log, so the receiver must request a
-// snapshot.
+// RangeReply answers a RangeRequest with consecutive records that start at sequence number From. It may hold fewer
+// records than were requested. Gone means that the range is not in the sender's log of recent records, so the receiver
+// must request a snapshot.
 type RangeReply struct {
 	Origin  Origin
 	Epoch   uint64
@@ -141,8 +143,8 @@ type RangeReply struct {
 	Tag     [MACSize]byte // the MAC, as in Ack
 }
 
-// StateRequest asks for one page of a snapshot: about Most unexpired records, starting at Cursor. A snapshot is
-// ordered by the first byte of each digest, and then by the digest's second half.
+// StateRequest asks for one page of a snapshot. The page starts at Cursor, and the field Most is its approximate number
+// of unexpired records. A snapshot is ordered by the first byte of each digest, and then by the digest's second half.
 type StateRequest struct {
 	Cursor rescind.Digest
 	Most   uint64
@@ -161,8 +163,8 @@ type StateReply struct {
 // Leave announces that the sender is shutting down. Head is the sequence number of its last record.
 type Leave struct{ Head uint64 }
 
-// Compare is one step of an anti-entropy round. Parts describes the sender's records in the ranges where the two
-// nodes may differ. A step without parts ends the round.
+// Compare is one step of an anti-entropy round, in which two nodes compare their sets. Parts describes the sender's
+// records in the ranges where the two nodes may differ. A step without parts ends the round.
 type Compare struct {
 	Round uint64 // the number that the initiator gave to the round
 	Hop   uint64 // the number of this step, starting at 0
