@@ -78,8 +78,8 @@ type Receipt struct {
 	// revocation with any existing record. A zero IssuedBefore covers tokens regardless of their issue time.
 	IssuedBefore, ExpiresAt time.Time
 
-	// Version is an opaque string that identifies the revocation's position in the accepting node's stream. Pass it
-	// with a check on another node to make that check wait until the revocation has arrived there.
+	// Version is an opaque string that identifies the revocation's position among those that the accepting node has
+	// written. Pass it with a check on another node to make that check wait until the revocation has arrived there.
 	Version string
 
 	// Acknowledged lists the other nodes that have stored the revocation durably, in the order in which this node
@@ -104,7 +104,7 @@ type NodeAck struct {
 	Node string
 
 	// After is the time from the call of Revoke to the arrival of this acknowledgement, measured on the accepting
-	// node's clock. It is an upper bound on how long Node took to start rejecting the token.
+	// node's clock. It is an upper bound on how long the acknowledging node took to start rejecting the token.
 	After time.Duration
 }
 

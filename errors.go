@@ -59,8 +59,8 @@ var (
 	// succeeded.
 	ErrUndecided = errors.New("could not determine in time whether the token has been used")
 
-	// ErrNotConsumed means that the request certainly did not consume the token, because its claim never reached
-	// the store. The token can be presented again. ErrNotConsumed wraps ErrUndecided.
+	// ErrNotConsumed means that the request certainly did not consume the token, because the request never reached the
+	// store for strict one-time tokens. The token can be presented again. ErrNotConsumed wraps ErrUndecided.
 	ErrNotConsumed = fmt.Errorf("%w: this request did not consume the token", ErrUndecided)
 
 	// ErrStrictOff means that the node is not configured for strict one-time tokens.

@@ -7,7 +7,7 @@ type Finding struct {
 	Scope  Scope
 	Digest Digest // the digest that was looked up; zero if the token lacks the claim
 	Held   bool   // whether the node has an unexpired record for Digest
-	Record Record // that record, if Held
+	Record Record // the node's record for Digest; valid only if Held is true
 	Covers bool   // whether Record revokes this token
 
 	// Unconfirmed reports that the record covers the token only because of an unconfirmed revocation. This node has

@@ -71,9 +71,9 @@ func (r Record) Withdraws() bool {
 	return r.Digest.Scope() == ScopeIss && r.IssuedBefore == Ever
 }
 
-// Replaces reports whether r makes s redundant: r withdraws the issuer of s and expires no earlier, so r rejects
-// every token that s rejects. A record with ScopeIss is never replaced, in case two issuers have the same issuer
-// bits by chance.
+// Replaces reports whether r makes s redundant. That is the case if r withdraws the issuer of s and expires no earlier
+// than s, because r then rejects every token that s rejects. A record with ScopeIss is never replaced, because two
+// issuers may have the same issuer bits by chance.
 func (r Record) Replaces(s Record) bool {
 	return r.Withdraws() && s.Digest.Scope() != ScopeIss && r.Digest.Issuer() == s.Digest.Issuer() &&
 		s.ExpiresAt <= r.ExpiresAt

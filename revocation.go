@@ -65,9 +65,9 @@ type Revocation struct {
 	// now plus the maximum token lifetime.
 	ExpiresAt time.Time
 
-	// Withdraw disables an issuer for the maximum token lifetime. Every token from the issuer is rejected,
-	// regardless of its issue time. All nodes drop the issuer's records for tokens, sessions, subjects, clients and
-	// keys, which are then redundant. A withdrawal cannot be undone, so the issuer is unusable until it expires.
+	// Withdraw disables an issuer for the maximum token lifetime. Every token from the issuer is rejected, regardless
+	// of its issue time. All nodes drop the issuer's records for tokens, sessions, subjects, clients and keys, which
+	// are then redundant. A withdrawal cannot be undone, so the issuer is unusable until the withdrawal expires.
 	//
 	// Withdraw requires ScopeIss, and IssuedBefore and ExpiresAt must be zero.
 	Withdraw bool

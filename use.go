@@ -54,7 +54,7 @@ const (
 // Use records when and on which node a one-time token was consumed.
 type Use struct {
 	At   Millis
-	Node uint32 // the lowest 21 bits of the node's origin
+	Node uint32 // the lowest 21 bits of the node's ID (its origin)
 }
 
 // IssuedBefore encodes u as the IssuedBefore of the consumed token's record.

@@ -54,7 +54,8 @@ type Question = forwardauth.Question
 // Deprecated: Use [forwardauth.Denial].
 type Refusal = forwardauth.Denial
 
-// Judge checks a token as /v1/check does, and counts as one check. It writes no answer; see [API.RefusalOf].
+// Judge checks a token as /v1/check does, and the metrics count it as one check. It writes no response; see
+// [API.RefusalOf].
 //
 // Deprecated: Use [API.ForwardAuth] and [forwardauth.Authorizer.Authorize].
 func (a *API) Judge(ctx context.Context, q Question) (*token.Verified, error) {

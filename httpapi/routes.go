@@ -300,7 +300,7 @@ func (f *router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// Values that every answer shares, so that a check allocates none of them.
+// All responses share these header values, so that a check does not allocate them.
 var (
 	nosniff = []string{"nosniff"}
 	noStore = []string{"no-store"}

@@ -19,8 +19,9 @@ import (
 // message to itself. It sends the probes over a second connection, because the main connection does not receive its
 // own messages.
 
-// probeMark is the first byte of a probe. The sender's node, the probe's number and the index of the subject follow.
-// Other members receive the probes on the broadcast subject, and ignore them.
+// probeMark is the first byte of a probe, which is a test message that a node sends to itself. The sender's node ID,
+// the probe's number and the index of the subject follow. Other members receive the probes on the broadcast subject,
+// and ignore them.
 const probeMark = 'L'
 
 const probeSize = 1 + 8 + 8 + 1
@@ -142,8 +143,9 @@ func (n *NATS) probe(ctx context.Context) error {
 	return n.awaitProbes(ctx, number, subjects)
 }
 
-// probeByRefusals is a weaker test for a server that refuses a second connection, for example at max_connections.
-// The main connection may still work, so the test fails only if the server denies a subject.
+// probeByRefusals is a weaker self-test, used when the server refuses the second connection that the normal test needs,
+// for example at max_connections. The main connection may still work, so this test fails only if the server denies a
+// subject.
 func (n *NATS) probeByRefusals(subjects [numProbes]string) error {
 	if err := n.publishProbes(n.conn, n.probes.last.Add(1), subjects); err != nil {
 		return err

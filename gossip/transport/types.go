@@ -21,10 +21,10 @@ const (
 	maxName    = 255 // maximum length of a member's name, which is part of its metadata
 )
 
-// Node is the address of one member. It equals the origin of the member's data directory.
+// Node is the ID by which a transport addresses one member. It equals the member's gossip.Origin.
 type Node uint64
 
-// String formats the address as 16 hexadecimal digits.
+// String formats the ID as 16 hexadecimal digits.
 func (n Node) String() string { return fmt.Sprintf("%016x", uint64(n)) }
 
 // Handler receives every incoming message, together with the name of the transport that carried it. Several
@@ -55,10 +55,10 @@ type Peer struct {
 // Status is a snapshot of a transport's condition. Counters start at 0 when the transport is created. They count a
 // message once for each destination, and a NATS broadcast has one destination.
 //
-// Only Alone proves that there are no other members. For NATS, it means that the connection and its subscriptions
-// have worked for two seconds and no message has ever arrived. For Memberlist, it means that there are no seeds, or
-// that every seed turned out to be this node. A seed that refuses the connection, does not respond or has another
-// key keeps Alone false.
+// Only the field Alone proves that there are no other members. For NATS, Alone means that the connection and its
+// subscriptions have worked for two seconds and no message has ever arrived. For Memberlist, it means that there are no
+// seed addresses, or that every seed turned out to be this node. A seed that refuses the connection, does not respond
+// or has another key keeps Alone false.
 type Status struct {
 	Name       string // "gossip" or "nats"
 	Connected  bool   // The transport reaches another member, or is subscribed at a NATS server.
@@ -85,7 +85,7 @@ type Status struct {
 	// Foreign counts the messages that were encrypted with an unknown key. The NATS transport does not inspect
 	// messages, so for NATS the code that decrypts them must count these.
 	Foreign   uint64
-	ForeignAt time.Time // when the latest such message arrived, or zero
+	ForeignAt time.Time // when the latest message with an unknown key arrived, or zero
 
 	LastError   string    // the text of the latest error, with credentials removed
 	LastErrorAt time.Time // when the latest error occurred, or zero
@@ -95,8 +95,8 @@ var (
 	errTooLarge = fmt.Errorf("message is empty or larger than %d bytes", MaxMessage)
 )
 
-// sendable reports whether msg has a size that transports accept. It rejects empty messages, because Seal returns
-// one when its input is too large.
+// sendable reports whether msg has a size that transports accept. It rejects empty messages, because Sealer.Seal
+// returns nil when its input is too large.
 func sendable(msg []byte) bool { return len(msg) > 0 && len(msg) <= MaxMessage }
 
 func checkMembership(cluster, name string, handler Handler) error {

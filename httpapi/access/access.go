@@ -75,7 +75,7 @@ type Stats struct {
 	refusalLogged atomic.Int64 // the second of the last line about one
 }
 
-// Attempts to sign in from one network: two a second, and five at once.
+// These constants limit the sign-in attempts from one network: two a second, with a burst of five.
 const (
 	signInRate  = 2
 	signInBurst = 5
@@ -174,5 +174,5 @@ func (ru *Rules) SignIn(r *http.Request, secret string) (SignedIn, error) {
 	return SignedIn{admin}, nil
 }
 
-// Still reports whether the token that who signed in with still belongs to an administrator.
+// Still reports whether a signed-in administrator's token is still valid under these rules.
 func (ru *Rules) Still(who SignedIn) bool { return ru.admins.still(who.admin) }

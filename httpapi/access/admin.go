@@ -235,8 +235,8 @@ func (ru *Rules) scoped(r *http.Request) (name string, err error) {
 	return verified.Token.Issuer + " " + verified.Token.Subject, nil
 }
 
-// MayBeAdmin reports whether r has an administrator's credentials. It also reports true if the node cannot check
-// the access token right now.
+// MayBeAdmin reports whether r has an administrator's credentials. It also reports true if r has an access token that
+// the node cannot check right now.
 func (ru *Rules) MayBeAdmin(r *http.Request) bool {
 	if _, _, ok := ru.Admin(r); ok {
 		return true

@@ -39,12 +39,13 @@ type Client struct {
 	// Issue allows the client to request tokens for any subject, as the backend that authenticates users needs to.
 	Issue bool `yaml:"issue"`
 
-	// Audience lists the aud values that identify the client as a resource server. Introspection reports a token
-	// for none of them as inactive (RFC 9701, section 5). Empty means every audience that this node accepts.
+	// Audience lists the aud values that identify the client as a resource server. Introspection reports a token as
+	// inactive if its aud has none of these values (RFC 9701, section 5). Empty means every audience that this node
+	// accepts.
 	Audience []string `yaml:"audience"`
 
-	// Claims lists the claims that introspection returns to the client, in addition to cnf and the members in RFC
-	// 7662. Empty means all claims.
+	// Claims lists the claims that introspection returns to the client, in addition to cnf and the standard response
+	// members of RFC 7662. Empty means all claims.
 	Claims []string `yaml:"claims"`
 }
 
@@ -83,10 +84,10 @@ type knownClient struct {
 	good atomic.Pointer[[sha256.Size]byte]
 }
 
-// A quarter of the processors at most hashes secrets, so that guessing can't take
-// them from checks, and one network may try tryBurst secrets and then triesPerSecond
-// each second. Neither is asked about a secret that is remembered: guessing keeps
-// nobody out who was let in before.
+// Two limits protect against guessing client secrets. At most a quarter of the processors hash secrets, so that
+// guessing cannot starve token checks. And one network may try tryBurst secrets at once, and then triesPerSecond each
+// second. Neither limit applies to a secret that is cached as verified, so guessing cannot lock out a client that has
+// authenticated before.
 const (
 	bcryptWait     = time.Second
 	triesPerSecond = 1
@@ -320,9 +321,9 @@ func (ru *Rules) EarlyClient(r *http.Request) error {
 	return ru.clients.early(r, Network(ru.Remote(r)))
 }
 
-// MayRevoke returns nil if the caller may revoke a token that was issued to the client owner. owner is "" if the
-// token names no client. client is the authenticated client or nil, and claimed is the client_id that the request
-// states.
+// MayRevoke returns nil if the caller may revoke a token. The parameter owner is the client that the token was issued
+// to, or "" if the token names none. The parameter client is the authenticated client or nil, and claimed is the
+// client_id that the request states.
 func (ru *Rules) MayRevoke(client *Client, claimed, owner string) error {
 	return ru.clients.owns(client, claimed, owner)
 }

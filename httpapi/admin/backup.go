@@ -102,7 +102,7 @@ func (e *Endpoints) PostBackup(w http.ResponseWriter, r *http.Request) error {
 type RestoreResult struct {
 	Taken   time.Time `json:"taken"`
 	Records int       `json:"records"`
-	Lapsed  int       `json:"lapsed"` // of records: all their tokens have expired, so they are left out
+	Lapsed  int       `json:"lapsed"` // the records that were skipped because they had expired
 
 	FromFollower bool `json:"from_follower,omitempty"`
 }

@@ -27,7 +27,7 @@ type ClusterStatus struct {
 	Problems    []problemJSON    `json:"problems"`
 	StalenessMS *float64         `json:"staleness_ms"`
 	Members     []memberJSON     `json:"members"`
-	Bound       string           `json:"bound"` // what the staleness is about: majority or listed
+	Bound       string           `json:"bound"` // the cluster.BoundKind: "majority" or "listed"
 	Quorum      *quorumJSON      `json:"quorum"`
 	Revocations revocationsJSON  `json:"revocations"`
 	Transports  []transportJSON  `json:"carriers"`
@@ -36,8 +36,8 @@ type ClusterStatus struct {
 	Window      windowJSON       `json:"window"`
 	Key         keyJSON          `json:"key,omitzero"`
 	Settings    *settingsJSON    `json:"settings,omitempty"`
-	Followers   *followersJSON   `json:"followers,omitempty"` // that follow this node
-	Follows     *followingJSON   `json:"follows,omitempty"`   // of a node that is not a member
+	Followers   *followersJSON   `json:"followers,omitempty"` // the followers of this node
+	Follows     *followingJSON   `json:"follows,omitempty"`   // set only on a follower
 }
 
 type keyJSON struct {

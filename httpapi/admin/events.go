@@ -15,14 +15,14 @@ type Event struct {
 	At           time.Time  `json:"at"`
 	Scope        string     `json:"scope,omitempty"`
 	Digest       string     `json:"digest,omitempty"`
-	IssuedBefore *time.Time `json:"issued_before,omitempty"` // left out: whenever it was issued
+	IssuedBefore *time.Time `json:"issued_before,omitempty"` // omitted if every issue time is covered
 	ExpiresAt    *time.Time `json:"expires_at,omitempty"`
 	Here         bool       `json:"here,omitzero"`      // accepted by this node
 	Decision     string     `json:"decision,omitempty"` // suspended or reinstated
 	Member       string     `json:"member,omitempty"`
 	State        string     `json:"state,omitempty"`
-	Cause        string     `json:"cause,omitempty"` // of the last event: why there are no more
-	Lost         int        `json:"lost,omitzero"`   // events before this one that the reader was too slow for
+	Cause        string     `json:"cause,omitempty"` // set on the last event: why the stream has ended
+	Lost         int        `json:"lost,omitzero"`   // earlier events dropped because the reader was slow
 }
 
 func newEvent(e cluster.Event) Event {

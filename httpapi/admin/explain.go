@@ -21,7 +21,7 @@ type Explanation struct {
 	Status int            `json:"status"` // the status that /v1/check would return
 	Check  string         `json:"check"`  // the step that refused the token, or ""
 	Reason string         `json:"reason"`
-	Claim  string         `json:"claim,omitempty"` // this and the next two are the token.Diagnosis
+	Claim  string         `json:"claim,omitempty"` // this field and the next two come from the token.Diagnosis
 	Found  string         `json:"found,omitempty"`
 	Advice string         `json:"advice,omitempty"`
 	Steps  []stepJSON     `json:"steps"`

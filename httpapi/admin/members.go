@@ -50,7 +50,7 @@ func (e *Endpoints) PostAcceptLoss(w http.ResponseWriter, r *http.Request) error
 	return e.audit(w, r, err, "accepts the loss of what only lost folders held", "loss not accepted")
 }
 
-// The path of PostForget, and its parts before and after the member's name.
+// These constants are the path of PostForget, and the parts of that path before and after the member's name.
 const (
 	MemberPrefix = "/v1/members/"
 	ForgetSuffix = "/forget"

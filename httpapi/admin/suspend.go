@@ -11,7 +11,7 @@ import (
 	"rescind/internal/logout"
 )
 
-// The paths that suspend and reinstate a subject.
+// These are the paths of the endpoints that suspend and reinstate a subject.
 const (
 	SubjectPrefix   = "/v1/subjects/"
 	SuspendSuffix   = "/suspend"
@@ -33,7 +33,8 @@ type reinstatementRequest struct {
 	Reason wire.Text `json:"reason"`
 }
 
-// PostSuspend refuses all tokens of a subject, new ones too, until the suspension ends or is lifted.
+// PostSuspend suspends a subject. All its tokens, including new ones, are refused until the suspension ends or is
+// lifted.
 func (e *Endpoints) PostSuspend(w http.ResponseWriter, r *http.Request) error {
 	var body suspensionRequest
 	if err := readOptionalBody(w, r, &body); err != nil {

@@ -42,7 +42,7 @@ type bar struct {
 
 type legend struct{ Class, Name, Value string }
 
-// The box of a chart, and in it the frame of its data.
+// These constants are the size of a chart, and the edges of its plotting area.
 const (
 	chartW, chartH          = 440, 210
 	left, right, top, floor = 48, 428, 12, 180

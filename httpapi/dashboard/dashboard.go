@@ -56,14 +56,15 @@ type Config struct {
 	// Issuers returns the state of the identity providers. nil means that none are shown.
 	Issuers func() []diagnosis.Issuer
 
-	// RevocationWarnings returns the lasting causes of warnings in receipts. nil means none.
+	// RevocationWarnings returns the warnings that recent revocations got and whose causes persist. nil means none.
 	RevocationWarnings func() []diagnosis.RevocationWarning
 
-	// Draining reports whether the node is shutting down. Drained ends at that time, which ends the event streams.
+	// Draining reports whether the node is shutting down. The context Drained ends when the shutdown begins, which ends
+	// the event streams.
 	Draining func() bool
 	Drained  context.Context
 
-	// Admit returns the operator whose admin token is secret. It returns ErrTooMany if the client has tried too
+	// Admit returns the operator who has the given admin token. It returns ErrTooMany if the client has tried too
 	// often.
 	Admit func(r *http.Request, secret string) (Operator, error)
 
@@ -95,20 +96,21 @@ type Form struct {
 	Ack    rescind.Ack
 	Reason string // for the audit log
 
-	Action Action    // requires the Scope sub
+	Action Action    // valid only if Scope is sub
 	Until  time.Time // when a suspension ends; zero means that it lasts until it is lifted
 }
 
 // Plan describes what a Form would revoke. It holds no token, because it is stored until the operator confirms it.
 type Plan struct {
 	Revocation rescind.Revocation
-	Before     []rescind.Revocation // revoked first: the token's entry in a status list
+	Before     []rescind.Revocation // made before Revocation: the token's entry in a status list
 	Until      time.Time            // when the revocation would expire if it were made now
 	Ack        rescind.Ack
 	Reason     string
 	Warnings   []string // reasons why the revocation may have no effect
 
-	// Action is the Form's action. If it is set, only the key of Revocation applies, and Until is the Form's.
+	// Action is copied from the Form. If it is set, only the Key of the field Revocation is used, and Until is copied
+	// from the Form too.
 	Action Action
 }
 
@@ -119,7 +121,7 @@ type Revoked struct {
 	Confirmed bool
 }
 
-// Errors of Config.Admit.
+// Config.Admit returns these errors.
 var (
 	ErrNoOperator = errors.New("dashboard: no administrator has this token")
 	ErrTooMany    = errors.New("dashboard: too many attempts to sign in")

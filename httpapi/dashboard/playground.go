@@ -29,8 +29,7 @@ type PlaygroundNode struct {
 	Node     interface {
 		token.Revoker
 
-		// WatchToken calls revoked, quickly, once the node refuses t; see
-		// cluster.Node.
+		// WatchToken calls the given function as soon as the node refuses t; see cluster.Node.WatchToken.
 		WatchToken(t rescind.Token, revoked func()) (stop func())
 	}
 }

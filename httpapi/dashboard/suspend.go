@@ -10,7 +10,7 @@ import (
 // Action is what a Form does with a subject instead of logging it out. The zero value revokes.
 type Action string
 
-// The actions. Their values are those of the form's choices.
+// These are the actions. Their values are the values that the HTML form submits.
 const (
 	Suspend   Action = "suspend"
 	Reinstate Action = "reinstate"

@@ -26,7 +26,7 @@ func (c Certificate) Soon(now time.Time) bool {
 	return c.Expires.Sub(now) < min(warnBefore, c.Expires.Sub(c.Issued)/3)
 }
 
-// What the end of each file does, by its setting.
+// These variables describe the effect of an expired file, by the setting that names the file.
 var (
 	expiredMeans = map[string]string{
 		"http.tls-cert-file": "Clients that verify certificates cannot connect to this node, including services " +

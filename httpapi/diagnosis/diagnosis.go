@@ -69,13 +69,13 @@ type View struct {
 
 	RevocationWarnings []RevocationWarning
 
-	// DroppedBefore holds, for each transport, how many messages it had dropped at the time of Before.
+	// DroppedBefore holds, for each transport, how many messages it had dropped when the counters in Before were read.
 	DroppedBefore map[string]uint64
 }
 
 const (
-	// StaleAfter is the staleness of a node or a member that indicates a problem. Heartbeats arrive several times a
-	// second, so staleness is usually below half a second.
+	// StaleAfter is the staleness above which a node or a member is reported as a problem. Heartbeats arrive several
+	// times a second, so staleness is usually below half a second.
 	StaleAfter = 5 * time.Second
 
 	// nearLimit is the share of the limit at which an operator should act.

@@ -12,26 +12,26 @@ import (
 // Issuer is the state of an identity provider whose tokens are accepted.
 type Issuer struct {
 	Name        string
-	AnyAudience bool // tokens that it issued for other services are accepted here
+	AnyAudience bool // this node accepts tokens that the issuer made for other services
 
 	Undated  bool   // see token.IssuerStatus
 	Misdated string // see token.IssuerStatus
 
-	Fetched       bool // its keys are fetched from a URL
+	Fetched       bool // the issuer's keys are fetched from a URL
 	Keys          int  // the number of usable keys
 	KeysAge       time.Duration
 	KeysSkipped   int // the number of published keys that are unusable
 	SkippedReason string
 
-	Logouts, Events Messages // its messages about ended sessions
+	Logouts, Events Messages // the issuer's logout tokens and security events
 }
 
 // Messages summarises the recent outcomes of one kind of message from a provider.
 type Messages struct {
 	InVain uint64 // messages without effect since the last one that was applied
-	Reason string // why the latest of them had no effect
-	Empty  bool   // the latest was accepted, but matched no token seen here
-	Proven bool   // the issuer signed the latest; otherwise anybody may have sent it
+	Reason string // why the latest such message had no effect
+	Empty  bool   // that message was accepted, but matched no token seen here
+	Proven bool   // the issuer signed that message; otherwise anybody may have sent it
 
 	Stopped string // the stream status by which the issuer announced that it stopped sending, or ""
 }

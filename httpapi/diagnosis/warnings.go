@@ -2,7 +2,7 @@ package diagnosis
 
 import "fmt"
 
-// RevocationWarning is a warning that recent revocations got, and whose cause is still there.
+// RevocationWarning is a warning that appeared in the receipts of recent revocations, and whose cause persists.
 type RevocationWarning struct {
 	Warning     string
 	Revocations uint64

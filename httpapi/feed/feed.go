@@ -33,7 +33,7 @@ const Path = "/v1/feed"
 
 // Response headers. A node omits a header whose value it does not know.
 const (
-	// After is the cursor for the next request, ?after=.
+	// After is the cursor to pass as ?after= in the next request.
 	After = "Rescind-After"
 
 	// Bound is the node's maximum staleness, in seconds. A response without it says nothing about staleness, but
@@ -66,8 +66,8 @@ const outdatedFor = 2 * MaxWait
 // MaxWait is the maximum of the parameter ?wait=.
 const MaxWait = 30 * time.Second
 
-// How long a reader may take, for one part of the answer and for all of it: while it reads
-// everything, others may have to wait for follow.snapshots.
+// These timeouts limit how long a reader may take for one part of the response, and for all of it. A reader of the
+// whole set occupies one of the follow.snapshots slots, for which others may be waiting.
 const (
 	partTime  = 30 * time.Second
 	wholeTime = 15 * time.Minute
@@ -80,8 +80,8 @@ type Node interface {
 	Feed() (feed *follow.Feed, tokens []string)
 }
 
-// Serve handles GET /v1/feed?after=&wait= for n. Once closing is done, a waiting reader gets its response at once,
-// so that it can continue at another node.
+// Serve handles GET /v1/feed?after=&wait= for n. Once the context named closing ends, a waiting reader gets its
+// response at once, so that it can continue at another node.
 func Serve(w http.ResponseWriter, r *http.Request, n Node, closing context.Context) {
 	feed, secrets := n.Feed()
 	if feed == nil {

@@ -13,7 +13,7 @@ import (
 	"rescind/token"
 )
 
-// Canonical names of the headers that tell a proxy whose token it was.
+// These are the canonical names of the headers that identify the token's holder to a proxy.
 const (
 	headerIssuer  = "X-Auth-Issuer"
 	headerSubject = "X-Auth-Subject"

@@ -11,7 +11,7 @@ import (
 	"rescind/token"
 )
 
-// Headers in which proxies and browsers tell of the original request.
+// Proxies and browsers describe the original request in these headers.
 const (
 	forwardedMethod = "X-Forwarded-Method"
 	forwardedURI    = "X-Forwarded-Uri"

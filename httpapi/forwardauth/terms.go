@@ -22,9 +22,9 @@ type Terms struct {
 	Refresh bool
 }
 
-// The names by which a route says so: parameters of /v1/check, and context extensions
-// of Envoy. There may be several of each requirement, and all must be met: should a
-// client get one in, it has only tightened.
+// A route states its requirements under these names, as parameters of /v1/check or as context extensions of Envoy. A
+// requirement may be repeated, and all occurrences must be met. A client that manages to inject one can therefore only
+// make the check stricter.
 const (
 	requireIssuer   = "require_iss"
 	requireAudience = "require_aud"

@@ -36,8 +36,7 @@ type (
 	put           = promtable.Put
 )
 
-// Config lists the sources of the metrics. The sources from Warnings to Rooms may be nil if there is nothing to
-// measure.
+// Config lists the sources of the metrics. The fields from Warnings to Rooms may be nil if there is nothing to measure.
 type Config struct {
 	Node     Node
 	Draining func() bool

@@ -10,8 +10,8 @@ import (
 	"rescind/internal/problem"
 )
 
-// Answered returns a handler that writes an error from next as an RFC 6749 error. A caller that exceeds a rate
-// limit gets the same 429 response as at other endpoints.
+// Answered returns a handler that calls next, and writes any error from it in the format of RFC 6749. A caller that
+// exceeds a rate limit gets the same 429 response as at other endpoints.
 func (e *Endpoints) Answered(next func(http.ResponseWriter, *http.Request) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		err := next(w, r)

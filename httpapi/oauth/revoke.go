@@ -46,9 +46,9 @@ func (e *Endpoints) PostRevoke(w http.ResponseWriter, r *http.Request) error {
 	})
 }
 
-// Caller parses the request's form, which must contain the field needed, and authenticates the client. It returns
-// the request marked with the client's name, the form, and the client, which is nil if the request names none. The
-// anonymous rate limit applies to callers without credentials.
+// Caller parses the request's form, which must contain the field that the parameter needed names, and authenticates the
+// client. It returns the request marked with the client's name, the form, and the client, which is nil if the request
+// names none. The anonymous rate limit applies to callers without credentials.
 func (e *Endpoints) Caller(
 	w http.ResponseWriter,
 	r *http.Request,
@@ -73,7 +73,7 @@ func (e *Endpoints) Caller(
 	return r, form, client, err
 }
 
-// NoCache is the value of Pragma that keeps HTTP/1.0 caches out, as RFC 6749 asks of token endpoints.
+// NoCache is the value of the Pragma header that forbids HTTP/1.0 caching, as RFC 6749 requires of token endpoints.
 var NoCache = []string{"no-cache"}
 
 // unverified answers a token that can't be revoked. A 200 promises that the token is never

@@ -55,9 +55,9 @@ func refusal(code, detail string) *ssf.Refusal { return &ssf.Refusal{Code: code,
 
 // Events validates a security event token and returns the revocations that its events call for, which may be none.
 //
-// If one event is invalid, Events returns the error together with the revocations of the others, because a
-// transmitter never resends a refused token. For the same reason, the transmitter's clock may be as far ahead as a
-// node's. An error is a *ssf.Refusal, or means that this node cannot check the token right now.
+// If one event is invalid, Events returns the error together with the revocations of the others, because a transmitter
+// never resends a refused token. For the same reason, Events tolerates a transmitter's clock that is as far ahead as
+// another node's clock may be. An error is a *ssf.Refusal, or means that this node cannot check the token right now.
 func (r *Reader) Events(e ssf.Event) (m Events, err error) {
 	verified, c, err := r.openEvents(&m, e)
 	if err != nil {

@@ -40,8 +40,8 @@ type logoutClaims struct {
 }
 
 // Logout validates a logout token (Back-Channel Logout 1.0, section 2.6), but does not check whether it was used
-// before. The provider's clock may be as far ahead as a node's, because many providers never resend a refused
-// token. An error is a *problem.Error, or means that this node cannot check the token right now.
+// before. It tolerates a provider's clock that is as far ahead as another node's clock may be, because many providers
+// never resend a refused token. An error is a *problem.Error, or means that this node cannot check the token right now.
 func (r *Reader) Logout(raw string) (Logout, error) {
 	var l Logout
 	bad := func(detail string) (Logout, error) {

@@ -110,7 +110,7 @@ type Message struct {
 	// Signed reports whether the provider signed the message. A signed message may still be refused.
 	Signed bool
 
-	// Empty explains to people why the revocations may have no effect. It is "" if nothing suggests that.
+	// Empty is a human-readable reason why the revocations may have no effect, or "" if nothing suggests that.
 	Empty string
 
 	accounts []accountEvent // the suspensions and reinstatements that it asks for

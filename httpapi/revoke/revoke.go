@@ -52,7 +52,7 @@ func (v *Revoker) Serve(w http.ResponseWriter, r *http.Request, req logout.Reque
 	return nil
 }
 
-// Asked returns req with the details of r's sender filled in, for the audit log.
+// Asked returns a copy of req with the details of r's sender filled in, for the audit log.
 func (v *Revoker) Asked(r *http.Request, req logout.Request) logout.Request {
 	req.Caller, req.Remote, req.Endpoint = access.CallerOf(r), v.Access.Remote(r), r.Pattern
 	return req

@@ -18,8 +18,9 @@ import (
 	"rescind/token/issuer"
 )
 
-// DefaultMaxClaims and MaxClaimsLimit are the default and the maximum of the limit on the claims that a caller
-// adds, in bytes. The claims go into both tokens, and proxies accept headers of only 8 KiB.
+// These constants limit the size in bytes of the claims that a caller adds: DefaultMaxClaims is the default limit, and
+// MaxClaimsLimit is the highest that can be configured. The claims go into both the access token and the refresh token,
+// and proxies accept headers of only 8 KiB.
 const (
 	DefaultMaxClaims = 4 << 10
 	MaxClaimsLimit   = 6 << 10

@@ -17,7 +17,7 @@ import (
 	"rescind/token/issuer"
 )
 
-// The paths that contain a session ID or a subject, and their fixed parts.
+// These are the paths that contain a session ID or a subject, and the fixed parts of those paths.
 const (
 	SessionPrefix  = "/v1/sessions/"
 	SessionPath    = SessionPrefix + "{session}"

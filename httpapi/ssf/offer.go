@@ -19,7 +19,7 @@ const (
 	longPoll = 30 * time.Second
 )
 
-// Errors of Poll.
+// Transmitter.Poll returns these errors.
 var (
 	ErrPollForm  = errors.New("ssf: the poll is not a valid JSON poll request (RFC 8936)")
 	ErrTooMany   = errors.New("ssf: the receiver has too many open polls")
@@ -32,7 +32,7 @@ var (
 // most 100. They stay queued until they are acknowledged. A paused stream returns no events.
 //
 // Unless the request sets returnImmediately, Poll waits for the first event for up to 30 s, or until ctx ends. The
-// error is one of this package's errors of Poll, or rescind.ErrNotReady.
+// error is rescind.ErrNotReady, or one of the errors that this package declares for Poll.
 func (t *Transmitter) Poll(ctx context.Context, name string, request []byte) (answer []byte, err error) {
 	o := t.outlet(name)
 	if o == nil {

@@ -12,8 +12,8 @@ import (
 	"rescind"
 )
 
-// The events that are transmitted: of CAEP 1.0, sections 3.1 and 3.3, and of the Shared
-// Signals Framework, section 8.1.4.1.
+// These are the transmitted event types, from CAEP 1.0, sections 3.1 and 3.3, and from the Shared Signals Framework,
+// section 8.1.4.1.
 const (
 	sessionRevoked   = "https://schemas.openid.net/secevent/caep/event-type/session-revoked"
 	credentialChange = "https://schemas.openid.net/secevent/caep/event-type/credential-change" // #nosec G101 -- a name

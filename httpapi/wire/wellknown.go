@@ -8,8 +8,9 @@ import (
 	"rescind/internal/problem"
 )
 
-// WriteWellKnown responds with a public metadata document about the URL in the argument of. The request's path must
-// be path, optionally followed by the path of that URL (RFC 8414 section 3.1). Any other path gets 404.
+// WriteWellKnown responds with a public metadata document. The fourth argument is the URL that the document describes.
+// The request's path must equal the given well-known path, optionally followed by the path of that URL (RFC 8414
+// section 3.1). Any other path gets 404.
 func WriteWellKnown(w http.ResponseWriter, r *http.Request, path, of string, document any) {
 	at, err := url.Parse(strings.TrimSuffix(of, "/"))
 	below := strings.TrimSuffix(strings.TrimPrefix(r.URL.Path, path), "/")
