@@ -119,7 +119,8 @@ type Config struct {
 	AdminScope string
 
 	// AdminRate limits each administrator's requests per second to the admin endpoints. ClientRate limits the
-	// logouts and revocations per second from each address. Requests beyond a limit get 429. 0 means no limit.
+	// logouts, OAuth revocations, refreshes, one-time uses and events per second from each address. Requests beyond a
+	// limit get 429. 0 means no limit.
 	AdminRate, ClientRate float64
 
 	// AnonymousRate limits the requests per second from each public address that present only a token, at DELETE
