@@ -193,8 +193,11 @@ func (s *shard) dropLocked(raw string) {
 	}
 }
 
-// size is about what an entry occupies: two texts, the identifiers, which are
-// copied from the second, and some 700 bytes of structure, plus those of its former names.
+// size estimates the memory of a cache entry: the token, its decoded claims, the strings that are copied from the
+// claims, and the structures that hold them. A list of short scopes takes several times the length of its text.
 func size(raw string, a *signedToken) int {
-	return len(raw) + 2*len(a.Verified.claims) + 700 + 160*len(a.former)
+	const entryBytes, stringBytes, formerNameBytes = 1100, 16, 160
+	c := &a.claims
+	listed := cap(c.aud) + cap(c.sessionAud) + cap(c.scope) + cap(c.scp)
+	return entryBytes + len(raw) + 2*len(a.Verified.claims) + stringBytes*listed + formerNameBytes*len(a.former)
 }

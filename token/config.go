@@ -287,7 +287,7 @@ type VerifierConfig struct {
 	CacheBytes int
 
 	// CacheSignatures is the number of good signatures to remember, for nodes with more active tokens than
-	// CacheTokens. Such a token is parsed again but skips the public-key operation. An entry takes 25 to 50 bytes,
+	// CacheTokens. Such a token is parsed again but skips the public-key operation. An entry takes about 20 bytes,
 	// allocated as tokens arrive. 0 means DefaultCacheSignatures, or none if CacheTokens or CacheBytes is set, so
 	// that their limit holds. A negative value means none.
 	CacheSignatures int

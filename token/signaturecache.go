@@ -1,42 +1,54 @@
 package token
 
 import (
-	"crypto/rand"
+	"bytes"
+	cryptorand "crypto/rand"
 	"crypto/sha256"
 	"crypto/x509"
-	"maps"
+	"encoding/binary"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"sync"
 
 	"rescind"
 	"rescind/token/jwks"
 )
 
-// signatureShards is the number of shards. It keeps each shard small enough to be copied in about a millisecond.
-const signatureShards = 64
+const (
+	// signaturesPerShard keeps a shard within 20 KiB, so that an insertion costs far less than the signature check
+	// that precedes it.
+	signaturesPerShard = 1024
+
+	// maxSignatureShards bounds the memory of an empty cache. The shards of a very large cache grow instead.
+	maxSignatureShards = 1 << 14
+)
 
 // signatureCache remembers that a key has verified a token's signature. It is used when the token cache misses:
-// an entry takes 20 bytes instead of 1.7 kB, and a hit skips the public-key operation but parses the token again.
+// an entry takes 20 bytes instead of about 2 kB, and a hit skips the public-key operation but parses the token again.
 //
 // It guarantees the same result as a signature check. The verifier still selects the key from the issuer's current
 // set, so a key that has left the set matches nothing. An entry is a keyed hash of the issuer, the key and the whole
 // token, and is added only after a successful check. The hash key is secret, so a forger cannot search for a
 // collision offline, and each online guess succeeds with a probability of about 2^-108.
 //
-// Memory grows with use. A full shard drops arbitrary entries. A nil signatureCache remembers nothing.
+// Memory grows with use. A full shard drops a random entry. A nil signatureCache remembers nothing.
 type signatureCache struct {
 	secret [32]byte
 	limit  int // entries per shard
-	shards [signatureShards]signatureShard
+	shards []signatureShard
 }
 
+// signatureShard keeps its entries in a sorted slice, because a Go map would take about twice the memory.
 type signatureShard struct {
-	mu      sync.Mutex               // guards the fields below
-	expires map[signatureHash]uint32 // in seconds since the Unix epoch
+	mu      sync.Mutex       // guards the fields below
+	entries []signatureEntry // sorted by hash; the capacity never exceeds signatureCache.limit
 	hits    uint64
-	deleted int // entries deleted from expires since it was made
+}
 
-	_ [96]byte // pads the shard to two cache lines
+type signatureEntry struct {
+	hash    signatureHash
+	expires uint32 // in seconds since the Unix epoch
 }
 
 type signatureHash [16]byte
@@ -50,16 +62,14 @@ type keySalts struct {
 	byKey map[*jwks.Key]keySalt
 }
 
-// newSignatureCache returns a cache for about size signatures, or nil if size is not positive.
+// newSignatureCache returns a cache for at most size signatures, or nil if size is not positive.
 func newSignatureCache(size int) *signatureCache {
 	if size <= 0 {
 		return nil
 	}
-	c := &signatureCache{limit: (size-1)/signatureShards + 1}
-	rand.Read(c.secret[:])
-	for i := range c.shards {
-		c.shards[i].expires = make(map[signatureHash]uint32)
-	}
+	shards := min((size-1)/signaturesPerShard+1, maxSignatureShards)
+	c := &signatureCache{limit: size / shards, shards: make([]signatureShard, shards)}
+	cryptorand.Read(c.secret[:])
 	return c
 }
 
@@ -103,48 +113,57 @@ func (c *signatureCache) signer(t *trusted, set *jwks.Set, candidates []*jwks.Ke
 }
 
 func (c *signatureCache) shard(h signatureHash) *signatureShard {
-	return &c.shards[h[0]%signatureShards]
+	return &c.shards[binary.LittleEndian.Uint64(h[8:])%uint64(len(c.shards))]
 }
 
 func (c *signatureCache) contains(h signatureHash) bool {
 	s := c.shard(h)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	_, found := s.expires[h]
+	_, found := s.searchLocked(h)
 	if found {
 		s.hits++
 	}
 	return found
 }
 
-// add remembers a good signature. expires is 0 for a token without exp. add also examines a few entries of the same
-// shard, and drops those that expired at or before cutoff.
+// add remembers a good signature. expires is 0 for a token without exp. add may drop entries that expired at or before
+// cutoff.
 func (c *signatureCache) add(h signatureHash, expires, cutoff rescind.Millis) {
-	seconds := uint32(math.MaxUint32)
+	entry := signatureEntry{hash: h, expires: math.MaxUint32}
 	if expires > 0 {
-		seconds = uint32(min(expires/1000+1, math.MaxUint32))
+		entry.expires = uint32(min(expires/1000+1, math.MaxUint32))
 	}
 	s := c.shard(h)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	left := min(expirySample, len(s.expires))
-	for old, at := range s.expires { // Go begins at a random entry
-		left--
-		needsSpace := left == 0 && len(s.expires) >= c.limit
-		if needsSpace || rescind.Millis(at)*1000 <= cutoff {
-			delete(s.expires, old)
-			s.deleted++
-		}
-		if left == 0 {
-			break
-		}
+	if len(s.entries) == cap(s.entries) {
+		s.makeSpaceLocked(c.limit, cutoff)
 	}
-	s.expires[h] = seconds
-	if s.deleted >= c.limit { // deleted slots make a Go map grow, and it never shrinks
-		fresh := make(map[signatureHash]uint32, len(s.expires))
-		maps.Copy(fresh, s.expires)
-		s.expires = fresh
-		s.deleted = 0
+	if i, found := s.searchLocked(h); !found {
+		s.entries = slices.Insert(s.entries, i, entry)
+	}
+}
+
+// searchLocked returns the index at which h is, or would be inserted.
+func (s *signatureShard) searchLocked(h signatureHash) (i int, found bool) {
+	return slices.BinarySearchFunc(s.entries, h, func(e signatureEntry, h signatureHash) int {
+		return bytes.Compare(e.hash[:], h[:])
+	})
+}
+
+// makeSpaceLocked frees at least one slot. It drops the expired entries, or a random entry if the shard is still at
+// its limit. It then resizes the slice to what is left plus a quarter, so that memory follows the live tokens.
+func (s *signatureShard) makeSpaceLocked(limit int, cutoff rescind.Millis) {
+	s.entries = slices.DeleteFunc(s.entries, func(e signatureEntry) bool {
+		return rescind.Millis(e.expires)*1000 <= cutoff
+	})
+	if len(s.entries) == limit {
+		victim := rand.IntN(limit)
+		s.entries = slices.Delete(s.entries, victim, victim+1)
+	}
+	if capacity := min(len(s.entries)*5/4+4, limit); capacity != cap(s.entries) {
+		s.entries = append(make([]signatureEntry, 0, capacity), s.entries...)
 	}
 }
 
@@ -156,7 +175,7 @@ func (c *signatureCache) stats() (entries int, hits uint64) {
 	for i := range c.shards {
 		s := &c.shards[i]
 		s.mu.Lock()
-		entries += len(s.expires)
+		entries += len(s.entries)
 		hits += s.hits
 		s.mu.Unlock()
 	}

@@ -6,12 +6,17 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"fmt"
+	"math"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/go-json-experiment/json/jsontext"
+
 	"rescind"
 	"rescind/token/jwe"
+	"rescind/token/signing"
 )
 
 // signatureCacheOnly leaves every repeated token to the signature cache.
@@ -75,6 +80,9 @@ func TestRememberedSignatureOfARevokedKey(t *testing.T) {
 	}, rescind.AckLocal))
 	_, err := v.Verify(raw)
 	wantError(t, err, ErrRevoked)
+	if st := v.CacheStats(); st.SignatureHits != 1 {
+		t.Errorf("the signature was not remembered: %+v", st)
+	}
 }
 
 func TestRememberedSignatureAmongSeveralKeys(t *testing.T) {
@@ -116,7 +124,7 @@ func TestSignatureCacheIsBounded(t *testing.T) {
 			t.Fatal("the newest entry is missing")
 		}
 	}
-	if n, _ := full.stats(); n != size {
+	if n, _ := full.stats(); n > size || n < size*99/100 {
 		t.Errorf("a cache for %d signatures holds %d", size, n)
 	}
 	if n, _ := expiring.stats(); n < live || n > 2*live {
@@ -171,4 +179,149 @@ func TestEncryptedTokenAlwaysReturnsToTheCache(t *testing.T) {
 	if again := must(v.authenticate(raw)); again.seenBefore || v.CacheStats().SignatureHits != 1 {
 		t.Errorf("seen before: %t; %+v", again.seenBefore, v.CacheStats())
 	}
+}
+
+func TestSignatureCacheOfAnySize(t *testing.T) {
+	for _, size := range []int{1, 2, signaturesPerShard + 1, math.MaxInt} {
+		c := newSignatureCache(size)
+		for i := range 10 {
+			h := keySalt{}.hash(fmt.Sprint(i / 2)) // two goroutines may add the same token
+			c.add(h, 0, 0)
+			if !c.contains(h) {
+				t.Fatalf("size %d: the newest entry is missing", size)
+			}
+		}
+		if n, _ := c.stats(); n > min(size, 5) {
+			t.Errorf("size %d: %d entries for 5 tokens", size, n)
+		}
+	}
+}
+
+func liveHeap() int {
+	var m runtime.MemStats
+	runtime.GC()
+	runtime.GC() // empties each sync.Pool
+	runtime.ReadMemStats(&m)
+	return int(m.HeapAlloc)
+}
+
+// heapOf returns the memory that the result of build keeps alive.
+func heapOf(build func() any) int {
+	before := liveHeap()
+	built := build()
+	defer runtime.KeepAlive(built)
+	return liveHeap() - before
+}
+
+// The caches are scaled down to keep the test quick. Both are filled to twice their capacity.
+func TestDefaultCachesFitIn64MB(t *testing.T) {
+	const scale = 16
+	signatureHeap := func(entries int) int {
+		return scale * heapOf(func() any {
+			c := newSignatureCache(DefaultCacheSignatures / scale)
+			for i := range entries / scale {
+				c.add(keySalt{}.hash(fmt.Sprint(i)), 0, 0)
+			}
+			return c
+		})
+	}
+	signatures := signatureHeap(2 * DefaultCacheSignatures)
+	if tenth := signatureHeap(DefaultCacheSignatures / 10); tenth > signatures/5 {
+		t.Errorf("a tenth of the signatures takes %d of %d bytes", tenth, signatures)
+	}
+	for name, claim := range map[string]string{
+		"small":        `"x":1`,
+		"medium":       `"x":"` + strings.Repeat("x", 700) + `"`,
+		"large":        `"x":"` + strings.Repeat("x", 5000) + `"`,
+		"long names":   `"sid":"` + strings.Repeat("s", 250) + `","client_id":"` + strings.Repeat("c", 250) + `"`,
+		"many scopes":  `"scope":"a` + strings.Repeat(" a", 300) + `"`,
+		"a scope list": `"scp":["ab"` + strings.Repeat(`,"ab"`, 60) + `]`,
+	} {
+		tokens := scale * heapOf(func() any {
+			v := newVerifier(t, nil, func(c *VerifierConfig) {
+				c.CacheTokens, c.CacheBytes = DefaultCacheTokens/scale, DefaultCacheBytes/scale
+			}, hsIssuer())
+			for i := range 2 * DefaultCacheTokens / scale {
+				must(v.Verify(signHS(hsHeader, payload(fmt.Sprintf(`"jti":"%d",%s`, i, claim)))))
+			}
+			return v
+		})
+		t.Logf("%s: %d bytes of tokens, %d bytes of signatures", name, tokens, signatures)
+		if tokens+signatures > 64_000_000 {
+			t.Errorf("%s: the caches take %d bytes", name, tokens+signatures)
+		}
+	}
+}
+
+// Two issuers share a key here, and the token's iss is an alias that moves from one to the other.
+func TestRememberedSignatureIsBoundToItsIssuer(t *testing.T) {
+	key := newECKey()
+	v := newVerifier(t, nil, signatureCacheOnly, ecIssuer("a", key))
+	raw := ecToken(t, key, payload(""))
+	must(v.Verify(raw))
+	other := ecIssuer("a", key)
+	other.Issuer, other.IssuerAliases = "https://other.example", []string{testIssuer}
+	wantError(t, v.SetIssuers([]TrustedIssuer{other}), nil)
+	got := must(v.Verify(raw))
+	if st := v.CacheStats(); got.Token.Issuer != other.Issuer || st.SignatureHits != 0 || st.Signatures != 2 {
+		t.Errorf("issuer %q, %+v", got.Token.Issuer, st)
+	}
+}
+
+// The key set changes without SetIssuers, as it does when keys rotate or are fetched again.
+func TestRememberedSignatureOfADroppedKey(t *testing.T) {
+	keys := must(signing.Generate())
+	v := newVerifier(t, nil, signatureCacheOnly,
+		TrustedIssuer{Issuer: testIssuer, Algorithms: []string{"ES256"}, Keys: keys})
+	key := keys.Signer(rescind.MillisOf(epoch))
+	raw := must(key.Sign("JWT", jsontext.Value(payload(""))))
+	must(v.Verify(raw))
+	if !must(v.authenticate(raw)).seenBefore {
+		t.Fatal("the signature is not remembered")
+	}
+	wantError(t, keys.Drop(key.ID(), epoch), nil)
+	_, err := v.Verify(raw)
+	wantError(t, err, ErrUnknownKey)
+}
+
+func TestHMACsAreNotRemembered(t *testing.T) {
+	v := newVerifier(t, nil, signatureCacheOnly, hsIssuer())
+	for range 2 {
+		must(v.Verify(signHS(hsHeader, payload(""))))
+	}
+	if st := v.CacheStats(); st != (CacheStats{}) {
+		t.Errorf("%+v", st)
+	}
+}
+
+func TestRememberedSignatureDoesNotReplaceDecryption(t *testing.T) {
+	key := newECKey()
+	issuer := ecIssuer("a", key)
+	issuer.DecryptionKeys = []jwe.Key{dirKey()}
+	v := newVerifier(t, nil, signatureCacheOnly, issuer)
+	raw := encryptDir(t, ecToken(t, key, payload("")), nil)
+	must(v.Verify(raw))
+	_, err := v.Verify(encryptDir(t, ecToken(t, newECKey(), payload("")), nil))
+	wantError(t, err, ErrSignature)
+	wantError(t, v.SetIssuers([]TrustedIssuer{ecIssuer("a", key)}), nil)
+	_, err = v.Verify(raw)
+	wantError(t, err, ErrMalformed)
+	if st := v.CacheStats(); st.Signatures != 1 || st.SignatureHits != 0 {
+		t.Errorf("%+v", st)
+	}
+}
+
+func TestRememberedSignatureDoesNotKeepLenientClaims(t *testing.T) {
+	key := newECKey()
+	lenient := ecIssuer("a", key)
+	lenient.LenientClaims = true
+	v := newVerifier(t, nil, signatureCacheOnly, lenient)
+	raw := ecToken(t, key, payload(`"jti":7`))
+	must(v.Verify(raw))
+	if again := must(v.Verify(raw)); again.Token.ID != "7" || v.CacheStats().SignatureHits != 1 {
+		t.Fatalf("jti %q, %+v", again.Token.ID, v.CacheStats())
+	}
+	wantError(t, v.SetIssuers([]TrustedIssuer{ecIssuer("a", key)}), nil)
+	_, err := v.Verify(raw)
+	wantError(t, err, ErrClaims)
 }
