@@ -27,8 +27,8 @@ func configCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			if records, err := server.MaxRevocations(cfg); err == nil {
-				cfg.Revocations.Max = records
+			if err := server.FitToMemory(cfg); err != nil {
+				return err
 			}
 			if *asJSON {
 				return cfg.PrintJSON(e.Stdout, *changed)

@@ -114,15 +114,20 @@ func TestConfigCheckWarns(t *testing.T) {
 	}
 }
 
-// TestConfigPrint: switches stand anywhere among the settings.
 func TestConfigPrintShowsWhatFitsIntoMemory(t *testing.T) {
 	var out, errs bytes.Buffer
 	run(t.Context(), []string{"config", "print", "--memory.limit", "512MiB"}, nil, &out, &errs)
 	if !strings.Contains(out.String(), "  max: 7190235") {
 		t.Errorf("revocations.max is not what fits: %s%s", out.String(), errs.String())
 	}
+	out.Reset()
+	run(t.Context(), []string{"config", "print", "--memory.limit", "256MiB"}, nil, &out, &errs)
+	if !strings.Contains(out.String(), "  signature-cache: 419430 ") {
+		t.Errorf("tokens.signature-cache is not what fits: %s%s", out.String(), errs.String())
+	}
 }
 
+// TestConfigPrint: switches stand anywhere among the settings.
 func TestConfigPrint(t *testing.T) {
 	t.Setenv("GOMEMLIMIT", "1GiB") // else the control group's limit is a setting, too
 	for line, want := range map[string]string{

@@ -146,14 +146,15 @@ func table() []setting {
 				"its parent's value, and a shorter value on a follower limits only the tokens that it accepts"),
 		row("tokens.signature-cache", "1200000", number(func(c *Config) *int { return &c.Tokens.SignatureCache }, 0),
 			"number of good token signatures to remember, so that a repeated token skips the signature check; memory "+
-				"grows with use, to 45 MB at the default, which is lower under a memory limit; 0 means none").own(),
+				"grows with use, by 20 bytes each; with a memory limit, the default shrinks to what fits; 0 means none").own(),
 		row("tokens.issuers", "", issuerList(),
 			"list of the trusted issuers and how to verify their tokens; as a flag or environment variable, the path of a "+
 				"YAML or JSON file with that list").live().of(described(issuerFields)),
 		row("memory.limit", "", size(func(c *Config) *int64 { return &c.Memory.Limit }, 1<<20),
-			"memory limit of the process, such as 2GiB; it sets the default of revocations.max (an explicit value that "+
-				"does not fit is an error) and limits the memory used for unauthenticated clients; if unset, GOMEMLIMIT is "+
-				"used, or else 90% of the cgroup's limit, or else no limit").live().own(),
+			"memory limit of the process, such as 2GiB; it sets the defaults of revocations.max and "+
+				"tokens.signature-cache (an explicit value that does not fit is an error) and limits the memory used for "+
+				"unauthenticated clients; if unset, GOMEMLIMIT is used, or else 90% of the cgroup's limit, "+
+				"or else no limit").live().own(),
 		row("revocations.max", "10000000", count(func(c *Config) *int { return &c.Revocations.Max }),
 			"maximum number of unexpired revocations; at this limit new ones are refused; with a memory limit (see "+
 				"memory.limit), the default is the number that fits").live(),

@@ -19,8 +19,12 @@ const (
 	// recordBytes is the memory for one revocation of a token or a session. Package filter explains the figure.
 	recordBytes = 28
 
-	// signatureBytes is the most memory for one entry of the verifier's signature cache.
-	signatureBytes = 50
+	// signatureBytes is the memory for one entry of the verifier's signature cache.
+	signatureBytes = 20
+
+	// signatureShare limits the signature cache to a sixteenth of the memory above the reserve. That memory comes out
+	// of the garbage collector's headroom.
+	signatureShare = 16
 )
 
 // memoryBudget divides the process's memory limit between clients and revocations.
@@ -65,17 +69,27 @@ func budgetOf(c *config.Config) (memoryBudget, error) {
 			"limit to %d MiB",
 			m.records, from, fit, limitFor(m.records)>>20+1)
 	}
+	if signatures, most := signatureCacheSize(c), signaturesThatFit(c); signatures > most {
+		return m, fmt.Errorf("tokens.signature-cache is %d, but %s is only enough for %d: lower "+
+			"tokens.signature-cache, or raise the limit to %d MiB",
+			signatures, from, most, (memoryReserve+int64(signatures)*signatureBytes*signatureShare)>>20+1)
+	}
 	return m, nil
 }
 
-// signatureCacheSize returns tokens.signature-cache. Under a memory limit, the default shrinks to a sixteenth of what
-// the reserve leaves, which comes out of the garbage collector's headroom.
+// signatureCacheSize returns tokens.signature-cache. Under a memory limit, the default shrinks to what fits. budgetOf
+// rejects an explicit value that does not fit.
 func signatureCacheSize(c *config.Config) int {
 	if c.Given("tokens.signature-cache") {
 		return c.Tokens.SignatureCache
 	}
+	return min(c.Tokens.SignatureCache, signaturesThatFit(c))
+}
+
+// signaturesThatFit returns the largest signature cache that the memory limit allows.
+func signaturesThatFit(c *config.Config) int {
 	spare := max(cmp.Or(c.Memory.Limit, goMemoryLimit)-memoryReserve, 0)
-	return int(min(int64(c.Tokens.SignatureCache), spare/16/signatureBytes))
+	return int(min(spare/signatureShare/signatureBytes, math.MaxInt32))
 }
 
 // limitFor returns the memory limit, in bytes, that is enough for this many revocations.
@@ -111,8 +125,12 @@ func (m memoryBudget) applyToRuntime() {
 	debug.SetMemoryLimit(limit)
 }
 
-// MaxRevocations returns the value of revocations.max that a node would use. Its default depends on the memory limit.
-func MaxRevocations(c *config.Config) (int, error) {
+// FitToMemory replaces the defaults in c that depend on the memory limit with the values that a node would use.
+func FitToMemory(c *config.Config) error {
 	budget, err := budgetOf(c)
-	return budget.records, err
+	if err != nil {
+		return err
+	}
+	c.Revocations.Max, c.Tokens.SignatureCache = budget.records, signatureCacheSize(c)
+	return nil
 }

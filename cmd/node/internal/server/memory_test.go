@@ -36,6 +36,9 @@ func TestMemoryIsSharedOut(t *testing.T) {
 		"the default, but set": {[]string{"--revocations.max=10000000"}, 428 << 20, 0, 0, "but GOMEMLIMIT is only enough"},
 		"small, what it says": {[]string{"--memory.limit=162MiB", "--revocations.max=232_000"}, math.MaxInt64,
 			232_000, 10 << 20 / 3 * 2, ""},
+		"too many signatures": {[]string{"--memory.limit=256MiB", "--tokens.signature-cache=900000"}, math.MaxInt64, 0, 0,
+			"tokens.signature-cache is 900000, but memory.limit is only enough for 419430: " +
+				"lower tokens.signature-cache, or raise the limit to 403 MiB"},
 		"too little at all": {[]string{"--memory.limit=128MiB"}, math.MaxInt64, 0, 0, "memory.limit is 128 MiB"},
 	} {
 		goMemoryLimit = c.goLimit
@@ -106,17 +109,18 @@ func TestSignatureCacheFitsTheMemoryLimit(t *testing.T) {
 	for args, want := range map[string]int{
 		"":                           1_200_000,
 		"--memory.limit=4GiB":        1_200_000,
-		"--memory.limit=256MiB":      8 << 20 / 50,
+		"--memory.limit=256MiB":      8 << 20 / 20,
 		"--tokens.signature-cache=0": 0,
 
-		"--memory.limit=256MiB --tokens.signature-cache=900000": 900_000,
+		"--memory.limit=256MiB --tokens.signature-cache=419430": 419_430,
+		"--memory.limit=403MiB --tokens.signature-cache=900000": 900_000,
 	} {
 		cfg, err := config.Loader{Args: strings.Fields(args)}.Load()
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := signatureCacheSize(cfg); got != want {
-			t.Errorf("%q: %d signatures, want %d", args, got, want)
+		if err := FitToMemory(cfg); err != nil || cfg.Tokens.SignatureCache != want {
+			t.Errorf("%q: %d signatures, want %d; %v", args, cfg.Tokens.SignatureCache, want, err)
 		}
 	}
 }
