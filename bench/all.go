@@ -41,6 +41,9 @@ func runAll(ctx context.Context, args []string, r *report.Result) error {
 		if *quick {
 			flags = []string{"--quick"}
 		}
+		if name == "verify" {
+			flags = append(flags, "--active=0") // compare has measured the same curve
+		}
 		part, err := runPart(ctx, self, dir, name, flags)
 		if err != nil {
 			failures = errors.Join(failures, fmt.Errorf("bench %s: %w", name, err))

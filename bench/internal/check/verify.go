@@ -40,10 +40,10 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 	fs.IntVar(&s.tokens, "tokens", 500, "different tokens")
 	fs.IntVar(&s.repeats, "repeats", 400, "how often each token comes again in a round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "live revocations that are asked on every verification")
-	fs.IntVar(&s.active, "active", 1_000_000, "the most active tokens to measure; 0 skips that table")
+	ActiveFlag(fs, &s.active)
 	r.Quick(fs, "five short rounds", func() {
 		s.rounds, s.tokens, s.repeats = 5, 150, 150
-		s.active = 20_000
+		s.active = QuickActiveTokens
 	})
 	if err := r.Parse(fs, args); err != nil {
 		return err
@@ -52,7 +52,8 @@ func RunVerify(ctx context.Context, args []string, r *report.Result) error {
 		return errors.New("use at least 1 round, 1 token and 1 repeat")
 	}
 	r.Title = "Verifying a token"
-	if err := s.activeCurve(ctx, r); err != nil {
+	curve := ActiveCurve{Tokens: s.active, Rounds: s.rounds, Revoked: s.revoked}
+	if err := curve.Run(ctx, r); err != nil {
 		return err
 	}
 	if err := s.verifiers(ctx, r); err != nil {

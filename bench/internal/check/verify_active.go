@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"runtime"
@@ -24,18 +25,34 @@ const (
 	alternativeDraws = 1000
 )
 
-// activeCurve measures a check with default settings for each number of active ES256 tokens, drawn evenly.
-func (s verifyBench) activeCurve(ctx context.Context, r *report.Result) error {
-	if s.active < 1 {
+// ActiveCurve measures a check with default settings as the number of active ES256 tokens grows. It is the first table
+// of both bench verify and bench compare, and its figures have the same names in both.
+type ActiveCurve struct {
+	Tokens  int // the largest number of active tokens; 0 skips the curve
+	Rounds  int
+	Revoked int // live revocations
+}
+
+// QuickActiveTokens is the value of --active under --quick.
+const QuickActiveTokens = 20_000
+
+// ActiveFlag adds --active, the value of ActiveCurve.Tokens, to a command's flags.
+func ActiveFlag(fs *flag.FlagSet, tokens *int) {
+	fs.IntVar(tokens, "active", 1_000_000, "the most active tokens to measure; 0 skips that table")
+}
+
+// Run adds the curve's table and its highlight to r.
+func (c ActiveCurve) Run(ctx context.Context, r *report.Result) error {
+	if c.Tokens < 1 {
 		return nil
 	}
-	sizes := slices.DeleteFunc([]int{1000, 20_000, 200_000}, func(n int) bool { return n >= s.active })
-	sizes = append(sizes, s.active)
+	sizes := slices.DeleteFunc([]int{1000, 20_000, 200_000}, func(n int) bool { return n >= c.Tokens })
+	sizes = append(sizes, c.Tokens)
 	signer, err := fixture.NewSigner("ES256")
 	if err != nil {
 		return err
 	}
-	tokens := make([]string, s.active)
+	tokens := make([]string, c.Tokens)
 	err = measure.Parallel(ctx, runtime.GOMAXPROCS(0), len(tokens), func(i int) error {
 		t, err := signer.Sign(fixture.TokenID(measure.FirstUnrevokedID + uint64(i)))
 		if err == nil {
@@ -49,13 +66,13 @@ func (s verifyBench) activeCurve(ctx context.Context, r *report.Result) error {
 	g := report.Grid{
 		Title: "One verification, by the number of active tokens",
 		Caption: "ES256 tokens are drawn evenly, with default settings, after the verifier has seen each of them once. " +
-			"The ratio is golang-jwt's time divided by ours. Memory is the growth of the live heap.",
+			"The ratio is golang-jwt's time divided by ours. The heap is what the verifier keeps alive.",
 		Prefix:  "verify.active.*.",
-		Columns: []report.Label{{"ns", "ns"}, {"ratio", "ratio.golang_jwt"}, {"MB", "mb"}},
+		Columns: []report.Label{{"ns", "ns"}, {"times golang-jwt", "ratio.golang_jwt"}, {"heap MB", "mb"}},
 	}
-	set := revocations(s.revoked)
+	set := revocations(c.Revoked)
 	for _, n := range sizes {
-		if err := s.activePoint(ctx, r, signer, tokens[:n], set); err != nil {
+		if err := c.point(ctx, r, signer, tokens[:n], set); err != nil {
 			return err
 		}
 		g.Row(fmt.Sprint(n, " tokens"), fmt.Sprint(n))
@@ -66,10 +83,10 @@ func (s verifyBench) activeCurve(ctx context.Context, r *report.Result) error {
 	return nil
 }
 
-func (s verifyBench) activePoint(
+func (c ActiveCurve) point(
 	ctx context.Context, r *report.Result, signer *fixture.Signer, tokens []string, set checkSet,
 ) error {
-	before := heapInUse()
+	before := measure.LiveHeap()
 	v, err := token.NewVerifier(ctx, token.VerifierConfig{Issuers: []token.TrustedIssuer{signer.Trust}, Checker: set})
 	if err != nil {
 		return err
@@ -84,9 +101,9 @@ func (s verifyBench) activePoint(
 		return err
 	}
 	name := fmt.Sprint("verify.active.", len(tokens))
-	r.Sample(name+".mb", (heapInUse()-before)/1e6)
+	r.Sample(name+".mb", float64(measure.LiveHeap()-before)/1e6)
 	r.Better[name+".ratio.golang_jwt"] = report.Higher
-	for range s.rounds {
+	for range c.Rounds {
 		ours := &cost{verify: verify}
 		theirs := &cost{verify: func(raw string) error {
 			_, err := jwt.ParseWithClaims(raw, &jwt.RegisteredClaims{}, signer.Key)
@@ -110,11 +127,4 @@ func draw(tokens []string, n int) []string {
 		drawn[i] = strings.Clone(tokens[rand.IntN(len(tokens))])
 	}
 	return drawn
-}
-
-func heapInUse() float64 {
-	var m runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&m)
-	return float64(m.HeapAlloc)
 }

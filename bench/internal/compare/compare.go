@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"rescind/bench/internal/check"
 	"rescind/bench/internal/fixture"
 	"rescind/bench/internal/measure"
 	"rescind/bench/internal/report"
@@ -21,6 +22,7 @@ type settings struct {
 	slice       time.Duration // of each measurement
 	revoked     int           // beforehand
 	tokens      int           // that are checked in turn
+	active      int           // the largest number of active tokens in the curve
 	callers     int           // at once, for the throughput
 	window      time.Duration // within which a logout must hold everywhere
 	leak        time.Duration // how long tokens are logged out while checks run
@@ -37,6 +39,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	fs.DurationVar(&s.slice, "slice", 500*time.Millisecond, "how long each is measured, three times in each round")
 	fs.IntVar(&s.revoked, "revoked", 100_000, "tokens that are revoked beforehand")
 	fs.IntVar(&s.tokens, "tokens", 1000, "tokens that are checked in turn")
+	check.ActiveFlag(fs, &s.active)
 	fs.IntVar(&s.callers, "callers", 16, "requests at once, for the throughput")
 	fs.DurationVar(&s.window, "window", time.Second, "what is accepted this long after its logout has leaked")
 	fs.StringVar(&s.alg, "alg", "ES256", "how tokens are signed: ES256 or RS256")
@@ -45,6 +48,7 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 		s.rounds = 5
 		s.slice = 60 * time.Millisecond
 		s.revoked = 20_000
+		s.active = check.QuickActiveTokens
 		s.leak, s.userTimeout = 2*time.Second, 1500*time.Millisecond
 	})
 	if err := r.Parse(fs, args); err != nil {
@@ -56,6 +60,10 @@ func Run(ctx context.Context, args []string, r *report.Result) error {
 	}
 	if s.alg != "ES256" && s.alg != "RS256" {
 		return errors.New("use --alg ES256 or RS256")
+	}
+	curve := check.ActiveCurve{Tokens: s.active, Rounds: s.rounds, Revoked: s.revoked}
+	if err := curve.Run(ctx, r); err != nil {
+		return err
 	}
 	c := &comparison{settings: s, r: r}
 	return c.run(ctx, "", c.startRescind, c.startLocal, c.startRedis, c.startPostgres,

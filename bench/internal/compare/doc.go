@@ -2,7 +2,7 @@
 // documentation recommends.
 //
 //   - bench compare ([Run]) compares ways to refuse logged-out tokens: speed, correctness, and behaviour while the
-//     store is down.
+//     store is down. It begins with the cost of a check by the number of active tokens.
 //   - bench sessions ([Sessions]) compares logins, refreshes and logouts with sessions in PostgreSQL and Redis.
 //   - bench front ([Front]) compares /v1/check over HTTP with nginx, and with golang-jwt and Redis.
 package compare
