@@ -163,7 +163,7 @@ var ofReplication = []metric[status]{
 		func(s status, put put) { put(s.Counters.Applied) }},
 	{"repairs_total", "Ranges of records requested to fill a gap in replication.", "",
 		func(s status, put put) { put(s.Counters.Repairs) }},
-	{"state_requests_total", "Chunks of a full state transfer requested from other nodes.", "",
+	{"state_requests_total", "Snapshot pages requested from other nodes.", "",
 		func(s status, put put) { put(s.Counters.StateRequests) }},
 	{"records_expired_total", "Records removed after they expired.", "",
 		func(s status, put put) { put(s.Counters.Swept) }},
