@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"encoding/binary"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -139,28 +138,17 @@ func (o *outdatedNodes) remaining(
 //
 // The numbers without a size are unsigned varints.
 func parseOutdatedHeartbeat(b []byte) (name string, clock rescind.Millis, ok bool) {
-	if len(b) < 10 || b[0] != outdatedProtocol || b[1] != outdatedHeartbeat {
-		return "", 0, false
+	r := recordfmt.NewReader(b)
+	r.FailIf(r.Byte() != outdatedProtocol || r.Byte() != outdatedHeartbeat)
+	r.Uint64()  // origin
+	r.Uvarint() // epoch
+	r.Uvarint() // number
+	name = string(r.Take(int(r.Byte())))
+	for range 4 { // head, synced, previous epoch and seq
+		r.Uvarint()
 	}
-	_, b, ok = lastUvarint(b[10:], 2)
-	if !ok || len(b) == 0 || len(b) <= int(b[0]) {
-		return "", 0, false
-	}
-	end := 1 + int(b[0])
-	millis, _, ok := lastUvarint(b[end:], 5)
-	return string(b[1:end]), rescind.Millis(millis), ok
-}
-
-// lastUvarint reads count varints, and returns the last one and the bytes after it.
-func lastUvarint(b []byte, count int) (last uint64, rest []byte, ok bool) {
-	for range count {
-		var size int
-		if last, size = binary.Uvarint(b); size <= 0 {
-			return 0, nil, false
-		}
-		b = b[size:]
-	}
-	return last, b, true
+	clock = rescind.Millis(r.Uvarint())
+	return name, clock, !r.Failed()
 }
 
 // upgradeGate keeps a node unready while nodes of the first release may hold revocations that it cannot fetch. Only

@@ -61,9 +61,9 @@ func (*Offer) kind() byte   { return 18 }
 // Append appends the binary form of f to b: its kind and its fields, numbers as
 // unsigned varints and digests and records in their fixed big-endian forms.
 func Append(b []byte, f Frame) []byte {
-	c := &coder{b: append(b, f.kind()), writes: true}
+	c := &coder{out: append(b, f.kind()), writes: true}
 	f.code(c)
-	return c.b
+	return c.out
 }
 
 // Decode parses one frame. It rejects any input that Append would not have written. The result shares no memory
@@ -73,9 +73,9 @@ func Decode(b []byte) (Frame, error) {
 		return nil, fmt.Errorf("%w: unknown kind", ErrMalformed)
 	}
 	f := kinds[b[0]]()
-	c := &coder{b: b[1:]}
+	c := &coder{in: recordfmt.NewReader(b[1:])}
 	f.code(c)
-	if c.failed || len(c.b) != 0 {
+	if !c.in.Done() {
 		return nil, ErrMalformed
 	}
 	return f, nil
@@ -142,19 +142,13 @@ func (f *Use) code(c *coder) {
 	}
 	c.instant(&f.IssuedAt)
 	c.instant(&f.ExpiresAt)
-	mode := uint64(f.Mode)
-	c.number(&mode)
-	f.Mode = rescind.Mode(mode)
-	c.failed = c.failed || mode > 255
+	c.small((*uint8)(&f.Mode))
 	c.span(&f.Wait)
 }
 
 func (f *Receipt) code(c *coder) {
 	c.number(&f.ID)
-	code := uint64(f.Code)
-	c.number(&code)
-	f.Code = Code(code)
-	c.failed = c.failed || code > 255
+	c.small((*uint8)(&f.Code))
 	c.text(&f.Problem)
 	c.digest(&f.Record.Digest)
 	c.instant(&f.Record.IssuedBefore)
@@ -180,7 +174,7 @@ func (f *Compare) code(c *coder) {
 	c.instant((*rescind.Millis)(&f.From))
 	each(c, &f.Resend, maxResend, 1, func(shard *uint64) {
 		c.number(shard)
-		c.failed = c.failed || *shard >= numShards
+		c.in.FailIf(*shard >= numShards)
 	})
 }
 
@@ -200,7 +194,7 @@ func (f *Cluster) code(c *coder) {
 	c.span(&f.MaxLifetime)
 	c.number(&f.MaxRevocations)
 	c.number(&f.Reachable)
-	c.failed = c.failed || f.MaxLifetime > rescind.MaxLifetimeLimit || f.MaxRevocations > math.MaxInt64
+	c.in.FailIf(f.MaxLifetime > rescind.MaxLifetimeLimit || f.MaxRevocations > math.MaxInt64)
 }
 
 func (f *Offer) code(c *coder) {
@@ -211,67 +205,58 @@ func (f *Offer) code(c *coder) {
 	f.Cluster.code(c)
 }
 
-// coder either appends fields to b or parses them from b, so that one method per frame defines both directions. After
-// the first failure, reads yield zero values.
+// coder encodes fields or decodes them, so that one method describes both directions of a frame. While it encodes, it
+// must not assign to a field, because other goroutines may be reading the same frame.
 type coder struct {
-	b      []byte
 	writes bool
-	failed bool
+	out    []byte           // the output, if writes is set
+	in     recordfmt.Reader // the input otherwise; its errors have no effect on the output
 }
 
-func (c *coder) take(n int) []byte {
-	if c.failed || len(c.b) < n {
-		c.failed, c.b = true, nil
-		return nil
-	}
-	p := c.b[:n]
-	c.b = c.b[n:]
-	return p
-}
-
-// number codes an unsigned varint. It rejects encodings that are longer than needed, so that every frame has exactly
-// one encoding.
 func (c *coder) number(v *uint64) {
 	if c.writes {
-		c.b = binary.AppendUvarint(c.b, *v)
-		return
+		c.out = binary.AppendUvarint(c.out, *v)
+	} else {
+		*v = c.in.Uvarint()
 	}
-	read, n := binary.Uvarint(c.b)
-	if c.failed || n <= 0 || n > 1 && c.b[n-1] == 0 {
-		c.failed, c.b, *v = true, nil, 0
-		return
+}
+
+// small codes a number that must fit into a byte.
+func (c *coder) small(v *uint8) {
+	n := uint64(*v)
+	if c.number(&n); !c.writes {
+		c.in.FailIf(n > math.MaxUint8)
+		*v = uint8(n)
 	}
-	*v, c.b = read, c.b[n:]
 }
 
 func (c *coder) flag(v *bool) {
-	n := uint64(0)
-	if *v {
-		n = 1
+	switch {
+	case !c.writes:
+		*v = c.in.Bool()
+	case *v:
+		c.out = append(c.out, 1)
+	default:
+		c.out = append(c.out, 0)
 	}
-	c.number(&n)
-	if !c.writes { // encoding must not assign: other goroutines may be reading the frame
-		*v = n == 1
-	}
-	c.failed = c.failed || n > 1
 }
 
-// text codes a string, and truncates it to maxText bytes when encoding.
+// text codes a string. Encoding truncates it to maxText bytes.
 func (c *coder) text(v *string) {
 	n := c.count(min(len(*v), maxText), maxText, 1)
 	if c.writes {
-		c.b = append(c.b, (*v)[:n]...)
-		return
+		c.out = append(c.out, (*v)[:n]...)
+	} else {
+		*v = string(c.in.Take(n))
 	}
-	*v = string(c.take(n))
 }
 
 // span codes a duration in whole microseconds. It rounds up, so that a staleness bound is never understated.
 func (c *coder) span(v *time.Duration) {
 	n := uint64((min(max(*v, 0), maxSpan) + time.Microsecond - 1) / time.Microsecond)
 	c.number(&n)
-	c.failed = c.failed || n > uint64(maxSpan/time.Microsecond)
-	if !c.writes && !c.failed {
+	c.in.FailIf(n > uint64(maxSpan/time.Microsecond))
+	if !c.writes {
 		*v = time.Duration(n) * time.Microsecond
 	}
 }
@@ -282,7 +267,7 @@ func (c *coder) instant(v *rescind.Millis) {
 	if !c.writes {
 		*v = rescind.Millis(n)
 	}
-	c.failed = c.failed || *v < 0
+	c.in.FailIf(*v < 0)
 }
 
 func (c *coder) ack(v *rescind.Ack) {
@@ -291,25 +276,22 @@ func (c *coder) ack(v *rescind.Ack) {
 	if !c.writes {
 		*v = rescind.Ack(min(n, 2*rescind.MaxAckNodes)) + rescind.AckAll
 	}
-	c.failed = c.failed || v.Validate() != nil
+	c.in.FailIf(v.Validate() != nil)
 }
 
 func (c *coder) digest(v *rescind.Digest) {
 	if c.writes {
-		c.b = v.Append(c.b)
-	} else if p := c.take(16); p != nil {
-		*v = recordfmt.DigestOf(p)
+		c.out = v.Append(c.out)
+	} else {
+		*v = c.in.Digest()
 	}
 }
 
 func (c *coder) record(v *rescind.Record) {
 	if c.writes {
-		c.b = v.Append(c.b)
-		return
-	}
-	if p := c.take(recordfmt.Size); p != nil {
-		r, err := recordfmt.Decode(p)
-		*v, c.failed = r, c.failed || err != nil
+		c.out = v.Append(c.out)
+	} else {
+		*v = c.in.Record()
 	}
 }
 
@@ -326,21 +308,22 @@ func (c *coder) held(all *[]gossip.StreamProgress) {
 		c.position(&h.At)
 		c.flag(&h.Based)
 		c.position(&h.Past)
-		c.failed = c.failed || h.Origin <= last
+		c.in.FailIf(h.Origin <= last)
 		last = h.Origin
 	})
 }
 
-// count codes the length of a list, which must not exceed limit. When decoding, the remaining input must also be long
-// enough for that many elements of size bytes each.
+// count codes n, the length of a list whose elements take at least size bytes each. It returns the number of elements
+// to code, which is 0 if the length exceeds limit. Decode rejects such a length.
 func (c *coder) count(n, limit, size int) int {
-	v := uint64(n)
-	c.number(&v)
-	if v > uint64(limit) || !c.writes && v > uint64(len(c.b)/size) {
-		c.failed = true
+	if !c.writes {
+		return c.in.Count(limit, size)
+	}
+	c.out = binary.AppendUvarint(c.out, uint64(n))
+	if n > limit {
 		return 0
 	}
-	return int(v)
+	return n
 }
 
 // each codes a list whose elements take at least size bytes.
@@ -350,7 +333,7 @@ func each[T any](c *coder, all *[]T, limit, size int, one func(*T)) {
 		*all = make([]T, n)
 	}
 	for i := range n {
-		if one(&(*all)[i]); c.failed && !c.writes {
+		if one(&(*all)[i]); !c.writes && c.in.Failed() {
 			return
 		}
 	}

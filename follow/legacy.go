@@ -24,10 +24,10 @@ func (*LegacyKey) kind() byte { return 19 }
 
 func (f *LegacyKey) code(c *coder) {
 	if c.writes {
-		c.b = append(c.b, f.Key[:]...)
+		c.out = append(c.out, f.Key[:]...)
 		return
 	}
-	copy(f.Key[:], c.take(len(f.Key)))
+	copy(f.Key[:], c.in.Take(len(f.Key)))
 }
 
 // legacyKey returns the key if the node's children need it, and else nil.

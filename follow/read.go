@@ -12,6 +12,7 @@ import (
 
 	"rescind"
 	"rescind/gossip"
+	"rescind/internal/recordfmt"
 )
 
 // Errors of Read.
@@ -82,7 +83,7 @@ func (p cursor) String() string {
 		}
 		c := &coder{writes: true}
 		p.code(c)
-		return base64.RawURLEncoding.EncodeToString(c.b)
+		return base64.RawURLEncoding.EncodeToString(c.out)
 	}
 	if s := text(p.held); len(s) <= maxCursor {
 		return s
@@ -92,9 +93,9 @@ func (p cursor) String() string {
 
 func parseCursor(s string) (p cursor, err error) {
 	b, err := base64.RawURLEncoding.Strict().DecodeString(s)
-	c := &coder{b: b}
+	c := &coder{in: recordfmt.NewReader(b)}
 	p.code(c)
-	if err != nil || len(s) > maxCursor || c.failed || len(c.b) > 0 {
+	if err != nil || len(s) > maxCursor || !c.in.Done() {
 		return cursor{}, ErrCursor
 	}
 	return p, nil

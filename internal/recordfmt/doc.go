@@ -1,5 +1,6 @@
 // Package recordfmt defines the bits and bytes of digests and records, for the code that creates, stores and sends
-// them. Users of package rescind need none of it.
+// them. Users of package rescind need none of it. The protocols of members and of followers both decode their
+// messages with [Reader].
 //
 // # Ranges
 //

@@ -22,11 +22,11 @@ func (m *Batch) append(b []byte) []byte {
 }
 
 func (m *Batch) read(r *reader) {
-	m.First = r.uvarint()
-	m.Head = r.uvarint()
+	m.First = r.Uvarint()
+	m.Head = r.Uvarint()
 	m.Records = r.records()
-	for range r.count(MaxBatchMACs, BatchMACSize) {
-		m.Codes = append(m.Codes, r.uint64())
+	for range r.Count(MaxBatchMACs, BatchMACSize) {
+		m.Codes = append(m.Codes, r.Uint64())
 	}
 }
 
@@ -49,18 +49,18 @@ func (m *Heartbeat) append(b []byte) []byte {
 }
 
 func (m *Heartbeat) read(r *reader) {
-	m.N = r.uvarint()
-	m.Name = string(r.take(int(r.byte())))
-	m.Head = r.uvarint()
-	m.Synced = r.bool()
+	m.N = r.Uvarint()
+	m.Name = string(r.Take(int(r.Byte())))
+	m.Head = r.Uvarint()
+	m.Synced = r.Bool()
 	m.Previous = r.position()
-	m.Clock = rescind.Millis(r.uvarint())
-	r.failIf(m.Clock < 0 || m.Clock > MaxClock)
+	m.Clock = rescind.Millis(r.Uvarint())
+	r.FailIf(m.Clock < 0 || m.Clock > MaxClock)
 	m.After = r.origin()
 	m.UpTo = r.origin()
-	m.Living = r.bool()
+	m.Living = r.Bool()
 	m.Views = r.vector()
-	for range r.count(MaxAnswers, 10) {
+	for range r.Count(MaxAnswers, 10) {
 		a, at := r.origin(), r.position()
 		m.Answers = append(m.Answers, Answer{a, at.Epoch, at.Seq})
 	}
@@ -81,7 +81,7 @@ func (m *Ack) append(b []byte) []byte { return append(m.appendMACInput(b), m.Tag
 func (m *Ack) read(r *reader) {
 	m.At = r.position()
 	m.Roll = r.memberConfig()
-	copy(m.Tag[:], r.take(len(m.Tag)))
+	copy(m.Tag[:], r.Take(len(m.Tag)))
 }
 
 func (*RangeRequest) kind() byte { return kindRangeRequest }
@@ -94,9 +94,9 @@ func (m *RangeRequest) append(b []byte) []byte {
 
 func (m *RangeRequest) read(r *reader) {
 	m.Origin = r.origin()
-	m.Epoch = r.uvarint()
-	m.From = r.uvarint()
-	m.To = r.uvarint()
+	m.Epoch = r.Uvarint()
+	m.From = r.Uvarint()
+	m.To = r.Uvarint()
 }
 
 func (*RangeReply) kind() byte { return kindRangeReply }
@@ -113,11 +113,11 @@ func (m *RangeReply) appendMACInput(b []byte) []byte {
 
 func (m *RangeReply) read(r *reader) {
 	m.Origin = r.origin()
-	m.Epoch = r.uvarint()
-	m.From = r.uvarint()
-	m.Gone = r.bool()
+	m.Epoch = r.Uvarint()
+	m.From = r.Uvarint()
+	m.Gone = r.Bool()
 	m.Records = r.records()
-	copy(m.Tag[:], r.take(len(m.Tag)))
+	copy(m.Tag[:], r.Take(len(m.Tag)))
 }
 
 func (*StateRequest) kind() byte { return kindStateRequest }
@@ -126,7 +126,7 @@ func (m *StateRequest) append(b []byte) []byte {
 	return binary.AppendUvarint(m.Cursor.Append(b), m.Most)
 }
 
-func (m *StateRequest) read(r *reader) { m.Cursor, m.Most = r.digest(), r.uvarint() }
+func (m *StateRequest) read(r *reader) { m.Cursor, m.Most = r.Digest(), r.Uvarint() }
 
 func (*StateReply) kind() byte { return kindStateReply }
 
@@ -140,22 +140,22 @@ func (m *StateReply) appendMACInput(b []byte) []byte {
 }
 
 func (m *StateReply) read(r *reader) {
-	m.Cursor = r.digest()
-	m.Next = r.digest()
-	m.Done = r.bool()
+	m.Cursor = r.Digest()
+	m.Next = r.Digest()
+	m.Done = r.Bool()
 	m.Views = r.vector()
 	m.Records = r.records()
-	copy(m.Tag[:], r.take(len(m.Tag)))
+	copy(m.Tag[:], r.Take(len(m.Tag)))
 }
 
 func (*Leave) kind() byte { return kindLeave }
 
 func (m *Leave) append(b []byte) []byte { return binary.AppendUvarint(b, m.Head) }
 
-func (m *Leave) read(r *reader) { m.Head = r.uvarint() }
+func (m *Leave) read(r *reader) { m.Head = r.Uvarint() }
 
 func (*Full) kind() byte { return kindFull }
 
 func (m *Full) append(b []byte) []byte { return binary.AppendUvarint(b, m.Limit) }
 
-func (m *Full) read(r *reader) { m.Limit = r.uvarint() }
+func (m *Full) read(r *reader) { m.Limit = r.Uvarint() }

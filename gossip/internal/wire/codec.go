@@ -7,6 +7,7 @@ import (
 
 	"rescind"
 	"rescind/internal/identity"
+	"rescind/internal/recordfmt"
 )
 
 // These limits bound the contents of one message. Decode rejects a message that exceeds one.
@@ -110,9 +111,9 @@ type Verifier func(public [identity.PublicSize]byte, msg []byte, sig [identity.S
 // and the signature is valid.
 func (r *reader) proof(b []byte, from Origin, verify Verifier) *Proof {
 	p := &Proof{}
-	copy(p.Public[:], r.take(len(p.Public)))
-	copy(p.Sig[:], r.take(len(p.Sig)))
-	if r.failed || len(r.b) != 0 || Origin(identity.OriginOf(p.Public)) != from {
+	copy(p.Public[:], r.Take(len(p.Public)))
+	copy(p.Sig[:], r.Take(len(p.Sig)))
+	if !r.Done() || Origin(identity.OriginOf(p.Public)) != from {
 		return nil
 	}
 	if !verify(p.Public, append([]byte(signatureContext), b[:len(b)-len(p.Sig)]...), p.Sig) {
@@ -143,23 +144,23 @@ func DecodeBy(b []byte, verify Verifier) (Message, error) {
 	if err := checkVersion([]byte{number}); err != nil {
 		return Message{}, err
 	}
-	r := &reader{b: b[1:]}
-	body := newBody(r.byte())
+	r := &reader{recordfmt.NewReader(b[1:])}
+	body := newBody(r.Byte())
 	if body == nil {
 		return Message{}, fmt.Errorf("%w: unknown kind", errMalformed)
 	}
-	m := Message{From: r.origin(), Epoch: r.uvarint(), Clock: rescind.Millis(r.uvarint()), Body: body}
+	m := Message{From: r.origin(), Epoch: r.Uvarint(), Clock: rescind.Millis(r.Uvarint()), Body: body}
 	m.Older = number < Version
 	m.readBody(r)
 	unpackFeatures(body)
-	if IsSigned(body) && !r.failed {
+	if IsSigned(body) && !r.Failed() {
 		m.Proof = r.proof(b, m.From, verify)
 	}
 	switch {
-	case r.failed:
+	case r.Failed():
 		return Message{}, errMalformed
-	case len(r.b) != 0:
-		return Message{}, fmt.Errorf("%w: %d bytes too many", errMalformed, len(r.b))
+	case r.Len() != 0:
+		return Message{}, fmt.Errorf("%w: %d bytes too many", errMalformed, r.Len())
 	case b[0]&legacyBit != legacyFlag(body):
 		return Message{}, fmt.Errorf("%w: its version does not fit its records", errMalformed)
 	case m.From == 0 || m.Epoch == 0:

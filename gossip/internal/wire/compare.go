@@ -30,15 +30,15 @@ func (m *Compare) append(b []byte) []byte {
 }
 
 func (m *Compare) read(r *reader) {
-	m.Round = r.uvarint()
-	m.Hop = r.uvarint()
-	m.Cut = r.bool()
-	m.Most = r.uvarint()
-	n := r.count(MaxParts, 3)
+	m.Round = r.Uvarint()
+	m.Hop = r.Uvarint()
+	m.Cut = r.Bool()
+	m.Most = r.Uvarint()
+	n := r.Count(MaxParts, 3)
 	var at recordfmt.Bound
 	for range n {
 		p := r.part(at)
-		if r.failed {
+		if r.Failed() {
 			return
 		}
 		m.Parts = append(m.Parts, p)
@@ -75,24 +75,24 @@ func appendPart(b []byte, p Part, at recordfmt.Bound) []byte {
 }
 
 func (r *reader) part(at recordfmt.Bound) (p Part) {
-	flags := r.byte()
+	flags := r.Byte()
 	p.Range = recordfmt.Range{From: at, To: recordfmt.End}
 	if flags&partFollows == 0 {
 		p.Range.From = r.bound()
-		r.failIf(p.Range.From == at)
+		r.FailIf(p.Range.From == at)
 	}
 	if flags&partToTheEnd == 0 {
 		p.Range.To = r.bound()
-		r.failIf(p.Range.To == recordfmt.End)
+		r.FailIf(p.Range.To == recordfmt.End)
 	}
 	// Ranges must ascend without overlapping, so that one message cannot make the receiver scan a record twice.
-	r.failIf(p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To))
-	r.failIf(flags > partFlags)
+	r.FailIf(p.Range.From.Less(at) || !p.Range.From.Less(p.Range.To))
+	r.FailIf(flags > partFlags)
 	if flags&partListed != 0 {
 		p.Listed, p.Records = true, r.records()
 		return p
 	}
-	p.Sum = recordfmt.Sum{Hi: r.uint64(), Lo: r.uint64(), Count: r.uvarint()}
+	p.Sum = recordfmt.Sum{Hi: r.Uint64(), Lo: r.Uint64(), Count: r.Uvarint()}
 	return p
 }
 
@@ -110,13 +110,12 @@ func appendBound(b []byte, at recordfmt.Bound) []byte {
 var maxBucket = uint64(recordfmt.BucketOf(math.MaxInt64))
 
 func (r *reader) bound() recordfmt.Bound {
-	bucket := r.uvarint()
-	length := int(r.byte())
-	r.failIf(bucket > maxBucket && bucket != uint64(recordfmt.End.Bucket))
-	r.failIf(length > 16)
-	significant := r.take(length)
-	if r.failed || length > 0 && significant[length-1] == 0 {
-		r.failed = true
+	bucket := r.Uvarint()
+	length := int(r.Byte())
+	r.FailIf(bucket > maxBucket && bucket != uint64(recordfmt.End.Bucket))
+	r.FailIf(length > 16)
+	significant := r.Take(length)
+	if r.FailIf(len(significant) > 0 && significant[length-1] == 0); r.Failed() {
 		return recordfmt.Bound{}
 	}
 	var digest [16]byte

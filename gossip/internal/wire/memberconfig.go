@@ -114,34 +114,34 @@ func appendMemberConfig(b []byte, r *MemberConfig) []byte {
 }
 
 func (r *reader) memberConfig() *MemberConfig {
-	if !r.bool() {
+	if !r.Bool() {
 		return nil
 	}
 	var m MemberConfig
-	copy(m.Cluster[:], r.take(len(m.Cluster)))
-	m.List = r.uvarint()
-	m.Caught = r.bool()
-	m.Whole = r.bool()
-	m.Sure = r.bool()
-	m.Before = r.bool()
-	m.Bootstrap = r.bool()
-	m.Number = r.uvarint()
+	copy(m.Cluster[:], r.Take(len(m.Cluster)))
+	m.List = r.Uvarint()
+	m.Caught = r.Bool()
+	m.Whole = r.Bool()
+	m.Sure = r.Bool()
+	m.Before = r.Bool()
+	m.Bootstrap = r.Bool()
+	m.Number = r.Uvarint()
 	m.Vote = r.origin()
-	n := int(r.byte())
-	r.failIf(n > maxEntries)
+	n := int(r.Byte())
+	r.FailIf(n > maxEntries)
 	for range n {
-		if r.failed {
+		if r.Failed() {
 			return nil
 		}
-		e := Entry{Name: string(r.take(int(r.byte())))}
-		e.InList = r.bool()
-		e.InBefore = r.bool()
-		e.Checked = r.bool()
-		e.Known = Incarnation{r.uvarint(), r.origin()}
+		e := Entry{Name: string(r.Take(int(r.Byte())))}
+		e.InList = r.Bool()
+		e.InBefore = r.Bool()
+		e.Checked = r.Bool()
+		e.Known = Incarnation{r.Uvarint(), r.origin()}
 		last := len(m.Entries) - 1
 		isValidName := e.Name != "" && len(e.Name) <= MaxMemberName
 		isSorted := last < 0 || m.Entries[last].Name < e.Name
-		r.failIf(!isValidName || !isSorted)
+		r.FailIf(!isValidName || !isSorted)
 		m.Entries = append(m.Entries, e)
 	}
 	return &m

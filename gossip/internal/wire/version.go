@@ -80,7 +80,7 @@ func (m Message) readBody(r *reader) {
 	switch {
 	case !ok:
 	case VersionOf(m) > 8:
-		beat.Newest = r.byte()
+		beat.Newest = r.Byte()
 	case len(beat.Answers) > 0:
 		last := len(beat.Answers) - 1
 		if a := beat.Answers[last]; carriesVersion(a) {
