@@ -186,7 +186,7 @@ func TestDoubleUseIsDetected(t *testing.T) {
 	}
 	for i, n := range r.nodes {
 		n.records.uses.mu.Lock()
-		own := n.records.uses.own[must(digestOf(n, &token))]
+		own, _ := n.records.uses.own.Get(must(digestOf(n, &token)))
 		if i < 2 && len(own.conflicts) != 1 || i == 2 && own != nil {
 			t.Errorf("node %d has met %+v", i, own)
 		}

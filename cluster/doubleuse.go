@@ -9,6 +9,7 @@ import (
 
 	"rescind"
 	"rescind/filter"
+	"rescind/internal/admission"
 	"rescind/internal/recordfmt"
 )
 
@@ -61,11 +62,8 @@ type useLog struct {
 	log      *slog.Logger
 	detected chan struct{} // This channel wakes the reporter when a double use is queued.
 
-	mu  sync.Mutex
-	own map[rescind.Digest]*ownUse
-	// order is a ring buffer of the keys in the map useLog.own. Once the buffer is full, order[next] is the oldest key.
-	order   []rescind.Digest
-	next    int
+	mu      sync.Mutex
+	own     *admission.FIFOMap[rescind.Digest, *ownUse]
 	pending []conflict // The double uses that have not been reported yet.
 }
 
@@ -87,7 +85,7 @@ type conflict struct {
 func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *useLog {
 	return &useLog{
 		node: node, set: set, counters: c, log: log,
-		detected: make(chan struct{}, 1), own: map[rescind.Digest]*ownUse{},
+		detected: make(chan struct{}, 1), own: admission.NewFIFOMap[rescind.Digest, *ownUse](maxOwnUses),
 	}
 }
 
@@ -101,7 +99,7 @@ func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Rec
 	if err := add(held, found); err != nil {
 		return err
 	}
-	u.rememberLocked(d, own)
+	u.own.Put(d, own)
 	if other, used := held.Use(); used {
 		u.detectLocked(d, other)
 	}
@@ -117,27 +115,12 @@ func (u *useLog) merge(r rescind.Record) (joined rescind.Record, changed bool) {
 	}
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	if u.own[r.Digest] == nil {
+	if _, known := u.own.Get(r.Digest); !known {
 		u.recallLocked(r.Digest)
 	}
 	joined, changed = u.set.Merge(r)
 	u.detectLocked(r.Digest, use)
 	return joined, changed
-}
-
-// rememberLocked records that this node has accepted the one-time token d. If the log is full, it evicts the oldest
-// use.
-func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
-	if _, known := u.own[d]; !known {
-		if len(u.order) < maxOwnUses {
-			u.order = append(u.order, d)
-		} else {
-			delete(u.own, u.order[u.next])
-			u.order[u.next] = d
-			u.next = (u.next + 1) % maxOwnUses
-		}
-	}
-	u.own[d] = own
 }
 
 // recallLocked copies this node's use of the one-time token d from the revocation set back into the useLog. The useLog
@@ -146,15 +129,15 @@ func (u *useLog) rememberLocked(d rescind.Digest, own *ownUse) {
 func (u *useLog) recallLocked(d rescind.Digest) {
 	held, _ := u.set.Lookup(d)
 	if use, ok := held.Use(); ok && use.Node == u.node {
-		u.rememberLocked(d, &ownUse{use: use})
+		u.own.Put(d, &ownUse{use: use})
 	}
 }
 
 // detectLocked queues a report of a double use if this node has accepted the token with digest d. It does so only if
 // the use in the parameter other differs from this node's use and has not been reported yet.
 func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
-	own := u.own[d]
-	if own == nil || other == own.use {
+	own, known := u.own.Get(d)
+	if !known || other == own.use {
 		return
 	}
 	if len(own.conflicts) == maxConflicts || slices.Contains(own.conflicts, other) {

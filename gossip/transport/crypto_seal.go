@@ -73,7 +73,7 @@ func NewSealer(key [32]byte, cluster string) (*Sealer, error) {
 	if cluster == "" || len(cluster) > maxCluster {
 		return nil, fmt.Errorf("encrypt for cluster %.64q: its name must have 1 to %d bytes", cluster, maxCluster)
 	}
-	s := &Sealer{key: key, cluster: cluster}
+	s := &Sealer{key: key, cluster: cluster, known: newKnownSalts()}
 	rand.Read(s.salt[:]) // Read never returns an error. It crashes the process instead.
 	var err error
 	if s.own, err = s.derive(s.salt); err != nil {

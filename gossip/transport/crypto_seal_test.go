@@ -125,7 +125,7 @@ func TestSealRemembersBoundedSalts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if n := len(s.known.aeads); n != 0 {
+	if n := s.known.aeads.Len(); n != 0 {
 		t.Errorf("%d made-up salts are remembered", n)
 	}
 	first := newSealer(t, 1, "prod")
@@ -134,8 +134,8 @@ func TestSealRemembersBoundedSalts(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if a, r := len(s.known.aeads), len(s.known.ring); a != maxSalts || r != maxSalts {
-		t.Errorf("%d ciphers and %d salts are remembered; want %d", a, r, maxSalts)
+	if n := s.known.aeads.Len(); n != maxSalts {
+		t.Errorf("%d ciphers are remembered; want %d", n, maxSalts)
 	}
 	if _, known := s.known.get(first.salt); known {
 		t.Error("the oldest salt has not made room")

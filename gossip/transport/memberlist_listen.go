@@ -40,7 +40,7 @@ func (m *Memberlist) listen(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("prepare the keys of path checks: %w", err)
 	}
-	m.paths = paths{ring: ring, seen: map[uint64]chan struct{}{}, waiting: map[uint64]chan struct{}{}}
+	m.paths = newPaths(ring)
 	m.listLog = debugLog(m.log, m.counters.countUnknownKey)
 	if m.transport, err = newTransport(ctx, bind, plain, m.cfg.MaxStreamBytes, m.log, m.receive); err != nil {
 		return fmt.Errorf("listen at gossip.bind %s: %w", bind, err)

@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"rescind/internal/admission"
 	"rescind/internal/netpolicy"
 )
 
@@ -92,10 +93,15 @@ type pathMessage struct {
 type paths struct {
 	ring *Ring
 
-	mu      sync.Mutex               // mu guards the fields below.
-	seen    map[uint64]chan struct{} // other members' checks by nonce; a channel closes when a ping arrives
-	order   []uint64                 // the keys of seen, oldest first
-	waiting map[uint64]chan struct{} // this node's checks by nonce; a channel closes when an echo arrives
+	mu      sync.Mutex                                // mu guards the fields below.
+	seen    *admission.FIFOMap[uint64, chan struct{}] // other members' checks by nonce; a ping closes the channel
+	waiting map[uint64]chan struct{}                  // this node's checks by nonce; an echo closes the channel
+}
+
+func newPaths(ring *Ring) paths {
+	return paths{
+		ring: ring, seen: admission.NewFIFOMap[uint64, chan struct{}](maxSeen), waiting: map[uint64]chan struct{}{},
+	}
 }
 
 func (p *paths) seal(m pathMessage) []byte {
@@ -118,14 +124,10 @@ func (p *paths) open(sealed []byte) (m pathMessage, err error) {
 func (p *paths) arrival(nonce uint64) chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	c := p.seen[nonce]
-	if c == nil {
+	c, known := p.seen.Get(nonce)
+	if !known {
 		c = make(chan struct{})
-		if len(p.order) >= maxSeen {
-			delete(p.seen, p.order[0])
-			p.order = p.order[1:]
-		}
-		p.seen[nonce], p.order = c, append(p.order, nonce)
+		p.seen.Put(nonce, c)
 	}
 	return c
 }

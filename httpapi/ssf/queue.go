@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+
+	"rescind/internal/admission"
 )
 
 // Log stores events on disk until they are delivered, in named queues of numbered entries. [DiskLog] implements it.
@@ -192,28 +194,22 @@ func (q *queue) size() (count int, bytes int64, changed <-chan struct{}) {
 	return q.count, q.bytes, q.changed
 }
 
-// memory remembers the last of what it was told, so that an event does not go
-// round in a ring of transmitters for ever.
+// memory remembers the hashes of the latest events, so that an event cannot circulate forever in a ring of
+// transmitters. The zero value is empty.
 type memory struct {
-	seen map[[16]byte]bool
-	ring [memorySize][16]byte
-	at   int
+	seen *admission.FIFOMap[[16]byte, struct{}]
 }
 
 const memorySize = 4096
 
-// first reports whether s is told for the first time.
+// first remembers the event s, and reports whether s is new.
 func (m *memory) first(s string) bool {
+	if m.seen == nil {
+		m.seen = admission.NewFIFOMap[[16]byte, struct{}](memorySize)
+	}
 	sum := sha256.Sum256([]byte(s))
 	key := [16]byte(sum[:16])
-	if m.seen[key] {
-		return false
-	}
-	if m.seen == nil {
-		m.seen = make(map[[16]byte]bool, memorySize)
-	}
-	delete(m.seen, m.ring[m.at])
-	m.ring[m.at], m.seen[key] = key, true
-	m.at = (m.at + 1) % memorySize
-	return true
+	_, known := m.seen.Get(key)
+	m.seen.Put(key, struct{}{})
+	return !known
 }

@@ -48,7 +48,7 @@ func TestMemoryIsBounded(t *testing.T) {
 			t.Fatalf("%d is not remembered", i)
 		}
 	}
-	if len(m.seen) != memorySize || !m.first("0") || m.first(fmt.Sprint(3*memorySize-1)) {
-		t.Errorf("%d remembered", len(m.seen))
+	if m.seen.Len() != memorySize || !m.first("0") || m.first(fmt.Sprint(3*memorySize-1)) {
+		t.Errorf("%d remembered", m.seen.Len())
 	}
 }
