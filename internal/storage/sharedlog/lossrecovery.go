@@ -238,8 +238,8 @@ func (r *reader) now() rescind.Millis {
 	return r.clock
 }
 
-// endRecovery ends loss recovery. It resets this node's counts of written messages to what it has read from the stream, and
-// lets commits continue.
+// endRecovery ends loss recovery. It resets this node's counts of written messages to what it has read from the
+// stream, and lets commits continue.
 func (l *Log) endRecovery(age uint64) {
 	l.writing.Lock()
 	l.written = l.reader.judge(l.identity.Origin)
