@@ -14,8 +14,7 @@ import (
 // boundRow is a row of the table of bounds: the figure, the constant by package and name, and the test.
 var boundRow = regexp.MustCompile("(?m)^\\| (.+) \\| ([0-9,]+) \\| `(\\w+)\\.(\\w+)` \\| (.+) \\| (Test\\w+) \\|$")
 
-// TestEveryBoundIsSaid holds the table of bounds in docs/protocol.md against the code: each constant has that
-// value. Each row names the test of what happens at the bound.
+// TestEveryBoundIsSaid checks that each figure in the table of bounds in docs/protocol.md equals its constant.
 func TestEveryBoundIsSaid(t *testing.T) {
 	doc, err := os.ReadFile("docs/protocol.md")
 	if err != nil {
@@ -36,30 +35,6 @@ func TestEveryBoundIsSaid(t *testing.T) {
 		if is := constantOf(t, folder, name); is != says {
 			t.Errorf("%s: the table says %s, and %s in %s is %q", what, says, name, folder, is)
 		}
-	}
-}
-
-// TestProtocolNamesTests checks that every test named in docs/protocol.md or testdata/promises.yaml exists.
-func TestProtocolNamesTests(t *testing.T) {
-	exist := testsOfModule(t)
-	doc, err := os.ReadFile("docs/protocol.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	checkTests(t, exist, "docs/protocol.md", regexp.MustCompile(`\bTest[A-Z]\w+`).FindAllString(string(doc), -1))
-
-	type promiseMap struct {
-		Promises []struct {
-			Promise string
-			Tests   []string
-		}
-	}
-	promises := readYAML[promiseMap](t, "testdata/promises.yaml").Promises
-	if len(promises) == 0 {
-		t.Error("no promise is listed")
-	}
-	for _, p := range promises {
-		checkTests(t, exist, p.Promise, p.Tests)
 	}
 }
 

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestImageHasWhatItIsBuiltFrom: the context of the image names each
-// folder by itself, so a new one is forgotten easily.
+// TestImageHasWhatItIsBuiltFrom checks that .dockerignore admits every directory that cmd/node needs. The file is an
+// allowlist, so a missing directory would break "docker build".
 func TestImageHasWhatItIsBuiltFrom(t *testing.T) {
 	read := func(path string) string {
 		b, err := os.ReadFile(path)
