@@ -13,10 +13,10 @@ import (
 	"rescind/internal/recordfmt"
 )
 
-// DoubleUse reports that two nodes have accepted the same one-time token. With rescind.Available, that can happen
-// before the first use has replicated. Both nodes report the double use, and may report it again after a restart.
-// Only the node with the later use counts it in Counters.DoubleUses, so the sum over all nodes is the number of
-// excess uses.
+// DoubleUse reports that two nodes have accepted the same one-time token. In the mode rescind.Available, that can
+// happen before the first use has replicated. Both nodes report the double use, and may report it again after a
+// restart. Only the node that accepted the later use increments Counters.DoubleUses, so the sum of that counter over
+// all nodes is the number of excess uses.
 type DoubleUse struct {
 	Digest rescind.Digest // The digest identifies the token without revealing it.
 
@@ -30,20 +30,20 @@ type DoubleUse struct {
 
 // NodeUse is one use of a one-time token.
 type NodeUse struct {
-	Node string // The name of the node that accepted the use, or "unknown" if this node does not list that node.
+	Node string // The name of the accepting node, or "unknown" if it is not in the member list.
 	At   time.Time
 }
 
 const (
-	// maxOwnUses limits how many uses of one-time tokens a node keeps in its useLog. After a use is evicted from that log,
-	// the node can still find it in the revocation set, unless another use of the same token has replaced it there.
+	// maxOwnUses limits how many uses of one-time tokens a node keeps in its useLog. An evicted use can usually still
+	// be found in the revocation set. It is lost only if another use of the same token has replaced it there.
 	maxOwnUses = 1 << 16
 
 	// maxConflicts limits how many double uses a node reports for one token.
 	maxConflicts = 16
 
-	// maxPendingReports limits the double uses that wait to be reported. When a network partition ends, every
-	// remembered use can turn out to be a double use at once.
+	// maxPendingReports limits the queue of double uses that wait to be reported. It is as large as the useLog, because
+	// every use in that log can turn out to be a double use when a network partition ends.
 	maxPendingReports = maxOwnUses
 
 	// sessionRetryEvery is the pause before the node retries a failed revocation of a session.
@@ -89,9 +89,9 @@ func newUseLog(node uint32, set *filter.Set, c *counters, log *slog.Logger) *use
 	}
 }
 
-// accept looks up the one-time token with digest d in the set, and passes the result to the callback add. If the
-// callback succeeds, accept remembers the parameter own as this node's use of the token. No other use enters the set
-// while the callback runs.
+// accept records a use of the one-time token with digest d. It looks the token up in the set, and passes the result to
+// the callback add. If the callback succeeds, accept remembers the given ownUse as this node's use of the token. No
+// other use enters the set while the callback runs.
 func (u *useLog) accept(d rescind.Digest, own *ownUse, add func(held rescind.Record, found bool) error) error {
 	u.mu.Lock()
 	defer u.mu.Unlock()
@@ -133,8 +133,8 @@ func (u *useLog) recallLocked(d rescind.Digest) {
 	}
 }
 
-// detectLocked queues a report of a double use if this node has accepted the token with digest d. It does so only if
-// the use in the parameter other differs from this node's use and has not been reported yet.
+// detectLocked compares a use of the token with digest d against this node's own use of that token, if there is one. If
+// the two uses differ, it queues a report of a double use. It queues each conflicting use only once.
 func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
 	own, known := u.own.Get(d)
 	if !known || other == own.use {
@@ -147,7 +147,8 @@ func (u *useLog) detectLocked(d rescind.Digest, other rescind.Use) {
 		own.counted = true
 		u.counters.DoubleUses.Add(1)
 	}
-	if len(u.pending) == maxPendingReports { // This double use is detected again if its record arrives again.
+	// The report is dropped. If the same record arrives again, the double use is detected again.
+	if len(u.pending) == maxPendingReports {
 		u.log.Warn("a one-time token was used twice; details are omitted because there are too many reports at once")
 		return
 	}
@@ -180,7 +181,7 @@ type doubleUseReporter struct {
 // full or isolated only temporarily.
 func (r *doubleUseReporter) run(ctx context.Context) {
 	var unrevoked []rescind.Record
-	var retryDue <-chan time.Time // This channel is nil while unrevoked is empty.
+	var retryDue <-chan time.Time // This timer channel is nil while no session awaits a retry.
 	for {
 		if retryDue == nil && len(unrevoked) > 0 {
 			retryDue = time.After(sessionRetryEvery)

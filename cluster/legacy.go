@@ -34,8 +34,8 @@ func legacyBlindMembers(members []gossip.Member) (names []string) {
 	return names
 }
 
-// checkRestorable returns an error if records include legacy records and some member cannot look them up. That
-// member would keep accepting the revoked tokens.
+// checkRestorable returns an error if a backup contains records from Rescind's first release while some member cannot
+// look such records up. That member would keep accepting the revoked tokens.
 func checkRestorable(records []rescind.Record, members []gossip.Member) error {
 	if !recordfmt.AnyLegacy(records) {
 		return nil
@@ -75,12 +75,12 @@ func (r *legacyReport) update(set *filter.Set, members []gossip.Member, log *slo
 	*r = now
 }
 
-// Rescind's first release uses an incompatible protocol, so an upgrade from it requires stopping all nodes. If an
-// operator tries a rolling upgrade anyway, the outdated nodes hold revocations that this node cannot fetch, and this
-// node must not be ready. It reads just enough of their heartbeats to know who they are.
+// Rescind's first release uses an incompatible protocol, so an upgrade from it requires stopping all nodes. An operator
+// may try a rolling upgrade anyway. The outdated nodes then hold revocations that this node cannot fetch, so this node
+// must not become ready. To detect that case, this node parses the sender's name from the outdated nodes' heartbeats.
 //
-// Only a heartbeat that the cluster key authenticates, that carries the current time and that has not arrived before
-// has an effect. A replayed heartbeat therefore has no effect once it is older than rescind.MaxClockSkew.
+// Such a heartbeat counts only if it is encrypted with the cluster key, carries the current time, and is not a
+// duplicate. A replayed heartbeat therefore has no effect once it is older than rescind.MaxClockSkew.
 
 const (
 	outdatedProtocol  = 3 // Every message of the first release starts with this byte.
@@ -115,8 +115,8 @@ func (o *outdatedNodes) note(name string, now time.Duration) {
 	}
 }
 
-// remaining returns the names of the tracked nodes of the first release. Before that, it stops tracking each node that
-// meets two conditions: the node no longer sends heartbeats, and the callback settled returns true for the node.
+// remaining returns the names of the nodes that are still known to run the first release. For each node that has
+// stopped sending heartbeats, it first calls the function settled, and forgets the node if that call returns true.
 func (o *outdatedNodes) remaining(
 	now time.Duration, settled func(name string, stoppedFor time.Duration) bool,
 ) []string {
@@ -151,8 +151,8 @@ func parseOutdatedHeartbeat(b []byte) (name string, clock rescind.Millis, ok boo
 	return name, clock, !r.Failed()
 }
 
-// upgradeGate keeps a node unready while nodes of the first release may hold revocations that it cannot fetch. Only
-// the loop uses it.
+// upgradeGate keeps this node unready while other nodes run Rescind's first release, because this node cannot fetch
+// their revocations. Only the event loop uses the upgradeGate.
 type upgradeGate struct {
 	cfg      Config
 	state    *nodeState
@@ -186,8 +186,8 @@ func (g *upgradeGate) blockedBy(v *view, wasReady bool) []Reason {
 		strings.Join(names, ", "), outdatedProtocol)}
 }
 
-// isListening reports whether this node must keep listening for heartbeats from nodes of the first release, because it
-// met its first peer only a moment ago. The result is false if the node holds revocations and none of them comes from
+// isListening reports whether this node must delay readiness to listen for heartbeats from nodes of the first release.
+// The delay starts when the node meets its first peer. There is no delay if the node holds revocations but none from
 // the first release, because the cluster is then not being upgraded from that release.
 func (g *upgradeGate) isListening(v *view) bool {
 	if !v.metPeer {

@@ -11,8 +11,8 @@ import (
 // but does not lose the message.
 const maxSalts = 1024
 
-// knownSalts caches the cipher for each salt under which an authentic message has arrived. Forged messages add no
-// entries, so a flood of invented salts can neither evict real ones nor use memory.
+// knownSalts caches the cipher for each sending process, which is identified by the salt in its messages. Only an
+// authentic message adds an entry, so a flood of invented salts can neither evict real entries nor use memory.
 type knownSalts struct {
 	mu    sync.RWMutex // mu guards aeads.
 	aeads *admission.FIFOMap[[saltSize]byte, cipher.AEAD]

@@ -58,8 +58,8 @@ type Sealer struct {
 	key     [32]byte
 	cluster string
 
-	// own is the cipher for outgoing messages, derived from salt. No nonce repeats, because counter only increases
-	// and each Sealer has a new random salt.
+	// The cipher for outgoing messages is derived from this Sealer's salt. No nonce repeats under it, because the
+	// counter only increases and each Sealer has a new random salt.
 	own     cipher.AEAD
 	salt    [saltSize]byte
 	counter atomic.Uint64

@@ -80,8 +80,8 @@ func (m *Memberlist) memberlistConfig(p *presence) *memberlist.Config {
 	if m.bound.Addr().IsLoopback() {
 		cfg = memberlist.DefaultLocalConfig()
 	} else {
-		// Memberlist's defaults suit thousands of members. Replication never waits for failure detection, so longer
-		// timeouts would only keep dead members in the list of destinations.
+		// Shorten memberlist's timeouts, whose defaults suit thousands of members. Replication never waits for failure
+		// detection, so long timeouts would only keep dead members in the list of destinations.
 		cfg.TCPTimeout = 3 * time.Second
 		cfg.SuspicionMult = 3
 		cfg.SuspicionMaxTimeoutMult = 3

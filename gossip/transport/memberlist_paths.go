@@ -35,13 +35,14 @@ const (
 	pathBadEvery    = 5 * time.Second        // interval while a path to the member is blocked
 	firstCheckDelay = time.Second            // delay before checking a member that is reported gone
 	maxChecks       = 4                      // maximum number of concurrent checks
-	maxInconclusive = 3                      // consecutive inconclusive checks after which a revived member is dead
-	maxSeen         = 1024                   // number of other members' checks that are remembered
+	// The number of inconclusive checks in a row after which a revived member counts as dead; see roster.revive.
+	maxInconclusive = 3
+	maxSeen         = 1024 // number of remembered checks that other members have started
 	maxPathBytes    = 1024
 )
 
-// Path reports which traffic gets through between this node and another member. The four results are valid only if
-// Known is set.
+// Path reports which traffic gets through between this node and another member. The TCP and UDP fields are valid only
+// if Known is set.
 type Path struct {
 	Node    Node
 	Name    string
@@ -74,7 +75,7 @@ const (
 	pathPing   = 'p' // a datagram from the initiator
 	pathEcho   = 'e' // a datagram from the responder
 	pathCheck  = 'c' // the initiator's request, over TCP
-	pathWho    = 'w' // the responder's request for identification, on the connection back
+	pathWho    = 'w' // the responder asks who answers at the initiator's advertised address
 	pathHere   = 'h' // the reply to pathWho
 	pathReport = 'r' // the reply to pathCheck
 )
@@ -143,8 +144,8 @@ func (p *paths) closeOnce(c chan struct{}) {
 	}
 }
 
-// await registers a check that this node initiates. The channel is closed when an echo arrives, and the caller must
-// call forget when the check ends.
+// await registers a path check that this node initiates. The returned channel is closed when a datagram from the
+// responder arrives. The caller must call the returned function when the check ends.
 func (p *paths) await(nonce uint64) (echo chan struct{}, forget func()) {
 	echo = make(chan struct{})
 	p.mu.Lock()
@@ -210,7 +211,8 @@ func (m *Memberlist) pathConn(ctx context.Context, conn net.Conn) {
 		}
 		report.SawUDP = m.awaitDatagram(ctx, m.paths.arrival(msg.Nonce))
 		if !report.SawUDP && report.Dial == "" && ctx.Err() != nil {
-			// The ping may still be in the socket's backlog. Without a report, the initiator keeps its last result.
+			// The initiator's datagram may still be waiting in this node's socket, so it is unknown whether UDP works.
+			// Send no report, and the initiator keeps its previous result.
 			return
 		}
 		m.pathSend(msg.Address, pathMessage{Kind: pathEcho, Nonce: msg.Nonce, Node: m.cfg.Node})
@@ -312,15 +314,17 @@ func (m *Memberlist) checkPath(ctx context.Context, addr string) (Path, error) {
 		return Path{}, err
 	}
 	path.UDPIn = m.awaitDatagram(ctx, echo)
-	if !path.TCPOut { // Without TCP, an echo can only be the response to a ping from this node.
+	// Without TCP, the responder sends a datagram only in reply to one from this node. So a reply proves that UDP works
+	// in both directions.
+	if !path.TCPOut {
 		path.UDPOut = path.UDPIn
 	}
 	return path, nil
 }
 
-// awaitDatagram reports whether a datagram of a check arrives. It keeps waiting while the socket has a backlog,
-// which may contain the datagram. Treating the datagram as lost would move an overloaded node's traffic to TCP,
-// which costs more.
+// awaitDatagram waits for a datagram of a path check, and reports whether it arrived. It keeps waiting while the socket
+// has unread datagrams, because the expected one may be among them. Treating it as lost would move an overloaded node's
+// traffic to TCP, which costs more.
 func (m *Memberlist) awaitDatagram(ctx context.Context, arrived <-chan struct{}) bool {
 	for ctx.Err() == nil {
 		select {

@@ -16,7 +16,7 @@ type Receiver struct {
 	// digits, - and _. Renaming a receiver loses its queued events.
 	Name string `yaml:"name"`
 
-	// Audience is the aud of its events. Required.
+	// Audience is the aud of the receiver's events. It is required.
 	Audience string `yaml:"audience"`
 
 	// Push is the URL to which events are pushed (RFC 8935). It must use https, or http on loopback. Empty means
@@ -149,7 +149,7 @@ func (t *Transmitter) Stats() []ReceiverStats {
 	return all
 }
 
-// Who returns the name of the receiver whose bearer token is raw. It compares raw with every receiver's token, so
+// Who returns the name of the receiver that has the given bearer token. It compares the token with every receiver's, so
 // its timing reveals nothing.
 func (t *Transmitter) Who(raw string) (name string, ok bool) {
 	digest := sha256.Sum256([]byte(raw))

@@ -216,8 +216,8 @@ func txnOf(from Origin) string {
 	return from.Txn
 }
 
-// Verify sends the named receiver a verification event (Shared Signals Framework, section 8.1.4). The event echoes
-// state, which has at most 1 KiB.
+// Verify sends the named receiver a verification event (Shared Signals Framework, section 8.1.4). The event echoes the
+// given state, which may have at most 1 KiB.
 func (t *Transmitter) Verify(name, state string) error {
 	o := t.outlet(name)
 	if o == nil || len(state) > 1024 {

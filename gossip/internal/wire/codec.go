@@ -82,8 +82,9 @@ func (m Message) Append(b []byte) []byte {
 	return append(append(b, p.Public[:]...), p.Sig[:]...)
 }
 
-// IsSigned reports whether messages with this kind of body carry a signature. Only heartbeats and leave messages
-// do, because only they begin or end an epoch. See mac.go for the messages that carry MACs.
+// IsSigned reports whether messages with this kind of body carry a signature. Only heartbeats and leave messages do,
+// because only they begin or end an epoch, which is one process run of the sender. See mac.go for the messages that
+// carry MACs.
 func IsSigned(b Body) bool {
 	switch b.(type) {
 	case *Heartbeat, *Leave:
@@ -107,8 +108,8 @@ func (m *Message) Sign(key identity.Key) {
 // Verifier reports whether sig is a valid signature of msg under a public key.
 type Verifier func(public [identity.PublicSize]byte, msg []byte, sig [identity.SigSize]byte) bool
 
-// proof reads the proof at the end of the encoded message b. It returns nil unless the public key hashes to from
-// and the signature is valid.
+// proof reads the public key and the signature at the end of the encoded message b. It returns nil if the signature is
+// invalid, or if the key does not hash to the claimed sender's origin.
 func (r *reader) proof(b []byte, from Origin, verify Verifier) *Proof {
 	p := &Proof{}
 	copy(p.Public[:], r.Take(len(p.Public)))

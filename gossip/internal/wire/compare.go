@@ -96,7 +96,8 @@ func (r *reader) part(at recordfmt.Bound) (p Part) {
 	return p
 }
 
-// appendBound encodes a bucket and a digest. It omits the digest's trailing zero bytes, which are common in bounds.
+// appendBound encodes one end of a range of records: an expiry bucket and a digest. It omits the digest's trailing zero
+// bytes, which are common in such bounds.
 func appendBound(b []byte, at recordfmt.Bound) []byte {
 	b = binary.AppendUvarint(b, uint64(at.Bucket))
 	digest := at.Digest.Append(make([]byte, 0, 16))

@@ -20,10 +20,11 @@ type ClusterID [16]byte
 // wiped or replaced returns as a later incarnation.
 type Incarnation struct {
 	Number uint64 // Number is 0 if no incarnation is known.
-	Origin Origin // If Origin is 0, all incarnations up to Number are void, and the next directory is not known yet.
+	// If Origin is 0, all incarnations up to Number are invalid, and the member's next data directory is not known yet.
+	Origin Origin
 }
 
-// Before reports whether j supersedes i.
+// Before reports whether the incarnation j supersedes the incarnation i.
 func (i Incarnation) Before(j Incarnation) bool {
 	return i.Number < j.Number || i.Number == j.Number && i.Origin < j.Origin
 }
@@ -34,31 +35,33 @@ func (i Incarnation) Before(j Incarnation) bool {
 type MemberConfig struct {
 	Cluster ClusterID
 	List    uint64 // the number of the member list; 0 before bootstrap
-	// Caught is set once the sender, after learning of this list, has stored everything that a majority of the
-	// previous list reported.
+	// Caught is set once the sender has caught up after a change of the member list. Since learning of the new list, it
+	// has stored everything that a majority of the previous list reported.
 	Caught bool
-	// Whole is set if the sender's data directory is intact: by its own account, it has lost nothing that it
+	// Whole is set if the sender's data directory is intact: as far as the sender knows, it has lost nothing that it
 	// acknowledged.
 	Whole bool
-	// Sure is set once enough peers have verified, since the sender started, that its data directory was not rolled
-	// back.
+	// Sure is set once enough peers have verified that the sender's data directory was not rolled back to an old copy.
+	// They must verify this again after every start of the sender.
 	Sure      bool
-	Before    bool   // The sender's data directory holds data from before the members were named.
+	Before    bool   // The sender's data directory holds data from before the cluster had a fixed member list.
 	Bootstrap bool   // The sender may bootstrap the cluster with a majority instead of all members.
 	Number    uint64 // the number of the sender's incarnation, or 0 if it has none yet
 	Vote      Origin // the node for which the sender voted to bootstrap the cluster, or 0
 	Entries   []Entry
 }
 
-// Entry describes one member in a MemberConfig. Known is the member's latest incarnation that the sender knows.
+// Entry describes one member in a MemberConfig. The field Known is the latest incarnation of that member that the
+// sender has learned of.
 type Entry struct {
 	Name string
 	// InList is set for a member of the current list. InBefore is set for a member of the previous list, until the
 	// reconfiguration is complete.
 	InList, InBefore bool
 	Known            Incarnation
-	// Checked is set if the sender has verified that the member was not rolled back: in its current process run,
-	// the member reports at least what the sender remembers it reporting before.
+	// Checked is set if the sender has verified that the member's data directory was not rolled back to an old copy. To
+	// pass, the member must report, after its latest start, at least the progress that the sender remembers from
+	// before.
 	Checked bool
 }
 

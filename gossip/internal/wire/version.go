@@ -48,8 +48,9 @@ func checkVersion(b []byte) error {
 	return fmt.Errorf("%w: %d, and this node speaks %d and %d", ErrVersion, b[0], Version-1, Version)
 }
 
-// NeedsOlder reports whether m is a heartbeat from a node that cannot read the newest version. The encoding of m
-// alone must not decide this, or two upgraded nodes would keep each other on the older version forever.
+// NeedsOlder reports whether m is a heartbeat from a node that cannot read the newest protocol version. It checks the
+// version that the sender announces, and not only the encoding of m. Otherwise two upgraded nodes would keep each other
+// on the older version forever.
 func NeedsOlder(m Message) bool {
 	b, ok := m.Body.(*Heartbeat)
 	return ok && m.Older && b.Newest < Version
@@ -66,8 +67,8 @@ func (m Message) appendBody(b []byte) []byte {
 	case beat.Newest == 0:
 		return beat.append(b)
 	}
-	// Version 8 has no field for Newest, so the value travels as an answer to origin 0. Nodes of that version
-	// ignore the answer and relay it unchanged.
+	// Version 8 has no field for Heartbeat.Newest, so the value travels as an extra entry of Heartbeat.Answers with
+	// origin 0. Nodes of that version ignore the entry and relay it unchanged.
 	stated := *beat
 	stated.Answers = append(slices.Clip(beat.Answers), Answer{Epoch: uint64(beat.Newest)})
 	return stated.append(b)
