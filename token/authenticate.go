@@ -24,7 +24,7 @@ type signedToken struct {
 // current reports whether the issuer configuration and the key set that verified a are still in effect.
 func (a *signedToken) current() bool { return !a.issuer.replaced.Load() && a.issuer.keys() == a.set }
 
-// authenticate decrypts raw if need be, takes it apart and checks its signature.
+// authenticate decrypts raw if it is encrypted, parses it and checks its signature.
 func (v *Verifier) authenticate(raw string) (*signedToken, error) {
 	if v.looksEncrypted(raw) {
 		return v.authenticateEncrypted(raw)
@@ -32,9 +32,8 @@ func (v *Verifier) authenticate(raw string) (*signedToken, error) {
 	return v.authenticateSigned(raw)
 }
 
-// authenticateSigned takes raw apart and checks its signature. Everything cheap comes
-// first; claims are parsed before the signature because they name the issuer,
-// strictly and within MaxTokenBytes.
+// authenticateSigned parses raw and checks its signature. The cheap checks come first. The claims name the issuer, so
+// they are parsed before the signature is checked; that parse is strict and bounded by MaxTokenBytes.
 func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 	c, err := splitCompact(raw, v.config.MaxTokenBytes)
 	if err != nil {
@@ -83,7 +82,7 @@ func (v *Verifier) authenticateSigned(raw string) (*signedToken, error) {
 	return a, err
 }
 
-// newSignedToken makes the canonical token of claims that t has vouched for with key.
+// newSignedToken builds the canonical token from claims that key, a key of the issuer t, has authenticated.
 func (v *Verifier) newSignedToken(
 	c compact, h header, cl claims, t *trusted, key *jwks.Key, set *jwks.Set,
 ) (*signedToken, error) {
@@ -102,7 +101,8 @@ func (v *Verifier) newSignedToken(
 	return a, nil
 }
 
-// issuerOf returns the trusted issuer that c names, if it allows the forms in which c is written.
+// issuerOf returns the trusted issuer that c names. It fails if c has non-standard claims that the issuer's settings do
+// not allow.
 func (t *trust) issuerOf(c *claims) (*trusted, error) {
 	issuer := t.names.find(c.iss)
 	switch err := issuer.admitForms(c); {
@@ -123,8 +123,8 @@ func isMessage(typ string) bool {
 	return typ == TypeLogout || typ == TypeEvent || typ == TypeGlobalRevocation
 }
 
-// describe fills in what callers see. KeyID is the kid of the key that was
-// used, so that a token without kid is covered by a revocation of its key.
+// describe builds the Verified that callers receive. KeyID is the kid of the verifying key, so that revoking a key also
+// covers its tokens that have no kid.
 func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verified {
 	v := Verified{
 		Token: rescind.Token{
@@ -173,12 +173,11 @@ func describe(c compact, h header, cl claims, key *jwks.Key, t *trusted) Verifie
 	return v
 }
 
-// newKeyWithin is how long after a key was replaced a node may still sign with it that has not
-// read the file with the next one yet.
+// newKeyWithin is how long a node may still sign with a replaced key, because it has not read the new key file yet.
 const newKeyWithin = 10 * time.Minute
 
-// errKeyEnded refuses what only a thief can have signed.
-var errKeyEnded = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
+// errKeyExpired refuses a token whose signing key has expired. All genuine tokens of that key have expired by then.
+var errKeyExpired = refuse(ErrUnknownKey, "key", "the key that signed the token has expired")
 
 // validateClaims checks the claims against the current time, the issuer's settings and the caller's options. It
 // does not check revocations.
@@ -195,7 +194,7 @@ func (v *Verifier) validateClaims(a *signedToken, r verifyOptions, now rescind.M
 	leeway := v.config.Leeway
 	switch {
 	case a.key.Until != 0 && a.key.Until <= now:
-		return errKeyEnded
+		return errKeyExpired
 	case a.key.SignsUntil != 0 && a.claims.iat > a.key.SignsUntil.Add(newKeyWithin):
 		return refuse(ErrUnknownKey, "key", "the key had been replaced when the token was issued")
 	case v.expiry(a, r).Add(leeway) <= now && !r.allowExpired:
@@ -237,9 +236,9 @@ func (a *signedToken) checkType(r verifyOptions) error {
 	return refuseClaim(ErrType, "type", claim, otherType, "")
 }
 
-// forAudience reports whether one of the audiences is expected: of those given,
-// or else the issuer's. A refresh token is meant for its issuer. A one-time token whose aud is
-// names.OneTimeAudience has its audiences in the claim names.SessionAudience.
+// forAudience reports whether the token has one of the expected audiences, which default to the issuer's. A refresh
+// token may also have its issuer as the audience. A one-time token whose aud is names.OneTimeAudience has its audiences
+// in the claim names.SessionAudience.
 func (a *signedToken) forAudience(expected []string) bool {
 	if len(expected) == 0 {
 		expected = a.issuer.Audience

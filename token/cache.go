@@ -13,8 +13,8 @@ import (
 const (
 	cacheShards = 16
 
-	// expirySample is how many entries each new one makes its shard look at. In a steady stream of tokens,
-	// about one entry in so many has then expired. Redis expires its keys by samples, too.
+	// expirySample is how many entries of a shard are checked for expiry on each insertion. With a steady stream of
+	// tokens, about one in expirySample entries is then expired. Redis expires its keys by sampling too.
 	expirySample = 4
 
 	// readmitEvery is how many hits in the signatureCache it takes, on average, to move a token back into a full
@@ -22,28 +22,27 @@ const (
 	readmitEvery = 32
 )
 
-// cache remembers authentic tokens. The whole token is the key, so that no two
-// can be confused; the shard's seed is secret, so that nobody can aim at one
-// shard. A full shard drops arbitrary entries: forgetting only costs a
-// signature check. A nil cache remembers nothing.
+// cache holds tokens whose signature has been verified. The map key is the whole token, so two tokens cannot collide.
+// The seed that selects the shard is secret, so a client cannot target one shard. A full shard drops arbitrary entries,
+// which costs at most another signature check. A nil cache holds nothing.
 type cache struct {
 	seed   maphash.Seed
 	shards [cacheShards]shard
 }
 
 type shard struct {
-	// mu guards what follows: at most limit tokens of at most maxBytes.
+	// mu guards the fields below. seen holds at most limit tokens, which take at most maxBytes together.
 	mu       sync.RWMutex
 	seen     map[string]*signedToken
 	bytes    int // the sum of size over seen
 	limit    int
 	maxBytes int
 
-	// Each shard counts for itself, beside the lock that a look-up takes anyway:
-	// one counter for all would be fought over by every processor.
+	// The counters are per shard, next to the lock that a lookup takes anyway. All processors would contend for a
+	// global counter.
 	hits, misses atomic.Uint64
 
-	_ [56]byte // two cache lines each
+	_ [56]byte // pads the shard to two cache lines
 }
 
 // CacheStats describes a Verifier's cache of verified tokens.
@@ -99,8 +98,7 @@ func (c *cache) shard(raw string) *shard {
 	return &c.shards[maphash.String(c.seed, raw)%cacheShards]
 }
 
-// get returns what is remembered of raw, or nil. An entry whose key set is no
-// longer in force is forgotten.
+// get returns the cached entry for raw, or nil. It drops an entry whose issuer settings or key set have been replaced.
 func (c *cache) get(raw string) *signedToken {
 	if c == nil {
 		return nil
@@ -121,9 +119,8 @@ func (c *cache) get(raw string) *signedToken {
 	return a
 }
 
-// put remembers that raw is authentic. It keeps a copy: raw may lie in a buffer
-// that soon holds another token, which nobody has verified. It forgets some
-// tokens that expired by the cutoff.
+// put caches the verified token raw. It copies raw, because the caller may reuse that memory for an unverified token.
+// It also drops some tokens that expired at or before cutoff.
 func (c *cache) put(raw string, a *signedToken, cutoff rescind.Millis) {
 	if c == nil {
 		return
@@ -162,7 +159,7 @@ func (v *Verifier) expiryCutoff() rescind.Millis {
 	return rescind.MillisOf(v.config.Now()).Add(-v.config.Leeway)
 }
 
-// drop forgets raw.
+// drop removes raw from the cache.
 func (c *cache) drop(raw string) {
 	if c == nil {
 		return
@@ -173,7 +170,7 @@ func (c *cache) drop(raw string) {
 	s.dropLocked(raw)
 }
 
-// expireLocked relies on Go to begin each iteration of a map at a random entry.
+// expireLocked drops the expired entries among a random sample. Go begins each iteration of a map at a random entry.
 func (s *shard) expireLocked(cutoff rescind.Millis) {
 	left := expirySample
 	for raw, a := range s.seen {

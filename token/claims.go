@@ -11,8 +11,8 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// claims are the claims that are judged. Identifiers are kept byte for byte;
-// they are never normalised, so NFC and NFD are different.
+// claims holds the claims that the verifier checks. Identifiers are kept byte for byte and never normalised, so the NFC
+// and NFD forms of a name are different identifiers.
 type claims struct {
 	iss, sub, jti, sid, clientID, azp string
 
@@ -23,21 +23,21 @@ type claims struct {
 	sessionIssued rescind.Millis
 	clientSession bool
 
-	// A time is 0 where the token has none. exp is never 0 in a token; the
-	// others say nothing if they are (Keycloak writes such).
+	// A time is 0 if the token lacks the claim. An exp of 0 is a flaw; see readExpiry. In the other claims, 0 counts as
+	// absent, because Keycloak writes it that way.
 	exp, nbf, iat, authTime rescind.Millis
 
 	status statusClaim
 
 	confirmation *confirmation
 
-	scope, scp []string // what each of these claims grants
+	scope, scp []string // the scopes in each of these claims
 
 	// hint is the type that the claim hintClaim indicates: an ID token, a logout token or a refresh token.
 	hint, hintClaim string
 
-	nonce  bool // it answers a nonce, as ID tokens do
-	access bool // a claim calls it an access token
+	nonce  bool // the token has a nonce claim, as ID tokens do
+	access bool // a claim marks the token as an access token
 
 	// nonStandard is the refusal for the first claim in a form that only LenientClaims accepts. compositeSub is the
 	// refusal for a sub that is an object or array, which only SubjectClaim accepts. Which of them apply is known
@@ -57,7 +57,8 @@ type claims struct {
 	former   []formerName
 }
 
-// parseClaims reads a claims set (RFC 7519 section 4). See trusted.admitForms for what it leaves undecided.
+// parseClaims reads a claims set (RFC 7519 section 4). It only records non-standard forms; trusted.admitForms decides
+// whether they are allowed.
 func parseClaims(raw []byte, maxDepth int) (claims, error) {
 	var c claims
 	if err := strict.ReadObject(raw, maxDepth, names.Claims, c.read); err != nil {
@@ -232,12 +233,12 @@ func (c *claims) noteHint(typ, claim string) {
 
 var purposes = map[string]string{"ID": typeID, "id": typeID, "Offline": TypeRefresh, "Logout": TypeLogout}
 
-// readScopes reads words parted by blanks (RFC 9068 section 2.2.3) or a list of
-// strings, as some issuers write it. Anything else grants nothing.
+// readScopes reads a space-separated string (RFC 9068 section 2.2.3), or a list of strings as some issuers write it.
+// Any other value grants no scope.
 func readScopes(dec *jsontext.Decoder) ([]string, error) {
 	switch dec.PeekKind() {
 	case 'n':
-		return nil, strict.Skip(dec) // as if it were not there
+		return nil, strict.Skip(dec) // null counts as absent
 	case '[':
 	default:
 		s, err := strict.ReadHint(dec)

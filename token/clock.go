@@ -21,9 +21,9 @@ type ClockChecker interface {
 // client discard a token that may be valid.
 var errClock = refuse(ErrNotReady, "time", "this node cannot confirm right now that its clock is correct")
 
-// restsOnTime reports whether the rejection err depends on the current time.
-func restsOnTime(err error) bool {
-	if err == errKeyEnded {
+// dependsOnTime reports whether the rejection err depends on the current time.
+func dependsOnTime(err error) bool {
+	if err == errKeyExpired {
 		return true
 	}
 	for _, e := range []error{ErrExpired, ErrNotYetValid, ErrIssuedInFuture, ErrLifetime} {
@@ -68,14 +68,14 @@ func ClocksAhead(c Checker) time.Duration {
 // holds only if the clock is trusted both before and after it is read again. A revoked token is rejected in any
 // case.
 func (v *Verifier) refuseByTime(a *signedToken, r verifyOptions) (now time.Time, err error) {
-	relied := KnowsTime(v.config.Checker)
+	trustedBefore := KnowsTime(v.config.Checker)
 	now = v.config.Now()
 	err = v.validateClaims(a, r, rescind.MillisOf(now))
-	if err != nil && relied && KnowsTime(v.config.Checker) {
+	if err != nil && trustedBefore && KnowsTime(v.config.Checker) {
 		return now, err
 	}
-	if standing := v.checkStanding(a, r, rescind.MillisOf(now)); standing != nil && !cannotKnow(standing) {
-		return now, standing
+	if refusal := v.checkRevocationAndStatus(a, r, rescind.MillisOf(now)); refusal != nil && !isUndecided(refusal) {
+		return now, refusal
 	}
 	if err != nil {
 		return now, errClock

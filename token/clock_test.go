@@ -79,15 +79,15 @@ func TestNeverRefusedByAClockInDoubt(t *testing.T) {
 		for what, err := range map[string]error{
 			"Verify": verified, "VerifyFresh": fresh, "VerifyIgnoringRevocation": inspected, "Consume": used,
 		} {
-			if restsOnTime(err) {
+			if dependsOnTime(err) {
 				byTime++
 			}
 			switch {
-			case !n.Knows && (restsOnTime(err) || Status(err) == http.StatusUnauthorized && !errors.Is(err, ErrRevoked)):
+			case !n.Knows && (dependsOnTime(err) || Status(err) == http.StatusUnauthorized && !errors.Is(err, ErrRevoked)):
 				rt.Errorf("%s by a clock in doubt: %v", what, err)
 			case !n.Knows && err == nil && (what == "Verify" || what == "VerifyFresh"):
 				rt.Errorf("%s passes while nothing is known", what)
-			case revoked && (what == "Verify" || what == "VerifyFresh") && !errors.Is(err, ErrRevoked) && !restsOnTime(err):
+			case revoked && (what == "Verify" || what == "VerifyFresh") && !errors.Is(err, ErrRevoked) && !dependsOnTime(err):
 				rt.Errorf("%s of a revoked token: %v", what, err)
 			case n.Knows && errors.Is(err, errClock):
 				rt.Errorf("%s doubts a clock that is relied upon", what)

@@ -20,9 +20,8 @@ type compact struct {
 	signature    []byte
 }
 
-// splitCompact takes raw apart and refuses every form but the one canonical
-// form of three non-empty base64url parts. Its cost is linear in the length,
-// which it checks first.
+// splitCompact splits and decodes raw. It accepts only three non-empty parts in canonical base64url. Its cost is linear
+// in the length of raw, which it checks first.
 func splitCompact(raw string, maxBytes int) (compact, error) {
 	if len(raw) > maxBytes {
 		return compact{}, refuse(ErrTooLarge, "size", "the token is longer than allowed")
@@ -59,8 +58,8 @@ func (c compact) signer(alg *jwks.Algorithm, keys []*jwks.Key) *jwks.Key {
 	return nil
 }
 
-// derivedID names a token that has no jti. The signature is left out: for ECDSA
-// anybody can compute a second valid one.
+// derivedID returns the ID of a token that has no jti. The hash leaves out the signature, because anybody can turn an
+// ECDSA signature into a second valid one.
 func (c compact) derivedID() string {
 	sum := sha256.Sum256([]byte(c.signingInput))
 	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])

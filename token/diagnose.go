@@ -25,15 +25,15 @@ type Diagnosis struct {
 	Advice string // the expected value, and the setting that would accept the token, if any
 }
 
-// refusedToken is as much of a refused token as can be read.
+// refusedToken holds the parts of a refused token that can be parsed.
 type refusedToken struct {
-	header, payload jsontext.Value // nil if the token cannot be taken apart
+	header, payload jsontext.Value // nil if the token cannot be split into its parts
 	encryption      *jwe.Header    // nil unless the token is encrypted
 	claims          claims
 	issuer          *trusted // nil if none matches
 }
 
-// claimOfCheck is the claim at fault in the checks that look at only one.
+// claimOfCheck maps each check that examines a single claim to that claim.
 var claimOfCheck = map[string]string{
 	"issuer": "iss", "algorithm": "alg", "key": "kid", "audience": "aud", "holder": "cnf", "status": "status",
 }

@@ -19,9 +19,8 @@ func (v *Verifier) looksEncrypted(raw string) bool {
 	return len(v.trust.Load().decryption) > 0 && len(raw) <= v.config.MaxTokenBytes && jwe.LooksEncrypted(raw)
 }
 
-// authenticateEncrypted decrypts raw and authenticates what is inside, which
-// must be of the issuer that the decryption key belongs to. An encrypted token has the
-// identity of the one inside, so encrypting it anew does not escape a revocation.
+// authenticateEncrypted decrypts raw and authenticates the inner token, whose issuer must own the decryption key. An
+// encrypted token has the identity of its inner token, so encrypting that again does not escape a revocation.
 func (v *Verifier) authenticateEncrypted(raw string) (*signedToken, error) {
 	d, err := v.decrypt(raw)
 	if e, ok := errors.AsType[*jwe.Error](err); ok {
@@ -47,13 +46,13 @@ func (v *Verifier) authenticateEncrypted(raw string) (*signedToken, error) {
 
 var errKeyOfAnotherIssuer = refuse(ErrUnknownIssuer, "encryption", "the token is encrypted for another issuer's key")
 
-// decrypted is an encrypted token, taken apart.
+// decrypted holds the parts of an encrypted token.
 type decrypted struct {
 	header     *jwe.Header // nil if it cannot be read
-	replicated claims      // that the header repeats
+	replicated claims      // the claims that the header repeats
 	plaintext  string
 	key        *jwe.IssuerKey
-	issuer     *trusted // of key
+	issuer     *trusted // the owner of key
 }
 
 // decrypt returns as much of raw as it can read. Errors are of type *jwe.Error.
@@ -124,7 +123,7 @@ func (v *Verifier) authenticateUnsigned(d *decrypted, c compact) (*signedToken, 
 // signsNothing reports whether the issuer's only tokens are unsigned and encrypted, so that it has no signing keys.
 func (c TrustedIssuer) signsNothing() bool { return c.AllowUnsignedJWE && len(c.Algorithms) == 0 }
 
-// agree reports whether c repeats claims of o only.
+// agree reports whether each of iss, sub and aud in c is either absent or equal to that in o.
 func (c *claims) agree(o *claims) bool {
 	return (c.iss == "" || c.iss == o.iss) && (c.sub == "" || c.sub == o.sub) &&
 		(c.aud == nil || slices.Equal(c.aud, o.aud))

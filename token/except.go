@@ -13,8 +13,8 @@ func (v *Verified) exception() rescind.Token {
 	return rescind.Token{Issuer: v.Token.Issuer, ID: v.except, IssuedAt: v.loginAt}
 }
 
-// halves returns the 32 subset-cover keys of v's session. "Log out all other sessions" revokes at least one of them
-// for every session but the surviving one.
+// halves returns the 32 subset-cover keys of v's session; see names.Halves. "Log out all other sessions" revokes at
+// least one of them for every session but the surviving one.
 func (v *Verified) halves() []rescind.Token {
 	return names.Halves(v.exception(), v.Token.Session, false)
 }

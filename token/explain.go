@@ -206,7 +206,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	for _, f := range explainer.Explain(t.Token) {
 		value := t.Token.Value(f.Scope)
 		if strings.HasPrefix(value, rescind.DerivedIDPrefix) {
-			value = "" // ours, not the issuer's
+			value = "" // the verifier derived this ID; the token has no jti
 		}
 		findings = append(findings, Finding{Finding: f, Name: f.Scope.String(), Value: value, key: keyOf(t.Token, f)})
 	}
@@ -236,7 +236,7 @@ func (v *Verifier) lookUps(t *Verified) []Finding {
 	return findings
 }
 
-// formerLookUps asks about the claims that a former name has.
+// formerLookUps looks up each identifier of a former name.
 func (v *Verified) formerLookUps(explainer Explainer, name formerName) (findings []Finding) {
 	for _, f := range explainer.Explain(name.Token) {
 		value := name.Value(f.Scope)

@@ -91,8 +91,8 @@ func only(values []string) (string, error) {
 	return values[0], nil
 }
 
-// firstOf takes the token of the first extractor that finds one, or that finds
-// the request malformed.
+// firstOf returns an Extractor that tries the extractors in order, until one finds a token or rejects the request as
+// malformed.
 func firstOf(extractors []Extractor) Extractor {
 	return func(r *http.Request) (raw string, err error) {
 		for _, extract := range extractors {

@@ -52,8 +52,7 @@ func ClaimsAs[C any](v *Verified) (C, error) {
 	return c, err
 }
 
-// jwtToken describes a token that has been verified. What was encrypted has its
-// inner header left out.
+// jwtToken converts a verified token to golang-jwt's type. For an encrypted token, the header holds only alg.
 func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {
 	t := &jwt.Token{
 		Raw: raw, Method: jwt.GetSigningMethod(v.Algorithm), Claims: claims, Valid: true,
@@ -74,7 +73,7 @@ func (v *Verified) jwtToken(raw string, claims jwt.Claims) *jwt.Token {
 	return t
 }
 
-// withJWTError adds golang-jwt's name for err.
+// withJWTError wraps err so that it also matches the closest golang-jwt sentinel.
 func withJWTError(err error) error {
 	for _, pair := range [][2]error{
 		{ErrExpired, jwt.ErrTokenExpired},

@@ -9,12 +9,12 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// header is the part of a JOSE header (RFC 7515 section 4.1) that is used.
-// jwk, jku, x5u, x5c and unknown members are ignored and never fetched.
+// header holds the members of a JOSE header (RFC 7515 section 4.1) that the verifier uses. jwk, jku, x5u, x5c and
+// unknown members are ignored, and their URLs are never fetched.
 type header struct {
 	alg string
-	kid string // "" where the token names none
-	typ string // lower case, without "application/"; "" where the token has none
+	kid string // "" if the token has none
+	typ string // lower case, without "application/"; "" if the token has none
 
 	// nonStandard is the refusal for a header that only LenientClaims accepts, or nil.
 	nonStandard error
@@ -38,8 +38,8 @@ var xmlAlgorithms = map[string]string{
 var errXMLAlgorithm = refuseClaim(ErrAlgorithm, "header", "alg", "the algorithm has its XML Signature name",
 	"it must be HS256, HS384 or HS512; set lenient-claims to accept it as it is")
 
-// parseHeader reads a JOSE header. Unencoded payloads (RFC 7797) and every
-// critical extension are refused: none is understood here.
+// parseHeader reads a JOSE header. It refuses unencoded payloads (RFC 7797) and all critical extensions, because the
+// verifier supports none of them.
 func parseHeader(raw []byte, maxDepth int) (header, error) {
 	var h header
 	err := strict.ReadObject(raw, maxDepth, headerNames, h.read)

@@ -60,30 +60,30 @@ func HolderOf(r *http.Request) Holder {
 		Proofs:      r.Header["Dpop"],
 		Method:      r.Method,
 		URL:         &url.URL{Host: r.Host, Path: r.URL.Path, RawPath: r.URL.RawPath},
-		Certificate: shownIn(r.TLS),
+		Certificate: peerCertificate(r.TLS),
 	}
 }
 
-func shownIn(s *tls.ConnectionState) []byte {
+func peerCertificate(s *tls.ConnectionState) []byte {
 	if s == nil || len(s.PeerCertificates) == 0 {
 		return nil
 	}
 	return s.PeerCertificates[0].Raw
 }
 
-// confirmation is what a token is bound to: the members of its claim cnf.
+// confirmation holds the members of the cnf claim, which names the key or certificate that a token is bound to.
 type confirmation struct {
 	Key         string `json:"jkt"`      // thumbprint of a public key (RFC 7638)
 	Certificate string `json:"x5t#S256"` // thumbprint of a certificate
 
-	// Others are ways to bind a token that are not known here, such as jwk of RFC 7800.
+	// Others holds the confirmation methods that the verifier does not support, such as jwk of RFC 7800.
 	Others jsontext.Value `json:",embed"`
 }
 
 // readConfirmation returns nil for a token that is not bound.
 func readConfirmation(dec *jsontext.Decoder) (*confirmation, error) {
 	if dec.PeekKind() == 'n' {
-		return nil, strict.Skip(dec) // as if it were not there
+		return nil, strict.Skip(dec) // null counts as absent
 	}
 	raw, err := dec.ReadValue()
 	if err != nil {
@@ -91,7 +91,7 @@ func readConfirmation(dec *jsontext.Decoder) (*confirmation, error) {
 	}
 	c := new(confirmation)
 	if json.Unmarshal(raw, c) != nil {
-		return new(confirmation), nil // nothing can prove to be what it names
+		return new(confirmation), nil // no proof can match an empty confirmation
 	}
 	return c, nil
 }

@@ -39,7 +39,7 @@ func (n *issuerNames) find(iss string) *trusted {
 	return nil
 }
 
-// add adds the names of t, or reports the one that another issuer has.
+// add registers the name and aliases of t. It fails if one of them belongs to another issuer.
 func (n *issuerNames) add(t *trusted) error {
 	if t.AllowNoIss {
 		if n.unnamed != nil {

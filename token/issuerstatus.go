@@ -96,7 +96,7 @@ func (v *Verifier) ClaimedIssuer(raw string) string {
 	return ""
 }
 
-// seen is what the tokens of an issuer have shown so far.
+// seen records which claims the tokens of an issuer have had so far.
 type seen struct {
 	// scopes has the bit 1<<scope set once an access token has had a value for that scope.
 	// issuedAt is set once one has had iat. Neither is ever cleared.
@@ -122,8 +122,8 @@ func (s *seen) noteRefusal(err error) {
 
 func (s *seen) shown(scope rescind.Scope) bool { return s.scopes.Load()&(1<<scope) != 0 }
 
-// note remembers which claims a has, if it is an access token. It writes only what is new,
-// because a write slows down every processor that reads.
+// note records which claims a has. It writes only when something changes, because a write invalidates the cache line
+// for every processor that reads it.
 func (s *seen) note(a *signedToken) {
 	if a.claims.prefixed && !s.prefixed.Load() {
 		s.prefixed.Store(true)

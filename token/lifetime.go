@@ -36,7 +36,8 @@ func (v *Verifier) clusterLifetime() time.Duration {
 	return v.config.MaxLifetime
 }
 
-// expiry returns when a expires under r. A token without exp expires as the settings or the caller say.
+// expiry returns when a expires under r. A token without exp expires after r.withoutExp, or else after the maximum
+// lifetime.
 func (v *Verifier) expiry(a *signedToken, r verifyOptions) rescind.Millis {
 	switch {
 	case a.claims.exp != 0 && r.inWindow:

@@ -26,9 +26,9 @@ func (v *Verified) displacedByLogin(c Checker) bool {
 	return c.Check(t) != rescind.Revoked // by its own ID, session, client, key or issuer
 }
 
-// surviveLogins dates a one-time token after the logins that have ended its subject's sessions,
-// so that a link in a mail still works after a login. Such a login revokes the subject and states its cutoff under
-// names.DisplacedID. The token keeps its date if any logout covers it, or if it belongs to a session, which the
+// surviveLogins moves the issue time of a one-time token past the logins that have ended its subject's sessions, so
+// that an emailed link still works after a login. Such a login revokes the subject and records its cutoff under
+// names.DisplacedID. The token keeps its issue time if any logout covers it, or if it belongs to a session, which the
 // login has ended.
 func (v *Verified) surviveLogins(c Checker, loginAt rescind.Millis) {
 	t := v.Token

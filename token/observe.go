@@ -67,8 +67,8 @@ func ResultOf(err error) Result {
 // Use it to start and end a span. Both functions run on the request's goroutine and must return quickly.
 type Trace func(context.Context) (end func(Result))
 
-// checkBounds are the buckets of the time of a check: from a token that comes again to one that
-// waits for a version.
+// checkBounds are the histogram buckets for the duration of a check. They range from a cache hit to a check that waits
+// for a version.
 var checkBounds = []time.Duration{1e3, 2.5e3, 5e3, 1e4, 2.5e4, 5e4, 1e5, 2.5e5, 5e5, 1e6, 2.5e6, 1e7, 1e8, time.Second}
 
 // Observe runs check, which verifies one request. It counts the result in CheckStats and reports it to

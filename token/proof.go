@@ -25,11 +25,11 @@ import (
 )
 
 const (
-	// proofWindow is for how long after its iat a DPoP proof may be used. Its iat may be
-	// rescind.MaxClockSkew ahead.
+	// proofWindow is how long after its iat a DPoP proof may be used. The iat may be up to rescind.MaxClockSkew in the
+	// future.
 	proofWindow = time.Minute
 
-	// maxProofBytes bounds a DPoP proof. One with an RSA key of 4,096 bits has 1,600.
+	// maxProofBytes limits the size of a DPoP proof. A proof with a 4,096-bit RSA key has about 1,600 bytes.
 	maxProofBytes = 4 << 10
 )
 
@@ -56,13 +56,13 @@ func (v *Verifier) VerifyProof(ctx context.Context, issuer, key string, r TokenR
 	return v.verifyProof(ctx, r.Proofs, want)
 }
 
-// expectedProof is what a proof must be for.
+// expectedProof describes the request that a DPoP proof must match.
 type expectedProof struct {
 	issuer      string
-	key         string // its thumbprint; empty: any
+	key         string // the thumbprint of the required key; "" accepts any key
 	method      string
 	urls        []*url.URL
-	accessToken string // empty: the request carries none
+	accessToken string // "" if the request carries none
 	nonce       bool
 }
 
@@ -90,15 +90,15 @@ type proof struct {
 	Nonce       string         `json:"nonce"`
 
 	issued rescind.Millis
-	key    string // its thumbprint
+	key    string // the thumbprint of the key that signed the proof
 }
 
-// proofAlgorithms are those of asymmetric keys, as RFC 9449 section 4.3 wants it.
+// proofAlgorithms lists the asymmetric algorithms. RFC 9449 section 4.3 allows no others.
 var proofAlgorithms = []jose.SignatureAlgorithm{
 	jose.ES256, jose.ES384, jose.ES512, jose.EdDSA, jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512,
 }
 
-// readProof checks what section 4.3 of RFC 9449 lists, save that the proof is new.
+// readProof runs the checks of RFC 9449 section 4.3, except those for the nonce and for replay.
 func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err error) {
 	if len(proofs) != 1 || len(proofs[0]) > maxProofBytes {
 		return p, refuseProof("the token needs exactly one DPoP proof")
@@ -144,8 +144,8 @@ func (v *Verifier) readProof(proofs []string, want expectedProof) (p proof, err 
 	return p, nil
 }
 
-// sameResource compares URLs as RFC 9449 section 4.3 wants it: without query and fragment, and
-// after the normalisation of RFC 3986 that matters between clients and proxies.
+// sameResource compares URLs as RFC 9449 section 4.3 requires. It ignores the query and fragment, and applies the RFC
+// 3986 normalisations in which clients and proxies differ: letter case, default ports and an empty path.
 func sameResource(raw string, asked *url.URL) bool {
 	u, err := url.Parse(raw)
 	if err != nil || asked == nil || asked.Host == "" || u.Scheme != "https" && u.Scheme != "http" {
@@ -166,7 +166,7 @@ func sameResource(raw string, asked *url.URL) bool {
 	return host(u.Host) == host(asked.Host) && path(u) == path(asked) && !slices.Contains([]string{"", "."}, host(u.Host))
 }
 
-// useProof lets a proof count once in the cluster, for as long as it could be used.
+// useProof consumes a proof in the cluster, so that it cannot be replayed for as long as its iat is acceptable.
 func (v *Verifier) useProof(ctx context.Context, issuer string, p proof) error {
 	once, ok := v.config.Checker.(Consumer)
 	if !ok {
@@ -190,12 +190,11 @@ type Digester interface {
 	Digest(rescind.Key) rescind.Digest
 }
 
-// noncePeriod is how often the nonce changes. Those of the periods before and after count as
-// well, since clocks differ.
+// noncePeriod is how often the nonce changes. The previous and the next nonce are accepted too, because clocks differ.
 const noncePeriod = 5 * time.Minute
 
-// checkNonce asks for a nonce (RFC 9449 section 9) unless p has a current one. Nonces are
-// derived from the time, so each node takes those of all others and none is stored.
+// checkNonce returns a NonceError (RFC 9449 section 9) unless p has a current nonce. Nonces are derived from the time,
+// so every node accepts those of the other nodes without storing any.
 func (v *Verifier) checkNonce(p proof) error {
 	nonce := func(at time.Time) string {
 		digest := v.config.Checker.(Digester).Digest(rescind.Key{

@@ -68,7 +68,7 @@ func (q Requirement) Check(v *Verified) error {
 // from scp. Either claim may be a space-separated string or a list. The caller must not modify the result.
 func (v *Verified) Scopes() []string { return v.scopes }
 
-// meets reports whether a claim is the value, or a list that holds it.
+// meets reports whether claim equals c.Value, or is a list that contains it.
 func (c ClaimValue) meets(claim jsontext.Value) bool {
 	switch claim.Kind() {
 	case jsontext.KindString:

@@ -16,8 +16,8 @@ type secretKeys struct {
 	issuer  TrustedIssuer
 	allowed map[string]*jwks.Algorithm
 
-	keys  [][]byte  // decoded, in memory of their own
-	set   *jwks.Set // of keys
+	keys  [][]byte  // the decoded secrets; they share no memory with the caller
+	set   *jwks.Set // built from keys
 	short bool      // set exists only because of AllowShortSecret
 }
 
@@ -33,7 +33,7 @@ const envLineAdvice = "the file seems to have a line of an env file (NAME=value)
 // accepted.
 func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	s := secretKeys{issuer: c, allowed: allowed}
-	var doubtful [][]byte
+	var ambiguous [][]byte
 	for _, path := range slices.Concat([]string{c.HS256SecretFile}, c.HS256MoreSecretFiles) {
 		if path == "" {
 			continue
@@ -47,7 +47,7 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 		if meant := userfile.Secret(stored); s.add(stored) != nil {
 			err = s.add(meant)
 		} else if key, _ := s.decode(meant); !bytes.Equal(key, s.keys[len(s.keys)-1]) {
-			doubtful = append(doubtful, stored)
+			ambiguous = append(ambiguous, stored)
 		}
 		switch assigns := userfile.HasAssignment(stored); {
 		case err != nil && assigns:
@@ -67,7 +67,7 @@ func (c TrustedIssuer) loadSecrets(allowed map[string]*jwks.Algorithm, log *slog
 			return nil, err
 		}
 	}
-	for _, stored := range doubtful { // These come last, so that they never take the place of another secret.
+	for _, stored := range ambiguous { // These come last, so that they never take the place of another secret.
 		outcome := "tokens are accepted whether they are signed with the file's exact bytes or with the clean secret; " +
 			"save the file as the issuer uses it"
 		if err := s.add(userfile.Secret(stored)); err != nil {

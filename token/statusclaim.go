@@ -22,15 +22,15 @@ func (r StatusReference) Key() rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: r.URI, ID: strconv.FormatUint(r.Index, 10)}
 }
 
-// statusClaim is what a token says about its status. A claim called status that
-// is no object, or has no member status_list, is of another kind and ignored.
+// statusClaim holds a token's status claim. A status claim that is not an object, or has no member status_list, belongs
+// to some other convention and is ignored.
 type statusClaim struct {
-	StatusReference      // URI is "" where the token refers to no list
-	malformed       bool // it refers to one, but not in a form that can be read
+	StatusReference      // URI is "" if the token refers to no list
+	malformed       bool // the token refers to a list, but the reference cannot be parsed
 }
 
-// readStatus reads the claim. A malformed one is not an error yet: only where the
-// issuer's lists count is such a token refused.
+// readStatus reads the status claim. It only records that the claim is malformed, because such a token is refused only
+// if its issuer has StatusLists.
 func (c *statusClaim) readStatus(dec *jsontext.Decoder) error {
 	raw, err := dec.ReadValue()
 	if err != nil {
@@ -80,8 +80,8 @@ var (
 	referenceNames = []string{"idx", "uri"}
 )
 
-// readIndex reads a number in plain digits. Others would be integers, too, such
-// as 1e3, but no issuer writes them and readers differ.
+// readIndex reads an integer in plain digits. It rejects other notations such as 1e3, because no issuer writes them and
+// parsers disagree on them.
 func readIndex(dec *jsontext.Decoder) (uint64, error) {
 	v, err := dec.ReadValue()
 	if err != nil {

@@ -21,13 +21,13 @@ import (
 const TypeStatusList = "statuslist+jwt"
 
 const (
-	// maxStatusTokenBytes bounds the token that holds a list, and maxListBytes
-	// the list: statuses of 1 bit for 128 million tokens.
+	// maxStatusTokenBytes limits the token that holds a list. maxListBytes limits the decompressed list, and is enough
+	// for 1-bit statuses of 128 million tokens.
 	maxStatusTokenBytes = 8 << 20
 	maxListBytes        = 16 << 20
 
-	// A list is fetched again after its ttl, or statusTTL if it names none, but
-	// within these bounds.
+	// A list is fetched again after its ttl, or after statusTTL if it has none. The interval is clamped to these
+	// bounds.
 	statusTTL    = 5 * time.Minute
 	statusTTLMin = 10 * time.Second
 	statusTTLMax = time.Hour
@@ -37,7 +37,7 @@ var statusListDocument = netpolicy.Document{
 	Name: "the status list", Accept: "application/" + TypeStatusList, MaxBytes: maxStatusTokenBytes,
 }
 
-// Start runs the loop, once, until stop is called.
+// Start starts the background loop, which runs until Halt is called. Later calls do nothing.
 func (s *statusLists) Start(running *sync.WaitGroup) {
 	if s.started {
 		return
@@ -52,7 +52,7 @@ func (s *statusLists) Start(running *sync.WaitGroup) {
 // Halt ends the loop.
 func (s *statusLists) Halt() { s.stop() }
 
-// run starts following the lists that are wanted, until ctx ends.
+// run starts a goroutine for each list that is configured or requested, until ctx ends.
 func (s *statusLists) run(ctx context.Context) {
 	var following sync.WaitGroup
 	defer following.Wait()
@@ -76,7 +76,7 @@ func (s *statusLists) run(ctx context.Context) {
 	}
 }
 
-// add returns a new list, or nil if it is there already or there are too many.
+// add registers a list and returns it. It returns nil if the list is already registered or the limit is reached.
 func (s *statusLists) add(uri string, fixed bool) *statusList {
 	if _, have := s.lists.Load(uri); have {
 		return nil
@@ -110,8 +110,8 @@ func (s *statusLists) forget(l *statusList) {
 	}
 }
 
-// follow fetches a list at once and then as often as it asks for, until nobody
-// refers to it or ctx ends.
+// follow fetches a list immediately, and again whenever it is due. It returns when ctx ends, or when a list that is not
+// fixed has been unused for statusIdle.
 func (s *statusLists) follow(ctx context.Context, l *statusList) {
 	failures, pauses := 0, retry.Backoff(netpolicy.RetryMin, netpolicy.RetryMax)
 	for ctx.Err() == nil {
@@ -140,7 +140,7 @@ func (s *statusLists) follow(ctx context.Context, l *statusList) {
 	}
 }
 
-// fetch replaces the list if its place serves a good one.
+// fetch downloads the list and stores it if it is valid.
 func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 	select {
 	case s.slots <- struct{}{}:
@@ -161,10 +161,10 @@ func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 	if old != nil && next.issued.Add(s.leeway) < old.issued {
 		return errors.New("the fetched status list is older than the current one")
 	}
-	if old != nil { // several servers may publish it, whose clocks differ
+	if old != nil { // servers with different clocks may publish the same list
 		next.issued = max(next.issued, old.issued)
 	}
-	if err := s.makeRoom(old, next); err != nil {
+	if err := s.reserveBytes(old, next); err != nil {
 		return err
 	}
 	l.asOf.Store(int64(began))
@@ -172,8 +172,9 @@ func (s *statusLists) fetch(ctx context.Context, l *statusList) error {
 	return nil
 }
 
-// makeRoom accounts for next in place of old.
-func (s *statusLists) makeRoom(old, next *goodList) error {
+// reserveBytes updates the issuer's memory total for replacing old with next. It fails if the total would exceed
+// maxStatusBytes.
+func (s *statusLists) reserveBytes(old, next *fetchedList) error {
 	more := next.list.Size()
 	if old != nil {
 		more -= old.list.Size()
@@ -187,9 +188,9 @@ func (s *statusLists) makeRoom(old, next *goodList) error {
 	return nil
 }
 
-// read verifies a Status List Token that was fetched at now for uri (sections
-// 5.1 and 8.3). Its errors don't repeat what it says.
-func (s *statusLists) read(raw, uri string, now rescind.Millis) (*goodList, error) {
+// read verifies a Status List Token that was fetched from uri at now (draft-ietf-oauth-status-list sections 5.1 and
+// 8.3). Its errors never quote the token.
+func (s *statusLists) read(raw, uri string, now rescind.Millis) (*fetchedList, error) {
 	signer := s.signer.Load()
 	payload, err := signer.openStatement(raw, TypeStatusList, maxStatusTokenBytes)
 	if err != nil {
@@ -218,11 +219,11 @@ func (s *statusLists) read(raw, uri string, now rescind.Millis) (*goodList, erro
 	return c.schedule(list, now), nil
 }
 
-// listClaims are the claims of a Status List Token that are judged.
+// listClaims holds the claims of a Status List Token that are checked.
 type listClaims struct {
 	iss, sub      string
-	iat, exp, nbf rescind.Millis // 0: none
-	ttl           time.Duration  // 0: none
+	iat, exp, nbf rescind.Millis // 0 if absent
+	ttl           time.Duration  // 0 if absent
 	bits          int
 	lst           string
 }
@@ -246,7 +247,7 @@ func (c *listClaims) read(name string, dec *jsontext.Decoder) (err error) {
 		c.nbf, err = strict.ReadNumericDate(dec)
 	case "ttl":
 		var m rescind.Millis
-		m, err = readPositiveDate(dec) // a number of seconds above 0, too
+		m, err = readPositiveDate(dec) // like a date, ttl is a positive number of seconds
 		c.ttl = time.Duration(min(m, rescind.Millis(statusTTLMax/time.Millisecond))) * time.Millisecond
 	case "status_list":
 		var raw jsontext.Value
@@ -273,10 +274,10 @@ func (c *listClaims) readList(name string, dec *jsontext.Decoder) (err error) {
 	return err
 }
 
-// schedule says until when the list may be relied upon and when it is fetched
-// again: after its ttl, some time before it expires, or soon if it is about to.
-func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *goodList {
-	h := &goodList{list: list, issued: c.iat, until: now.Add(statusMaxAge), due: statusTTL}
+// schedule computes when the list expires and when to fetch it again. The next fetch is after the ttl, or after nine
+// tenths of the remaining lifetime if that is earlier, but no sooner than statusTTLMin.
+func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *fetchedList {
+	h := &fetchedList{list: list, issued: c.iat, until: now.Add(statusMaxAge), due: statusTTL}
 	if c.ttl != 0 {
 		h.due = c.ttl
 	}
@@ -288,8 +289,8 @@ func (c *listClaims) schedule(list *statuslist.List, now rescind.Millis) *goodLi
 	return h
 }
 
-// openStatement returns the claims of a statement of type typ that t has signed,
-// by the rules for the form and the keys of a token.
+// openStatement verifies a JWT of type typ that t has signed, and returns its claims. The rules for its format and keys
+// are those of a token.
 func (t *trusted) openStatement(raw, typ string, maxBytes int) ([]byte, error) {
 	c, err := splitCompact(raw, maxBytes)
 	if err != nil {

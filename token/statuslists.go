@@ -21,9 +21,8 @@ import (
 )
 
 const (
-	// maxStatusLists bounds the lists of one issuer, and maxStatusBytes what they
-	// occupy together: a list beyond that is not fetched, and what it would have
-	// said is unknown.
+	// maxStatusLists limits the number of lists of one issuer, and maxStatusBytes their total size. A list beyond
+	// either limit is not loaded, so the status of its tokens is unknown.
 	maxStatusLists = 64
 	maxStatusBytes = 64 << 20
 
@@ -31,17 +30,15 @@ const (
 	// take several times maxStatusTokenBytes while it is read.
 	maxStatusFetches = 8
 
-	// statusIdle is how long a list is kept up to date that no token refers to.
+	// statusIdle is how long a list is kept up to date after the last token referred to it.
 	statusIdle = time.Hour
 
-	// statusMaxAge bounds for how long a list is relied upon that can't be
-	// fetched again, whatever it says itself.
+	// statusMaxAge limits how long a list is trusted after it was fetched, regardless of its exp.
 	statusMaxAge = 24 * time.Hour
 )
 
-// statusLists keeps the status lists of one issuer up to date. Like those of
-// remote, its readers do no I/O and wait for nothing: a list that is not there
-// is asked for, and fetched by a goroutine of its own.
+// statusLists keeps the status lists of one issuer up to date. As with jwks.Remote, readers do no I/O and never wait. A
+// reader only requests a missing list, and a background goroutine fetches it.
 type statusLists struct {
 	allowed []string // see TrustedIssuer.StatusLists
 	keysURL string
@@ -50,36 +47,34 @@ type statusLists struct {
 	now     func() time.Time
 	log     *slog.Logger
 
-	// signer has the keys that sign the lists: the issuer's, or the ones of
-	// StatusKeysURL.
+	// signer holds the keys that sign the lists: the issuer's keys, or those at StatusKeysURL.
 	signer atomic.Pointer[trusted]
 
 	lists  sync.Map    // from the URI to a *statusList; only run adds
-	wanted chan string // the URIs of lists that are not there
+	wanted chan string // the URIs of missing lists that readers have requested
 	failed atomic.Uint64
-	slots  chan struct{} // holds one for each fetch under way
+	slots  chan struct{} // a semaphore that limits concurrent fetches
 
-	mu    sync.Mutex // guards what follows
-	count int        // of lists
-	bytes int        // that the lists occupy
-	full  bool       // it has been told that there are too many
+	mu    sync.Mutex // guards the next three fields
+	count int        // the number of lists
+	bytes int        // the total size of the lists
+	full  bool       // reaching maxStatusLists has been logged
 
-	ctx     context.Context // of run
+	ctx     context.Context // ends run
 	stop    context.CancelFunc
 	started bool // guarded by Verifier.mu
 }
 
-// statusList is one list. A goroutine of its own follows it.
+// statusList is the state of one list. Each list has a goroutine that refreshes it.
 type statusList struct {
 	uri   string
-	fixed bool                     // configured by its name: never idle
-	held  atomic.Pointer[goodList] // nil: none yet
-	asked atomic.Int64             // when a token last referred to it, in milliseconds
-	asOf  atomic.Int64             // when the fetch of held began
+	fixed bool                        // the exact URI is configured, so the list is never dropped
+	held  atomic.Pointer[fetchedList] // nil until the first successful fetch
+	asked atomic.Int64                // when a token last referred to it, in milliseconds
+	asOf  atomic.Int64                // when the fetch of held began
 }
 
-// newStatusLists returns what follows the lists of c. It needs a signer before it
-// starts.
+// newStatusLists returns the statusLists for c. The caller must set its signer before starting it.
 func newStatusLists(c TrustedIssuer, v *VerifierConfig) (*statusLists, error) {
 	for _, allowed := range c.StatusLists {
 		if err := checkStatusURI(allowed); err != nil {
@@ -102,13 +97,13 @@ func newStatusLists(c TrustedIssuer, v *VerifierConfig) (*statusLists, error) {
 	return s, nil
 }
 
-// follows reports whether s is what newStatusLists would return for c.
+// follows reports whether s has the status list settings of c, and so can be kept on a reload.
 func (s *statusLists) follows(c TrustedIssuer) bool {
 	return slices.Equal(s.allowed, c.StatusLists) && s.keysURL == c.StatusKeysURL
 }
 
-// newStatusSigner returns who signs the lists: t, or the party that publishes its
-// keys at StatusKeysURL. Each of its keys decides which algorithm it is for.
+// newStatusSigner returns the signer of the lists: t, or the party that publishes its keys at StatusKeysURL. That party
+// may use any asymmetric algorithm that fits its key.
 func newStatusSigner(c TrustedIssuer, v *VerifierConfig, t, old *trusted) (*trusted, error) {
 	if c.StatusKeysURL == "" {
 		return t, nil
@@ -131,8 +126,8 @@ func newStatusSigner(c TrustedIssuer, v *VerifierConfig, t, old *trusted) (*trus
 	return s, nil
 }
 
-// checkStatusURI accepts what checkURL does, if it has one spelling and nothing
-// that a server could take for another path.
+// checkStatusURI accepts a URL that passes netpolicy.CheckURL and is in canonical form, so that no server can resolve
+// it to a different path.
 func checkStatusURI(rawURL string) error {
 	if err := netpolicy.CheckURL(rawURL); err != nil {
 		return err
@@ -165,9 +160,10 @@ func (s *statusLists) permits(uri string) bool {
 	return slices.ContainsFunc(s.allowed, there) && checkStatusURI(uri) == nil
 }
 
-// checkStatus refuses a token whose list says so, or does not say otherwise. How old the list
-// is counts only where reliedUpon says that now is the time.
-func (a *signedToken) checkStatus(now rescind.Millis, reliedUpon func() bool) error {
+// checkStatus refuses a token unless its status list marks it as valid, or its status is unknown and the issuer has
+// AcceptUnknownStatus. An index beyond the end of the list is a definite refusal only if the list is current and newer
+// than the token, and knowsTime reports that the clock is trusted.
+func (a *signedToken) checkStatus(now rescind.Millis, knowsTime func() bool) error {
 	lists, ref := a.issuer.lists, a.status
 	switch {
 	case lists == nil || ref.URI == "" && !a.claims.status.malformed || a.published.ID != "":
@@ -180,7 +176,7 @@ func (a *signedToken) checkStatus(now rescind.Millis, reliedUpon func() bool) er
 		return refuse(ErrStatus, "status", "the token refers to a status list that is not one of its issuer")
 	}
 	reliable := held.reliable(now.Add(-lists.leeway))
-	if held.lacks(ref.Index) && (!reliable || !reliedUpon() || held.issued < a.claims.iat.Add(time.Second+lists.leeway)) {
+	if held.lacks(ref.Index) && (!reliable || !knowsTime() || held.issued < a.claims.iat.Add(time.Second+lists.leeway)) {
 		return refuse(errStatusPending, "status", "the status list at hand does not go as far as the token, but may be older")
 	}
 	err := held.check(ref.Index)
@@ -190,9 +186,9 @@ func (a *signedToken) checkStatus(now rescind.Millis, reliedUpon func() bool) er
 	return refuse(errStatusPending, "status", "the status list that the token refers to is not at hand")
 }
 
-// held returns what is held of a list, which is nil until it has been fetched.
-// It reports false for one that may not be fetched.
-func (s *statusLists) held(uri string, now rescind.Millis) (*goodList, bool) {
+// held returns the last fetched copy of a list. If there is none, it requests the list and returns nil. It returns
+// false if the issuer's settings do not allow uri.
+func (s *statusLists) held(uri string, now rescind.Millis) (*fetchedList, bool) {
 	found, ok := s.lists.Load(uri)
 	if !ok {
 		if !s.permits(uri) {
@@ -202,14 +198,14 @@ func (s *statusLists) held(uri string, now rescind.Millis) (*goodList, bool) {
 		return nil, true
 	}
 	l := found.(*statusList)
-	if last := l.asked.Load(); int64(now)-last > 1000 { // so that checks don't fight for it
+	if last := l.asked.Load(); int64(now)-last > 1000 { // writing once a second avoids contention
 		l.asked.Store(int64(now))
 	}
 	return l.held.Load(), true
 }
 
-// want asks for a list. If too many others are asked for, the next token that
-// refers to it asks again.
+// want requests a list without blocking. If the queue is full, the next token that refers to the list requests it
+// again.
 func (s *statusLists) want(uri string) {
 	select {
 	case s.wanted <- uri:
@@ -217,20 +213,18 @@ func (s *statusLists) want(uri string) {
 	}
 }
 
-// goodList is what a list said when it was last fetched. It is immutable; nil
-// stands for a list that has not been fetched yet.
-type goodList struct {
+// fetchedList is the result of a successful fetch. It is immutable. nil means that the list has not been fetched yet.
+type fetchedList struct {
 	list   *statuslist.List
 	issued rescind.Millis
-	until  rescind.Millis // when it must no longer be relied upon
-	due    time.Duration  // after the fetch: when it is to be fetched again
+	until  rescind.Millis // when the list expires
+	due    time.Duration  // the time from this fetch to the next
 }
 
-func (h *goodList) reliable(now rescind.Millis) bool { return h != nil && now < h.until }
+func (h *fetchedList) reliable(now rescind.Millis) bool { return h != nil && now < h.until }
 
-// lacks reports whether the list ends before index. Then it says nothing about a
-// token that was issued after it.
-func (h *goodList) lacks(index uint64) bool {
+// lacks reports whether the list ends before index. That can happen if the token is newer than the list.
+func (h *fetchedList) lacks(index uint64) bool {
 	if h == nil {
 		return false
 	}
@@ -238,9 +232,9 @@ func (h *goodList) lacks(index uint64) bool {
 	return !ok
 }
 
-// check refuses what the list says to refuse, also if it is no longer reliable:
-// it was revoked then.
-func (h *goodList) check(index uint64) error {
+// check returns an error unless the entry at index is valid, or h is nil. It applies to an expired list too, because a
+// token that was revoked then is still revoked.
+func (h *fetchedList) check(index uint64) error {
 	if h == nil {
 		return nil
 	}

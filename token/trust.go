@@ -14,31 +14,29 @@ import (
 	"rescind/token/jwks"
 )
 
-// trusted is one issuer with its rules resolved and its keys at hand.
+// trusted is one issuer with its settings resolved and its keys loaded.
 type trusted struct {
-	TrustedIssuer // its Issuer is name's value: filter knows the issuer by that very string
+	TrustedIssuer // Issuer is name.Value(), the interned string by which package filter recognises the issuer
 	name          unique.Handle[string]
 	allowed       map[string]*jwks.Algorithm
 	types         []string
 
-	// keys returns the current set without waiting, or nil if none has been
-	// had yet.
+	// keys returns the current key set without waiting, or nil if none has been fetched yet.
 	keys func() *jwks.Set
 
 	remote *jwks.Remote // nil unless the keys come from a URL
 
-	lists  *statusLists // nil: status lists don't count
-	signer *trusted     // whose keys sign them: itself, or the party of StatusKeysURL
+	lists  *statusLists // nil if status lists are not checked
+	signer *trusted     // the signer of those lists: this issuer, or the party at StatusKeysURL
 
-	seen *seen // what its access tokens have named; it survives SetIssuers
+	seen *seen // which claims the issuer's tokens have had; it survives SetIssuers
 
 	salts atomic.Pointer[keySalts] // kept for signatureCache
 
-	replaced atomic.Bool // by SetIssuers; what it vouched for must be judged anew
+	replaced atomic.Bool // set by SetIssuers; it invalidates the issuer's entries in the token cache
 }
 
-// newTrusted resolves c. old is what was trusted under the same name so far, or
-// nil.
+// newTrusted validates c and loads its keys. old is the previous issuer with the same name, or nil.
 func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, error) {
 	c, err := c.WithPreset()
 	if err != nil {
@@ -67,7 +65,7 @@ func newTrusted(c TrustedIssuer, v *VerifierConfig, old *trusted) (*trusted, err
 		t.Clock = cmp.Or(t.Clock, old.Clock)
 	}
 	t.Clock = cmp.Or(t.Clock, new(IssuerClock))
-	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // held once, by the key set
+	t.HS256Secret, t.HS256MoreSecrets, t.JWKS, t.DecryptionKeys = nil, nil, nil, nil // only the key sets keep these
 	if err := t.findKeys(c, v, old); err != nil {
 		return nil, err
 	}
@@ -97,7 +95,7 @@ func (t *trusted) readsClaimsLike(c TrustedIssuer) bool {
 	return sameNames && sameDates
 }
 
-// findKeys sets keys, and remote where they are fetched.
+// findKeys sets t.keys, and also t.remote if the keys come from a URL.
 func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) error {
 	if c.Keys != nil {
 		t.keys = c.Keys.Public
@@ -124,7 +122,7 @@ func (t *trusted) findKeys(c TrustedIssuer, v *VerifierConfig, old *trusted) err
 	return nil
 }
 
-// loops returns what is to run in the background for t.
+// loops returns the background loops that t needs.
 func (t *trusted) loops() (all []loop) {
 	if t.remote != nil {
 		all = append(all, t.remote)
@@ -138,13 +136,13 @@ func (t *trusted) loops() (all []loop) {
 	return append(all, t.lists)
 }
 
-// loop runs in the background, from start until it is stopped.
+// loop is a background task that runs from Start until Halt.
 type loop interface {
 	Start(running *sync.WaitGroup) // once; later calls do nothing
 	Halt()
 }
 
-// loadKeys reads keys that are at hand when the verifier starts; nil: they are fetched.
+// loadKeys reads the keys from a file or from c. It returns nil if c has no local keys.
 func (c TrustedIssuer) loadKeys(allowed map[string]*jwks.Algorithm, log *slog.Logger) (*jwks.Set, error) {
 	switch {
 	case c.JWKSFile != "":
@@ -210,8 +208,8 @@ func (t *trusted) verify(
 	return nil, nil, refuseClaim(ErrSignature, "signature", "alg", "the signature does not match", "")
 }
 
-// fileOutdated reports whether Keys come from a file that may have changed by issued. Another
-// node may have read it first.
+// fileOutdated reports whether Keys follows a key file that may have gained a key before issued. Another node may have
+// read that key first and signed with it.
 func (t *trusted) fileOutdated(issued rescind.Millis) bool {
 	keys, ok := t.Keys.(interface{ Outdated(rescind.Millis) bool })
 	return ok && keys.Outdated(issued)

@@ -16,13 +16,13 @@ import (
 	"rescind/token/jwe"
 )
 
-// withDefaults returns c with its zero values resolved, or what is wrong.
+// withDefaults returns c with its defaults filled in, or an error if c is invalid.
 func (c VerifierConfig) withDefaults() (VerifierConfig, error) {
 	setDefault(&c.Leeway, DefaultLeeway)
 	c.Leeway = max(c.Leeway, 0)
 	_, following := c.Checker.(FollowingChecker)
 	if following {
-		setDefault(&c.MaxLifetime, rescind.MaxLifetimeLimit) // Verifier.maxLifetime applies the Checker's
+		setDefault(&c.MaxLifetime, rescind.MaxLifetimeLimit) // Verifier.maxLifetime applies the Checker's limit
 	}
 	setDefault(&c.MaxLifetime, min(DefaultMaxLifetime, Remembers(c.Checker)))
 	setDefault(&c.MaxTokenBytes, DefaultMaxTokenBytes)
@@ -90,8 +90,8 @@ func (c TrustedIssuer) WithPreset() (TrustedIssuer, error) {
 	return c, nil
 }
 
-// owned returns a copy of list that shares no memory with it: a caller's strings
-// may lie in a buffer that is used again, as those of a web framework's request do.
+// owned returns a deep copy of list. A caller's strings may point into a buffer that is reused, as the request strings
+// of some web frameworks do.
 func owned(list []string) []string {
 	if list == nil {
 		return nil
@@ -103,8 +103,7 @@ func owned(list []string) []string {
 	return copied
 }
 
-// owned returns c with copies of the strings that are kept of it. That of the
-// issuer itself is trusted.name.
+// owned returns c with copies of the strings that the verifier retains. newTrusted copies Issuer by interning it.
 func (c TrustedIssuer) owned() TrustedIssuer {
 	c.Audience, c.Algorithms, c.Types = owned(c.Audience), owned(c.Algorithms), owned(c.Types)
 	c.StatusLists, c.PublishedLists = owned(c.StatusLists), owned(c.PublishedLists)

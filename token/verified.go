@@ -32,7 +32,7 @@ type Verified struct {
 	scopes []string
 	claims jsontext.Value
 	at     time.Time     // when it was verified, on the verifier's clock
-	leeway time.Duration // of the verifier
+	leeway time.Duration // the verifier's leeway
 
 	verifier *Verifier // nil unless a Verifier made this
 	issuer   *trusted  // likewise
@@ -43,12 +43,12 @@ type Verified struct {
 	// firstCutoff is the IssuedBefore of a "log out everywhere" that is being repeated, else 0.
 	firstCutoff rescind.Millis
 
-	// clientSession is "", or the second name under which the token can be
-	// revoked: that of its subject's sessions at its client.
+	// clientSession is the ID that revokes all of the subject's sessions at the token's client, or "" if the session
+	// was not opened with OnePerClient.
 	clientSession string
 
-	// login is "", or the second name of a session that is dated later than its login:
-	// that of its subject's logins, compared with loginAt.
+	// login is the ID that revokes the subject's sessions by their login time, which is loginAt. It is "" unless the
+	// session is dated later than its login.
 	login   string
 	loginAt rescind.Millis
 
@@ -61,12 +61,12 @@ type Verified struct {
 	// refreshableFor is how long after Token.ExpiresAt the application still refreshes the token.
 	refreshableFor time.Duration
 
-	confirmation  *confirmation // nil: it is not bound to a key of its holder
-	holderIgnored bool          // nobody looks at confirmation
-	needsNonce    bool          // in its proofs
+	confirmation  *confirmation // nil if the token is not bound to a key of its holder
+	holderIgnored bool          // the issuer has BoundIgnore
+	needsNonce    bool          // DPoP proofs for the token must have a nonce
 
 	status    StatusReference // URI is "" if the token refers to no status list
-	published rescind.Key     // the zero Key, or another name: its entry in a list that we publish
+	published rescind.Key     // the token's entry in one of the PublishedLists, or the zero Key
 }
 
 // StatusReference returns the status list entry that the token refers to. ok is false if there is none.
@@ -81,7 +81,7 @@ func (v *Verified) Published(r rescind.Revocation) (rescind.Revocation, bool) {
 	return rescind.Revocation{Key: v.published, ExpiresAt: r.ExpiresAt}, v.published.ID != ""
 }
 
-// aliases yields the further names under which the token can be revoked.
+// aliases yields the other names under which the token can be revoked.
 func (v *Verified) aliases(yield func(rescind.Token) bool) {
 	t := &v.Token
 	for _, name := range [...]rescind.Token{

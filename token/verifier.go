@@ -52,7 +52,7 @@ func NewVerifier(ctx context.Context, c VerifierConfig) (*Verifier, error) {
 		return nil, fmt.Errorf("token: VerifierConfig: %w", err)
 	}
 	issuers := c.Issuers
-	c.Issuers = nil // may hold secrets; the key sets hold them once
+	c.Issuers = nil // these may hold secrets, which only the key sets should keep
 	v := &Verifier{config: c, cache: newCache(c.CacheTokens, c.CacheBytes), times: telemetry.NewHistogram(checkBounds)}
 	v.signatures = signatures
 	v.following, _ = c.Checker.(FollowingChecker)
@@ -267,21 +267,21 @@ var errSignerRevoked = refuse(ErrRevoked, "revocation", "the token's signing key
 // verifyOptions lists the ways in which a verification differs from Verify. The zero value has none.
 type verifyOptions struct {
 	ignoreRevocation bool
-	checkStatus      bool // all the same
+	checkStatus      bool // consult the status list despite ignoreRevocation
 	allowExpired     bool
 	toRevoke         bool          // the token is verified in order to revoke it; see horizon
-	withoutExp       time.Duration // for how long a token without exp counts; 0: by its issuer's settings
-	early            time.Duration // that iat and nbf may be ahead beside the leeway
+	withoutExp       time.Duration // the lifetime of a token without exp; 0 leaves that to the issuer's settings
+	early            time.Duration // how far iat and nbf may be in the future, in addition to the leeway
 	acceptStale      bool
-	maxStaleness     time.Duration // 0: none besides the node's policy
-	types            []string      // accepted besides the issuer's
+	maxStaleness     time.Duration // 0 means that only the node's policy applies
+	types            []string      // token types to accept in addition to access tokens
 	refresh          bool          // only tokens that the application may refresh are accepted
 	foreignRefresh   bool          // the refresh tokens of other libraries are accepted too
 	inWindow         bool          // a token expires at the end of its issuer's RefreshWindow
-	audience         []string      // expected instead of the issuer's
+	audience         []string      // replaces the issuer's Audience
 	anyAudience      bool
-	held             bool // checkHolder comes next
-	anyHolder        bool // whatever the token is bound to
+	held             bool // the caller runs checkHolder afterwards
+	anyHolder        bool // skip the check of the token's binding
 }
 
 func (v *Verifier) verify(raw string, r verifyOptions) (*Verified, error) {
@@ -301,7 +301,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 	}
 	now := v.config.Now()
 	err := v.validateClaims(a, r, rescind.MillisOf(now))
-	if err != nil && restsOnTime(err) {
+	if err != nil && dependsOnTime(err) {
 		now, err = v.refuseByTime(a, r)
 	}
 	if err != nil {
@@ -312,7 +312,7 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 		return nil, err
 	}
 	// A token that a suspension refuses is observed too, so that the cutoff of the reinstatement covers it.
-	if err = v.checkStanding(a, r, rescind.MillisOf(now)); err != nil && err != errSuspended {
+	if err = v.checkRevocationAndStatus(a, r, rescind.MillisOf(now)); err != nil && err != errSuspended {
 		return nil, err
 	}
 	if at := rescind.MillisOf(now); a.claims.issued > at && a.claims.issued <= v.latestIssue(at, r) {
@@ -336,24 +336,24 @@ func (v *Verifier) verifyInto(verified *Verified, raw string, r verifyOptions) (
 	return verified, nil
 }
 
-// checkStanding consults the Checker and the issuer's status list. A definite rejection by either takes precedence
-// over the other being unable to decide.
-func (v *Verifier) checkStanding(a *signedToken, r verifyOptions, now rescind.Millis) (err error) {
+// checkRevocationAndStatus consults the Checker and the issuer's status list. A definite rejection by either takes
+// precedence over the other being unable to decide.
+func (v *Verifier) checkRevocationAndStatus(a *signedToken, r verifyOptions, now rescind.Millis) (err error) {
 	if !r.ignoreRevocation {
 		err = v.checkRevocation(&a.Verified, r)
 	}
-	if r.ignoreRevocation && !r.checkStatus || err != nil && !cannotKnow(err) {
+	if r.ignoreRevocation && !r.checkStatus || err != nil && !isUndecided(err) {
 		return err
 	}
-	reliedUpon := func() bool { return KnowsTime(v.config.Checker) }
-	if status := a.checkStatus(now, reliedUpon); err == nil || status != nil && !cannotKnow(status) {
+	knowsTime := func() bool { return KnowsTime(v.config.Checker) }
+	if status := a.checkStatus(now, knowsTime); err == nil || status != nil && !isUndecided(status) {
 		return status
 	}
 	return err
 }
 
-// cannotKnow reports whether err means that the node cannot decide, rather than that the token is invalid.
-func cannotKnow(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrNotReady) }
+// isUndecided reports whether err means that the node cannot decide, rather than that the token is invalid.
+func isUndecided(err error) bool { return errors.Is(err, ErrStale) || errors.Is(err, ErrNotReady) }
 
 // checkRevocation consults the Checker. It fails closed: a verdict that a later version might add is rejected.
 func (v *Verifier) checkRevocation(t *Verified, r verifyOptions) error {

@@ -86,11 +86,11 @@ func (t *trust) publishes(uri string) bool {
 	return false
 }
 
-// closest returns the trusted issuer that is most similar to name, as differingStretch measures it.
+// closest returns the trusted issuer that is most similar to name, as differingBytes measures it.
 func (t *trust) closest(name string) (closest string) {
 	least := 0
 	for issuer := range t.issuers {
-		d := differingStretch(strings.ToLower(name), strings.ToLower(issuer))
+		d := differingBytes(strings.ToLower(name), strings.ToLower(issuer))
 		if closest == "" || d < least || d == least && issuer < closest {
 			closest, least = issuer, d
 		}
@@ -98,8 +98,8 @@ func (t *trust) closest(name string) (closest string) {
 	return closest
 }
 
-// differingStretch returns how many bytes of a and b remain without their common prefix and suffix.
-func differingStretch(a, b string) int {
+// differingBytes returns how many bytes of a and b remain without their common prefix and suffix.
+func differingBytes(a, b string) int {
 	a, b = strings.TrimRight(a, "/ \r\n"), strings.TrimRight(b, "/")
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]

@@ -51,9 +51,9 @@ func EndWithToken(w Watcher) Option {
 func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	end := func() { cancel(v.revokedError(w)) }
-	over := func() bool { return true }
+	stopAliveWatch := func() bool { return true }
 	if a, ok := w.(AliveWatcher); ok {
-		over = context.AfterFunc(a.Alive(), func() { cancel(errOver) })
+		stopAliveWatch = context.AfterFunc(a.Alive(), func() { cancel(errWatcherStopped) })
 	}
 	stops := []func(){w.WatchToken(v.Token, end)}
 	for name := range v.aliases {
@@ -68,7 +68,7 @@ func UntilRevoked(ctx context.Context, w Watcher, v *Verified) (_ context.Contex
 			stop()
 		}
 		expiry.Stop()
-		over()
+		stopAliveWatch()
 		cancel(nil)
 	}
 }
@@ -83,9 +83,9 @@ func expiredBy(w Watcher) error {
 }
 
 var (
-	errRevoked = refuse(ErrRevoked, "revocation", "the token has been revoked")
-	errOver    = refuse(ErrNotReady, "revocation", "this node has stopped receiving revocations")
-	errExpired = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
+	errRevoked        = refuse(ErrRevoked, "revocation", "the token has been revoked")
+	errWatcherStopped = refuse(ErrNotReady, "revocation", "this node has stopped receiving revocations")
+	errExpired        = refuseClaim(ErrExpired, "time", "exp", "the token has expired", "")
 )
 
 // serveUntilRevoked serves r with a context that ends when its token is revoked or expires.

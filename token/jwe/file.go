@@ -118,8 +118,7 @@ func parseKey(raw jsontext.Value) (Key, error) {
 	return k, k.Validate()
 }
 
-// checkDecrypts refuses keys that are for something else (RFC 7517 sections 4.2
-// and 4.3).
+// checkDecrypts refuses a key whose use or key_ops do not allow decryption (RFC 7517 sections 4.2 and 4.3).
 func checkDecrypts(m jwks.JWK) error {
 	decrypts := func(op string) bool {
 		return slices.Contains([]string{"decrypt", "unwrapKey", "deriveKey", "deriveBits"}, op)

@@ -15,7 +15,7 @@ type Algorithm struct {
 	Method jwt.SigningMethod
 	Type   string // as in a JWK: RSA, EC, OKP, oct
 	curve  string // as in a JWK, for EC and OKP
-	secret int    // the least length of a secret in bytes, for oct: RFC 7518 section 3.2
+	secret int    // for oct, the minimum length of a secret in bytes (RFC 7518 section 3.2)
 }
 
 // Algorithms maps the names of the supported algorithms (RFC 7518 section 3.1, RFC 8037) to their descriptions. It
@@ -36,8 +36,8 @@ var Algorithms = map[string]*Algorithm{
 	"HS512": {Method: jwt.SigningMethodHS512, Type: "oct", secret: 64},
 }
 
-// exactSalt makes m refuse salts of another length than the hash's, as RFC 7518
-// section 3.5 demands. golang-jwt accepts any length when it verifies.
+// exactSalt returns a copy of m that requires the salt to be as long as the hash, as RFC 7518 section 3.5 demands.
+// golang-jwt accepts any length when it verifies.
 func exactSalt(m *jwt.SigningMethodRSAPSS) *jwt.SigningMethodRSAPSS {
 	return &jwt.SigningMethodRSAPSS{
 		SigningMethodRSA: m.SigningMethodRSA,

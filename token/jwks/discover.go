@@ -17,8 +17,8 @@ var metadataDocument = netpolicy.Document{
 	Name: "the issuer's metadata", Accept: "application/json", MaxBytes: 256 << 10,
 }
 
-// keysOf asks an issuer where its keys are: by OpenID Connect Discovery 1.0 section 4, and
-// where it has no such document by RFC 8414 section 3.
+// keysOf discovers the URL of an issuer's key set. It tries OpenID Connect Discovery 1.0 section 4, and then RFC 8414
+// section 3.
 func keysOf(ctx context.Context, client *http.Client, issuer string) (string, error) {
 	first, err := keysAt(ctx, client, strings.TrimSuffix(issuer, "/")+"/.well-known/openid-configuration", issuer)
 	if err == nil {
@@ -41,8 +41,8 @@ func authorizationServerMetadata(issuer string) string {
 	return u.Scheme + "://" + u.Host + "/.well-known/oauth-authorization-server" + path
 }
 
-// keysAt reads one document. It must be about the issuer itself: otherwise one provider
-// could name the keys of another (section 3.3 of RFC 8414).
+// keysAt returns the jwks_uri in the metadata document at where. The document must name the same issuer, or one
+// provider could supply the keys of another (RFC 8414 section 3.3).
 func keysAt(ctx context.Context, client *http.Client, where, issuer string) (string, error) {
 	body, err := netpolicy.Download(ctx, client, where, metadataDocument)
 	if err != nil {

@@ -8,11 +8,11 @@ import (
 	"filippo.io/edwards25519"
 )
 
-// checkEd25519 refuses what is not a point in its one form (RFC 8032 section 5.1.3),
-// and the eight points of small order: under those a signature can be good for any
-// message. Verifying would take the latter for keys.
+// checkEd25519 refuses a key that is not the canonical encoding of a point (RFC 8032 section 5.1.3). It also refuses
+// the eight points of small order, for which one signature can be valid for any message. crypto/ed25519 would accept
+// them as keys.
 func checkEd25519(k ed25519.PublicKey) error {
-	p, err := new(edwards25519.Point).SetBytes(k) // takes other forms, too
+	p, err := new(edwards25519.Point).SetBytes(k) // also accepts non-canonical encodings
 	if err != nil || !bytes.Equal(p.Bytes(), k) {
 		return errors.New("the Ed25519 key is not a point on the curve")
 	}

@@ -12,8 +12,7 @@ import (
 	"rescind/internal/userfile"
 )
 
-// maxNameless bounds the keys without a name: a forged token costs a signature check with
-// each of them.
+// maxNameless limits the number of keys without a kid, because a forged token costs a signature check with each.
 const maxNameless = 16
 
 // Secrets returns a Set of HMAC secrets, each of which must pass [CheckSecret]. To rotate a secret without logging

@@ -84,7 +84,7 @@ func (m JWK) Private() (any, error) {
 func (m JWK) Public() (any, error) {
 	var b [4][]byte
 	for i, s := range []string{m.X, m.Y, m.N, m.E} {
-		b[i], _ = strict.DecodeSegment(s) // checkMembers has refused what is not canonical
+		b[i], _ = strict.DecodeSegment(s) // checkMembers has refused non-canonical encodings
 	}
 	x, y, n, e := b[0], b[1], b[2], b[3]
 	switch curve := curves[m.Curve]; {

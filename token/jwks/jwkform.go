@@ -15,8 +15,7 @@ import (
 	"rescind/token/internal/strict"
 )
 
-// Members of a JWK that are read here or must not be there (RFC 7517 section 4,
-// RFC 7518 section 6).
+// These are the members of a JWK that this package reads or forbids (RFC 7517 section 4, RFC 7518 section 6).
 var (
 	jwkTexts   = []string{"kty", "use", "alg", "kid", "crv", "n", "e", "x", "y"}
 	jwkSecrets = []string{"d", "p", "q", "dp", "dq", "qi", "oth"}
@@ -34,15 +33,14 @@ func Split(raw []byte) ([]jsontext.Value, error) {
 	return doc.Keys, nil
 }
 
-// readJWK reads a key, and refuses what the decoder would pass over: null, empty
-// text, names in other letters, secret members without a value. Its errors
-// repeat nothing of raw, which may be a private key.
+// readJWK parses a key. It refuses what the decoder would ignore: null, empty strings, names in another letter case,
+// and private members even without a value. Its errors never quote raw, which may be a private key.
 func readJWK(raw jsontext.Value) (m JWK, err error) {
 	var members map[string]jsontext.Value
 	if err := json.Unmarshal(raw, &members); err != nil {
 		return m, errors.New("not a JWK Set: a key is not a JSON object")
 	}
-	for name := range members { // before anything else: a key that leaked is never merely malformed
+	for name := range members { // first, so that a leaked key is never reported as merely malformed
 		switch lower := strings.ToLower(name); {
 		case slices.Contains(jwkSecrets, lower):
 			return m, fmt.Errorf("this is a private key; publish only its public part, and %w", errLeaked)
@@ -69,8 +67,7 @@ func readJWK(raw jsontext.Value) (m JWK, err error) {
 	return m, nil
 }
 
-// checkKeyOps holds key_ops to be a list of different texts (RFC 7517 section
-// 4.3).
+// checkKeyOps requires key_ops to be a list of distinct strings (RFC 7517 section 4.3).
 func checkKeyOps(raw jsontext.Value) error {
 	var ops []jsontext.Value
 	if err := json.Unmarshal(raw, &ops); err != nil || raw.Kind() != '[' || len(ops) == 0 {
@@ -90,14 +87,14 @@ func checkKeyOps(raw jsontext.Value) error {
 	return nil
 }
 
-// otherOps are operations that a key for signatures does not serve.
+// otherOps are the key_ops that a signature key must not have.
 var otherOps = []string{
 	"encrypt", "decrypt", "wrapKey", "unwrapKey",
 	"deriveKey", "deriveBits",
 }
 
-// coordinateBytes is the length of x and y (RFC 7518 section 6.2.1.2, RFC 8037
-// section 2), however small their values are.
+// coordinateBytes is the length of x and y on each curve, including leading zeros (RFC 7518 section 6.2.1.2, RFC 8037
+// section 2).
 var coordinateBytes = map[string]int{
 	"P-256": 32, "P-384": 48, "P-521": 66, "Ed25519": 32,
 }

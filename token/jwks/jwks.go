@@ -23,11 +23,11 @@ const (
 // algorithm.
 var ErrForeign = errors.New("not a key for verifying supported signatures")
 
-// errLeaked marks a secret that was published: whoever reads the set can sign by it. What
-// else its issuer publishes by the same hand can't be trusted either.
+// errLeaked marks a published secret, with which any reader of the set can sign. The other keys in such a set cannot be
+// trusted either.
 var errLeaked = errors.New("consider it leaked")
 
-// errEncryptionKey is the ErrForeign of a key that says that it is for encryption.
+// errEncryptionKey is the ErrForeign for a key that is marked as an encryption key.
 var errEncryptionKey = fmt.Errorf("%w: it is for encryption", ErrForeign)
 
 // Parse parses a JWK Set (RFC 7517 section 5) of public keys that an administrator has supplied. A single JWK
@@ -105,8 +105,7 @@ func ParseFetched(raw []byte) (*Set, error) {
 
 var errNoKey = errors.New("the key set has no key for verifying signatures")
 
-// distinct drops the repetitions of keys, and all keys that share kid and type with a
-// different one.
+// distinct drops duplicate keys, and skips all keys that share their kid and type with a different key.
 func distinct(keys []*Key) (kept []*Key, skipped []Skipped) {
 	for i, k := range keys {
 		repeated, ambiguous := false, false
@@ -140,8 +139,8 @@ func entriesOf(raw []byte) ([]jsontext.Value, error) {
 	return entries, err
 }
 
-// parseJWK checks one key. What makes a set dangerous comes before what makes a
-// key foreign, so that nothing dangerous is skipped silently.
+// parseJWK parses and checks one key. It checks for secrets before it checks the key's purpose, so that a leaked key is
+// never skipped silently.
 func parseJWK(raw jsontext.Value) (*Key, error) {
 	m, err := readJWK(raw)
 	if err != nil {
@@ -169,7 +168,7 @@ func parseJWK(raw jsontext.Value) (*Key, error) {
 
 var errSymmetric = fmt.Errorf("a symmetric key has no place in a set of public keys; %w", errLeaked)
 
-// checkPurpose finds keys that are for something else: use, key_ops (RFC 7517
+// checkPurpose refuses a key that is not for a supported signature algorithm, judging by use and key_ops (RFC 7517
 // sections 4.2 and 4.3), kty, crv and alg.
 func checkPurpose(m JWK) error {
 	a, known := Algorithms[m.Algorithm]
@@ -217,8 +216,8 @@ func supportedShape(kty, curve string) bool {
 	return false
 }
 
-// checkMembers refuses what decoders let pass: line breaks in
-// base64url, an exponent that overflows, members of another key type.
+// checkMembers refuses flaws that decoders tolerate, such as line breaks in base64url, an exponent that overflows, and
+// members of another key type.
 func checkMembers(m JWK) error {
 	if len(m.KeyID) > strict.MaxKeyIDLen || strings.IndexByte(m.KeyID, 0) >= 0 {
 		return fmt.Errorf("its kid is longer than %d bytes or contains NUL", strict.MaxKeyIDLen)

@@ -25,7 +25,7 @@ type Key struct {
 	// after which the key verifies nothing. Each is 0 if it is not set.
 	SignsUntil, Until rescind.Millis
 
-	position int // in the document, from 1; 0: of no document
+	position int // in a fetched set, starting at 1; 0 for other keys
 }
 
 // Fits reports whether k may verify signatures of the algorithm called name.
@@ -54,8 +54,8 @@ type Set struct {
 	Keys    []*Key
 	Skipped []Skipped // the published keys that are unusable
 
-	named    map[string][]*Key // by kid, where they have one
-	nameless bool              // no key has a name in the form in which they were given
+	named    map[string][]*Key // the keys that have a kid, by kid
+	nameless bool              // the keys came in a format that has no kids, such as PEM
 }
 
 // Skipped describes an unusable key in a published set.
@@ -143,12 +143,11 @@ func (s *Set) Find(kid, name string, a *Algorithm) ([]*Key, error) {
 const (
 	minRSABits = 2048
 
-	// What a signature costs to check, a forged one included, goes with the square of
-	// the bits and with the bits of the exponent: 16,384 bits and an exponent of 31 cost
-	// 47 times what 2048 bits and the usual one do.
+	// The cost of checking a signature, even a forged one, grows with the square of the modulus length and with the
+	// length of the exponent. A 16,384-bit key with a 31-bit exponent costs 47 times as much as a usual 2048-bit key.
 	maxRSABits       = 8192
 	manyRSABits      = 4096
-	maxLargeExponent = 65537 // of keys with more than manyRSABits
+	maxLargeExponent = 65537 // the largest exponent for keys with more than manyRSABits
 )
 
 // CheckPublic returns an error if key is too weak to trust, or has an unsupported type.
@@ -156,7 +155,7 @@ func CheckPublic(key crypto.PublicKey) error {
 	switch k := key.(type) {
 	case *rsa.PublicKey:
 		return CheckRSA(k)
-	case *ecdsa.PublicKey: // its point has been found to be on the curve
+	case *ecdsa.PublicKey: // parsing has checked that the point is on the curve
 		return nil
 	case ed25519.PublicKey:
 		return checkEd25519(k)

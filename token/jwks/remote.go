@@ -19,8 +19,8 @@ const (
 	// removes it. The interval has 10% jitter, so that nodes that start together do not fetch together.
 	RefreshEvery = 10 * time.Minute
 
-	// refreshGap is the least time from a good fetch to the next, whatever kids
-	// tokens name: a flood of unknown ones costs the issuer nothing.
+	// refreshGap is the minimum time from a successful fetch to the next, so that a flood of tokens with unknown kids
+	// does not flood the issuer.
 	refreshGap = 10 * time.Second
 )
 
@@ -30,8 +30,8 @@ var keySetDocument = netpolicy.Document{
 
 // Remote keeps a key set up to date from a URL. If a fetch fails, the last valid set stays in use.
 type Remote struct {
-	url    string // of the set, or where issuer is set that issuer's
-	issuer string // "", or whose metadata say where the set is
+	url    string // the URL of the set, or of the issuer if the set is discovered
+	issuer string // the issuer whose metadata name the set's URL; "" if that URL is configured
 	client *http.Client
 	leeway time.Duration
 	now    func() time.Time
@@ -39,14 +39,14 @@ type Remote struct {
 
 	good atomic.Pointer[Set]
 
-	// asOf is when the fetch of good began, in milliseconds on now. It is stored
-	// after good, so that it never claims too much.
+	// asOf is when the last successful fetch began, in milliseconds by the clock now. It is stored after good, so that
+	// it never overstates the set's freshness.
 	asOf   atomic.Int64
-	failed atomic.Uint64 // fetches without a good set
+	failed atomic.Uint64 // fetches that failed or returned an invalid set
 
 	wanted chan struct{} // holds one request to refresh
 
-	ctx     context.Context // of run
+	ctx     context.Context // ends run
 	stop    context.CancelFunc
 	started bool // guarded by Verifier.mu
 }
@@ -152,13 +152,13 @@ func (r *Remote) run(ctx context.Context) {
 			failures = 0
 			pauses.Reset()
 		}
-		// A token with an unknown kid brings the next fetch forward, but not by more than this.
+		// A token with an unknown kid triggers an early fetch, but only after refreshGap.
 		retry.Pause(ctx, refreshGap)
 		retry.PauseUnless(ctx, retry.Jitter(RefreshEvery)-refreshGap, r.wanted)
 	}
 }
 
-// fetch replaces the set if the source serves a good one.
+// fetch downloads the set and stores it if it is valid.
 func (r *Remote) fetch(ctx context.Context) error {
 	began := r.now()
 	where := r.url
@@ -176,7 +176,7 @@ func (r *Remote) fetch(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.tellSkipped(set.Skipped)
+	r.logSkipped(set.Skipped)
 	if old := r.good.Load(); old == nil || !old.Equal(set) {
 		r.good.Store(set)
 	}
@@ -184,16 +184,16 @@ func (r *Remote) fetch(ctx context.Context) error {
 	return nil
 }
 
-// tellSkipped warns of keys that can't be used, once for as long as they stay the same.
-func (r *Remote) tellSkipped(skipped []Skipped) {
+// logSkipped logs the unusable keys, unless they are the same as in the current set.
+func (r *Remote) logSkipped(skipped []Skipped) {
 	if old := r.good.Load(); old != nil && slices.Equal(old.Skipped, skipped) {
 		return
 	}
-	for _, s := range skipped[:min(len(skipped), maxTold)] {
+	for _, s := range skipped[:min(len(skipped), maxSkipWarnings)] {
 		r.log.Warn("a key of the issuer can't be used, and tokens that it signed are refused; the others are in use",
 			"position", s.Position, "unfit-keys", len(skipped), "reason", s.Reason)
 	}
 }
 
-// maxTold bounds the warnings about one key set.
-const maxTold = 5
+// maxSkipWarnings limits the warnings about one key set.
+const maxSkipWarnings = 5

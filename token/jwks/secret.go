@@ -13,12 +13,11 @@ import (
 	"rescind/internal/keys"
 )
 
-// minDistinctBytes tells "aaaa..." and "secretsecret..." from randomness: 32
-// random bytes have fewer distinct values, even written in hexadecimal digits,
-// with a probability below one in a million.
+// minDistinctBytes distinguishes "aaaa..." and "secretsecret..." from random secrets. The chance that 32 random bytes,
+// even written in hexadecimal, have fewer distinct values is below one in a million.
 const minDistinctBytes = 8
 
-// minShortSecret is the least length of a secret in bytes, also where the operator allows short ones.
+// minShortSecret is the minimum length of a secret in bytes, even with allow-short-secret.
 const minShortSecret = 16
 
 // CheckSecret returns an error if an HMAC secret is too short for the strongest allowed algorithm, is easy to

@@ -58,9 +58,8 @@ func algorithmOf(public crypto.PublicKey) (string, error) {
 	return "", errAlgorithm
 }
 
-// signature signs input deterministically with a key at hand, as RFC 8725 section 3.2
-// recommends; golang-jwt signs by ECDSA only with random nonces. What a KMS makes of it is
-// its own affair.
+// signature signs input. With a local key the signature is deterministic, as RFC 8725 section 3.2 recommends;
+// golang-jwt's ECDSA supports only random nonces. An external signer may not be deterministic.
 func (k *Key) signature(input string) ([]byte, error) {
 	if k.algorithm == EdDSA {
 		sig, err := k.signer.Sign(nil, []byte(input), crypto.Hash(0))

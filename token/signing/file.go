@@ -46,8 +46,7 @@ func readPrivateKeys(path string) ([]*Key, error) {
 	return pairs, nil
 }
 
-// parsePrivateKeys reads a JWK Set of private keys. Its errors repeat
-// nothing of raw.
+// parsePrivateKeys reads a JWK Set of private keys. Its errors never quote key material.
 func parsePrivateKeys(raw []byte) ([]*Key, error) {
 	var doc struct {
 		Keys []fileKey `json:"keys"`
@@ -99,7 +98,7 @@ func parsePrivateKey(m jwks.JWK) (*Key, error) {
 		if len(m.KeyID) > strict.MaxKeyIDLen {
 			return nil, fmt.Errorf("its kid is longer than %d bytes", strict.MaxKeyIDLen)
 		}
-		k.kid = m.KeyID // tokens out there name it
+		k.kid = m.KeyID // existing tokens refer to this kid
 	}
 	return k, err
 }

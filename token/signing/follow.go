@@ -30,8 +30,8 @@ func UpdateFile(path string, change func(*KeySet) error) error {
 }
 
 const (
-	lookEvery = 2 * time.Second // at the file
-	dueEvery  = time.Minute     // at the schedule
+	pollEvery          = 2 * time.Second // how often Follow checks the file
+	rotationCheckEvery = time.Minute     // how often Follow checks the rotation schedule
 )
 
 // Follow keeps s in sync with the file at path until ctx ends. It picks up changes by other processes, such as
@@ -41,14 +41,14 @@ func (s *KeySet) Follow(ctx context.Context, path string, r Rotation, log *slog.
 	if _, err := r.withDefaults(); err != nil {
 		return err
 	}
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
+	poll := time.NewTicker(pollEvery)
+	defer poll.Stop()
 	tried, read, due := fileStamp{}, fileStamp{}, time.Time{}
-	s.looked.Store(int64(rescind.MillisOf(time.Now())))
-	defer s.looked.Store(0)
+	s.lastRead.Store(int64(rescind.MillisOf(time.Now())))
+	defer s.lastRead.Store(0)
 	for {
 		began, now := time.Now(), stampOf(path)
-		if now != read { // again and again, since what is in the way may go and leave no mark on the file
+		if now != read { // retry every time, because a failure can end without a change of the stamp
 			if err := s.Reload(path); err == nil {
 				read = now
 			} else if now != tried {
@@ -57,28 +57,27 @@ func (s *KeySet) Follow(ctx context.Context, path string, r Rotation, log *slog.
 			tried = now
 		}
 		if now == read {
-			s.looked.Store(int64(rescind.MillisOf(began)))
+			s.lastRead.Store(int64(rescind.MillisOf(began)))
 		}
 		if now := time.Now(); r.Every != 0 && !now.Before(due) {
-			due = now.Add(dueEvery)
+			due = now.Add(rotationCheckEvery)
 			if err := s.rotateFile(path, now, r); err != nil {
 				log.Error("can't rotate the signing keys", "error", err)
 			}
 		}
 		select {
-		case <-look.C:
+		case <-poll.C:
 		case <-ctx.Done():
 			return nil
 		}
 	}
 }
 
-// fileStamp tells one version of a file from another; that of a file that can't be
-// found differs from the zero one.
+// fileStamp identifies a version of a file. The stamp of a missing file differs from the zero value.
 type fileStamp struct {
 	changed time.Time
 	size    int64
-	mode    fs.FileMode // what others may read is refused, and putting that right changes nothing else
+	mode    fs.FileMode // a world-readable file is refused, and chmod changes only the mode
 }
 
 func stampOf(path string) fileStamp {
@@ -89,8 +88,8 @@ func stampOf(path string) fileStamp {
 	return fileStamp{info.ModTime(), info.Size(), info.Mode()}
 }
 
-// rotateFile asks the keys at hand whether something is due, and the file only
-// then.
+// rotateFile rotates the keys in the file if that is due. It checks the keys in memory first, so that it rarely locks
+// the file.
 func (s *KeySet) rotateFile(path string, now time.Time, r Rotation) error {
 	s.mu.Lock()
 	probe := &KeySet{pairs: s.pairs}

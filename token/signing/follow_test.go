@@ -48,7 +48,7 @@ func TestFollowAKeyFile(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		advance(lookEvery)
+		advance(pollEvery)
 		synctest.Wait()
 		if a, b := must(keys.JWKS()), must(must(Load(path)).JWKS()); string(a) != string(b) {
 			t.Error("a change of the file has not been taken over")
@@ -93,7 +93,7 @@ func TestAKeyFileThatCanNotBeRead(t *testing.T) {
 			t.Errorf("a file that can't be read counts as read, or the log repeats itself: %s", &log)
 		}
 		write(good)
-		advance(lookEvery)
+		advance(pollEvery)
 		synctest.Wait()
 		if keys.current().kid != next.current().kid || keys.Outdated(rescind.MillisOf(changed)) {
 			t.Error("the file is not read again")

@@ -14,15 +14,15 @@ import (
 
 // Key is one key of a KeySet, as an issuer uses it. It is immutable.
 type Key struct {
-	kid       string // the RFC 7638 thumbprint, or what the file says
+	kid       string // the configured kid, or else the RFC 7638 thumbprint
 	algorithm string // one of Algorithms
 	public    crypto.PublicKey
 	signer    crypto.Signer
-	held      bool     // signer is the private key, which may be saved; else that stays in a KMS or an HSM
+	held      bool     // signer is the private key itself and can be saved; false for a KMS or an HSM
 	form      jwks.JWK // the public part, without kid
 
 	from  rescind.Millis // when it begins to sign
-	until rescind.Millis // when its last token has expired; 0: it has no successor yet
+	until rescind.Millis // when its last token expires; 0 if it has no successor yet
 }
 
 // ID returns the kid.
@@ -45,7 +45,7 @@ func generateKey(algorithm string, from rescind.Millis) (*Key, error) {
 	return k, nil
 }
 
-// newKey returns the key of signer, called by its thumbprint.
+// newKey returns the Key for signer, with its thumbprint as the kid.
 func newKey(signer crypto.Signer) (*Key, error) {
 	k := &Key{signer: signer, public: signer.Public()}
 	var err error
@@ -60,7 +60,7 @@ func newKey(signer crypto.Signer) (*Key, error) {
 	return k, err
 }
 
-// thumbprint is that of RFC 7638 section 3: the required members in lexical order, no spaces.
+// thumbprint computes the RFC 7638 thumbprint, a hash of the required members in lexical order without white space.
 func thumbprint(m jwks.JWK) (string, error) {
 	required := map[string]string{"kty": m.Type}
 	for name, value := range map[string]string{"crv": m.Curve, "x": m.X, "y": m.Y, "n": m.N, "e": m.E} {

@@ -19,20 +19,20 @@ import (
 // KeySet holds an issuer's keys. One key signs at any time, and all of them verify. The clock determines which key
 // signs, so nodes with the same keys switch at the same moment. A KeySet is safe for concurrent use.
 type KeySet struct {
-	// mu guards pairs; public is derived from it, for readers that don't wait.
+	// mu guards pairs. public is derived from pairs, so that verifiers need no lock.
 	mu     sync.Mutex
-	pairs  []*Key // the latest to sign first; never empty, and never changed in place
+	pairs  []*Key // sorted by from, latest first; never empty, and never changed in place
 	public atomic.Pointer[jwks.Set]
 
-	looked atomic.Int64 // when Follow last began to look at the file, and could read it; 0: it does not
+	lastRead atomic.Int64 // when Follow's last successful check of the file began; 0 if Follow is not running
 }
 
 // Outdated reports whether a token with the given issue time may have been signed with a key that was added to the
 // file after Follow last read it, allowing for clock skew. It returns false if Follow is not running. It does not
 // block.
 func (s *KeySet) Outdated(issued rescind.Millis) bool {
-	looked := rescind.Millis(s.looked.Load())
-	return looked != 0 && issued.Add(rescind.MaxClockSkew) >= looked
+	lastRead := rescind.Millis(s.lastRead.Load())
+	return lastRead != 0 && issued.Add(rescind.MaxClockSkew) >= lastRead
 }
 
 // Generate returns a set with one new key, for ES256.
@@ -48,11 +48,11 @@ func GenerateFor(algorithm string) (*KeySet, error) {
 	return s, s.replaceLocked([]*Key{k}) // nobody else has s yet
 }
 
-// replaceLocked makes pairs the keys of s. If none of them is new, retired or gone, what
-// was verified before stays so.
+// replaceLocked makes pairs the keys of s. It keeps the public set if no key is new, retired or removed, so that
+// verifiers' caches stay valid.
 func (s *KeySet) replaceLocked(pairs []*Key) error {
 	pairs = bySigning(pairs)
-	if latest := *pairs[0]; latest.until != 0 { // its successor was dropped: it signs on
+	if latest := *pairs[0]; latest.until != 0 { // its successor was dropped, so it keeps signing
 		latest.until = 0
 		pairs[0] = &latest
 	}
@@ -81,7 +81,7 @@ func (s *KeySet) replaceLocked(pairs []*Key) error {
 	return nil
 }
 
-// bySigning returns pairs in their order in KeySet.
+// bySigning returns pairs sorted by the time at which they start signing, latest first.
 func bySigning(pairs []*Key) []*Key {
 	return slices.SortedStableFunc(slices.Values(pairs), func(a, b *Key) int { return cmp.Compare(b.from, a.from) })
 }
@@ -108,7 +108,7 @@ func signerOf(pairs []*Key, now rescind.Millis) *Key {
 			return k
 		}
 	}
-	return pairs[len(pairs)-1] // a clock that is behind: the oldest is what verifiers know
+	return pairs[len(pairs)-1] // the clock is behind; verifiers are sure to know the oldest key
 }
 
 // SignJWT encodes claims as JSON and returns them as a JWT of type typ, signed with the current key. It is for
@@ -148,22 +148,21 @@ func JointJWKS(sets ...*KeySet) ([]byte, error) {
 	return joint.marshal(false)
 }
 
-// fileKey is a key as it stands in a file: a JWK, and when it signs and is
-// dropped, named like the same times in a token.
+// fileKey is a key as it is stored in a file: a JWK with the times at which it starts signing and expires. The times
+// are named like the corresponding claims of a token.
 type fileKey struct {
 	jwks.JWK
 	From  int64 `json:"nbf,omitzero"` // in milliseconds
 	Until int64 `json:"exp,omitzero"`
 }
 
-// marshal writes the keys as a JWK Set, with their private part and their times
-// if private.
+// marshal encodes the keys as a JWK Set. If private is set, it includes their private parts and times.
 func (s *KeySet) marshal(private bool) ([]byte, error) {
 	s.mu.Lock()
 	pairs := s.pairs
 	s.mu.Unlock()
 	if !private {
-		pairs = living(pairs, rescind.MillisOf(time.Now()))
+		pairs = unexpired(pairs, rescind.MillisOf(time.Now()))
 	}
 	var doc struct {
 		Keys []fileKey `json:"keys"`

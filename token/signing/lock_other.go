@@ -2,5 +2,5 @@
 
 package signing
 
-// lockKeyFile does nothing here: let one process rotate.
+// lockKeyFile does nothing on this platform, so only one process may rotate the keys.
 func lockKeyFile(string) (unlock func(), err error) { return func() {}, nil }

@@ -8,8 +8,8 @@ import (
 	"syscall"
 )
 
-// lockKeyFile keeps other processes of this host from changing the key file at
-// path until unlock: of two that rotate at once, one would undo the other's key.
+// lockKeyFile keeps other processes on this host from changing the key file at path until unlock is called. Without the
+// lock, one of two concurrent rotations would overwrite the other's key.
 func lockKeyFile(path string) (unlock func(), err error) {
 	f, err := os.OpenFile(path+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

@@ -73,20 +73,20 @@ func (s *KeySet) RotateDue(now time.Time, r Rotation) (changed bool, err error) 
 		_, err := s.addLocked(at, max(latest.from.Add(r.Every), at.Add(r.Ahead)), r)
 		return err == nil, err
 	}
-	live := living(s.pairs, at)
+	live := unexpired(s.pairs, at)
 	if len(live) == len(s.pairs) {
 		return false, nil
 	}
 	return true, s.replaceLocked(live)
 }
 
-// addLocked adds a key that signs from that instant on.
+// addLocked adds a key that starts signing at from, and drops the keys that have expired by now.
 func (s *KeySet) addLocked(now, from rescind.Millis, r Rotation) (kid string, err error) {
 	k, err := generateKey(cmp.Or(r.Algorithm, s.pairs[0].algorithm), from)
 	if err != nil {
 		return "", err
 	}
-	pairs := bySigning(append([]*Key{k}, living(s.pairs, now)...))
+	pairs := bySigning(append([]*Key{k}, unexpired(s.pairs, now)...))
 	for i, next := range pairs[:len(pairs)-1] {
 		if old := *pairs[i+1]; old.until == 0 {
 			// A node whose clock is behind signs with it for a little longer.
@@ -103,8 +103,8 @@ func (s *KeySet) addLocked(now, from rescind.Millis, r Rotation) (kid string, er
 	return k.kid, s.replaceLocked(pairs)
 }
 
-// living returns the keys whose tokens may still be good.
-func living(pairs []*Key, now rescind.Millis) []*Key {
+// unexpired returns the keys whose tokens may still be valid.
+func unexpired(pairs []*Key, now rescind.Millis) []*Key {
 	return slices.DeleteFunc(slices.Clone(pairs), func(k *Key) bool { return k.until != 0 && k.until <= now })
 }
 
@@ -120,7 +120,7 @@ func (s *KeySet) Drop(kid string, now time.Time) error {
 	if len(left) == len(s.pairs) {
 		return fmt.Errorf("signing: dropping a key: %w", problem.ErrUnknownKey)
 	}
-	// Another may sign in its place only if that was not retired.
+	// Another key may take over signing only if it is not retired.
 	if !slices.ContainsFunc(
 		left,
 		func(k *Key) bool { return k.from <= at && (k.until == 0 || k == signerOf(s.pairs, at)) },

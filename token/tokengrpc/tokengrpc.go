@@ -87,7 +87,7 @@ func StreamServerInterceptor(v *token.Verifier, opts ...Option) grpc.StreamServe
 	}
 }
 
-// guard is what the interceptors share.
+// guard holds the settings that the interceptors share.
 type guard struct {
 	verifier *token.Verifier
 	verify   func(context.Context, string, token.Freshness) (*token.Verified, error)
@@ -123,7 +123,7 @@ type bearer struct {
 	fresh token.Freshness
 }
 
-// admit returns the caller's token and a context that knows what it says.
+// admit verifies the caller's token. It returns that token, and a context that carries its claims.
 func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 	var b bearer
 	verified, err := g.verifier.Observe(ctx, func() (verified *token.Verified, err error) {
@@ -146,7 +146,7 @@ func (g *guard) admit(ctx context.Context) (context.Context, bearer, error) {
 	case verified == nil:
 		return ctx, bearer{}, nil
 	}
-	b.fresh.Version = "" // held now, and for good
+	b.fresh.Version = "" // the node has that version, so later checks need not wait
 	return token.NewContext(ctx, verified), b, nil
 }
 
@@ -163,7 +163,7 @@ func (g *guard) refuse(ctx context.Context, why error) error {
 	return cmp.Or(g.onError(ctx, err), err)
 }
 
-// stream is a ServerStream whose token is judged with every message.
+// stream is a ServerStream that checks the token again for every message.
 type stream struct {
 	grpc.ServerStream
 	ctx    context.Context
@@ -181,9 +181,8 @@ func (s *stream) RecvMsg(m any) error {
 	return s.judge()
 }
 
-// receive waits for a message, or with EndWithToken until the token ends. The
-// goroutine that then still waits ends with the stream, which ends when the
-// handler returns the error that it got.
+// receive waits for a message. With EndWithToken, it also returns when the token is revoked or expires. Its goroutine
+// then waits until the stream ends, which happens when the handler returns the error.
 func (s *stream) receive(m any) error {
 	if s.guard.watcher == nil {
 		return s.ServerStream.RecvMsg(m)
@@ -225,8 +224,8 @@ func (s *stream) judge() error {
 //   - Internal for anything else.
 func Code(err error) codes.Code { return codes.Code(problem.Of(err).GRPC) }
 
-// statusError returns err as clients see it: only a *token.Error or a
-// *rescind.InvalidError is described by its own words.
+// statusError converts err to the gRPC status that clients see. Only a *token.Error or a *rescind.InvalidError reveals
+// its own text.
 func statusError(err error) error {
 	if err == nil {
 		return nil

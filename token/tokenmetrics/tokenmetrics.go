@@ -107,7 +107,7 @@ var ofVerifier = []metric[*token.Verifier]{
 		func(s *token.Verifier, put put) { put(s.CacheStats().Signatures) }},
 }
 
-// ofIssuer is made of nil where there is no issuer.
+// ofIssuer lists the issuer's metrics. Their argument is nil if the node has no issuer.
 var ofIssuer = []metric[*issuer.Stats]{
 	{"refreshes_total", "Refresh tokens exchanged on this node.", "",
 		func(s *issuer.Stats, put put) {

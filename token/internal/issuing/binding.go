@@ -10,7 +10,7 @@ import (
 	"rescind"
 )
 
-// confirmationClaim says to which key a token is bound (RFC 7800).
+// confirmationClaim names the key to which a token is bound (RFC 7800).
 const confirmationClaim = "cnf"
 
 // bind binds both tokens of s to the key with this thumbprint (RFC 9449 section 6.1).
@@ -21,7 +21,7 @@ func (s *session) bind(key string) error {
 	return s.add(map[string]any{confirmationClaim: map[string]string{"jkt": key}})
 }
 
-// tokenType returns the scheme by which the access tokens of s are shown.
+// tokenType returns the Authorization scheme for the access tokens of s.
 func (s *session) tokenType() string {
 	var bound struct {
 		Key string `json:"jkt"`

@@ -58,16 +58,15 @@ type Issuer struct {
 
 	tokens Tokens
 
-	// mu guards rotating: the jti of every refresh token that is being used
-	// up, and every subject whose other sessions are being ended, with a channel that
-	// is closed when that is done. Each thus has one user at a time on this node.
+	// mu guards rotating, which has an entry for the jti of each refresh token that is being consumed, and for each
+	// subject whose other sessions are being ended. The entry's channel is closed when that work is done, so this node
+	// handles one request at a time for each.
 	mu       sync.Mutex
 	rotating map[string]chan struct{}
 
-	// claimed holds the refresh tokens that StrictRefresh has granted to this
-	// node and that could not be used up yet, for the next try, and contested
-	// when those that it had granted to another node were first asked about
-	// here. Both forget a token when it has expired. Guarded by mu.
+	// claimed holds the refresh tokens that StrictRefresh has granted to this node but whose use is not recorded yet,
+	// so that a retry can proceed. contested holds those that StrictRefresh has granted to another node. Expired tokens
+	// are swept from both. mu guards them.
 	claimed, contested map[string]claim
 
 	unfinished unfinished
@@ -107,7 +106,7 @@ func New(c Config, tokens Tokens) (*Issuer, error) {
 	}, nil
 }
 
-// owned returns c with copies of its strings, which may lie in a buffer that is used again.
+// owned returns c with copies of its strings, which may point into a buffer that the caller reuses.
 func (c Config) owned() Config {
 	c.Issuer, c.Audience, c.PublishedLists = strings.Clone(c.Issuer), owned(c.Audience), owned(c.PublishedLists)
 	return c

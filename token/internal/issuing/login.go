@@ -17,9 +17,8 @@ import (
 	"rescind/token/signing"
 )
 
-// MaxAhead bounds how far ahead of its clock an Issuer dates a token: nearly as far as the
-// clocks of nodes may differ, which is what a Verifier accepts. Others refuse such a token
-// until then.
+// MaxAhead limits how far ahead of its clock an Issuer dates a token. It is just below the clock skew that a Verifier
+// tolerates. Other JWT libraries may refuse such a token until its iat.
 const MaxAhead = rescind.MaxClockSkew - time.Second
 
 // Only has the values of issuer.Only, which describes them.
@@ -92,7 +91,7 @@ func (i *Issuer) Login(ctx context.Context, subject string, o LoginOptions) (Pai
 	if authenticated != 0 {
 		s.began, s.dated = min(authenticated, s.issued), 0
 		if o.Only != AnyNumber {
-			s.dated = s.issued // what ended the others does not end this one
+			s.dated = s.issued // so that the revocation of the other sessions spares this one
 		}
 	}
 	pair, err := i.mint(s, key)
@@ -146,9 +145,9 @@ func (i *Issuer) keepLinksEnded(ctx context.Context, subject string) error {
 	return nil
 }
 
-// SpreadOver is over how many milliseconds dates of sessions are spread that end all
-// earlier ones. Two nodes that open such sessions at once, and pick the same date,
-// leave both alive: within one millisecond once in so many times.
+// SpreadOver is the range, in milliseconds, of the random offset in the date of a session that ends all earlier ones.
+// If two nodes open such sessions with the same date, both survive. For logins in the same millisecond, the chance of
+// that is one in SpreadOver.
 //
 // A session is dated before it revokes the others, so that the latest of concurrent logins wins on every node. The
 // date is random because nobody assigns fixed slots to nodes.
@@ -156,9 +155,9 @@ const SpreadOver = 64
 
 func spread() rescind.Millis { return rescind.Millis(rand.N(SpreadOver)) }
 
-// date gives s the first date from now on that no revocation known here covers, or one that
-// is later by so much. If that is ahead of the clock, the login still began when it did, or
-// PasswordChanged would miss it: a thief who logs in often could get far ahead.
+// date sets s.issued to the earliest time from now on that no known revocation covers, plus later. Even if that is in
+// the future, s.began stays the time of the login. Otherwise PasswordChanged would miss the session, and a thief who
+// logs in often could get far ahead.
 func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
 	after := i.covering(s, kid)
 	if later != 0 && !s.clientSession {
@@ -169,7 +168,7 @@ func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
 		return err
 	}
 	s.issued = first
-	if later != 0 { // it ends others, also those that another node dates by a clock that is ahead
+	if later != 0 { // s ends other sessions, including those dated by a faster clock
 		s.issued = max(first, rescind.MillisOf(i.latest())) + later
 	}
 	s.began = min(i.nextLogin(s.subject), s.issued)
@@ -179,8 +178,8 @@ func (i *Issuer) date(s *session, kid string, later rescind.Millis) error {
 	return nil
 }
 
-// nextLogin returns when a login of subject counts as begun that happens now. Just after a logout
-// that is a little ahead of the clock.
+// nextLogin returns the auth_time for a login of subject that happens now. Just after a logout, that time is slightly
+// in the future.
 func (i *Issuer) nextLogin(subject string) rescind.Millis {
 	logins := rescind.Token{Issuer: i.Config.Issuer, ID: names.LoginsID(subject)}
 	at, _ := i.firstUncovered([]rescind.Token{logins, i.exception(subject)})
@@ -206,16 +205,16 @@ func (i *Issuer) revocationBefore(s *session, id string) rescind.Revocation {
 	return rescind.Revocation{Key: i.derivedKey(id), IssuedBefore: (s.valid() - 1).Time()}
 }
 
-// clientDates is the look-up that says how far ahead OnePerClient has dated sessions of subject.
+// clientDates returns the lookup whose cutoff is the latest date of subject's OnePerClient sessions.
 func (i *Issuer) clientDates(subject string) rescind.Token {
 	return rescind.Token{Issuer: i.Config.Issuer, ID: names.ClientDatesID(subject)}
 }
 
-// dateClaimedFor is how long a date stays taken: no node gives it once all clocks have passed it.
+// dateClaimedFor is how long a session's date stays reserved. No node picks a date that all clocks have passed.
 const dateClaimedFor = 2 * rescind.MaxClockSkew
 
-// claimDate asks StrictOnly, if there is one, whether the date of s is that of no other session
-// of the subject.
+// claimDate reserves the date of s at StrictOnly, if that is set, so that no other session of the subject has the same
+// date.
 func (i *Issuer) claimDate(ctx context.Context, s *session) error {
 	if i.Config.StrictOnly == nil {
 		return nil
@@ -234,13 +233,13 @@ func (i *Issuer) claimDate(ctx context.Context, s *session) error {
 	return nil
 }
 
-// authenticated returns when the user of s proved who it is, or 0 if that is now.
+// authenticated returns when the user of s authenticated, or 0 if that is now.
 func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.Millis, error) {
 	if o.AuthenticatedAt.IsZero() {
 		return 0, nil
 	}
 	at := rescind.MillisOf(o.AuthenticatedAt)
-	// What ended sessions at another node is dated by the clock that is furthest ahead.
+	// A logout on another node takes its cutoff from the fastest clock.
 	first, current := firstAfter(at, at.Add(i.ahead()), func(m rescind.Millis) bool {
 		return i.coveredAt(i.covering(s, kid), m)
 	})
@@ -259,9 +258,8 @@ func (i *Issuer) authenticated(s *session, kid string, o LoginOptions) (rescind.
 	return first, nil
 }
 
-// covering returns what revocations would see of an access token of s: it, and each
-// further name under which it can be revoked. Only what does not depend on the date of
-// the session is dated.
+// covering returns the lookups for an access token of s: the token itself, and each other name under which it can be
+// revoked. IssuedAt is set only in the lookups that use the login time; the caller fills in the others.
 func (i *Issuer) covering(s *session, kid string) []rescind.Token {
 	all := []rescind.Token{
 		{Issuer: i.Config.Issuer, Session: s.id, Subject: s.subject, ClientID: s.clientID, KeyID: kid},
@@ -279,8 +277,8 @@ func (i *Issuer) covering(s *session, kid string) []rescind.Token {
 	return all
 }
 
-// check asks the Checker about every name of one token. What is revoked under one is
-// revoked, whatever can't be known of the others.
+// check looks up every name of one token. If any name is revoked, the result is Revoked, even if the verdict for
+// another is unknown.
 func (i *Issuer) check(all []rescind.Token) rescind.Verdict {
 	verdict := rescind.Valid
 	for _, t := range all {
@@ -312,8 +310,8 @@ func (i *Issuer) issueTime(t []rescind.Token) (rescind.Millis, error) {
 	}
 }
 
-// firstUncovered is issueTime without a reason where there is no such instant
-// within MaxAhead; at then is just beyond.
+// firstUncovered is like issueTime, but returns false if there is no such instant within MaxAhead. at is then just
+// beyond that limit.
 func (i *Issuer) firstUncovered(t []rescind.Token) (at rescind.Millis, ok bool) {
 	now := i.now()
 	return firstAfter(now, now.Add(MaxAhead), func(m rescind.Millis) bool { return i.coveredAt(t, m) })
@@ -328,9 +326,8 @@ func (i *Issuer) coveredAt(t []rescind.Token, m rescind.Millis) bool {
 	return i.check(dated) == rescind.Revoked
 }
 
-// firstAfter returns the first instant from from to to at which covered does
-// not hold. What a revocation covers is monotone in the time of issue, so a
-// binary search finds it.
+// firstAfter returns the first instant in [from, to] for which covered is false. Coverage by a revocation is monotonic
+// in the issue time, so a binary search finds it.
 func firstAfter(from, to rescind.Millis, covered func(rescind.Millis) bool) (first rescind.Millis, ok bool) {
 	if !covered(from) {
 		return from, true
@@ -342,8 +339,8 @@ func firstAfter(from, to rescind.Millis, covered func(rescind.Millis) bool) (fir
 
 // LogoutAll implements issuer.Issuer.LogoutAll.
 func (i *Issuer) LogoutAll(ctx context.Context, subject string, ack rescind.Ack) (rescind.Receipt, error) {
-	// Up to the earliest date that a session could now get, so that one which was dated
-	// ahead is covered, and the next one will be dated later.
+	// The cutoff is the earliest date that a new session could get. It covers sessions that were dated ahead, and the
+	// next session will be dated later.
 	at, _ := i.firstUncovered([]rescind.Token{{Issuer: i.Config.Issuer, Subject: subject}, i.exception(subject)})
 	if i.checkSuspended(subject) != nil { // the search has found the end of the suspension, not the date of a session
 		at = i.now()
@@ -360,8 +357,8 @@ func (i *Issuer) endLogins(
 	return i.end(ctx, ack, all, logins...)
 }
 
-// latest returns what the clock that is furthest ahead of all nodes' shows: what another node
-// has issued by now may be dated so.
+// latest returns the time on the fastest clock in the cluster. Tokens that other nodes have issued so far may be dated
+// up to that time.
 func (i *Issuer) latest() time.Time { return i.Config.Now().Add(i.ahead()) }
 
 // ahead returns the largest lead of any node's clock over this node's, as the Checker has measured it and as

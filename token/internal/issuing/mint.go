@@ -28,15 +28,15 @@ type Pair struct {
 	Unconfirmed  bool
 }
 
-// session is what the tokens of one login have in common.
+// session holds the state that all tokens of one login share.
 type session struct {
 	id       string
 	subject  string
 	clientID string
 	extra    map[string]jsontext.Value
-	audience []string // of its access tokens; empty: the issuer's
+	audience []string // the aud of its access tokens; empty means the issuer's Audience
 
-	// What the next access token has less than the session; empty: nothing.
+	// These narrow the scope and audience of the next access token. Empty means those of the session.
 	accessScope    string
 	accessAudience []string
 
@@ -102,7 +102,7 @@ func (i *Issuer) mint(s session, key *signing.Key) (Pair, error) {
 	}, nil
 }
 
-// audienceOf returns for whom the next access token of s is.
+// audienceOf returns the aud of the next access token of s.
 func (i *Issuer) audienceOf(s *session) []string {
 	for _, aud := range [][]string{s.accessAudience, s.audience} {
 		if len(aud) > 0 {
@@ -112,16 +112,15 @@ func (i *Issuer) audienceOf(s *session) []string {
 	return i.Config.Audience
 }
 
-// expiry returns when a token of s expires: after lifetime or at the session's
-// hard time-out, down to a whole second, which every reader understands.
+// expiry returns when a token of s expires: after lifetime, or at the session's hard time-out if that is earlier. It
+// rounds down to a whole second, which every JWT library can read.
 func (i *Issuer) expiry(s session, lifetime time.Duration) rescind.Millis {
 	end := min(s.issued.Add(lifetime), s.began.Add(i.sessionLifetime()))
 	return end - end%1000
 }
 
-// sign returns a token of type typ. auth_time is the login, whatever token was
-// refreshed: a refresh on a node that has not yet heard of "log out everywhere"
-// must not give a token that looks newer than the logout.
+// sign returns a token of type typ. auth_time is always the time of the login. Otherwise a refresh on a node that has
+// not yet received a "log out everywhere" would yield a token that looks newer than the logout.
 func (i *Issuer) sign(
 	key *signing.Key,
 	typ string,
@@ -178,10 +177,9 @@ func (i *Issuer) sign(
 	return raw, nil
 }
 
-// signer returns the key that signs what is issued at that instant: for a retry, the
-// one that signed the first answer, unless it has been revoked since. Where revocations would
-// refuse what the present one signs for a session dated valid, it has leaked, and this node has
-// not read the next one yet: that must be asked before anything is used up or ended for new tokens.
+// signer returns the key that signs tokens issued at issued. A retry thus gets the key of the first response, or the
+// current key if that one has been revoked. signer fails if the current key is retired, or is revoked for a session
+// dated valid; this node has then not read the next key yet. Call it before consuming a token or ending a session.
 func (i *Issuer) signer(issued, valid rescind.Millis) (*signing.Key, error) {
 	if i.isRetired(i.Config.Keys.Signer(i.now()).ID()) {
 		return nil, i.retiredError()
@@ -203,5 +201,5 @@ func (i *Issuer) signer(issued, valid rescind.Millis) (*signing.Key, error) {
 // nextSigner is signer for a session that is to begin now.
 func (i *Issuer) nextSigner() (*signing.Key, error) { return i.signer(i.now(), i.now().Add(MaxAhead)) }
 
-// now is what the clock shows.
+// now returns the current time.
 func (i *Issuer) now() rescind.Millis { return rescind.MillisOf(i.Config.Now()) }

@@ -14,7 +14,7 @@ import (
 	"rescind/token/internal/names"
 )
 
-// scopeClaim is what a session may do, parted by blanks (RFC 9068 section 2.2.3).
+// scopeClaim holds a session's scopes, separated by spaces (RFC 9068 section 2.2.3).
 const scopeClaim = "scope"
 
 // RefreshOptions has the fields of issuer.RefreshOptions, which describes them.
@@ -29,7 +29,7 @@ type RefreshOptions struct {
 	Claims                  func(ctx context.Context, refreshToken *Verified) (map[string]any, error)
 }
 
-// mayUse returns nil if the options let a token be used that was issued to owner.
+// mayUse returns nil if o allows the use of a token that was issued to the client owner.
 func (i *Issuer) mayUse(o *RefreshOptions, owner string) error {
 	if o.ClientID != "" && owner != "" && o.ClientID != owner {
 		return i.tokens.Refuse(problem.ErrOtherClient, "client", "the refresh token was issued to another client")
@@ -40,8 +40,8 @@ func (i *Issuer) mayUse(o *RefreshOptions, owner string) error {
 	return o.MayUse(owner)
 }
 
-// change gives s what o asks for, and binds it to key unless that is "". An access token that
-// differs from that of another refresh by the same token has another jti: two tokens are never called the same.
+// change applies the claims, scope and audience of o to s, and binds s to key unless key is "". It derives the access
+// token's jti from these changes, so that two different tokens never share a jti.
 func (i *Issuer) change(ctx context.Context, o *RefreshOptions, v *Verified, s *session, key string) error {
 	var claims map[string]any
 	if o.Claims != nil {
@@ -104,16 +104,16 @@ func (s *session) add(claims map[string]any) error {
 	return nil
 }
 
-// scope returns what s may do.
+// scope returns the scope claim of s.
 func (s *session) scope() string {
 	var scope string
 	if json.Unmarshal(s.extra[scopeClaim], &scope) != nil {
-		return "" // none, or of a form that only its APIs know
+		return "" // the claim is absent or not a string
 	}
 	return scope
 }
 
-// distinct returns each of list once.
+// distinct returns list sorted and without duplicates.
 func distinct(list []string) []string { return slices.Compact(slices.Sorted(slices.Values(list))) }
 
 func (i *Issuer) narrowScope(s *session, asked string) error {
@@ -129,8 +129,7 @@ func (i *Issuer) narrowScope(s *session, asked string) error {
 	return nil
 }
 
-// accessClaims returns the claims of the access token that the caller of a login or a refresh
-// has chosen.
+// accessClaims returns the application's claims for the next access token, with its narrowed scope.
 func (s *session) accessClaims() map[string]jsontext.Value {
 	if s.accessScope == "" {
 		return s.extra

@@ -40,7 +40,7 @@ func (i *Issuer) RefreshWith(ctx context.Context, refreshToken string, o Refresh
 	return i.rotate(ctx, v, key, o)
 }
 
-// verifyRefresh judges everything about a refresh token but its revocation.
+// verifyRefresh runs all checks of a refresh token except the revocation check.
 func (i *Issuer) verifyRefresh(raw string) (*Verified, error) {
 	v, err := i.tokens.Inspect(raw, names.Refresh)
 	if err != nil {
@@ -49,10 +49,10 @@ func (i *Issuer) verifyRefresh(raw string) (*Verified, error) {
 	if v.Type != names.Refresh {
 		return nil, i.tokens.Refuse(problem.ErrType, "type", "the token is not a refresh token")
 	}
-	return v, nil // its use is recorded as its revocation, which rotate looks up
+	return v, nil // a use is recorded as a revocation, which checkUse looks up
 }
 
-// rotate does what Refresh says. The caller has acquired the token.
+// rotate exchanges the refresh token v for the next pair. The caller must have acquired v.
 func (i *Issuer) rotate(ctx context.Context, v *Verified, key string, o RefreshOptions) (Pair, error) {
 	s, err := i.resume(v)
 	if err != nil {
@@ -73,14 +73,14 @@ func (i *Issuer) rotate(ctx context.Context, v *Verified, key string, o RefreshO
 		i.retried.Add(1)
 		return i.renewed(next, s)
 	}
-	if err := i.useUp(ctx, v, s); err != nil {
+	if err := i.consume(ctx, v, s); err != nil {
 		return Pair{}, err
 	}
 	i.refreshed.Add(1)
 	return next, nil
 }
 
-// successor returns the next tokens of s, the same ones for the same date.
+// successor mints the next tokens of s. The same issue time yields the same tokens.
 func (i *Issuer) successor(s session) (Pair, error) {
 	key, err := i.signer(s.issued, s.valid())
 	if err != nil {
@@ -89,8 +89,8 @@ func (i *Issuer) successor(s session) (Pair, error) {
 	return i.mint(s, key)
 }
 
-// renewed returns p, which a retry gets, as it is within the grace, and later with an access
-// token that begins now: the first may have expired on its way.
+// renewed returns the pair for a retried refresh. Within the grace period that is p. Later it has a new access token,
+// because the first one may have expired in the meantime.
 func (i *Issuer) renewed(p Pair, s session) (Pair, error) {
 	if i.inGrace(s.issued) {
 		return p, nil
@@ -104,17 +104,16 @@ func (i *Issuer) renewed(p Pair, s session) (Pair, error) {
 	return now, nil
 }
 
-// useUpWithin bounds the using up of a refresh token.
-const useUpWithin = 5 * time.Second
+// consumeTimeout limits the time for consuming a refresh token.
+const consumeTimeout = 5 * time.Second
 
-// useUp claims v and records its use as of s. Once begun it is not cut short because
-// the client has hung up: a claim without a revocation would keep everybody from
-// refreshing.
-func (i *Issuer) useUp(ctx context.Context, v *Verified, s session) error {
+// consume claims v and records that it was used at s.issued. Once begun, it ignores the cancellation of ctx, because a
+// claim without a recorded use would block the refresh on other nodes.
+func (i *Issuer) consume(ctx context.Context, v *Verified, s session) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("issuer: consuming the refresh token: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), useUpWithin)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), consumeTimeout)
 	defer cancel()
 	if err := i.claim(ctx, v); err != nil {
 		return err
@@ -153,10 +152,10 @@ func (i *Issuer) Acquire(ctx context.Context, id string) (release func(), err er
 	}
 }
 
-// acquireSubject waits until nobody else on this node ends other sessions of subject for
-// a new one: of two at once, the later ends the earlier.
+// acquireSubject waits until no other request on this node is ending the other sessions of subject. Of two concurrent
+// requests, the later one then ends the session of the earlier.
 func (i *Issuer) acquireSubject(ctx context.Context, subject string) (release func(), err error) {
-	return i.Acquire(ctx, "\x00"+subject) // no jti begins so
+	return i.Acquire(ctx, "\x00"+subject) // no jti contains NUL
 }
 
 func (i *Issuer) release(id string, done chan struct{}) {
@@ -166,8 +165,8 @@ func (i *Issuer) release(id string, done chan struct{}) {
 	close(done)
 }
 
-// checkUse refuses a refresh token whose session has ended or that is being
-// reused. For a retry it dates s to the first use, and returns when that was.
+// checkUse refuses a refresh token that is being reused or whose session has ended. For a retry, it sets s.issued to
+// the time of the first use and returns that time.
 func (i *Issuer) checkUse(ctx context.Context, v *Verified, s *session) (used rescind.Millis, err error) {
 	if err := i.tokens.VerdictError(i.check(i.family(v, s))); err != nil {
 		if i.endIsUnconfirmed(v) && i.isReused(v, s, i.lastUse(v.Token.ID, s)) {
@@ -195,8 +194,8 @@ func (i *Issuer) checkByID(v *Verified, ids ...string) error {
 	return i.tokens.VerdictError(i.check(all))
 }
 
-// mayRetry reports whether a refresh token that was used then may be presented again,
-// as long as its successor is unused.
+// mayRetry reports whether a refresh token that was first used at used may be presented again, provided that its
+// successor is unused.
 func (i *Issuer) mayRetry(used rescind.Millis) bool {
 	return i.Config.RetryGrace >= 0 && (!i.Config.RetryInGraceOnly || i.inGrace(used))
 }
@@ -215,8 +214,8 @@ func (i *Issuer) family(v *Verified, s *session) []rescind.Token {
 	return all
 }
 
-// lastUse returns when the refresh token of s called id was used, or 0. The Checker only
-// answers yes or no, which is monotone in the time, so a binary search finds it.
+// lastUse returns when the refresh token of s with the given jti was used, or 0. The Checker answers only yes or no,
+// but its answer is monotonic in the issue time, so a binary search finds the time.
 func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
 	use := rescind.Token{Issuer: i.Config.Issuer, ID: derivedID("refresh use", id)}
 	from := s.valid()
@@ -230,8 +229,8 @@ func (i *Issuer) lastUse(id string, s *session) rescind.Millis {
 	return unused - 1
 }
 
-// derivedID names what is recorded of the token called id for a purpose, apart from the
-// token itself: that is revoked by administrators alone. No jti has this form.
+// derivedID returns the ID of a record about id for the given purpose. It differs from id, so that only an
+// administrator's revocation names the token itself. No jti has this form.
 func derivedID(purpose, id string) string {
 	sum := sha256.Sum256([]byte(purpose + "\x00" + id))
 	return rescind.DerivedIDPrefix + base64.RawURLEncoding.EncodeToString(sum[:])
@@ -281,9 +280,8 @@ func (i *Issuer) endIsUnconfirmed(v *Verified) bool {
 	})
 }
 
-// revoke makes r durable here. Fewer acknowledgements than asked for are no
-// failure: the revocation stands and goes on spreading, and the client would
-// lose its session over it.
+// revoke stores r durably. Missing acknowledgements are not an error: the revocation is in effect and keeps
+// propagating, and an error would cost the client its session.
 func (i *Issuer) revoke(ctx context.Context, r rescind.Revocation) error {
 	_, err := i.Config.Revoker.Revoke(ctx, r, i.Config.Ack)
 	if logout.Stored(err) {
@@ -320,9 +318,8 @@ func (i *Issuer) resume(v *Verified) (session, error) {
 	return s, nil
 }
 
-// successorID returns the jti of the token of type typ that replaces the refresh token
-// called id. It depends on nothing else, so that the copies of a token that two nodes
-// have signed at a rotation of the keys have one successor.
+// successorID returns the jti of the token of type typ that replaces the refresh token with the jti id. It depends on
+// nothing else, so that two copies of a token, signed by different nodes during a key rotation, have one successor.
 //
 // The hash needs no secret: a jti grants nothing, and whoever can compute the next one already holds this token.
 func successorID(typ, id string) string {
@@ -330,7 +327,7 @@ func successorID(typ, id string) string {
 	return base32.StdEncoding.EncodeToString(sum[:])[:26] // 130 bits, like rand.Text
 }
 
-// sessionClaims are those that only a refresh reads.
+// sessionClaims holds the claims that only a refresh reads.
 type sessionClaims struct {
 	authTime, sessionIssued rescind.Millis
 	clientSession           bool

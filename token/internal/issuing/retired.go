@@ -10,12 +10,12 @@ import (
 	"rescind/internal/problem"
 )
 
-// RetireAfter is how long after a key was replaced the cluster is told so. A key file has
-// reached every healthy node by then, and verifiers accept the old key for as long again.
+// RetireAfter is how long after a key is replaced its retirement is recorded in the cluster. By then the key file has
+// reached every healthy node, and verifiers accept the old key for as long again.
 const RetireAfter = 5 * time.Minute
 
-// retirement names the record which says that the key called kid no longer signs. It is apart
-// from the issuer's own records, so that no revocation of the issuer looks like it.
+// retirement returns the key of the record that marks kid as retired. The record has an issuer of its own, so that a
+// revocation of the real issuer does not look like a retirement.
 func (i *Issuer) retirement(kid string) rescind.Key {
 	return rescind.Key{Scope: rescind.ScopeJTI, Issuer: "urn:rescind:retired-key", ID: derivedID(i.Config.Issuer, kid)}
 }
@@ -40,7 +40,7 @@ func (i *Issuer) RetireKeys(ctx context.Context) error {
 		}
 	}
 	if own := i.Config.Keys.Signer(now).ID(); i.isRetired(own) {
-		// The others drop the key one day, and would not renew the record then.
+		// The other nodes eventually drop the key and stop renewing the record, so this node renews it.
 		return errors.Join(i.retiredError(), i.revoke(ctx, rescind.Revocation{Key: i.retirement(own)}))
 	}
 	return nil

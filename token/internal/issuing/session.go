@@ -77,26 +77,26 @@ func (i *Issuer) OldPasswordExcept(
 		last.ID = name.ID
 		before = append(before, last)
 	}
-	// Nobody looks this one up. It is there to be acknowledged: any of the others may repeat a
-	// record of an earlier change, and would be answered with the receipt of that.
+	// No check looks up this last record. It exists to be acknowledged: any of the others may repeat a record of an
+	// earlier password change, and would get that change's receipt.
 	last.ID = except.ID + "." + session
 	return last, before, nil
 }
 
-// exception is the look-up that says up to when all but one session of subject have been ended.
+// exception returns the lookup whose cutoff is the last time that all but one session of subject were ended.
 func (i *Issuer) exception(subject string) rescind.Token {
 	return rescind.Token{Issuer: i.Config.Issuer, ID: names.ExceptID(subject)}
 }
 
-// changedAt returns what the clock that is furthest ahead of all nodes' showed at at, as far as
-// a revocation may reach. The zero time covers every login of subject until now.
+// changedAt converts at to the time of the fastest clock in the cluster, limited to how far ahead a revocation may
+// reach. If at is zero, the result covers every login of subject so far.
 func (i *Issuer) changedAt(subject string, at time.Time) time.Time {
 	if at.IsZero() {
 		return latest(i.nextLogin(subject).Time(), i.latest().Truncate(time.Millisecond))
 	}
 	now := i.Config.Now()
-	// An at in the future gets the offset too, but only as far as leaves a date for the next login.
+	// A future at gets the offset too, but only as much as leaves an issue time for the next login.
 	limit := latest(i.latest(), now.Add(MaxAhead-time.Second))
 	ahead := min(i.ahead(), max(0, limit.Sub(at)))
-	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round it up
+	return at.Add(ahead).Truncate(time.Millisecond) // as sessions are dated; a revocation would round up
 }

@@ -10,15 +10,14 @@ import (
 	"rescind"
 )
 
-// claim is what is remembered of one refresh token and StrictRefresh.
+// claim records when StrictRefresh first answered for a refresh token, and when that token expires.
 type claim struct{ since, expires time.Time }
 
-// SweepClaims is how many claims there are before those of expired tokens are
-// looked for: claims that were not settled at once are few.
+// SweepClaims is the number of claims at which those of expired tokens are removed. Most claims are settled
+// immediately, so the maps are usually smaller.
 const SweepClaims = 256
 
-// claim asks StrictRefresh, if there is one, whether v may be used up here. The
-// caller has acquired v.
+// claim asks StrictRefresh, if it is set, whether this node may consume v. The caller must have acquired v.
 func (i *Issuer) claim(ctx context.Context, v *Verified) error {
 	if i.Config.StrictRefresh == nil || i.hasClaimed(v) {
 		return nil
@@ -49,8 +48,7 @@ func (i *Issuer) hasClaimed(v *Verified) bool {
 	return ok
 }
 
-// remember puts v into one of the two maps of claims and returns since when it
-// has been there.
+// remember adds v to claims, which is i.claimed or i.contested, and returns when v was first added.
 func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -66,8 +64,7 @@ func (i *Issuer) remember(claims map[string]claim, v *Verified) (since time.Time
 	return c.since
 }
 
-// unclaim forgets a claim that has served: from here on the revocation of the
-// used token tells.
+// unclaim removes the claim on v. From then on, a revocation record shows that v was used.
 func (i *Issuer) unclaim(v *Verified) {
 	i.mu.Lock()
 	defer i.mu.Unlock()

@@ -8,20 +8,20 @@ import (
 	"rescind"
 )
 
-// To end all sessions of a subject but one, of which only the sid is known, must not take a record
-// that says "not revoked": a node that got it late would call a token valid that it had refused.
-// So the sessions of a subject are parted in two by each of the first bits of the hash of their
-// sid, and for each bit the half is revoked that the one session is not in. Every other session
-// is in one of these halves, but for one in 2^halvings. This is the subset cover of broadcast
-// encryption (Fiat and Naor, 1993). All of these records compare with auth_time.
+// halvings is the number of records that end all sessions of a subject except one, of which only the sid is known. A
+// record that says "not revoked" cannot do that: a node that received it late would accept a token that it had refused.
+// Instead, each of the first halvings bits of the hash of the sid splits the subject's sessions in two, and for each
+// bit the half without the surviving session is revoked. Any other session is in a revoked half, except with a
+// probability of 2^-halvings. This is the subset cover of broadcast encryption (Fiat and Naor, 1993). All of these
+// records are compared with auth_time.
 const halvings = 32
 
-// ExceptID names the record which says that halves of the subject's sessions are revoked. It
-// refuses nothing itself, and saves all other subjects the look-ups.
+// ExceptID names the record that marks a subject as having revoked halves. It refuses no token by itself, and spares
+// all other subjects the lookups of the halves.
 func ExceptID(subject string) string { return derived("except\x00" + subject) }
 
-// Halves returns the names of the halves that session is in, or with others of those that it is
-// not in. Each is except, a look-up of ExceptID, under a longer ID.
+// Halves returns the lookups for the halves that contain session or, if others is set, for those that do not. Each is a
+// copy of except, the lookup of ExceptID, with a suffix on its ID.
 func Halves(except rescind.Token, session string, others bool) []rescind.Token {
 	sum := sha256.Sum256([]byte(session))
 	halves := slices.Repeat([]rescind.Token{except}, halvings)

@@ -1,5 +1,5 @@
-// Package names holds the words by which an issuer of this module and a verifier
-// understand each other: types of tokens, and claims that the issuer sets itself.
+// Package names holds the names that this module's issuer and verifier share: token types, the claims that the issuer
+// sets itself, and derived revocation IDs.
 package names
 
 import (
@@ -23,50 +23,49 @@ const (
 	GlobalRevocation = "global-token-revocation+jwt" // draft-parecki-oauth-global-token-revocation
 )
 
-// NormalType gives media types their one spelling: they ignore case, and
-// "application/" may be left out (RFC 7515 section 4.1.9).
+// NormalType returns the canonical spelling of a media type. Media types ignore case, and "application/" may be left
+// out (RFC 7515 section 4.1.9).
 func NormalType(typ string) string {
 	return strings.TrimPrefix(strings.ToLower(typ), "application/")
 }
 
 // Private claims of our issuers, with collision-resistant names (RFC 7519 section 2).
 const (
-	// SessionIssued is the later instant that revocations compare with, of a session
-	// that has ended others of its subject, or is dated ahead of the clock.
+	// SessionIssued replaces the login time in comparisons with revocations. A session has it if it has ended other
+	// sessions of its subject, or is dated ahead of the clock.
 	SessionIssued = "urn:rescind:session_iat"
 
 	// ClientSession marks the only session of a subject at a client.
 	ClientSession = "urn:rescind:client_session"
 
-	// SessionAudience is whom the access tokens of a session are for, in its refresh
-	// tokens, where the login has said so. In a one-time token, the claim names the audiences that may consume the
-	// token.
+	// SessionAudience, in a refresh token, holds the audiences that the login chose for the session's access tokens. In
+	// a one-time token, it holds the audiences that may consume the token.
 	SessionAudience = "urn:rescind:aud"
 )
 
-// Claims are those that a verifier judges. An issuer sets them itself, and nobody else may.
+// Claims lists the claims that a verifier checks. The issuer sets them itself, and applications must not.
 var Claims = []string{
 	"iss", "sub", "aud", "exp", "nbf", "iat", "jti", "sid", "client_id", "azp", "auth_time",
 	SessionIssued, ClientSession, SessionAudience,
 }
 
-// ClientSessionID names the only session of a subject at a client, whichever it is: its
-// tokens can be revoked by that, too. It has the form of a derived ID, which no jti can
-// have.
+// ClientSessionID returns the ID that revokes a subject's OnePerClient sessions at a client, whatever their sid. It has
+// the form of a derived ID, which no jti can have.
 func ClientSessionID(subject, clientID string) string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(len(subject))) // "a"+"bc" is not "ab"+"c"
 	return derived(string(append(append(b, subject...), clientID...)))
 }
 
-// LoginsID names what subject has authenticated for, by the time of that: a session that
-// is dated later than its login can be revoked by that, too.
+// LoginsID returns the ID that revokes a subject's sessions by their login time. It reaches sessions that are dated
+// later than their login.
 func LoginsID(subject string) string { return derived("logins\x00" + subject) }
 
 // ClientDatesID names the latest date of subject's sessions under ClientSessionID, at any client.
 // Its record refuses no token. To end all other sessions, an issuer must choose a cutoff that covers that date.
 func ClientDatesID(subject string) string { return derived("client dates\x00" + subject) }
 
-// ProofID names a DPoP proof, which counts once: a jti is unique among those of one key.
+// ProofID returns the ID under which a DPoP proof is consumed. It includes the key, because a jti is unique only among
+// the proofs of one key.
 func ProofID(thumbprint, jti string) string { return derived("proof\x00" + thumbprint + "\x00" + jti) }
 
 func derived(name string) string {

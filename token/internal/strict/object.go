@@ -13,11 +13,11 @@ import (
 // MaxKeyIDLen bounds a kid, in bytes.
 const MaxKeyIDLen = 128
 
-// ErrJSON stands for every way in which JSON can be unacceptable; what exactly
-// is wrong is not told, since the text comes from an unknown sender.
+// ErrJSON is the error for all unacceptable JSON. It gives no details, because the input comes from an unauthenticated
+// client.
 var ErrJSON = errors.New("not acceptable JSON")
 
-// reader pairs a decoder with its buffer, so that both can be used again.
+// reader pairs a decoder with its buffer, so that both can be reused.
 type reader struct {
 	dec jsontext.Decoder
 	buf bytes.Buffer
@@ -64,8 +64,8 @@ func ReadObject(raw []byte, maxDepth int, known []string, member func(name strin
 	return nil
 }
 
-// CaseVariant reports whether name is a known name in other letters, such as
-// JTI or is\u017f: other libraries would take it for the known one.
+// CaseVariant reports whether name differs from a known name only by case folding, such as JTI or is\u017f. Other
+// libraries would treat it as the known name.
 func CaseVariant(name string, known []string) bool {
 	for _, k := range known {
 		if name == k {
@@ -80,8 +80,8 @@ func CaseVariant(name string, known []string) bool {
 	return false
 }
 
-// tooDeep reports whether JSON nests deeper than limit. Of anything else it may
-// report either; that is refused later.
+// tooDeep reports whether raw nests deeper than limit. The result is arbitrary for invalid JSON, which the decoder
+// refuses later.
 func tooDeep(raw []byte, limit int) bool {
 	depth, inString := 0, false
 	for i := 0; i < len(raw); i++ {
