@@ -31,13 +31,13 @@ func (g *ackGate) isOpen(now time.Duration) bool {
 	if g.witnessed {
 		return !slices.ContainsFunc(g.unaware, func(p *peer) bool { return g.remains(now, p) })
 	}
-	return !slices.ContainsFunc(g.peers.all(), func(p *peer) bool { return dependsOnEchoes(p) && !p.removed })
+	return !slices.ContainsFunc(g.peers.all(), func(p *peer) bool { return dependsOnEchoes(p) && !p.liveness.isRemoved() })
 }
 
 // observeWitness records that p is a witness: p has confirmed a heartbeat of this node, and includes this node in its
 // staleness bound.
 func (g *ackGate) observeWitness(p *peer) {
-	p.witness = true
+	p.isWitness = true
 	g.witnessed, g.unaware = true, nil
 }
 
@@ -45,11 +45,11 @@ func (g *ackGate) observeWitness(p *peer) {
 // this node in its staleness bound. The remaining peers may never learn of this node. Acknowledging resumes when there
 // is a new witness, or when none of those peers is on the member list any more.
 func (g *ackGate) peerLeft(now time.Duration, p *peer) {
-	if !p.witness {
+	if !p.isWitness {
 		return
 	}
 	remaining := slices.DeleteFunc(slices.Clone(g.peers.all()), func(q *peer) bool { return !g.remains(now, q) })
-	if !slices.ContainsFunc(remaining, func(q *peer) bool { return q.witness }) {
+	if !slices.ContainsFunc(remaining, func(q *peer) bool { return q.isWitness }) {
 		g.unaware = remaining
 	}
 }
@@ -61,6 +61,6 @@ func (g *ackGate) remains(now time.Duration, p *peer) bool {
 // dependsOnEchoes reports whether p is known to exist, has not left, and derives its staleness bound from heartbeats
 // rather than from a shared log.
 func dependsOnEchoes(p *peer) bool {
-	exists := p.epochConfirmed || p.admitted
-	return exists && !p.logged && !p.left
+	exists := p.current.claims.confirmsEpoch() || p.admission.isAdmitted()
+	return exists && !p.usesSharedLog() && !p.hasLeft()
 }

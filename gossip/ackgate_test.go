@@ -16,11 +16,12 @@ func TestAckGateNeedsAWitness(t *testing.T) {
 	}
 	witness, other := peers.add(0, 1, false), peers.add(0, 2, false)
 	expect("with peers that may be invented", 0, true)
-	witness.admitted, other.admitted = true, true
+	witness.admission.admit()
+	other.admission.admit()
 	expect("before an echo", 0, false)
 	gate.observeWitness(witness)
 	expect("after an echo", 0, true)
-	witness.left = true
+	witness.current.departure.record(nil)
 	gate.peerLeft(0, witness)
 	expect("after the only witness left", 0, false)
 	expect("once the other peer is not listed", 2*time.Hour, true)

@@ -257,7 +257,7 @@ func (a *antiEntropy) isDue(now time.Duration) bool {
 		return true
 	}
 	canVerify := func(p *peer) bool {
-		return p.antiEntropy.repairedByThirdParty && p.isDirectlyReachable(now) && p.echoes
+		return p.antiEntropy.repairedByThirdParty && p.isDirectlyReachable(now) && p.hasEchoed()
 	}
 	return now >= a.round.deadline && (a.lastSource != 0 || slices.ContainsFunc(a.peers.all(), canVerify))
 }
@@ -296,7 +296,7 @@ func (a *antiEntropy) startRound(now time.Duration, p *peer) {
 // snapshot is already closing that gap.
 func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 	for _, p := range a.peers.all() {
-		suitable := p.alive(now) && p.echoes && (a.isCatchingUp() || a.isLevelWith(now, p))
+		suitable := p.alive(now) && p.hasEchoed() && (a.isCatchingUp() || a.isLevelWith(now, p))
 		if suitable && (best == nil || a.prefers(now, p, best)) {
 			best = p
 		}
@@ -306,9 +306,8 @@ func (a *antiEntropy) choosePeer(now time.Duration) (best *peer) {
 
 // isLevelWith reports whether neither this node nor p is known to be behind the other.
 func (a *antiEntropy) isLevelWith(now time.Duration, p *peer) bool {
-	holdsTheirs := p.hasPriorEpochs && p.received >= p.head
-	holdsOurs := p.acked+maxBatch >= a.commits.durable() && !a.snapshot.isServing(now, p)
-	return holdsTheirs && holdsOurs
+	holdsOurs := p.current.vector.ackedUpTo()+maxBatch >= a.commits.durable() && !a.snapshot.isServing(now, p)
+	return p.current.stream.holdsToHead() && holdsOurs
 }
 
 // prefers reports whether p is a better anti-entropy partner than q. The caller ensures that q.origin < p.origin. The
@@ -316,8 +315,8 @@ func (a *antiEntropy) isLevelWith(now time.Duration, p *peer) bool {
 func (a *antiEntropy) prefers(now time.Duration, p, q *peer) bool {
 	isDemoted := func(p *peer) bool { return now < p.antiEntropy.demotedUntil }
 	switch {
-	case a.verifying && p.synced != q.synced:
-		return p.synced
+	case a.verifying && p.isSynced() != q.isSynced():
+		return p.isSynced()
 	case isDemoted(p) != isDemoted(q):
 		return isDemoted(q)
 	case (p.origin == a.lastSource) != (q.origin == a.lastSource):
@@ -419,7 +418,7 @@ func (a *antiEntropy) compared(now time.Duration, s Comparison, o Outcome) {
 // In that case, a higher count at the peer is no reason for this node to download a snapshot.
 func (a *antiEntropy) mayCountExpired(s Comparison) bool {
 	p := a.peers.get(s.with)
-	starting := p != nil && !p.synced
+	starting := p != nil && !p.isSynced()
 	return starting && a.caughtUp() && !s.isInitiator()
 }
 

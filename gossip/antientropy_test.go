@@ -12,7 +12,7 @@ func verifying(t *testing.T) (*Core, Comparison) {
 	t.Helper()
 	c := withPeers(1, 2)
 	for _, p := range c.peers.all() {
-		p.echoes = true
+		p.current.echo.record(echo{}, false)
 	}
 	c.antiEntropy.snapshotInstalled(machineTime, 1)
 	c.antiEntropy.tick(machineTime)

@@ -173,7 +173,7 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 	case *Batch:
 		c.stepRecords(p, m.Epoch, b.First, b.Head, b.Records, c.auth.verifyBatchMAC(p, m, b))
 	case *Ack:
-		if m.Epoch == p.epoch {
+		if m.Epoch == p.epoch() {
 			c.stepAck(p, b.At, b.Roll)
 		}
 	case *RangeRequest:
@@ -193,7 +193,7 @@ func (c *Core) stepUnsigned(now time.Duration, m Message, fresh bool) {
 			c.matchedPeer(now, p)
 		}
 	case *Supply:
-		if fresh || p.echoes {
+		if fresh || p.hasEchoed() {
 			c.antiEntropy.stepSupply(b)
 		}
 	case *Full:
@@ -217,33 +217,30 @@ func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
 // revocation is harmless. They advance the watermark only if their sequence numbers are trusted and belong to p's
 // current epoch.
 func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind.Record, trusted bool) {
-	current := trusted && epoch == p.epoch
-	if current && !p.reaches(max(head, first+uint64(len(records)))) {
+	current := trusted && epoch == p.epoch()
+	s := &p.current.stream
+	if current && !s.reaches(max(head, first+uint64(len(records)))) {
 		c.refused.Numbers++
 		c.out.apply(records)
 		return
 	}
-	held := p.past
-	if epoch == p.epoch {
-		held = p.at()
-	}
-	if !current && !held.Before(Position{Epoch: epoch, Seq: first + uint64(len(records)) - 1}) {
+	if !current && p.watermarks.hasReceived(Position{Epoch: epoch, Seq: first + uint64(len(records)) - 1}) {
 		return // A replay of records that are already held must not cause another write.
 	}
 	switch {
-	case current && p.logged:
-		c.out.apply(p.add(first, records))
-	case c.commits.isFull(), p.logged && epoch == p.epoch:
+	case current && p.usesSharedLog():
+		c.out.apply(s.add(first, records))
+	case c.commits.isFull(), p.usesSharedLog() && epoch == p.epoch():
 		c.out.apply(records)
 	default:
 		if current {
-			records = p.add(first, records)
+			records = s.add(first, records)
 		}
 		c.out.applyShared(records)
 		c.commits.add(records)
 	}
 	if current {
-		p.head, p.stated = max(p.head, head), max(p.stated, head)
+		s.raiseHead(head)
 	}
 }
 
@@ -253,8 +250,7 @@ func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
 	if at.Epoch != c.cfg.Epoch || at.Seq > c.own.received {
 		return
 	}
-	if c.membership.observeAck(p, at.Seq, r) && at.Seq > p.acked {
-		p.acked = at.Seq
+	if c.membership.observeAck(p, at.Seq, r) && p.current.vector.recordAck(at.Seq) {
 		c.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: at.Seq})
 	}
 }
@@ -297,7 +293,7 @@ func (c *Core) matchedPeer(now time.Duration, p *peer) {
 	if c.readiness.hasCaughtUp() || !c.membership.catchesUpByAntiEntropy() {
 		return
 	}
-	canVouch := p.synced && p.echoes && p.alive(now)
+	canVouch := p.isSynced() && p.hasEchoed() && p.alive(now)
 	if canVouch && !c.wall.isOff(now) && !c.awaitsPeer(now) {
 		c.readiness.markCaughtUp()
 	}

@@ -69,6 +69,7 @@
 //	snapshot.go     snapshotTransfer  downloads and serves the whole set
 //	antientropy.go  antiEntropy       schedules and runs rounds; reconcile.go computes one step
 //	batchsize.go    adaptiveBatchSize adapts message sizes to the path to one peer
+//	peer.go         peer              holds the state for one peer; each peer_*.go file owns one part of it
 //	peertable.go    peerTable         holds the peers, and the tombstones of former peers
 //	heartbeat.go    heartbeater       sends and processes heartbeats; staleness.go derives the bound
 //	relay.go        heartbeatRelay    forwards heartbeats around broken links

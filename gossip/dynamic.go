@@ -61,15 +61,6 @@ func newDynamicMembership(c *Core) *dynamicMembership {
 	}
 }
 
-// hasEnded reports whether p has left and all of its records are stored here. Such a stream cannot grow, so the
-// staleness bound does not depend on it, and periodic heartbeats may omit it.
-func (p *peer) hasEnded() bool {
-	if !p.left || !p.holdsToHead() {
-		return false
-	}
-	return p.logged || !p.committed.Before(Position{Epoch: p.epoch, Seq: p.head})
-}
-
 func (d *dynamicMembership) accepts(time.Duration, *peer, Message) bool { return true }
 
 // admit adds a peer for o, which has sent a signed message, or returns nil if the cluster is full. If the peer table is
@@ -82,7 +73,7 @@ func (d *dynamicMembership) admit(now time.Duration, o Origin) *peer {
 		return p
 	}
 	for _, p := range d.peers.all() {
-		if !p.isEstablished() && p.committed == (Position{}) && !p.isDirectlyReachable(now) {
+		if !p.isEstablished() && p.watermarks.stored() == (Position{}) && !p.isDirectlyReachable(now) {
 			d.peers.drop(p)
 			break
 		}
@@ -133,16 +124,18 @@ func (d *dynamicMembership) pruneUnreachable(now time.Duration) {
 		switch {
 		case p.isUnconfirmed(now):
 			d.peers.drop(p)
-		case now-p.heardAt > d.core.cfg.ForgetAfter:
+		case p.liveness.silence(now) > d.core.cfg.ForgetAfter:
 			// Even a peer that was removed from the member list stays in the peer table for Config.ForgetAfter. Otherwise the
 			// reports of other members would add the peer again.
 			silent = append(silent, p)
 		}
 	}
-	slices.SortStableFunc(silent, func(p, q *peer) int { return cmp.Compare(q.heardAt, p.heardAt) })
+	slices.SortStableFunc(silent, func(p, q *peer) int {
+		return cmp.Compare(q.liveness.lastHeard(), p.liveness.lastHeard())
+	})
 	for i, p := range silent {
-		isDue := i >= maxForgotten || d.peers.isObsolete(now, p.heardAt)
-		awaitsCommit := p.stored.Fate < Forgotten && p.committed.Epoch > 0 && !p.logged
+		isDue := i >= maxForgotten || d.peers.isObsolete(now, p.liveness.lastHeard())
+		awaitsCommit := p.stored.Fate < Forgotten && p.watermarks.isStored() && !p.usesSharedLog()
 		if isDue && !awaitsCommit {
 			d.peers.retire(now, p)
 		}
@@ -155,21 +148,23 @@ func (d *dynamicMembership) pruneEnded(now time.Duration) {
 	var lingering []*peer
 	for _, p := range d.peers.all() {
 		if !p.hasEnded() {
-			p.dynamic.endedAt = 0
+			p.current.dynamic.endedAt = 0
 			continue
 		}
-		p.dynamic.endedAt = cmp.Or(p.dynamic.endedAt, now)
+		p.current.dynamic.endedAt = cmp.Or(p.current.dynamic.endedAt, now)
 		lingering = append(lingering, p)
 	}
-	slices.SortStableFunc(lingering, func(p, q *peer) int { return cmp.Compare(q.dynamic.endedAt, p.dynamic.endedAt) })
+	slices.SortStableFunc(lingering, func(p, q *peer) int {
+		return cmp.Compare(q.current.dynamic.endedAt, p.current.dynamic.endedAt)
+	})
 	for i, p := range lingering {
 		switch {
-		case p.logged:
+		case p.usesSharedLog():
 			// p uses the shared log, so p gets no tombstone. Only p's entry in the peer table shows that p has left.
 			if i >= maxDeparted {
 				d.peers.retire(now, p)
 			}
-		case p.stored.Fate == Left && (i >= maxLinger || now-p.dynamic.endedAt >= lingerFor):
+		case p.stored.Fate == Left && (i >= maxLinger || now-p.current.dynamic.endedAt >= lingerFor):
 			d.peers.retire(now, p)
 		}
 	}
@@ -202,7 +197,7 @@ func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p)
 // not remember where those runs ended. Those members still hold the records, so anti-entropy finds them.
 func (d *dynamicMembership) observeOwnEntry(now time.Duration, p *peer) {
 	c := d.core
-	if !c.readiness.hasCaughtUp() && !d.rolledBack && c.previous.Before(p.matchOfOurPriorEpochs) {
+	if !c.readiness.hasCaughtUp() && !d.rolledBack && p.watermarks.isOursBeyond(c.previous) {
 		d.rolledBack = true
 		c.antiEntropy.requireVerification(now)
 	}
@@ -240,13 +235,13 @@ func formerOrigin(cfg *Config) []Answer {
 // admitted, p takes the place of its former origin, because p's new stream builds on all records that were acknowledged
 // under the former origin. retireFormer never removes an origin that has signed a heartbeat.
 func (d *dynamicMembership) retireFormer(now time.Duration, p *peer, b *Heartbeat) {
-	if !p.admitted {
+	if !p.admission.isAdmitted() {
 		return
 	}
 	for _, a := range slices.Concat(b.Answers, formerOrigin(&d.core.cfg)) {
 		q := d.peers.get(a.Origin)
-		neverSigned := q != nil && q.name == "" && !q.epochConfirmed
-		if a.Epoch == 0 && neverSigned && !q.removed {
+		neverSigned := q != nil && q.name == "" && !q.current.claims.confirmsEpoch()
+		if a.Epoch == 0 && neverSigned && !q.liveness.isRemoved() {
 			d.peers.remove(now, q)
 		}
 	}
@@ -276,14 +271,14 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 	}
 	heard, all := 0, true
 	for _, p := range d.peers.all() {
-		if !p.alive(now) || p.epoch == 0 {
+		if !p.alive(now) || p.epoch() == 0 {
 			continue
 		}
-		if p.heartbeatN == 0 && now-c.started >= knownByOthers {
+		if !p.current.claims.hasHeartbeat() && now-c.started >= knownByOthers {
 			continue // p is known only from other members' reports, so waiting for p is pointless
 		}
 		holds := d.holdsVectorOf(p)
-		if holds && p.synced && !p.lacksPriorEpochs() {
+		if holds && p.isSynced() && !p.current.vector.lacksPriorEpochs() {
 			return true
 		}
 		heard++
@@ -305,39 +300,20 @@ func (d *dynamicMembership) isCaughtUp(now time.Duration) bool {
 // receive this node's messages, or may announce records that no node has.
 func (c *Core) awaitsPeer(now time.Duration) bool {
 	return now-c.started < knownByOthers && slices.ContainsFunc(c.peers.all(), func(p *peer) bool {
-		lacks := !p.hasPriorEpochs || p.received < p.headAtFirstEcho
-		if p.left || p.heartbeatN == 0 {
+		lacks := !p.current.stream.holdsUpTo(p.current.echo.initialHead())
+		if p.hasLeft() || !p.current.claims.hasHeartbeat() {
 			// Even after p has left or restarted, this node waits for the records that p announced.
-			return p.met && lacks
+			return p.liveness.wasMet() && lacks
 		}
-		return p.isDirectlyReachable(now) && (!p.echoes || lacks)
+		return p.isDirectlyReachable(now) && (!p.hasEchoed() || lacks)
 	})
-}
-
-// lacksPriorEpochs reports whether p may be missing records from the earlier process runs of some live member. If so,
-// p's version vector may show fewer records than p once acknowledged.
-func (p *peer) lacksPriorEpochs() bool {
-	for _, v := range p.views {
-		isLive := !v.Left && v.Age < aliveWithin
-		if isLive && v.At.Epoch > 0 && !v.Based {
-			return true
-		}
-	}
-	return false
 }
 
 // holdsVectorOf reports whether three things are true: p has echoed (confirmed) one of this node's heartbeats, p has
 // sent its whole version vector, and this node holds every record that p's vector covers.
 func (d *dynamicMembership) holdsVectorOf(p *peer) bool {
-	if !p.bound.proven || !p.coverage.isFull() || d.core.previous.Before(p.matchOfOurPriorEpochs) {
-		return false
-	}
-	for _, v := range p.views {
-		if !d.peers.holds(v) {
-			return false
-		}
-	}
-	return true
+	holdsOurs := !p.watermarks.isOursBeyond(d.core.previous)
+	return p.bound.proven && holdsOurs && p.current.vector.isWhollyHeld(d.peers.holds)
 }
 
 func (d *dynamicMembership) catchesUpByAntiEntropy() bool { return d.namedElsewhere() == nil }
@@ -353,10 +329,10 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 		switch {
 		case !p.isMember(now):
 			uncovered = uncovered || p.isDirectlyReachable(now)
-		case p.removed, p.left && p.holdsToHead():
+		case p.liveness.isRemoved(), p.hasLeft() && p.current.stream.holdsToHead():
 			gone = true
 		case !d.peers.isListed(now, p):
-			uncovered = uncovered || !p.left && !p.logged
+			uncovered = uncovered || !p.hasLeft() && !p.usesSharedLog()
 		default:
 			counted++
 			asOf = min(asOf, p.bound.asOf)
@@ -377,12 +353,12 @@ func (d *dynamicMembership) restore(now time.Duration, o Origin, at Position, s 
 	if s.Fate == Left {
 		heardAt := now - s.silence(d.core.cfg.Confirmed)
 		d.peers.bury(o, tombstone{at: at, heardAt: heardAt, name: s.Name, left: true, leave: s.leave()})
-	} else if p := d.peers.restore(now, o, at, s); p != nil {
-		p.removed = s.Fate == Removed
+	} else if p := d.peers.restore(now, o, at, s); p != nil && s.Fate == Removed {
+		p.liveness.remove()
 	}
 }
 
-func (d *dynamicMembership) persists(p *peer) bool { return p.admitted || p.left }
+func (d *dynamicMembership) persists(p *peer) bool { return p.admission.isAdmitted() || p.hasLeft() }
 
 func (d *dynamicMembership) hasDeparted(p *peer) bool { return p.hasEnded() }
 
@@ -426,7 +402,7 @@ func (d *dynamicMembership) remove(now time.Duration, name string) error {
 	for _, p := range d.peers.all() {
 		switch {
 		case p.shown() != name && p.origin.String() != name:
-		case p.fromDisk || !p.alive(now):
+		case p.liveness.isGuessed() || !p.alive(now):
 			d.peers.remove(now, p)
 			err = nil
 		case err != nil:

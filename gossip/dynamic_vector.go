@@ -116,7 +116,7 @@ func (a *vectorAdvertiser) activeEntries(now time.Duration) []VectorEntry {
 // oweFullVector arranges for p to be sent this node's whole version vector. p was unreachable, so it may have missed a
 // member that joined and left in the meantime.
 func (a *vectorAdvertiser) oweFullVector(p *peer) {
-	p.dynamic.guideOwed = len(a.peers.all()) + len(a.peers.allDeparted())
+	p.current.dynamic.guideOwed = len(a.peers.all()) + len(a.peers.allDeparted())
 }
 
 // guide sends an extra heartbeat to peers that are joining or were unreachable. That heartbeat carries the next range
@@ -131,15 +131,15 @@ func (a *vectorAdvertiser) guide(now time.Duration) {
 	first := a.peers.rank(a.guided + 1)
 	for i := range peers {
 		p := peers[(first+i)%len(peers)]
-		if !p.alive(now) || p.synced && p.dynamic.guideOwed <= 0 {
+		if !p.alive(now) || p.isSynced() && p.current.dynamic.guideOwed <= 0 {
 			continue
 		}
 		if served++; served > maxGuided {
 			return // the next call continues with p
 		}
 		b := c.heartbeats.next(now)
-		p.dynamic.guideUpTo = a.fillRange(b, entries, p.dynamic.guideUpTo, c.cfg.HeartbeatViews)
-		p.dynamic.guideOwed -= len(b.Views)
+		p.current.dynamic.guideUpTo = a.fillRange(b, entries, p.current.dynamic.guideUpTo, c.cfg.HeartbeatViews)
+		p.current.dynamic.guideOwed -= len(b.Views)
 		a.guided = p.origin
 		c.out.sendTo(p.origin, b)
 	}
@@ -152,7 +152,7 @@ func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 		return
 	}
 	p := a.peers.get(v.Origin)
-	ended := p != nil && p.epoch >= v.At.Epoch && p.hasEnded()
+	ended := p != nil && p.epoch() >= v.At.Epoch && p.hasEnded()
 	omitted := ended && a.omitsEnded()
 	if a.peers.isOver(v.Origin, v.At) {
 		_, advertised := a.peers.findDeparted(v.Origin)

@@ -1,7 +1,6 @@
 package gossip
 
 import (
-	"maps"
 	"time"
 
 	"rescind/gossip/internal/wire"
@@ -30,6 +29,18 @@ type heartbeater struct {
 	olderUntil time.Duration // until when broadcasts use the older protocol version, see version.go
 }
 
+// peerHeartbeats is the heartbeater's state for one epoch of a peer.
+type peerHeartbeats struct {
+	// greet is true while this node still has to send the peer an immediate heartbeat. That heartbeat lets the two nodes
+	// echo each other within one round trip.
+	greet bool
+
+	// disputed is set only while the peer's epoch is in dispute: other nodes have reported a newer epoch than the peer
+	// states in its own heartbeats. The field identifies the latest of those heartbeats by its epoch and its heartbeat
+	// number. See heartbeater.answers.
+	disputed Position
+}
+
 // receivedHeartbeat is a heartbeat together with what this node knows about its age.
 type receivedHeartbeat struct {
 	*Heartbeat
@@ -53,6 +64,9 @@ func (h *heartbeater) sent() uint64 { return h.count }
 
 // sendBy makes the next periodic heartbeat due no later than the given time. If that time is 0, the next tick sends it.
 func (h *heartbeater) sendBy(at time.Duration) { h.nextAt = min(h.nextAt, at) }
+
+// peerRestarted arranges for p, which has started a new epoch, to be sent an immediate heartbeat.
+func (h *heartbeater) peerRestarted(p *peer) { p.current.heartbeats.greet = true }
 
 // tick sends the periodic heartbeat if it is due.
 func (h *heartbeater) tick(now time.Duration) {
@@ -150,17 +164,16 @@ func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh
 	}
 	switch b := m.Body.(type) {
 	case *Heartbeat:
-		if b.N > p.heartbeatN { // otherwise it is late or replayed
-			p.heartbeat = &m
-			h.stepHeartbeat(now, at, p, b)
+		if p.current.claims.isNewer(b) {
+			h.stepHeartbeat(now, at, p, &m, b)
 		}
 	case *Leave:
-		p.left, p.leave = true, &m
-		p.stateHead(b.Head)
+		p.current.departure.record(&m)
+		p.current.stream.stateHead(b.Head)
 		c.membership.peerLeft(p)
 	}
-	if p.greet && (fresh || p.echoes) {
-		p.greet = false
+	if p.current.heartbeats.greet && (fresh || p.hasEchoed()) {
+		p.current.heartbeats.greet = false
 		h.send(now, p.origin)
 	}
 	c.progressOf(now, p)
@@ -180,39 +193,37 @@ func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
 		p = h.core.membership.admit(now, o)
 	}
 	if p != nil {
-		p.heardAt = at
+		p.liveness = lastHeardAt(at)
 	}
 	return p
 }
 
 // stepHeartbeat processes the newest heartbeat of p's current epoch. The parameter at is the heartbeat's send time, as
 // estimated from the heartbeat's timestamp.
-func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartbeat) {
+func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, m *Message, beat *Heartbeat) {
 	c := h.core
 	b := receivedHeartbeat{Heartbeat: beat}
 	if b.sent, b.echoed = h.echoed(beat); b.echoed {
 		at = max(at, b.sent)
 		c.readiness.observeEcho()
-		p.left = p.left && p.leave != nil // p is alive, so undo a departure that p itself did not announce
+		p.current.departure.contradict()
 	}
 	if b.fresh = at == now; b.fresh {
 		c.readiness.observeMember(now)
-		if now-p.heardAt >= aliveWithin && p.heartbeatN > 0 {
+		if p.liveness.silence(now) >= aliveWithin && p.current.claims.hasHeartbeat() {
 			c.membership.peerResumed(p)
 		}
 	}
-	p.heardDirectly(now, at, b.echoed)
-	if !p.echoes {
-		p.headAtFirstEcho = max(p.headAtFirstEcho, b.Head)
-	}
-	if b.Synced && !p.synced {
+	p.liveness.heardDirectly(now, at, b.echoed)
+	p.current.echo.observeHead(b.Head)
+	if b.Synced && !p.isSynced() {
 		c.antiEntropy.peerCaughtUp(now, p)
 	}
 	p.name = b.Name
-	p.heartbeatN, p.synced = b.N, b.Synced
-	p.stateHead(b.Head)
+	p.current.claims.recordHeartbeat(m, beat)
+	p.current.stream.stateHead(b.Head)
 	if c.membership.trustsPrevious(beat) {
-		p.buildsOn(b.Previous)
+		p.watermarks.buildOn(b.Previous)
 	}
 	h.stepVector(now, at, p, b)
 	if b.isRecent() {
@@ -224,7 +235,7 @@ func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, beat *Heartb
 // stepVector processes the version vector of p's heartbeat.
 func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeartbeat) {
 	self := h.core.cfg.Origin
-	h.clearCoveredEntries(p, b.Heartbeat)
+	p.current.vector.beginHeartbeat(b.Heartbeat, h.peers.holds)
 	for _, v := range b.Views { // handle p's echo of this node first: without it, p cannot vouch for other nodes
 		if v.Origin == self {
 			h.stepEcho(now, p, v, b.Heartbeat)
@@ -233,67 +244,42 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 	overflowed := false
 	for _, v := range b.Views {
 		// Skip the sender's entry about itself if its epoch differs from the heartbeat's epoch.
-		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch {
+		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch() {
 			continue
 		}
 		report := aged(v, now-at)
 		finished := v.Left && h.peers.holds(v) // the origin has left, and this node holds all of its records
 		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, report)
 		if tracked && !finished {
-			overflowed = overflowed || !p.recordEntry(v)
+			overflowed = overflowed || !p.current.vector.record(v)
 		}
 		h.applyIndirectReport(now, p, report)
 		if b.fresh {
 			h.core.membership.observeEntry(v)
 		}
 	}
-	p.coverage.observe(b.Heartbeat, p.echoes)
+	p.current.vector.endHeartbeat(b.Heartbeat, p.hasEchoed(), overflowed)
 	if overflowed {
 		h.peers.countHidden()
-		p.coverage.invalidate()
 	}
-}
-
-// clearCoveredEntries prepares this node's copy of p's version vector for p's new heartbeat b. It deletes the entries
-// in the range of origins that b covers, because b replaces them.
-//
-// The exception is a heartbeat that omits the members that have left (b.Living). If an entry is missing from such a
-// heartbeat, p may still have the entry. In that case, an entry is deleted only if this node already holds the records
-// that the entry describes.
-func (h *heartbeater) clearCoveredEntries(p *peer, b *Heartbeat) {
-	if p.views == nil {
-		p.views = map[Origin]VectorEntry{}
-	}
-	maps.DeleteFunc(p.views, func(o Origin, v VectorEntry) bool {
-		return covers(b, o) && (!b.Living || h.peers.holds(v))
-	})
-}
-
-// recordEntry adds v to p's version vector, and reports whether there was capacity for it.
-func (p *peer) recordEntry(v VectorEntry) bool {
-	if _, known := p.views[v.Origin]; !known && len(p.views) >= wire.MaxVectorEntries {
-		return false
-	}
-	p.views[v.Origin] = v
-	return true
 }
 
 // stepEcho processes v, the entry about this node in p's heartbeat b. The entry states how many of this node's records
 // p has committed, and which heartbeat of this node p had last received.
 func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
 	c := h.core
-	p.matchOfOurPriorEpochs = priorEpochsIn(v, c.cfg.Epoch)
+	p.watermarks.observeOurs(priorEpochsIn(v, c.cfg.Epoch))
 	c.membership.observeOwnEntry(now, p)
 	sent, ok := h.sendTime(v.At.Epoch, v.Echo)
 	if !ok {
 		return
 	}
-	p.recordEcho(echo{head: b.Head, sent: sent}, v.Counts)
-	if v.Counts && !p.left {
+	p.current.echo.record(echo{head: b.Head, sent: sent}, v.Counts)
+	if v.Counts && !p.hasLeft() {
 		c.ackGate.observeWitness(p)
 	}
-	if !p.admitted {
-		p.admitted, p.greet = true, true // an immediate heartbeat tells p that this node counts it as a member
+	if p.admission.admit() {
+		p.current.heartbeats.greet = true // an immediate heartbeat tells p that this node counts it as a member
 	}
 	if v.Based {
 		c.stepAck(p, v.At, b.Roll)
@@ -312,44 +298,3 @@ func priorEpochsIn(v VectorEntry, epoch uint64) (past Position) {
 	}
 	return past
 }
-
-// covers reports whether o lies in the range of origins that b's version vector covers.
-func covers(b *Heartbeat, o Origin) bool {
-	width := uint64(b.UpTo - b.After)
-	return width == 0 || uint64(o-b.After-1) < width
-}
-
-// vectorCoverage tracks whether this node has seen a peer's whole version vector. In a large cluster, each heartbeat
-// carries the entries of only one range of origins. Until the ranges received cover all origins, the peer may hold
-// streams that this node does not know.
-type vectorCoverage struct {
-	width uint64 // the size of the contiguous range of origins that the peer's heartbeats have covered so far
-	upTo  Origin // the last origin that the peer's latest heartbeat covered
-	full  bool   // the heartbeats have covered all origins, and this node has dropped no entry since
-}
-
-// observe adds the range of origins that the heartbeat b covers. The parameter echoes is true once the peer has
-// confirmed a heartbeat of this node. While echoes is false, b does not count, because the peer may have sent b before
-// this process started.
-func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
-	if b.Living {
-		// b omits the members that have left, so b does not count towards the coverage. A joining node receives the full
-		// version vector in separate heartbeats.
-		return
-	}
-	width := uint64(b.UpTo - b.After) // 0 means that b covers all origins
-	if !echoes || b.After != v.upTo {
-		v.width = 0
-	}
-	if echoes {
-		v.full = v.full || width == 0 || v.width+width < v.width
-		v.width += width
-	}
-	v.upTo = b.UpTo
-}
-
-// invalidate notes that this node had to drop an entry of the peer's version vector. The incomplete vector cannot prove
-// that this node has caught up.
-func (v *vectorCoverage) invalidate() { v.full = false }
-
-func (v *vectorCoverage) isFull() bool { return v.full }

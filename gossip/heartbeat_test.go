@@ -28,26 +28,3 @@ func TestOnlyRecentHeartbeatsOfThisEpochAreEchoed(t *testing.T) {
 		}
 	}
 }
-
-func TestVectorCoverage(t *testing.T) {
-	ring := []*Heartbeat{{After: 10, UpTo: 20}, {After: 20, UpTo: 30}, {After: 30, UpTo: 10}}
-	for _, tc := range []struct {
-		name         string
-		beats        []*Heartbeat
-		echoes, want bool
-	}{
-		{"one heartbeat with all entries", []*Heartbeat{{}}, true, true},
-		{"ranges that close the ring", ring, true, true},
-		{"a lost range", []*Heartbeat{ring[0], ring[2], ring[0]}, true, false},
-		{"a peer that does not echo", ring, false, false},
-		{"ended streams are omitted", []*Heartbeat{{Living: true}}, true, false},
-	} {
-		var v vectorCoverage
-		for _, b := range tc.beats {
-			v.observe(b, tc.echoes)
-		}
-		if v.isFull() != tc.want {
-			t.Errorf("%s: isFull is %v", tc.name, v.isFull())
-		}
-	}
-}

@@ -19,8 +19,7 @@ import (
 
 // Limits on what other nodes can make this node remember and send.
 const (
-	maxLead       = 1 << 20 // how far a claimed sequence number may exceed the stream's known length
-	maxIntroduced = 256     // how many unknown nodes one member's reports may add to the peer table
+	maxLead = 1 << 20 // how far a claimed sequence number may exceed the stream's known length
 
 	// forgetUnheard is how long an origin is kept if nothing confirms that it exists.
 	forgetUnheard = 10 * time.Second
@@ -67,20 +66,21 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v Vecto
 			return
 		}
 	}
-	p.heardIndirectly(now, v.Age)
+	p.liveness.heardIndirectly(now, v.Age)
 	if !p.isDirectlyReachable(now) {
 		h.core.enter(now, p, v.At.Epoch)
 	}
-	if v.At.Epoch != p.epoch {
+	if v.At.Epoch != p.epoch() {
 		return
 	}
-	p.left = p.left || v.Left && !p.isMember(now)
-	if v.At.Seq > p.reach() {
+	if v.Left && !p.isMember(now) {
+		p.current.departure.record(nil)
+	}
+	if !p.current.stream.reportHead(v.At.Seq) {
 		h.core.refused.Numbers++
 	}
-	p.head = max(p.head, min(v.At.Seq, p.reach()))
-	if v.Counts && from.admitted && from.echoes {
-		p.vouched = true
+	if v.Counts && from.admission.isAdmitted() && from.hasEchoed() {
+		p.admission.vouch()
 	}
 }
 
@@ -90,7 +90,7 @@ func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *p
 	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
 		return nil
 	}
-	if from.introduced >= maxIntroduced {
+	if !from.admission.mayIntroduce() {
 		h.core.refused.Newcomers++
 		return nil
 	}
@@ -99,9 +99,8 @@ func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *p
 		h.peers.countHidden()
 		return nil
 	}
-	p.introducer = from.origin
-	from.introduced++
-	p.fromDisk = true // p.heardAt is only a guess until a report says when p was last seen
+	p.admission.chargeIntroduction(from)
+	p.liveness = presumedAlive(now)
 	return p
 }
 
@@ -125,20 +124,21 @@ func aged(v VectorEntry, by time.Duration) VectorEntry {
 
 // acceptEpoch updates p's epoch from p's signed message m, and reports whether m belongs to p's current epoch.
 func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
-	if m.Epoch < p.epoch && !p.epochConfirmed {
+	if m.Epoch < p.epoch() && !p.current.claims.confirmsEpoch() {
 		b, ok := m.Body.(*Heartbeat)
 		if !ok {
 			return false
 		}
-		if sent, echoed := h.echoed(b); !echoed || sent <= p.enteredAt {
-			p.disputed = later(p.disputed, Position{Epoch: m.Epoch, Seq: b.N})
+		if sent, echoed := h.echoed(b); !echoed || !p.learnedEpochBefore(sent) {
+			p.current.heartbeats.disputed = later(p.current.heartbeats.disputed, Position{Epoch: m.Epoch, Seq: b.N})
 			return false // m may predate the higher epoch that another member reported for p
 		}
 		h.retractEpoch(p, m.Epoch)
 	}
 	current := h.core.enter(now, p, m.Epoch)
 	if current {
-		p.epochConfirmed, p.disputed = true, Position{}
+		p.current.claims.confirmEpoch()
+		p.current.heartbeats.disputed = Position{}
 	}
 	return current
 }
@@ -147,21 +147,10 @@ func (h *heartbeater) acceptEpoch(now time.Duration, p *peer, m Message) bool {
 // lower epoch. Watermarks that do not go beyond that lower epoch are kept.
 func (h *heartbeater) retractEpoch(p *peer, epoch uint64) {
 	h.core.refused.Epochs++
-	if p.committed.Epoch > epoch {
-		p.committed = Position{}
+	if p.watermarks.retract(epoch) {
 		h.core.commits.forget(p.origin)
 	}
-	if p.past.Epoch >= epoch {
-		p.past = Position{}
-	}
-	p.stream, p.durable = stream{}, 0
-	p.hasPriorEpochs = p.committed.Epoch == epoch
-	if p.hasPriorEpochs {
-		p.resumeAt(p.committed)
-	}
-	p.known, p.previous = false, Position{}
-	p.lost, p.needsSnapshotEpoch = false, 0
-	p.acknowledged, p.disputed = Position{}, Position{}
+	p.current.heartbeats.disputed = Position{}
 	h.core.repair.cancel(p)
 }
 
@@ -175,9 +164,9 @@ func (h *heartbeater) answers() []Answer {
 	answers := formerOrigin(&h.core.cfg)
 	for _, p := range h.peers.all() {
 		// Leave room for one more Answer, which the encoder may add to state the newest protocol version.
-		if p.disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-1 {
-			answers = append(answers, Answer{Origin: p.origin, Epoch: p.disputed.Epoch, N: p.disputed.Seq})
-			p.disputed = Position{}
+		if disputed := p.current.heartbeats.disputed; disputed.Epoch > 0 && len(answers) < wire.MaxAnswers-1 {
+			answers = append(answers, Answer{Origin: p.origin, Epoch: disputed.Epoch, N: disputed.Seq})
+			p.current.heartbeats.disputed = Position{}
 		}
 	}
 	return answers
@@ -191,8 +180,8 @@ func (h *heartbeater) remind(now time.Duration, m Message) {
 	kept, _ := h.peers.tombstoneOf(m.From)
 	signed := kept.leave
 	if p := h.peers.get(m.From); p != nil {
-		if signed = p.heartbeat; signed == nil {
-			signed = p.leave
+		if signed = p.current.claims.signedHeartbeat(); signed == nil {
+			signed = p.current.departure.signedLeave()
 		}
 	}
 	_, isHeartbeat := m.Body.(*Heartbeat)
@@ -217,20 +206,4 @@ func (h *heartbeater) isFromEndedStream(m Message) bool {
 	}
 	_, echoed := h.echoed(b)
 	return !echoed
-}
-
-// reach returns the highest sequence number that p's stream can plausibly have reached.
-func (p *peer) reach() uint64 {
-	most := max(p.stated, p.received)
-	return most + min(maxLead, ^uint64(0)-most)
-}
-
-func (p *peer) reaches(number uint64) bool { return number <= p.reach() }
-
-// isUnconfirmed reports whether there is still no evidence that p exists after forgetUnheard has passed: p is not a
-// member, is not directly reachable, and has no records on this node.
-func (p *peer) isUnconfirmed(now time.Duration) bool {
-	isPresent := p.isEstablished() || p.isDirectlyReachable(now)
-	hasRecords := p.received > 0 || p.past != Position{} || p.committed != Position{}
-	return !isPresent && !hasRecords && now-p.enteredAt > forgetUnheard
 }

@@ -67,7 +67,7 @@ func TestForgedAcknowledgements(t *testing.T) {
 	forged := &Ack{At: pos(5, 3)}
 	a.Step(2*time.Second, Message{From: from, Epoch: 5, Body: forged})
 	exchange(t, 2*time.Second, a, b)
-	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers.get(from).acked != 0 {
+	if acks := a.Ready(2 * time.Second).Acks; len(acks) > 0 || a.peers.get(from).current.vector.ackedUpTo() != 0 {
 		t.Errorf("a forged acknowledgement counts: %v", acks)
 	}
 	if got := a.Refused().Acks; got != 1 {
@@ -78,15 +78,15 @@ func TestForgedAcknowledgements(t *testing.T) {
 		b.Tick(now, 1_790_000_000_000)
 		real = append(real, exchange(t, now, b, a)...)
 	}
-	if len(real) == 0 || a.peers.get(from).acked != 3 || a.Refused().Acks != 1 {
+	if len(real) == 0 || a.peers.get(from).current.vector.ackedUpTo() != 3 || a.Refused().Acks != 1 {
 		t.Fatalf("%d acknowledgements have come, up to %d; %d were refused",
-			len(real), a.peers.get(from).acked, a.Refused().Acks)
+			len(real), a.peers.get(from).current.vector.ackedUpTo(), a.Refused().Acks)
 	}
 	changed := *real[0]
 	changed.At.Seq++
 	a.own.extend(make([]rescind.Record, 1))
 	a.Step(3*time.Second, Message{From: from, Epoch: 5, Body: &changed})
-	if a.peers.get(from).acked != 3 {
+	if a.peers.get(from).current.vector.ackedUpTo() != 3 {
 		t.Error("an acknowledgement of another position counts")
 	}
 }

@@ -25,14 +25,14 @@ const (
 func (c *Core) Lags(members []Member) map[Origin][]Lag {
 	var peers []*peer
 	for _, m := range members[:min(len(members), MaxLagged)] {
-		if p := c.peers.get(m.Origin); p != nil && !p.left {
+		if p := c.peers.get(m.Origin); p != nil && !p.hasLeft() {
 			peers = append(peers, p)
 		}
 	}
 	lags := map[Origin][]Lag{}
 	for _, p := range peers {
 		for _, of := range peers {
-			if lag := of.lagIn(p.views[of.origin]); of != p && lag != (Lag{Of: of.origin}) {
+			if lag := of.lagIn(p.current.vector.entry(of.origin)); of != p && lag != (Lag{Of: of.origin}) {
 				lags[p.origin] = append(lags[p.origin], lag)
 			}
 		}
@@ -43,13 +43,14 @@ func (c *Core) Lags(members []Member) map[Origin][]Lag {
 // lagIn returns how far some other member is behind the peer p. v is the entry for p in the other member's version
 // vector. v is zero if the vector has no entry for p.
 func (p *peer) lagIn(v VectorEntry) Lag {
+	head, number := p.current.stream.end().Seq, p.current.claims.heartbeatNumber()
 	lag := Lag{Of: p.origin, Earlier: !v.Based, Unheard: v.Age == wire.AgeUnknown || v.Age >= aliveWithin}
 	switch {
-	case v.At.Epoch < p.epoch:
-		return Lag{Of: p.origin, Records: p.head, Earlier: true, Unheard: true}
-	case v.At.Epoch == p.epoch:
-		lag.Records = p.head - min(p.head, v.At.Seq)
-		lag.Unheard = lag.Unheard || p.heartbeatN-min(p.heartbeatN, v.Echo) > maxMissed
+	case v.At.Epoch < p.epoch():
+		return Lag{Of: p.origin, Records: head, Earlier: true, Unheard: true}
+	case v.At.Epoch == p.epoch():
+		lag.Records = head - min(head, v.At.Seq)
+		lag.Unheard = lag.Unheard || number-min(number, v.Echo) > maxMissed
 	}
 	return lag
 }

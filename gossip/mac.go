@@ -107,7 +107,7 @@ func (a *authenticator) batchMACs(b *Batch) (macs []uint64) {
 	}
 	hash := a.hasher.Sum(a.self, a.epoch, b)
 	for _, p := range a.peers.all() {
-		if p.admitted && !p.left && a.macKey(p) != nil {
+		if p.admission.isAdmitted() && !p.hasLeft() && a.macKey(p) != nil {
 			macs = append(macs, p.keys.mac.BatchMAC(hash))
 		}
 	}
@@ -125,7 +125,7 @@ func (a *authenticator) verifyBatchMAC(p *peer, m Message, b *Batch) bool {
 	if key != nil && slices.Contains(b.Codes, key.BatchMAC(a.hasher.Sum(m.From, m.Epoch, b))) {
 		return true
 	}
-	if p.countsUs && len(b.Codes) < wire.MaxBatchMACs {
+	if p.current.echo.coversUs() && len(b.Codes) < wire.MaxBatchMACs {
 		a.refused.Numbers++
 	}
 	return false

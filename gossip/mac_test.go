@@ -31,7 +31,8 @@ func TestBatchesToMany(t *testing.T) {
 	for i := range 150 {
 		public := identity.Of([identity.SeedSize]byte{9, byte(i)}).Public()
 		p := a.peers.add(2*time.Second, Origin(identity.OriginOf(public)), false)
-		p.keys.public, p.admitted = public, true
+		p.keys.public = public
+		p.admission.admit()
 	}
 	a.Ready(2 * time.Second)
 	a.Propose(freshRecords(0, 3))
@@ -46,8 +47,8 @@ func TestBatchesToMany(t *testing.T) {
 		}
 		b.Step(2*time.Second, m)
 	}
-	if p := b.peers.get(a.cfg.Origin); p.received != 3 || b.refused.Numbers != 0 {
-		t.Errorf("%d of 3 have their numbers, %d are taken for forged", p.received, b.refused.Numbers)
+	if p := b.peers.get(a.cfg.Origin); p.current.stream.received != 3 || b.refused.Numbers != 0 {
+		t.Errorf("%d of 3 have their numbers, %d are taken for forged", p.current.stream.received, b.refused.Numbers)
 	}
 }
 
@@ -70,12 +71,12 @@ func TestForgedBatch(t *testing.T) {
 		m.Body = &body
 		change(&m, &body)
 		b.Step(2*time.Second, m)
-		if p.received != 0 || p.head != 0 || b.refused.Numbers != refused+1 {
-			t.Errorf("%s: up to %d of %d are taken, %d are refused", what, p.received, p.head, b.refused.Numbers-refused)
+		if s := &p.current.stream; s.received != 0 || s.head != 0 || b.refused.Numbers != refused+1 {
+			t.Errorf("%s: up to %d of %d are taken, %d are refused", what, s.received, s.head, b.refused.Numbers-refused)
 		}
 	}
 	b.Step(2*time.Second, sent)
-	if p.received != 1 {
+	if p.current.stream.received != 1 {
 		t.Error("the true one is refused")
 	}
 }
@@ -96,20 +97,20 @@ func TestAnswersOfThirdMembers(t *testing.T) {
 	}
 	hear(1)
 	p := c.peers.get(3)
-	if answer(1, 2); p.received != 0 {
+	if answer(1, 2); p.current.stream.received != 0 {
 		t.Error("an answer that nobody has asked for is believed")
 	}
-	for n := uint64(2); p.repair.gap.awaited != 4; n++ {
+	for n := uint64(2); p.current.repair.gap.awaited != 4; n++ {
 		if now += 20 * time.Millisecond; now > 3*time.Second {
 			t.Fatal("the third member is never asked")
 		}
 		hear(n)
 		c.Tick(now, 0)
 	}
-	if answer(1, 3); p.received != 0 {
+	if answer(1, 3); p.current.stream.received != 0 {
 		t.Error("more is believed than there is by the origin's word")
 	}
-	if answer(1, 2); p.received != 2 {
+	if answer(1, 2); p.current.stream.received != 2 {
 		t.Error("what it was asked for is not believed")
 	}
 }
@@ -146,15 +147,20 @@ func TestToldByAThirdMember(t *testing.T) {
 		core.readiness.caughtUp, core.antiEntropy.nextAt, core.antiEntropy.round.with = true, 2*now, 3 // 4 is next in turn
 		for _, o := range []Origin{3, 4, 5} {
 			p := core.peers.add(now, o, false)
-			p.stream, p.hasPriorEpochs, p.echoes, p.epochConfirmed, p.admitted = stream{epoch: 5}, true, true, true, true
+			p.watermarks.resumeAt(pos(5, 0), true)
+			p.current.echo.record(echo{}, false)
+			p.current.claims.confirmEpoch()
+			p.admission.admit()
 		}
 		p := core.peers.get(3)
-		p.heardAt, p.head, p.stated, p.repair.gap.asked = now-c.silence, 2, 2, map[Origin]int{4: 2}
+		p.liveness, p.current.repair.gap.asked = lastHeardAt(now-c.silence), map[Origin]int{4: 2}
+		p.current.stream.stateHead(2)
 		reply := &RangeReply{Origin: 3, Epoch: 5, From: 1, Records: freshRecords(1, 2)}
 		core.Step(now, Message{From: 4, Epoch: 5, Body: reply})
 		core.Tick(now, 0)
-		if begun := core.Ready(now).Compares; p.received != 2 || len(begun) != 1 || begun[0].with != c.want {
-			t.Errorf("%s: up to %d is believed, comparisons %+v, want one with %v", name, p.received, begun, c.want)
+		begun, received := core.Ready(now).Compares, p.current.stream.received
+		if received != 2 || len(begun) != 1 || begun[0].with != c.want {
+			t.Errorf("%s: up to %d is believed, comparisons %+v, want one with %v", name, received, begun, c.want)
 		}
 	}
 }

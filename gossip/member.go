@@ -42,15 +42,15 @@ type Member struct {
 
 // member returns the exported description of peer p. It leaves Member.Counts for the caller to set.
 func (p *peer) member(now time.Duration) Member {
-	beat := p.latestHeartbeat()
+	beat := p.current.claims.latestHeartbeat()
 	return Member{
-		Origin: p.origin, Name: p.shown(), Epoch: p.epoch, Protocol: p.protocol(),
+		Origin: p.origin, Name: p.shown(), Epoch: p.epoch(), Protocol: p.protocol(),
 		ReadsLegacy: beat.ReadsLegacy, EnforcesSuspensions: beat.EnforcesSuspensions, FeedsOutdated: beat.FeedsOutdated,
-		Alive: p.alive(now), Left: p.left, Echoes: p.echoes, Heard: max(0, now-p.heardAt),
+		Alive: p.alive(now), Left: p.hasLeft(), Echoes: p.hasEchoed(), Heard: max(0, p.liveness.silence(now)),
 		Staleness: now - p.bound.asOf, Known: p.bound.proven,
 		Skew: p.skew.estimate(), SkewError: p.skew.uncertainty(),
 		Copied: p.clone.isRecent(now),
-		Behind: p.head - min(p.head, p.received), Acked: p.acked,
+		Behind: p.current.stream.behind(), Acked: p.current.vector.ackedUpTo(),
 	}
 }
 

@@ -123,7 +123,7 @@ func (t *peerTable) findDeparted(o Origin) (int, bool) {
 // isListed reports whether p belongs on the member list: p was last heard within Config.ForgetAfter, and no
 // administrator has removed it.
 func (t *peerTable) isListed(now time.Duration, p *peer) bool {
-	return !p.removed && now-p.heardAt <= t.cfg.ForgetAfter
+	return !p.liveness.isRemoved() && p.liveness.silence(now) <= t.cfg.ForgetAfter
 }
 
 // isUnlistedFull reports whether the table has no capacity for another unlisted peer.
@@ -155,8 +155,7 @@ func (t *peerTable) isOver(o Origin, at Position) bool {
 func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
 	p := t.byOrigin[o]
 	if p == nil && t.hasCapacity(left) {
-		p = &peer{origin: o}
-		p.heardAt, p.enteredAt = now, now
+		p = newPeer(now, o)
 		t.revive(p)
 		t.byOrigin[o] = p
 		t.sorted = slices.Insert(t.sorted, t.rank(o), p)
@@ -172,7 +171,7 @@ func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
 	}
 	p := t.add(now, o, false)
 	if p != nil {
-		p.heardAt = now - t.cfg.ForgetAfter - 1
+		p.liveness = lastHeardAt(now - t.cfg.ForgetAfter - 1)
 	}
 	return p
 }
@@ -180,7 +179,7 @@ func (t *peerTable) addUnlisted(now time.Duration, o Origin) *peer {
 func (t *peerTable) hasCapacity(left bool) bool {
 	n := 0
 	for _, p := range t.sorted {
-		if p.left == left {
+		if p.hasLeft() == left {
 			n++
 		}
 	}
@@ -214,11 +213,12 @@ func (t *peerTable) revive(p *peer) {
 	if i, ok := t.findDeparted(p.origin); ok {
 		t.departed = slices.Delete(t.departed, i, i+1)
 	}
-	p.resumeAt(kept.at)
-	p.hasPriorEpochs = kept.at.Epoch > 0
-	p.name, p.admitted = kept.name, kept.admitted
-	p.left, p.leave = kept.left, kept.leave
-	p.stored.loaded = true
+	p.watermarks.resumeAt(kept.at, kept.at.Epoch > 0)
+	p.name, p.stored.loaded = kept.name, true
+	if kept.admitted {
+		p.admission.admit()
+	}
+	p.current.departure = restoredDeparture(kept.left, kept.leave)
 	if kept.left {
 		p.stored.StoredPeer = StoredPeer{
 			Name: kept.name, Fate: Left, Epoch: kept.at.Epoch, Leave: encodeLeave(kept.leave),
@@ -233,9 +233,7 @@ func (t *peerTable) unlink(p *peer) {
 
 // drop removes p from the table and leaves no tombstone. Call it only for a peer that has no state on disk.
 func (t *peerTable) drop(p *peer) {
-	if by := t.byOrigin[p.introducer]; by != nil && by.introduced > 0 {
-		by.introduced--
-	}
+	p.admission.refundIntroduction(t)
 	t.unlink(p)
 }
 
@@ -243,17 +241,17 @@ func (t *peerTable) drop(p *peer) {
 func (t *peerTable) retire(now time.Duration, p *peer) {
 	t.unlink(p)
 	ended := p.hasEnded()
-	hasHistory := p.past.Epoch > 0 || p.previous.Epoch > 0 || p.stored.loaded
-	worthKeeping := ended || later(p.entry(), p.committed).Seq > 0 || hasHistory
+	worthKeeping := ended || p.watermarks.hasHistory() || p.stored.loaded
 	switch {
-	case p.logged || !worthKeeping || t.isObsolete(now, p.heardAt):
+	case p.usesSharedLog() || !worthKeeping || t.isObsolete(now, p.liveness.lastHeard()):
 		t.commits.forget(p.origin)
 	case len(t.tombstones) >= maxTombstones:
 		t.crowded.Aside++
 		t.commits.forget(p.origin)
 	default:
 		t.bury(p.origin, tombstone{
-			at: p.committed, heardAt: p.heardAt, name: p.name, left: ended, admitted: p.admitted, leave: p.leave,
+			at: p.watermarks.stored(), heardAt: p.liveness.lastHeard(), name: p.name,
+			left: ended, admitted: p.admission.isAdmitted(), leave: p.current.departure.signedLeave(),
 		})
 	}
 }
@@ -303,7 +301,7 @@ func (t *peerTable) tidy(now time.Duration) {
 // vectorEntry returns the entry for p in this node's version vector.
 func (t *peerTable) vectorEntry(now time.Duration, p *peer) VectorEntry {
 	v := p.vectorEntry(now)
-	v.Counts = !p.left && t.isListed(now, p) && p.isMember(now)
+	v.Counts = !p.hasLeft() && t.isListed(now, p) && p.isMember(now)
 	return v
 }
 
@@ -318,14 +316,7 @@ func (t *peerTable) holds(v VectorEntry) bool {
 	case p == nil && kept.Epoch > 0:
 		coversOnlyPast := !v.Based && v.At.Seq == 0
 		return !kept.Before(v.At) || coversOnlyPast && !kept.Before(v.Past)
-	case p == nil || p.epoch < v.At.Epoch:
-		return false
-	case p.epoch == v.At.Epoch:
-		holdsPast := p.hasPriorEpochs || !v.Based && !p.past.Before(v.Past)
-		return p.received >= v.At.Seq && holdsPast
-	case v.Based:
-		return p.hasPriorEpochs || !p.past.Before(v.At)
 	default:
-		return p.hasPriorEpochs || !p.past.Before(v.Past)
+		return p != nil && p.watermarks.holds(v)
 	}
 }

@@ -3,8 +3,6 @@ package gossip
 import (
 	"testing"
 	"time"
-
-	"rescind/gossip/internal/wire"
 )
 
 // TestCrowdedOutIsCounted checks that state which exceeds the capacity is counted, so that operators can see the loss.
@@ -36,15 +34,6 @@ func TestCrowdedOutIsCounted(t *testing.T) {
 	}
 	if c.peers.tidy(now); c.Crowded().Untold != 7 {
 		t.Errorf("newcomers are not told of %d members that left, want 7", c.Crowded().Untold)
-	}
-	c = newCore(0)
-	c.Step(now, tellsOf(maxIntroduced))
-	teller := c.peers.get(3)
-	for o := Origin(0); len(teller.views) < wire.MaxVectorEntries; o++ {
-		teller.views[5000+o] = VectorEntry{}
-	}
-	if teller.recordEntry(VectorEntry{Origin: 1}) {
-		t.Error("there is room for any number of views")
 	}
 	c = newCore(0)
 	c.Step(now, tellsOf(1))
@@ -83,8 +72,8 @@ func TestRetiredPeerResumesFromItsWatermark(t *testing.T) {
 	if peers.get(1) != nil || !peers.holds(held) || peers.commits.isForgetting(1) {
 		t.Fatal("the peer must be gone, and its watermark kept")
 	}
-	if p = peers.add(time.Hour, 1, false); p.entry() != pos(5, 7) || p.name != "n1" || !p.admitted {
-		t.Errorf("the peer returned as %q at %v, admitted: %v", p.name, p.entry(), p.admitted)
+	if p = peers.add(time.Hour, 1, false); p.watermarks.entry() != pos(5, 7) || p.name != "n1" || !p.isEstablished() {
+		t.Errorf("the peer returned as %q at %v, admitted: %v", p.name, p.watermarks.entry(), p.isEstablished())
 	}
 
 	peers.retire(time.Hour, p)

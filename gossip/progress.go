@@ -45,10 +45,7 @@ func (h StreamProgress) Says(p Position) bool { return !h.Entry.Before(p) }
 func (c *Core) Held() []StreamProgress {
 	held := make([]StreamProgress, 0, len(c.peers.all())+1)
 	for _, p := range c.peers.all() {
-		held = append(held, StreamProgress{
-			Origin: p.origin, At: p.at(), Based: p.hasPriorEpochs, Past: p.heldPast(),
-			Entry: later(p.entry(), p.committed),
-		})
+		held = append(held, p.watermarks.progress(p.origin))
 	}
 	for _, d := range c.peers.allDeparted() {
 		held = append(held, StreamProgress{Origin: d.origin, At: d.at, Based: true, Entry: d.at})
@@ -66,22 +63,6 @@ func (c *Core) Held() []StreamProgress {
 	return slices.Insert(held, at, own)
 }
 
-// heldPast returns the position up to which this node holds the records of p's earlier epochs. p reports where those
-// epochs end. If p runs from an old copy of its data directory, this node may hold records beyond the reported end.
-// heldPast then returns the position that this node has reached, because that position is later than the reported end.
-func (p *peer) heldPast() Position {
-	switch {
-	case !p.hasPriorEpochs:
-		return p.past
-	case !p.known:
-		return Position{}
-	case p.past.Before(p.previous):
-		return p.previous
-	default:
-		return p.past
-	}
-}
-
 // Gapless reports whether the positions that Held returns cover every record that the Core has passed to the caller.
 // The result is false during a snapshot download. It is also false while this node holds a record that follows a gap,
 // or holds a record of an epoch but lacks the origin's earlier epochs. If the result is true, a reader that has reached
@@ -91,8 +72,7 @@ func (c *Core) Gapless() bool {
 		return false
 	}
 	for _, p := range c.peers.all() {
-		lacksPriorEpochs := !p.hasPriorEpochs && p.received > 0
-		if len(p.ahead) > 0 || p.lost || lacksPriorEpochs {
+		if !p.current.stream.isGapless() {
 			return false
 		}
 	}

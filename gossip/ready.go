@@ -103,7 +103,7 @@ func (c *Core) nextCommit(now time.Duration) *Commit {
 	}
 	commit := &Commit{Own: c.own.received, Watermarks: watermarks, Frontiers: watermarks, Notes: notes}
 	for _, p := range c.peers.all() {
-		p.committing = p.at()
+		p.watermarks.beginCommit()
 	}
 	c.membership.fillCommit(now, commit)
 	c.commits.start(now, commit)

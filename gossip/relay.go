@@ -32,7 +32,7 @@ const (
 // copy in flight. Relaying on a path stops when the receiver gets a newer heartbeat by another route. Compare TCP's
 // self-clocking: Jacobson, "Congestion Avoidance and Control", 1988.
 //
-// The state of the heartbeatRelay is in peer.relays and peer.leaveRelayedAt.
+// The state of the heartbeatRelay is in peerEpoch.relays and peer.leaveRelayedAt.
 type heartbeatRelay struct {
 	self  Origin
 	peers *peerTable
@@ -64,7 +64,7 @@ type relayPath struct {
 // step processes b, a heartbeat from peer q. It relays to q the signed messages that b shows q to have missed.
 func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 	r.offer(q, b)
-	if !q.echoes {
+	if !q.hasEchoed() {
 		return
 	}
 	budget := maxRelayed
@@ -82,12 +82,13 @@ func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 		}
 		if kept, _ := r.peers.tombstoneOf(v.Origin); kept.left && kept.leave != nil {
 			send(kept.leave)
-		} else if p := r.peers.get(v.Origin); p != q && isLeaveDue(now, p, v) && send(p.leave) {
+		} else if p := r.peers.get(v.Origin); p != q && isLeaveDue(now, p, v) &&
+			send(p.current.departure.signedLeave()) {
 			p.leaveRelayedAt = now
 		}
 	}
 	for _, p := range r.advance(now, q, b) {
-		if path := q.relays[p.origin]; send(path.next) {
+		if path := q.current.relays[p.origin]; send(path.next) {
 			path.sent(now)
 		}
 	}
@@ -96,16 +97,16 @@ func (r *heartbeatRelay) step(now time.Duration, q *peer, b *Heartbeat) {
 // isLeaveDue reports whether this node should now relay p's Leave message to another peer, which still considers p
 // active. v is the entry for p in that other peer's version vector. p may be nil.
 func isLeaveDue(now time.Duration, p *peer, v VectorEntry) bool {
-	hasLeft := p != nil && p.left && p.leave != nil
-	return hasLeft && v.At.Epoch <= p.epoch && now-p.leaveRelayedAt >= HeartbeatEvery
+	hasLeft := p != nil && p.hasLeft() && p.current.departure.signedLeave() != nil
+	return hasLeft && v.At.Epoch <= p.epoch() && now-p.leaveRelayedAt >= HeartbeatEvery
 }
 
 // offer processes b, the latest heartbeat of the peer author. For each relay path from that peer, offer makes b the
 // next heartbeat to relay, provided that b's version vector covers the path's receiver.
 func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 	for _, q := range r.peers.all() {
-		if path := q.relays[author.origin]; path != nil && covers(b, q.origin) {
-			path.next = author.heartbeat
+		if path := q.current.relays[author.origin]; path != nil && covers(b, q.origin) {
+			path.next = author.current.claims.signedHeartbeat()
 		}
 	}
 }
@@ -113,42 +114,43 @@ func (r *heartbeatRelay) offer(author *peer, b *Heartbeat) {
 // advance updates the relay paths to peer q from the echoes in q's heartbeat b. It returns the peers whose heartbeats
 // should now be relayed to q, the most overdue first.
 func (r *heartbeatRelay) advance(now time.Duration, q *peer, b *Heartbeat) (due []*peer) {
-	maps.DeleteFunc(q.relays, func(o Origin, _ *relayPath) bool { return r.peers.get(o) == nil })
+	maps.DeleteFunc(q.current.relays, func(o Origin, _ *relayPath) bool { return r.peers.get(o) == nil })
 	for _, p := range r.peers.all() {
 		if p == q || !covers(b, p.origin) || !hasRelayableHeartbeat(now, p) {
 			continue
 		}
-		path := q.relays[p.origin]
-		echo, latest := echoedIn(q.views[p.origin]), numberOf(p.heartbeat)
+		path := q.current.relays[p.origin]
+		echo, latest := echoedIn(q.current.vector.entry(p.origin)), numberOf(p.current.claims.signedHeartbeat())
 		if !echo.Before(latest) && !path.delivered(echo) {
-			delete(q.relays, p.origin)
+			delete(q.current.relays, p.origin)
 			continue
 		}
 		if path == nil {
-			if q.relays == nil {
-				q.relays = map[Origin]*relayPath{}
+			if q.current.relays == nil {
+				q.current.relays = map[Origin]*relayPath{}
 			}
 			path = new(relayPath)
-			q.relays[p.origin] = path
+			q.current.relays[p.origin] = path
 		}
 		path.observe(now, r.patience(p, q), echo, latest)
-		if max(echo.Epoch, path.relayed.Epoch) < p.epoch {
+		if max(echo.Epoch, path.relayed.Epoch) < p.epoch() {
 			// Relay the first heartbeat of p's new epoch at once. Until q receives it, q may leave p out of its staleness bound.
-			path.next, path.due = p.heartbeat, -1
+			path.next, path.due = p.current.claims.signedHeartbeat(), -1
 		}
 		isMissing := path.next != nil && echo.Before(numberOf(path.next))
-		if isMissing && (path.delivered(echo) || q.echoedAt > path.due) {
+		if isMissing && (path.delivered(echo) || q.current.echo.hasEchoedAfter(path.due)) {
 			due = append(due, p)
 		}
 	}
 	slices.SortStableFunc(due, func(a, b *peer) int {
-		return cmp.Compare(q.relays[a.origin].due, q.relays[b.origin].due)
+		return cmp.Compare(q.current.relays[a.origin].due, q.current.relays[b.origin].due)
 	})
 	return due
 }
 
 func hasRelayableHeartbeat(now time.Duration, p *peer) bool {
-	return p.heartbeat != nil && p.heartbeat.Epoch == p.epoch && p.alive(now)
+	m := p.current.claims.signedHeartbeat()
+	return m != nil && m.Epoch == p.epoch() && p.alive(now)
 }
 
 // patience returns how long q may lack a heartbeat of p before this node relays it. The wait is staggered, so that a

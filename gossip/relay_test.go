@@ -11,13 +11,14 @@ func TestRelayNeedsProofOfLoss(t *testing.T) {
 	relay := heartbeatRelay{self: 2, peers: peers, out: out}
 	author, receiver := peers.add(0, 1, false), peers.add(0, 3, false)
 	latest := &Heartbeat{N: 2}
-	author.epoch, author.heartbeat = 5, &Message{From: 1, Epoch: 5, Body: latest}
-	receiver.views = map[Origin]VectorEntry{1: {Origin: 1, At: pos(5, 0), Echo: 1}}
+	author.beginEpoch(0, 5)
+	author.current.claims.recordHeartbeat(&Message{From: 1, Epoch: 5, Body: latest}, latest)
+	receiver.current.vector.entries = map[Origin]VectorEntry{1: {Origin: 1, At: pos(5, 0), Echo: 1}}
 
 	// copies steps a heartbeat of the receiver that echoes this node's heartbeat of the time sent.
 	copies := func(now, sent time.Duration) int {
 		relay.step(now, author, latest)
-		receiver.recordEcho(echo{sent: sent}, true)
+		receiver.current.echo.record(echo{sent: sent}, true)
 		relay.step(now, receiver, &Heartbeat{})
 		return len(out.drain().Send)
 	}

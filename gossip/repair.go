@@ -73,9 +73,9 @@ type gapRepair struct {
 func (r *repairer) tick(now time.Duration) {
 	r.trimLogs()
 	for _, p := range r.peers.all() {
-		p.lost = p.lost && p.received < p.head // The records may have arrived by another route.
+		p.current.stream.recheckLost()
 		from, to, missing := r.missing(p)
-		g := &p.repair.gap
+		g := &p.current.repair.gap
 		if !missing {
 			*g = gapRepair{}
 			continue
@@ -91,15 +91,17 @@ func (r *repairer) tick(now time.Duration) {
 
 // hasGaps reports whether any stream has records that are announced but missing.
 func (r *repairer) hasGaps() bool {
-	return slices.ContainsFunc(r.peers.all(), func(p *peer) bool { return p.received < p.head || p.lost })
+	return slices.ContainsFunc(r.peers.all(), func(p *peer) bool {
+		return p.current.stream.behind() > 0 || p.current.stream.isLost()
+	})
 }
 
 // cancel abandons the repair of p's stream.
-func (r *repairer) cancel(p *peer) { p.repair.gap = gapRepair{} }
+func (r *repairer) cancel(p *peer) { p.current.repair.gap = gapRepair{} }
 
 // request asks the next holder for the records from..to of p's stream, and schedules the retry.
 func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
-	g := &p.repair.gap
+	g := &p.current.repair.gap
 	if last := r.peers.get(g.awaited); last != nil && g.attempts >= slowAttempts {
 		last.batchSize.timedOut(g.asked[g.awaited])
 	}
@@ -108,33 +110,34 @@ func (r *repairer) request(now time.Duration, p *peer, from, to uint64) {
 		n := holder.batchSize.forRequest(int(min(to-from+1, wire.MaxRecords)))
 		if g.attempts > 0 {
 			// The network path may drop large replies, so a retry asks only for the first gap.
-			n = int(min(uint64(n), p.unseen(from)))
+			n = int(min(uint64(n), p.current.stream.unseen(from)))
 		}
 		if g.asked == nil {
 			g.asked = map[Origin]int{}
 		}
 		g.asked[g.awaited] = n
 		r.out.sendTo(holder.origin, &RangeRequest{
-			Origin: p.origin, Epoch: p.epoch, From: from, To: from + uint64(n) - 1,
+			Origin: p.origin, Epoch: p.epoch(), From: from, To: from + uint64(n) - 1,
 		})
 	}
 	g.due = now + min(retryFirst<<min(g.attempts, 10), retryMost)
 	g.attempts++
 }
 
-// missing returns the range of p's stream to request. If p.lost is set, only a snapshot can fill the gap. The range
-// then includes only the records beyond what the running snapshot download will cover. Those later records are
+// missing returns the range of p's stream to request. If the stream is lost, only a snapshot can fill the gap. The
+// range then includes only the records beyond what the running snapshot download will cover. Those later records are
 // requested during the download, because they could leave the repair logs before a long download ends. The node would
 // then need another snapshot.
 func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
-	if !p.lost {
-		return p.gap(p.received)
+	s := &p.current.stream
+	if !s.isLost() {
+		return s.gap(s.at().Seq)
 	}
 	covered := r.snapshot.expected(p.origin)
-	if !r.snapshot.isActive() || covered.Epoch != p.epoch {
+	if !r.snapshot.isActive() || covered.Epoch != p.epoch() {
 		return 0, 0, false
 	}
-	return p.gap(covered.Seq)
+	return s.gap(covered.Seq)
 }
 
 // holder returns the peer to ask for one record of p's stream. The record's sequence number is the value of the
@@ -146,8 +149,8 @@ func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) 
 		holders = append(holders, p.origin)
 	}
 	for _, q := range r.peers.all() {
-		at := q.views[p.origin].At
-		holds := at.Epoch == p.epoch && at.Seq >= from
+		at := q.current.vector.entry(p.origin).At
+		holds := at.Epoch == p.epoch() && at.Seq >= from
 		if holds && q != p && q.alive(now) {
 			holders = append(holders, q.origin)
 		}
@@ -161,7 +164,7 @@ func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) 
 // stepRequest answers p's request from a repair log. The parameter ended is true if the requested stream belongs to a
 // departed member, whose log has been discarded.
 func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, ended bool) {
-	state := &p.repair
+	state := &p.current.repair
 	if state.lastRequestAt != 0 && state.lastRequest == *req && now-state.lastRequestAt < retryFirst/2 {
 		return // This is a duplicate from another transport.
 	}
@@ -176,9 +179,9 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, en
 			}
 			return
 		}
-		s = &other.stream
+		s = &other.current.stream.stream
 	}
-	if s.epoch != req.Epoch || req.From > s.received {
+	if at := s.at(); at.Epoch != req.Epoch || req.From > at.Seq {
 		return
 	}
 	records, ok := s.slice(req.From, min(req.To, req.From+uint64(p.batchSize.forReply(wire.MaxRecords))-1))
@@ -191,17 +194,17 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, en
 // belong, and whether their sequence numbers can be trusted. The Core then stores the records and calls replyApplied.
 func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply) (p *peer, trusted bool) {
 	p = r.peers.get(reply.Origin)
-	if p == nil || p.epoch != reply.Epoch {
+	if p == nil || p.epoch() != reply.Epoch {
 		return nil, false // The origin has restarted or been forgotten since the request.
 	}
 	trusted = sender == p || trustsThirdParty(now, p, sender, reply)
 	if !reply.Gone {
 		return p, trusted
 	}
-	g := &p.repair.gap
+	g := &p.current.repair.gap
 	originMayAnswer := sender != p && p.isDirectlyReachable(now) && g.attempts < slowAttempts
-	if trusted && !originMayAnswer && reply.From == p.received+1 {
-		p.lost = true
+	if trusted && !originMayAnswer && reply.From == p.current.stream.at().Seq+1 {
+		p.current.stream.markLost()
 	}
 	if sender.origin == g.awaited {
 		g.awaited = 0 // The peer did answer, so the next retry must not treat the request as timed out.
@@ -211,8 +214,8 @@ func (r *repairer) stepReply(now time.Duration, sender *peer, reply *RangeReply)
 
 // replyApplied makes the next request due at once if sender's reply has filled the start of the gap in p's stream.
 func (r *repairer) replyApplied(now time.Duration, p, sender *peer) {
-	g := &p.repair.gap
-	if asked := g.asked[sender.origin]; asked > 0 && p.seen(g.from) > 0 {
+	g := &p.current.repair.gap
+	if asked := g.asked[sender.origin]; asked > 0 && p.current.stream.seen(g.from) > 0 {
 		g.due = now
 		sender.batchSize.answered(asked)
 	}
@@ -223,25 +226,25 @@ func (r *repairer) replyApplied(now time.Duration, p, sender *peer) {
 // the known length of p's stream. While p is directly reachable, only p's own heartbeats and batches determine that
 // length.
 func trustsThirdParty(now time.Duration, p, sender *peer, reply *RangeReply) bool {
-	length := p.head
+	length := p.current.stream.end().Seq
 	if p.isDirectlyReachable(now) {
-		length = p.stated
+		length = p.current.stream.statedLength()
 	}
 	inStream := reply.From <= length+1 && uint64(len(reply.Records)) <= length+1-reply.From
-	return inStream && p.repair.gap.asked[sender.origin] > 0
+	return inStream && p.current.repair.gap.asked[sender.origin] > 0
 }
 
 // trimLogs shortens the longest repair logs until all logs together fit logLimit.
 func (r *repairer) trimLogs() {
 	total := r.own.log.n
 	for _, p := range r.peers.all() {
-		total += p.log.n
+		total += p.current.stream.log.n
 	}
 	for total > r.logLimit {
 		longest := &r.own.log
 		for _, p := range r.peers.all() {
-			if p.log.n > longest.n {
-				longest = &p.log
+			if p.current.stream.log.n > longest.n {
+				longest = &p.current.stream.log
 			}
 		}
 		dropped := min(longest.n, logChunk)

@@ -68,9 +68,9 @@ func TestLogsOfAllStreamsAreBounded(t *testing.T) {
 		c.Tick(time.Second, 1_790_000_000_000)
 		total, chunks := c.own.log.n, len(c.own.log.chunks)
 		for _, p := range c.peers.all() {
-			total += p.log.n
-			chunks += len(p.log.chunks)
-			if p.log.n == 0 {
+			total += p.current.stream.log.n
+			chunks += len(p.current.stream.log.chunks)
+			if p.current.stream.log.n == 0 {
 				t.Errorf("round %d: nothing is left of %d", round, p.origin)
 			}
 		}

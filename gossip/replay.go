@@ -60,7 +60,7 @@ func (g *replayGuard) effectiveSendTime(
 // conditions. The epoch is p's current epoch. The request is fresh, or p has echoed a heartbeat of this node's current
 // process run. Finally, p has not used up its budget for replies.
 func (g *replayGuard) admitRequest(now time.Duration, p *peer, epoch uint64, fresh bool) bool {
-	if epoch != p.epoch || !fresh && !p.echoes {
+	if epoch != p.epoch() || !fresh && !p.hasEchoed() {
 		g.stats.Undated++
 		return false
 	}

@@ -41,8 +41,8 @@ func TestHeartbeatThatContradictsItself(t *testing.T) {
 	c.Step(1, Message{From: 2, Epoch: 5, Body: &Heartbeat{N: 1, Views: []VectorEntry{
 		{Origin: 2, At: pos(9, 3), Based: true}, {Origin: 3, At: pos(1, 1), Based: true},
 	}}})
-	if p := c.peers.get(2); p.epoch != 5 || len(p.views) != 1 {
-		t.Errorf("the sender is in epoch %d, and tells of %d members", p.epoch, len(p.views))
+	if p := c.peers.get(2); p.epoch() != 5 || len(p.current.vector.entries) != 1 {
+		t.Errorf("the sender is in epoch %d, and tells of %d members", p.epoch(), len(p.current.vector.entries))
 	}
 }
 

@@ -43,10 +43,10 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 		}
 		at := positions[o]
 		c.learn(now, p, VectorEntry{Origin: o, At: at, Based: true})
-		if p.epoch != at.Epoch {
+		if p.epoch() != at.Epoch {
 			continue // The position is not in the epoch that this node knows for the origin.
 		}
-		p.logged = true
+		p.current.stream.joinSharedLog()
 		p.bound.advance(asOf)
 	}
 	c.progress(now)
@@ -55,11 +55,8 @@ func (c *Core) Vouch(now, asOf time.Duration, positions map[Origin]Position) {
 // acknowledgeSharedLog marks the records received from writers of the shared log as durable, and acknowledges them.
 func (c *Core) acknowledgeSharedLog() {
 	for _, p := range c.peers.all() {
-		if !p.logged || p.durable == p.received {
-			continue
+		if at, mustAck := p.watermarks.commitToSharedLog(); mustAck {
+			c.acknowledge(p, at)
 		}
-		p.durable = p.received
-		p.committing, p.committed = p.at(), p.at()
-		c.acknowledge(p, p.at())
 	}
 }

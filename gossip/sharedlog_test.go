@@ -46,7 +46,7 @@ func TestVouch(t *testing.T) {
 	}
 
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Heartbeat{N: 1, Head: 1}})
-	c.peers.get(3).admitted = true // as if the peer had echoed this node
+	c.peers.get(3).admission.admit() // as if the peer had echoed this node
 	c.Step(now, Message{From: 3, Epoch: 7, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}})
 	if r := c.Ready(now + gather); r.Commit != nil {
 		t.Errorf("commit %+v before others were gathered", r.Commit)

@@ -166,7 +166,7 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 	var best Origin
 	most := 0
 	for _, source := range s.peers.all() {
-		if !source.alive(now) || source.views == nil || except[source.origin] {
+		if !source.alive(now) || !source.current.vector.isKnown() || except[source.origin] {
 			continue
 		}
 		n := 0
@@ -177,7 +177,7 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 		}
 		// The source holds more of this node's earlier epochs than this node does. Either the data directory was
 		// rolled back, or a crash lost records that were sent but not yet synced.
-		if previous.Before(source.matchOfOurPriorEpochs) {
+		if source.watermarks.isOursBeyond(previous) {
 			n++
 		}
 		if n > most {
@@ -187,11 +187,10 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 	return best
 }
 
-// needy returns the peers whose streams only a snapshot can complete. For such a peer, either the missing records are
-// no longer in the repair logs, or this node lacks the peer's earlier epochs.
+// needy returns the peers whose streams only a snapshot can complete.
 func (s *snapshotTransfer) needy() (peers []*peer) {
 	for _, p := range s.peers.all() {
-		if p.lost || !p.hasPriorEpochs && p.epoch != 0 {
+		if p.current.stream.needsSnapshot() {
 			peers = append(peers, p)
 		}
 	}
@@ -200,25 +199,12 @@ func (s *snapshotTransfer) needy() (peers []*peer) {
 
 // wouldAdvance reports whether a snapshot from source would advance this node's watermark in p's stream.
 func wouldAdvance(source, p *peer) bool {
-	v, ok := source.views[p.origin]
+	v, ok := source.current.vector.lookup(p.origin)
 	if source == p { // An origin holds all of its own stream, unless it may have been rolled back.
-		intact := !source.static.mayLackOwnHistory()
-		v, ok = VectorEntry{At: Position{Epoch: p.epoch, Seq: p.head}, Based: intact}, true
+		intact := !source.current.static.mayLackOwnHistory()
+		v, ok = VectorEntry{At: p.current.stream.end(), Based: intact}, true
 	}
-	switch {
-	case !ok:
-		return false
-	case v.At.Epoch == p.epoch && v.At.Seq > p.received:
-		return true
-	case p.hasPriorEpochs:
-		return false
-	case v.At.Epoch == p.epoch && v.Based:
-		return true
-	case v.At.Epoch < p.epoch && v.Based:
-		return p.past.Before(v.At)
-	default:
-		return p.past.Before(v.Past)
-	}
+	return ok && p.watermarks.wouldAdvance(v)
 }
 
 // stepReply processes one page of a snapshot from p. caughtUp states whether this node has caught up since it started.
@@ -231,7 +217,7 @@ func (s *snapshotTransfer) stepReply(
 	if !requested || s.commits.isFull() { // If the commit queue is full, the page is requested again later.
 		return nil, false
 	}
-	if p.logged {
+	if p.usesSharedLog() {
 		// p writes its records to the shared log, so that log already stores everything that p holds.
 		s.out.apply(r.Records)
 	} else {
@@ -264,8 +250,8 @@ func (s *snapshotTransfer) stepReply(
 // out-of-order ranges, it forgets those that the snapshot will cover anyway.
 func (s *snapshotTransfer) dropCoveredRuns() {
 	for _, p := range s.peers.all() {
-		if at := s.expected(p.origin); p.lost && at.Epoch == p.epoch {
-			p.dropRunsIfCrowded(at.Seq)
+		if at := s.expected(p.origin); p.current.stream.isLost() && at.Epoch == p.epoch() {
+			p.current.stream.dropRunsIfCrowded(at.Seq)
 		}
 	}
 }
@@ -348,7 +334,7 @@ func (s *snapshotTransfer) peerRestarted(p *peer) { p.snapshot.requestedAt = 0 }
 
 // isServing reports whether p is still catching up and is downloading a large snapshot from this node.
 func (s *snapshotTransfer) isServing(now time.Duration, p *peer) bool {
-	return !p.synced && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPage >= largePage
+	return !p.isSynced() && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPage >= largePage
 }
 
 // stepRequest asks the caller to scan the snapshot page that p requests. The parameter vector is a function that

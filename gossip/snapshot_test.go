@@ -84,7 +84,9 @@ func TestNoComparisonDuringTransfer(t *testing.T) {
 	r := newReplayRig(time.Hour)
 	r.say(1, 0, &Heartbeat{N: 1})
 	p := r.peers.get(1)
-	r.readiness.caughtUp, p.hasPriorEpochs, p.echoes = true, true, true
+	r.readiness.markCaughtUp()
+	p.watermarks.buildOn(Position{})
+	p.current.echo.record(echo{}, false)
 	r.Scanned(r.say(1, 0, &StateRequest{}).Scans[0], freshRecords(1, largePage), rescind.Digest{Hi: 1}, false)
 	if r.antiEntropy.choosePeer(r.now) != nil {
 		t.Error("it compares during the transfer")

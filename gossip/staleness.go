@@ -4,17 +4,13 @@ import "time"
 
 // echoState records which of this node's heartbeats a peer has echoed in its current epoch.
 //
-// An echo becomes a staleness bound in two steps. recordEcho queues it with the length that the peer's stream had at
-// that moment. proveEchoes moves the bound once this node holds the stream up to that length. Core.Staleness explains
-// why that is sound.
+// An echo becomes a staleness bound in two steps. The method record queues it with the length that the peer's stream
+// had at that moment. peer.proveEchoes moves the bound once this node holds the stream up to that length.
+// Core.Staleness explains why that is sound.
 type echoState struct {
 	echoes   bool          // the peer has echoed a heartbeat of this process run
 	echoedAt time.Duration // when this node sent the heartbeat that was echoed last
 	countsUs bool          // the peer's staleness bound covers this node
-
-	// greet is true while this node still has to send the peer an immediate heartbeat. That heartbeat lets the two nodes
-	// echo each other within one round trip.
-	greet bool
 
 	// headAtFirstEcho is the greatest stream length that the peer had announced by the time of its first echo. The first
 	// echo matters because it proves that the peer sent that heartbeat after this node started. No earlier heartbeat of
@@ -43,11 +39,46 @@ type stalenessBound struct {
 
 func (b *stalenessBound) advance(asOf time.Duration) { b.asOf, b.proven = max(b.asOf, asOf), true }
 
-func (s *echoState) recordEcho(e echo, countsUs bool) {
+// observeHead records the stream length in a heartbeat of the peer. Call it before record, which processes the echo in
+// the same heartbeat.
+func (s *echoState) observeHead(head uint64) {
+	if !s.echoes {
+		s.headAtFirstEcho = max(s.headAtFirstEcho, head)
+	}
+}
+
+// record queues an echo. countsUs is true if the peer says that its staleness bound covers this node.
+func (s *echoState) record(e echo, countsUs bool) {
 	s.echoes, s.countsUs = true, countsUs
 	s.echoedAt = e.sent
 	s.pending = queueEcho(s.pending, e)
 }
+
+// takeProven removes the pending echoes for which this node holds the peer's stream up to echo.head. It returns the
+// latest echo.sent among them. ok is false if there is no such echo.
+func (s *echoState) takeProven(stream *peerStream) (asOf time.Duration, ok bool) {
+	kept := s.pending[:0]
+	for _, e := range s.pending {
+		if stream.holdsUpTo(e.head) {
+			asOf, ok = max(asOf, e.sent), true
+		} else {
+			kept = append(kept, e)
+		}
+	}
+	s.pending = kept
+	return asOf, ok
+}
+
+func (s *echoState) hasEchoed() bool { return s.echoes }
+
+// hasEchoedAfter reports whether the peer's latest echo is of a heartbeat that this node sent after the time t.
+func (s *echoState) hasEchoedAfter(t time.Duration) bool { return s.echoedAt > t }
+
+// coversUs reports whether the peer's staleness bound covers this node.
+func (s *echoState) coversUs() bool { return s.countsUs }
+
+// initialHead returns the stream length that the peer had announced by the time of its first echo.
+func (s *echoState) initialHead() uint64 { return s.headAtFirstEcho }
 
 // queueEcho appends e to a queue of pending echoes. If the queue is full, e replaces the newest element. The oldest
 // echoes are kept, because otherwise the staleness bound would never advance while a stream grows faster than it is
@@ -59,18 +90,9 @@ func queueEcho[E any](queue []E, e E) []E {
 // proveEchoes advances p's staleness bound. Each pending echo carries the length that p's stream had when p sent the
 // echo. The echo advances the bound once this node holds p's stream up to that length.
 func (p *peer) proveEchoes() {
-	if !p.hasPriorEpochs {
-		return
+	if asOf, ok := p.current.echo.takeProven(&p.current.stream); ok {
+		p.bound.advance(asOf)
 	}
-	kept := p.pending[:0]
-	for _, e := range p.pending {
-		if p.received < e.head {
-			kept = append(kept, e)
-			continue
-		}
-		p.bound.advance(e.sent)
-	}
-	p.pending = kept
 }
 
 // progress updates the staleness bounds, the membership and the readiness from the current watermarks.

@@ -116,10 +116,10 @@ func (s *staticPeer) mayLackOwnHistory() bool { return s.config != nil && !s.con
 
 // incarnation returns the incarnation that p claims to be.
 func (p *peer) incarnation() Incarnation {
-	if p.static.config == nil {
+	if p.current.static.config == nil {
 		return Incarnation{}
 	}
-	return Incarnation{Number: p.static.config.Number, Origin: p.origin}
+	return Incarnation{Number: p.current.static.config.Number, Origin: p.origin}
 }
 
 // newStaticMembership creates the static membership for c from the stored state. It also sets c.previous, the end of
@@ -199,7 +199,7 @@ func (s *staticMembership) isForeign(r *MemberConfig) bool {
 
 // isResponsive reports whether p is alive and has echoed this node. p may be nil.
 func isResponsive(now time.Duration, p *peer) bool {
-	return p != nil && p.alive(now) && p.static.echoed
+	return p != nil && p.alive(now) && p.current.static.echoed
 }
 
 // peerNamed returns the peer that is recorded under a name. If that peer has not been heard, it returns another one
@@ -208,7 +208,7 @@ func (s *staticMembership) peerNamed(name string) (best *peer) {
 	now := s.core.tickedAt
 	for _, p := range s.peers.all() {
 		switch {
-		case p.name != name || !p.static.hasConfig():
+		case p.name != name || !p.current.static.hasConfig():
 		case s.isRecorded(p):
 			return p
 		case best == nil, p.alive(now) && !best.alive(now):
@@ -283,7 +283,7 @@ func (s *staticMembership) config() *MemberConfig {
 		p := s.peerNamed(name)
 		r.Entries = append(r.Entries, Entry{
 			Name: name, InList: slices.Contains(stored.Names, name), InBefore: slices.Contains(stored.Before, name),
-			Known: stored.Known[name], Checked: p != nil && p.static.checked,
+			Known: stored.Known[name], Checked: p != nil && p.current.static.checked,
 		})
 	}
 	return r
@@ -333,7 +333,7 @@ func (s *staticMembership) observeEntry(VectorEntry) {}
 
 func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
 	r := b.Roll
-	p.static.config, s.firstHeard = r, cmp.Or(s.firstHeard, now)
+	p.current.static.config, s.firstHeard = r, cmp.Or(s.firstHeard, now)
 	if r == nil || s.isForeign(r) {
 		return
 	}
@@ -343,10 +343,10 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		s.lossAccepted = s.lossAccepted && !r.Whole
 		return
 	}
-	if p.static.list < r.List {
-		p.static.list, s.tally.stale = r.List, true
+	if p.current.static.list < r.List {
+		p.current.static.list, s.tally.stale = r.List, true
 	}
-	p.static.echoed = p.static.echoed || b.echoed
+	p.current.static.echoed = p.current.static.echoed || b.echoed
 	s.adoptClusterID(r)
 	s.recordIncarnation(now, p)
 	if len(s.pending.Before) == 1 {
@@ -369,9 +369,9 @@ func (s *staticMembership) observeHeartbeat(now time.Duration, p *peer, b receiv
 		s.rollback.clearedBy[p.name] = true
 	}
 	if r.IsVoter() {
-		p.static.recordAck(r, 0)
+		p.current.static.recordAck(r, 0)
 		if b.echoed && b.sent >= s.tally.listAt {
-			p.static.unproven = queueEcho(p.static.unproven, vectorEcho{b.sent, b.Views, r})
+			p.current.static.unproven = queueEcho(p.current.static.unproven, vectorEcho{b.sent, b.Views, r})
 		}
 	}
 	if b.echoed && s.canRecoverFrom(r) {
@@ -392,7 +392,7 @@ func (s *staticMembership) adoptClusterID(r *MemberConfig) {
 // observeAck counts an acknowledgement only if its sender is a voter (rule I3 in docs/protocol.md).
 func (s *staticMembership) observeAck(p *peer, seq uint64, r *MemberConfig) bool {
 	if r.IsVoter() {
-		p.static.recordAck(r, seq)
+		p.current.static.recordAck(r, seq)
 		s.tally.stale = true
 	}
 	return r.IsVoter()
@@ -418,8 +418,8 @@ func (s *staticMembership) restore(now time.Duration, o Origin, at Position, sto
 // persists reports whether p's watermark may be stored. It is true for admitted peers and recorded members. It is also
 // true for any origin for which a recorded member has a watermark, such as a data directory that was replaced.
 func (s *staticMembership) persists(p *peer) bool {
-	return p.admitted || s.isRecorded(p) || slices.ContainsFunc(s.peers.all(), func(q *peer) bool {
-		v := q.views[p.origin]
+	return p.admission.isAdmitted() || s.isRecorded(p) || slices.ContainsFunc(s.peers.all(), func(q *peer) bool {
+		v := q.current.vector.entry(p.origin)
 		return s.isRecorded(q) && (v.Based || v.Past != Position{})
 	})
 }
@@ -464,7 +464,7 @@ func (s *staticMembership) members(now time.Duration) (members []Member) {
 		m := Member{Name: name}
 		if p := s.peerNamed(name); p != nil {
 			m = p.member(now)
-			m.Counts = p.static.config.IsVoter() && p.incarnation() == s.pending.Known[name]
+			m.Counts = p.current.static.config.IsVoter() && p.incarnation() == s.pending.Known[name]
 			if m.Known = p.vectorProof != nil; m.Known {
 				m.Staleness = now - p.vectorProof.asOf
 			}

@@ -22,7 +22,7 @@ func (s *staticMembership) tryBootstrap(now time.Duration) bool {
 	electors, intact := s.bootstrapPeers(now)
 	first := Incarnation{Number: 1, Origin: s.origin}
 	for _, p := range intact {
-		r := p.static.config
+		r := p.current.static.config
 		if names, _ := r.Lists(); r.Known(s.self) == first && slices.Contains(names, s.self) {
 			s.pending.Cluster, s.pending.Number = r.Cluster, 1
 			s.pending.List, s.pending.Names = r.List, names
@@ -47,10 +47,10 @@ func (s *staticMembership) tryBootstrap(now time.Duration) bool {
 	known := map[string]Incarnation{s.self: first}
 	voted, allHaveRecords := s.majorities.SetOf(s.self), s.persisted.Opened
 	for _, p := range electors {
-		if p.static.config.Vote == s.origin {
+		if p.current.static.config.Vote == s.origin {
 			known[p.name] = Incarnation{Number: 1, Origin: p.origin}
 			voted |= s.majorities.SetOf(p.name)
-			allHaveRecords = allHaveRecords && p.static.config.Before
+			allHaveRecords = allHaveRecords && p.current.static.config.Before
 		}
 	}
 	majoritySuffices := s.mayBootstrap() || allHaveRecords
@@ -74,8 +74,8 @@ func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 		if p.name == s.self || !s.isListed(p.name) || !p.alive(now) {
 			continue
 		}
-		inDynamicCluster := !p.static.hasConfig() && p.synced
-		if p.static.isIntact() || inDynamicCluster && !s.pending.Opened {
+		inDynamicCluster := !p.current.static.hasConfig() && p.isSynced()
+		if p.current.static.isIntact() || inDynamicCluster && !s.pending.Opened {
 			return p
 		}
 	}
@@ -87,15 +87,15 @@ func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 func (s *staticMembership) bootstrapPeers(now time.Duration) (electors, intact []*peer) {
 	for _, name := range s.majorities.Names() {
 		p := s.peerNamed(name)
-		if name == s.self || !isResponsive(now, p) || s.isForeign(p.static.config) {
+		if name == s.self || !isResponsive(now, p) || s.isForeign(p.current.static.config) {
 			continue
 		}
-		names, _ := p.static.config.Lists()
+		names, _ := p.current.static.config.Lists()
 		switch {
-		case p.static.isIntact():
+		case p.current.static.isIntact():
 			intact = append(intact, p)
 		case s.lacksLegacy(p):
-		case p.static.config.List == 0 && slices.Equal(names, s.pending.Names):
+		case p.current.static.config.List == 0 && slices.Equal(names, s.pending.Names):
 			electors = append(electors, p)
 		}
 	}
@@ -107,7 +107,7 @@ func (s *staticMembership) bootstrapPeers(now time.Duration) (electors, intact [
 // those records.
 func (s *staticMembership) lacksLegacy(p *peer) bool {
 	holdsLegacy := s.core.cfg.HoldsLegacy
-	return holdsLegacy != nil && !p.latestHeartbeat().ReadsLegacy && holdsLegacy()
+	return holdsLegacy != nil && !p.current.claims.latestHeartbeat().ReadsLegacy && holdsLegacy()
 }
 
 // chooseCandidate returns the origin that this node votes for, or 0 if it cannot vote yet. The members that are present
@@ -130,8 +130,8 @@ func (s *staticMembership) chooseCandidate(electors []*peer, late bool) Origin {
 	for _, p := range electors {
 		present |= s.majorities.SetOf(p.name)
 		origins[p.name] = p.origin
-		first, allHaveRecords = min(first, p.name), allHaveRecords && p.static.config.Before
-		if p.static.config.Bootstrap && (designated == "" || p.name < designated) {
+		first, allHaveRecords = min(first, p.name), allHaveRecords && p.current.static.config.Before
+		if p.current.static.config.Bootstrap && (designated == "" || p.name < designated) {
 			designated = p.name
 		}
 	}

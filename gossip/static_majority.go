@@ -94,8 +94,8 @@ func (s *staticMembership) replaced() bool { return s.tally.replaced }
 // proveVector updates p.vectorProof from p's pending echoes. An echo becomes a proof once this node holds every record
 // in the version vector that came with it.
 func (s *staticMembership) proveVector(p *peer) {
-	kept := p.static.unproven[:0]
-	for _, e := range p.static.unproven {
+	kept := p.current.static.unproven[:0]
+	for _, e := range p.current.static.unproven {
 		if !s.holdsAll(e.vector) {
 			kept = append(kept, e)
 			continue
@@ -104,8 +104,8 @@ func (s *staticMembership) proveVector(p *peer) {
 			p.vectorProof, s.tally.stale = &vectorProof{e.sent, e.config}, true
 		}
 	}
-	clear(p.static.unproven[len(kept):])
-	p.static.unproven = kept
+	clear(p.current.static.unproven[len(kept):])
+	p.current.static.unproven = kept
 }
 
 // holdsAll takes a peer's version vector. It reports whether this node holds every record that the peer may have
@@ -140,7 +140,7 @@ func (s *staticMembership) canVote(p *peer, r *MemberConfig) bool {
 // hasCompatibleList reports whether every majority of p's member list is certain to overlap every majority of this
 // node's member list. The overlap is not guaranteed if the two lists differ by more than one name.
 func (s *staticMembership) hasCompatibleList(p *peer, r *MemberConfig) bool {
-	return p.static.list <= s.pending.List+1 && !s.conflictsWith(r)
+	return p.current.static.list <= s.pending.List+1 && !s.conflictsWith(r)
 }
 
 // conflictsWith reports whether the member list in r conflicts with this node's list. Two lists conflict if they have
@@ -198,9 +198,9 @@ func (s *staticMembership) confirmedUpTo() (majority, everywhere uint64) {
 	}
 	var votes []quorum.Vote
 	for _, p := range s.peers.all() {
-		if p.static.acked > 0 && s.canVote(p, p.static.config) {
-			knows := func(name string) Incarnation { return p.static.knew[name] }
-			votes = append(votes, voteOf(p, p.static.config, knows, p.static.acked))
+		if p.current.static.acked > 0 && s.canVote(p, p.current.static.config) {
+			knows := func(name string) Incarnation { return p.current.static.knew[name] }
+			votes = append(votes, voteOf(p, p.current.static.config, knows, p.current.static.acked))
 		}
 	}
 	majority, _ = s.majorities.Best(s.ownVote(), votes, s.majorities.IsMajority)

@@ -14,7 +14,7 @@ import (
 func (s *staticMembership) recordIncarnation(now time.Duration, p *peer) {
 	claimed, known := p.incarnation(), s.pending.Known[p.name]
 	isLater := claimed.Number != 0 && known.Before(claimed) && isPlausible(known.Number, claimed.Number)
-	isMember := p.static.echoed && s.isListed(p.name)
+	isMember := p.current.static.echoed && s.isListed(p.name)
 	if !isLater || !isMember || !s.isIntact() {
 		return
 	}
@@ -36,7 +36,7 @@ func (s *staticMembership) competitor(now time.Duration, p *peer) *peer {
 		if q == p || q.name != p.name || !q.alive(now) {
 			continue
 		}
-		if q.static.hasConfig() && (s.isRecorded(q) || !p.static.isIntact()) {
+		if q.current.static.hasConfig() && (s.isRecorded(q) || !p.current.static.isIntact()) {
 			return q
 		}
 	}
@@ -46,7 +46,7 @@ func (s *staticMembership) competitor(now time.Duration, p *peer) *peer {
 // incumbent returns another live process that has this node's name and an intact data directory, or nil.
 func (s *staticMembership) incumbent(now time.Duration) *peer {
 	for _, p := range s.peers.all() {
-		if p.name == s.self && p.alive(now) && p.static.isIntact() {
+		if p.name == s.self && p.alive(now) && p.current.static.isIntact() {
 			return p
 		}
 	}
@@ -62,10 +62,10 @@ func nameTakenBy(q *peer) string {
 // successorAt returns the origin of the data directory that has replaced this node according to member p, or 0 if there
 // is none. If there is one, no majority may contain both p and this node (rules R2 and W3 in docs/protocol.md).
 func (s *staticMembership) successorAt(p *peer) Origin {
-	if !p.static.isIntact() || p.name == s.self || !s.isRecorded(p) {
+	if !p.current.static.isIntact() || p.name == s.self || !s.isRecorded(p) {
 		return 0
 	}
-	if known := p.static.config.Known(s.self); known.Origin != s.origin && s.own().Before(known) {
+	if known := p.current.static.config.Known(s.self); known.Origin != s.origin && s.own().Before(known) {
 		return known.Origin
 	}
 	return 0
@@ -75,7 +75,7 @@ func (s *staticMembership) successorAt(p *peer) Origin {
 // them has recorded a newer data directory under the name of the other. The conflict remains even if the newer
 // directory is gone, because the newer directory may have acknowledged records that the older one lacks.
 func (s *staticMembership) hasNameConflict(p *peer) bool {
-	if !s.isIntact() || !p.static.isIntact() {
+	if !s.isIntact() || !p.current.static.isIntact() {
 		return false
 	}
 	known := s.pending.Known[p.name]
@@ -89,7 +89,7 @@ func (s *staticMembership) nameConflictNote(now time.Duration, p *peer) string {
 	const advice = "if that one is gone for good, and a majority of the other members count each other, " +
 		"start the node of the data directory %v with a new directory, and it joins again"
 	switch {
-	case !p.alive(now) || !p.static.hasConfig():
+	case !p.alive(now) || !p.current.static.hasConfig():
 	case s.hasNameConflict(p) && s.isRecorded(p):
 		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under "+
 			"this name; "+advice, p.name, s.successorAt(p), s.origin)

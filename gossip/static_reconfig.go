@@ -103,7 +103,7 @@ func (s *staticMembership) canGrowTo(now time.Duration, next []string) bool {
 	}
 	voters := 1 // this node
 	for _, p := range s.peers.all() {
-		if s.canVote(p, p.static.config) && p.alive(now) && slices.Contains(next, p.name) {
+		if s.canVote(p, p.current.static.config) && p.alive(now) && slices.Contains(next, p.name) {
 			voters++
 		}
 	}
@@ -143,8 +143,8 @@ func (s *staticMembership) learnList(now time.Duration, r *MemberConfig) {
 func (s *staticMembership) majorityHasList(number uint64, names []string) bool {
 	var agree quorum.Set
 	for _, p := range s.peers.all() {
-		r := p.static.config
-		isCredible := p.static.isIntact() && !s.isForeign(r) && !s.isImpostor(p)
+		r := p.current.static.config
+		isCredible := p.current.static.isIntact() && !s.isForeign(r) && !s.isImpostor(p)
 		if !isCredible || r.List != number {
 			continue
 		}
@@ -178,7 +178,7 @@ func (s *staticMembership) setList(now time.Duration, number uint64, names, befo
 	}
 	s.tally.listAt = now
 	for _, p := range s.peers.all() {
-		p.vectorProof, p.static.unproven = nil, nil
+		p.vectorProof, p.current.static.unproven = nil, nil
 	}
 	s.pending.Caught = s.pending.Caught && number == s.pending.List
 	s.pending.List = number
@@ -209,7 +209,7 @@ func (s *staticMembership) changeList(now time.Duration) {
 		caught |= s.majorities.SetOf(s.self)
 	}
 	for _, p := range s.peers.all() {
-		if r := p.static.config; r.IsVoter() && r.List == list && r.Caught {
+		if r := p.current.static.config; r.IsVoter() && r.List == list && r.Caught {
 			caught |= s.majorities.SetOf(p.name)
 		}
 	}
@@ -225,7 +225,7 @@ func (s *staticMembership) growsFromOne(now time.Duration) bool {
 		return false
 	}
 	for _, name := range quorum.Without(s.pending.Names, []string{s.pending.Before[0], s.self}) {
-		if p := s.peerNamed(name); !isResponsive(now, p) || p.static.isIntact() {
+		if p := s.peerNamed(name); !isResponsive(now, p) || p.current.static.isIntact() {
 			return false
 		}
 	}
@@ -254,7 +254,7 @@ func (s *staticMembership) firstSuffices(now time.Duration, set quorum.Set) bool
 // A sole member skips the usual rollback check. Without learnOutgrown, this node would act as a second majority beside
 // the grown cluster.
 func (s *staticMembership) learnOutgrown(p *peer) {
-	r := p.static.config
+	r := p.current.static.config
 	isSingle := s.isIntact() && len(s.pending.Names) == 1
 	hasLaterList := r.Whole && r.Cluster == s.pending.Cluster && r.List > s.pending.List
 	if isSingle && hasLaterList && slices.Contains(s.pending.Configured, p.name) {

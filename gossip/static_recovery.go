@@ -112,7 +112,7 @@ func (s *staticMembership) restartRecovery() {
 func (s *staticMembership) chooseIncarnation(now time.Duration) {
 	var heard []string
 	for _, p := range s.peers.all() {
-		r := p.static.config
+		r := p.current.static.config
 		isSource := s.canRecoverFrom(r) && !s.isForeign(r)
 		if isSource && isResponsive(now, p) && p.name != s.self {
 			s.learnList(now, r)

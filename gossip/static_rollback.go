@@ -78,8 +78,8 @@ func (s *staticMembership) finishRollbackCheck(now time.Duration) {
 // member could send all other members into recovery, and no member would be left to recover from. A report that another
 // data directory has taken this node's name is different: it needs a majority (see isReplaced).
 func (s *staticMembership) learnOwnRollback(p *peer) {
-	known := p.static.config.Known(s.self)
-	mayReport := p.static.isIntact() && !s.rollback.clearedBy[p.name]
+	known := p.current.static.config.Known(s.self)
+	mayReport := p.current.static.isIntact() && !s.rollback.clearedBy[p.name]
 	isLater := s.pending.Number != 0 && s.own().Before(known) && isPlausible(s.pending.Number, known.Number)
 	if !mayReport || !isLater {
 		return
@@ -98,8 +98,8 @@ func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
 		return
 	}
 	before := s.pending.Stated[p.name]
-	lostOwnRecords := baseLacks(b.Previous, before[p.origin], p.epoch)
-	lostState := p.incarnation().Before(known) || !p.static.isIntact() || lostOwnRecords
+	lostOwnRecords := baseLacks(b.Previous, before[p.origin], p.epoch())
+	lostState := p.incarnation().Before(known) || !p.current.static.isIntact() || lostOwnRecords
 	rolledBack := len(before) > 0 && lostState || !statesAll(b.Views, before)
 	if rolledBack {
 		s.pending.Known[p.name] = Incarnation{Number: known.Number + 1}
@@ -107,10 +107,10 @@ func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
 		s.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has caught up "+
 			"with a majority")
 		s.decided()
-	} else if stated, changed := mergeStated(before, b.Views); changed && p.static.isIntact() {
+	} else if stated, changed := mergeStated(before, b.Views); changed && p.current.static.isIntact() {
 		s.pending.Stated[p.name], s.statedDirty = stated, true
 	}
-	p.static.checked = !rolledBack
+	p.current.static.checked = !rolledBack
 }
 
 // baseLacks reports whether a peer has lost some of its own records. The parameter epoch is the peer's current epoch.

@@ -35,7 +35,7 @@ func (s *staticMembership) quorum(now time.Duration) (q Quorum, ok bool) {
 		if name == s.self {
 			continue
 		}
-		if p := s.peerNamed(name); isResponsive(now, p) && p.static.config.IsVoter() && !s.hasNameConflict(p) {
+		if p := s.peerNamed(name); isResponsive(now, p) && p.current.static.config.IsVoter() && !s.hasNameConflict(p) {
 			q.Reached++
 		} else {
 			q.Missing = append(q.Missing, name)
@@ -77,10 +77,10 @@ func (s *staticMembership) blocked(now time.Duration) string {
 func (s *staticMembership) bootstrapReason(now time.Duration) string {
 	electors, intact := s.bootstrapPeers(now)
 	if p := s.establishedPeer(now); p != nil {
-		if p.static.config == nil {
+		if p.current.static.config == nil {
 			return p.name + " is running without cluster.members: restart it with the same list as this node"
 		}
-		if names, _ := p.static.config.Lists(); !slices.Equal(names, s.pending.Names) {
+		if names, _ := p.current.static.config.Lists(); !slices.Equal(names, s.pending.Names) {
 			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
 				"list is %s: set the same list on all members, and wait until they have loaded it",
 				strings.Join(s.pending.Names, ","), p.name, strings.Join(names, ","))
@@ -120,13 +120,13 @@ func (s *staticMembership) waitingFor(now time.Duration) string {
 		switch {
 		case p == nil || !p.alive(now):
 			reasons = append(reasons, name+" is unreachable")
-		case !p.static.echoed:
+		case !p.current.static.echoed:
 			reasons = append(reasons, name+" does not receive this node's messages")
-		case !p.static.config.IsVoter():
+		case !p.current.static.config.IsVoter():
 			reasons = append(reasons, name+" does not count yet")
 		case s.hasNameConflict(p):
 			reasons = append(reasons, s.nameConflictNote(now, p))
-		case s.conflictsWith(p.static.config):
+		case s.conflictsWith(p.current.static.config):
 			reasons = append(reasons,
 				name+" has another list of members with the same number: undo one of the two changes")
 		case p.vectorProof == nil:

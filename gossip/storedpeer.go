@@ -84,16 +84,16 @@ func (s StoredPeer) silence(confirmed rescind.Millis) time.Duration {
 // This node does not echo p's heartbeats while the result is true. An echo would allow p to acknowledge writes, and
 // this node's staleness bound has to cover those writes even after this node restarts.
 func (p *peer) hasUnstoredReturn() bool {
-	restarted := p.epoch > p.stored.Epoch
+	restarted := p.epoch() > p.stored.Epoch
 	switch p.stored.Fate {
 	case Left:
-		return restarted || !p.left
+		return restarted || !p.hasLeft()
 	case Forgotten, Removed:
-		return restarted || p.heartbeatN > 0
+		return restarted || p.current.claims.hasHeartbeat()
 	}
-	isDynamic := !p.logged && !p.static.hasConfig()
-	isStored := p.stored.Epoch > 0 && p.committed.Epoch > 0
-	isBack := restarted && p.heartbeatN > 0
+	isDynamic := !p.usesSharedLog() && !p.current.static.hasConfig()
+	isStored := p.stored.Epoch > 0 && p.watermarks.isStored()
+	isBack := restarted && p.current.claims.hasHeartbeat()
 	return isDynamic && isStored && isBack
 }
 
@@ -108,38 +108,37 @@ func (t *peerTable) restore(now time.Duration, o Origin, at Position, s StoredPe
 		t.bury(o, tombstone{at: at, heardAt: now - silence, name: s.Name, admitted: true})
 		return nil
 	}
-	p.resumeAt(at)
-	p.hasPriorEpochs, p.admitted = true, true
+	p.watermarks.resumeAt(at, true)
+	p.admission.admit()
 	p.name = s.Name
 	p.stored = storedState{StoredPeer: s, loaded: true}
 	if s.Fate == Present {
-		p.fromDisk = true // the time of the last contact is unknown
+		p.liveness = presumedAlive(now)
 	} else {
-		p.heardAt = now - silence
+		p.liveness = lastHeardAt(now - silence)
 	}
-	if s.Epoch > p.epoch {
+	if s.Epoch > p.epoch() {
 		p.beginEpoch(now, s.Epoch) // this node holds no records of that epoch
-		p.greet = false
 	}
 	return p
 }
 
 // remove takes p off the member list, and makes the next commit store the removal.
 func (t *peerTable) remove(now time.Duration, p *peer) {
-	p.removed = true
+	p.liveness.remove()
 	t.scannedAt = now - persistView
 }
 
 // statusOf returns the status to store for a peer whose stream has not ended.
 func (t *peerTable) statusOf(now time.Duration, p *peer) PeerStatus {
 	switch {
-	case p.removed:
+	case p.liveness.isRemoved():
 		return Removed
 	case !t.isListed(now, p):
 		return Forgotten
-	case p.left: // some of its records are still missing
+	case p.hasLeft(): // some of its records are still missing
 		return Silent
-	case now-p.heardAt > min(silentAfter, t.cfg.ForgetAfter/2):
+	case p.liveness.silence(now) > min(silentAfter, t.cfg.ForgetAfter/2):
 		return Silent
 	}
 	return Present
@@ -154,12 +153,12 @@ func (t *peerTable) changedPeers(now time.Duration, m membership, wall *wallCloc
 	t.scannedAt = now
 	changed := map[Origin]StoredPeer{}
 	for _, p := range t.sorted {
-		if p.logged || p.committed.Epoch == 0 {
+		if p.usesSharedLog() || !p.watermarks.isStored() {
 			continue
 		}
-		s := StoredPeer{Name: p.name, Fate: t.statusOf(now, p), Epoch: p.epoch, Heard: wall.at(p.heardAt)}
+		s := StoredPeer{Name: p.name, Fate: t.statusOf(now, p), Epoch: p.epoch(), Heard: wall.at(p.liveness.lastHeard())}
 		if m.hasDeparted(p) {
-			s.Fate, s.Leave = Left, encodeLeave(p.leave)
+			s.Fate, s.Leave = Left, encodeLeave(p.current.departure.signedLeave())
 		}
 		if s.differsFrom(p.stored.StoredPeer) {
 			changed[p.origin] = s

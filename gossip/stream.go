@@ -35,6 +35,15 @@ type stream struct {
 	ahead []run
 }
 
+// at returns the watermark as a position.
+func (s *stream) at() Position { return Position{Epoch: s.epoch, Seq: s.received} }
+
+// end returns the position of the last record that is known to exist.
+func (s *stream) end() Position { return Position{Epoch: s.epoch, Seq: s.head} }
+
+// behind returns how far the watermark is from the end of the stream.
+func (s *stream) behind() uint64 { return s.head - min(s.head, s.received) }
+
 // run is a range of consecutive sequence numbers whose records have been passed to the caller.
 type run struct {
 	first, last uint64

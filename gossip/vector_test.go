@@ -36,7 +36,7 @@ func TestNoAcknowledgementWithoutABase(t *testing.T) {
 		{Digest: recordfmt.MakeDigest(rescind.ScopeJTI, 1, 1<<8), IssuedBefore: rescind.Ever, ExpiresAt: 1 << 41},
 	}
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 1, Previous: pos(4, 9)}})
-	c.peers.get(1).admitted = true // as if the peer had echoed this node
+	c.peers.get(1).admission.admit() // as if the peer had echoed this node
 	c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 1, Records: rec}})
 	commit, after := committed(c, time.Second)
 	if commit == nil || len(commit.Records) != 1 || len(commit.Watermarks) != 0 {
@@ -67,7 +67,7 @@ func TestVectorNeverGoesBack(t *testing.T) {
 		cfg := Config{Origin: 2, Epoch: 20, ForgetAfter: time.Hour}
 		c := New(cfg, 0, 0)
 		c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1}})
-		c.peers.get(1).admitted = true
+		c.peers.get(1).admission.admit()
 		c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: 1, Head: 3, Records: make([]rescind.Record, 3)}})
 		_, after := committed(c, time.Second)
 		if at := acksIn(after, 1); at != (pos(5, 3)) {

@@ -21,16 +21,17 @@ func (h *heartbeater) observeVersion(now time.Duration, m Message) {
 // writesOlder reports whether a message to the given node must use the older protocol version. An origin of 0 stands
 // for a broadcast.
 func (h *heartbeater) writesOlder(now time.Duration, to Origin) bool {
-	if p := h.peers.get(to); p != nil && p.heartbeat != nil {
-		return wire.NeedsOlder(*p.heartbeat)
+	if p := h.peers.get(to); p != nil && p.current.claims.hasHeartbeat() {
+		return wire.NeedsOlder(*p.current.claims.signedHeartbeat())
 	}
 	return now < h.olderUntil
 }
 
 // protocol returns the version in which this node writes to p, or 0 before p's first heartbeat.
 func (p *peer) protocol() int {
-	if p.heartbeat == nil {
+	m := p.current.claims.signedHeartbeat()
+	if m == nil {
 		return 0
 	}
-	return int(wire.VersionOf(Message{Older: wire.NeedsOlder(*p.heartbeat)}))
+	return int(wire.VersionOf(Message{Older: wire.NeedsOlder(*m)}))
 }

@@ -40,7 +40,7 @@ func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
 	for _, n := range []uint64{1, 2, 1} {
 		c.Step(0, Message{From: 2, Epoch: 1, Body: &Heartbeat{N: n, Name: "n2", Newest: wire.Version}})
 	}
-	if n := c.peers.get(2).heartbeat.Body.(*Heartbeat).N; n != 2 {
+	if n := c.peers.get(2).current.claims.latestHeartbeat().N; n != 2 {
 		t.Errorf("heartbeat %d is kept, want 2", n)
 	}
 }

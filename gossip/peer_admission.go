@@ -1,0 +1,43 @@
+package gossip
+
+// maxIntroduced limits how many unknown nodes one member's reports may add to the peer table.
+const maxIntroduced = 256
+
+// admission records the evidence that a peer is a real member, and not an origin that another node invented. It also
+// limits how many origins the peer can invent. Evidence is never withdrawn: admitted and vouched stay true.
+type admission struct {
+	admitted bool // the peer has echoed a heartbeat of this node, or was loaded from storage
+	vouched  bool // an admitted peer counts this peer as a member
+
+	introducer Origin // the peer whose indirect report added this peer to the table, or 0
+	introduced int    // how many peers this peer's reports have added to the table; from 0 to maxIntroduced
+}
+
+// admit makes the peer a member, and reports whether this is its first admission.
+func (a *admission) admit() (first bool) {
+	first, a.admitted = !a.admitted, true
+	return first
+}
+
+// vouch records that an admitted peer counts this peer as a member.
+func (a *admission) vouch() { a.vouched = true }
+
+func (a *admission) isAdmitted() bool { return a.admitted }
+
+func (a *admission) isVouchedFor() bool { return a.vouched }
+
+// mayIntroduce reports whether the peer's reports may add another unknown node to the peer table.
+func (a *admission) mayIntroduce() bool { return a.introduced < maxIntroduced }
+
+// chargeIntroduction records that a report of the peer introducer has added this peer to the peer table.
+func (a *admission) chargeIntroduction(introducer *peer) {
+	a.introducer = introducer.origin
+	introducer.admission.introduced++
+}
+
+// refundIntroduction undoes chargeIntroduction when this peer is dropped, if the introducer is still in the table.
+func (a *admission) refundIntroduction(peers *peerTable) {
+	if p := peers.get(a.introducer); p != nil && p.admission.introduced > 0 {
+		p.admission.introduced--
+	}
+}

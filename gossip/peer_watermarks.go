@@ -1,0 +1,341 @@
+package gossip
+
+// peerStream is this node's copy of a peer's stream in the peer's current epoch. It adds to the embedded stream what is
+// known about the stream's length, its durability and its predecessors. The transitions that also involve earlier
+// epochs are methods of watermarks.
+type peerStream struct {
+	stream
+
+	// stated is the highest stream length that the origin itself has stated. Unlike stream.head, reports from other nodes
+	// never raise it.
+	stated uint64
+
+	durable uint64 // the records up to this sequence number are committed here
+	lost    bool   // no repair log has the first missing record, so a snapshot is needed
+	logged  bool   // the origin writes its records to the shared log, see Core.Vouch
+
+	// hasPriorEpochs is true if this node holds every record that the origin itself still held from its earlier epochs.
+	// stream.received is a valid watermark only while hasPriorEpochs is true. The field becomes true when watermarks.past
+	// reaches watermarks.previous, or when a snapshot supplies the records.
+	hasPriorEpochs bool
+
+	previousKnown bool // the origin has reported, in this epoch, where its previous epoch ended
+}
+
+func newPeerStream(epoch uint64) peerStream { return peerStream{stream: stream{epoch: epoch}} }
+
+// stateHead records the stream length that the origin has stated in a signed message. Records that have arrived with
+// sequence numbers beyond that length may be forged. They stay applied, but this node requests those sequence numbers
+// again if the stream later grows to include them.
+func (s *peerStream) stateHead(head uint64) {
+	s.stated = max(s.stated, head)
+	s.endAt(s.stated)
+}
+
+// raiseHead records the stream length that the origin has stated in an authenticated batch. Unlike stateHead, it never
+// shortens the stream.
+func (s *peerStream) raiseHead(head uint64) {
+	s.head, s.stated = max(s.head, head), max(s.stated, head)
+}
+
+// reportHead records the stream length that a third node has reported, and returns whether that length is plausible. An
+// implausible length is capped.
+func (s *peerStream) reportHead(head uint64) (plausible bool) {
+	s.head = max(s.head, min(head, s.reach()))
+	return s.reaches(head)
+}
+
+// markLost records that the first missing record has left the repair logs.
+func (s *peerStream) markLost() { s.lost = true }
+
+// recheckLost undoes markLost if all missing records have arrived by another route.
+func (s *peerStream) recheckLost() { s.lost = s.lost && s.received < s.head }
+
+// joinSharedLog records that the origin writes its records to the shared log.
+func (s *peerStream) joinSharedLog() { s.logged = true }
+
+func (s *peerStream) usesSharedLog() bool { return s.logged }
+
+func (s *peerStream) isLost() bool { return s.lost }
+
+// reach returns the highest sequence number that the stream can plausibly have reached.
+func (s *peerStream) reach() uint64 {
+	most := max(s.stated, s.received)
+	return most + min(maxLead, ^uint64(0)-most)
+}
+
+func (s *peerStream) reaches(seq uint64) bool { return seq <= s.reach() }
+
+// statedLength returns the highest stream length that the origin itself has stated.
+func (s *peerStream) statedLength() uint64 { return s.stated }
+
+// holdsUpTo reports whether this node holds the origin's earlier epochs, and the current one up to sequence number seq.
+func (s *peerStream) holdsUpTo(seq uint64) bool { return s.hasPriorEpochs && s.received >= seq }
+
+// holdsToHead reports whether this node holds every record that the origin is known to have written, in any epoch.
+func (s *peerStream) holdsToHead() bool { return s.holdsUpTo(s.head) }
+
+// isDurableToHead is like holdsToHead, but counts only the records of the current epoch that have been committed.
+func (s *peerStream) isDurableToHead() bool { return s.hasPriorEpochs && s.durable >= s.head }
+
+// needsSnapshot reports whether only a snapshot can complete the stream: either the missing records have left the
+// repair logs, or this node lacks the origin's earlier epochs.
+func (s *peerStream) needsSnapshot() bool { return s.lost || !s.hasPriorEpochs && s.epoch != 0 }
+
+// isGapless reports whether a valid watermark covers every record that has arrived, and no record is marked as lost.
+func (s *peerStream) isGapless() bool {
+	lacksPriorEpochs := !s.hasPriorEpochs && s.received > 0
+	return len(s.ahead) == 0 && !s.lost && !lacksPriorEpochs
+}
+
+// watermarks records how much of an origin's streams this node holds across epochs, in memory and on disk. It keeps the
+// rules W1 and W2 that vector.go states.
+type watermarks struct {
+	// current points to the stream of the origin's current epoch. That stream is a field of peerEpoch, so that a new epoch
+	// resets it together with all other per-epoch state.
+	current *peerStream
+
+	previous Position // the end of the previous epoch, as the origin states it
+	past     Position // how much of the earlier epochs this node holds; only retract lowers it
+
+	// needsSnapshotEpoch is nonzero if the origin has reported records of its earlier epochs that this node lacks. The
+	// value is the epoch in which the origin reported them. A snapshot supplies the records and resets the value to 0.
+	needsSnapshotEpoch uint64
+
+	committing   Position // how far this node had received the origin's stream when the latest commit began
+	committed    Position // the origin's watermark in this node's storage; only retract lowers it
+	acknowledged Position // the last position that was acknowledged to the origin
+
+	// ours is the watermark in the opposite direction: the position up to which the origin holds the records of this
+	// node's earlier epochs.
+	ours Position
+}
+
+func newWatermarks(current *peerStream) watermarks { return watermarks{current: current} }
+
+// resumeAt continues from a watermark that was stored earlier. hasPriorEpochs states whether that watermark is valid.
+func (w *watermarks) resumeAt(stored Position, hasPriorEpochs bool) {
+	s := w.current
+	s.stream = stream{epoch: stored.Epoch, received: stored.Seq, head: stored.Seq}
+	s.durable, s.hasPriorEpochs = stored.Seq, hasPriorEpochs
+	w.committed, w.acknowledged = stored, stored
+}
+
+// closeEpoch adds the current epoch to the earlier ones. Call it just before the origin's stream is reset.
+func (w *watermarks) closeEpoch() {
+	// w.committed can be ahead of the entry. This happens if this node acknowledged records from the origin, and later
+	// learned that older records from the origin are missing here.
+	w.past = later(w.past, w.highestEntry())
+}
+
+// buildOn records the origin's statement of where its previous epoch ended.
+func (w *watermarks) buildOn(previous Position) {
+	s := w.current
+	if s.previousKnown && w.previous.Before(previous) && w.past.Before(previous) {
+		// The previous epoch ended later than the origin first said, and this node lacks the extra records.
+		s.hasPriorEpochs, w.needsSnapshotEpoch = false, s.epoch
+	}
+	w.previous, s.previousKnown = previous, true
+	w.settle()
+}
+
+// adopt records that a snapshot or the shared log has supplied every record that the version vector entry v covers. v
+// must not be in a later epoch than the current one.
+func (w *watermarks) adopt(v VectorEntry) {
+	s, past := w.current, v.Past
+	if v.Based && v.At.Epoch >= w.needsSnapshotEpoch {
+		w.needsSnapshotEpoch = 0
+	}
+	switch {
+	case v.At.Epoch == s.epoch:
+		s.hasPriorEpochs, s.lost = s.hasPriorEpochs || v.Based, false
+		s.skip(v.At.Seq)
+	case v.Based:
+		past = later(past, v.At)
+	}
+	w.past = later(w.past, past)
+	w.settle()
+}
+
+// settle sets hasPriorEpochs if this node holds everything up to the stated end of the origin's previous epoch.
+func (w *watermarks) settle() {
+	if w.current.previousKnown && w.needsSnapshotEpoch == 0 && !w.past.Before(w.previous) {
+		w.current.hasPriorEpochs = true
+	}
+}
+
+// retract discards every watermark beyond the given epoch, because the origin has proven that it is still in that
+// epoch. It reports whether the stored watermark was discarded, which the caller must then delete from storage.
+func (w *watermarks) retract(epoch uint64) (discardedStored bool) {
+	if discardedStored = w.committed.Epoch > epoch; discardedStored {
+		w.committed = Position{}
+	}
+	if w.past.Epoch >= epoch {
+		w.past = Position{}
+	}
+	s := w.current
+	*s = peerStream{stated: s.stated, logged: s.logged}
+	if w.committed.Epoch == epoch {
+		w.resumeAt(w.committed, true)
+	}
+	w.previous, w.needsSnapshotEpoch, w.acknowledged = Position{}, 0, Position{}
+	return discardedStored
+}
+
+// beginCommit notes that the commit that is about to start contains every record that has arrived so far.
+func (w *watermarks) beginCommit() { w.committing = w.current.at() }
+
+// finishCommit records that the commit is durable. stored is the watermark that the commit wrote for the origin, or
+// zero. If mustAck is true, the caller acknowledges the position at to the origin.
+func (w *watermarks) finishCommit(stored Position) (at Position, mustAck bool) {
+	s := w.current
+	w.committed = later(w.committed, stored)
+	if s.logged || w.committing.Epoch != s.epoch {
+		return Position{}, false
+	}
+	s.durable = max(s.durable, w.committing.Seq)
+	if w.committed.Epoch != s.epoch || !w.acknowledged.Before(w.committed) {
+		return Position{}, false
+	}
+	w.acknowledged = w.committed
+	return w.committed, true
+}
+
+// commitToSharedLog treats all received records as durable, provided that the origin writes them to the shared log. Its
+// results are those of finishCommit.
+func (w *watermarks) commitToSharedLog() (at Position, mustAck bool) {
+	s := w.current
+	if !s.logged || s.durable == s.received {
+		return Position{}, false
+	}
+	s.durable = s.received
+	w.committing, w.committed = s.at(), s.at()
+	return s.at(), true
+}
+
+// observeOurs records the position up to which the origin holds the records of this node's earlier epochs.
+func (w *watermarks) observeOurs(held Position) { w.ours = held }
+
+// isOursBeyond reports whether the origin holds records of this node's earlier epochs beyond the given position.
+func (w *watermarks) isOursBeyond(held Position) bool { return held.Before(w.ours) }
+
+// entry returns the position up to which this node holds the origin's streams, including records that are only in
+// memory.
+func (w *watermarks) entry() Position {
+	if w.current.hasPriorEpochs {
+		return w.current.at()
+	}
+	return w.past
+}
+
+// highestEntry is like entry, but never falls below the stored watermark.
+func (w *watermarks) highestEntry() Position { return later(w.entry(), w.committed) }
+
+// stored returns the origin's watermark in this node's storage, or zero.
+func (w *watermarks) stored() Position { return w.committed }
+
+// isStored reports whether this node's storage has a watermark for the origin.
+func (w *watermarks) isStored() bool { return w.committed.Epoch > 0 }
+
+// unstored returns the entry, and whether it has advanced so that the next commit should store it.
+func (w *watermarks) unstored() (at Position, advanced bool) {
+	at = w.entry()
+	return at, !w.current.logged && w.committed.Before(at)
+}
+
+// isAckOverdue reports whether the origin is waiting for its watermark to be committed. That is so if this node stored
+// the origin's records earlier, but could not acknowledge them then because the origin's earlier epochs were missing.
+func (w *watermarks) isAckOverdue() bool {
+	s := w.current
+	return s.hasPriorEpochs && w.committed.Epoch < s.epoch && s.durable > 0
+}
+
+// isStoredToHead reports whether this node holds every record that the origin is known to have written, and either the
+// stored watermark or the shared log covers them all.
+func (w *watermarks) isStoredToHead() bool {
+	s := w.current
+	return s.holdsToHead() && (s.logged || !w.committed.Before(s.end()))
+}
+
+// holdsAny reports whether any watermark of the origin is nonzero.
+func (w *watermarks) holdsAny() bool {
+	return w.current.received > 0 || w.past != Position{} || w.committed != Position{}
+}
+
+// hasHistory reports whether the origin is known to have written a record, or to have had an earlier epoch.
+func (w *watermarks) hasHistory() bool {
+	return w.highestEntry().Seq > 0 || w.past.Epoch > 0 || w.previous.Epoch > 0
+}
+
+// hasReceived reports whether the records of at's epoch have arrived up to the position at.
+func (w *watermarks) hasReceived(at Position) bool {
+	if at.Epoch == w.current.epoch {
+		return at.Seq <= w.current.received
+	}
+	return !w.past.Before(at)
+}
+
+// holds reports whether this node holds every record that the version vector entry v covers.
+func (w *watermarks) holds(v VectorEntry) bool {
+	s := w.current
+	switch {
+	case s.epoch < v.At.Epoch:
+		return false
+	case s.epoch == v.At.Epoch:
+		holdsPast := s.hasPriorEpochs || !v.Based && !w.past.Before(v.Past)
+		return s.received >= v.At.Seq && holdsPast
+	case v.Based:
+		return s.hasPriorEpochs || !w.past.Before(v.At)
+	default:
+		return s.hasPriorEpochs || !w.past.Before(v.Past)
+	}
+}
+
+// wouldAdvance reports whether a snapshot with the version vector entry v would advance a watermark.
+func (w *watermarks) wouldAdvance(v VectorEntry) bool {
+	s := w.current
+	switch {
+	case v.At.Epoch == s.epoch && v.At.Seq > s.received:
+		return true
+	case s.hasPriorEpochs:
+		return false
+	case v.At.Epoch == s.epoch && v.Based:
+		return true
+	case v.At.Epoch < s.epoch && v.Based:
+		return w.past.Before(v.At)
+	default:
+		return w.past.Before(v.Past)
+	}
+}
+
+// durableView returns how much of the origin's streams this node has stored. The first result is the position in the
+// current epoch. The second is the position in the earlier epochs. The third is true if the first position also implies
+// that all earlier epochs are stored. Only then does the first position count as an acknowledgement.
+func (w *watermarks) durableView() (at, past Position, based bool) {
+	s := w.current
+	durable := Position{Epoch: s.epoch, Seq: s.durable}
+	switch {
+	case s.logged:
+		return durable, w.past, s.hasPriorEpochs
+	case s.hasPriorEpochs && w.committed.Epoch == s.epoch:
+		return w.committed, w.past, true
+	case w.committed.Epoch < s.epoch:
+		return durable, w.committed, false
+	default: // this node has learned that it lacks records of the earlier epochs; see buildOn
+		return durable, w.past, false
+	}
+}
+
+// progress returns how much of the streams of origin o this node holds in memory.
+func (w *watermarks) progress(o Origin) StreamProgress {
+	s := w.current
+	p := StreamProgress{Origin: o, At: s.at(), Based: s.hasPriorEpochs, Entry: w.highestEntry()}
+	switch {
+	case !s.hasPriorEpochs:
+		p.Past = w.past
+	case s.previousKnown:
+		// If the origin runs from an old copy of its data directory, this node may hold records beyond the stated end.
+		p.Past = later(w.past, w.previous)
+	}
+	return p
+}
