@@ -77,7 +77,7 @@
 //	ackgate.go      ackGate           decides whether this node may acknowledge writes
 //	membership.go   membership        is the interface of the two kinds of membership
 //	dynamic.go      dynamicMembership admits every node that can be reached
-//	static.go       staticMembership  admits a configured list, and works with majorities
+//	static.go       staticMembership  admits a configured list, and works with majorities; its parts are in static_*.go
 //
 // Package internal/wire holds the message formats, and internal/quorum the arithmetic of majorities.
 package gossip

@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -192,12 +191,15 @@ func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
 
 func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
 
-// observeOwnEntry schedules an anti-entropy round if p holds records from this node's earlier process runs that this
-// node has lost. Version vectors alone may not reveal everything that was lost, because members that have restarted do
+// checkOwnRollback schedules an anti-entropy round if a peer's heartbeat b covers records of this node that this node
+// has lost. Version vectors alone may not reveal everything that was lost, because members that have restarted do
 // not remember where those runs ended. Those members still hold the records, so anti-entropy finds them.
-func (d *dynamicMembership) observeOwnEntry(now time.Duration, p *peer) {
+func (d *dynamicMembership) checkOwnRollback(now time.Duration, b *Heartbeat) {
 	c := d.core
-	if !c.readiness.hasCaughtUp() && !d.rolledBack && p.watermarks.isOursBeyond(c.previous) {
+	showsLoss := func(v VectorEntry) bool {
+		return v.Origin == c.cfg.Origin && c.previous.Before(priorEpochsIn(v, c.cfg.Epoch))
+	}
+	if !c.readiness.hasCaughtUp() && !d.rolledBack && slices.ContainsFunc(b.Views, showsLoss) {
 		d.rolledBack = true
 		c.antiEntropy.requireVerification(now)
 	}
@@ -206,6 +208,7 @@ func (d *dynamicMembership) observeOwnEntry(now time.Duration, p *peer) {
 func (d *dynamicMembership) observeEntry(v VectorEntry) { d.advertiser.observeEntry(v) }
 
 func (d *dynamicMembership) observeHeartbeat(now time.Duration, p *peer, b receivedHeartbeat) {
+	d.checkOwnRollback(now, b.Heartbeat)
 	d.retireFormer(now, p, b.Heartbeat)
 	switch {
 	case b.Roll != nil:
@@ -347,8 +350,6 @@ func (d *dynamicMembership) staleness(now time.Duration) (asOf time.Duration, kn
 	return now, !uncovered && (!gone || d.isSynced())
 }
 
-func (d *dynamicMembership) replicated() (majority, everywhere uint64) { return 0, 0 }
-
 func (d *dynamicMembership) restore(now time.Duration, o Origin, at Position, s StoredPeer) {
 	if s.Fate == Left {
 		heardAt := now - s.silence(d.core.cfg.Confirmed)
@@ -397,6 +398,7 @@ func (d *dynamicMembership) members(now time.Duration) []Member {
 	return members
 }
 
+// remove implements Core.Remove.
 func (d *dynamicMembership) remove(now time.Duration, name string) error {
 	err := fmt.Errorf("%.80q is not an unreachable member of this node; 'rescind members' lists them", name)
 	for _, p := range d.peers.all() {
@@ -414,8 +416,6 @@ func (d *dynamicMembership) remove(now time.Duration, name string) error {
 
 func (d *dynamicMembership) identity() string { return d.cluster.String() }
 
-func (d *dynamicMembership) meeting() (Meeting, time.Duration, bool) { return d.cluster.lastMeeting() }
-
 // namedElsewhere returns the fixed member list that another node has recently announced, or nil if there is none. The
 // members of such a cluster ignore this node, so it cannot catch up with them.
 func (d *dynamicMembership) namedElsewhere() []string {
@@ -423,16 +423,4 @@ func (d *dynamicMembership) namedElsewhere() []string {
 		return nil
 	}
 	return d.staticNames
-}
-
-func (d *dynamicMembership) quorum(time.Duration) (Quorum, bool) { return Quorum{}, false }
-
-func (d *dynamicMembership) replaced() bool { return false }
-
-func (d *dynamicMembership) setMembers(time.Duration, []string) error {
-	return errors.New("the node started without a list of members; restart it to give it one")
-}
-
-func (d *dynamicMembership) acceptLoss() error {
-	return errors.New("cluster.members is not set in this cluster")
 }

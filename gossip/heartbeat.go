@@ -269,7 +269,6 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Heartbeat) {
 	c := h.core
 	p.watermarks.observeOurs(priorEpochsIn(v, c.cfg.Epoch))
-	c.membership.observeOwnEntry(now, p)
 	sent, ok := h.sendTime(v.At.Epoch, v.Echo)
 	if !ok {
 		return

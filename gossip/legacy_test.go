@@ -65,7 +65,7 @@ func TestLegacyRecordsNeedFoundersThatReadThem(t *testing.T) {
 				}
 			}
 		}
-		if founded := cores[1].membership.(*staticMembership).pending.Whole; founded != reads {
+		if founded := cores[1].membership.(*staticMembership).state.pending.Whole; founded != reads {
 			t.Errorf("the others read legacy records: %v; the cluster is founded: %v", reads, founded)
 		}
 	}

@@ -1,6 +1,9 @@
 package gossip
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
 // Member describes another node, as this node sees it.
 type Member struct {
@@ -61,7 +64,12 @@ func (c *Core) Members(now time.Duration) []Member { return c.membership.members
 // Remove stops listing the unreachable members that have this name or origin, as if Config.ForgetAfter had passed. It
 // affects only this node, because no message can remove a member. The members' records are kept, and a member is
 // listed again when its next heartbeat arrives. Remove fails with static membership.
-func (c *Core) Remove(now time.Duration, name string) error { return c.membership.remove(now, name) }
+func (c *Core) Remove(now time.Duration, name string) error {
+	if d, ok := c.membership.(*dynamicMembership); ok {
+		return d.remove(now, name)
+	}
+	return errors.New("cannot be removed this way, because cluster.members is set; remove it from cluster.members")
+}
 
 // Room returns the maximum number of other members that this node can track.
 func (c *Core) Room() int { return c.membership.capacity() }
@@ -91,34 +99,57 @@ func (c *Core) Identity() string { return c.membership.identity() }
 
 // Meeting returns the latest contact with a separately bootstrapped cluster, and its time. ok is false if there was
 // none during this process run.
-func (c *Core) Meeting() (m Meeting, at time.Duration, ok bool) { return c.membership.meeting() }
+func (c *Core) Meeting() (m Meeting, at time.Duration, ok bool) {
+	if d, ok := c.membership.(*dynamicMembership); ok {
+		return d.cluster.lastMeeting()
+	}
+	return Meeting{}, 0, false
+}
 
 // NamedElsewhere detects a configuration mismatch. If this node has no cluster.members setting but another node
 // announces a member list, it returns that list. This node then belongs to no majority, and should run as a follower.
 func (c *Core) NamedElsewhere() []string { return c.membership.namedElsewhere() }
 
 // Quorum describes the state of static membership. ok is false with dynamic membership.
-func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) { return c.membership.quorum(now) }
+func (c *Core) Quorum(now time.Duration) (q Quorum, ok bool) {
+	if s, ok := c.membership.(*staticMembership); ok {
+		return s.quorum(now), true
+	}
+	return Quorum{}, false
+}
 
 // Majority returns two sequence numbers in this node's own stream. The first result is the number up to which a
 // majority of the members has stored the records. The second is the number up to which all members have stored them.
 // Both are 0 with dynamic membership.
 func (c *Core) Majority() (majority, everywhere uint64) {
-	majority, everywhere = c.membership.replicated()
-	return min(majority, c.Durable()), min(everywhere, c.Durable())
+	if s, ok := c.membership.(*staticMembership); ok {
+		return min(s.tally.majority, c.Durable()), min(s.tally.everywhere, c.Durable())
+	}
+	return 0, 0
 }
 
 // Replaced reports whether this node has been replaced: a majority of the named members has recorded a different data
 // directory under this node's name.
-func (c *Core) Replaced() bool { return c.membership.replaced() }
+func (c *Core) Replaced() bool {
+	s, ok := c.membership.(*staticMembership)
+	return ok && s.tally.replaced
+}
 
 // SetMembers changes Membership.Names, as a restart with that setting would. names must be sorted.
 func (c *Core) SetMembers(now time.Duration, names []string) error {
-	return c.membership.setMembers(now, names)
+	if s, ok := c.membership.(*staticMembership); ok {
+		return s.setMembers(now, names)
+	}
+	return errors.New("the node started without a list of members; restart it to give it one")
 }
 
 // AcceptLoss accepts that some records are gone for good, because every data directory that held them was lost. This
 // node then becomes a voter as soon as it has caught up with the reachable members. If all reachable members have new
 // data directories, they bootstrap the cluster without the missing members. AcceptLoss fails with dynamic membership.
 // It also fails on a node that has lost nothing.
-func (c *Core) AcceptLoss() error { return c.membership.acceptLoss() }
+func (c *Core) AcceptLoss() error {
+	if s, ok := c.membership.(*staticMembership); ok {
+		return s.recovery.acceptLoss(c.tickedAt)
+	}
+	return errors.New("cluster.members is not set in this cluster")
+}

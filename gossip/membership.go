@@ -3,18 +3,19 @@ package gossip
 import "time"
 
 // membership decides who belongs to the cluster, and with that, whose acknowledgements count and whom the staleness
-// bound must cover. New chooses one of two implementations, and no other code asks which one it is:
+// bound must cover. New chooses one of two implementations:
 //
 //   - dynamicMembership accepts every node that it can reach, and its bound covers all of them.
 //   - staticMembership has a configured list of names, and works with majorities of that list.
 //
-// The methods are grouped by their caller.
+// The protocol code never asks which implementation it has. Only the exported methods in member.go that apply to a
+// single kind of membership do so. The methods of the interface are grouped by their caller.
 type membership interface {
 	admissionPolicy
 	heartbeatPolicy
 	progressPolicy
 	storagePolicy
-	memberAdmin
+	memberStatus
 }
 
 // admissionPolicy decides which origins are peers.
@@ -60,9 +61,6 @@ type heartbeatPolicy interface {
 	// peerResumed is called for the first fresh heartbeat after p was unreachable.
 	peerResumed(p *peer)
 
-	// observeOwnEntry is called after p has reported how much it holds of this node's earlier epochs.
-	observeOwnEntry(now time.Duration, p *peer)
-
 	// observeEntry is called for each version vector entry about another origin in a fresh heartbeat.
 	observeEntry(v VectorEntry)
 
@@ -98,9 +96,6 @@ type progressPolicy interface {
 
 	// staleness implements Core.Staleness.
 	staleness(now time.Duration) (asOf time.Duration, known bool)
-
-	// replicated implements Core.Majority, but does not cap the results at what this node has committed to its own disk.
-	replicated() (majority, everywhere uint64)
 }
 
 // storagePolicy connects the membership to commits.
@@ -129,17 +124,11 @@ type storagePolicy interface {
 	committed(commit *Commit)
 }
 
-// memberAdmin implements the exported methods of Core that have the same names. They are documented there.
-type memberAdmin interface {
+// memberStatus implements the exported methods of Core that have the same names. They are documented there.
+type memberStatus interface {
 	members(now time.Duration) []Member
-	remove(now time.Duration, name string) error
 	identity() string
-	meeting() (m Meeting, at time.Duration, ok bool)
 	namedElsewhere() []string
-	quorum(now time.Duration) (q Quorum, ok bool)
-	replaced() bool
-	setMembers(now time.Duration, names []string) error
-	acceptLoss() error
 }
 
 // newMembership returns the membership that c's configuration asks for.

@@ -5,62 +5,73 @@ import (
 	"time"
 )
 
-// If all data directories are new, there is no member to recover from. The members then elect one node. The winner
-// creates the cluster, and records each directory that voted for it as the first incarnation of that member's name.
-// Each directory votes once and stores its vote before announcing it, so two nodes cannot both win.
-
 // waitForAll applies when a cluster moves from dynamic to static membership. A node that already holds records waits
 // this long for all named members. After that, a majority of such nodes may bootstrap the cluster.
 const waitForAll = 5 * time.Second
 
-// mayBootstrap reports whether the operator lets this node bootstrap the cluster with only a majority.
-func (s *staticMembership) mayBootstrap() bool { return s.bootstrap || s.lossAccepted }
+// election bootstraps a cluster whose data directories are all new, so that there is no member to recover from.
+//
+// The members elect one node. The winner creates the cluster, and records each directory that voted for it as the first
+// incarnation of that member's name. Each directory votes once and stores its vote before announcing it, so two nodes
+// cannot both win.
+type election struct {
+	core   *Core
+	peers  *peerTable
+	state  *memberState
+	roster *roster
 
-// tryBootstrap bootstraps the cluster, or finds that another node has done so with this node's vote. It reports whether
-// this directory has become intact.
-func (s *staticMembership) tryBootstrap(now time.Duration) bool {
-	electors, intact := s.bootstrapPeers(now)
-	first := Incarnation{Number: 1, Origin: s.origin}
+	freshID ClusterID // the identity that the cluster gets if this node wins
+}
+
+// electionResult is the outcome of one call of election.tryBootstrap.
+type electionResult uint8
+
+const (
+	undecided      electionResult = iota // this directory does not belong to a cluster yet
+	createdCluster                       // this node has won, and has created the cluster
+	joinedCluster                        // the cluster exists, and was created with this directory's vote
+)
+
+// tryBootstrap bootstraps the cluster, or finds that another node has done so with this node's vote. mayBootstrap is
+// true if the operator lets this node bootstrap the cluster with only a majority.
+func (e *election) tryBootstrap(now time.Duration, mayBootstrap bool) electionResult {
+	electors, intact := e.bootstrapPeers(now)
+	first := Incarnation{Number: 1, Origin: e.state.origin}
 	for _, p := range intact {
-		r := p.current.static.config
-		if names, _ := r.Lists(); r.Known(s.self) == first && slices.Contains(names, s.self) {
-			s.pending.Cluster, s.pending.Number = r.Cluster, 1
-			s.pending.List, s.pending.Names = r.List, names
-			s.adoptIncarnations(r)
-			s.becomeIntact()
-			s.rollback.passed = false // the directory may be a copy from before the bootstrap
-			return true
+		r := p.config()
+		if names, _ := r.Lists(); r.Known(e.state.self) == first && slices.Contains(names, e.state.self) {
+			e.state.joinAsInitialMember(r)
+			return joinedCluster
 		}
 	}
-	if len(intact) > 0 || s.establishedPeer(now) != nil {
-		return false
+	if len(intact) > 0 || e.establishedPeer(now) != nil {
+		return undecided
 	}
-	if s.pending.Vote == 0 {
-		if candidate := s.chooseCandidate(electors, now-s.core.started >= waitForAll); candidate != 0 {
-			s.pending.Vote = candidate
-			s.decided()
+	if e.state.pending.Vote == 0 {
+		late := now-e.core.started >= waitForAll
+		if candidate := e.chooseCandidate(electors, late, mayBootstrap); candidate != 0 {
+			e.state.vote(candidate)
 		}
 	}
-	if s.persisted.Vote != s.origin {
-		return false
+	if e.state.persisted.Vote != e.state.origin {
+		return undecided
 	}
-	known := map[string]Incarnation{s.self: first}
-	voted, allHaveRecords := s.majorities.SetOf(s.self), s.persisted.Opened
+	known := map[string]Incarnation{e.state.self: first}
+	voted, allHaveRecords := e.state.majorities.SetOf(e.state.self), e.state.persisted.Opened
 	for _, p := range electors {
-		if p.current.static.config.Vote == s.origin {
+		if p.config().Vote == e.state.origin {
 			known[p.name] = Incarnation{Number: 1, Origin: p.origin}
-			voted |= s.majorities.SetOf(p.name)
-			allHaveRecords = allHaveRecords && p.current.static.config.Before
+			voted |= e.state.majorities.SetOf(p.name)
+			allHaveRecords = allHaveRecords && p.config().Before
 		}
 	}
-	majoritySuffices := s.mayBootstrap() || allHaveRecords
-	if won := s.majorities.IsAll(voted) || majoritySuffices && s.majorities.IsMajority(voted); !won {
-		return false
+	majoritySuffices := mayBootstrap || allHaveRecords
+	won := e.state.majorities.IsAll(voted) || majoritySuffices && e.state.majorities.IsMajority(voted)
+	if !won {
+		return undecided
 	}
-	s.pending.Cluster, s.pending.List = s.freshID, 1
-	s.pending.Known, s.pending.Number = known, 1
-	s.becomeIntact()
-	return true
+	e.state.createCluster(e.freshID, known)
+	return createdCluster
 }
 
 // establishedPeer returns a running peer that is in this node's member list and already belongs to a cluster. It
@@ -69,13 +80,13 @@ func (s *staticMembership) tryBootstrap(now time.Duration) bool {
 //
 // A peer that still uses dynamic membership does not count as established if this node has records from dynamic
 // membership too.
-func (s *staticMembership) establishedPeer(now time.Duration) *peer {
-	for _, p := range s.peers.all() {
-		if p.name == s.self || !s.isListed(p.name) || !p.alive(now) {
+func (e *election) establishedPeer(now time.Duration) *peer {
+	for _, p := range e.peers.all() {
+		if p.name == e.state.self || !e.state.isListed(p.name) || !p.alive(now) {
 			continue
 		}
 		inDynamicCluster := !p.current.static.hasConfig() && p.isSynced()
-		if p.current.static.isIntact() || inDynamicCluster && !s.pending.Opened {
+		if p.current.static.isIntact() || inDynamicCluster && !e.state.pending.Opened {
 			return p
 		}
 	}
@@ -84,18 +95,18 @@ func (s *staticMembership) establishedPeer(now time.Duration) *peer {
 
 // bootstrapPeers returns two groups of responsive members, each sorted by name. electors holds those that have never
 // been part of a cluster and have the same member list as this node. intact holds those with an intact data directory.
-func (s *staticMembership) bootstrapPeers(now time.Duration) (electors, intact []*peer) {
-	for _, name := range s.majorities.Names() {
-		p := s.peerNamed(name)
-		if name == s.self || !isResponsive(now, p) || s.isForeign(p.current.static.config) {
+func (e *election) bootstrapPeers(now time.Duration) (electors, intact []*peer) {
+	for _, name := range e.state.majorities.Names() {
+		p := e.roster.peerNamed(name)
+		if name == e.state.self || !isResponsive(now, p) || e.state.isForeign(p.config()) {
 			continue
 		}
-		names, _ := p.current.static.config.Lists()
+		names, _ := p.config().Lists()
 		switch {
 		case p.current.static.isIntact():
 			intact = append(intact, p)
-		case s.lacksLegacy(p):
-		case p.current.static.config.List == 0 && slices.Equal(names, s.pending.Names):
+		case e.lacksLegacy(p):
+		case p.config().List == 0 && slices.Equal(names, e.state.pending.Names):
 			electors = append(electors, p)
 		}
 	}
@@ -105,8 +116,8 @@ func (s *staticMembership) bootstrapPeers(now time.Duration) (electors, intact [
 // lacksLegacy reports whether this node holds legacy records that p cannot read. The node then does not bootstrap a
 // cluster with p. The initial members are voters at once, so a majority of members like p would become ready without
 // those records.
-func (s *staticMembership) lacksLegacy(p *peer) bool {
-	holdsLegacy := s.core.cfg.HoldsLegacy
+func (e *election) lacksLegacy(p *peer) bool {
+	holdsLegacy := e.core.cfg.HoldsLegacy
 	return holdsLegacy != nil && !p.current.claims.latestHeartbeat().ReadsLegacy && holdsLegacy()
 }
 
@@ -119,26 +130,26 @@ func (s *staticMembership) lacksLegacy(p *peer) bool {
 //  3. The parameter late is true, a majority is present, and every present member has records from dynamic membership.
 //     The present member with the alphabetically first name wins. This rule lets an operator give a running cluster a
 //     member list by restarting one node at a time.
-func (s *staticMembership) chooseCandidate(electors []*peer, late bool) Origin {
-	present := s.majorities.SetOf(s.self)
-	first, allHaveRecords := s.self, s.persisted.Opened
+func (e *election) chooseCandidate(electors []*peer, late, mayBootstrap bool) Origin {
+	present := e.state.majorities.SetOf(e.state.self)
+	first, allHaveRecords := e.state.self, e.state.persisted.Opened
 	var designated string // the alphabetically first member that may bootstrap with only a majority
-	if s.mayBootstrap() {
-		designated = s.self
+	if mayBootstrap {
+		designated = e.state.self
 	}
-	origins := map[string]Origin{s.self: s.origin}
+	origins := map[string]Origin{e.state.self: e.state.origin}
 	for _, p := range electors {
-		present |= s.majorities.SetOf(p.name)
+		present |= e.state.majorities.SetOf(p.name)
 		origins[p.name] = p.origin
-		first, allHaveRecords = min(first, p.name), allHaveRecords && p.current.static.config.Before
-		if p.current.static.config.Bootstrap && (designated == "" || p.name < designated) {
+		first, allHaveRecords = min(first, p.name), allHaveRecords && p.config().Before
+		if p.config().Bootstrap && (designated == "" || p.name < designated) {
 			designated = p.name
 		}
 	}
 	switch {
-	case designated != "" && s.majorities.IsMajority(present):
+	case designated != "" && e.state.majorities.IsMajority(present):
 		return origins[designated]
-	case s.majorities.IsAll(present), late && allHaveRecords && s.majorities.IsMajority(present):
+	case e.state.majorities.IsAll(present), late && allHaveRecords && e.state.majorities.IsMajority(present):
 		return origins[first]
 	}
 	return 0

@@ -2,15 +2,21 @@ package gossip
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"rescind/gossip/internal/quorum"
 )
 
-// tally caches what staticMembership concludes from the votes of its peers. Evaluating majorities tries every subset
-// of the voters, so it is done only when an input has changed.
+// tally derives the staleness bound and the majority's acknowledgement from the votes of the peers.
+//
+// It guarantees that a result rests only on voters whose incarnations and member lists are compatible with each other.
+// Evaluating majorities tries every subset of the voters, so the results are cached until an input changes.
 type tally struct {
+	core     *Core
+	peers    *peerTable
+	state    *memberState
+	rollback *rollbackCheck
+
 	stale bool // an input has changed since the results were computed
 
 	// bound is the staleness bound, a point in time. This node holds every record that a majority had acknowledged by that
@@ -28,93 +34,75 @@ type tally struct {
 	hasEarlier bool
 }
 
-// vectorEcho describes a voter's heartbeat that echoes one of this node's heartbeats. The vectorEcho becomes a
-// vectorProof once this node holds every record in the voter's version vector.
-type vectorEcho struct {
-	sent   time.Duration // when this node sent the echoed heartbeat
-	vector []VectorEntry
-	config *MemberConfig
+// invalidate notes that an input has changed, so that the results must be computed again.
+func (t *tally) invalidate() { t.stale = true }
+
+// takeStale reports whether invalidate has been called since the last call of takeStale.
+func (t *tally) takeStale() (stale bool) {
+	stale, t.stale = t.stale, false
+	return stale
 }
 
-// vectorProof states that this node holds every record that a peer had stored at the time asOf.
-type vectorProof struct {
-	asOf   time.Duration
-	config *MemberConfig // from the heartbeat that gave the proof
+// recompute updates the cached results.
+func (t *tally) recompute(now time.Duration) {
+	t.replaced = t.isReplaced()
+	t.bound, t.bounded = t.computeBound(now)
+	t.majority, t.everywhere = t.confirmedUpTo()
 }
 
-// recordAck records that a voter has acknowledged this node's stream up to sequence number seq. r is the member
-// configuration that the voter sent with the acknowledgement.
-func (s *staticPeer) recordAck(r *MemberConfig, seq uint64) {
-	if s.knew == nil {
-		s.knew = map[string]Incarnation{}
+// observeVoter processes the heartbeat b of p, who is a voter.
+func (t *tally) observeVoter(p *peer, b receivedHeartbeat) {
+	p.current.static.recordAck(b.Roll, 0)
+	if b.echoed && b.sent >= t.listAt {
+		p.current.static.recordEcho(vectorEcho{b.sent, b.Views, b.Roll})
 	}
-	for _, e := range r.Entries {
-		if s.knew[e.Name].Before(e.Known) {
-			s.knew[e.Name] = e.Known
-		}
-	}
-	s.acked, s.list = max(s.acked, seq), max(s.list, r.List)
 }
 
-func (s *staticMembership) advance(now time.Duration) {
-	for _, p := range s.peers.all() {
-		s.proveVector(p)
+// beforeListChange discards all echoes, because the member list is about to change. An echo of a heartbeat that this
+// node sent before the change proves nothing under the new list, because the echoing peer may not have caught up yet.
+// The staleness bound that is already proven stays valid, but does not advance until new echoes arrive.
+func (t *tally) beforeListChange(now time.Duration) {
+	if asOf, known := t.staleness(now); known {
+		t.earlier, t.hasEarlier = asOf, true
 	}
-	if !s.pending.Whole {
-		s.advanceRecovery(now)
+	t.listAt = now
+	for _, p := range t.peers.all() {
+		p.vectorProof = nil
+		p.current.static.discardEchoes()
 	}
-	if s.pending.Before != nil {
-		s.changeList(now)
-	}
-	s.proposeList(now)
-	t := &s.tally
-	if !t.stale {
-		return
-	}
-	t.stale = false
-	s.finishRollbackCheck(now)
-	t.replaced = s.isReplaced()
-	t.bound, t.bounded = s.bound(now)
-	t.majority, t.everywhere = s.confirmedUpTo()
 }
 
-func (s *staticMembership) staleness(now time.Duration) (asOf time.Duration, known bool) {
-	if s.tally.bounded && s.majorities.IsMajority(s.majorities.SetOf(s.self)) {
+// forgetEarlierBound discards the staleness bound that beforeListChange has kept.
+func (t *tally) forgetEarlierBound() { t.hasEarlier = false }
+
+// hasBound reports whether a staleness bound is proven.
+func (t *tally) hasBound() bool { return t.bounded }
+
+// staleness implements Core.Staleness.
+func (t *tally) staleness(now time.Duration) (asOf time.Duration, known bool) {
+	if t.bounded && t.state.majorities.IsMajority(t.state.majorities.SetOf(t.state.self)) {
 		return now, true // this node is the only member
 	}
-	return s.tally.bound, s.tally.bounded
+	return t.bound, t.bounded
 }
-
-func (s *staticMembership) replicated() (majority, everywhere uint64) {
-	return s.tally.majority, s.tally.everywhere
-}
-
-func (s *staticMembership) replaced() bool { return s.tally.replaced }
 
 // proveVector updates p.vectorProof from p's pending echoes. An echo becomes a proof once this node holds every record
 // in the version vector that came with it.
-func (s *staticMembership) proveVector(p *peer) {
-	kept := p.current.static.unproven[:0]
-	for _, e := range p.current.static.unproven {
-		if !s.holdsAll(e.vector) {
-			kept = append(kept, e)
-			continue
-		}
-		if p.vectorProof == nil || p.vectorProof.asOf < e.sent {
-			p.vectorProof, s.tally.stale = &vectorProof{e.sent, e.config}, true
-		}
+func (t *tally) proveVector(p *peer) {
+	proof := p.current.static.takeProof(t.holdsAll)
+	if proof != nil && (p.vectorProof == nil || p.vectorProof.asOf < proof.asOf) {
+		p.vectorProof = proof
+		t.invalidate()
 	}
-	clear(p.current.static.unproven[len(kept):])
-	p.current.static.unproven = kept
 }
 
 // holdsAll takes a peer's version vector. It reports whether this node holds every record that the peer may have
 // acknowledged, according to that vector.
-func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
-	previous := s.core.previous
+func (t *tally) holdsAll(vector []VectorEntry) bool {
+	previous := t.core.previous
 	for _, v := range vector {
-		if v.Origin == s.origin {
-			endsLater := v.Based && v.At.Epoch < s.epoch && previous.Before(v.At)
+		if v.Origin == t.state.origin {
+			endsLater := v.Based && v.At.Epoch < t.core.cfg.Epoch && previous.Before(v.At)
 			if endsLater || previous.Before(v.Past) {
 				return false // the peer holds more of this node's earlier epochs than this node does
 			}
@@ -124,37 +112,11 @@ func (s *staticMembership) holdsAll(vector []VectorEntry) bool {
 			// The peer lacks earlier epochs of v.Origin, so it has acknowledged that origin's records only up to v.Past.
 			v.At, v.Based = v.Past, true
 		}
-		if !s.peers.holds(v) {
+		if !t.peers.holds(v) {
 			return false
 		}
 	}
 	return true
-}
-
-// canVote reports whether p, whose configuration is r, can be part of a majority with this node.
-func (s *staticMembership) canVote(p *peer, r *MemberConfig) bool {
-	isOtherMember := s.isRecorded(p) && p.name != s.self
-	return r.IsVoter() && isOtherMember && s.hasCompatibleList(p, r)
-}
-
-// hasCompatibleList reports whether every majority of p's member list is certain to overlap every majority of this
-// node's member list. The overlap is not guaranteed if the two lists differ by more than one name.
-func (s *staticMembership) hasCompatibleList(p *peer, r *MemberConfig) bool {
-	return p.current.static.list <= s.pending.List+1 && !s.conflictsWith(r)
-}
-
-// conflictsWith reports whether the member list in r conflicts with this node's list. Two lists conflict if they have
-// the same version number but different names, which happens if two administrators change the list at once. They also
-// conflict if r's version number is one higher, but no single valid change turns this node's list into r's list.
-func (s *staticMembership) conflictsWith(r *MemberConfig) bool {
-	names, _ := r.Lists()
-	switch r.List {
-	case s.pending.List:
-		return !slices.Equal(names, s.pending.Names)
-	case s.pending.List + 1:
-		return quorum.CheckChange(s.pending.Names, names) != nil
-	}
-	return false
 }
 
 // voteOf returns p's vote for the value upTo. r is the configuration that p had when it voted.
@@ -162,29 +124,26 @@ func voteOf(p *peer, r *MemberConfig, knows func(string) Incarnation, upTo uint6
 	return quorum.Vote{Name: p.name, Is: Incarnation{Number: r.Number, Origin: p.origin}, Knows: knows, UpTo: upTo}
 }
 
-func (s *staticMembership) ownVote() quorum.Vote {
-	return quorum.Vote{Name: s.self, Is: s.own(), Knows: func(name string) Incarnation { return s.pending.Known[name] }}
-}
-
-// bound returns this node's staleness bound. That is the latest time T for which two conditions hold. First, each
-// member of a majority has echoed a heartbeat that this node sent at or after T; this node counts towards the majority.
-// Second, this node holds all records in the version vectors of those members. See rules R1 and R2 in docs/protocol.md.
-func (s *staticMembership) bound(now time.Duration) (asOf time.Duration, ok bool) {
-	if !s.isVoter() {
+// computeBound returns this node's staleness bound. That is the latest time T for which two conditions hold. First,
+// each member of a majority has echoed a heartbeat that this node sent at or after T; this node counts towards the
+// majority. Second, this node holds all records in the version vectors of those members. See rules R1 and R2 in
+// docs/protocol.md.
+func (t *tally) computeBound(now time.Duration) (asOf time.Duration, ok bool) {
+	if !t.rollback.isVoter() {
 		return 0, false
 	}
 	var votes []quorum.Vote
-	for _, p := range s.peers.all() {
-		if proof := p.vectorProof; proof != nil && s.canVote(p, proof.config) {
+	for _, p := range t.peers.all() {
+		if proof := p.vectorProof; proof != nil && t.state.canVote(p, proof.config) {
 			votes = append(votes, voteOf(p, proof.config, proof.config.Known, uint64(proof.asOf)))
 		}
 	}
-	upTo, ok := s.majorities.Best(s.ownVote(), votes, s.majorities.IsMajority)
+	upTo, ok := t.state.majorities.Best(t.state.ownVote(), votes, t.state.majorities.IsMajority)
 	if upTo > math.MaxInt64 {
 		return now, ok // this node is the only member
 	}
-	if !ok && s.tally.hasEarlier {
-		return s.tally.earlier, true
+	if !ok && t.hasEarlier {
+		return t.earlier, true
 	}
 	return time.Duration(upTo), ok
 }
@@ -192,32 +151,31 @@ func (s *staticMembership) bound(now time.Duration) (asOf time.Duration, ok bool
 // confirmedUpTo returns two sequence numbers in this node's stream: the highest that a majority has acknowledged, and
 // the highest that all members have acknowledged (rule W3 in docs/protocol.md). This node counts as having acknowledged
 // all of its own records.
-func (s *staticMembership) confirmedUpTo() (majority, everywhere uint64) {
-	if !s.isVoter() {
+func (t *tally) confirmedUpTo() (majority, everywhere uint64) {
+	if !t.rollback.isVoter() {
 		return 0, 0
 	}
 	var votes []quorum.Vote
-	for _, p := range s.peers.all() {
-		if p.current.static.acked > 0 && s.canVote(p, p.current.static.config) {
-			knows := func(name string) Incarnation { return p.current.static.knew[name] }
-			votes = append(votes, voteOf(p, p.current.static.config, knows, p.current.static.acked))
+	for _, p := range t.peers.all() {
+		if s := &p.current.static; s.ackedAsVoter() > 0 && t.state.canVote(p, p.config()) {
+			votes = append(votes, voteOf(p, p.config(), s.knownIncarnation, s.ackedAsVoter()))
 		}
 	}
-	majority, _ = s.majorities.Best(s.ownVote(), votes, s.majorities.IsMajority)
-	everywhere, _ = s.majorities.Best(s.ownVote(), votes, s.majorities.IsAll)
+	majority, _ = t.state.majorities.Best(t.state.ownVote(), votes, t.state.majorities.IsMajority)
+	everywhere, _ = t.state.majorities.Best(t.state.ownVote(), votes, t.state.majorities.IsAll)
 	return majority, everywhere
 }
 
 // isReplaced reports whether a majority has recorded another data directory under this node's name.
-func (s *staticMembership) isReplaced() bool {
-	if s.pending.Number == 0 {
+func (t *tally) isReplaced() bool {
+	if t.state.pending.Number == 0 {
 		return false
 	}
 	var agree quorum.Set
-	for _, p := range s.peers.all() {
-		if s.successorAt(p) != 0 {
-			agree |= s.majorities.SetOf(p.name)
+	for _, p := range t.peers.all() {
+		if t.state.successorAt(p) != 0 {
+			agree |= t.state.majorities.SetOf(p.name)
 		}
 	}
-	return agree != 0 && s.majorities.IsMajority(agree)
+	return agree != 0 && t.state.majorities.IsMajority(agree)
 }

@@ -21,6 +21,22 @@ import (
 //
 // If all directories are new, the members bootstrap instead (static_bootstrap.go).
 type recovery struct {
+	peers    *peerTable
+	state    *memberState
+	roster   *roster
+	rollback *rollbackCheck
+	tally    *tally
+	reconfig *reconfiguration
+	election *election
+
+	bootstrap    bool // Membership.Bootstrap
+	lossAccepted bool // an administrator has called Core.AcceptLoss, and this node has not recovered since
+
+	rounds witnessRounds
+}
+
+// witnessRounds is the progress of the two rounds of a recovery. It is reset whenever the incarnation changes.
+type witnessRounds struct {
 	witnesses map[string]*witness // by name
 
 	confirming   bool          // the second round of recovery, which confirms the witnesses, is in progress
@@ -38,7 +54,7 @@ type witness struct {
 // observe records the voter v as a witness of this node's recovery, or confirms v if v is a witness already. The
 // parameter vector is v's version vector. The parameter sent is the time at which this node sent the heartbeat that v
 // echoed. A new witness, or a new incarnation of a witness, restarts the second (confirmation) round.
-func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
+func (r *witnessRounds) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
 	if w := r.witnesses[v.Name]; w != nil && w.Is == v.Is {
 		w.Knows = v.Knows
 		w.confirmed = w.confirmed || r.confirming && sent >= r.confirmingAt
@@ -55,14 +71,14 @@ func (r *recovery) observe(v quorum.Vote, vector []VectorEntry, sent time.Durati
 }
 
 // markHeld marks each witness for which this node holds every record in the witness's version vector.
-func (r *recovery) markHeld(holds func([]VectorEntry) bool) {
+func (r *witnessRounds) markHeld(holds func([]VectorEntry) bool) {
 	for _, w := range r.witnesses {
 		w.held = w.held || holds(w.vector)
 	}
 }
 
 // votes returns the witnesses that have completed the current round, sorted by name.
-func (r *recovery) votes() (votes []quorum.Vote) {
+func (r *witnessRounds) votes() (votes []quorum.Vote) {
 	for _, name := range slices.Sorted(maps.Keys(r.witnesses)) {
 		if w := r.witnesses[name]; w.held && (w.confirmed || !r.confirming) {
 			votes = append(votes, w.Vote)
@@ -73,7 +89,7 @@ func (r *recovery) votes() (votes []quorum.Vote) {
 
 // finishRound ends the current round of recovery, and reports whether that was the second and last round. Call it once
 // votes returns enough witnesses.
-func (r *recovery) finishRound(now time.Duration) (done bool) {
+func (r *witnessRounds) finishRound(now time.Duration) (done bool) {
 	if r.confirming {
 		return true
 	}
@@ -81,127 +97,155 @@ func (r *recovery) finishRound(now time.Duration) (done bool) {
 	return false
 }
 
-// advanceRecovery takes the next step towards an intact data directory.
-func (s *staticMembership) advanceRecovery(now time.Duration) {
-	s.recovery.markHeld(s.holdsAll)
+// mayBootstrap reports whether the operator lets this node bootstrap the cluster with only a majority.
+func (rc *recovery) mayBootstrap() bool { return rc.bootstrap || rc.lossAccepted }
+
+// advance takes the next step towards an intact data directory.
+func (rc *recovery) advance(now time.Duration) {
+	rc.rounds.markHeld(rc.tally.holdsAll)
 	switch {
-	case s.hasNoCluster() && s.tryBootstrap(now):
-	case s.pending.Number == 0 || s.hasNoCluster():
-		s.chooseIncarnation(now)
-	case s.isOutdated():
-		s.nextIncarnation()
-	case s.areEnoughWitnesses(now, s.recovery.votes()):
-		s.tally.stale = true
-		if s.recovery.finishRound(now) {
-			s.becomeIntact()
+	case rc.state.hasNoCluster() && rc.tryBootstrap(now):
+	case rc.state.pending.Number == 0 || rc.state.hasNoCluster():
+		rc.chooseIncarnation(now)
+	case rc.state.isOutdated():
+		rc.nextIncarnation()
+	case rc.areEnoughWitnesses(now, rc.rounds.votes()):
+		rc.tally.invalidate()
+		if rc.rounds.finishRound(now) {
+			rc.becomeIntact()
 		}
 	}
 }
 
-// restartRecovery gives up this directory's incarnation, because the directory was rolled back.
-func (s *staticMembership) restartRecovery() {
-	s.pending.Whole, s.pending.Number = false, 0
-	s.rollback.passed = false
-	s.recovery = recovery{}
-	s.decided()
+// tryBootstrap takes the next step of the election, and reports whether this directory has become intact.
+func (rc *recovery) tryBootstrap(now time.Duration) bool {
+	result := rc.election.tryBootstrap(now, rc.mayBootstrap())
+	if result == undecided {
+		return false
+	}
+	rc.becomeIntact()
+	if result == joinedCluster {
+		rc.rollback.require() // the directory may be a copy from before the bootstrap
+	}
+	return true
+}
+
+// restart gives up this directory's incarnation, because the directory was rolled back.
+func (rc *recovery) restart() {
+	rc.state.abandonIncarnation()
+	rc.rollback.require()
+	rc.rounds = witnessRounds{}
 }
 
 // chooseIncarnation gives this data directory an incarnation number, once a majority of the other members has reported
 // the incarnations that they know (rule I2 in docs/protocol.md). It first learns the active member list from them,
 // because that list may differ from this node's cluster.members setting.
-func (s *staticMembership) chooseIncarnation(now time.Duration) {
+func (rc *recovery) chooseIncarnation(now time.Duration) {
 	var heard []string
-	for _, p := range s.peers.all() {
-		r := p.current.static.config
-		isSource := s.canRecoverFrom(r) && !s.isForeign(r)
-		if isSource && isResponsive(now, p) && p.name != s.self {
-			s.learnList(now, r)
-			s.adoptIncarnations(r)
-			s.adoptClusterID(r)
+	for _, p := range rc.peers.all() {
+		r := p.config()
+		isSource := rc.canRecoverFrom(r) && !rc.state.isForeign(r)
+		if isSource && isResponsive(now, p) && p.name != rc.state.self {
+			rc.learnList(now, r)
+			rc.state.adoptIncarnations(r)
+			rc.state.adoptClusterID(r)
 			heard = append(heard, p.name)
 		}
 	}
-	if !s.hasNoCluster() && s.areEnoughOthers(now, s.majorities.SetOf(heard...)) {
-		s.nextIncarnation()
+	if !rc.state.hasNoCluster() && rc.areEnoughOthers(now, rc.state.majorities.SetOf(heard...)) {
+		rc.nextIncarnation()
 	}
 }
 
 // canRecoverFrom reports whether this node may recover from the member whose configuration is r. Normally only a voter
 // qualifies. After Core.AcceptLoss, any intact member qualifies. The reason is that an intact member may be unable to
 // become a voter: if it has restarted, too few members may be left to check it for a rollback.
-func (s *staticMembership) canRecoverFrom(r *MemberConfig) bool {
+func (rc *recovery) canRecoverFrom(r *MemberConfig) bool {
 	isIntact := r != nil && r.Whole
-	return r.IsVoter() || s.lossAccepted && isIntact
+	return r.IsVoter() || rc.lossAccepted && isIntact
 }
 
-// nextIncarnation makes this directory a later incarnation than any that is known.
-func (s *staticMembership) nextIncarnation() {
-	s.pending.Number = s.pending.Known[s.self].Number + 1
-	s.pending.Known[s.self] = s.own()
-	s.recovery = recovery{}
-	s.decided()
-}
-
-// adoptIncarnations copies each incarnation from a peer's configuration r, if that incarnation is later than the one
-// that this node knows for the same name.
-func (s *staticMembership) adoptIncarnations(r *MemberConfig) {
-	for _, e := range r.Entries {
-		if known := s.pending.Known[e.Name]; known.Before(e.Known) && isPlausible(known.Number, e.Known.Number) {
-			s.pending.Known[e.Name] = e.Known
-			s.decided()
-		}
-	}
+// nextIncarnation starts the two rounds afresh, under a later incarnation than any that is known.
+func (rc *recovery) nextIncarnation() {
+	rc.state.takeNextIncarnation()
+	rc.rounds = witnessRounds{}
 }
 
 // observeWitness processes a heartbeat that echoes this node, from a peer that canRecoverFrom accepts.
-func (s *staticMembership) observeWitness(p *peer, b receivedHeartbeat) {
+func (rc *recovery) observeWitness(p *peer, b receivedHeartbeat) {
 	r := b.Roll
-	if s.pending.Whole || s.pending.Number == 0 || !s.hasCompatibleList(p, r) {
+	if rc.state.pending.Whole || rc.state.pending.Number == 0 || !rc.state.hasCompatibleList(p, r) {
 		return
 	}
-	s.adoptIncarnations(r)
-	if s.isOutdated() || s.persisted.Number != s.pending.Number || r.Known(s.self) != s.own() {
+	rc.state.adoptIncarnations(r)
+	isDurable := rc.state.persisted.Number == rc.state.pending.Number
+	if rc.state.isOutdated() || !isDurable || r.Known(rc.state.self) != rc.state.own() {
 		return
 	}
-	s.recovery.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
+	rc.rounds.observe(quorum.Vote{Name: p.name, Is: p.incarnation(), Knows: r.Known}, b.Views, b.sent)
 }
 
 // areEnoughWitnesses reports whether enough other members have witnessed this node's recovery. Normally the witnesses
 // are enough if they form a majority without this node. A majority does not count if one of its witnesses knows that
 // the data directory of another of its witnesses has been replaced.
-func (s *staticMembership) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
-	self := s.majorities.SetOf(s.self)
-	_, ok := s.majorities.Best(s.ownVote(), witnesses, func(set quorum.Set) bool {
-		return s.areEnoughOthers(now, set&^self)
+func (rc *recovery) areEnoughWitnesses(now time.Duration, witnesses []quorum.Vote) bool {
+	self := rc.state.majorities.SetOf(rc.state.self)
+	_, ok := rc.state.majorities.Best(rc.state.ownVote(), witnesses, func(set quorum.Set) bool {
+		return rc.areEnoughOthers(now, set&^self)
 	})
 	return ok
 }
 
 // areEnoughOthers reports whether a new directory may recover from this set of other members.
-func (s *staticMembership) areEnoughOthers(now time.Duration, set quorum.Set) bool {
-	return s.majorities.IsMajority(set) || s.lossSuffices(set) || s.firstSuffices(now, set)
+func (rc *recovery) areEnoughOthers(now time.Duration, set quorum.Set) bool {
+	return rc.state.majorities.IsMajority(set) || rc.lossSuffices(set) || rc.firstSuffices(now, set)
 }
 
 // lossSuffices reports whether the members in set are enough to recover from, even without a majority. Any non-empty
 // set is enough once an administrator has called Core.AcceptLoss.
-func (s *staticMembership) lossSuffices(set quorum.Set) bool { return s.lossAccepted && set != 0 }
+func (rc *recovery) lossSuffices(set quorum.Set) bool { return rc.lossAccepted && set != 0 }
+
+// firstSuffices handles a cluster that grows from one member to three. It returns true if both of these are true:
+//
+//   - The given set contains the original member.
+//   - This node may catch up from the original member alone (rule I4 in docs/protocol.md).
+//
+// In a list of three, no data directory becomes a voter without catching up from the original member. So if the
+// original member knows no earlier directory under this node's name, no earlier directory has acknowledged a record.
+func (rc *recovery) firstSuffices(now time.Duration, set quorum.Set) bool {
+	known := rc.state.pending.Known[rc.state.self]
+	isFirstDirectory := known == Incarnation{} || known == Incarnation{Number: 1, Origin: rc.state.origin}
+	hasOriginal := set&rc.state.majorities.SetOf(rc.state.pending.Before...) != 0
+	return isFirstDirectory && hasOriginal && rc.roster.growsFromOne(now)
+}
 
 // becomeIntact ends the recovery. The result is committed together with all records received so far, and peers learn
 // of it only then.
-func (s *staticMembership) becomeIntact() {
-	s.pending.Whole, s.rollback.passed = true, true
-	s.recovery, s.lossAccepted = recovery{}, false
-	s.tally.hasEarlier = false // discard the saved staleness bound, which is wrong if the directory was rolled back
-	s.decided()
+func (rc *recovery) becomeIntact() {
+	rc.state.markIntact()
+	rc.rollback.waive()
+	rc.rounds, rc.lossAccepted = witnessRounds{}, false
+	rc.tally.forgetEarlierBound() // that bound is wrong if the directory was rolled back
 }
 
-func (s *staticMembership) acceptLoss() error {
-	if s.pending.Whole {
+// acceptLoss implements Core.AcceptLoss.
+func (rc *recovery) acceptLoss(now time.Duration) error {
+	if rc.state.pending.Whole {
 		return errors.New("this node has lost nothing; run the command on a member whose data directory was lost")
 	}
-	if p := s.incumbent(s.core.tickedAt); p != nil {
+	if p := rc.roster.incumbent(now); p != nil {
 		return errors.New(nameTakenBy(p))
 	}
-	s.lossAccepted = true
+	rc.lossAccepted = true
 	return nil
+}
+
+// observeNamesake processes the configuration r of another process that has this node's name. If that process is
+// intact, no data was lost, so an earlier call of Core.AcceptLoss is cancelled. Otherwise both processes could become
+// voters under one name.
+func (rc *recovery) observeNamesake(r *MemberConfig) { rc.lossAccepted = rc.lossAccepted && !r.Whole }
+
+// learnList passes a peer's configuration to the reconfiguration, which needs less evidence after Core.AcceptLoss.
+func (rc *recovery) learnList(now time.Duration, r *MemberConfig) {
+	rc.reconfig.learnList(now, r, rc.lossAccepted)
 }

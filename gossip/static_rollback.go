@@ -14,6 +14,10 @@ import (
 // that has checked must overlap with every possible majority. A peer that finds a rollback declares this node's
 // incarnation void. The directory must then recover like a new one.
 type rollbackCheck struct {
+	core   *Core
+	state  *memberState
+	roster *roster
+
 	clearedBy map[string]bool // the members that have found no rollback during this process run
 	passed    bool            // enough members found no rollback, or the directory has recovered in this process run
 	announced bool            // peers have been notified that this node may vote, or will be by the next heartbeat
@@ -25,92 +29,128 @@ type rollbackCheck struct {
 	isStored  bool // the field watermark has been stored in the data directory; the stored value may be zero
 }
 
-func newRollbackCheck(cfg *Config) rollbackCheck {
-	r := rollbackCheck{clearedBy: map[string]bool{}}
+func newRollbackCheck(c *Core, state *memberState, roster *roster) *rollbackCheck {
+	cfg := &c.cfg
+	r := &rollbackCheck{core: c, state: state, roster: roster, clearedBy: map[string]bool{}}
 	r.watermark, r.isStored = cfg.Watermarks[cfg.Origin]
-	if state := &cfg.Members.State; !r.isStored && (state.Whole || len(state.Names) == 0) {
+	if stored := &state.persisted; !r.isStored && (stored.Whole || len(stored.Names) == 0) {
 		r.watermark = cfg.Previous // the directory comes from an older release or from dynamic membership
 	}
 	return r
 }
 
-// isStoredFor reports whether a commit has recorded that the check passed in the given epoch.
-func (r *rollbackCheck) isStoredFor(epoch uint64) bool { return r.watermark.Epoch == epoch }
+// isPassDurable reports whether a commit has recorded that the check passed in this process run.
+func (r *rollbackCheck) isPassDurable() bool { return r.watermark.Epoch == r.core.cfg.Epoch }
+
+// isVoter reports whether this node is intact and has durably passed the rollback check of this process run.
+func (r *rollbackCheck) isVoter() bool { return r.state.isIntact() && r.isPassDurable() }
+
+// isPending reports whether this directory is intact, but has yet to pass the check.
+func (r *rollbackCheck) isPending() bool { return r.state.pending.Whole && !r.passed }
+
+// storedWatermark returns the stored watermark of this node's own stream.
+func (r *rollbackCheck) storedWatermark() Position { return r.watermark }
+
+// waive passes the check without asking peers. A directory that has just recovered needs no check.
+func (r *rollbackCheck) waive() { r.passed = true }
+
+// require withdraws an earlier pass or waiver.
+func (r *rollbackCheck) require() { r.passed = false }
+
+// observeClearance records that the named member has checked this node and found no rollback.
+func (r *rollbackCheck) observeClearance(name string) { r.clearedBy[name] = true }
 
 // watermarkToStore returns the watermark of this node's own stream that the next commit should store. ok is false if
 // there is nothing to store. The parameter own is the position at which this node's stream currently ends.
-func (r *rollbackCheck) watermarkToStore(own Position, intact bool) (at Position, ok bool) {
+func (r *rollbackCheck) watermarkToStore(own Position) (at Position, ok bool) {
 	if r.passed && r.watermark.Before(own) {
 		return own, true
 	}
 	// An intact directory must store the watermark, even if it has not advanced. Without one, the next start would assume
 	// that an older release wrote the directory, and would trust Config.Previous instead.
-	return r.watermark, intact && !r.isStored
+	return r.watermark, r.state.pending.Whole && !r.isStored
 }
 
 func (r *rollbackCheck) watermarkStored(at Position) { r.watermark, r.isStored = at, true }
 
-// finishRollbackCheck marks the rollback check as passed once enough peers have found no rollback of this node. As soon
-// as the result has been committed, finishRollbackCheck sends a heartbeat to announce it. The heartbeat is urgent,
+// finish marks the rollback check as passed once enough peers have found no rollback of this node. As soon
+// as the result has been committed, finish sends a heartbeat to announce it. The heartbeat is urgent,
 // because peers acknowledge no records of this node's current epoch until they learn the result (see trustsPrevious).
-func (s *staticMembership) finishRollbackCheck(now time.Duration) {
-	r, c := &s.rollback, s.core
-	cleared := s.majorities.SetOf(s.self) | s.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
+func (r *rollbackCheck) finish(now time.Duration) {
+	c := r.core
+	cleared := r.state.majorities.SetOf(r.state.self) | r.state.majorities.SetOf(slices.Collect(maps.Keys(r.clearedBy))...)
 	// While a cluster grows from one member to three, no other voter exists that could check the original member for a
 	// rollback, so that member passes without a check.
-	onlyVoter := slices.Equal(s.pending.Before, []string{s.self}) && s.growsFromOne(now)
-	enough := onlyVoter || s.majorities.IsMajority(cleared)
-	if s.pending.Whole && !r.passed && enough {
+	onlyVoter := slices.Equal(r.state.pending.Before, []string{r.state.self}) && r.roster.growsFromOne(now)
+	enough := onlyVoter || r.state.majorities.IsMajority(cleared)
+	if r.isPending() && enough {
 		r.passed = true
-		s.decided()
+		r.state.changed()
 	}
-	if s.isVoter() && !r.announced {
+	if r.isVoter() && !r.announced {
 		r.announced = true
 		c.heartbeats.sendBy(0)
 		c.previous = later(c.previous, c.cfg.Previous)
 	}
 }
 
-// learnOwnRollback processes the incarnation that p has recorded under this node's name.
+// learnReported processes the incarnation that p has recorded under this node's name. It returns true if p has found
+// that this node was rolled back. This node must then stop voting and recover.
 //
 // This node believes any intact member that reports a rollback of this node, with one exception. It ignores a member
 // that has already checked this node during this process run and found no rollback. Without the exception, one faulty
 // member could send all other members into recovery, and no member would be left to recover from. A report that another
-// data directory has taken this node's name is different: it needs a majority (see isReplaced).
-func (s *staticMembership) learnOwnRollback(p *peer) {
-	known := p.current.static.config.Known(s.self)
-	mayReport := p.current.static.isIntact() && !s.rollback.clearedBy[p.name]
-	isLater := s.pending.Number != 0 && s.own().Before(known) && isPlausible(s.pending.Number, known.Number)
+// data directory has taken this node's name is different: it needs a majority (see tally.isReplaced).
+func (r *rollbackCheck) learnReported(p *peer) (rolledBack bool) {
+	known := p.config().Known(r.state.self)
+	mayReport := p.current.static.isIntact() && !r.clearedBy[p.name]
+	own := r.state.own()
+	isLater := own.Number != 0 && own.Before(known) && isPlausible(own.Number, known.Number)
 	if !mayReport || !isLater {
-		return
+		return false
 	}
-	if (known.Origin == 0 || known.Origin == s.origin) && s.pending.Known[s.self].Before(known) {
-		s.pending.Known[s.self] = known
-		s.restartRecovery()
+	isAboutThisDirectory := known.Origin == 0 || known.Origin == r.state.origin
+	if !isAboutThisDirectory || !r.state.pending.Known[r.state.self].Before(known) {
+		return false
 	}
+	r.state.supersedeOwn(known)
+	return true
 }
 
-// checkPeerRollback compares the version vector in p's heartbeat with the one that this node has stored for p. If the
+// isOutgrown reports whether this node was rolled back to a time when it was the cluster's only member.
+//
+// The evidence is a peer p that is named in this node's cluster.members setting and has a newer member list of the same
+// cluster. Only this node can have proposed the newer list, so this node's data directory must be a copy from before
+// the proposal. This node must then stop voting and recover.
+//
+// A sole member skips the usual rollback check. Without isOutgrown, this node would act as a second majority beside
+// the grown cluster.
+func (r *rollbackCheck) isOutgrown(p *peer) bool {
+	config := p.config()
+	isSingle := r.state.isIntact() && len(r.state.pending.Names) == 1
+	hasLaterList := config.Whole && config.Cluster == r.state.pending.Cluster && config.List > r.state.pending.List
+	return isSingle && hasLaterList && slices.Contains(r.state.pending.Configured, p.name)
+}
+
+// checkPeer compares the version vector in p's heartbeat with the one that this node has stored for p. If the
 // vector went back, p's incarnation is void, and p must recover as a new one.
-func (s *staticMembership) checkPeerRollback(p *peer, b *Heartbeat) {
-	known := s.pending.Known[p.name]
-	if !s.isIntact() || known.Origin != p.origin {
+func (r *rollbackCheck) checkPeer(p *peer, b *Heartbeat) {
+	known := r.state.pending.Known[p.name]
+	if !r.state.isIntact() || known.Origin != p.origin {
 		return
 	}
-	before := s.pending.Stated[p.name]
+	before := r.state.pending.Stated[p.name]
 	lostOwnRecords := baseLacks(b.Previous, before[p.origin], p.epoch())
 	lostState := p.incarnation().Before(known) || !p.current.static.isIntact() || lostOwnRecords
 	rolledBack := len(before) > 0 && lostState || !statesAll(b.Views, before)
 	if rolledBack {
-		s.pending.Known[p.name] = Incarnation{Number: known.Number + 1}
-		delete(s.pending.Stated, p.name)
-		s.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has caught up "+
-			"with a majority")
-		s.decided()
+		r.state.replaceIncarnation(p.name, Incarnation{Number: known.Number + 1})
+		r.roster.refuse(p.name, "its data directory was restored from an older copy; it counts again once it has "+
+			"caught up with a majority")
 	} else if stated, changed := mergeStated(before, b.Views); changed && p.current.static.isIntact() {
-		s.pending.Stated[p.name], s.statedDirty = stated, true
+		r.state.recordVector(p.name, stated)
 	}
-	p.current.static.checked = !rolledBack
+	p.current.static.recordCheck(!rolledBack)
 }
 
 // baseLacks reports whether a peer has lost some of its own records. The parameter epoch is the peer's current epoch.

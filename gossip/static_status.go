@@ -2,7 +2,6 @@ package gossip
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -23,51 +22,52 @@ type Quorum struct {
 	Notes   []string // further advice for an administrator
 }
 
-func (s *staticMembership) quorum(now time.Duration) (q Quorum, ok bool) {
-	q = Quorum{
-		List: s.pending.List, Names: slices.Clone(s.pending.Names), Before: slices.Clone(s.pending.Before),
-		Size: len(s.pending.Names), Need: len(s.pending.Names)/2 + 1, Whole: s.isVoter(),
+// quorum implements Core.Quorum.
+func (s *staticMembership) quorum(now time.Duration) Quorum {
+	q := Quorum{
+		List: s.state.pending.List, Names: slices.Clone(s.state.pending.Names), Before: slices.Clone(s.state.pending.Before),
+		Size: len(s.state.pending.Names), Need: len(s.state.pending.Names)/2 + 1, Whole: s.rollback.isVoter(),
 	}
-	if s.isVoter() {
+	if s.rollback.isVoter() {
 		q.Reached++
 	}
-	for _, name := range s.majorities.Names() {
-		if name == s.self {
+	for _, name := range s.state.majorities.Names() {
+		if name == s.state.self {
 			continue
 		}
-		if p := s.peerNamed(name); isResponsive(now, p) && p.current.static.config.IsVoter() && !s.hasNameConflict(p) {
+		if p := s.roster.peerNamed(name); isResponsive(now, p) && p.config().IsVoter() && !s.state.hasNameConflict(p) {
 			q.Reached++
 		} else {
 			q.Missing = append(q.Missing, name)
 		}
 	}
 	q.Blocked, q.Notes = s.blocked(now), s.notes(now)
-	return q, true
+	return q
 }
 
 // blocked explains why this node is not a voter or has no staleness bound. It returns "" for a voter that has a bound.
 func (s *staticMembership) blocked(now time.Duration) string {
-	names := strings.Join(s.pending.Names, ",")
+	names := strings.Join(s.state.pending.Names, ",")
 	switch {
 	case s.tally.replaced:
 		return fmt.Sprintf("a node with another data directory has taken the name %s, and a majority of the members "+
-			"counts that node", s.self)
-	case !s.isListed(s.self):
-		return fmt.Sprintf("%s is not one of the members %s any more; set cluster.follow", s.self, names)
-	case !s.pending.Whole && s.incumbent(now) != nil:
-		return nameTakenBy(s.incumbent(now))
-	case s.hasNoCluster():
+			"counts that node", s.state.self)
+	case !s.state.isListed(s.state.self):
+		return fmt.Sprintf("%s is not one of the members %s any more; set cluster.follow", s.state.self, names)
+	case !s.state.pending.Whole && s.roster.incumbent(now) != nil:
+		return nameTakenBy(s.roster.incumbent(now))
+	case s.state.hasNoCluster():
 		return s.bootstrapReason(now)
-	case !s.pending.Whole:
+	case !s.state.pending.Whole:
 		return fmt.Sprintf("this data directory is new or was restored from an older copy: the node votes once it has "+
 			"caught up with %d other voting members; of %s, it has caught up with %d (if their data directories are "+
 			"permanently lost, run rescind members accept-loss)",
-			len(s.pending.Names)/2+1, names, len(s.recovery.witnesses))
-	case !s.isVoter():
+			len(s.state.pending.Names)/2+1, names, len(s.recovery.rounds.witnesses))
+	case !s.rollback.isVoter():
 		return fmt.Sprintf("this node votes once %d of the other members of %s can confirm that its data directory is "+
 			"not an older copy",
-			len(s.pending.Names)/2, names)
-	case !s.tally.bounded:
+			len(s.state.pending.Names)/2, names)
+	case !s.tally.hasBound():
 		return fmt.Sprintf("waiting for a majority of %s: %s", names, s.waitingFor(now))
 	}
 	return ""
@@ -75,34 +75,34 @@ func (s *staticMembership) blocked(now time.Duration) string {
 
 // bootstrapReason explains what a node that has never been part of the cluster is waiting for.
 func (s *staticMembership) bootstrapReason(now time.Duration) string {
-	electors, intact := s.bootstrapPeers(now)
-	if p := s.establishedPeer(now); p != nil {
-		if p.current.static.config == nil {
+	electors, intact := s.election.bootstrapPeers(now)
+	if p := s.election.establishedPeer(now); p != nil {
+		if p.config() == nil {
 			return p.name + " is running without cluster.members: restart it with the same list as this node"
 		}
-		if names, _ := p.current.static.config.Lists(); !slices.Equal(names, s.pending.Names) {
+		if names, _ := p.config().Lists(); !slices.Equal(names, s.state.pending.Names) {
 			return fmt.Sprintf("this data directory is new, and cluster.members is %s here, but %s reports that the "+
 				"list is %s: set the same list on all members, and wait until they have loaded it",
-				strings.Join(s.pending.Names, ","), p.name, strings.Join(names, ","))
+				strings.Join(s.state.pending.Names, ","), p.name, strings.Join(names, ","))
 		}
 	}
 	switch {
 	case len(intact) > 0:
 		return fmt.Sprintf("this data directory is new: the node votes once it has caught up with %d other voting "+
 			"members; it reaches %d (if their data directories are permanently lost, run rescind members accept-loss)",
-			len(s.pending.Names)/2+1, len(intact))
-	case s.pending.Vote != 0 && s.pending.Vote != s.origin:
+			len(s.state.pending.Names)/2+1, len(intact))
+	case s.state.pending.Vote != 0 && s.state.pending.Vote != s.state.origin:
 		return fmt.Sprintf("waiting for the member with the data directory %v to bootstrap the cluster; if that "+
-			"directory is lost, empty this node's data directory, which holds no revocations", s.pending.Vote)
+			"directory is lost, empty this node's data directory, which holds no revocations", s.state.pending.Vote)
 	}
-	for _, name := range s.pending.Names {
-		if p := s.peerNamed(name); p != nil && p.alive(now) && s.lacksLegacy(p) {
+	for _, name := range s.state.pending.Names {
+		if p := s.roster.peerNamed(name); p != nil && p.alive(now) && s.election.lacksLegacy(p) {
 			return name + " cannot look up this node's revocations of the first release; upgrade that member"
 		}
 	}
-	missing := slices.Clone(s.pending.Names)
+	missing := slices.Clone(s.state.pending.Names)
 	missing = slices.DeleteFunc(missing, func(name string) bool {
-		return name == s.self || slices.ContainsFunc(electors, func(p *peer) bool { return p.name == name })
+		return name == s.state.self || slices.ContainsFunc(electors, func(p *peer) bool { return p.name == name })
 	})
 	return fmt.Sprintf("all reachable members have new data directories, and %s must be reachable before this node "+
 		"can join or bootstrap the cluster: start them with the same cluster.members, and check the network",
@@ -112,21 +112,21 @@ func (s *staticMembership) bootstrapReason(now time.Duration) string {
 // waitingFor explains, for each member that does not contribute to the staleness bound, why it does not.
 func (s *staticMembership) waitingFor(now time.Duration) string {
 	var reasons []string
-	for _, name := range s.majorities.Names() {
-		if name == s.self {
+	for _, name := range s.state.majorities.Names() {
+		if name == s.state.self {
 			continue
 		}
-		p := s.peerNamed(name)
+		p := s.roster.peerNamed(name)
 		switch {
 		case p == nil || !p.alive(now):
 			reasons = append(reasons, name+" is unreachable")
-		case !p.current.static.echoed:
+		case !p.current.static.hasEchoed():
 			reasons = append(reasons, name+" does not receive this node's messages")
-		case !p.current.static.config.IsVoter():
+		case !p.config().IsVoter():
 			reasons = append(reasons, name+" does not count yet")
-		case s.hasNameConflict(p):
-			reasons = append(reasons, s.nameConflictNote(now, p))
-		case s.conflictsWith(p.current.static.config):
+		case s.state.hasNameConflict(p):
+			reasons = append(reasons, s.roster.nameConflictNote(now, p))
+		case s.state.conflictsWith(p.config()):
 			reasons = append(reasons,
 				name+" has another list of members with the same number: undo one of the two changes")
 		case p.vectorProof == nil:
@@ -138,28 +138,25 @@ func (s *staticMembership) waitingFor(now time.Duration) string {
 
 // notes lists the problems that an administrator should fix.
 func (s *staticMembership) notes(now time.Duration) (notes []string) {
-	if s.pending.Before != nil {
+	if s.state.pending.Before != nil {
 		notes = append(notes, s.changeNote(now))
 	}
-	if !slices.Equal(s.pending.Configured, s.pending.Names) && !s.hasNoCluster() {
+	if !slices.Equal(s.state.pending.Configured, s.state.pending.Names) && !s.state.hasNoCluster() {
 		notes = append(notes, fmt.Sprintf("the setting cluster.members is %s, but the cluster's active list is %s "+
 			"(number %d)%s",
-			strings.Join(s.pending.Configured, ","), strings.Join(s.pending.Names, ","), s.pending.List,
+			strings.Join(s.state.pending.Configured, ","), strings.Join(s.state.pending.Names, ","), s.state.pending.List,
 			s.settingNote()))
 	}
-	if s.bootstrap && s.pending.Whole {
+	if s.recovery.bootstrap && s.state.pending.Whole {
 		notes = append(notes, "cluster.bootstrap is ignored, because the cluster already exists; remove the "+
 			"setting, or a member that loses its data directory could bootstrap a second cluster")
 	}
 	for _, p := range s.peers.all() {
-		if note := s.nameConflictNote(now, p); note != "" && len(notes) < 2*MaxMembers {
+		if note := s.roster.nameConflictNote(now, p); note != "" && len(notes) < 2*MaxMembers {
 			notes = append(notes, note)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(s.refused)) {
-		notes = append(notes, fmt.Sprintf("a process called %q is not counted: %s", name, s.refused[name]))
-	}
-	return notes
+	return append(notes, s.roster.refusalNotes()...)
 }
 
 // changeNote explains what a reconfiguration is waiting for. A member that is being removed is still needed until the
@@ -167,14 +164,14 @@ func (s *staticMembership) notes(now time.Duration) (notes []string) {
 // could miss records that were acknowledged under the old list, as gossip/model shows.
 func (s *staticMembership) changeNote(now time.Duration) string {
 	var absent []string
-	for _, name := range s.majorities.Names() {
-		if p := s.peerNamed(name); name != s.self && (p == nil || !p.alive(now)) {
+	for _, name := range s.state.majorities.Names() {
+		if p := s.roster.peerNamed(name); name != s.state.self && (p == nil || !p.alive(now)) {
 			absent = append(absent, name)
 		}
 	}
 	note := fmt.Sprintf("the list of members is changing from %s to %s: a majority of each list is needed until the "+
 		"change completes, so keep the removed members running",
-		strings.Join(s.pending.Before, ","), strings.Join(s.pending.Names, ","))
+		strings.Join(s.state.pending.Before, ","), strings.Join(s.state.pending.Names, ","))
 	if len(absent) == 0 {
 		return note
 	}
@@ -186,12 +183,12 @@ func (s *staticMembership) changeNote(now time.Duration) string {
 
 // settingNote explains why the active member list differs from the cluster.members setting of this node.
 func (s *staticMembership) settingNote() string {
-	switch next := nextList(s.pending.Names, s.pending.Configured); {
-	case next == nil && len(s.pending.Names) == 1:
+	switch next := nextList(s.state.pending.Names, s.state.pending.Configured); {
+	case next == nil && len(s.state.pending.Names) == 1:
 		return "; a single member can only grow to three, so add exactly two names first"
 	case next == nil:
 		return "; a list cannot shrink to one name"
-	case s.pending.Requested && s.pending.Before == nil:
+	case s.state.pending.Requested && s.state.pending.Before == nil:
 		return "; the list grows once enough of its members are reachable to form the larger majority"
 	}
 	return ""

@@ -7,8 +7,47 @@ import (
 	"rescind/gossip/internal/quorum"
 )
 
+// staticMember returns the membership of the node "a" of the list a, b, c. The node has origin 9 and is in epoch 5.
+func staticMember(watermarks map[Origin]Position) *staticMembership {
+	members := &Membership{Names: []string{"a", "b", "c"}}
+	cfg := Config{Origin: 9, Epoch: 5, Name: "a", ForgetAfter: time.Hour, Watermarks: watermarks, Members: members}
+	return New(cfg, 0, 0).membership.(*staticMembership)
+}
+
+func TestOnlyAPeersVectorMayWaitForItsCommit(t *testing.T) {
+	s := staticMember(nil)
+	m := s.state
+	m.finishCommit(m.beginCommit(0))
+	s.tally.takeStale()
+	if m.recordVector("b", nil); m.needsCommit(persistView-1) || !m.needsCommit(persistView) {
+		t.Error("a peer's version vector must be committed after persistView")
+	}
+	if m.markIntact(); !m.needsCommit(0) || !s.tally.takeStale() {
+		t.Error("a change must be committed at once, and must invalidate the tally")
+	}
+	commit := m.beginCommit(0)
+	if m.isIntact() {
+		t.Error("the directory counts as intact before that is durable")
+	}
+	if m.finishCommit(commit); !m.isIntact() || m.beginCommit(0) != nil {
+		t.Error("after the commit, the directory must be intact, and nothing is left to commit")
+	}
+}
+
+func TestRosterAcceptsOnlyListedNames(t *testing.T) {
+	roster := staticMember(nil).roster
+	for name, want := range map[string]bool{"b": true, "x": false} {
+		if roster.accepts(0, nil, Message{Body: &Heartbeat{Name: name, Roll: &MemberConfig{}}}) != want {
+			t.Errorf("%s: accepts is %v", name, !want)
+		}
+	}
+	if notes := roster.refusalNotes(); len(notes) != 1 {
+		t.Errorf("the notes are %q, want one about x", notes)
+	}
+}
+
 func TestRecoveryTakesTwoRounds(t *testing.T) {
-	var r recovery
+	var r witnessRounds
 	first := quorum.Vote{Name: "a", Is: Incarnation{Number: 1, Origin: 1}}
 	expect := func(when string, votes int) {
 		t.Helper()
@@ -36,16 +75,16 @@ func TestRecoveryTakesTwoRounds(t *testing.T) {
 }
 
 func TestOwnWatermarkWaitsForTheRollbackCheck(t *testing.T) {
-	r := newRollbackCheck(&Config{Origin: 9, Watermarks: map[Origin]Position{9: pos(4, 7)}, Members: &Membership{}})
-	if at, ok := r.watermarkToStore(pos(5, 1), true); ok {
+	r := staticMember(map[Origin]Position{9: pos(4, 7)}).rollback
+	if at, ok := r.watermarkToStore(pos(5, 1)); ok {
 		t.Fatalf("%v is stored before the check has passed", at)
 	}
-	r.passed = true
-	at, ok := r.watermarkToStore(pos(5, 1), true)
-	if !ok || r.isStoredFor(5) {
+	r.waive()
+	at, ok := r.watermarkToStore(pos(5, 1))
+	if !ok || r.isPassDurable() {
 		t.Fatal("the passed check must be stored before it counts")
 	}
-	if r.watermarkStored(at); !r.isStoredFor(5) {
+	if r.watermarkStored(at); !r.isPassDurable() {
 		t.Error("the stored check does not count")
 	}
 }

@@ -1,0 +1,200 @@
+package gossip
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/quorum"
+)
+
+// maxRefused limits how many rejected nodes are remembered, each with the reason that Quorum.Notes reports.
+const maxRefused = 64
+
+// roster matches the running processes to the names in the member list, and turns away all other processes.
+//
+// It guarantees that a name is not given to a new data directory while the name's holder is still reachable. A machine
+// that replaces a member reuses that member's name, and so does a second process that was given the name by mistake.
+// Only one thing tells the two cases apart: after a replacement, the original member is unreachable.
+type roster struct {
+	core  *Core
+	peers *peerTable
+	state *memberState
+
+	// firstHeard is when this process first received a heartbeat from any peer. Only the time since then counts as
+	// evidence that a member is unreachable.
+	firstHeard time.Duration
+
+	// candidates holds the time of the last heartbeat from each node that the cluster.members setting names, but that is
+	// not in the active member list yet.
+	candidates map[string]time.Duration
+
+	// refused maps the names of ignored processes to the reason. It has at most maxRefused entries.
+	refused map[string]string
+}
+
+func newRoster(c *Core, state *memberState) *roster {
+	return &roster{
+		core: c, peers: c.peers, state: state,
+		candidates: map[string]time.Duration{}, refused: map[string]string{},
+	}
+}
+
+// isResponsive reports whether p is alive and has echoed this node. p may be nil.
+func isResponsive(now time.Duration, p *peer) bool {
+	return p != nil && p.alive(now) && p.current.static.hasEchoed()
+}
+
+// peerNamed returns the peer that is recorded under a name. If that peer has not been heard, it returns another one
+// with the name, preferring live peers and then later incarnations. It returns nil if there is none.
+func (ro *roster) peerNamed(name string) (best *peer) {
+	now := ro.core.tickedAt
+	for _, p := range ro.peers.all() {
+		switch {
+		case p.name != name || !p.current.static.hasConfig():
+		case ro.state.isRecorded(p):
+			return p
+		case best == nil, p.alive(now) && !best.alive(now):
+			best = p
+		case p.alive(now) == best.alive(now) && best.incarnation().Before(p.incarnation()):
+			best = p
+		}
+	}
+	return best
+}
+
+// accepts reports whether this node processes the message m. It accepts a heartbeat only from a member, and any other
+// message only from a sender that is already in the peer table. So only a member's heartbeat can add a peer to the
+// table.
+func (ro *roster) accepts(now time.Duration, p *peer, m Message) bool {
+	b, ok := m.Body.(*Heartbeat)
+	if !ok {
+		return p != nil
+	}
+	outsider := !ro.state.isListed(b.Name) && (b.Roll == nil || b.Roll.List <= ro.state.pending.List)
+	switch {
+	case b.Roll != nil && ro.state.isForeign(b.Roll):
+		ro.refuse(b.Name, "it belongs to another cluster with the same name and key")
+	case outsider && b.Roll != nil && slices.Contains(ro.state.pending.Configured, b.Name):
+		ro.candidates[b.Name] = now
+		delete(ro.refused, b.Name)
+	case outsider:
+		ro.refuse(b.Name, "it is not in cluster.members; to run it as a follower, set cluster.follow on it")
+	default:
+		delete(ro.refused, b.Name)
+		return true
+	}
+	return false
+}
+
+// refuse records why a process is ignored.
+func (ro *roster) refuse(name, why string) {
+	if _, there := ro.refused[name]; there || len(ro.refused) < maxRefused {
+		ro.refused[name] = why
+	}
+}
+
+// refusalNotes returns one message for the operator about each ignored process, sorted by name.
+func (ro *roster) refusalNotes() (notes []string) {
+	for _, name := range slices.Sorted(maps.Keys(ro.refused)) {
+		notes = append(notes, fmt.Sprintf("a process called %q is not counted: %s", name, ro.refused[name]))
+	}
+	return notes
+}
+
+// isWaitingToJoin reports whether a node with this name is running, and waits to be added to the member list.
+func (ro *roster) isWaitingToJoin(now time.Duration, name string) bool {
+	at, heard := ro.candidates[name]
+	return heard && now-at < aliveWithin
+}
+
+// settingChanged forgets the nodes that were waiting to join under the previous cluster.members setting.
+func (ro *roster) settingChanged() { clear(ro.candidates) }
+
+// observeHeartbeat notes that a heartbeat from some peer has arrived.
+func (ro *roster) observeHeartbeat(now time.Duration) { ro.firstHeard = cmp.Or(ro.firstHeard, now) }
+
+// recordIncarnation records p's data directory under p's name if it is a later incarnation than the recorded one. It
+// does so only if this node is intact and no other live process competes with p for the name.
+func (ro *roster) recordIncarnation(now time.Duration, p *peer) {
+	claimed, known := p.incarnation(), ro.state.pending.Known[p.name]
+	isLater := claimed.Number != 0 && known.Before(claimed) && isPlausible(known.Number, claimed.Number)
+	isMember := p.current.static.hasEchoed() && ro.state.isListed(p.name)
+	if !isLater || !isMember || !ro.state.isIntact() {
+		return
+	}
+	tooSoon := known.Number > 0 && now-ro.firstHeard < aliveWithin // the name's old holder may still be running
+	if !ro.state.isRecorded(p) && (tooSoon || ro.competitor(now, p) != nil) {
+		return
+	}
+	delete(ro.refused, p.name)
+	ro.state.replaceIncarnation(p.name, claimed)
+}
+
+// competitor returns another live process that uses p's name, or nil. Such a process keeps this node from recording p
+// under that name. If p is intact, a majority has already given the name to p, perhaps while this node was away. In
+// that case, a process is a competitor only if this node has recorded that process's data directory under the name.
+func (ro *roster) competitor(now time.Duration, p *peer) *peer {
+	for _, q := range ro.peers.all() {
+		if q == p || q.name != p.name || !q.alive(now) {
+			continue
+		}
+		if q.current.static.hasConfig() && (ro.state.isRecorded(q) || !p.current.static.isIntact()) {
+			return q
+		}
+	}
+	return nil
+}
+
+// incumbent returns another live process that has this node's name and an intact data directory, or nil.
+func (ro *roster) incumbent(now time.Duration) *peer {
+	for _, p := range ro.peers.all() {
+		if p.name == ro.state.self && p.alive(now) && p.current.static.isIntact() {
+			return p
+		}
+	}
+	return nil
+}
+
+// nameTakenBy returns the error text for a process that cannot join because the running peer q has the same name.
+func nameTakenBy(q *peer) string {
+	return fmt.Sprintf("another process with this name is running, with the data directory %v; stop one of "+
+		"them", q.origin)
+}
+
+// nameConflictNote returns a message for the operator about a name conflict that involves the live peer p. The message
+// explains why p does not count toward this node's majority, and what to do. It is "" if there is no conflict.
+func (ro *roster) nameConflictNote(now time.Duration, p *peer) string {
+	const advice = "if that one is gone for good, and a majority of the other members count each other, " +
+		"start the node of the data directory %v with a new directory, and it joins again"
+	switch {
+	case !p.alive(now) || !p.current.static.hasConfig():
+	case ro.state.hasNameConflict(p) && ro.state.isRecorded(p):
+		return fmt.Sprintf("%s does not count this node, because it has recorded the later data directory %v under "+
+			"this name; "+advice, p.name, ro.state.successorAt(p), ro.state.origin)
+	case ro.state.hasNameConflict(p):
+		return fmt.Sprintf("%s is not counted, because the later data directory %v is recorded under its name; "+advice,
+			p.name, ro.state.pending.Known[p.name].Origin, p.origin)
+	case ro.state.isImpostor(p):
+		if q := ro.competitor(now, p); q != nil {
+			return fmt.Sprintf("a process called %q is not counted: %s", p.name, nameTakenBy(q))
+		}
+	}
+	return ""
+}
+
+// growsFromOne reports whether the member list is growing from one name to three, and each added member other than this
+// node reports that it is not intact yet. The original member then holds every acknowledged record.
+func (ro *roster) growsFromOne(now time.Duration) bool {
+	if len(ro.state.pending.Before) != 1 {
+		return false
+	}
+	for _, name := range quorum.Without(ro.state.pending.Names, []string{ro.state.pending.Before[0], ro.state.self}) {
+		if p := ro.peerNamed(name); !isResponsive(now, p) || p.current.static.isIntact() {
+			return false
+		}
+	}
+	return true
+}

@@ -1,0 +1,298 @@
+package gossip
+
+import (
+	"slices"
+	"time"
+
+	"rescind/gossip/internal/quorum"
+)
+
+// memberState holds a static member's durable state: the member list, and the incarnation under each name.
+//
+// It guarantees that every change reaches the disk in a commit, together with all records received before it. Peers
+// receive only the persisted state, so a crash cannot retract what this node has announced. The other parts of
+// staticMembership read the fields directly, but change them only through the methods in this file.
+type memberState struct {
+	self   string // this node's name
+	origin Origin
+
+	// persisted is the state that is on disk. pending is persisted plus the changes since the last commit.
+	//
+	// The incarnations in pending.Known never decrease. This node is not a voter if the incarnation that pending.Known
+	// holds for this node's name is later than own().
+	pending, persisted MemberConfigState
+
+	// majorities decides which sets of members form a majority. The method changed derives it from the field pending.
+	majorities quorum.Config
+
+	dirty       bool          // pending must be committed at once
+	statedDirty bool          // only pending.Stated has changed; its commit may be delayed by persistView
+	writtenAt   time.Duration // when pending was last put into a commit
+
+	onChange func() // called whenever the outcome of a vote may have changed
+}
+
+// newMemberState loads the stored state. The caller must set onChange, and then call configure.
+func newMemberState(cfg *Config) *memberState {
+	stored := cfg.Members.State
+	m := &memberState{self: cfg.Name, origin: cfg.Origin, pending: stored.clone(), persisted: stored.clone()}
+	if len(m.pending.Names) == 0 { // the directory is new, or comes from a cluster with dynamic membership
+		m.pending.Names, m.pending.Opened = slices.Clone(cfg.Members.Names), cfg.Members.Holds
+	}
+	if m.pending.Known == nil {
+		m.pending.Known = map[string]Incarnation{}
+	}
+	if m.pending.Stated == nil {
+		m.pending.Stated = map[string]map[Origin]Position{}
+	}
+	if m.pending.Number > 0 && m.pending.Known[m.self].Before(m.own()) {
+		m.pending.Known[m.self] = m.own()
+	}
+	return m
+}
+
+// own returns the incarnation of this data directory.
+func (m *memberState) own() Incarnation {
+	return Incarnation{Number: m.pending.Number, Origin: m.origin}
+}
+
+// isIntact reports whether this data directory holds every record acknowledged under this node's name. It returns true
+// only if the intact status has been committed, and this node knows no later incarnation of its own name.
+func (m *memberState) isIntact() bool {
+	return m.persisted.Whole && m.pending.Whole && !m.isOutdated()
+}
+
+// isOutdated reports whether a later incarnation of this node's name is known.
+func (m *memberState) isOutdated() bool { return m.own().Before(m.pending.Known[m.self]) }
+
+// hasNoCluster reports whether this data directory has never been part of a cluster with static membership.
+func (m *memberState) hasNoCluster() bool { return m.pending.List == 0 }
+
+// isListed reports whether name is in the current list or, during a reconfiguration, in the previous one.
+func (m *memberState) isListed(name string) bool {
+	return slices.Contains(m.majorities.Names(), name)
+}
+
+// isRecorded reports whether p's data directory is the one that is recorded under p's name.
+func (m *memberState) isRecorded(p *peer) bool {
+	return m.pending.Known[p.name].Origin == p.origin
+}
+
+// isImpostor reports whether p uses a member's name without being the data directory recorded under that name. Anyone
+// who has the cluster key could do so, and p's statements about the member list must then be ignored. The result is
+// false while this node is not intact, because it then has no reliable record of the directories.
+func (m *memberState) isImpostor(p *peer) bool { return m.isIntact() && !m.isRecorded(p) }
+
+// isForeign reports whether r belongs to another cluster.
+func (m *memberState) isForeign(r *MemberConfig) bool {
+	return r.Cluster != ClusterID{} && m.pending.Cluster != ClusterID{} && r.Cluster != m.pending.Cluster
+}
+
+// canVote reports whether p, whose configuration is r, can be part of a majority with this node.
+func (m *memberState) canVote(p *peer, r *MemberConfig) bool {
+	isOtherMember := m.isRecorded(p) && p.name != m.self
+	return r.IsVoter() && isOtherMember && m.hasCompatibleList(p, r)
+}
+
+// hasCompatibleList reports whether every majority of p's member list is certain to overlap every majority of this
+// node's member list. The overlap is not guaranteed if the two lists differ by more than one name.
+func (m *memberState) hasCompatibleList(p *peer, r *MemberConfig) bool {
+	return p.current.static.listVersion() <= m.pending.List+1 && !m.conflictsWith(r)
+}
+
+// conflictsWith reports whether the member list in r conflicts with this node's list. Two lists conflict if they have
+// the same version number but different names, which happens if two administrators change the list at once. They also
+// conflict if r's version number is one higher, but no single valid change turns this node's list into r's list.
+func (m *memberState) conflictsWith(r *MemberConfig) bool {
+	names, _ := r.Lists()
+	switch r.List {
+	case m.pending.List:
+		return !slices.Equal(names, m.pending.Names)
+	case m.pending.List + 1:
+		return quorum.CheckChange(m.pending.Names, names) != nil
+	}
+	return false
+}
+
+func (m *memberState) ownVote() quorum.Vote {
+	return quorum.Vote{Name: m.self, Is: m.own(), Knows: func(name string) Incarnation { return m.pending.Known[name] }}
+}
+
+// successorAt returns the origin of the data directory that has replaced this node according to member p, or 0 if there
+// is none. If there is one, no majority may contain both p and this node (rules R2 and W3 in docs/protocol.md).
+func (m *memberState) successorAt(p *peer) Origin {
+	if !p.current.static.isIntact() || p.name == m.self || !m.isRecorded(p) {
+		return 0
+	}
+	if known := p.config().Known(m.self); known.Origin != m.origin && m.own().Before(known) {
+		return known.Origin
+	}
+	return 0
+}
+
+// hasNameConflict reports whether this node and p have a name conflict. They have one if both are intact, and one of
+// them has recorded a newer data directory under the name of the other. The conflict remains even if the newer
+// directory is gone, because the newer directory may have acknowledged records that the older one lacks.
+func (m *memberState) hasNameConflict(p *peer) bool {
+	if !m.isIntact() || !p.current.static.isIntact() {
+		return false
+	}
+	known := m.pending.Known[p.name]
+	peerIsReplaced := known.Origin != 0 && !m.isRecorded(p) && p.incarnation().Before(known)
+	return peerIsReplaced || m.successorAt(p) != 0
+}
+
+// asksFor reports whether this node's cluster.members setting calls for the given member list. The list changes in
+// steps of one member, so the setting calls for the list after each step, as well as for the final list.
+func (m *memberState) asksFor(names []string) bool {
+	goal := m.pending.Configured
+	for step := nextList(m.pending.Names, goal); step != nil; step = nextList(step, goal) {
+		if slices.Equal(step, names) {
+			return true
+		}
+	}
+	return slices.Equal(names, goal)
+}
+
+// changed schedules an urgent commit and recomputes the majorities. Every change of m.pending ends with it, except a
+// change of m.pending.Stated alone.
+func (m *memberState) changed() {
+	m.dirty = true
+	m.majorities = quorum.New(m.pending.Names, m.pending.Before)
+	m.onChange()
+}
+
+// configure applies the cluster.members setting. It requests a change of the member list only if the setting differs
+// from this node's previous setting. So a node that starts late with an outdated setting does not undo a change.
+func (m *memberState) configure(names []string) {
+	if m.pending.Configured != nil && !slices.Equal(m.pending.Configured, names) {
+		m.pending.Requested = true
+	}
+	if m.hasNoCluster() {
+		m.pending.Names = slices.Clone(names)
+	}
+	m.pending.Requested = m.pending.Requested && !slices.Equal(m.pending.Names, names)
+	m.pending.Configured = slices.Clone(names)
+	m.changed()
+}
+
+// setList replaces the member list. The parameter before is the previous list during a reconfiguration, and otherwise
+// nil.
+func (m *memberState) setList(version uint64, names, before []string) {
+	m.pending.Caught = m.pending.Caught && version == m.pending.List
+	m.pending.List = version
+	m.pending.Names, m.pending.Before = names, before
+	m.pending.Requested = m.pending.Requested && !slices.Equal(names, m.pending.Configured)
+	m.changed()
+}
+
+// markCaughtUp records that this node holds everything that a majority of the previous member list has reported.
+func (m *memberState) markCaughtUp() {
+	m.pending.Caught = true
+	m.changed()
+}
+
+// vote records this directory's only vote in the election of the node that bootstraps the cluster.
+func (m *memberState) vote(candidate Origin) {
+	m.pending.Vote = candidate
+	m.changed()
+}
+
+// createCluster records that this node has won the election. voters holds the first incarnation of each member that
+// voted for this node.
+func (m *memberState) createCluster(id ClusterID, voters map[string]Incarnation) {
+	m.pending.Cluster, m.pending.List = id, 1
+	m.pending.Known, m.pending.Number = voters, 1
+	m.changed()
+}
+
+// joinAsInitialMember enters the cluster that the configuration r describes, which was created with this node's vote.
+func (m *memberState) joinAsInitialMember(r *MemberConfig) {
+	m.pending.Cluster, m.pending.Number = r.Cluster, 1
+	m.pending.List = r.List
+	m.pending.Names, _ = r.Lists()
+	m.adoptIncarnations(r)
+	m.changed()
+}
+
+// adoptClusterID takes over the identity of the cluster that this node is joining.
+func (m *memberState) adoptClusterID(r *MemberConfig) {
+	needsID := m.pending.Cluster == ClusterID{} && !m.hasNoCluster()
+	if needsID && r.Whole && r.Cluster != (ClusterID{}) {
+		m.pending.Cluster = r.Cluster
+		m.changed()
+	}
+}
+
+// adoptIncarnations copies each incarnation from a peer's configuration r, if that incarnation is later than the one
+// that this node knows for the same name.
+func (m *memberState) adoptIncarnations(r *MemberConfig) {
+	for _, e := range r.Entries {
+		if known := m.pending.Known[e.Name]; known.Before(e.Known) && isPlausible(known.Number, e.Known.Number) {
+			m.pending.Known[e.Name] = e.Known
+			m.changed()
+		}
+	}
+}
+
+// replaceIncarnation records a later incarnation under another member's name. It forgets the version vector of the
+// earlier incarnation.
+func (m *memberState) replaceIncarnation(name string, next Incarnation) {
+	m.pending.Known[name] = next
+	delete(m.pending.Stated, name)
+	m.changed()
+}
+
+// recordVector remembers another member's version vector, so that a rollback of that member can be detected.
+func (m *memberState) recordVector(name string, vector map[Origin]Position) {
+	m.pending.Stated[name], m.statedDirty = vector, true
+}
+
+// supersedeOwn records an incarnation of this node's name that is later than this directory's own.
+func (m *memberState) supersedeOwn(successor Incarnation) {
+	m.pending.Known[m.self] = successor
+	m.changed()
+}
+
+// abandonIncarnation marks this directory as not intact, and gives up its incarnation number.
+func (m *memberState) abandonIncarnation() {
+	m.pending.Whole, m.pending.Number = false, 0
+	m.changed()
+}
+
+// takeNextIncarnation makes this directory a later incarnation than any that is known.
+func (m *memberState) takeNextIncarnation() {
+	m.pending.Number = m.pending.Known[m.self].Number + 1
+	m.pending.Known[m.self] = m.own()
+	m.changed()
+}
+
+// markIntact records that this directory holds every record acknowledged under this node's name.
+func (m *memberState) markIntact() {
+	m.pending.Whole = true
+	m.changed()
+}
+
+// needsCommit reports whether there is a change that must be committed now.
+func (m *memberState) needsCommit(now time.Duration) bool {
+	return m.dirty || m.statedDirty && now >= m.writtenAt+persistView
+}
+
+// beginCommit returns the state for a commit that is about to start, or nil if the state has not changed.
+func (m *memberState) beginCommit(now time.Duration) *MemberConfigState {
+	if !m.dirty && !m.statedDirty {
+		return nil
+	}
+	state := m.pending.clone()
+	m.dirty, m.statedDirty = false, false
+	m.writtenAt = now
+	return &state
+}
+
+// finishCommit records that a result of beginCommit is durable.
+func (m *memberState) finishCommit(stored *MemberConfigState) {
+	if stored != nil {
+		m.persisted = *stored
+		m.onChange()
+	}
+}
