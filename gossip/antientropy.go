@@ -20,11 +20,10 @@ const (
 	// node may delete as expired within this time are not compared.
 	CompareSpan = 30 * time.Second
 
-	// Records are grouped into buckets by expiry time. A starting node also compares the bucket whose records are expiring
-	// right now. That bucket may never match, because each node deletes expired records at its own pace. So the node gives
-	// up on the bucket if comparing it yields too few unexpired records. The constant fruitful is the number of records
-	// required, and fruitlessFor is the comparison time allowed for gaining them. The required number is above zero
-	// because a few records are always in flight.
+	// A starting node also compares the bucket of records that are expiring right now. That bucket may never match,
+	// because each node deletes expired records at its own pace. So the node gives up on the bucket if fruitlessFor of
+	// comparing yields fewer unexpired records than the constant fruitful. That threshold is above zero because a few
+	// records are always in flight.
 	fruitlessFor = settle + time.Second
 	fruitful     = leafSize
 
@@ -83,10 +82,9 @@ type antiEntropy struct {
 	// enough for the node to count as caught up.
 	verifying bool
 
-	// expiringTime and expiringFound show whether it is still useful to compare the records that are about to expire.
-	// expiringTime is the time that this node has spent comparing. expiringFound is the number of soon-to-expire records
-	// that this node gained during that time. Both fields are reset when expiringFound reaches the threshold in the
-	// constant fruitful. See fruitlessFor.
+	// expiringTime is how long this node has spent comparing the records that are about to expire, and expiringFound is
+	// how many such records it has gained in that time. Both are reset when the comparison proves useful; see
+	// fruitlessFor.
 	expiringTime  time.Duration
 	expiringFound int
 

@@ -18,14 +18,14 @@ type restarter struct {
 	trials    []byte
 }
 
-// run is one process run. during is called before each reading, once a minute.
+// run simulates one process run. It reads the clock once a minute, and calls its callback before each reading.
 func (r *restarter) run(t *testing.T, d time.Duration, during func(*Core, time.Duration)) {
 	t.Helper()
 	trials, err := DecodeClockTrials(r.trials)
 	if err != nil {
 		t.Fatal(err)
 	}
-	boot := 7 * time.Second // each run has a steady clock of its own
+	boot := 7 * time.Second // Each run has its own monotonic clock.
 	core := New(Config{Origin: 1, Epoch: 1, Confirmed: r.confirmed, ClockTrials: trials}, boot, r.wall)
 	for now := boot + time.Minute; now <= boot+d; now += time.Minute {
 		r.wall = r.wall.Add(time.Minute)
@@ -44,7 +44,7 @@ func TestClockTrialsAccumulate(t *testing.T) {
 	const third = 20 * time.Minute
 	for name, c := range map[string]struct {
 		runs   []run
-		behind time.Duration // is how far the confirmed clock is behind the wall clock at the end.
+		behind time.Duration // how far the expiry clock is behind the wall clock at the end
 	}{
 		"a lead for less than an hour":     {[]run{{day, third}, {0, third}, {0, third - time.Minute}}, day},
 		"a lead for an hour":               {[]run{{day, third}, {0, third}, {0, third}}, 0},
@@ -84,7 +84,7 @@ func TestClockTrialsAgainstEveryReading(t *testing.T) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		goesBack := seed%2 == 0
 		r := restarter{wall: trialStart, confirmed: trialStart}
-		var leads []rescind.Millis // has the wall clock less the running time, for each minute of running.
+		var leads []rescind.Millis // the wall clock minus the running time, for each minute of running
 		for range 100 {
 			step := time.Duration(random.IntN(1000)) * time.Minute
 			if goesBack {

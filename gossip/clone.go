@@ -127,7 +127,7 @@ func (c *Core) Superseded() bool { return c.clones.superseded }
 
 // Copied reports whether the other process that used this node's data directory is still running. Call Copied only
 // after [Core.Superseded] has returned true. If the other process is not running, this node's directory is an old copy.
-// The result named known is false until the answer is certain, which takes at most 1.25 s.
+// The second result is false until the answer is certain, which takes at most 1.25 s.
 func (c *Core) Copied(now time.Duration) (copied, known bool) { return c.clones.verdict(now) }
 
 // Reached returns the highest epoch in which another process is known to have used this node's data directory, or 0 if

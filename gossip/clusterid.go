@@ -69,16 +69,15 @@ func (c *clusterIdentity) committed(commit *Commit) {
 	}
 }
 
-// observe processes a cluster ID that a member announced in a heartbeat. The parameter theirs is the ID, and the
-// parameter name is the member's name.
-func (c *clusterIdentity) observe(now time.Duration, name string, theirs Origin) {
+// observe processes theirID, the cluster ID that the member memberName has announced in a heartbeat.
+func (c *clusterIdentity) observe(now time.Duration, memberName string, theirID Origin) {
 	switch {
-	case theirs == 0 || theirs == c.id:
+	case theirID == 0 || theirID == c.id:
 	case c.id == 0:
-		c.id = theirs
-	case len(c.others) < maxOtherIDs && !slices.Contains(c.others, theirs):
-		c.others = append(c.others, theirs)
-		c.meeting, c.metAt = Meeting{Ours: c.id, Theirs: theirs, Name: name}, now
+		c.id = theirID
+	case len(c.others) < maxOtherIDs && !slices.Contains(c.others, theirID):
+		c.others = append(c.others, theirID)
+		c.meeting, c.metAt = Meeting{Ours: c.id, Theirs: theirID, Name: memberName}, now
 	}
 }
 

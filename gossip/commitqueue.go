@@ -100,29 +100,27 @@ func (q *commitQueue) isBusy() bool { return q.inFlight != nil }
 // due returns when a delayed commit starts, or 0 if no commit is being delayed.
 func (q *commitQueue) due() time.Duration { return q.gatherUntil }
 
-// hasWork reports whether there is a reason to commit now. Waiting records are always a reason. The parameter metadata
-// is true if the Core has unsaved metadata. The parameter awaited is true if an acknowledgement is waiting for that
-// metadata to be committed. If no records are waiting, awaited metadata is committed immediately, and other metadata at
-// most once per persistView.
-func (q *commitQueue) hasWork(now time.Duration, metadata, awaited bool) bool {
+// hasWork reports whether there is a reason to commit now. Waiting records are always a reason. Metadata alone is
+// committed at most once per persistView, or immediately if an acknowledgement is waiting for it (isAwaited).
+// hasMetadata is true if the Core has unsaved metadata.
+func (q *commitQueue) hasWork(now time.Duration, hasMetadata, isAwaited bool) bool {
 	if len(q.records) > 0 {
 		return true
 	}
-	changed := metadata || len(q.forgotten) > 0 || q.complete != q.completeStored
-	return changed && (awaited || now >= q.startedAt+persistView)
+	changed := hasMetadata || len(q.forgotten) > 0 || q.complete != q.completeStored
+	return changed && (isAwaited || now >= q.startedAt+persistView)
 }
 
-// delay reports whether the next commit should wait for more records, and starts or ends that wait. The parameter own
-// is the last sequence number of this node's stream. The parameter joining is true if the node is downloading a
-// snapshot to catch up.
-func (q *commitQueue) delay(now time.Duration, own uint64, joining bool) bool {
-	if len(q.records) == 0 || own > q.ownStarted || q.hasBulkCommit() {
+// delay reports whether the next commit should wait for more records, and starts or ends that wait. ownSeq is the last
+// sequence number of this node's stream. isJoining is true if the node is downloading a snapshot to catch up.
+func (q *commitQueue) delay(now time.Duration, ownSeq uint64, isJoining bool) bool {
+	if len(q.records) == 0 || ownSeq > q.ownStarted || q.hasBulkCommit() {
 		q.gatherUntil = 0
 		return false
 	}
 	if q.gatherUntil == 0 {
 		q.gatherUntil = now + gather
-		if joining && len(q.records) >= largePage {
+		if isJoining && len(q.records) >= largePage {
 			q.gatherUntil = now + transferGather
 		}
 	}

@@ -212,46 +212,46 @@ func (c *Core) handleOwnOrigin(now time.Duration, m Message, fresh bool) {
 	}
 }
 
-// stepRecords processes records of p's stream that start at sequence number first. head is the length of the stream, or
-// 0 if the message does not state it. The records are applied even if the sender is not authenticated, because an extra
-// revocation is harmless. They advance the watermark only if their sequence numbers are trusted and belong to p's
+// stepRecords processes records of p's stream that start at the sequence number firstSeq. statedHead is the length of
+// the stream, or 0 if the message does not state it. The records are applied even if the sender is not authenticated,
+// because an extra revocation is harmless. They advance the watermark only if isTrusted is true and they belong to p's
 // current epoch.
-func (c *Core) stepRecords(p *peer, epoch, first, head uint64, records []rescind.Record, trusted bool) {
-	current := trusted && epoch == p.epoch()
+func (c *Core) stepRecords(p *peer, epoch, firstSeq, statedHead uint64, records []rescind.Record, isTrusted bool) {
+	current := isTrusted && epoch == p.epoch()
 	s := &p.current.stream
-	if current && !s.reaches(max(head, first+uint64(len(records)))) {
+	if current && !s.reaches(max(statedHead, firstSeq+uint64(len(records)))) {
 		c.refused.Numbers++
 		c.out.apply(records)
 		return
 	}
-	if !current && p.watermarks.hasReceived(Position{Epoch: epoch, Seq: first + uint64(len(records)) - 1}) {
+	if !current && p.watermarks.hasReceived(Position{Epoch: epoch, Seq: firstSeq + uint64(len(records)) - 1}) {
 		return // A replay of records that are already held must not cause another write.
 	}
 	switch {
 	case current && p.usesSharedLog():
-		c.out.apply(s.add(first, records))
+		c.out.apply(s.add(firstSeq, records))
 	case c.commits.isFull(), p.usesSharedLog() && epoch == p.epoch():
 		c.out.apply(records)
 	default:
 		if current {
-			records = s.add(first, records)
+			records = s.add(firstSeq, records)
 		}
 		c.out.applyShared(records)
 		c.commits.add(records)
 	}
 	if current {
-		s.raiseHead(head)
+		s.raiseHead(statedHead)
 	}
 }
 
-// stepAck processes an acknowledgement from p. The parameter at is the position up to which p has stored this node's
-// records.
-func (c *Core) stepAck(p *peer, at Position, r *MemberConfig) {
-	if at.Epoch != c.cfg.Epoch || at.Seq > c.own.received {
+// stepAck processes p's acknowledgement that it has stored this node's records up to the position ackedTo. r is the
+// member configuration that p sent with the acknowledgement, or nil.
+func (c *Core) stepAck(p *peer, ackedTo Position, r *MemberConfig) {
+	if ackedTo.Epoch != c.cfg.Epoch || ackedTo.Seq > c.own.received {
 		return
 	}
-	if c.membership.observeAck(p, at.Seq, r) && p.current.vector.recordAck(at.Seq) {
-		c.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: at.Seq})
+	if c.membership.observeAck(p, ackedTo.Seq, r) && p.current.vector.recordAck(ackedTo.Seq) {
+		c.out.reportAck(PeerAck{Origin: p.origin, Name: p.shown(), Seq: ackedTo.Seq})
 	}
 }
 
@@ -348,8 +348,8 @@ func (c *Core) Connected() {
 // SetForgetAfter replaces Config.ForgetAfter.
 func (c *Core) SetForgetAfter(d time.Duration) { c.cfg.ForgetAfter = d }
 
-// SetLimit sets how many records the transports can carry in one message to the given member. If the parameter to is 0,
-// SetLimit sets the limit for broadcasts instead. A limit of 0 means as many records as the protocol allows.
+// SetLimit sets how many records the transports can carry in one message to the given member. The origin 0 sets the
+// limit for broadcasts instead. A limit of 0 means as many records as the protocol allows.
 func (c *Core) SetLimit(to Origin, records int) {
 	if to == 0 {
 		c.out.setBroadcastLimit(records)

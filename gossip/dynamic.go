@@ -45,10 +45,12 @@ type dynamicPeer struct {
 	// here. It is 0 until both are true.
 	endedAt time.Duration
 
-	// This node needs several heartbeats to send its full version vector to this peer. guideUpTo is the origin of the last
-	// entry that was sent. A peer that was unreachable must receive the full vector again, and guideOwed is the number of
-	// entries that such a peer still has to be sent. See vectorAdvertiser.guide.
+	// guideUpTo is the origin of the last entry that vectorAdvertiser.guide has sent to this peer. The full version
+	// vector takes several heartbeats, and the next one continues after this origin.
 	guideUpTo Origin
+
+	// guideOwed is how many entries this peer has yet to be sent. It is set when the peer returns after being
+	// unreachable, because the peer then needs the full version vector again.
 	guideOwed int
 }
 
@@ -177,8 +179,8 @@ func (d *dynamicMembership) vector(now time.Duration) []VectorEntry {
 	return append([]VectorEntry{d.core.ownEntry()}, d.advertiser.entries(now)...)
 }
 
-func (d *dynamicMembership) fillVector(now time.Duration, to Origin, b *Heartbeat) {
-	if to == 0 {
+func (d *dynamicMembership) fillVector(now time.Duration, receiver Origin, b *Heartbeat) {
+	if receiver == 0 {
 		d.advertiser.fillBroadcast(now, b)
 	} else {
 		b.Views = d.vector(now) // send the whole vector, so a joining node need not wait for several heartbeats
@@ -191,9 +193,10 @@ func (d *dynamicMembership) trustsPrevious(*Heartbeat) bool { return true }
 
 func (d *dynamicMembership) peerResumed(p *peer) { d.advertiser.oweFullVector(p) }
 
-// checkOwnRollback schedules an anti-entropy round if a peer's heartbeat b covers records of this node that this node
-// has lost. Version vectors alone may not reveal everything that was lost, because members that have restarted do
-// not remember where those runs ended. Those members still hold the records, so anti-entropy finds them.
+// checkOwnRollback schedules an anti-entropy round if the sender of the heartbeat b holds records that this node wrote
+// in an earlier process run and has since lost. Version vectors alone may not reveal everything that was lost, because
+// members that have restarted do not remember where those runs ended. Those members still hold the records, so
+// anti-entropy finds them.
 func (d *dynamicMembership) checkOwnRollback(now time.Duration, b *Heartbeat) {
 	c := d.core
 	showsLoss := func(v VectorEntry) bool {

@@ -45,25 +45,24 @@ func (a *vectorAdvertiser) fillBroadcast(now time.Duration, b *Heartbeat) {
 	b.Views = append(b.Views, ended...)
 }
 
-// fillRange sets b's version vector to this node's own entry plus a range of the sorted entries. The range starts with
-// the first origin that is greater than the value of the parameter after, and wraps around at the end. The parameter
-// most limits the number of entries in the range.
+// fillRange sets b's version vector to this node's own entry plus at most maxEntries of the sorted entries. That range
+// starts with the first origin greater than startAfter, and wraps around at the end.
 //
 // fillRange returns the last origin in the range. If all entries fit, it returns 0 and leaves b.After and b.UpTo at 0.
 // Those zero values mean that b covers all origins.
-func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, after Origin, most int) (upTo Origin) {
+func (a *vectorAdvertiser) fillRange(b *Heartbeat, entries []VectorEntry, startAfter Origin, maxEntries int) Origin {
 	b.Views = []VectorEntry{a.core.ownEntry()}
-	if len(entries) <= most {
+	if len(entries) <= maxEntries {
 		b.Views = append(b.Views, entries...)
 		return 0
 	}
-	first, _ := slices.BinarySearchFunc(entries, after+1, func(v VectorEntry, o Origin) int {
+	first, _ := slices.BinarySearchFunc(entries, startAfter+1, func(v VectorEntry, o Origin) int {
 		return cmp.Compare(v.Origin, o)
 	})
-	for i := range most {
+	for i := range maxEntries {
 		b.Views = append(b.Views, entries[(first+i)%len(entries)])
 	}
-	b.After, b.UpTo = after, b.Views[most].Origin
+	b.After, b.UpTo = startAfter, b.Views[maxEntries].Origin
 	return b.UpTo
 }
 
@@ -163,11 +162,11 @@ func (a *vectorAdvertiser) observeEntry(v VectorEntry) {
 	}
 }
 
-// endedToReannounce takes departed members from the queue a.reannounce, and returns their version vector entries so
-// that the departures can be announced again. The last parameter is the maximum number of entries to return.
-func (a *vectorAdvertiser) endedToReannounce(now time.Duration, most int) (entries []VectorEntry) {
+// endedToReannounce takes departed members from the queue a.reannounce, and returns at most maxEntries of their version
+// vector entries, so that the departures can be announced again.
+func (a *vectorAdvertiser) endedToReannounce(now time.Duration, maxEntries int) (entries []VectorEntry) {
 	for _, o := range slices.Sorted(maps.Keys(a.reannounce)) {
-		if len(entries) == most {
+		if len(entries) == maxEntries {
 			break
 		}
 		delete(a.reannounce, o)

@@ -46,9 +46,9 @@ func ExampleCore() {
 	for _, core := range cores {
 		core.Tick(now, wall)
 	}
-	deliver() // each has heard that the other is there
+	deliver() // The nodes discover each other.
 	cores[1].Propose([]rescind.Record{record})
-	for range 100 { // milliseconds
+	for range 100 { // Each iteration simulates one millisecond.
 		now += time.Millisecond
 		for _, core := range cores {
 			core.Tick(now, wall.Add(now))

@@ -33,13 +33,15 @@ type expiryClock struct {
 	// monotonic clock plus this offset. Invariant: it is at most the last observed offset.
 	confirmed time.Duration
 
-	// The field ahead is true while the wall clock is ahead of the expiry clock. The next two fields apply only then. The
-	// field current is this process run's trial: the wait before the wall clock's lead is trusted. The field first is the
-	// wall clock's offset at the start of the trial. Every offset observed during the trial differs from this starting
-	// offset by at most rescind.MaxClockSkew.
-	ahead   bool
+	// ahead is true while the wall clock is ahead of the expiry clock. The next two fields apply only then.
+	ahead bool
+
+	// current is this process run's wait before the wall clock's lead is trusted.
 	current trial
-	first   time.Duration
+
+	// first is the wall clock's offset at the start of the current trial. Every offset observed during the trial
+	// differs from it by at most rescind.MaxClockSkew.
+	first time.Duration
 
 	// resumed holds the unfinished trials of earlier process runs, the oldest first. A trial is the wait before a jump of
 	// the wall clock is trusted. If the current run's trial fails, these trials are discarded too.
@@ -62,9 +64,8 @@ func newExpiryClock(period, now time.Duration, confirmed rescind.Millis, trials 
 	return e
 }
 
-// observe processes a reading of the wall clock, given as its offset from the monotonic clock. The parameter
-// contradicted is true if most reachable peers prove the wall clock wrong. In that case the current trial starts over.
-// A trial is the waiting period between a forward jump of the wall clock and the moment when the jump is trusted.
+// observe processes a reading of the wall clock, given as its offset from the monotonic clock. If most reachable peers
+// prove the wall clock wrong (contradicted is true), the wait before a forward jump is trusted starts over.
 func (e *expiryClock) observe(now, offset time.Duration, contradicted bool) {
 	if offset <= e.confirmed {
 		e.confirmed = offset

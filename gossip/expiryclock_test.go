@@ -13,11 +13,11 @@ func TestLapse(t *testing.T) {
 	const day = 24 * time.Hour
 	wall := func(ahead time.Duration) rescind.Millis { return rescind.Millis(1_790_000_000_000).Add(ahead) }
 	type reading struct {
-		at, ahead time.Duration // on the steady clock; of the wall clock, ahead of the steady one
+		at, ahead time.Duration // the monotonic time, and the wall clock's lead over it
 	}
 	for name, c := range map[string]struct {
 		readings []reading
-		want     time.Duration // by how much lapsing is ahead of the steady clock at the end
+		want     time.Duration // the expiry clock's final lead over the monotonic clock
 	}{
 		"even":                           {[]reading{{time.Minute, 0}, {2 * time.Hour, 0}}, 0},
 		"a day ahead for a minute":       {[]reading{{time.Minute, day}}, 0},
@@ -74,7 +74,7 @@ func TestLapseAfterAStart(t *testing.T) {
 			t.Errorf("%s: after the hour records lapse at %v", name, at.Time())
 		}
 	}
-	// believed wrongly, and set right while off
+	// A wrong clock was trusted, and was corrected while the node was off.
 	core := New(Config{Origin: 1, Epoch: 1, Confirmed: now.Add(72 * time.Hour)}, 0, now)
 	if at, _ := core.Lapsing(0); at != now {
 		t.Errorf("a folder whose clock was ahead: records lapse at %v", at.Time())

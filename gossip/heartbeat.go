@@ -77,13 +77,12 @@ func (h *heartbeater) tick(now time.Duration) {
 	}
 }
 
-// send sends a heartbeat to the peer that the parameter to names. If that parameter is 0, the heartbeat goes to all
-// peers.
-func (h *heartbeater) send(now time.Duration, to Origin) {
+// send sends a heartbeat to the peer receiver, or to all peers if receiver is 0.
+func (h *heartbeater) send(now time.Duration, receiver Origin) {
 	b := h.next(now)
-	h.core.membership.fillVector(now, to, b)
+	h.core.membership.fillVector(now, receiver, b)
 	b.Answers = h.answers()
-	h.core.out.sendTo(to, b)
+	h.core.out.sendTo(receiver, b)
 }
 
 // next returns a new heartbeat with the next number, and records its send time. The caller adds the version vector.
@@ -138,16 +137,16 @@ func (h *heartbeater) echoed(b *Heartbeat) (sent time.Duration, ok bool) {
 	return sent, ok
 }
 
-// step processes a Heartbeat or a Leave from another node. The parameter at is the message's send time, as estimated
-// from the message's timestamp. The parameter fresh is true if the timestamp is within the allowed clock skew.
-func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh bool) {
+// step processes a Heartbeat or a Leave from another node. sentAt is the send time that the message's timestamp
+// implies. isFresh is true if that timestamp is within the allowed clock skew.
+func (h *heartbeater) step(now time.Duration, m Message, sentAt time.Duration, isFresh bool) {
 	c := h.core
 	if _, leaves := m.Body.(*Leave); leaves && h.peers.get(m.From) == nil {
 		return
 	}
-	p := h.sender(now, at, m.From)
+	p := h.sender(now, sentAt, m.From)
 	if p == nil {
-		if fresh && h.peers.turnAway(now, m) {
+		if isFresh && h.peers.turnAway(now, m) {
 			c.out.sendTo(m.From, &Full{Limit: uint64(c.Room())})
 		}
 		return
@@ -155,7 +154,7 @@ func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh
 	if !c.auth.pin(p, m) {
 		return
 	}
-	if fresh {
+	if isFresh {
 		c.clones.stepPeer(now, p, m)
 	}
 	if !h.acceptEpoch(now, p, m) {
@@ -165,56 +164,56 @@ func (h *heartbeater) step(now time.Duration, m Message, at time.Duration, fresh
 	switch b := m.Body.(type) {
 	case *Heartbeat:
 		if p.current.claims.isNewer(b) {
-			h.stepHeartbeat(now, at, p, &m, b)
+			h.stepHeartbeat(now, sentAt, p, &m, b)
 		}
 	case *Leave:
 		p.current.departure.record(&m)
 		p.current.stream.stateHead(b.Head)
 		c.membership.peerLeft(p)
 	}
-	if p.current.heartbeats.greet && (fresh || p.hasEchoed()) {
+	if p.current.heartbeats.greet && (isFresh || p.hasEchoed()) {
 		p.current.heartbeats.greet = false
 		h.send(now, p.origin)
 	}
 	c.progressOf(now, p)
 }
 
-// sender returns the peer for the origin o, and creates the peer if necessary. It returns nil if there is no capacity
-// for a new peer. The parameter at is the estimated send time of the message from o. A message older than
-// Config.ForgetAfter may be a replay, so a peer created for such a message is kept off the member list.
-func (h *heartbeater) sender(now, at time.Duration, o Origin) *peer {
+// sender returns the peer with origin o, and creates the peer if necessary. It returns nil if there is no capacity for
+// a new peer. sentAt is the estimated send time of o's message. A message older than Config.ForgetAfter may be a
+// replay, so a peer created for such a message is kept off the member list.
+func (h *heartbeater) sender(now, sentAt time.Duration, o Origin) *peer {
 	p := h.peers.get(o)
 	switch {
 	case p != nil:
 		return p
-	case now-at > h.core.cfg.ForgetAfter:
+	case now-sentAt > h.core.cfg.ForgetAfter:
 		p = h.peers.addUnlisted(now, o)
 	default:
 		p = h.core.membership.admit(now, o)
 	}
 	if p != nil {
-		p.liveness = lastHeardAt(at)
+		p.liveness = lastHeardAt(sentAt)
 	}
 	return p
 }
 
-// stepHeartbeat processes the newest heartbeat of p's current epoch. The parameter at is the heartbeat's send time, as
-// estimated from the heartbeat's timestamp.
-func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, m *Message, beat *Heartbeat) {
+// stepHeartbeat processes the newest heartbeat of p's current epoch. m is the signed message, and beat is its body.
+// sentAt is the send time that the message's timestamp implies.
+func (h *heartbeater) stepHeartbeat(now, sentAt time.Duration, p *peer, m *Message, beat *Heartbeat) {
 	c := h.core
 	b := receivedHeartbeat{Heartbeat: beat}
 	if b.sent, b.echoed = h.echoed(beat); b.echoed {
-		at = max(at, b.sent)
+		sentAt = max(sentAt, b.sent)
 		c.readiness.observeEcho()
 		p.current.departure.contradict()
 	}
-	if b.fresh = at == now; b.fresh {
+	if b.fresh = sentAt == now; b.fresh {
 		c.readiness.observeMember(now)
 		if p.liveness.silence(now) >= aliveWithin && p.current.claims.hasHeartbeat() {
 			c.membership.peerResumed(p)
 		}
 	}
-	p.liveness.heardDirectly(now, at, b.echoed)
+	p.liveness.heardDirectly(now, sentAt, b.echoed)
 	p.current.echo.observeHead(b.Head)
 	if b.Synced && !p.isSynced() {
 		c.antiEntropy.peerCaughtUp(now, p)
@@ -225,7 +224,7 @@ func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, m *Message, 
 	if c.membership.trustsPrevious(beat) {
 		p.watermarks.buildOn(b.Previous)
 	}
-	h.stepVector(now, at, p, b)
+	h.stepVector(now, sentAt, p, b)
 	if b.isRecent() {
 		h.relay.step(now, p, beat)
 	}
@@ -233,7 +232,7 @@ func (h *heartbeater) stepHeartbeat(now, at time.Duration, p *peer, m *Message, 
 }
 
 // stepVector processes the version vector of p's heartbeat.
-func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeartbeat) {
+func (h *heartbeater) stepVector(now, sentAt time.Duration, p *peer, b receivedHeartbeat) {
 	self := h.core.cfg.Origin
 	p.current.vector.beginHeartbeat(b.Heartbeat, h.peers.holds)
 	for _, v := range b.Views { // handle p's echo of this node first: without it, p cannot vouch for other nodes
@@ -247,7 +246,7 @@ func (h *heartbeater) stepVector(now, at time.Duration, p *peer, b receivedHeart
 		if v.Origin == self || v.Origin == p.origin && v.At.Epoch != p.epoch() {
 			continue
 		}
-		report := aged(v, now-at)
+		report := aged(v, now-sentAt)
 		finished := v.Left && h.peers.holds(v) // the origin has left, and this node holds all of its records
 		tracked := h.peers.get(v.Origin) != nil || !h.ignores(now, report)
 		if tracked && !finished {
@@ -286,13 +285,12 @@ func (h *heartbeater) stepEcho(now time.Duration, p *peer, v VectorEntry, b *Hea
 	c.wall.measureSkew(now, p, sent, b.Clock)
 }
 
-// priorEpochsIn returns the latest position that the sender of the version vector entry v reports holding. It considers
-// only positions whose epoch is lower than the parameter epoch.
-func priorEpochsIn(v VectorEntry, epoch uint64) (past Position) {
-	if v.Past.Epoch < epoch {
+// priorEpochsIn returns the latest position before currentEpoch that the version vector entry v covers.
+func priorEpochsIn(v VectorEntry, currentEpoch uint64) (past Position) {
+	if v.Past.Epoch < currentEpoch {
 		past = v.Past
 	}
-	if v.Based && v.At.Epoch < epoch {
+	if v.Based && v.At.Epoch < currentEpoch {
 		past = later(past, v.At)
 	}
 	return past

@@ -53,16 +53,15 @@ type Refused struct {
 // Refused returns the counts since the Core was created.
 func (c *Core) Refused() Refused { return c.refused }
 
-// applyIndirectReport processes v, a member's report about a third node. The parameter from is the member that sent the
-// report. Such reports let this node notice that it lacks some of the third node's records, even if the third node is
-// permanently unreachable.
-func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v VectorEntry) {
+// applyIndirectReport processes v, which the member reporter has sent about a third node. Such reports let this node
+// notice that it lacks some of the third node's records, even if the third node is permanently unreachable.
+func (h *heartbeater) applyIndirectReport(now time.Duration, reporter *peer, v VectorEntry) {
 	if v.At.Epoch == 0 {
 		return
 	}
 	p := h.peers.get(v.Origin)
 	if p == nil {
-		if p = h.introduce(now, from, v); p == nil {
+		if p = h.introduce(now, reporter, v); p == nil {
 			return
 		}
 	}
@@ -79,18 +78,18 @@ func (h *heartbeater) applyIndirectReport(now time.Duration, from *peer, v Vecto
 	if !p.current.stream.reportHead(v.At.Seq) {
 		h.core.refused.Numbers++
 	}
-	if v.Counts && from.admission.isAdmitted() && from.hasEchoed() {
+	if v.Counts && reporter.admission.isAdmitted() && reporter.hasEchoed() {
 		p.admission.vouch()
 	}
 }
 
-// introduce adds a peer for the unknown node that the report v describes. The parameter from is the member that sent
-// the report. introduce returns nil if the caller should ignore the report.
-func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *peer {
+// introduce adds a peer for the unknown node that the member reporter describes in v. It returns nil if the caller
+// should ignore the report.
+func (h *heartbeater) introduce(now time.Duration, reporter *peer, v VectorEntry) *peer {
 	if h.peers.isOver(v.Origin, v.At) || h.ignores(now, v) {
 		return nil
 	}
-	if !from.admission.mayIntroduce() {
+	if !reporter.admission.mayIntroduce() {
 		h.core.refused.Newcomers++
 		return nil
 	}
@@ -99,7 +98,7 @@ func (h *heartbeater) introduce(now time.Duration, from *peer, v VectorEntry) *p
 		h.peers.countHidden()
 		return nil
 	}
-	p.admission.chargeIntroduction(from)
+	p.admission.chargeIntroduction(reporter)
 	p.liveness = presumedAlive(now)
 	return p
 }

@@ -76,9 +76,9 @@ func (c *Core) Room() int { return c.membership.capacity() }
 
 // Staleness returns a time, asOf. This node holds every record that any listed member had acknowledged by that time. A
 // member that has left is ignored once this node holds all of its records. An unreachable member is still included,
-// because it may go on acknowledging writes behind a partition. If no member is listed, asOf equals the parameter now.
+// because it may go on acknowledging writes behind a partition. If no member is listed, asOf is the current time.
 //
-// The result known is false while this node has no proof (see below) for some listed member. It is also false if the
+// The second result is false while this node has no proof (see below) for some listed member. It is also false if the
 // last members became unreachable and were forgotten, because this node may be the one that is cut off.
 //
 // The proof is an echo. Suppose that this node sends heartbeat n at time t. Later, a member sends a heartbeat that

@@ -47,9 +47,8 @@ type heartbeatPolicy interface {
 	// vector returns this node's whole version vector, with its own entry first.
 	vector(now time.Duration) []VectorEntry
 
-	// fillVector sets the version vector of the outgoing heartbeat b. The parameter to is the peer that will receive b, or
-	// 0 if b goes to all peers.
-	fillVector(now time.Duration, to Origin, b *Heartbeat)
+	// fillVector sets the version vector of the outgoing heartbeat b. receiver is 0 if b goes to all peers.
+	fillVector(now time.Duration, receiver Origin, b *Heartbeat)
 
 	// afterBroadcast is called after each periodic heartbeat, and may send further ones.
 	afterBroadcast(now time.Duration)

@@ -25,13 +25,13 @@ type outbox struct {
 	pending Ready
 }
 
-// sendTo queues a message for the peer that the parameter to identifies. The value 0 stands for all peers. If the
-// message needs a MAC and the peer's key is not known yet, sendTo drops the message, because the peer would reject it.
-func (o *outbox) sendTo(to Origin, b Body) {
-	if b, needsMAC := b.(wire.Tagged); needsMAC && !o.auth.addMAC(to, b) {
+// sendTo queues a message for the peer receiver, or for all peers if receiver is 0. If the message needs a MAC and the
+// peer's key is not known yet, sendTo drops the message, because the peer would reject it.
+func (o *outbox) sendTo(receiver Origin, b Body) {
+	if b, needsMAC := b.(wire.Tagged); needsMAC && !o.auth.addMAC(receiver, b) {
 		return
 	}
-	o.forward(to, Message{From: o.from, Epoch: o.epoch, Body: b})
+	o.forward(receiver, Message{From: o.from, Epoch: o.epoch, Body: b})
 }
 
 // broadcast queues a message for all peers.

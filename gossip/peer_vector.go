@@ -51,7 +51,7 @@ func (pv *peerVector) endHeartbeat(b *Heartbeat, hasEchoed, overflowed bool) {
 	}
 }
 
-// recordAck records that the peer has committed this node's records up to seq. It reports whether that is news.
+// recordAck records that the peer has committed this node's records up to seq. It reports whether acked rose.
 func (pv *peerVector) recordAck(seq uint64) (advanced bool) {
 	advanced, pv.acked = seq > pv.acked, max(pv.acked, seq)
 	return advanced
@@ -112,20 +112,19 @@ type vectorCoverage struct {
 	full  bool   // the heartbeats have covered all origins, and this node has dropped no entry since
 }
 
-// observe adds the range of origins that the heartbeat b covers. The parameter echoes is true once the peer has
-// confirmed a heartbeat of this node. While echoes is false, b does not count, because the peer may have sent b before
-// this process started.
-func (v *vectorCoverage) observe(b *Heartbeat, echoes bool) {
+// observe adds the range of origins that the heartbeat b covers. b counts only if the peer has echoed a heartbeat of
+// this node (hasEchoed). Otherwise the peer may have sent b before this process started.
+func (v *vectorCoverage) observe(b *Heartbeat, hasEchoed bool) {
 	if b.Living {
 		// b omits the members that have left, so b does not count towards the coverage. A joining node receives the full
 		// version vector in separate heartbeats.
 		return
 	}
 	width := uint64(b.UpTo - b.After) // 0 means that b covers all origins
-	if !echoes || b.After != v.upTo {
+	if !hasEchoed || b.After != v.upTo {
 		v.width = 0
 	}
-	if echoes {
+	if hasEchoed {
 		v.full = v.full || width == 0 || v.width+width < v.width
 		v.width += width
 	}

@@ -75,7 +75,7 @@ func (s *peerStream) holdsUpTo(seq uint64) bool { return s.hasPriorEpochs && s.r
 // holdsToHead reports whether this node holds every record that the origin is known to have written, in any epoch.
 func (s *peerStream) holdsToHead() bool { return s.holdsUpTo(s.head) }
 
-// isDurableToHead is like holdsToHead, but counts only the records of the current epoch that have been committed.
+// isDurableToHead is like holdsToHead, but also requires that the records of the current epoch are committed.
 func (s *peerStream) isDurableToHead() bool { return s.hasPriorEpochs && s.durable >= s.head }
 
 // needsSnapshot reports whether only a snapshot can complete the stream: either the missing records have left the
@@ -106,7 +106,7 @@ type watermarks struct {
 	committed    Position // the origin's watermark in this node's storage; only retract lowers it
 	acknowledged Position // the last position that was acknowledged to the origin
 
-	// ours is the watermark in the opposite direction: the position up to which the origin holds the records of this
+	// ours is a watermark in the opposite direction. It is the position up to which the peer holds the records of this
 	// node's earlier epochs.
 	ours Position
 }
@@ -185,8 +185,8 @@ func (w *watermarks) retract(epoch uint64) (discardedStored bool) {
 // beginCommit notes that the commit that is about to start contains every record that has arrived so far.
 func (w *watermarks) beginCommit() { w.committing = w.current.at() }
 
-// finishCommit records that the commit is durable. stored is the watermark that the commit wrote for the origin, or
-// zero. If mustAck is true, the caller acknowledges the position at to the origin.
+// finishCommit records that the commit is durable. It takes the watermark that the commit wrote for the origin, or
+// zero. If mustAck is true, the caller acknowledges the returned position to the origin.
 func (w *watermarks) finishCommit(stored Position) (at Position, mustAck bool) {
 	s := w.current
 	w.committed = later(w.committed, stored)
@@ -237,7 +237,7 @@ func (w *watermarks) stored() Position { return w.committed }
 // isStored reports whether this node's storage has a watermark for the origin.
 func (w *watermarks) isStored() bool { return w.committed.Epoch > 0 }
 
-// unstored returns the entry, and whether it has advanced so that the next commit should store it.
+// unstored returns the result of entry, and whether it is ahead of storage, so that the next commit should store it.
 func (w *watermarks) unstored() (at Position, advanced bool) {
 	at = w.entry()
 	return at, !w.current.logged && w.committed.Before(at)
@@ -267,7 +267,7 @@ func (w *watermarks) hasHistory() bool {
 	return w.highestEntry().Seq > 0 || w.past.Epoch > 0 || w.previous.Epoch > 0
 }
 
-// hasReceived reports whether the records of at's epoch have arrived up to the position at.
+// hasReceived reports whether the origin's records have arrived up to the given position, in that position's epoch.
 func (w *watermarks) hasReceived(at Position) bool {
 	if at.Epoch == w.current.epoch {
 		return at.Seq <= w.current.received

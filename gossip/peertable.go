@@ -150,11 +150,10 @@ func (t *peerTable) isOver(o Origin, at Position) bool {
 }
 
 // add returns the peer with origin o, and creates it if necessary. It returns nil if there is no capacity. Active peers
-// and peers that have left the cluster have separate limits. If the parameter left is true, add checks the limit for
-// peers that have left.
-func (t *peerTable) add(now time.Duration, o Origin, left bool) *peer {
+// and peers that have left the cluster have separate limits, and hasLeft selects which limit applies.
+func (t *peerTable) add(now time.Duration, o Origin, hasLeft bool) *peer {
 	p := t.byOrigin[o]
-	if p == nil && t.hasCapacity(left) {
+	if p == nil && t.hasCapacity(hasLeft) {
 		p = newPeer(now, o)
 		t.revive(p)
 		t.byOrigin[o] = p

@@ -7,7 +7,7 @@ import (
 	"rescind"
 )
 
-// heldOf returns what c holds of o.
+// heldOf returns c's progress in the streams of origin o.
 func heldOf(t *testing.T, c *Core, o Origin) StreamProgress {
 	t.Helper()
 	for _, h := range c.Held() {
@@ -36,7 +36,7 @@ func TestHeldFollowsAStream(t *testing.T) {
 	batch := func(first, head uint64, n int) {
 		c.Step(0, Message{From: 1, Epoch: 5, Body: &Batch{First: first, Head: head, Records: make([]rescind.Record, n)}})
 	}
-	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 3}}) // of a new folder
+	c.Step(0, Message{From: 1, Epoch: 5, Body: &Heartbeat{N: 1, Head: 3}}) // from a new data directory
 	batch(1, 3, 2)
 	batch(4, 4, 1)
 	for seq, want := range []bool{true, true, true, false, false} {
@@ -49,8 +49,8 @@ func TestHeldFollowsAStream(t *testing.T) {
 		t.Errorf("after the repair: %+v", h)
 	}
 
-	// It starts again. What is held of the old epoch stays held, and the new
-	// one counts as soon as it builds on that.
+	// The peer restarts. The records of its old epoch stay covered. The new epoch
+	// counts once the peer says that the old one ended there.
 	begun := Message{From: 1, Epoch: 8, Body: &Batch{First: 1, Head: 1, Records: make([]rescind.Record, 1)}}
 	c.Step(0, begun)
 	if h := heldOf(t, c, 1); !h.Covers(pos(5, 4)) || h.Covers(pos(5, 5)) || h.Covers(pos(8, 1)) {

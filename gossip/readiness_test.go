@@ -12,7 +12,7 @@ func TestReadinessStates(t *testing.T) {
 		name            string
 		complete, alone bool
 		in              ReadinessInput
-		event           func(*readiness) // happened a minute ago
+		event           func(*readiness) // what happened a minute ago
 		want            State
 	}{
 		{name: "still looking", complete: true, in: ReadinessInput{OwnDisk: true}, want: StateLooking},

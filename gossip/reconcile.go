@@ -60,9 +60,8 @@ type Outcome struct {
 	// peer's first range may exceed this limit.
 	most int
 
-	// The field lacking holds the records that only the peer has. The field surplus holds the records that only this node
-	// has.
-	lacking, surplus []rescind.Record
+	lacking []rescind.Record // the records that only the peer has
+	surplus []rescind.Record // the records that only this node has
 
 	// short is a lower bound on the number of records that this node lacks.
 	short uint64
@@ -73,7 +72,7 @@ type Outcome struct {
 // Against runs the step: it compares the peer's ranges with this node's record set, and prepares the reply. It only
 // reads the record set, so it may run on any goroutine while the Core continues.
 //
-// The parameter from is the first bucket that no node will delete as expired within [CompareSpan]. The first step of a
+// The second argument is the first expiry bucket that no node will delete within [CompareSpan]. The first step of a
 // round sends one checksum. That checksum covers the records starting at this bucket, or starting where the previous
 // round stopped.
 //
@@ -115,12 +114,11 @@ func summed(set RangeSet, g recordfmt.Range) Part {
 // one that summarizes all the ranges that did not fit.
 func (o *Outcome) maxReplyParts() int { return max(3, min(wire.MaxParts, o.most)) }
 
-// add appends an answer to the reply, and reports whether the answer fit. Each answer belongs to one of the peer's
-// ranges. The parameter last is true for the peer's final range. For any other range, add keeps one slot of the reply
-// free. That slot is for a summary of the ranges that do not fit.
-func (o *Outcome) add(answer []Part, last bool) bool {
+// add appends the answer to one of the peer's ranges to the reply, and reports whether the answer fit. Unless this is
+// the peer's final range (isLast), add keeps one slot of the reply free for a summary of the ranges that do not fit.
+func (o *Outcome) add(answer []Part, isLast bool) bool {
 	parts, listed := len(o.reply)+len(answer), o.listed
-	if !last {
+	if !isLast {
 		parts++
 	}
 	for _, p := range answer {
@@ -145,7 +143,8 @@ func (o *Outcome) narrow(set RangeSet, theirs Part) []Part {
 	here, there := mine.Sum.Count, theirs.Sum.Count
 	o.short += there - min(here, there)
 	switch {
-	case here > uint64(min(leafSize, o.maxReplyParts()-2)): // too many to list; the 2 allows for the reply's overhead
+	case here > uint64(min(leafSize, o.maxReplyParts()-2)):
+		// This node has too many records to list. Two slots of the reply are kept for its overhead.
 		return o.divide(set, theirs.Range)
 	case there > leafSize || here == 0 || o.fetches && there > 0:
 		return []Part{mine} // The peer splits or lists the range.

@@ -48,9 +48,11 @@ type relayPath struct {
 	awaited Position
 
 	relayed Position // the latest heartbeat that this node has relayed; zero if there is none
-	// due is a point in time. This node relays the author's next heartbeat once the receiver echoes a heartbeat that this
-	// node itself sent after that time.
-	due    time.Duration
+
+	// due is the end of the wait. This node relays the author's next heartbeat once the receiver has echoed a heartbeat
+	// that this node sent after that time.
+	due time.Duration
+
 	copies int // the number of heartbeats relayed since relaying last paused
 	lost   int // the number of heartbeats relayed since the receiver last echoed one of them
 

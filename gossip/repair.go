@@ -140,17 +140,16 @@ func (r *repairer) missing(p *peer) (from, to uint64, ok bool) {
 	return s.gap(covered.Seq)
 }
 
-// holder returns the peer to ask for one record of p's stream. The record's sequence number is the value of the
-// parameter from. Successive attempts rotate through the reachable peers that are known to hold the record. holder
-// returns 0 if there is no such peer.
-func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) Origin {
+// holder returns the peer to ask for the record with the sequence number seq in p's stream. Successive attempts rotate
+// through the reachable peers that are known to hold the record. holder returns 0 if there is no such peer.
+func (r *repairer) holder(now time.Duration, p *peer, seq uint64, attempt int) Origin {
 	var holders []Origin
 	if p.alive(now) {
 		holders = append(holders, p.origin)
 	}
 	for _, q := range r.peers.all() {
 		at := q.current.vector.entry(p.origin).At
-		holds := at.Epoch == p.epoch() && at.Seq >= from
+		holds := at.Epoch == p.epoch() && at.Seq >= seq
 		if holds && q != p && q.alive(now) {
 			holders = append(holders, q.origin)
 		}
@@ -161,9 +160,9 @@ func (r *repairer) holder(now time.Duration, p *peer, from uint64, attempt int) 
 	return holders[attempt%len(holders)]
 }
 
-// stepRequest answers p's request from a repair log. The parameter ended is true if the requested stream belongs to a
-// departed member, whose log has been discarded.
-func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, ended bool) {
+// stepRequest answers p's request from a repair log. isEnded is true if the requested stream belongs to a departed
+// member, whose log has been discarded.
+func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, isEnded bool) {
 	state := &p.current.repair
 	if state.lastRequestAt != 0 && state.lastRequest == *req && now-state.lastRequestAt < retryFirst/2 {
 		return // This is a duplicate from another transport.
@@ -173,7 +172,7 @@ func (r *repairer) stepRequest(now time.Duration, p *peer, req *RangeRequest, en
 	if req.Origin != r.self {
 		other := r.peers.get(req.Origin)
 		if other == nil {
-			if ended {
+			if isEnded {
 				gone := &RangeReply{Origin: req.Origin, Epoch: req.Epoch, From: req.From, Gone: true}
 				r.replay.reply(p.origin, gone, 0)
 			}

@@ -40,9 +40,9 @@ type Replayed struct {
 func (c *Core) Replayed() Replayed { return c.replay.stats }
 
 // effectiveSendTime estimates from m's timestamp when m was sent. If the timestamp is within rescind.MaxClockSkew of
-// the wall clock, the result is the value of the parameter now, and fresh is true. Otherwise the difference between the
-// timestamp and the wall clock counts as the message's age. The age is capped just above forgetAfter, which is enough
-// to keep the sender off the member list.
+// the wall clock, m counts as just sent, and the second result is true. Otherwise the difference between the timestamp
+// and the wall clock counts as the message's age. The age is capped just above forgetAfter, which is enough to keep the
+// sender off the member list.
 func (g *replayGuard) effectiveSendTime(
 	now time.Duration, m Message, forgetAfter time.Duration,
 ) (at time.Duration, fresh bool) {

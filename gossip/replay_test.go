@@ -107,7 +107,7 @@ func TestReplayOfTheDead(t *testing.T) {
 			}
 		}
 		r := newReplayRig(time.Hour)
-		r.say(1, 10*time.Minute, b) // it may have been there ten minutes ago; it has not echoed us
+		r.say(1, 10*time.Minute, b) // The peer sent this ten minutes ago, and has not echoed this node.
 		if m, listed := r.listedNow(1); listed {
 			t.Errorf("%s, sent ten minutes ago, is listed: %+v", name, m)
 		}
@@ -156,7 +156,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 		t.Errorf("%d requests are counted as undated, want 50", got)
 	}
 	r.pass(time.Millisecond)
-	wrong := 24 * time.Hour // its clock is
+	wrong := 24 * time.Hour // the error of the peer's clock
 	r.say(
 		1,
 		wrong,
@@ -174,7 +174,7 @@ func TestUndatedRequestsAreNotAnswered(t *testing.T) {
 	if m, _ := r.listedNow(1); !m.Alive {
 		t.Error("a member that has echoed us does not count as alive, because its clock is wrong")
 	}
-	r.Step(r.now, Message{From: 1, Epoch: 6, Clock: r.wall, Body: &Heartbeat{N: 1}}) // it starts anew
+	r.Step(r.now, Message{From: 1, Epoch: 6, Clock: r.wall, Body: &Heartbeat{N: 1}}) // The peer restarts.
 	r.Ready(r.now)
 	for _, b := range requests {
 		if n := answers(r.say(1, 0, b)); n > 0 {
@@ -231,7 +231,7 @@ func TestAnsweredOnce(t *testing.T) {
 	whole := []Part{{Part: recordfmt.Part{Range: recordfmt.Range{}}}}
 	for name, c := range map[string]struct {
 		body  Body
-		later int // answers to the same a second later
+		later int // the number of answers if the request is repeated a second later
 	}{
 		"a range":                {&RangeRequest{Origin: 2, Epoch: 20, From: 1, To: 3}, 1},
 		"the state":              {&StateRequest{}, 1},

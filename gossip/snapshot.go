@@ -84,16 +84,16 @@ func (s *snapshotTransfer) expected(o Origin) Position {
 	return s.download.vector[o].At
 }
 
-// tick starts a download if a peer's snapshot would help, and changes the source of a download that has timed out. The
-// parameter previous is the position up to which this node holds the records of its own previous epoch.
-func (s *snapshotTransfer) tick(now time.Duration, previous Position) {
+// tick starts a download if a peer's snapshot would help, and changes the source of a download that has timed out.
+// ownPrevious is the position up to which this node holds the records of its own earlier epochs.
+func (s *snapshotTransfer) tick(now time.Duration, ownPrevious Position) {
 	if d := s.download; d != nil {
 		if !d.paused && now >= d.deadline {
-			s.changeSource(now, previous)
+			s.changeSource(now, ownPrevious)
 		}
 		return
 	}
-	if source := s.bestSource(now, previous, nil); source != 0 {
+	if source := s.bestSource(now, ownPrevious, nil); source != 0 {
 		s.start(now, source)
 	}
 }
@@ -137,20 +137,20 @@ func (s *snapshotTransfer) requestPage(now time.Duration) {
 // changeSource switches the download to a source that has not timed out yet. If all have timed out, it tries them
 // again, and picks the one that just failed only as a last resort. If there is no source at all, the download is
 // abandoned, and a later tick starts a new one.
-func (s *snapshotTransfer) changeSource(now time.Duration, previous Position) {
+func (s *snapshotTransfer) changeSource(now time.Duration, ownPrevious Position) {
 	d := s.download
 	last := d.source
 	if p := s.peers.get(last); p != nil {
 		p.batchSize.timedOut(d.asked[last])
 	}
 	d.failed[last] = true
-	source := s.bestSource(now, previous, d.failed)
+	source := s.bestSource(now, ownPrevious, d.failed)
 	if source == 0 {
 		clear(d.failed)
-		source = s.bestSource(now, previous, map[Origin]bool{last: true})
+		source = s.bestSource(now, ownPrevious, map[Origin]bool{last: true})
 	}
 	if source == 0 {
-		source = s.bestSource(now, previous, nil)
+		source = s.bestSource(now, ownPrevious, nil)
 	}
 	if source == 0 {
 		s.download = nil
@@ -161,7 +161,7 @@ func (s *snapshotTransfer) changeSource(now time.Duration, previous Position) {
 }
 
 // bestSource returns the reachable peer whose snapshot would advance the most streams, or 0 if none would help.
-func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, except map[Origin]bool) Origin {
+func (s *snapshotTransfer) bestSource(now time.Duration, ownPrevious Position, except map[Origin]bool) Origin {
 	needy := s.needy()
 	var best Origin
 	most := 0
@@ -177,7 +177,7 @@ func (s *snapshotTransfer) bestSource(now time.Duration, previous Position, exce
 		}
 		// The source holds more of this node's earlier epochs than this node does. Either the data directory was
 		// rolled back, or a crash lost records that were sent but not yet synced.
-		if source.watermarks.isOursBeyond(previous) {
+		if source.watermarks.isOursBeyond(ownPrevious) {
 			n++
 		}
 		if n > most {
@@ -256,8 +256,8 @@ func (s *snapshotTransfer) dropCoveredRuns() {
 	}
 }
 
-// lowerVector takes entries, the version vector of a new snapshot page. It sets d.vector to the entry-wise minimum of
-// the two vectors. An origin that is missing from either vector is dropped.
+// lowerVector sets d.vector to the entry-wise minimum of d.vector and the version vector of a new snapshot page. An
+// origin that is missing from either vector is dropped.
 func (d *download) lowerVector(entries []VectorEntry) {
 	next := make(map[Origin]VectorEntry, len(entries))
 	for _, v := range entries {
@@ -337,11 +337,11 @@ func (s *snapshotTransfer) isServing(now time.Duration, p *peer) bool {
 	return !p.isSynced() && now-p.snapshot.requestedAt < snapshotRetry && p.snapshot.lastPage >= largePage
 }
 
-// stepRequest asks the caller to scan the snapshot page that p requests. The parameter vector is a function that
-// returns this node's version vector. stepRequest drops the request if it is a duplicate from another transport, or if
-// too many scans are waiting. p then asks again.
+// stepRequest asks the caller to scan the snapshot page that p requests. ownVector returns this node's version vector.
+// stepRequest drops the request if it is a duplicate from another transport, or if too many scans are waiting. p then
+// asks again.
 func (s *snapshotTransfer) stepRequest(
-	now time.Duration, p *peer, r *StateRequest, vector func(now time.Duration) []VectorEntry,
+	now time.Duration, p *peer, r *StateRequest, ownVector func(now time.Duration) []VectorEntry,
 ) {
 	last := &p.snapshot
 	duplicate := last.requestedAt != 0 && last.cursor == r.Cursor && now-last.requestedAt < retryFirst
@@ -350,7 +350,8 @@ func (s *snapshotTransfer) stepRequest(
 	}
 	last.cursor, last.requestedAt = r.Cursor, now
 	p.batchSize.setPeerLimit(r.Most)
-	s.out.requestScan(Scan{Cursor: r.Cursor, Most: p.batchSize.forSnapshotPage(), to: p.origin, vector: vector(now)})
+	most := p.batchSize.forSnapshotPage()
+	s.out.requestScan(Scan{Cursor: r.Cursor, Most: most, to: p.origin, vector: ownVector(now)})
 }
 
 // Scan is a peer's request for one page of a snapshot. The caller reads the page from its record set and passes it to

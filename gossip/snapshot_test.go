@@ -56,7 +56,7 @@ func TestSnapshotContinuesWithAnotherSource(t *testing.T) {
 	}
 }
 
-// The parts of a large snapshot are committed together after a bounded wait. A record of this node never waits.
+// The pages of a large snapshot are committed together after a bounded wait. A record of this node never waits.
 func TestLargeTransferIsGathered(t *testing.T) {
 	for name, c := range map[string]struct {
 		records, own int
@@ -79,7 +79,7 @@ func TestLargeTransferIsGathered(t *testing.T) {
 	}
 }
 
-// A source starts anti-entropy with a joining node only after that node has stopped requesting parts.
+// A source starts anti-entropy with a joining node only after that node has stopped requesting snapshot pages.
 func TestNoComparisonDuringTransfer(t *testing.T) {
 	r := newReplayRig(time.Hour)
 	r.say(1, 0, &Heartbeat{N: 1})
@@ -96,7 +96,7 @@ func TestNoComparisonDuringTransfer(t *testing.T) {
 	}
 }
 
-// pulling returns a rig that has asked peer 1 for the first part of a snapshot.
+// pulling returns a rig that has asked peer 1 for the first page of a snapshot.
 func pulling() *replayRig {
 	r := newReplayRig(time.Hour)
 	r.say(1, 0, &Heartbeat{N: 1})
@@ -111,7 +111,7 @@ func asksForState(r Ready) bool {
 	return slices.ContainsFunc(r.Send, func(o Outgoing) bool { _, is := o.Message.Body.(*StateRequest); return is })
 }
 
-// part returns part n of a snapshot, counting from 0.
+// part returns page n of a snapshot, counting from 0.
 func part(n uint64) *StateReply {
 	return &StateReply{
 		Cursor: rescind.Digest{Hi: n}, Next: rescind.Digest{Hi: n + 1}, Records: freshRecords(1, snapshotPageSize),

@@ -136,7 +136,7 @@ func (s *staticMembership) vector(now time.Duration) []VectorEntry {
 
 // fillVector puts the whole version vector into every heartbeat. The receiver can prove a staleness bound only from a
 // complete vector that was taken at one moment (rule R1 in docs/protocol.md).
-func (s *staticMembership) fillVector(now time.Duration, to Origin, b *Heartbeat) {
+func (s *staticMembership) fillVector(now time.Duration, receiver Origin, b *Heartbeat) {
 	b.Views = s.vector(now)
 	if s.rollback.isPending() {
 		lowerToStartup(b.Views, &s.core.cfg)

@@ -127,10 +127,10 @@ func (e *election) lacksLegacy(p *peer) bool {
 //  1. A majority is present, and at least one present member may bootstrap with only a majority. Of the members that
 //     may do so, the one with the alphabetically first name wins.
 //  2. All members are present. The one with the alphabetically first name wins.
-//  3. The parameter late is true, a majority is present, and every present member has records from dynamic membership.
+//  3. waitForAll has passed (isLate), a majority is present, and all present members have dynamic-membership records.
 //     The present member with the alphabetically first name wins. This rule lets an operator give a running cluster a
 //     member list by restarting one node at a time.
-func (e *election) chooseCandidate(electors []*peer, late, mayBootstrap bool) Origin {
+func (e *election) chooseCandidate(electors []*peer, isLate, mayBootstrap bool) Origin {
 	present := e.state.majorities.SetOf(e.state.self)
 	first, allHaveRecords := e.state.self, e.state.persisted.Opened
 	var designated string // the alphabetically first member that may bootstrap with only a majority
@@ -149,7 +149,7 @@ func (e *election) chooseCandidate(electors []*peer, late, mayBootstrap bool) Or
 	switch {
 	case designated != "" && e.state.majorities.IsMajority(present):
 		return origins[designated]
-	case e.state.majorities.IsAll(present), late && allHaveRecords && e.state.majorities.IsMajority(present):
+	case e.state.majorities.IsAll(present), isLate && allHaveRecords && e.state.majorities.IsMajority(present):
 		return origins[first]
 	}
 	return 0

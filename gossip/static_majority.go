@@ -50,7 +50,7 @@ func (t *tally) recompute(now time.Duration) {
 	t.majority, t.everywhere = t.confirmedUpTo()
 }
 
-// observeVoter processes the heartbeat b of p, who is a voter.
+// observeVoter processes the heartbeat b of the voter p.
 func (t *tally) observeVoter(p *peer, b receivedHeartbeat) {
 	p.current.static.recordAck(b.Roll, 0)
 	if b.echoed && b.sent >= t.listAt {

@@ -8,7 +8,7 @@ type staticPeer struct {
 	list      uint64        // the highest version of the member list that the peer is known to have
 	echoed    bool          // the peer has echoed this node in a heartbeat with a member list
 
-	// checked is true if the peer has passed this node's rollback check: the peer's version vector is not behind the one
+	// checked is true if this node has found no rollback of the peer: the peer's version vector is not behind the one
 	// that this node has stored for it.
 	checked bool
 

@@ -29,24 +29,24 @@ func (re *reconfiguration) advance(now time.Duration) {
 	re.proposeList(now)
 }
 
-// nextList returns the member list after one step from the current list (the parameter from) towards the list goal. It
-// returns nil if there is no such step. All additions come before any removal. Names are added in ascending order and
-// removed in descending order, which matches how a StatefulSet numbers its pods. A list never has exactly two names. So
-// a list of one name can only grow to exactly three, and no list shrinks to one name.
-func nextList(from, goal []string) []string {
-	added, removed := quorum.Without(goal, from), quorum.Without(from, goal)
+// nextList returns the member list after one step from currentList towards goalList. It returns nil if there is no such
+// step. All additions come before any removal. Names are added in ascending order and removed in descending order,
+// which matches how a StatefulSet numbers its pods. A list never has exactly two names. So a list of one name can only
+// grow to exactly three, and no list shrinks to one name.
+func nextList(currentList, goalList []string) []string {
+	added, removed := quorum.Without(goalList, currentList), quorum.Without(currentList, goalList)
 	switch {
-	case len(goal) == 1, len(added)+len(removed) == 0:
+	case len(goalList) == 1, len(added)+len(removed) == 0:
 		return nil
-	case len(from) == 1:
+	case len(currentList) == 1:
 		if len(added) != 2 || len(removed) != 0 {
 			return nil
 		}
-		return slices.Clone(goal)
-	case len(added) > 0 && len(from) < MaxMembers:
-		return slices.Sorted(slices.Values(append(slices.Clone(from), added[0])))
+		return slices.Clone(goalList)
+	case len(added) > 0 && len(currentList) < MaxMembers:
+		return slices.Sorted(slices.Values(append(slices.Clone(currentList), added[0])))
 	}
-	return quorum.Without(from, removed[len(removed)-1:])
+	return quorum.Without(currentList, removed[len(removed)-1:])
 }
 
 // isPlausible reports whether a list or incarnation number that a peer claims can follow the known one. The limit keeps
@@ -70,25 +70,25 @@ func (re *reconfiguration) proposeList(now time.Duration) {
 	}
 }
 
-// canGrowTo reports whether enough members are reachable to form a majority of the proposed member list (the parameter
-// next). A longer list may need a larger majority. A newly added member does not count as part of that majority,
-// because it votes only after it has caught up with a majority of the proposed list.
-func (re *reconfiguration) canGrowTo(now time.Duration, next []string) bool {
-	if len(next) < len(re.state.pending.Names) {
+// canGrowTo reports whether enough members are reachable to form a majority of the proposed member list, newList. A
+// longer list may need a larger majority. A newly added member does not count as part of that majority, because it
+// votes only after it has caught up with a majority of newList.
+func (re *reconfiguration) canGrowTo(now time.Duration, newList []string) bool {
+	if len(newList) < len(re.state.pending.Names) {
 		return true
 	}
 	if len(re.state.pending.Names) == 1 {
-		return !slices.ContainsFunc(quorum.Without(next, re.state.pending.Names), func(name string) bool {
+		return !slices.ContainsFunc(quorum.Without(newList, re.state.pending.Names), func(name string) bool {
 			return !re.roster.isWaitingToJoin(now, name)
 		})
 	}
 	voters := 1 // this node
 	for _, p := range re.peers.all() {
-		if re.state.canVote(p, p.config()) && p.alive(now) && slices.Contains(next, p.name) {
+		if re.state.canVote(p, p.config()) && p.alive(now) && slices.Contains(newList, p.name) {
 			voters++
 		}
 	}
-	return voters > len(next)/2
+	return voters > len(newList)/2
 }
 
 // learnList adopts a newer member list from a peer's configuration r, or learns from r that a reconfiguration is
@@ -141,12 +141,11 @@ func (re *reconfiguration) majorityHasList(number uint64, names []string, lossAc
 	return needed.IsMajority(agree) || lossAccepted && agree != 0
 }
 
-// setList replaces the active member list with the given names and version number. During a reconfiguration, the
-// parameter before is the previous list, and decisions need a majority of both lists. At other times, that parameter is
-// nil.
-func (re *reconfiguration) setList(now time.Duration, version uint64, names, before []string) {
+// setList replaces the active member list with the given names and version number. During a reconfiguration, oldNames
+// is the previous list, and decisions need a majority of both lists. At other times, oldNames is nil.
+func (re *reconfiguration) setList(now time.Duration, version uint64, names, oldNames []string) {
 	re.tally.beforeListChange(now)
-	re.state.setList(version, names, before)
+	re.state.setList(version, names, oldNames)
 }
 
 // changeList completes a reconfiguration. The new list takes effect once a majority of the new list has stored every

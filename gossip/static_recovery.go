@@ -51,13 +51,13 @@ type witness struct {
 	confirmed bool          // the witness has echoed a heartbeat sent during the second round of recovery
 }
 
-// observe records the voter v as a witness of this node's recovery, or confirms v if v is a witness already. The
-// parameter vector is v's version vector. The parameter sent is the time at which this node sent the heartbeat that v
-// echoed. A new witness, or a new incarnation of a witness, restarts the second (confirmation) round.
-func (r *witnessRounds) observe(v quorum.Vote, vector []VectorEntry, sent time.Duration) {
+// observe records the voter v and its version vector as a witness of this node's recovery, or confirms v if v is a
+// witness already. sentAt is when this node sent the heartbeat that v echoed. A new witness, or a new incarnation of a
+// witness, restarts the second (confirmation) round.
+func (r *witnessRounds) observe(v quorum.Vote, vector []VectorEntry, sentAt time.Duration) {
 	if w := r.witnesses[v.Name]; w != nil && w.Is == v.Is {
 		w.Knows = v.Knows
-		w.confirmed = w.confirmed || r.confirming && sent >= r.confirmingAt
+		w.confirmed = w.confirmed || r.confirming && sentAt >= r.confirmingAt
 		return
 	}
 	if r.witnesses == nil {

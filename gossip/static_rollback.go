@@ -61,10 +61,10 @@ func (r *rollbackCheck) require() { r.passed = false }
 func (r *rollbackCheck) observeClearance(name string) { r.clearedBy[name] = true }
 
 // watermarkToStore returns the watermark of this node's own stream that the next commit should store. ok is false if
-// there is nothing to store. The parameter own is the position at which this node's stream currently ends.
-func (r *rollbackCheck) watermarkToStore(own Position) (at Position, ok bool) {
-	if r.passed && r.watermark.Before(own) {
-		return own, true
+// there is nothing to store. ownEnd is the position at which this node's stream currently ends.
+func (r *rollbackCheck) watermarkToStore(ownEnd Position) (at Position, ok bool) {
+	if r.passed && r.watermark.Before(ownEnd) {
+		return ownEnd, true
 	}
 	// An intact directory must store the watermark, even if it has not advanced. Without one, the next start would assume
 	// that an older release wrote the directory, and would trust Config.Previous instead.
@@ -153,11 +153,10 @@ func (r *rollbackCheck) checkPeer(p *peer, b *Heartbeat) {
 	p.current.static.recordCheck(!rolledBack)
 }
 
-// baseLacks reports whether a peer has lost some of its own records. The parameter epoch is the peer's current epoch.
-// The parameter previous is where the peer now says that its earlier epochs end. The parameter at is the position that
-// the peer reported for its own stream in the past.
-func baseLacks(previous, at Position, epoch uint64) bool {
-	return at.Epoch < epoch && previous.Before(at)
+// baseLacks reports whether a peer has lost some of its own records. The peer is in currentEpoch, and says that its
+// earlier epochs end at statedEnd. It once reported that its own stream had reached formerEnd.
+func baseLacks(statedEnd, formerEnd Position, currentEpoch uint64) bool {
+	return formerEnd.Epoch < currentEpoch && statedEnd.Before(formerEnd)
 }
 
 // statesAll reports whether a version vector covers every position in the given map.
@@ -185,18 +184,18 @@ func entryStates(v VectorEntry, at Position) bool {
 	}
 }
 
-// mergeStated merges a peer's new version vector with the vector that this node has stored for the peer. The first
-// parameter is the stored vector. For each origin in the new vector, the result has the later of the two watermarks.
-func mergeStated(before map[Origin]Position, vector []VectorEntry) (stated map[Origin]Position, changed bool) {
-	stated = make(map[Origin]Position, len(vector))
-	changed = len(before) != len(vector)
-	for _, v := range vector {
+// mergeStated merges storedVector, which this node has stored for a peer, with the peer's newVector. For each origin in
+// newVector, the result has the later of the two watermarks.
+func mergeStated(storedVector map[Origin]Position, newVector []VectorEntry) (stated map[Origin]Position, changed bool) {
+	stated = make(map[Origin]Position, len(newVector))
+	changed = len(storedVector) != len(newVector)
+	for _, v := range newVector {
 		at := v.At
 		if !v.Based {
 			at = v.Past
 		}
-		changed = changed || before[v.Origin].Before(at)
-		stated[v.Origin] = later(before[v.Origin], at)
+		changed = changed || storedVector[v.Origin].Before(at)
+		stated[v.Origin] = later(storedVector[v.Origin], at)
 	}
 	return stated, changed
 }

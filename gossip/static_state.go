@@ -176,12 +176,11 @@ func (m *memberState) configure(names []string) {
 	m.changed()
 }
 
-// setList replaces the member list. The parameter before is the previous list during a reconfiguration, and otherwise
-// nil.
-func (m *memberState) setList(version uint64, names, before []string) {
+// setList replaces the member list. oldNames is the previous list during a reconfiguration, and otherwise nil.
+func (m *memberState) setList(version uint64, names, oldNames []string) {
 	m.pending.Caught = m.pending.Caught && version == m.pending.List
 	m.pending.List = version
-	m.pending.Names, m.pending.Before = names, before
+	m.pending.Names, m.pending.Before = names, oldNames
 	m.pending.Requested = m.pending.Requested && !slices.Equal(names, m.pending.Configured)
 	m.changed()
 }

@@ -40,11 +40,10 @@ type storedState struct {
 // lost heartbeat from causing a disk write.
 const silentAfter = 10 * time.Second
 
-// differsFrom reports whether s needs to be written to disk. It compares s with the parameter stored, which is the
-// value already on disk, and ignores the Heard timestamp.
-func (s StoredPeer) differsFrom(stored StoredPeer) bool {
-	s.Heard = stored.Heard
-	return s != stored
+// differsFrom reports whether s differs from the value onDisk, and so needs to be written. It ignores the field Heard.
+func (s StoredPeer) differsFrom(onDisk StoredPeer) bool {
+	s.Heard = onDisk.Heard
+	return s != onDisk
 }
 
 // leave returns the member's Leave message, or nil. Its signature was verified before it was stored.

@@ -21,7 +21,7 @@ func acksIn(r Ready, to Origin) (at Position) {
 // committed makes all waiting state durable.
 func committed(c *Core, now time.Duration) (*Commit, Ready) {
 	commit := c.Ready(now).Commit
-	for i := time.Duration(1); i < 3 && commit == nil; i++ { // records of others are gathered first
+	for i := time.Duration(1); i < 3 && commit == nil; i++ { // Records from peers wait briefly before their commit.
 		commit = c.Ready(now + i*gather).Commit
 	}
 	c.Advance()

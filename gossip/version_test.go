@@ -34,7 +34,7 @@ func TestVersionIsNegotiatedPerPeer(t *testing.T) {
 	}
 }
 
-// TestReplayedHeartbeatIsNotTheLastWord: the last one is handed on, and decides the version.
+// A replayed heartbeat does not replace the peer's latest one, which is relayed and decides the protocol version.
 func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
 	c := New(Config{Origin: 1, Epoch: 1, ForgetAfter: time.Hour}, 0, 0)
 	for _, n := range []uint64{1, 2, 1} {
@@ -48,9 +48,9 @@ func TestReplayedHeartbeatIsNotTheLastWord(t *testing.T) {
 // A heartbeat that outgrows a datagram costs a TCP connection to each member, four times a second.
 func TestHeartbeatOfAnOldClusterFitsADatagram(t *testing.T) {
 	const (
-		datagram = 1200 - 42 // transport.MaxDatagram less transport.Overhead
+		datagram = 1200 - 42 // transport.MaxDatagram minus transport.Overhead
 		date     = 1_800_000_000_000
-		many     = 250_000_000 // revocations of each member, and heartbeats: those of two years
+		many     = 250_000_000 // each member's number of revocations and of heartbeats; two years of heartbeats
 	)
 	at := pos(date, many)
 	view := VectorEntry{Origin: 1, At: at, Past: at, Echo: many, Age: 30 * time.Minute}

@@ -69,12 +69,11 @@ func (w *wallClock) distance(now time.Duration, timestamp rescind.Millis) time.D
 	return (sinceEpoch(timestamp) - now - w.offset).Abs()
 }
 
-// measureSkew updates p's skew from a heartbeat that has just arrived from p. The parameter clock is the timestamp in
-// p's heartbeat. p's heartbeat echoes one of this node's heartbeats, and the parameter sent is the time at which this
-// node sent the echoed heartbeat.
-func (w *wallClock) measureSkew(now time.Duration, p *peer, sent time.Duration, clock rescind.Millis) {
-	theirs := time.Duration(clock) * time.Millisecond
-	p.skew = skew{least: theirs - w.offset - now, most: theirs + time.Millisecond - w.offset - sent, known: true}
+// measureSkew updates p's skew from a heartbeat that has just arrived from p with the given timestamp. That heartbeat
+// echoes one that this node sent at the time sentAt.
+func (w *wallClock) measureSkew(now time.Duration, p *peer, sentAt time.Duration, timestamp rescind.Millis) {
+	theirs := time.Duration(timestamp) * time.Millisecond
+	p.skew = skew{least: theirs - w.offset - now, most: theirs + time.Millisecond - w.offset - sentAt, known: true}
 }
 
 // disagreement implements Core.ClockOff.
@@ -104,7 +103,7 @@ func (w *wallClock) isOff(now time.Duration) bool {
 }
 
 // ClockOff reports whether this node's wall clock is proven to differ by more than [rescind.MaxClockSkew] from the
-// clocks of most reachable members. The result named behind is the median of those differences. It is positive if this
+// clocks of most reachable members. The first result is the median of those differences. It is positive if this
 // node's clock is behind, and negative if this node's clock is ahead.
 //
 // A node that starts with such a clock does not become synchronized until the clock is corrected, because it would

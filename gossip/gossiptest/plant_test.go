@@ -18,7 +18,7 @@ var namedBugs = []bug{
 	{"no W1", "gossip/peer_watermarks.go", "if w.current.hasPriorEpochs {", "if w.current.epoch > 0 {"},
 	{"no W2", "gossip/peer_watermarks.go", "logged && w.committed.Before(at)", "logged && w.committed != at"},
 	{"no R1", "gossip/static.go", "b.Views = s.vector(now)", `b.Views = s.vector(now)
-		if all, most := b.Views, s.core.cfg.HeartbeatViews; to == 0 && len(all) > 1 {
+		if all, most := b.Views, s.core.cfg.HeartbeatViews; receiver == 0 && len(all) > 1 {
 			next := all[1+int(b.N)*most%(len(all)-1)]
 			(&vectorAdvertiser{core: s.core}).fillRange(b, all[1:], next.Origin-1, most)
 			b.Views[0] = all[0]
